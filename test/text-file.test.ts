@@ -109,14 +109,27 @@ test('JSON may have comments and trailing commas, and an error names the line', 
   );
   const wrong: readonly (readonly [string, RegExp])[] = [
     ['', /it is empty/],
-    ['{"A": 1\n"B": 2}', /^Error: line 2 is not JSON: \S/],
+    ['{"A": 1\n\n"B": 2}', /^Error: line 1 is not JSON: a comma is missing/],
+    ['{\n"A":\n}', /^Error: line 2 is not JSON: a value is missing/],
+    ['{\n"A": 1\n\n\n', /^Error: line 2 is not JSON: the text ends too early/],
+    ['{\n"A": 1\n}\n}', /^Error: line 4 is not JSON: \S/],
     ['{\n\n“A”: 1}', /^Error: line 3 is not JSON: \S/],
     ['{"A": 1', /^Error: line 1 is not JSON: \S/],
-    ['{"A": "1\n"}', /^Error: line 2 is not JSON: \S/],
+    ['{"A": "1\n"}', /^Error: line 1 is not JSON: a string has no closing "/],
     ['```json\n{"A": 1}\n```', /^Error: line 1 is not JSON: [^\n]+$/],
     ['{"A": "1",\n"B": {"A": "2:"},\n"A": "2"}', /^Error: line 3 names "A" a second time$/],
   ];
   for (const [text, why] of wrong) assert.throws(() => parseJson(text), why, text);
+});
+
+test('JSON that lacks any one quote, colon or comma is reported in the line that lacks it', () => {
+  const text = '{\n\u00a0 "A": "a:1",\n\n  "B": "b:2",\n  "C": "c:3"\n}\n';
+  assert.deepEqual(Object.keys(parseJson(text) as object), ['A', 'B', 'C']);
+  for (const { index } of text.matchAll(/"|: |,/g)) {
+    const line = text.slice(0, index).split('\n').length;
+    const broken = text.slice(0, index) + text.slice(index + 1);
+    assert.throws(() => parseJson(broken), new RegExp(`^Error: line ${line} is not JSON`), broken);
+  }
 });
 
 test('a file is looked for where `npm run` was typed, and then in the root', (t) => {
@@ -163,4 +176,7 @@ test('invisible characters in a key count, and there is a warning', (t) => {
   writeFileSync(file, `${key} \n`);
   assert.equal(chosenKey(file)?.export().toString(), `${key} `);
   assert.match(said.join('\n'), /^warning: the key file .* has a blank .*, which counts: /);
+
+  assert.equal(chosenKey(undefined, { PAXOS_KEY: file })?.export().toString(), file);
+  assert.match(said.at(-1) ?? '', /^warning: PAXOS_KEY looks like a path.* --key-file$/);
 });

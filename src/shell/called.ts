@@ -1,15 +1,18 @@
 /** How people call the programs: in a checkout by `npm run` and `node`, elsewhere by a command. */
 import './needed-node.ts';
 import { existsSync, readFileSync } from 'node:fs';
-import { join, sep } from 'node:path';
+import { basename, dirname, join, relative, sep } from 'node:path';
 
 const PACKAGE = join(import.meta.dirname, '..', '..');
 const IS_INSTALLED = PACKAGE.split(sep).includes('node_modules');
+/** Longer arguments are left out of a suggested command. */
+const MAX_ECHOED_LENGTH = 200;
 
 /** This text, which is for a checkout, with the commands that work here. */
 export function asCalled(text: string): string {
   if (!IS_INSTALLED) return text;
   return text
+    .replaceAll(/npm start(?: --(?= |$))?/g, `${COMMAND} start`)
     .replaceAll(/node --import tsx (\w+)\.ts|npm run (?:--silent )?([\w-]+)(?: --)?/g, command)
     .replace(/^Usage: (?!npx)([\w-]+)(?:\.ts)?/, `Usage: ${COMMAND} $1`);
 }
@@ -23,6 +26,41 @@ export function release(): string {
 export function orInPackage(path: string): string {
   const packed = join(PACKAGE, path);
   return IS_INSTALLED && !existsSync(path) && existsSync(packed) ? packed : path;
+}
+
+/** Returns the name of the npm script that started this very program; null if none did. */
+export function npmScript(): string | null {
+  // Every descendant of a script inherits these variables.
+  const { npm_lifecycle_event: name, npm_lifecycle_script: script = '' } = process.env;
+  const file = basename(process.argv[1] ?? '');
+  const isThisProgram = script.split(' ').some((word) => basename(word) === file);
+  return name !== undefined && name !== 'npx' && isThisProgram ? name : null;
+}
+
+/**
+ * Formats a command that runs this program with `args`, the way the user started it. `name` is the
+ * program's name in its help: `server.ts`, `story` or `npm run simulate --`.
+ */
+export function commandLine(name: string, args: readonly string[]): string {
+  const words = args.map((arg) => (arg.length > MAX_ECHOED_LENGTH ? '…' : shellQuote(arg)));
+  const script = npmScript();
+  if (script === null && name.endsWith('.ts')) {
+    // The user may be running a modified copy, such as my-server.ts.
+    const [, started = ''] = process.argv;
+    const isCopy = started.endsWith('.ts') && !(IS_INSTALLED && dirname(started) === PACKAGE);
+    const start = `node --import tsx ${isCopy ? shellQuote(relative('', started)) : name}`;
+    return [isCopy ? start : asCalled(start), ...words].join(' ');
+  }
+  const run = script === 'start' ? 'start' : `run ${script ?? name.replace(/^npm run | --$/g, '')}`;
+  const dashes = args.some((arg) => arg.startsWith('-')) ? ' --' : '';
+  const start = `npm ${run}${dashes}`;
+  return [script === null ? asCalled(start) : start, ...words].join(' ');
+}
+
+/** Quotes a word for a shell, if it needs quotes. Prefers double quotes, which Windows knows. */
+export function shellQuote(word: string): string {
+  if (/^[\p{L}\p{N}_@%+=:,./…-]+$/u.test(word)) return word;
+  return /["$`\\!]/.test(word) ? `'${word.replaceAll("'", "'\\''")}'` : `"${word}"`;
 }
 
 const COMMAND = 'npx multi-paxos';

@@ -1,7 +1,8 @@
 /** The cluster that a user names: in a file, or in `config.ts`. */
-import { type Cluster, parseCluster, usualCluster } from './cluster.ts';
+import { basename } from 'node:path';
+import { type Cluster, EntryError, parseCluster, usualCluster, withOrigin } from './cluster.ts';
 import { describe, UsageError } from './failure.ts';
-import { parseJson, readText } from './text-file.ts';
+import { lineOfKey, parseJson, readText } from './text-file.ts';
 
 export * from './cluster.ts';
 
@@ -12,9 +13,16 @@ export function chosenCluster(file: string | undefined): Cluster {
 
 /** Reads a cluster file. Throws a `UsageError` that names the file and what is wrong with it. */
 export function readClusterFile(path: string): Cluster {
+  if (basename(path) === 'config.ts') {
+    throw new UsageError('--cluster takes a JSON file: leave it out to use config.ts');
+  }
+  const origin = `the cluster file ${path}`;
+  let text = '';
   try {
-    return parseCluster(parseJson(readText(path)));
+    text = readText(path);
+    return withOrigin(parseCluster(parseJson(text)), origin);
   } catch (error) {
-    throw new UsageError(`the cluster file ${path} cannot be used: ${describe(error)}`);
+    const line = error instanceof EntryError ? `line ${lineOfKey(text, error.key)}: ` : '';
+    throw new UsageError(`${origin} cannot be used: ${line}${describe(error)}`);
   }
 }

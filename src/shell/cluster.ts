@@ -15,12 +15,15 @@ export interface Address {
   /** A name, or an IP address in its shortest form. */
   readonly host: string;
   readonly port: number;
+  /** Where the user wrote it, such as `config.ts` or `--listen`. Only for error messages. */
+  readonly origin?: string;
 }
 
 /** The servers in the order of their uids. */
 export type Cluster = ReadonlyMap<Uid, Address>;
 
 const MAX_SERVERS = 9;
+const MAX_PORT = 65_535;
 /** An IPv6 address may name its zone, the interface behind which it is: `fe80::1%eth0`. */
 const ADDRESS = /^(?:\[([0-9a-fA-F:.]+(?:%[A-Za-z0-9_.-]+)?)\]|([A-Za-z0-9_.-]+)):([0-9]{1,5})$/;
 const EVERYWHERE = ['0.0.0.0', '::'];
@@ -28,9 +31,29 @@ const EVERYWHERE = ['0.0.0.0', '::'];
 /** The cluster of `config.ts`. Throws a `UsageError`. */
 export function usualCluster(): Cluster {
   try {
-    return parseCluster(DEFAULT_CLUSTER);
+    return withOrigin(parseCluster(DEFAULT_CLUSTER), 'config.ts');
   } catch (error) {
     throw new UsageError(`the cluster in config.ts cannot be used: ${describe(error)}`);
+  }
+}
+
+/** Names where a cluster is defined, for messages: `config.ts`, or `the cluster file FILE`. */
+export function originOf(cluster: Cluster): string {
+  return [...cluster.values()].find(({ origin }) => origin !== undefined)?.origin ?? 'this cluster';
+}
+
+/** Notes in each address where it was written. */
+export function withOrigin(cluster: Cluster, origin: string): Cluster {
+  return new Map([...cluster].map(([uid, address]) => [uid, { ...address, origin }]));
+}
+
+/** An error in one entry of a cluster. `key` is the server's name exactly as it was written. */
+export class EntryError extends Error {
+  readonly key: string;
+
+  constructor(key: string, message: string) {
+    super(message);
+    this.key = key;
   }
 }
 
@@ -38,38 +61,59 @@ export function usualCluster(): Cluster {
 export function parseCluster(written: unknown): Cluster {
   if (!isRecord(written)) throw new Error('it is not an object like {"A": "127.0.0.1:1234"}');
   const { version, ...servers } = written;
+  if (version !== undefined && !Number.isInteger(version)) {
+    throw new EntryError(
+      'version',
+      'the version of the format must be a whole number: leave it out',
+    );
+  }
   checkVersion(version);
-  const entries = Object.entries(servers).sort();
+  const entries = Object.entries(servers);
   if (entries.length === 0) throw new Error('it names no server');
   if (entries.length > MAX_SERVERS) {
     throw new Error(`it names ${entries.length} servers, and ${MAX_SERVERS} are the most`);
   }
   const cluster = new Map<Uid, Address>();
-  const owners = new Map<string, Uid>();
-  for (const [uid, text] of entries) {
-    if (!UID.test(uid)) {
-      throw new Error(`a server is named by one capital letter, not ${JSON.stringify(uid)}`);
+  for (const [key, text] of entries) {
+    try {
+      cluster.set(...parseEntry(key, text, cluster));
+    } catch (error) {
+      throw new EntryError(key, describe(error));
     }
-    const address = parseAddress(`the address of ${uid}`, text);
-    if (isEverywhere(address)) {
-      const advice = `listen there with --listen ${text}`;
-      throw new Error(
-        `the address of ${uid} must be one that the others can send to, not ${text}; ${advice}`,
-      );
-    }
-    const other = owners.get(formatAddress(address));
-    if (other !== undefined) throw new Error(`${other} and ${uid} have the same address`);
-    owners.set(formatAddress(address), uid);
-    cluster.set(uid, address);
   }
-  return cluster;
+  return new Map([...cluster].sort(([one], [other]) => (one < other ? -1 : 1)));
+}
+
+function parseEntry(key: string, text: unknown, earlier: Cluster): readonly [Uid, Address] {
+  const uid = normalUid(key);
+  if (!UID.test(uid)) {
+    const name = JSON.stringify(key.slice(0, 60));
+    const example = '{"A": "127.0.0.1:1234", "B": "127.0.0.1:1235"}';
+    throw new Error(`a server is named by one capital letter, not ${name}, as in ${example}`);
+  }
+  if (earlier.has(uid)) throw new Error(`it names ${uid} twice`);
+  const address = parseAddress(`the address of ${uid}`, text);
+  const formatted = formatAddress(address);
+  if (isEverywhere(address)) {
+    const why = `the address of ${uid} must be one that the others can send to, not ${formatted}`;
+    const advice = `write this machine's address here, and start ${uid} with --listen ${formatted}`;
+    throw new Error(`${why}; ${advice}`);
+  }
+  const [other] = [...earlier].find(([, used]) => formatAddress(used) === formatted) ?? [];
+  if (other === undefined) return [uid, address];
+  throw new Error(`${other} and ${uid} have the same address: give ${uid} another port`);
+}
+
+/** Converts a server's name as it was typed to its usual form: `a` is A. Does not validate it. */
+export function normalUid(text: string): string {
+  return text.trim().toUpperCase();
 }
 
 /** The server that a person names: `a` is A. Throws a `UsageError`. */
 export function uidNamed(text: string): Uid {
-  const uid = text.toUpperCase();
+  const uid = normalUid(text);
   if (UID.test(uid)) return uid;
-  throw new UsageError(`a server is called like D or D2, not ${JSON.stringify(text)}`);
+  throw new UsageError(`a server is called like D or D2, not ${JSON.stringify(text.slice(0, 60))}`);
 }
 
 /** The address of one server. Throws a `UsageError` that names those that there are. */
@@ -77,7 +121,7 @@ export function addressOf(cluster: Cluster, uid: Uid): Address {
   const address = cluster.get(uid);
   if (address !== undefined) return address;
   const known = [...cluster.keys()].join(', ');
-  throw new UsageError(`there is no server ${uid} in this cluster, only ${known}`);
+  throw new UsageError(`there is no server ${uid} in ${originOf(cluster)}, only ${known}`);
 }
 
 /** `127.0.0.1:1234` or `[::1]:1234`. */
@@ -110,11 +154,15 @@ export function isEverywhere({ host }: Address): boolean {
 
 /** Reads an address; `whose` it is, for the `Error` with one sentence that it may throw. */
 export function parseAddress(whose: string, text: unknown): Address {
-  const [, ipv6, name, digits] = ADDRESS.exec(typeof text === 'string' ? text : '') ?? [];
+  const typed = typeof text === 'string' ? text.trim().replace(/\s?:\s?(?=[0-9]+$)/, ':') : '';
+  const [, ipv6, name, digits] = ADDRESS.exec(typed) ?? [];
   const host = ipv6 ?? name;
   const port = Number(digits);
   const isHost = host !== undefined && (ipv6 === undefined || isIP(ipv6) === 6);
-  if (!isHost || port < 1 || port > 65_535) {
+  if (isHost && (port < 1 || port > MAX_PORT)) {
+    throw new Error(`${whose} must have a port from 1 to ${MAX_PORT}, not ${port}`);
+  }
+  if (!isHost) {
     const shown = JSON.stringify(text)?.slice(0, 60);
     throw new Error(`${whose} must be like 10.0.0.1:1234 or [::1]:1234, not ${shown}`);
   }

@@ -53,7 +53,8 @@ export async function fire(
     if (codeOf(error) !== 'ECONNREFUSED') {
       throw new Failure(`nothing can be sent to ${where}: ${describe(error)}`);
     }
-    throw new Failure(`nobody listens on ${where}: start that server, or ask another one`);
+    const source = address.origin === undefined ? '' : ` (the address is from ${address.origin})`;
+    throw new Failure(`nobody listens on ${where}: start that server, or ask another one${source}`);
   }
 }
 

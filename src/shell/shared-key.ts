@@ -1,6 +1,7 @@
 /** Finds the key that a program shares with the servers. The key is never printed. */
 import type { KeyObject } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { shellQuote } from './called.ts';
 import { keyOf } from './envelope.ts';
 import { describe, UsageError } from './failure.ts';
 import { isMarked, readText, textIn } from './text-file.ts';
@@ -27,6 +28,10 @@ export function chosenKey(file: string | undefined, env = process.env): KeyObjec
   const text = env['PAXOS_KEY'];
   if (file !== undefined) return readKey(`the key file ${file}`, () => secretIn(file));
   if (text === undefined) return null;
+  if (/^~[/\\]/.test(text) || existsSync(text)) {
+    const advice = 'to read the key from a file, use --key-file';
+    console.error(`warning: PAXOS_KEY looks like a path, but is used as the key itself; ${advice}`);
+  }
   return readKey('the key in PAXOS_KEY', () => Buffer.from(text));
 }
 
@@ -86,6 +91,6 @@ function checkFile(file: string): void {
   // Windows keeps its permissions elsewhere.
   const isPrivate = (stats.mode & OTHERS) === 0 || (stats.mode & 0o777) === MOUNTED;
   if (process.platform !== 'win32' && !isPrivate) {
-    throw new Error(`others may use it, too: chmod 600 ${file}`);
+    throw new Error(`others may use it, too: chmod 600 ${shellQuote(file)}`);
   }
 }

@@ -102,6 +102,8 @@ function lineOfFirst(sign: string, bytes: Uint8Array): string {
 
 const STRING = /"(?:[^"\\\n]|\\.)*"/;
 const COMMENT = /\/\/.*|\/\*[\s\S]*?\*\//;
+/** Web pages indent with these, and they come along with copied text. */
+const ODD_SPACE = /[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/;
 const LAST_COMMA = /,(?=\s*[}\]])/;
 const withFlags = (...parts: readonly RegExp[]) =>
   new RegExp(parts.map(({ source }) => source).join('|'), 'g');
@@ -112,36 +114,83 @@ const withFlags = (...parts: readonly RegExp[]) =>
  */
 export function parseJson(text: string): unknown {
   if (text.trim() === '') throw new Error('it is empty');
-  const keep = (part: string) => (part.startsWith('"') ? part : part.replaceAll(/[^\n]/g, ' '));
-  const plain = text
-    .replace(withFlags(STRING, COMMENT), keep)
-    .replace(withFlags(STRING, LAST_COMMA), keep);
+  const plain = strictJson(text);
   const why = whyNotJson(plain);
   if (why === null) {
     checkNames(plain);
     return JSON.parse(plain);
   }
+  const at = errorOffset(plain);
+  const before = plain.slice(0, at).trimEnd();
+  const refuse = (offset: number, problem: string) =>
+    new Error(`line ${lineAt(plain, offset)} is not JSON: ${problem}`);
+  // The parser notices some mistakes only at the next token, which may be lines later.
+  if (plain.slice(at).trim() === '') {
+    throw refuse(before.length, 'the text ends too early: a closing ", } or ] is missing');
+  }
+  if (plain[at] === '\n') throw refuse(at, 'a string has no closing "');
+  if (before.endsWith(':') && /[,}]/.test(plain[at] ?? '')) {
+    throw refuse(before.length, 'a value is missing after the colon');
+  }
+  if (plain.startsWith('```', at)) throw refuse(at, 'remove the ``` lines of Markdown');
+  const isCommaMissing = whyNotJsonYet(`${before},${plain[at]}`) === null;
+  if (isCommaMissing && /^\s/.test(plain.slice(before.length))) {
+    throw refuse(before.length, 'a comma is missing after an entry');
+  }
+  if (/^['“”„‘’a-z]/i.test(plain.slice(at))) {
+    throw refuse(at, 'names and strings need straight double quotes, as in {"A": "text"}');
+  }
+  throw refuse(at, why.replace(EXCERPT, ''));
+}
 
-  const lines = plain.split('\n');
-  const isWrongBy = (count: number) => !isCutOff(lines.slice(0, count).join('\n'));
-  const line = lines.findIndex((_, index) => isWrongBy(index + 1)) + 1 || lines.length;
-  throw new Error(`line ${line} is not JSON: ${why.replace(EXCERPT, '')}`);
+/** Blanks out comments, trailing commas and non-breaking spaces. Offsets stay the same. */
+function strictJson(text: string): string {
+  const keep = (part: string) => (part.startsWith('"') ? part : part.replaceAll(/[^\n]/g, ' '));
+  return text
+    .replace(withFlags(STRING, COMMENT, ODD_SPACE), keep)
+    .replace(withFlags(STRING, LAST_COMMA), keep);
+}
+
+/** Finds the first character that no JSON text can have there, or else the end of the text. */
+function errorOffset(text: string): number {
+  let [valid, invalid] = [0, text.length + 1];
+  while (invalid - valid > 1) {
+    const length = Math.floor((valid + invalid) / 2);
+    if (whyNotJsonYet(text.slice(0, length)) === null) valid = length;
+    else invalid = length;
+  }
+  return valid;
+}
+
+function lineAt(text: string, offset: number): number {
+  return text.slice(0, offset).split('\n').length;
+}
+
+/** Returns the line of a top-level key, in a text that `parseJson` accepts. */
+export function lineOfKey(text: string, key: string): number {
+  let depth = 0;
+  for (const { 0: sign, 1: name, index } of strictJson(text).matchAll(KEYS_AND_BRACES)) {
+    if (sign === '{') depth += 1;
+    if (sign === '}') depth -= 1;
+    if (depth === 1 && name !== undefined && JSON.parse(name) === key) return lineAt(text, index);
+  }
+  return 1;
 }
 
 /** How `JSON.parse` describes the place of an error, which may span lines. */
-const EXCERPT = / in JSON at position.*|, (?:\.\.\.)?".*"(?:\.\.\.)? is not valid JSON$/s;
+const EXCERPT = /(?: in JSON)? at position.*|, (?:\.\.\.)?".*"(?:\.\.\.)? is not valid JSON$/s;
+const KEYS_AND_BRACES = /("(?:[^"\\]|\\.)*")\s*:|"(?:[^"\\]|\\.)*"|[{}]/g;
 
 /** `JSON.parse` would take the last of two entries with the same name, and drop the other one. */
 function checkNames(text: string): void {
   const open: Set<string>[] = [];
-  for (const { 0: sign, 1: name, index } of text.matchAll(
-    /("(?:[^"\\]|\\.)*")\s*:|"(?:[^"\\]|\\.)*"|[{}]/g,
-  )) {
+  for (const { 0: sign, 1: name, index } of text.matchAll(KEYS_AND_BRACES)) {
     if (sign === '{') open.push(new Set());
     if (sign === '}') open.pop();
     if (name === undefined) continue;
-    const line = text.slice(0, index).split('\n').length;
-    if (open.at(-1)?.has(name)) throw new Error(`line ${line} names ${name} a second time`);
+    if (open.at(-1)?.has(name)) {
+      throw new Error(`line ${lineAt(text, index)} names ${name} a second time`);
+    }
     open.at(-1)?.add(name);
   }
 }
@@ -155,9 +204,9 @@ function whyNotJson(text: string): string | null {
   }
 }
 
-/** Whether only the rest is missing: then the error is at the very end. */
-function isCutOff(text: string): boolean {
+/** Like `whyNotJson`, but accepts a text of which only the rest is missing. */
+function whyNotJsonYet(text: string): string | null {
   const why = whyNotJson(text);
   const [, position] = /at position (\d+)/.exec(why ?? '') ?? [];
-  return why === null || /end of JSON input/.test(why) || Number(position) >= text.length;
+  return /end of JSON input/.test(why ?? '') || Number(position) >= text.length ? null : why;
 }

@@ -12,6 +12,8 @@ export const SEND_BUFFER_BYTES = 256 * 1_024;
 /** Room for a few hundred datagrams that arrive while the server waits for its disk. */
 const RECEIVE_BUFFER_BYTES = 4 * 1_024 * 1_024;
 
+const MIN_UNPRIVILEGED_PORT = 1_024;
+
 /** The family of an IP address. Only IPv6 addresses contain a colon. Called for every datagram. */
 export function familyOf(host: string): Family {
   return host.includes(':') ? 6 : 4;
@@ -54,17 +56,34 @@ export function wantBuffers(socket: Socket): void {
   }
 }
 
-/** Why nobody can listen there, and what to do next. */
+/** Explains why a server cannot bind `address`, and what to do about it. */
 export function whyNotBound(error: unknown, address: Address): string {
   const where = formatAddress(address);
+  const { port, origin } = address;
+  const change = origin === undefined ? '' : ` in ${origin}`;
   switch (codeOf(error)) {
-    case 'EADDRINUSE':
-      return `the address ${where} is in use: is this server running already?`;
-    case 'EADDRNOTAVAIL':
-      return `the address ${where} is not one of this machine: start this server on its own one`;
+    case 'EADDRINUSE': {
+      const advice = `If another program has the port, change it${change}`;
+      return `the address ${where} is in use: is this server running already? ${advice}`;
+    }
+    case 'EADDRNOTAVAIL': {
+      const advice = `start this server on the machine that has it, or correct it${change}`;
+      return `the address ${where} is not one of this machine: ${advice}`;
+    }
     case 'EACCES':
-      return `this user may not listen on ${where}: choose a port above 1023 with --cluster`;
+      return `${whyPortIsDenied(where, port)}${change}`;
     default:
       return `it is impossible to listen on ${where}: ${describe(error)}`;
   }
+}
+
+/**
+ * Explains EACCES for a UDP or TCP port. Ports below 1024 need privileges. Any other port may be
+ * reserved, as Windows does for Hyper-V, or forbidden by a security policy.
+ */
+export function whyPortIsDenied(where: string, port: number): string {
+  if (port > 0 && port < MIN_UNPRIVILEGED_PORT) {
+    return `this user may not listen on ${where}: choose a port above 1023`;
+  }
+  return `the system reserves or blocks ${where} (EACCES): choose another port`;
 }
