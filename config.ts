@@ -8,5 +8,5 @@ export const DEFAULT_CLUSTER = {
   C: '127.0.0.1:1236',
 };
 
-/** Every server keeps its own file in this directory. */
+/** Every server keeps its own file in this directory. `~/` stands for your home directory. */
 export const DEFAULT_STATE_DIR = 'state';

@@ -11,6 +11,7 @@ import { named } from '../src/programs/common/named.ts';
 import { addressOf, parseCluster, readClusterFile } from '../src/shell/cluster-file.ts';
 import { UsageError } from '../src/shell/failure.ts';
 import { wantsColour } from '../src/shell/terminal.ts';
+import { whyNotBound } from '../src/shell/udp-socket.ts';
 import { temporaryDirectory } from './processes.ts';
 
 suite('A cluster', () => {
@@ -40,13 +41,19 @@ suite('A cluster', () => {
     assert.deepEqual([...parseCluster({ B: 'b:1', A: 'a:1' }).keys()], ['A', 'B']);
   });
 
+  test('may have lower-case names and stray whitespace', () => {
+    const cluster = parseCluster({ 'b ': ' b.example: 2 ', a: 'a:1' });
+    assert.deepEqual([...cluster], [...parseCluster({ A: 'a:1', B: 'b.example:2' })]);
+  });
+
   const bad: [string, unknown, RegExp][] = [
     ['is not an object', ['127.0.0.1:1234'], /not an object/],
     ['is null', null, /not an object/],
     ['is empty', {}, /names no server/],
     ['has ten servers', servers(10), /10 servers, and 9 are the most/],
     ['has a uid of two letters', { AB: 'a:1' }, /one capital letter, not "AB"/],
-    ['has a small letter', { a: 'a:1' }, /one capital letter, not "a"/],
+    ['names a server twice', { A: 'a:1', a: 'a:2' }, /it names A twice/],
+    ['has a version that is text', { version: '1.0', A: 'a:1' }, /must be a whole number/],
     ['has a uid called __proto__', JSON.parse('{"__proto__": "a:1"}'), /not "__proto__"/],
     ['has a number for an address', { A: 1234 }, /address of A must be .* not 1234/],
     ['has no port', { A: '10.0.0.1' }, /address of A/],
@@ -73,6 +80,8 @@ suite('A cluster', () => {
 suite('A cluster file', () => {
   const refusals: [string, string, RegExp][] = [
     ['is not JSON', '{"A": ', /cannot be used: line 1 is not JSON/],
+    ['has a bad address', '{\n// "B": "b:1",\n"A": "a:1",\n"B": "b"}', /line 4: the address of B/],
+    ['has an address twice', '{"B": "a:1",\n"A": "a:1"}', /line 2: B and A have the same address/],
     ['is not a cluster', '[]', /cannot be used: it is not an object/],
   ];
   for (const [what, text, says] of refusals) {
@@ -103,7 +112,7 @@ suite('The options of a server', () => {
   test('may name any address to listen on', () => {
     assert.equal(readServerOptions(['A']).listen, null);
     const { listen } = readServerOptions(['A', '--listen', '[::]:1234']);
-    assert.deepEqual(listen, { host: '::', port: 1_234 });
+    assert.deepEqual(listen, { host: '::', port: 1_234, origin: '--listen' });
   });
 
   test('are all accepted', () => {
@@ -144,8 +153,11 @@ suite('The options of a server', () => {
 
   const bad: [string[], RegExp][] = [
     [[], /missing required argument 'uid'/],
-    [['X'], /no server X in this cluster, only A, B, C/],
-    [['A', 'B'], /too many arguments.* got 2; see --help$/],
+    [['X'], /no server X in config.ts, only A, B, C/],
+    [['A', 'B'], /too many arguments: start each server in a terminal of its own; try: .* A$/],
+    [['A', '--port', '80'], /address is set in config.ts/],
+    [['A', '--cluster', 'config.ts'], /leave it out to use config.ts/],
+    [['A', '--state-dir', ''], /--state-dir needs a path/],
     [['A', '--frobnicate'], /unknown option '--frobnicate'/],
     [['A', '--trace'], /argument missing/],
     [['A', '--drop', '1.1'], /--drop must be a number from 0 to 1, not "1.1"/],
@@ -183,6 +195,34 @@ function isUsageError(says: RegExp) {
     return true;
   };
 }
+
+test('every option that names a server accepts lower case and stray whitespace', () => {
+  const options = readServerOptions([' a', '--master', '--prefer', 'b ']);
+  assert.deepEqual([options.uid, options.preferred], ['A', 'B']);
+  const joining = readServerOptions(['d', '--join', 'a=127.0.0.1:1', '--listen', '127.0.0.1:2']);
+  assert.deepEqual([joining.uid, joining.join], ['D', 'A']);
+});
+
+test('an error about a server names the place where the cluster is defined', (t) => {
+  const file = join(temporaryDirectory(t), 'five.json');
+  writeFileSync(file, JSON.stringify(servers(5)));
+  assert.throws(() => readServerOptions(['F', '--cluster', file]), /F in the cluster file .*five/);
+  const inUse = Object.assign(new Error(), { code: 'EADDRINUSE' });
+  const advice = (...args: string[]) => {
+    const { listen, cluster } = readServerOptions(['A', ...args]);
+    return whyNotBound(inUse, listen ?? addressOf(cluster, 'A'));
+  };
+  assert.match(advice(), /change it in config\.ts$/);
+  assert.match(advice('--cluster', file), /change it in the cluster file .*five\.json$/);
+  assert.match(advice('--listen', '127.0.0.1:2'), /change it in --listen$/);
+});
+
+test('EACCES is blamed on a privileged port only if the port is below 1024', () => {
+  const denied = Object.assign(new Error(), { code: 'EACCES' });
+  const advice = (port: number) => whyNotBound(denied, { host: '127.0.0.1', port });
+  assert.match(advice(1_023), /choose a port above 1023/);
+  assert.match(advice(1_024), /reserves or blocks 127\.0\.0\.1:1024 .*: choose another port$/);
+});
 
 test('--prefer names a server of the cluster, and needs --master', () => {
   const options = (...args: string[]) => readServerOptions(['A', ...args]);

@@ -16,7 +16,8 @@ function measure(loss: Loss, servers: number, runs: number): string {
 await runProgram(async (args) => {
   const command = new Command('npm run lost-master --')
     .description('Measures, in the simulator, how long a cluster has no master after one is lost.')
-    .option('--runs <N>', 'runs of each kind', '100');
+    .option('--runs <N>', 'runs of each kind', '100')
+    .addHelpText('after', '\nExamples:\n  npm run lost-master\n  npm run lost-master -- --runs 10');
   parseArguments(command, args);
   const runs = wholeNumber('--runs', command.opts()['runs'], 1, 10_000);
 

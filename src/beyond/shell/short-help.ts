@@ -1,4 +1,4 @@
-/** What the short help of `server.ts` says of parts II and III: a line for each large matter. */
+/** What parts II and III add to the command line of `server.ts`, as far as part I must know. */
 import { TRAITS } from '../kinds.ts';
 
 type Line = readonly [flags: string, help: string];
@@ -12,4 +12,21 @@ export const SHORT_HELP: readonly Line[] = [
   ...KINDS,
   ['--http <ADDRESS>', 'answer over HTTP, for a database'],
   ['--help all', 'all flags, with examples'],
+];
+
+/** The flags for members and stores. */
+export const SERVER_FLAGS: readonly Line[] = [
+  ['--prefer <UID>', 'with --master: hand the lease to this server when it is level'],
+  ['--keep-links <N>', 'with --store: keep at least this many links (default: 10000)'],
+  ['--join <A=ADDRESS>', 'be let into the cluster of this server; needs --listen'],
+  ['--passive', 'with --join: follow, and never vote'],
+];
+
+/** All flags that part I does not have, so that it can recognise them in a mistyped command. */
+export const OTHER_FLAGS: readonly Line[] = [
+  ...TRAITS.flatMap(({ flag, help }): Line[] => (help === undefined ? [] : [[`--${flag}`, help]])),
+  ...SERVER_FLAGS,
+  ['--http <ADDRESS>', ''],
+  ['--http-token-file <FILE>', ''],
+  ['--http-allow-origin <ORIGIN>', ''],
 ];

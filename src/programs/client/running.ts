@@ -8,6 +8,7 @@ import { constants } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import type { Writable } from 'node:stream';
 import { codeOf, describe } from '../../shell/failure.ts';
+import { onSignal } from '../../shell/program.ts';
 import { SleeplessClock } from '../../time/sleepless-clock.ts';
 
 const [CANNOT_RUN, NOT_FOUND, BY_SIGNAL] = [126, 127, 128];
@@ -100,8 +101,7 @@ export class Running {
   }
 
   #whenEnded(name: string): Promise<number> {
-    const forward = (signal: NodeJS.Signals) => this.#kill(signal);
-    for (const signal of SIGNALS) process.on(signal, forward);
+    const removers = SIGNALS.map((signal) => onSignal(signal, () => this.#kill(signal)));
     // The signal would stop this process, which renews the lock, and not the command.
     const stay = () => console.error(`Ctrl-Z stops nothing while ${name} is held`);
     process.on('SIGTSTP', stay);
@@ -109,7 +109,7 @@ export class Running {
       const end = (code: number) => {
         clearInterval(this.#look);
         this.#guard.stdin?.end('\n');
-        for (const signal of SIGNALS) process.off(signal, forward);
+        for (const remove of removers) remove();
         process.off('SIGTSTP', stay);
         ended(code);
       };

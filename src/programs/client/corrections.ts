@@ -1,0 +1,91 @@
+/** Corrects the mistakes that people make with the client's server and value. */
+import type { Command } from 'commander';
+import type { Uid } from '../../composable-paxos.ts';
+import { commandLine } from '../../shell/called.ts';
+import { chosenCluster, normalUid, uidNamed } from '../../shell/cluster-file.ts';
+import { describe, UsageError } from '../../shell/failure.ts';
+import { type Correction, classify, findOption, respelled } from '../../shell/typos.ts';
+import { UID } from '../../wire/shapes.ts';
+
+/** Flags that ask a question by themselves. */
+const QUESTIONS = ['--status', '--watch', '--members', '--read'];
+/** Flags with which the client takes neither a value nor a query. */
+const NO_VALUE = '--status --watch --members --transfer --add --remove --replace --on-change'.split(
+  ' ',
+);
+
+const isServer = (word: string) => UID.test(normalUid(word));
+
+/**
+ * Corrects a value that lacks its quotes, or that starts with a dash. `meant` is `typed` with its
+ * flags respelled. Returns null if the value is not the problem.
+ */
+export function correctValue(
+  command: Command,
+  typed: readonly string[],
+  meant: readonly string[],
+): Correction | null {
+  // In `A hello wait` the last word is a flag. In `A do not wait here` it is not.
+  const isRespelled = classify(command, meant).operands.length <= 2;
+  const sorted = classify(command, isRespelled ? meant : typed);
+  const { operands, unknown } = sorted;
+  const isFlag = (word: string) => findOption(command, word) !== undefined;
+  const hasServer = isServer(operands[0] ?? '') && !sorted.options.includes('--any');
+  const server = hasServer
+    ? operands.slice(0, 1)
+    : sorted.options.includes('--any')
+      ? []
+      : ['--any'];
+  const words = operands.slice(hasServer ? 1 : 0);
+  if (unknown.length === 1 && words.length === 0 && hasServer) {
+    if (sorted.options.some((flag) => NO_VALUE.includes(flag) || flag === '--read')) return null;
+    const why = `unknown option '${unknown[0]}' (see --help); if it is the value, it goes after --`;
+    return { why, args: [...server, ...sorted.options, '--', ...unknown] };
+  }
+  const [first = '', ...others] = words;
+  if (unknown.length > 0 || operands.length <= 2 || isFlag(first)) return null;
+  if (first.startsWith('-') && isFlag(others[0] ?? '')) {
+    const why = 'too many arguments: flags go before --, and only the value after it';
+    return { why, args: [...server, ...sorted.options, ...others, '--', first] };
+  }
+  if (others.some(isFlag) || sorted.options.some((flag) => NO_VALUE.includes(flag))) return null;
+  const value = words.join(' ');
+  const args = value.startsWith('-')
+    ? [...server, ...sorted.options, '--', value]
+    : [...server, value, ...sorted.options];
+  return { why: 'a value of several words needs quotes', args };
+}
+
+/**
+ * Returns the server that the first operand names. If it names none, throws a `UsageError` with
+ * the command that was probably meant.
+ */
+export function serverNamed(
+  command: Command,
+  args: readonly string[],
+  [first = '', second]: readonly string[],
+): Uid {
+  try {
+    return uidNamed(first);
+  } catch (error) {
+    if (args.includes('--')) throw new UsageError(`${describe(error)}; see --help`);
+    const [server = 'A'] = chosenCluster(command.opts()['cluster']).keys();
+    const { options } = classify(command, respelled(command, args));
+    const takesNoValue = options.some((flag) => NO_VALUE.includes(flag));
+    const meant = takesNoValue ? [server] : operandsMeant(command, server, first, second);
+    const isValue = meant[1]?.startsWith(first) === true;
+    const advice = isValue ? 'to send it as a value, name a server first' : 'try';
+    const corrected = commandLine(command.name(), [...meant, ...options]);
+    throw new UsageError(`${describe(error)}; ${advice}: ${corrected}`);
+  }
+}
+
+function operandsMeant(command: Command, server: Uid, first: string, second?: string): string[] {
+  const flag = findOption(command, `--${first}`)?.long ?? '';
+  if (flag === '--help') return [flag];
+  const isQuestion = QUESTIONS.includes(flag);
+  const word = isQuestion ? flag : first;
+  if (second === undefined) return [server, word];
+  if (isServer(second)) return [second, word];
+  return isQuestion ? [server, word, second] : [server, `${first} ${second}`];
+}
