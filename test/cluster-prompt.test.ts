@@ -34,6 +34,11 @@ suite('What is typed', () => {
       ['loss 0.2', { kind: 'loss', probability: 0.2 }],
       ['loss .5', { kind: 'loss', probability: 0.5 }],
       ['wait 1000', { kind: 'wait', ms: 1_000 }],
+      ['KILL b', { kind: 'kill', server: 'B' }],
+      ['set a hello', { kind: 'set', server: 'A', value: 'hello' }],
+      ['read c', { kind: 'read', server: 'C', isLocal: false }],
+      ['cut a->b', { kind: 'cut', directions: ['AB'] }],
+      ['mend all', { kind: 'mend' }],
       ['quit', { kind: 'quit' }],
     ] as const) {
       const read = readCommand(line, UIDS);
@@ -51,13 +56,14 @@ suite('What is typed', () => {
       ['set A', '"set A" needs a value, like "set A hello"'],
       [`set A ${'x'.repeat(70_000)}`, /^the value takes 70002 bytes, and the limit is /],
       ['read A B', '"read" takes a server, and perhaps "local": it asks for the value'],
-      ['kill a', 'there is no server "a" in this cluster, only A, B, C'],
+      ['stauts', 'there is no command "stauts"; did you mean "status"?'],
+      ['kill d', 'there is no server "d" in this cluster, only A, B, C'],
       ['cut', '"cut" is followed by A, A->BC or A|BC'],
       ['cut A|D', 'there is no server "D" in this cluster, only A, B, C'],
       ['cut A|AB', 'a server stands on one side of a cut, once'],
       ['loss 1.1', '"loss" is followed by a probability from 0 to 1, like 0.2'],
       ['loss', '"loss" is followed by a probability from 0 to 1, like 0.2'],
-      ['mend all', '"mend" is followed by A, A->BC or A|BC'],
+      ['mend ?', '"mend" is followed by A, A->BC or A|BC'],
       ['wait 1e9', '"wait" is followed by milliseconds, 3600000 at most'],
       ['help me', '"help" takes nothing behind it'],
     ] as const) {

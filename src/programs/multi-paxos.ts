@@ -7,6 +7,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { release, shellQuote } from '../shell/called.ts';
+import { complain, UsageError } from '../shell/failure.ts';
+import { closestName } from '../shell/typos.ts';
 
 /** From here, and from where the package has this file in JavaScript. */
 const PROJECT = join(import.meta.dirname, '..', '..');
@@ -15,14 +18,15 @@ const PROJECT = join(import.meta.dirname, '..', '..');
 function programs(): ReadonlyMap<string, string> {
   const { scripts } = JSON.parse(readFileSync(join(PROJECT, 'package.json'), 'utf8'));
   const files = Object.entries<string>(scripts).map(([name, script]) => {
-    const [, file = ''] = /^node --import tsx (src\/\S+\.ts)$/.exec(script) ?? [];
+    const [, file = ''] = /^node --import tsx ((?!test\/)\S+\.ts)$/.exec(script) ?? [];
     return [name, file] as const;
   });
-  const all = [['server', 'server.ts'], ['client', 'client.ts'], ...files] as const;
-  return new Map(all.filter(([, file]) => file !== '' && existsSync(join(PROJECT, file))));
+  return new Map(files.filter(([, file]) => file !== '' && existsSync(join(PROJECT, file))));
 }
 
-const [name = '--help', ...args] = process.argv.slice(2);
+const typed = process.argv.slice(2);
+const isHelpForOne = typed[0] === 'help' && typed.length === 2;
+const [name = '--help', ...args] = isHelpForOne ? [...typed.slice(1), '--help'] : typed;
 const known = programs();
 const file = known.get(name);
 if (file !== undefined) {
@@ -34,12 +38,21 @@ if (file !== undefined) {
   console.log(`Usage: multi-paxos PROGRAM [arguments], where PROGRAM is one of
   ${[...known.keys()].join(', ')}
 
+An educational Multi-Paxos: run servers, send them values, and watch them agree.
+
 Examples:
+  multi-paxos start
   multi-paxos demo
   multi-paxos server A
   multi-paxos client A hello --wait
-  multi-paxos server --help`);
+  multi-paxos server --help
+  multi-paxos --version`);
+} else if (['--version', '-v', '-V', 'version'].includes(name)) {
+  console.log(release());
 } else {
-  console.error(`error: there is no program "${name}", only ${[...known.keys()].join(', ')}`);
-  process.exitCode = 2;
+  const names = [...known.keys()];
+  const meant = closestName(name.replace(/\.ts$/, ''), names);
+  const corrected = ['multi-paxos', meant, ...args.map(shellQuote)].join(' ');
+  const advice = meant === null ? `, only ${names.join(', ')}` : `; try: ${corrected}`;
+  process.exitCode = complain(new UsageError(`there is no program "${name}"${advice}`));
 }

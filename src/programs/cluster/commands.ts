@@ -3,6 +3,8 @@
  * and links is written as in stories.
  */
 import type { Uid } from '../../composable-paxos.ts';
+import { normalUid } from '../../shell/cluster.ts';
+import { closestName } from '../../shell/typos.ts';
 import { whyNoValue } from '../client/options.ts';
 import type { Direction } from '../common/udp-relay.ts';
 
@@ -80,7 +82,8 @@ const ROWS: readonly Row[] = [
   {
     words: ['mend'],
     help: [['mend [A->BC]', 'mends all that is cut, and ends the loss; or mends these links']],
-    read: (rest, uids) => (rest === '' ? { kind: 'mend' } : readLinks('mend', rest, uids)),
+    read: (rest, uids) =>
+      /^(?:all)?$/i.test(rest) ? { kind: 'mend' } : readLinks('mend', rest, uids),
     offers: offeredLinks,
   },
   {
@@ -105,8 +108,14 @@ export const COMMANDS = ROWS.flatMap(({ help }) => help);
 /** Reads a line. What cannot be meant is a string: why not, in a sentence. */
 export function readCommand(line: string, uids: readonly Uid[]): Command | string {
   const [, word = '', rest = ''] = /^(\S+)\s*(.*)$/su.exec(line.trim()) ?? [];
-  const row = ROWS.find(({ words }) => words.includes(word));
-  return row?.read(rest, uids) ?? `there is no command "${word}"; "help" lists all`;
+  const row = ROWS.find(({ words }) => words.includes(word.toLowerCase()));
+  if (row !== undefined) return row.read(rest, uids);
+  const meant = closestName(
+    word,
+    ROWS.flatMap(({ words }) => words),
+  );
+  const advice = meant === null ? '"help" lists all' : `did you mean "${meant}"?`;
+  return `there is no command "${word}"; ${advice}`;
 }
 
 /** All lines that this one may become, by one word more. */
@@ -133,8 +142,9 @@ function alone(kind: 'help' | 'quit', does: string): Row {
 }
 
 function readValue(kind: 'fire' | 'set', rest: string, uids: readonly Uid[]): Command | string {
-  const [, server = '', value = ''] = /^(\S+)\s*(.*)$/su.exec(rest) ?? [];
-  if (!uids.includes(server)) return noServer(kind, server, uids);
+  const [, name = '', value = ''] = /^(\S+)\s*(.*)$/su.exec(rest) ?? [];
+  const server = normalUid(name);
+  if (!uids.includes(server)) return noServer(kind, name, uids);
   if (value === '') return `"${kind} ${server}" needs a value, like "${kind} ${server} hello"`;
   const meant = withoutQuotes(value);
   return whyNoValue(meant) ?? { kind, server, value: meant };
@@ -152,16 +162,18 @@ function withoutQuotes(text: string): string {
 }
 
 function readQuestion(rest: string, uids: readonly Uid[]): Command | string {
-  const [server = '', local, ...more] = rest.split(/\s+/);
-  if (!uids.includes(server)) return noServer('read', server, uids);
+  const [name = '', local, ...more] = rest.split(/\s+/);
+  const server = normalUid(name);
+  if (!uids.includes(server)) return noServer('read', name, uids);
   if (more.length > 0 || (local !== undefined && local !== 'local')) {
     return '"read" takes a server, and perhaps "local": it asks for the value';
   }
   return { kind: 'read', server, isLocal: local === 'local' };
 }
 
-function onServer<Kind extends 'status' | Turn>(kind: Kind, server: string, uids: readonly Uid[]) {
-  return uids.includes(server) ? { kind, server } : noServer(kind, server, uids);
+function onServer<Kind extends 'status' | Turn>(kind: Kind, name: string, uids: readonly Uid[]) {
+  const server = normalUid(name);
+  return uids.includes(server) ? { kind, server } : noServer(kind, name, uids);
 }
 
 function noServer(word: string, server: string, uids: readonly Uid[]): string {
@@ -172,13 +184,15 @@ function noServer(word: string, server: string, uids: readonly Uid[]): string {
 
 function readLinks(kind: 'cut' | 'mend', rest: string, uids: readonly Uid[]): Command | string {
   const [, left = '', sign = '|', right = others(left, uids)] =
-    /^([A-Z]+)(?:(\||->)([A-Z]+))?$/.exec(rest.replaceAll(/\s/g, '')) ?? [];
+    /^([A-Z][A-Z0-9]*)(?:(\||->)([A-Z][A-Z0-9]*))?$/.exec(normalUid(rest).replaceAll(/\s/g, '')) ??
+    [];
   if (left === '') return `"${kind}" is followed by A, A->BC or A|BC`;
-  const named = [...left, ...right];
+  const [from, to] = [serversIn(left), serversIn(right)];
+  const named = [...from, ...to];
   const stranger = named.find((uid) => !uids.includes(uid));
   if (stranger !== undefined) return noServer(kind, stranger, uids);
   if (new Set(named).size < named.length) return 'a server stands on one side of a cut, once';
-  const there = [...left].flatMap((a) => [...right].map((b): Direction => [a, b]));
+  const there = from.flatMap((a) => to.map((b): Direction => [a, b]));
   const back = there.map(([a, b]): Direction => [b, a]);
   return { kind, directions: sign === '->' ? there : [...there, ...back] };
 }
@@ -189,7 +203,12 @@ function offeredLinks(uids: readonly Uid[]): readonly string[] {
 }
 
 function others(group: string, uids: readonly Uid[]): string {
-  return uids.filter((uid) => !group.includes(uid)).join('');
+  return uids.filter((uid) => !serversIn(group).includes(uid)).join('');
+}
+
+/** Splits a group like `ABD2` into its servers. */
+function serversIn(group: string): readonly Uid[] {
+  return group.match(/[A-Z][0-9]*/g) ?? [];
 }
 
 function readWait(rest: string): Command | string {

@@ -1,0 +1,146 @@
+/** `npm start` and `npm run cluster`: a cluster in one terminal, with a prompt. */
+import { isatty } from 'node:tty';
+import { Command } from 'commander';
+import type { Uid } from '../../composable-paxos.ts';
+import { asCalled, shellQuote } from '../../shell/called.ts';
+import { type Cluster, formatAddress } from '../../shell/cluster.ts';
+import { describe } from '../../shell/failure.ts';
+import { onSignal, parseArguments, untilRead, wholeNumber } from '../../shell/program.ts';
+import { exitFrom, neverWaitFor, wantsColour } from '../../shell/terminal.ts';
+import { classify } from '../../shell/typos.ts';
+import { printable } from '../../trace/printable.ts';
+import { type PageOptions, pageOptionsOf, withPage } from '../common/served-page.ts';
+import { LiveDiagram } from '../watch/live-diagram.ts';
+import { completionsOf } from './commands.ts';
+import { Director } from './director.ts';
+import { LocalCluster } from './local-cluster.ts';
+import { ClusterPrompt } from './prompt.ts';
+
+const MOST_SERVERS = 9;
+const EXIT_CODE_OF_INTERRUPTION = 130;
+const FIRST_LETTER = 65;
+
+const HELP = `
+Every server is a process of its own, and their lines appear above the prompt. The address that is
+printed first shows a diagram of the run, which follows it. Type "help" at the prompt for the
+commands; Tab completes them. Without --directory, everything that the servers write is removed at
+the end. If standard input is no terminal, each of its lines is a command.
+
+Examples:
+  npm run cluster
+  npm run cluster -- --master -n 5
+  npm run cluster -- --directory run --port 8080
+  printf 'set A hello\\nkill B\\nset C there\\n' | npm run cluster`;
+const START_HELP = `
+  npm start                 the same at the addresses of config.ts, where the client looks first
+  npm start -- --master`;
+
+/**
+ * Reads the arguments, and runs a cluster until the user ends it. Unless `--servers` is given, the
+ * servers are those of `configured`, on its ports if they are free; null: three, on any free ports.
+ */
+export async function runClusterProgram(
+  name: string,
+  args: readonly string[],
+  configured: Cluster | null,
+): Promise<void> {
+  const [count, examples] = configured === null ? ['3', ''] : ['those of config.ts', START_HELP];
+  const command = withPage(new Command(name))
+    .description('Starts a cluster in this terminal, with a prompt to fire at it and to break it.')
+    .option('-n, --servers <N>', `how many servers, 1 to 9 (default: ${count})`)
+    .option('--master', 'elect a master, and let only it propose')
+    .option('--directory <DIR>', 'where state and traces are kept, also for the next time')
+    .option('--no-color', 'no colours')
+    .option('-v, --verbose', 'the servers show all events')
+    .addHelpText('after', HELP + examples);
+  const correct = (meant: readonly string[]) => {
+    const { operands, options, unknown } = classify(command, meant);
+    if (!/^[1-9]$/.test(operands.join(' ')) || unknown.length > 0) return null;
+    const why = 'too many arguments: the number of servers follows --servers';
+    return { why, args: [...options, '--servers', ...operands] };
+  };
+  parseArguments(command, args, { correct });
+  const options = command.opts();
+  const servers = wholeNumber('--servers', options['servers'] ?? '3', 1, MOST_SERVERS);
+  const place = pageOptionsOf(command);
+  const wanted = options['servers'] === undefined ? configured : null;
+  const letters = Array.from({ length: servers }, (_, index) => {
+    return String.fromCharCode(FIRST_LETTER + index);
+  });
+  const uids = wanted === null ? letters : [...wanted.keys()];
+  const flags = [options['master'] && '--master', options['verbose'] && '--verbose'];
+  const isColoured = wantsColour({ isColoured: options['color'] });
+  const directory: string | null = options['directory'] ?? null;
+  await runCluster({ uids, wanted, flags: flags.filter(Boolean), directory, isColoured }, place);
+}
+
+async function runCluster(
+  options: Parameters<typeof LocalCluster.prepare>[0],
+  place: PageOptions,
+): Promise<void> {
+  const terminals = [0, 1, 2].filter(isatty);
+  neverWaitFor(process.stdout, process.stderr);
+  const prompt = promptFor(options.uids);
+  const say = (line: string) => prompt.say(line);
+  const cluster = await LocalCluster.prepare(options, say);
+  process.once('exit', () => cluster.closeNow());
+  const end = endOnSignal();
+  try {
+    const diagram = await LiveDiagram.open(cluster.traceFiles, place, (line) =>
+      say(printable(line)),
+    );
+    say(`the diagram is at ${diagram.address}`);
+    say(printable(howToConnect(cluster, options.wanted ?? null)));
+    await Promise.all(options.uids.map((uid) => cluster.start(uid)));
+    const following = diagram.follow().catch((error) => {
+      say(printable(`the diagram has ended: ${describe(error)}`));
+    });
+    const director = await Director.join(cluster, say);
+    await prompt.run((line) => director.obey(line, end), end.signal);
+    director.leave();
+    diagram.close();
+    await following;
+  } finally {
+    await cluster.close();
+  }
+  await untilRead();
+  exitFrom(terminals);
+}
+
+/** Tells how a client in another terminal reaches this cluster. */
+function howToConnect(
+  { addresses, clusterFile, uids }: LocalCluster,
+  wanted: Cluster | null,
+): string {
+  const listOf = (cluster: Cluster) => [...cluster.values()].map(formatAddress).join();
+  if (wanted !== null && listOf(wanted) === listOf(addresses)) {
+    return asCalled(`in another terminal, try: npm run client ${uids[0]} hello`);
+  }
+  const why = wanted === null ? '' : 'the servers are not at the addresses of config.ts, so ';
+  return `${why}clients of other terminals say --cluster ${shellQuote(clusterFile)}`;
+}
+
+function promptFor(uids: readonly Uid[]): ClusterPrompt {
+  const isTerminal = process.stdin.isTTY === true && process.stdout.isTTY === true;
+  const { stdin: input, stdout: output } = process;
+  return new ClusterPrompt({
+    input,
+    output,
+    isTerminal,
+    complete: (line) => completionsOf(line, uids),
+  });
+}
+
+/** The first signal ends it in good order, a second one at once. */
+function endOnSignal(): AbortController {
+  const end = new AbortController();
+  process.stdout.on('error', () => end.abort()); // nobody reads what we say
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    onSignal(signal, () => {
+      // A terminal that closes sends one by itself, and its shell another.
+      if (end.signal.aborted && signal !== 'SIGHUP') process.exit(EXIT_CODE_OF_INTERRUPTION);
+      end.abort();
+    });
+  }
+  return end;
+}
