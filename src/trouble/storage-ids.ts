@@ -1,0 +1,267 @@
+/**
+ * Storage ids: they keep a server that has lost its state from voting as if it had promised
+ * nothing.
+ *
+ * A server that starts with an empty disk, or from the wrong directory, cannot tell that it has
+ * voted before. Its peers can. Each state gets a random *storage id* when it is created. Every
+ * datagram between servers carries a `Claim`: the sender's id, and the ids that the sender has
+ * recorded for the other voters. The receiver checks the claim before its replica sees the message:
+ *
+ *   1. If the sender's id is not the one recorded for it, the message is dropped.
+ *   2. If the claim has another id for the receiver, the receiver stops.
+ *   3. If the claim has another id for a third server, the message is dropped.
+ *   4. Otherwise the receiver records all new ids, durably, and only then counts the message.
+ *
+ * **Why this is safe.** Suppose that B has voted under id `x` and now runs under id `y`. Take a
+ * quorum that contains B, and a member D that had recorded `x` when it voted. No server counts both
+ * votes:
+ *
+ *   - D does not, by rule 1.
+ *   - B does not, by rule 2: every datagram from D names `x`.
+ *   - Any other server records an id for B with the first of the two votes. It then drops the
+ *     second one, by rule 1 or 3.
+ *
+ * No step depends on timing or on the order in which servers start.
+ *
+ * **What this cannot catch.** A quorum in which no server has recorded `x`: to its members, B looks
+ * exactly like a new server. When such a server later meets one that has recorded `x`, rule 3 keeps
+ * the two apart, because they may have chosen different values. An old *copy* of a state is not
+ * caught either, since it has the right id.
+ *
+ * **Replacing an id.** A server without a vote claims no id. After `--rejoin` it votes only in
+ * instances that are new to it (`rejoin-strategy.ts`). Its id is then the first such instance,
+ * which grows with each rejoin, so every server can tell that this id replaces the earlier ones.
+ *
+ * **Peers that send no claim,** such as earlier releases, are counted unchecked. The receiver
+ * records only that they have a state, which is enough to refuse them if they return with an empty
+ * disk.
+ */
+import type { Uid } from '../composable-paxos.ts';
+import { MustStop } from './other-cluster.ts';
+
+/** Eight random hexadecimal digits, or `r7` for a server that has rejoined from instance 7 on. */
+export type StorageId = string;
+export type StorageIds = Readonly<Record<Uid, StorageId>>;
+
+/** Recorded in place of an id: the peer has a state, but has never sent its id. */
+export const UNKNOWN_ID = 'unknown';
+
+/** What one server keeps on disk about storage ids. */
+export interface IdRecord {
+  readonly id: StorageId;
+  /** Whether a state has been saved under `id`. */
+  readonly hasState: boolean;
+  /** Whether a peer may know this state without its id, because one of the two used no ids. */
+  readonly mayBeKnownWithoutId: boolean;
+  readonly peers: StorageIds;
+}
+
+/** What a datagram says about storage ids. `id` is null while the sender has no vote. */
+export interface Claim extends Omit<IdRecord, 'id'> {
+  readonly id: StorageId | null;
+}
+
+/** The place where a server keeps its `IdRecord`. */
+export interface IdStorage {
+  /** Whether the server has ever saved a state on this disk. */
+  readonly hasState: boolean;
+  /** Returns the record saved last, or null if there is none. */
+  load(): IdRecord | null;
+  /** Returns once the record would survive a power cut. Throws otherwise. */
+  save(record: IdRecord): void;
+}
+
+/** What the check needs to know of a replica. */
+export interface Voter {
+  readonly uid: Uid;
+  readonly uids: readonly Uid[];
+  readonly quorum: number;
+  readonly votes: boolean;
+  readonly votesFrom: number | null;
+}
+
+/** The reason to drop a message: server `uid` has run under two ids. */
+export interface Conflict {
+  readonly uid: Uid;
+  readonly why: string;
+}
+
+/** Stops a server whose peer knows it by another storage id. */
+export class WrongStorageError extends MustStop {
+  readonly peer: Uid;
+
+  constructor(peer: Uid) {
+    super(`it has voted, as ${peer} knows, but not with the state that it has now`);
+    this.peer = peer;
+  }
+}
+
+export class StorageIdCheck {
+  readonly #voter: Voter;
+  readonly #storage: IdStorage;
+  #record: IdRecord;
+  #savedRecord: IdRecord | null;
+  /** The latest claim of this server, and what it was made from. */
+  #cached: { claim: Claim; record: IdRecord; voters: readonly Uid[] } | null = null;
+  /** The latest claim of each peer that has passed. Claims rarely change. */
+  readonly #passed = new Map<Uid, Claim>();
+  /** The peers that refuse this server while it refuses them. */
+  readonly #opponents = new Set<Uid>();
+
+  /** Loads the record, and writes nothing. `random` returns a number from 0 up to 1. */
+  constructor(voter: Voter, storage: IdStorage, random: () => number) {
+    this.#voter = voter;
+    this.#storage = storage;
+    const { hasState } = storage;
+    const stored = storage.load();
+    // A record must not outlive its state: the new state has promised nothing.
+    const isStale = stored?.hasState === true && !hasState;
+    this.#savedRecord = isStale ? null : stored;
+    this.#record = this.#savedRecord ?? {
+      id: randomId(random),
+      hasState,
+      mayBeKnownWithoutId: hasState,
+      peers: {},
+    };
+  }
+
+  /** Returns the claim for an outgoing datagram: the same object until something changes. */
+  claim(): Claim {
+    if (!this.#record.hasState && this.#storage.hasState) this.#update({ hasState: true });
+    this.#save();
+    const record = this.#record;
+    const voters = this.#voter.uids;
+    const id = this.#ownId;
+    const cached = this.#cached;
+    if (cached?.record === record && cached.voters === voters && cached.claim.id === id) {
+      return cached.claim;
+    }
+    const peers = Object.entries(record.peers).filter(([uid]) => voters.includes(uid));
+    const claim = { ...record, id, peers: Object.fromEntries(peers) };
+    this.#cached = { claim, record, voters };
+    return claim;
+  }
+
+  /** Returns a claim that tells `peer` the id recorded for it; null if there is none. */
+  claimAbout(peer: Uid): Claim | null {
+    const recorded = this.#record.peers[peer];
+    return recorded === undefined ? null : { ...this.claim(), peers: { [peer]: recorded } };
+  }
+
+  /**
+   * Applies all four rules to a message. Returns null if the replica may count it. If the conflict
+   * is about the sender, the caller sends it `claimAbout(from)`. Throws a `WrongStorageError`.
+   *
+   * A `sync_request` is no vote, so it does not bind a server that has no state yet: a server that
+   * was started once and never used may start again from another directory.
+   */
+  admit(from: Uid, claim: Claim, messageType: string): Conflict | null {
+    if (this.#passed.get(from) === claim) return null;
+    const conflict = this.verify(from, claim) ?? this.#conflictAboutOthers(claim);
+    if (conflict !== null) return conflict;
+
+    const isBinding = claim.hasState || messageType !== 'sync_request';
+    if (claim.id !== null && isBinding) this.#learn(from, claim.id);
+    for (const [uid, id] of Object.entries(claim.peers)) {
+      // Only a server itself can show that it is the one that was recorded without an id.
+      const isHearsay = id === UNKNOWN_ID || this.#record.peers[uid] === UNKNOWN_ID;
+      if (uid !== this.#voter.uid && !isHearsay) this.#learn(uid, id);
+    }
+    this.#save();
+    // A server without a vote skips rule 2, and must apply it once it votes.
+    if (isBinding && this.#voter.votes) this.#passed.set(from, claim);
+    return null;
+  }
+
+  /** Applies rules 1 and 2 to a claim, and records nothing. Throws a `WrongStorageError`. */
+  verify(from: Uid, claim: Claim): Conflict | null {
+    const { uid, quorum } = this.#voter;
+    const own = { ...this.#record, id: this.#ownId, hasState: this.#storage.hasState };
+    const isRefused = !matches(own, claim.peers[uid]);
+    if (matches(claim, this.#record.peers[from])) {
+      if (isRefused) throw new WrongStorageError(from);
+      this.#opponents.delete(from);
+      return null;
+    }
+    // Two servers that refuse each other come from different clusters with the same names. One
+    // stray server must not stop the others, so it takes a quorum to stop a server in this case.
+    if (isRefused) this.#opponents.add(from);
+    if (this.#opponents.size >= quorum) throw new WrongStorageError(from);
+    return { uid: from, why: 'it has voted before with another state than it has now' };
+  }
+
+  /** Records what a message without a claim shows about its sender. */
+  admitWithoutClaim(from: Uid, hasState: boolean): void {
+    this.allowForUnknownId();
+    if (hasState && this.#record.peers[from] === undefined) this.#setPeer(from, UNKNOWN_ID);
+    this.#save();
+  }
+
+  /** Lets this server's state pass at peers that have recorded it without an id. */
+  allowForUnknownId(): void {
+    if (!this.#record.mayBeKnownWithoutId) this.#update({ mayBeKnownWithoutId: true });
+  }
+
+  /** Adds peers that an earlier release has recorded as having a state. */
+  addPeersWithoutId(uids: readonly Uid[]): void {
+    for (const uid of uids) {
+      this.allowForUnknownId();
+      if (this.#record.peers[uid] === undefined) this.#setPeer(uid, UNKNOWN_ID);
+    }
+  }
+
+  get #ownId(): StorageId | null {
+    const { votes, votesFrom } = this.#voter;
+    if (!votes) return null;
+    return votesFrom === 1 ? this.#record.id : `r${votesFrom}`;
+  }
+
+  #conflictAboutOthers({ peers }: Claim): Conflict | null {
+    for (const [uid, theirs] of Object.entries(peers)) {
+      const ours = this.#record.peers[uid] ?? theirs;
+      if (ours === theirs || ours === UNKNOWN_ID || theirs === UNKNOWN_ID) continue;
+      if (generationOf(ours) !== generationOf(theirs)) continue;
+      return { uid, why: `it has counted the votes of another state of ${uid} than I have` };
+    }
+    return null;
+  }
+
+  #learn(uid: Uid, id: StorageId): void {
+    const recorded = this.#record.peers[uid] ?? UNKNOWN_ID;
+    if (recorded === UNKNOWN_ID || generationOf(id) > generationOf(recorded))
+      this.#setPeer(uid, id);
+  }
+
+  #setPeer(uid: Uid, id: StorageId): void {
+    this.#update({ peers: { ...this.#record.peers, [uid]: id } });
+  }
+
+  #update(change: Partial<IdRecord>): void {
+    this.#record = { ...this.#record, ...change };
+    this.#passed.clear();
+  }
+
+  #save(): void {
+    if (this.#savedRecord === this.#record) return;
+    this.#storage.save(this.#record);
+    this.#savedRecord = this.#record;
+  }
+}
+
+/** Tests whether a server that makes this claim is the one for which `recorded` was recorded. */
+function matches(claim: Claim, recorded: StorageId | undefined): boolean {
+  const { id } = claim;
+  if (id === null || recorded === undefined || recorded === id) return true;
+  if (generationOf(id) > generationOf(recorded)) return true;
+  return recorded === UNKNOWN_ID && claim.hasState && claim.mayBeKnownWithoutId;
+}
+
+/** Returns the first instance in which the state with this id may vote. */
+function generationOf(id: StorageId): number {
+  return id.startsWith('r') ? Number(id.slice(1)) : 1;
+}
+
+function randomId(random: () => number): StorageId {
+  const number = Math.floor(random() * 2 ** 32);
+  return number.toString(16).padStart(8, '0');
+}

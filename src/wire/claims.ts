@@ -1,0 +1,62 @@
+/**
+ * Encodes the storage id claim of a datagram (`trouble/storage-ids.ts`) as white space.
+ *
+ * A field in the JSON would be easier to read, but earlier releases reject messages with unknown
+ * fields. Every JSON parser skips white space after the closing brace, so a server that knows
+ * nothing of storage ids needs no code to ignore them.
+ *
+ * The claim is first written as text, such as `1a2b3c4d,w,B=5e6f7a8b,C=r7`: the sender's id, a `w`
+ * if it may be known without that id, and the ids of its peers. Each character then becomes six
+ * bits, with a space for 0 and a tab for 1. One more bit follows: a space if the sender has a
+ * state.
+ */
+import { type Claim, UNKNOWN_ID } from '../trouble/storage-ids.ts';
+
+const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789,=';
+const BITS = 6;
+const SPACE = 0x20;
+const TAB = 0x09;
+const NEWLINE = 0x0a;
+
+/** The pattern of an id that a server can have. */
+export const STORAGE_ID = '(?:[0-9a-f]{8}|r[1-9][0-9]{0,15})';
+const PEER = `[A-Z][0-9]{0,4}=(?:${STORAGE_ID}|${UNKNOWN_ID})`;
+const CLAIM = new RegExp(`^(${STORAGE_ID}?),(w?)((?:,${PEER}){0,9})$`);
+
+/** Returns the white space that stands for a claim. */
+export function encodeClaim({ id, hasState, mayBeKnownWithoutId, peers }: Claim): string {
+  const entries = Object.entries(peers).map(([uid, peerId]) => `${uid}=${peerId}`);
+  const text = [id ?? '', mayBeKnownWithoutId ? 'w' : '', ...entries].join(',');
+  const codes = Array.from(text, (character) => ALPHABET.indexOf(character));
+  const bits = codes.map((code) => code.toString(2).padStart(BITS, '0')).join('');
+  return bits.replaceAll('0', ' ').replaceAll('1', '\t') + (hasState ? ' ' : '\t');
+}
+
+/** Returns the spaces and tabs at the end of a datagram, before its final newlines. */
+export function claimBytesOf(datagram: Uint8Array): Uint8Array {
+  let end = datagram.length;
+  while (datagram[end - 1] === NEWLINE) end -= 1;
+  let start = end;
+  while (datagram[start - 1] === SPACE || datagram[start - 1] === TAB) start -= 1;
+  return datagram.subarray(start, end);
+}
+
+/** Parses the result of `claimBytesOf`. Returns null if it is only ordinary white space. */
+export function decodeClaim(bytes: Uint8Array): Claim | null {
+  if (bytes.length % BITS !== 1) return null;
+  let text = '';
+  for (let start = 0; start + BITS < bytes.length; start += BITS) {
+    const bits = bytes.subarray(start, start + BITS);
+    text += ALPHABET[bits.reduce((code, byte) => 2 * code + Number(byte === TAB), 0)];
+  }
+  const match = CLAIM.exec(text);
+  if (match === null) return null;
+  const [, id = '', flag, list = ''] = match;
+  const entries = list.split(',').slice(1);
+  return {
+    id: id === '' ? null : id,
+    hasState: bytes.at(-1) === SPACE,
+    mayBeKnownWithoutId: flag === 'w',
+    peers: Object.fromEntries(entries.map((entry) => entry.split('='))),
+  };
+}
