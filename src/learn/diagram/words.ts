@@ -311,6 +311,8 @@ function sayRejoin({ what, votesFrom, answers, quorum }: EventOf<'rejoin'>): Phr
       return plain(`will vote from #${votesFrom} on`);
     case 'voting':
       return strong('has a VOTE again');
+    case 'stuck':
+      return trouble('cannot rejoin: too many have lost their state');
   }
 }
 
