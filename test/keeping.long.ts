@@ -178,20 +178,6 @@ test('if two of three disks are lost, the third one becomes a new cluster', asyn
   assertPrints(set, /chosen/);
 });
 
-test('a server that starts from another directory learns that it has voted before', async (t) => {
-  const cluster = await startCluster(t);
-  assertPrints(await client(cluster, 'A', 'hello', '--wait'), /^chosen/);
-  await cluster.waitFor('all to have it', () => cluster.agreesOn('hello'));
-  const b = cluster.server('B');
-  await b.interrupt();
-  const elsewhere = ['--state-dir', join(cluster.directory, 'elsewhere')];
-  const says =
-    /^error: server B has voted, as [AC] knows, and it has no state in .*elsewhere: start it/;
-  assertRefused(await run('server.ts', ...b.commandLine(...elsewhere)), says);
-  await b.start();
-  assertPrints(await client(cluster, 'B', 'again', '--wait'), /^chosen in instance 2,/);
-});
-
 test('clients are answered while the shared key changes, server by server', async (t) => {
   const cluster = await prepareCluster(t);
   const keyFile = (name: string) => {

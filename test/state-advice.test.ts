@@ -1,7 +1,7 @@
 /** A server that cannot start names harmless causes before it suggests giving up its state. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { leaderlessReplica } from '../src/beyond/leaderless/replicas.ts';
@@ -11,6 +11,7 @@ import { databaseReplica } from '../src/beyond/store/replicas.ts';
 import { silentWorld } from '../src/beyond/store/rescue.ts';
 import type { Uid } from '../src/composable-paxos.ts';
 import { PlainReplica } from '../src/learn/simulation/replicas.ts';
+import { adviceOf } from '../src/shell/failure.ts';
 import { JsonStateFile } from '../src/shell/json-state-file.ts';
 import { whyNoStart, whyNowhere } from '../src/shell/state-advice.ts';
 import { lostState } from '../src/state.ts';
@@ -20,8 +21,12 @@ const UIDS = ['A', 'B', 'C'];
 /** This advice costs votes if it is followed without need. */
 const HARMFUL = /--rejoin|away|remove|take its place|new name/;
 
-/** Starts a server with these flags. Returns why it ends unchanged; empty: it could go on. */
+/** Starts a server with these flags. Returns the error message; empty if it could go on. */
 function start(directory: string, flags: readonly string[], uids: readonly Uid[] = UIDS): string {
+  return failureOf(directory, flags, uids)?.message ?? '';
+}
+
+function failureOf(directory: string, flags: readonly string[], uids: readonly Uid[] = UIDS) {
   const clusterFile = join(directory, 'cluster.json');
   const places = uids.map((uid, index) => [uid, `127.0.0.1:${index + 1}`]);
   writeFileSync(clusterFile, JSON.stringify(Object.fromEntries(places)));
@@ -32,9 +37,9 @@ function start(directory: string, flags: readonly string[], uids: readonly Uid[]
   const replica = new Replica('A', uids, { ...silentWorld(null), storage: file });
   try {
     replica.start();
-    return '';
+    return null;
   } catch (error) {
-    return whyNoStart(error, file, options).message;
+    return whyNoStart(error, file, options);
   }
 }
 
@@ -74,7 +79,7 @@ suite('A server that cannot start from its state', () => {
     ['no --leaderless', save, ['--leaderless'], /: start it without, /, []],
     ['its own file', (at) => save(at, { uid: 'B' }), [], /belongs to server "B": start that one/],
     ['its own old file', (at) => write(at, { ...state, uid: 'B' }), [], /"B": start that one/],
-    ['its cluster file', (at) => save(at, { members: ['A'] }), [], /with the cluster file of that/],
+    ['its cluster file', (at) => save(at, { members: ['A'] }), [], /of cluster A, not A B C$/],
     ['its version', (at) => write(at, { ...state, version: 9 }), [], /: start that version again$/],
     [
       'the file behind a link',
@@ -128,23 +133,58 @@ suite('A server that cannot start from its state', () => {
     assert.match(why(left, 'C'), /^server C was removed .* new name: server\.ts C3 with --join/);
   });
 
-  function without(t: TestContext, flags: readonly string[], uids = UIDS): string {
+  /** Returns the advice for server A after the states of the servers in `lost` were removed. */
+  function adviceWithout(t: TestContext, flags: string[], uids = UIDS, lost = ['A']): string {
     const directory = temporaryDirectory(t);
-    writeFileSync(join(directory, 'A.mark'), '');
-    return start(directory, flags, uids);
+    for (const uid of lost) writeFileSync(join(directory, `${uid}.mark`), '');
+    return adviceOf(failureOf(directory, flags, uids)).join('\n');
   }
 
-  test('learns how to go on without it, after the harmless causes, if that is possible', (t) => {
-    const first = 'if it was moved, move it back, but no older copy; if not,';
-    const book = 'see src/beyond/store/keeping-a-cluster.adoc';
-    const cases: readonly [string, string[], string[]?][] = [
-      ['start it with --rejoin', []],
-      [`let another server take its place: ${book}`, ['--members']],
-      [book, ['--leaderless']],
-      [book, [], ['A', 'B']],
+  test('is told how to keep the data without its state, in a way that can succeed', (t) => {
+    const cases: readonly [RegExp, string[], string[]?, string[]?][] = [
+      [/let A rejoin them:\n {4}.* --rejoin$/m, []],
+      [
+        /--remove A.*\n.* A2 .*--join B=127.0.0.1:2 --listen 127.0.0.1:1\n.*--add A2/,
+        ['--members'],
+      ],
+      [/"Take the keys elsewhere"/, ['--leaderless']],
+      [/"When a quorum is lost for good"/, [], ['A', 'B']],
+      [/"When a quorum is lost for good"/, [], UIDS, ['A', 'B']],
     ];
-    for (const [advice, flags, uids] of cases) {
-      assert.ok(without(t, flags, uids).endsWith(`promised; ${first} ${advice}`), advice);
+    for (const [index, [expected, flags, uids, lost]] of cases.entries()) {
+      const advice = adviceWithout(t, flags, uids, lost);
+      assert.match(advice, /^To keep the data, move the file back.*\nTo start over/s);
+      assert.match(advice, expected);
+      assert.equal(advice.includes('--rejoin'), index === 0);
     }
+  });
+
+  test('is never told to remove a directory that holds other files', (t) => {
+    const directory = temporaryDirectory(t);
+    mkdirSync(join(directory, 'photos'));
+    for (const name of ['A.mark', 'B.json', 'Budget.json'])
+      writeFileSync(join(directory, name), '');
+    const commands = adviceOf(failureOf(directory, [])).filter((line) => line.includes(' rm '));
+    assert.equal(commands.length, 1);
+    assert.match(commands.join(), /^ {4}rm [^-].*A\.mark\S* .*B\.json\S*$/);
+  });
+
+  test('gets no advice to remove a state of a newer version', (t) => {
+    for (const saved of [
+      { ...state, version: 9 },
+      { ...state, aNewField: 1 },
+    ]) {
+      const directory = temporaryDirectory(t);
+      save(directory, saved);
+      const failure = failureOf(directory, []);
+      assert.match(failure?.message ?? '', /newer version/);
+      assert.deepEqual(adviceOf(failure), []);
+    }
+  });
+
+  test('names the JSON file if the journal that it would keep does not exist yet', (t) => {
+    const directory = temporaryDirectory(t);
+    save(directory);
+    assert.match(start(directory, ['--store']), /^its state file .*A\.json cannot be used/);
   });
 });

@@ -13,6 +13,16 @@ export class Failure extends Error {
   readonly exitCode: number = 1;
 }
 
+/** A failure with lines of advice, which are printed below its message. */
+export class FailureWithAdvice extends Failure {
+  readonly advice: readonly string[];
+
+  constructor(message: string, advice: readonly string[]) {
+    super(message);
+    this.advice = advice;
+  }
+}
+
 /** The program was called in a way that cannot be meant. */
 export class UsageError extends Failure {
   override readonly exitCode = 2;
@@ -31,8 +41,14 @@ export function codeOf(error: unknown): string | null {
   return error instanceof Error ? ((error as NodeJS.ErrnoException).code ?? null) : null;
 }
 
-/** Says on stderr what went wrong, in one line, and returns the exit code that goes with it. */
+/** Prints an error on stderr, in one line and with any advice below, and returns the exit code. */
 export function complain(error: unknown): number {
   console.error(`error: ${printable(describe(error))}`);
+  for (const line of adviceOf(error)) console.error(printable(line));
   return error instanceof Failure ? error.exitCode : 1;
+}
+
+/** Returns the advice that comes with an error, if any. */
+export function adviceOf(error: unknown): readonly string[] {
+  return error instanceof FailureWithAdvice ? error.advice : [];
 }

@@ -80,7 +80,7 @@ export class JsonStateFile implements StateFile {
 
   /** Returns once the state would survive a power cut. Throws a `Failure` otherwise. */
   save(state: ServerState): void {
-    const bytes = Buffer.from(`${JSON.stringify({ checksum: checksumOf(state), ...state })}\n`);
+    const bytes = withChecksum(state);
     attempt(this.path, 'written', () => {
       this.#directory.replace(this.path, bytes);
       this.#directory.mark();
@@ -129,6 +129,11 @@ export function storedIn(bytes: Uint8Array): { state: object; isIntact: boolean 
   // Files from before there were checksums have none; the next save adds it.
   if (checksum === undefined || isIntact) return { state, isIntact };
   throw new Error('its checksum is wrong: what it holds is not what was saved');
+}
+
+/** Encodes an object as one line of JSON that begins with its checksum. `storedIn` reads it. */
+export function withChecksum(state: object): Buffer {
+  return Buffer.from(`${JSON.stringify({ checksum: checksumOf(state), ...state })}\n`);
 }
 
 /** The JSON text of what was read is that of what was written, its white space aside. */

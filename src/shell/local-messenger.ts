@@ -14,17 +14,15 @@ import {
   encodeDatagram,
   isClientMessage,
   isPeerMessage,
-  showsState,
   UNKNOWN_TYPE,
 } from '../wire/datagrams.ts';
 import { firstForm } from '../wire/first-answers.ts';
 import type { KnownServers } from '../wire/shapes.ts';
 import { type Address, addressOf, type Cluster, formatAddress } from './cluster.ts';
-import { isKnock } from './knock.ts';
 import { type Arrival, type Carrier, type Ears, LocalPost, type Lose } from './local-post.ts';
 import type { Parts } from './parts.ts';
+import type { PeerCheck } from './storage-id-exchange.ts';
 import type { Turns } from './turns.ts';
-import type { Witness } from './witness.ts';
 
 /** How badly the datagrams to the peers fare, on purpose. */
 export interface NetworkFaults {
@@ -51,6 +49,8 @@ const NOT_UNDERSTOOD = 'this server does not understand the question';
 const MAX_EARLY = 256;
 const MOST_SENDERS_OF_PARTS = 32;
 const OPENING_BRACE = 0x7b;
+/** Version 1.2 sends this single byte to find out whether a port is open. It needs no answer. */
+const PORT_PROBE = 6;
 
 export class LocalMessenger implements Messenger {
   protected readonly uid: Uid;
@@ -58,9 +58,9 @@ export class LocalMessenger implements Messenger {
   protected readonly turns: Turns;
   protected post!: Carrier; // from `open` on
   protected receiver: Receiver | null = null;
-  protected witness: Witness | null = null;
+  #peerCheck: PeerCheck | null = null;
   readonly #faults: NetworkFaults;
-  /** What arrived while the witness was asked. */
+  /** The messages that arrived before the server started. */
   #early: Arrival[] = [];
   /** What the receiver calls its cluster: a text that is put together, for every datagram. */
   #cluster: string | null = null;
@@ -108,17 +108,14 @@ export class LocalMessenger implements Messenger {
     }
   }
 
-  /**
-   * From now on it tells other servers whether they have had a state, and notes who has. If this
-   * server is new, it asks `others` the same about itself. Returns one that says yes, or null.
-   */
-  async callWitness(witness: Witness, others: readonly Uid[]): Promise<Uid | null> {
-    this.witness = witness;
-    if (!witness.isNew) return null;
-    return witness.ask(others, (to, datagram) => this.post.send(to, datagram), {
-      addressOf: (uid) => this.post.addressOf(uid),
-      isSought: (uid) => this.isSought(uid),
-    });
+  /** Applies this check to all datagrams between servers from now on. */
+  checkPeersWith(check: PeerCheck): void {
+    this.#peerCheck = check;
+  }
+
+  /** Sends bytes to a peer as they are, without a trace event. */
+  sendDatagram(to: Uid, datagram: Uint8Array): void {
+    if (!this.#isClosed) this.post.send(to, datagram);
   }
 
   send(to: readonly Uid[], message: PeerMessage): void {
@@ -126,7 +123,7 @@ export class LocalMessenger implements Messenger {
     this.moves();
     this.#seq += 1;
     const seq = this.#seq;
-    const bytes = encodeDatagram(seq, message, this.#cluster, this.witness?.hasState);
+    const bytes = encodeDatagram(seq, message, this.#cluster, this.#peerCheck?.suffix());
     this.turns.trace({ event: 'send', to, seq, message });
 
     const dropped = to.filter(() => Math.random() < this.#faults.drop);
@@ -161,11 +158,6 @@ export class LocalMessenger implements Messenger {
 
   /** Something is about to be sent or read: the servers may be elsewhere by now. */
   protected moves(): void {}
-
-  /** Whether it is being found out where this server is. */
-  protected isSought(_uid: Uid): boolean {
-    return false;
-  }
 
   /** This server has said that; null: a client has, and only a server may. */
   protected heard(_peer: Uid | null, _body: Uint8Array): void {}
@@ -224,8 +216,8 @@ export class LocalMessenger implements Messenger {
   }
 
   #receive(bytes: Uint8Array, source: Address): void {
-    if (this.receiver === null && this.witness === null) return;
-    if (isKnock(bytes)) return;
+    if (this.receiver === null && this.#peerCheck === null) return;
+    if (bytes.length === 1 && bytes[0] === PORT_PROBE) return;
     this.moves();
     // A forger can leave the port out, and the system refuses to send anything there.
     if (source.port === 0) {
@@ -234,11 +226,9 @@ export class LocalMessenger implements Messenger {
     const arrival = this.post.open(bytes, source);
     if (arrival === null) return;
     if ('rejected' in arrival) return this.#reject(arrival.source, arrival.rejected);
-    const { peer, client } = arrival;
-    const asked = peer === null ? null : this.witness?.take(peer, arrival.body);
-    if (asked?.answer) this.post.answer(client, asked.answer);
-    if (asked) return;
-    if (arrival.body[0] === OPENING_BRACE) this.#take(arrival);
+    const { peer, body } = arrival;
+    if (peer !== null && this.#peerCheck?.receiveControl(peer, body)) return;
+    if (body[0] === OPENING_BRACE) this.#take(arrival);
     else void this.#joinParts(arrival);
   }
 
@@ -271,8 +261,9 @@ export class LocalMessenger implements Messenger {
       return this.#reject(peer, `servers do not say ${message.type} to each other`);
     }
     this.heard(peer, body);
+    const conflict = this.#peerCheck?.admit(peer, body, message) ?? null;
+    if (conflict !== null) return this.#reject(peer, conflict);
     this.turns.trace({ event: 'receive', from: peer, seq, message });
-    if (showsState(body, message)) this.witness?.see(peer);
     receiver.receive(peer, message);
   }
 

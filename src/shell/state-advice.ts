@@ -3,22 +3,28 @@
  * promises with it, and a value that was chosen may follow. So the harmless causes come first: a
  * flag that is missing, the file of another server, another version.
  */
-import { lstatSync } from 'node:fs';
+import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isOfLeaderless } from '../beyond/leaderless/instances.ts';
-import type { ServerOptions } from '../beyond/shell/server-options.ts';
 import { newNameFor } from '../beyond/store/new-name.ts';
-import { quorumOf, type Uid } from '../composable-paxos.ts';
+import type { Uid } from '../composable-paxos.ts';
 import { type ServerState, STATE_IS_MISSING } from '../state.ts';
-import { MustStop } from '../trouble/other-cluster.ts';
+import { MustStop, OtherClusterError } from '../trouble/other-cluster.ts';
+import { WrongStorageError } from '../trouble/storage-ids.ts';
 import { isRecord, UID } from '../wire/shapes.ts';
 import { NEWER } from '../wire/version.ts';
-import { BOOK, describe, Failure } from './failure.ts';
+import { originOf } from './cluster.ts';
+import { BOOK, describe, Failure, FailureWithAdvice } from './failure.ts';
 import type { PlainOptions } from './plain-options.ts';
-import type { StateFile } from './state-directory.ts';
+import {
+  type AdviceOptions as Options,
+  replaceLostState,
+  rescue,
+  startOver,
+  useAnotherDirectory,
+} from './recovery-advice.ts';
+import { contentOf, type StateFile } from './state-directory.ts';
 import { stateOnDisk } from './state-on-disk.ts';
-
-type Options = PlainOptions & Partial<ServerOptions>;
 
 /** That a server finds no state, after which it may say what to do if there is none elsewhere. */
 export function noStateIn({ stateDirectory }: Pick<PlainOptions, 'stateDirectory'>): string {
@@ -26,34 +32,100 @@ export function noStateIn({ stateDirectory }: Pick<PlainOptions, 'stateDirectory
   return `it has no state in ${resolve(stateDirectory)}: ${first}`;
 }
 
-/** Why the server does not start, and what to do, in one sentence. */
+/** Explains why the server cannot start from its state file, and what to do. */
 export function whyNoStart(error: unknown, file: StateFile, options: Options): Failure {
   if (error instanceof Failure) return error;
-  const harmless = harmlessCause(file, options);
-  const why = harmless ?? describe(error);
-  const isAll = harmless !== null || error instanceof MustStop;
-  const advice = isAll ? '' : `; ${file.isIntact ? INTACT : adviceWithout(why, options)}`;
-  return new Failure(`its state file ${file.path} cannot be used: ${why}${advice}`);
+  const path = existingPath(file, options);
+  const failure = (why: string, ...advice: string[][]) =>
+    new FailureWithAdvice(`its state file ${path} cannot be used: ${why}`, advice.flat());
+  const why = describe(error);
+  if (why.includes(NEWER)) return failure(why);
+
+  const state = intactState(file, options);
+  if (state !== null && state['uid'] !== options.uid) return failure(whoseFile(state, options));
+  const newCluster = [...useAnotherDirectory(options), ...startOver(options)];
+  const missingFlag = state === null ? null : whichFlagIsMissing(state, options);
+  if (missingFlag !== null) return failure(missingFlag, newCluster);
+  if (error instanceof OtherClusterError) {
+    const origin = originOf(options.cluster);
+    const keep = `To keep the data, list exactly the servers ${error.members} in ${origin} again.`;
+    return failure(why, [keep], newCluster);
+  }
+  if (error instanceof MustStop) return failure(why, newCluster);
+  if (file.isIntact) return failure(`${why}; it is what was saved, so ${NEWER}`);
+  if (isElsewhere(options)) {
+    return failure(`${why}; put the file itself there, or name its directory with --state-dir`);
+  }
+  const keep =
+    why === STATE_IS_MISSING
+      ? 'To keep the data, move the file back, but never an older copy of it.'
+      : 'To keep the data, undo any edit that you have made to the file.';
+  return failure(why, [keep], replaceLostState(options), startOver(options));
 }
 
-const INTACT = `it is what was saved, so ${NEWER}`;
+/** Explains why the server cannot start from its file of storage ids, and what to do. */
+export function whyNoStorageIds(error: unknown, path: string, options: Options): Failure {
+  if (error instanceof Failure) return error;
+  const why = `its file of storage ids ${path} cannot be used: ${describe(error)}`;
+  if (why.includes(NEWER)) return new Failure(why);
+  const keep = 'To keep the data, undo any edit that you have made to the file.';
+  return new FailureWithAdvice(why, [keep, ...replaceLostState(options), ...startOver(options)]);
+}
 
-/** What was saved is there, and only this start is wrong; null: not as far as can be told. */
-function harmlessCause({ isIntact }: StateFile, options: Options): string | null {
-  const { uid, stateDirectory, hasMembers, isLeaderless } = options;
-  const state = readable(stateDirectory, uid);
-  const isWrong = !isIntact && isRecord(state) && 'checksum' in state;
-  if (!isRecord(state) || isWrong) return null;
-  if (state['uid'] !== uid) {
-    const owner = String(state['uid']).slice(0, 20);
-    const isItsOwn = UID.test(owner) && readable(stateDirectory, owner) === null;
-    const start = isItsOwn ? `start that one, and give the file its name back` : 'start that one';
-    return `it belongs to server ${JSON.stringify(owner)}: ${start}, or choose another --state-dir`;
+/** Returns the advice for a server that stops while it runs because of its state. */
+export function adviceAfterStop(error: MustStop, options: Options): string[] {
+  if (error instanceof WrongStorageError) return adviceForWrongStorage(error.peer, options);
+  return [`To keep the data, find out which state is wrong: see ${BOOK}.`, ...startOver(options)];
+}
+
+/** Returns the advice for servers that wait to rejoin, when too few others can take them back. */
+export function adviceForStuckRejoin(options: Options): string[] {
+  return [...rescue(), ...startOver(options)];
+}
+
+/** Returns the advice for two servers that have counted different states of server `uid`. */
+export function adviceForDisagreement(peer: Uid, uid: Uid, options: Options): string[] {
+  return [
+    `${options.uid} and ${peer} ignore each other: ${uid} has voted with two different states.`,
+    `To keep the data of one of them, see "Two states under one name" in ${BOOK}.`,
+    ...startOver(options),
+  ];
+}
+
+/** Returns the path of the state file that exists. A journal may not have replaced it yet. */
+function existingPath({ path }: StateFile, { stateDirectory, uid }: Options): string {
+  const jsonPath = join(stateDirectory, `${uid}.json`);
+  const hasOnlyJson = !fs.existsSync(path) && fs.existsSync(jsonPath) && !isSignpost(jsonPath);
+  return hasOnlyJson ? jsonPath : path;
+}
+
+/** Tests whether a JSON file only points to a journal. */
+function isSignpost(path: string): boolean {
+  try {
+    return 'see' in JSON.parse(String(contentOf(path, fs)));
+  } catch {
+    return false;
   }
-  if (isOfLeaderless(state) && !isLeaderless) {
+}
+
+/** Returns the state on disk if it is what was saved, or else null. */
+function intactState({ isIntact }: StateFile, options: Options): Record<string, unknown> | null {
+  const state = readable(options.stateDirectory, options.uid);
+  return isRecord(state) && (isIntact || !('checksum' in state)) ? state : null;
+}
+
+function whoseFile(state: Record<string, unknown>, { stateDirectory }: Options): string {
+  const owner = String(state['uid']).slice(0, 20);
+  const isItsOwn = UID.test(owner) && readable(stateDirectory, owner) === null;
+  const start = isItsOwn ? `start that one, and give the file its name back` : 'start that one';
+  return `it belongs to server ${JSON.stringify(owner)}: ${start}, or choose another --state-dir`;
+}
+
+function whichFlagIsMissing(state: Record<string, unknown>, options: Options): string | null {
+  if (isOfLeaderless(state) && !options.isLeaderless) {
     return 'it is of a server without a leader: start it with --leaderless';
   }
-  if (hasMembers || state['membership'] === undefined) return null;
+  if (options.hasMembers || state['membership'] === undefined) return null;
   return 'the members of its cluster have changed: start it with --members';
 }
 
@@ -66,27 +138,30 @@ function readable(directory: string, uid: Uid): unknown {
   }
 }
 
-/** What to do without a state: it is gone, or is not what was saved. */
-function adviceWithout(why: string, options: Options): string {
-  if (why === STATE_IS_MISSING) {
-    return `if it was moved, move it back, but no older copy; if not, ${whenLost(options)}`;
-  }
-  if (isElsewhere(options))
-    return 'put the file itself there, or name its directory with --state-dir';
-  const away = canRejoin(options) ? 'move it away and ' : '';
-  return `if you have edited it, undo that; if not, ${away}${whenLost(options)}`;
-}
-
 /** Whether a link, say, is where the state should be. */
 function isElsewhere({ stateDirectory, uid }: Options): boolean {
   const paths = ['journal', 'json'].map((end) => join(stateDirectory, `${uid}.${end}`));
-  return paths.some((path) => lstatSync(path, { throwIfNoEntry: false })?.isFile() === false);
+  return paths.some((path) => fs.lstatSync(path, { throwIfNoEntry: false })?.isFile() === false);
 }
 
-/** Why a server does not start with a new state: `witness` has counted votes of it. */
-export function whyNotNew(witness: Uid, options: Options): Failure {
-  const why = `server ${options.uid} has voted, as ${witness} knows, and ${noStateIn(options)}`;
-  return new Failure(`${why}; if its state is lost, ${whenLost(options)}`);
+/** Explains why a server does not start with an empty disk: `peer` has counted its votes. */
+export function whyNotNew(peer: Uid, options: Options): Failure {
+  const where = resolve(options.stateDirectory);
+  const why = `server ${options.uid} has voted, as ${peer} knows, and it has no state in ${where}`;
+  return new FailureWithAdvice(why, adviceForWrongStorage(peer, options));
+}
+
+function adviceForWrongStorage(peer: Uid, options: Options): string[] {
+  const { uid, stateDirectory } = options;
+  const hasState = readable(stateDirectory, uid) !== null;
+  const stale = `If ${peer} is left over from an earlier cluster, stop it and restart ${uid}.`;
+  return [
+    `To keep the data, start ${uid} with the state that it had before: from the same working`,
+    `directory, or with a --state-dir that has all of its files (${uid}.*).`,
+    ...replaceLostState(options, peer),
+    ...(hasState ? [stale] : []),
+    ...startOver(options),
+  ];
 }
 
 /** Why nobody can tell where a server is to listen that the cluster file does not name. */
@@ -104,14 +179,4 @@ export function whyNowhere(state: ServerState | null, options: Options): Failure
   const name = newNameFor(uid, membership.used);
   const advice = `it can come back under a new name: server.ts ${name} with --join and --listen`;
   return new Failure(`server ${uid} was removed from its cluster; ${advice}`);
-}
-
-function whenLost(options: Options): string {
-  if (canRejoin(options)) return 'start it with --rejoin';
-  return options.hasMembers ? `let another server take its place: see ${BOOK}` : `see ${BOOK}`;
-}
-
-/** It asks a quorum of the others, and not every kind of server can. */
-function canRejoin({ cluster, hasMembers, isLeaderless }: Options): boolean {
-  return !hasMembers && !isLeaderless && quorumOf(cluster.size) < cluster.size;
 }

@@ -57,7 +57,7 @@ export interface MessengerOptions {
 const ROOM_BESIDE_VALUE_BYTES = 512;
 const LOOKUP_PATIENCE_MS = 1_000;
 /** A server that has not answered for this long, although it was asked, does not run. */
-const ALL_ARE_HEARD_AFTER_MS = 10_000;
+const ALL_ARE_HEARD_AFTER_MS = 3_000;
 /** The release since which servers know parts and probes. */
 const KNOWS_PARTS = 2;
 
@@ -206,10 +206,6 @@ export class UdpMessenger extends LocalMessenger {
     return (
       (this.receiver as (Receiver & { readonly members?: Roster | null }) | null)?.members ?? null
     );
-  }
-
-  protected override isSought(uid: Uid): boolean {
-    return this.#post.book.isSought(uid);
   }
 
   protected override heard(peer: Uid | null, body: Uint8Array): void {

@@ -3,7 +3,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { PeerMessage } from '../../messages.ts';
 import { Throttle as ThrottleToday } from '../../shell/throttle.ts';
-import { QUESTION, type Say, Witness as WitnessToday } from '../../shell/witness.ts';
+import { QUESTION, type Say, Witness as WitnessToday } from './witness.ts';
 
 /** Cancels a timeout that the program has set. */
 export class Alarm implements Timer {

@@ -6,8 +6,8 @@
  * waits long only for those of which it hears nothing at all. If a machine says that no server runs
  * there, or a name is not found, a few round trips are enough, in case one is just being started.
  */
-import type { Uid } from '../composable-paxos.ts';
-import type { Address } from './cluster.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import type { Address } from '../../shell/cluster.ts';
 import { type Knock, knock } from './knock.ts';
 
 /** How the others are reached. */
@@ -40,6 +40,7 @@ interface Other {
   knock: Knock | null;
 }
 
+/** @deprecated Only the deprecated `Witness` uses it. */
 export class Inquiry {
   readonly #reach: Reach;
   readonly #others: ReadonlyMap<Uid, Other>;

@@ -8,8 +8,8 @@
  * On Windows, Node does not tell of refusals. There a silence on the same machine has to do.
  */
 import { createSocket } from 'node:dgram';
-import { type Address, isLoopback } from './cluster.ts';
-import { familyOf } from './udp-socket.ts';
+import { type Address, isLoopback } from '../../shell/cluster.ts';
+import { familyOf } from '../../shell/udp-socket.ts';
 
 /** `witness.ts` uses the numbers below this one. */
 const KNOCK = Uint8Array.of(6);
@@ -27,7 +27,10 @@ export interface Knock {
   end(): void;
 }
 
-/** Calls `nobody` whenever it turns out that no server runs there. */
+/**
+ * Calls `nobody` whenever it turns out that no server runs there.
+ * @deprecated Only the deprecated `Witness` uses it.
+ */
 export function knock(
   { host, port }: Address,
   nobody: () => void,

@@ -1,24 +1,12 @@
 /**
- * `Witness`: what if a server starts with another disk than before?
- *
- * Started from another directory, it finds no state there. It would vote as if it had promised
- * nothing, and a chosen value could be lost. It cannot know that, but the others can: whatever a
- * server says, it adds whether it has a state by then (`wire/datagrams.ts`). So each server notes
- * on its own disk, next to its marker, which servers have had one: one line for each of them, once.
- * A server without any state asks the others before it starts. If one of them has such a note, it
- * must not start as a new one.
- *
- * In a new cluster the others may not run yet, so it does not wait for ever: see `inquiry.ts`. That
- * is the limit of this: a server that can ask nobody is believed.
- *
- * The question is one byte and the answer two, sealed like all datagrams. Servers of b0a1f58 do not
- * answer, and count as servers that do not run.
+ * The start-up poll of versions 1.1 and 1.2. Each server notes in its marker file which peers have
+ * had a state. A server without a state asks its peers for such a note before it starts.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import type { Uid } from '../composable-paxos.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import type { Joined } from '../../shell/parts.ts';
 import { Inquiry, type Reach } from './inquiry.ts';
-import type { Joined } from './parts.ts';
 
 /** `parts.ts` uses the numbers below these, and a message that is JSON begins with another one. */
 export const QUESTION = 4;
@@ -30,6 +18,7 @@ const NOTE = /^([A-Z][0-9]*) has voted$/gm;
 /** Sends a datagram that may be lost. */
 export type Say = (to: Uid, datagram: Uint8Array) => void;
 
+/** @deprecated Servers check storage ids instead: see `trouble/storage-ids.ts`. */
 export class Witness {
   readonly #directory: string;
   readonly #uid: Uid;

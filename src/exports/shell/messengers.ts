@@ -1,0 +1,43 @@
+/** The messengers, with the methods that version 1.2 had for its start-up poll. */
+import type { Uid } from '../../composable-paxos.ts';
+import { LocalMessenger } from '../../shell/local-messenger.ts';
+import { Post } from '../../shell/post.ts';
+import { showsState } from '../../wire/datagrams.ts';
+import type { Witness } from './witness.ts';
+
+export * from '../../shell/local-messenger.ts';
+export * from '../../shell/udp-messenger.ts';
+
+declare module '../../shell/local-messenger.ts' {
+  interface LocalMessenger {
+    /** @deprecated Servers check storage ids instead: see `checkPeersWith`. */
+    callWitness(witness: Witness, others: readonly Uid[]): Promise<Uid | null>;
+    /** @deprecated Only `callWitness` needs to know whether a name is being looked up. */
+    isSought(uid: Uid): boolean;
+  }
+}
+
+LocalMessenger.prototype.isSought = function (uid) {
+  const post = this['post'];
+  return post instanceof Post && post.book.isSought(uid);
+};
+
+LocalMessenger.prototype.callWitness = async function (witness, others) {
+  this.checkPeersWith({
+    suffix: () => (witness.hasState ? ' ' : ''),
+    receiveControl: (from, datagram) => {
+      const taken = witness.take(from, datagram);
+      if (taken?.answer) this.sendDatagram(from, taken.answer);
+      return taken !== null;
+    },
+    admit: (from, datagram, message) => {
+      if (showsState(datagram, message)) witness.see(from);
+      return null;
+    },
+  });
+  if (!witness.isNew) return null;
+  return witness.ask(others, (to, datagram) => this.sendDatagram(to, datagram), {
+    addressOf: (uid) => this['post'].addressOf(uid),
+    isSought: (uid) => this.isSought(uid),
+  });
+};

@@ -1,0 +1,127 @@
+/**
+ * The two ways out when a server cannot use its state: keep the cluster's data, or start over.
+ * Each function returns lines of text. Indented lines are commands that can be typed as they are.
+ */
+import { existsSync, readdirSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import type { ServerOptions } from '../beyond/shell/server-options.ts';
+import { newNameFor } from '../beyond/store/new-name.ts';
+import { quorumOf, type Uid } from '../composable-paxos.ts';
+import { asCalled, commandLine, shellQuote } from './called.ts';
+import { formatAddress } from './cluster.ts';
+import { BOOK } from './failure.ts';
+import type { PlainOptions } from './plain-options.ts';
+
+export type AdviceOptions = PlainOptions & Partial<ServerOptions>;
+
+const SERVER_FILE = /^([A-Z][0-9]*)\.(?:json|journal|mark|ids)(?:\.tmp)?$/;
+
+/** Explains how to discard all data. */
+export function startOver({ stateDirectory }: AdviceOptions): string[] {
+  const names = fileNamesIn(stateDirectory);
+  const ours = names.filter((name) => SERVER_FILE.test(name));
+  // Never advise removing a directory that holds anything else.
+  const isOursAlone = ours.length === names.length && relative('', stateDirectory) !== '';
+  const remove = isOursAlone ? [`rm -r ${shellQuote(stateDirectory)}`] : rm(stateDirectory, ours);
+  return [
+    'To start over and lose all data, stop all servers, remove the state of each, and start them:',
+    ...indent(...remove, restartCommand([])),
+  ];
+}
+
+/** Explains how to run a new cluster beside the data of the old one. */
+export function useAnotherDirectory({ stateDirectory }: AdviceOptions): string[] {
+  const base = stateDirectory.replace(/(?<=.)[\\/]+$/, '');
+  let number = 2;
+  while (existsSync(`${base}-${number}`)) number += 1;
+  return [
+    'To begin a new cluster and leave the old data alone, start every server with a new directory:',
+    ...indent(restartCommand(['--state-dir', `${base}-${number}`], ['--state-dir'])),
+  ];
+}
+
+/** Explains how the cluster keeps its data without the state of this server. */
+export function replaceLostState(options: AdviceOptions, peer?: Uid): string[] {
+  const { uid, cluster, stateDirectory, hasMembers, isLeaderless } = options;
+  const left = [...cluster.keys()].filter((other) => other !== uid && !isLost(options, other));
+  if (left.length < quorumOf(cluster.size)) {
+    return [`If it is lost, too few other servers have a state to take ${uid} back.`, ...rescue()];
+  }
+  if (isLeaderless) {
+    return [
+      `If it is lost, the others can go on without ${uid}, but nothing can replace it. To move the`,
+      `keys to a new cluster, see "Take the keys elsewhere" in ${BOOK}.`,
+    ];
+  }
+  if (hasMembers) return replaceMember(options, peer ?? left[0] ?? uid);
+  const own = fileNamesIn(stateDirectory).filter((name) => isStateOf(uid, name));
+  return [
+    `If it is lost, start the other servers, and let ${uid} rejoin them:`,
+    ...indent(...rm(stateDirectory, own), restartCommand(['--rejoin'])),
+  ];
+}
+
+/** Points to the last resort when a quorum has lost its state. */
+export function rescue(): string[] {
+  return [
+    `To keep what the remaining states hold, see "When a quorum is lost for good" in ${BOOK}.`,
+  ];
+}
+
+function replaceMember({ uid, cluster, listen }: AdviceOptions, peer: Uid): string[] {
+  const name = newNameFor(uid, cluster.keys());
+  const [own = '', theirs = ''] = [listen ?? cluster.get(uid), cluster.get(peer)].map((address) =>
+    address === undefined ? 'HOST:PORT' : formatAddress(address),
+  );
+  const shared = selectFlags(process.argv.slice(2), ['--cluster', '--key-file']).selected;
+  const client = (...args: string[]) =>
+    asCalled(
+      ['node --import tsx client.ts', ...[peer, ...args, ...shared].map(shellQuote)].join(' '),
+    );
+  const flags = argumentsWithout(['--join', '--listen']).filter((arg) => arg.toUpperCase() !== uid);
+  const join = [name, ...flags, '--join', `${peer}=${theirs}`, '--listen', own];
+  return [
+    `If it is lost, start the other servers, and replace ${uid} by a new member:`,
+    ...indent(client('--remove', uid), commandLine('server.ts', join), client('--add', name)),
+  ];
+}
+
+/** Formats the command that started this server, without `--rejoin` and the `replaced` flags. */
+function restartCommand(added: readonly string[], replaced: readonly string[] = []): string {
+  return commandLine('server.ts', [...argumentsWithout(replaced), ...added]);
+}
+
+function argumentsWithout(flags: readonly string[]): string[] {
+  return selectFlags(process.argv.slice(2), flags).others.filter((arg) => arg !== '--rejoin');
+}
+
+/** Separates the given flags, each with its value, from all other arguments. */
+function selectFlags(args: readonly string[], flags: readonly string[]) {
+  const isSelected = (arg: string, index: number) =>
+    flags.includes(arg.split('=')[0] ?? '') || flags.includes(args[index - 1] ?? '');
+  const others = args.filter((arg, index) => !isSelected(arg, index));
+  return { selected: args.filter(isSelected), others };
+}
+
+/** Tests whether the state directory shows that server `uid` had a state and has lost it. */
+function isLost({ stateDirectory, hasJournal }: AdviceOptions, uid: Uid): boolean {
+  const has = (extension: string) => existsSync(join(stateDirectory, `${uid}.${extension}`));
+  return has('mark') && !has(hasJournal ? 'journal' : 'json');
+}
+
+function isStateOf(uid: Uid, name: string): boolean {
+  return name === `${uid}.json` || name === `${uid}.journal`;
+}
+
+function fileNamesIn(directory: string): string[] {
+  return existsSync(directory) ? readdirSync(directory).sort() : [];
+}
+
+function rm(directory: string, names: readonly string[]): string[] {
+  const paths = names.map((name) => shellQuote(join(directory, name)));
+  return paths.length === 0 ? [] : [`rm ${paths.join(' ')}`];
+}
+
+function indent(...commands: readonly string[]): string[] {
+  return commands.map((command) => `    ${command}`);
+}
