@@ -21,7 +21,7 @@ export const SAVE_STEPS = ['write', 'sync', 'rename', 'sync directory'] as const
 export type SaveStep = (typeof SAVE_STEPS)[number];
 /** What a broken disk may leave out: one of these steps, or a check of the data. */
 export type Skippable =
-  | (SaveStep | 'checksum')
+  | (SaveStep | 'checksum' | 'storage ids')
   // and of a disk with a journal:
   | ('line sync' | 'load sync' | 'cut' | 'room' | 'hole' | 'bad line');
 

@@ -11,6 +11,7 @@ import type { CrashPoint, Machine, ReplicaClass } from './machine.ts';
 import { loseDiskOfAny, MembersClients } from './members-clients.ts';
 import type { Action, Affliction, Schedule } from './schedule.ts';
 import { commandOf } from './store-clients.ts';
+import { createWipedMachine, isKnownToAll } from './wiped-server.ts';
 import type { World } from './world.ts';
 
 /** How long a server is down if its schedule does not say, since it was minimised, say. */
@@ -65,6 +66,10 @@ const DEEDS: { readonly [It in Do]: Row<Action & { readonly do: It }> } = {
       if (nemesis.hasMembers) return loseDiskOfAny(nemesis.world, action.uid);
       if (nemesis.maySpare(action.uid)) nemesis.downAt(action).loseDisk(action.point, action.skip);
     },
+  },
+  'wipe disk': {
+    says: ({ uid }) => `start ${uid} with an empty disk, and later with its own again`,
+    begins: (nemesis, action) => nemesis.wipe(action),
   },
   'fail save': {
     says: ({ uid, step }) => `fail save ${uid} at ${step}`,
@@ -239,7 +244,22 @@ export class Nemesis {
     if (this.spoiled.get(uid)?.how !== 'paused') this.world.machine(uid).resume();
   }
 
+  /** Kills a server and starts it with an empty disk, provided that the others can notice. */
+  wipe(action: { readonly uid: Uid; readonly downMs: number }): void {
+    const { world } = this;
+    const { uid } = action;
+    if (world.machine(uid).replica === null || !isKnownToAll(world, uid)) return;
+    // A quorum of empty disks is a new cluster: no check can tell the difference.
+    if (world.wiped.size + 1 >= quorumOf(world.founders.length)) return;
+    this.downAt(action).crash('now', false);
+    const wiped = createWipedMachine(world, uid);
+    world.wiped.set(uid, wiped);
+    wiped.start();
+  }
+
   #start(uid: Uid): void {
+    this.world.wiped.get(uid)?.crash('now', false);
+    this.world.wiped.delete(uid);
     const how = this.spoiled.get(uid)?.how;
     if (how !== 'down' && how !== 'paused') this.world.machine(uid).rejoin();
   }
@@ -304,6 +324,7 @@ export class Nemesis {
     this.#renewNetwork();
     this.switchTo(this.cast.own);
     const machines = [...this.world.machines.values()];
+    for (const wiped of this.world.wiped.values()) wiped.crash('now', false);
     // Flags are mended once all who have wrong ones are stopped: one that stands still, too.
     const mistaken = machines.filter(({ replicaClass }) => replicaClass !== null);
     for (const machine of mistaken) machine.crash('now', false);

@@ -7,10 +7,12 @@ import { LEADERLESS_BREAKS } from './leaderless.ts';
 import { LOCK_BREAKS } from './locks.ts';
 import { MEMBERS_BREAKS } from './members.ts';
 import { LEARNER_BREAKS } from './one-learner.ts';
+import { STORAGE_ID_BREAKS } from './storage-ids.ts';
 import { STORE_BREAKS } from './stores.ts';
 
 export const ALL_BREAKS: readonly Break[] = [
   ...BREAKS,
+  ...STORAGE_ID_BREAKS,
   ...STORE_BREAKS,
   ...LEARNER_BREAKS,
   ...LOCK_BREAKS,

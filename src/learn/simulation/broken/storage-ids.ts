@@ -1,0 +1,11 @@
+/** Broken on purpose: servers that do not check storage ids. */
+import { rulesOf } from './layers.ts';
+
+export const STORAGE_ID_BREAKS = rulesOf([], {
+  'no-storage-ids': {
+    breaks: 'the votes of a server that has started with an empty disk are counted',
+    invariants: [2, 3],
+    faults: ['wiped disks'],
+    skippedSaveSteps: ['storage ids'],
+  },
+});
