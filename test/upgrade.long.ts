@@ -1,4 +1,4 @@
-/** Clusters of every kind, upgraded from b0a1f58 one server at a time. */
+/** Clusters of every kind, upgraded from each earlier release one server at a time. */
 import { test } from 'node:test';
 import { upgradeUnderLoad } from './upgrading.ts';
 
@@ -15,4 +15,17 @@ const KINDS: readonly (readonly [servers: string, ...flags: string[]])[] = [
 for (const [servers, ...flags] of KINDS) {
   test(`${servers.length} servers are upgraded one at a time ${flags.join(' ')}`, (t) =>
     upgradeUnderLoad(t, [...servers], flags));
+}
+
+const LATER_KINDS: readonly (readonly [release: string, ...flags: string[]])[] = [
+  ['80536e9'],
+  ['80536e9', '--store', '--master', '--members'],
+  ['3fe5297', '--master'],
+  ['3fe5297', '--store', '--members'],
+  ['3fe5297', '--leaderless'],
+];
+
+for (const [release, ...flags] of LATER_KINDS) {
+  test(`servers of ${release} are upgraded one at a time ${flags.join(' ')}`, (t) =>
+    upgradeUnderLoad(t, ['A', 'B', 'C'], flags, release));
 }

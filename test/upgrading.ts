@@ -9,27 +9,31 @@ import { readClusterFile } from '../src/shell/cluster-file.ts';
 import { sealer } from '../src/shell/sealed-datagrams.ts';
 import { PATIENCE_MS, prepareCluster } from './processes.ts';
 
-/** `server.ts` of b0a1f58. */
-export const EARLIER_SERVER = 'test/earlier/b0a1f58/server.mjs';
+/** Returns the path of `server.ts` of an earlier release, bundled into one file. */
+export const serverOf = (release: string) => `test/earlier/${release}/server.mjs`;
+export const EARLIER_SERVER = serverOf('b0a1f58');
 const VALUES_EACH = 3;
 
 /**
- * Starts a cluster of b0a1f58 with these flags, upgrades its servers, and then takes the first one
- * back to b0a1f58. Between any two steps a client sets some values, and all of them must be chosen.
+ * Starts a cluster of an earlier release, upgrades its servers, takes the first one back, and
+ * upgrades it again. Between any two steps a client sets some values, and all of them must be
+ * chosen.
  */
 export async function upgradeUnderLoad(
   t: TestContext,
   uids: readonly Uid[],
   flags: readonly string[],
+  release = 'b0a1f58',
 ): Promise<void> {
+  const earlier = serverOf(release);
   const cluster = await prepareCluster(t, { uids, flags });
-  for (const server of cluster.servers) server.file = EARLIER_SERVER;
+  for (const server of cluster.servers) server.file = earlier;
   await cluster.start();
   const places = readClusterFile(cluster.clusterFile);
   const network = await ClientNetwork.open(places, sealer(null), () => {});
   t.after(() => network.close());
   const asker = new Asker(network);
-  const isStore = flags.includes('--store');
+  const isStore = flags.includes('--store') || flags.includes('--leaderless');
   let round = 0;
   const setSome = async () => {
     round += 1;
@@ -52,8 +56,8 @@ export async function upgradeUnderLoad(
   };
   await setSome();
   const upgrades = cluster.servers.map((server) => ({ server, file: 'server.ts' }));
-  const back = cluster.servers.slice(0, 1).map((server) => ({ server, file: EARLIER_SERVER }));
-  for (const { server, file } of [...upgrades, ...back]) {
+  const back = cluster.servers.slice(0, 1).map((server) => ({ server, file: earlier }));
+  for (const { server, file } of [...upgrades, ...back, ...upgrades.slice(0, 1)]) {
     await server.interrupt();
     server.file = file;
     await server.start();
