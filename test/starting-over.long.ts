@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Uid } from '../src/composable-paxos.ts';
-import { type Cluster, client, run, startCluster, startProgram } from './processes.ts';
+import { type Cluster, client, type Program, run, startCluster, startProgram } from './processes.ts';
 
 /** Returns the commands that follow the line of advice which matches `heading`. */
 function commandsAfter(text: string, heading: RegExp): string[][] {
@@ -35,6 +35,12 @@ async function follow(t: TestContext, commands: readonly string[][]) {
     }
   }
   return started[0] ?? assert.fail('the advice starts no server');
+}
+
+/** Ends a server before the cluster removes the directory in which it writes. */
+async function kill(server: Program): Promise<void> {
+  server.signal('SIGKILL');
+  await server.exited;
 }
 
 async function set(cluster: Cluster, uid: Uid, value: string): Promise<string> {
@@ -71,15 +77,17 @@ test('a server that has lost its files rejoins by following the advice', async (
   await b.says(/VOTE again/);
   await cluster.server('A').kill();
   assert.match(await set(cluster, 'B', 'three'), /instance 6/);
+  await kill(b);
 });
 
 test('a member that has lost its state is replaced by following the advice', async (t) => {
   const cluster = await usedCluster(t, '--members');
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'json');
-  await follow(t, commandsAfter(await refusalOf(cluster, 'B'), /^If it is lost/));
+  const b2 = await follow(t, commandsAfter(await refusalOf(cluster, 'B'), /^If it is lost/));
   await cluster.server('C').kill();
   await set(cluster, 'A', 'with-B2');
+  await kill(b2);
 });
 
 test('servers that all wait to rejoin say so, and tell how to start over', async (t) => {
@@ -91,7 +99,8 @@ test('servers that all wait to rejoin say so, and tell how to start over', async
   await program.says(/To start over.*\n.*\n.*\n/);
   assert.match((await client(cluster, 'A', '--status')).stdout, /cannot rejoin/);
   await cluster.kill();
-  await follow(t, commandsAfter(program.stdout, /^To start over/));
+  const a = await follow(t, commandsAfter(program.stdout, /^To start over/));
   await cluster.server('B').start();
   assert.match(await set(cluster, 'A', 'again'), /instance 1,/);
+  await kill(a);
 });
