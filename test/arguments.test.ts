@@ -169,6 +169,7 @@ suite('A flag that npm has kept', () => {
   for (const [settings, corrected] of [
     [{ read_only: 'true' }, 'A --read'],
     [{ replace_registry_host: 'B=D' }, 'A --replace B=D'],
+    [{ all: 'true', yes: 'true' }, 'A --any'],
     [{ 5: 'true' }, 'A -5'],
   ] as const) {
     test(`as ${JSON.stringify(settings)} is recognised by the client`, (t) => {

@@ -139,10 +139,10 @@ export function parseCommand(line: string): Command | null {
     const [name = '', ...others] = args.filter((word) => word !== '--silent');
     const script = SCRIPTS[name];
     if (name !== '' && script === undefined) throw new Error(`there is no \`npm run ${name}\``);
-    const isPassed = others.length === 0 || others[0] === '--';
+    const isPassed = others[0] === '--' || !others.some((word) => word.startsWith('-'));
     if (!isPassed) throw new Error(`without --, npm would take the options for itself: ${line}`);
     const file = /(?<= )[\w/.-]+\.ts$/.exec(script ?? '')?.[0];
-    return file === undefined ? null : { file, args: others.slice(1) };
+    return file === undefined ? null : { file, args: others.slice(others[0] === '--' ? 1 : 0) };
   }
   const isNode = first === 'node' && second === '--import' && args[0] === 'tsx';
   const [file, ...others] = (isNode ? args.slice(1) : args).filter((word) => word !== '--test');

@@ -102,7 +102,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     assert.match(again, /^-- "hello" is the value, answered by [A-C]$/m);
     const larger = await run(CLUSTER, '--directory', directory, '-n', '5');
     assert.equal(larger.code, 2);
-    assert.match(larger.stderr, /belongs to a cluster of A B C: take another directory\n$/);
+    assert.match(larger.stderr, /cluster of A B C: take another directory, or say --servers 3\n$/);
     assert.ok(readdirSync(directory).includes('A.ndjson'));
   });
 

@@ -159,12 +159,10 @@ export function parseAddress(whose: string, text: unknown): Address {
   const host = ipv6 ?? name;
   const port = Number(digits);
   const isHost = host !== undefined && (ipv6 === undefined || isIP(ipv6) === 6);
-  if (isHost && (port < 1 || port > MAX_PORT)) {
-    throw new Error(`${whose} must have a port from 1 to ${MAX_PORT}, not ${port}`);
-  }
-  if (!isHost) {
+  if (!isHost || port < 1 || port > MAX_PORT) {
     const shown = JSON.stringify(text)?.slice(0, 60);
-    throw new Error(`${whose} must be like 10.0.0.1:1234 or [::1]:1234, not ${shown}`);
+    const range = isHost ? `: a port is a number from 1 to ${MAX_PORT}` : '';
+    throw new Error(`${whose} must be like 10.0.0.1:1234 or [::1]:1234, not ${shown}${range}`);
   }
   return { host: canonicalHost(host), port };
 }

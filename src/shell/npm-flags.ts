@@ -60,8 +60,8 @@ function swallowedFlags(command: Command): readonly Swallowed[] {
   const found = new Map<string, string | null>();
   for (const flag of flags) {
     const traces = Object.entries(ABBREVIATIONS[flag] ?? {});
-    const isTyped = traces.every(([name, value]) => settings.get(name) === value);
-    if (traces.length > 0 && isTyped) found.set(flag, null);
+    const isSet = traces.every(([name, value]) => process.env[`npm_config_${name}`] === value);
+    if (isSet && traces.some(([name]) => settings.has(name))) found.set(flag, null);
   }
   for (const [name, value] of settings) {
     if (value === 'false') continue; // inherited: npm itself writes false as an empty string
