@@ -234,12 +234,13 @@ function checkProtection(address: Address, { key, trustsNetwork }: Protection): 
 }
 
 /** Where a server is to listen, at most one address of each family. */
-async function ownAddresses(uid: Uid, { host, port }: Address, lookup: Lookup): Promise<Address[]> {
+async function ownAddresses(uid: Uid, address: Address, lookup: Lookup): Promise<Address[]> {
+  const { host } = address;
   try {
     const hosts = (await lookup(host)).map(canonicalHost);
     const families = hosts.map(familyOf);
     const first = hosts.filter((one, index) => families.indexOf(familyOf(one)) === index);
-    return first.map((one) => ({ host: one, port }));
+    return first.map((one) => ({ ...address, host: one }));
   } catch (error) {
     const advice = 'mend that, or say with --listen where it is to listen';
     throw new Failure(

@@ -24,6 +24,7 @@ import { codeOf, describe, Failure } from '../../shell/failure.ts';
 import { sealer } from '../../shell/sealed-datagrams.ts';
 import type { Turns } from '../../shell/turns.ts';
 import type { Protection } from '../../shell/udp-messenger.ts';
+import { whyPortIsDenied } from '../../shell/udp-socket.ts';
 import { allowedAt, checkAsker, checkRequest, METHODS, routeOf } from './admission.ts';
 import type { Answer, Asking, Served } from './asking.ts';
 import { Body } from './body.ts';
@@ -473,7 +474,7 @@ function whyNotBound(error: unknown, address: Address): string {
     case 'EADDRINUSE':
       return `the address ${where} is in use: choose another one with --http`;
     case 'EACCES':
-      return `this user may not listen on ${where}: choose a port above 1023 with --http`;
+      return `${whyPortIsDenied(where, address.port)} with --http`;
     default:
       return `it is impossible to listen on ${where}: ${describe(error)}; choose another --http`;
   }

@@ -85,6 +85,14 @@ export class StoryTeller extends StoryActions {
       if (match === null) continue;
       return this.carryOut(() => act(this, match[1] ?? '', match[2] ?? '', match[3] ?? ''));
     }
-    throw new Error(`"${command}" is not a command of stories`);
+    throw new Error(`"${command}" is not a command of stories${hintFor(command)}`);
   }
+}
+
+/** Suggests the command with its servers in capitals, if that makes it valid. */
+function hintFor(command: string): string {
+  const meant = [/\b[a-z]\d*\b/, /\b[a-z]\d*\b/g]
+    .map((servers) => command.replace(servers, (uid) => uid.toUpperCase()))
+    .find((line) => GRAMMAR.some(({ pattern }) => pattern.test(line)));
+  return meant === undefined ? '' : `; servers are written in capitals: ${meant}`;
 }

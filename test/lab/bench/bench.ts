@@ -102,7 +102,8 @@ function readSettings(args: readonly string[]): Settings {
     .option('--against <OTHER>', 'with --store: compare with etcd, if it is installed')
     .option('--etcd <PROGRAM>', 'with --against: the program, if not in the PATH', 'etcd')
     .option('--fill <N>', 'with --store: updates before a server is restarted', '300000')
-    .option('--out <FILE>', 'file for the figures, as JSON', 'bench.json');
+    .option('--out <FILE>', 'file for the figures, as JSON', 'bench.json')
+    .addHelpText('after', '\nExamples:\n  npm run bench\n  npm run bench -- --store --rounds 3');
   parseArguments(command, args);
   const options = command.opts();
   const rounds = wholeNumber('--rounds', options['rounds'], 1, 1_000);

@@ -51,7 +51,8 @@ function readSettings(args: readonly string[]): Settings {
     .option('--write', `write ${LIST} again, and keep the known reasons`)
     .option('--quick', 'skip the slowest checks, to try more mutants per minute')
     .option('--listed', `try only the mutants in ${LIST}: does a test notice them now?`)
-    .option('--show', 'show the mutants, and try none');
+    .option('--show', 'show the mutants, and try none')
+    .addHelpText('after', '\nExamples:\n  npm run mutate -- src/update-queue.ts');
   const named = parseArguments(command, args);
   const options = command.opts();
   const all = sources();
