@@ -22,12 +22,12 @@ jobs:
       name: github-pages
       url: ${{ steps.page.outputs.page_url }}
     steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-node@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
           cache: npm
-      - uses: actions/configure-pages@v5
+      - uses: actions/configure-pages@v6
         id: pages
       - run: npm ci
       - run: mkdir site && cp src/learn/playground/playground-light.png site/playground.png
@@ -35,7 +35,7 @@ jobs:
         env:
           SITE: ${{ steps.pages.outputs.base_url }}
           BOOK: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.sha }}
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: site
       - id: page
