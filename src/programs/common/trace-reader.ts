@@ -1,5 +1,5 @@
 /** Following servers that run by what they trace, for those who started them: demo and tests. */
-import { watch } from 'node:fs';
+import { realpathSync, watch } from 'node:fs';
 import type { TraceEvent } from '../../trace/events.ts';
 import { Trace } from './trace.ts';
 
@@ -32,7 +32,8 @@ export class Bell {
   #watchers: { close(): void }[] = [];
 
   watch(directory: string): void {
-    this.#watchers.push(watch(directory, () => this.ring()));
+    // On Windows, some Node releases abort if a watched path has a short name such as RUNNER~1.
+    this.#watchers.push(watch(realpathSync.native(directory), () => this.ring()));
   }
 
   ring(): void {
