@@ -9,6 +9,7 @@ import type { Ask } from '../src/programs/client/hold.ts';
 import { onChange } from '../src/programs/client/on-change.ts';
 import { readClientOptions } from '../src/programs/client/options.ts';
 import type { Held } from '../src/programs/client/words.ts';
+import { NEEDS_SH } from './platform.ts';
 import { temporaryDirectory } from './processes.ts';
 
 const refusal: Outcome = { outcome: 'refused', lastWord: 'A says: not so' };
@@ -47,7 +48,7 @@ suite('A watched key', () => {
     });
   }
 
-  test('is given to a command, which may fail, and its next value to the next run', async (t) => {
+  test('runs the command for each value, even if the command fails', NEEDS_SH, async (t) => {
     const said: string[] = [];
     t.mock.method(console, 'error', (line: string) => said.push(line));
     const file = join(temporaryDirectory(t), 'out');
