@@ -18,7 +18,9 @@ test('every program prints which release it is', () => {
   const lock = JSON.parse(textOf('package-lock.json'));
   assert.deepEqual([lock.version, lock.packages[''].version], [manifest.version, manifest.version]);
   const programs = ['client.ts', 'src/programs/journal.ts'].map(argumentsFor);
-  for (const program of [['--import', 'tsx', 'server.ts'], ...programs]) {
+  // Recent releases of Node run TypeScript without tsx.
+  const direct = Reflect.get(process.features, 'typescript') ? [['server.ts'], ['client.ts']] : [];
+  for (const program of [['--import', 'tsx', 'server.ts'], ...direct, ...programs]) {
     const { stdout, stderr } = spawnSync(process.execPath, [...program, '--version'], {
       cwd: PROJECT,
       encoding: 'utf8',
