@@ -2,7 +2,7 @@
  * All programs of this project as JavaScript, and tests if asked for. The tests start programs
  * hundreds of times, and tsx would take most of that time.
  */
-import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -52,7 +52,8 @@ export async function transpileText(contents: string, outfile: string): Promise<
 
 /** Builds all programs, and these tests. Returns a directory that goes away with this process. */
 export async function transpile(tests: readonly string[] = []): Promise<string> {
-  const outdir = mkdtempSync(join(tmpdir(), 'paxos-programs-'));
+  // Source maps use relative paths, which break if the directory is behind a link, as on macOS.
+  const outdir = realpathSync.native(mkdtempSync(join(tmpdir(), 'paxos-programs-')));
   process.once('exit', () => rmSync(outdir, { recursive: true, force: true }));
   symlinkSync(join(PROJECT, 'node_modules'), join(outdir, 'node_modules'), 'junction');
   const places = { outdir, outbase: PROJECT, outExtension: { '.js': '.mjs' } };
