@@ -5,6 +5,8 @@
  * sectors as clean: it still shows their contents, and the next sync succeeds.
  */
 import * as fs from 'node:fs';
+import { basename } from 'node:path';
+import { getSystemErrorMap } from 'node:util';
 import type { Random } from '../src/learn/simulation/random.ts';
 import type { FileSystem } from '../src/shell/state-directory.ts';
 
@@ -93,7 +95,7 @@ export class CachedDisk {
     closeSync: (file) => void this.#open.delete(file),
     fstatSync: (() => PLAIN_FILE) as unknown as FileSystem['fstatSync'],
     readFileSync: ((file: number) => Buffer.from(this.#inode(file).seen)) as never,
-    readdirSync: (() => [...this.#seen.keys()].map((path) => path.split('/').at(-1))) as never,
+    readdirSync: (() => [...this.#seen.keys()].map((path) => basename(path))) as never,
     writeSync: (file, bytes, from, length, place) => {
       const inode = this.#inode(file);
       const write = (written: number) => {
@@ -211,5 +213,6 @@ function bringToDisk(inode: Inode, sectors: readonly number[]): void {
 }
 
 function errorOf(code: string): Error {
-  return Object.assign(new Error(code), { code, errno: code === 'ENOSPC' ? -28 : -5 });
+  const [errno] = [...getSystemErrorMap()].find(([, [name]]) => name === code) ?? [];
+  return Object.assign(new Error(code), { code, errno });
 }

@@ -200,7 +200,9 @@ suite('The reader of traces', () => {
   test('warns if the times of a trace match no other trace: it may be of another run', (t) => {
     const [a = [], b = [], c = []] = simulatedTraces();
     const remarksOn = (...traces: readonly TraceEvent[][]) =>
-      readTraces(writeFiles(t, ...traces)).remarks.map((words) => words.replaceAll(/\S+[/]/g, ''));
+      readTraces(writeFiles(t, ...traces)).remarks.map((words) =>
+        words.replaceAll(/\S+[/\\]/g, ''),
+      );
     const dayLater = b.map((event) => ({ ...event, at: event.at + 86_400_000 }));
     const warning = (files: string) => [
       `the time of ${files} is in no other trace: are all of one run?`,

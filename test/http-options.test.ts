@@ -5,19 +5,18 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { readServerOptions } from '../src/beyond/shell/server-options.ts';
 import { UsageError } from '../src/shell/failure.ts';
+import { NEEDS_FILE_MODES } from './platform.ts';
 import { temporaryDirectory } from './processes.ts';
 
 test('impossible options are refused with one sentence', (t) => {
   const directory = temporaryDirectory(t);
-  const fileOf = (name: string, text: string, mode = 0o600) => {
+  const fileOf = (name: string, text: string) => {
     const file = join(directory, name);
-    writeFileSync(file, text);
-    chmodSync(file, mode);
+    writeFileSync(file, text, { mode: 0o600 });
     return file;
   };
   const short = fileOf('short', 'too-short\n');
   const spaces = fileOf('spaces', 'many words of a token\n');
-  const open = fileOf('open', 'long-enough-for-a-token\n', 0o644);
   const own = ['--store', '--http', '8001'];
   const wrong: readonly (readonly [says: RegExp, ...flags: string[]])[] = [
     [/^--http asks for keys, and needs --store$/, '--http', '8001'],
@@ -34,7 +33,6 @@ test('impossible options are refused with one sentence', (t) => {
     [/^any machine that reaches a\.example:1 could change/, '--store', '--http', 'a.example:1'],
     [/has 9 characters, and needs 16$/, ...own, '--http-token-file', short],
     [/that a header cannot have$/, ...own, '--http-token-file', spaces],
-    [/others may use it, too: chmod/, ...own, '--http-token-file', open],
     [/no such file/, ...own, '--http-token-file', `${short}x`],
   ];
   for (const [says, ...flags] of wrong) {
@@ -45,6 +43,14 @@ test('impossible options are refused with one sentence', (t) => {
     };
     assert.throws(() => readServerOptions(['A', ...flags]), isIt, flags.join(' '));
   }
+});
+
+test('a token file that other users can read is refused', NEEDS_FILE_MODES, (t) => {
+  const file = join(temporaryDirectory(t), 'token');
+  writeFileSync(file, 'long-enough-for-a-token\n');
+  chmodSync(file, 0o644);
+  const args = ['A', '--store', '--http', '8001', '--http-token-file', file];
+  assert.throws(() => readServerOptions(args), { exitCode: 2, message: /: chmod 600 / });
 });
 
 test('a port is one of this machine, and with a token any address will do', (t) => {

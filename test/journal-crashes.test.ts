@@ -1,5 +1,6 @@
 /** State files on a disk that fails or loses power in any call keep all that others were told. */
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { JournalFile } from '../src/beyond/shell/journal-file.ts';
 import { EMPTY_CHAIN } from '../src/chain.ts';
@@ -17,7 +18,7 @@ const MOST_SAVES = 5;
 /** Longer than a sector, and short enough that most walks begin several journals. */
 const LONGEST_VALUE = 1_800;
 const LIMITS = [2_000, 700] as const;
-const PATH = '/disk/A.journal';
+const PATH = join('/disk', 'A.journal');
 /** A line whose beginning and end are there, but not its middle. */
 const HOLE = /[^\0\n]\0+[^\0]/;
 const TROUBLES: readonly Trouble[] = ['the power is cut', 'it is killed', 'it fails'];

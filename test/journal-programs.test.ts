@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { JournalFile } from '../src/beyond/shell/journal-file.ts';
+import { mergeTraces } from '../src/learn/checker/merge.ts';
 import { checkTraces } from '../src/programs/check/traces.ts';
 import { type Cluster, run, startCluster, temporaryDirectory } from './processes.ts';
 import { statesOfAStore } from './states-of-a-store.ts';
@@ -35,9 +36,7 @@ suite('A server with a journal', () => {
       });
     }
     await cluster.kill();
-    const events = cluster.servers
-      .flatMap((server) => [...server.events])
-      .toSorted((a, b) => a.at - b.at);
+    const events = mergeTraces(cluster.servers.map((server) => server.events));
     const { uids } = cluster;
     const checked = checkTraces({ uids, traced: uids, resumed: [], events }, false);
     assert.equal(checked.violation, null);

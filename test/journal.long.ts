@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Journal } from '../src/beyond/store/journal.ts';
+import { mergeTraces } from '../src/learn/checker/merge.ts';
 import { checkTraces } from '../src/programs/check/traces.ts';
 import { startCluster } from './processes.ts';
 
@@ -38,9 +39,7 @@ for (const master of [false, true]) {
       await server.start();
     }
     await cluster.kill();
-    const events = cluster.servers
-      .flatMap((server) => [...server.events])
-      .toSorted((a, b) => a.at - b.at);
+    const events = mergeTraces(cluster.servers.map((server) => server.events));
     const { violation } = checkTraces({ uids, traced: uids, resumed: [], events }, false);
     assert.equal(violation, null);
     assert.ok(begunAnew > 0, 'a new journal was begun');

@@ -13,6 +13,7 @@ import { run } from '../src/learn/simulation/run.ts';
 import { sayStatus } from '../src/programs/client/words.ts';
 import type { TraceEvent } from '../src/trace/events.ts';
 import { OneReplica } from './one-replica.ts';
+import { skipOnWindows } from './platform.ts';
 
 const SECONDS = 20;
 const REQUEST_ID = '0123456789abcdef-1-1';
@@ -55,7 +56,8 @@ suite('The order', () => {
     ['for the same one', () => 1],
     ['each for the one before', (number: number) => number - 1],
   ] as const) {
-    test(`sixteen times as many commands that wait, ${what}, take about that much longer`, () => {
+    const options = skipOnWindows('Windows counts CPU time in steps of about 16 ms');
+    test(`the time to order commands that wait, ${what}, is linear`, options, () => {
       const worked = (commands: number) => {
         const order = new Order(() => false);
         const began = process.cpuUsage(); // other processes may take as much time as they like

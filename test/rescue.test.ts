@@ -1,9 +1,8 @@
 /** A new cluster from the disks that are left: what is kept, what is missing, what is refused. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { suite, type TestContext, test } from 'node:test';
+import { suite, test } from 'node:test';
 import type { States } from '../src/beyond/leaderless/instance.ts';
 import { keysWithoutLeader } from '../src/beyond/leaderless/remains.ts';
 import { LeaderlessReplica } from '../src/beyond/leaderless/replicas.ts';
@@ -19,7 +18,7 @@ import { JsonStateFile } from '../src/shell/json-state-file.ts';
 import { stateOnDisk } from '../src/shell/state-on-disk.ts';
 import { lostState, type ServerState } from '../src/state.ts';
 import { OneReplica } from './one-replica.ts';
-import { run } from './processes.ts';
+import { run, temporaryDirectory } from './processes.ts';
 
 const UIDS = ['A', 'B', 'C'];
 
@@ -157,7 +156,7 @@ test('keys are left without a leader, too, and each disk adds what it knows', ()
 });
 
 test('npm run rescue prints the keys, or writes the states of a new cluster', async (t) => {
-  const directory = directoryFor(t);
+  const directory = temporaryDirectory(t);
   new JournalFile(join(directory, 'old'), 'A').save(
     diskOf('A', ['set color "dark blue"', String.raw`set "a b" "x\ny"`, 'lock job one 5000']),
   );
@@ -181,7 +180,7 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
 });
 
 test('npm run rescue continues a backup of JSON files, and refuses a damaged one', async (t) => {
-  const directory = directoryFor(t);
+  const directory = temporaryDirectory(t);
   const backup = join(directory, 'backup');
   const one = new OneReplica(PlainReplica, ['A', 'B', 'C']);
   one.replica.start();
@@ -205,9 +204,3 @@ test('npm run rescue continues a backup of JSON files, and refuses a damaged one
   const refused = await run('src/programs/rescue.ts', backup, ...to);
   assert.match(refused.stderr, /A\.json cannot be used: its checksum is wrong/);
 });
-
-function directoryFor(t: TestContext): string {
-  const directory = mkdtempSync(join(tmpdir(), 'rescue-'));
-  t.after(() => rmSync(directory, { recursive: true }));
-  return directory;
-}

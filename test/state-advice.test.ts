@@ -15,6 +15,7 @@ import { adviceOf } from '../src/shell/failure.ts';
 import { JsonStateFile } from '../src/shell/json-state-file.ts';
 import { whyNoStart, whyNowhere } from '../src/shell/state-advice.ts';
 import { lostState } from '../src/state.ts';
+import { NEEDS_SPECIAL_FILES, NEEDS_SYMLINKS } from './platform.ts';
 import { temporaryDirectory } from './processes.ts';
 
 const UIDS = ['A', 'B', 'C'];
@@ -98,8 +99,12 @@ suite('A server that cannot start from its state', () => {
       /it is not a regular file; put the file itself there/,
     ],
   ];
+  const options = new Map([
+    ['the file behind a link', NEEDS_SYMLINKS],
+    ['the file in place of a pipe', NEEDS_SPECIAL_FILES],
+  ]);
   for (const [needs, prepare, flags, says, better] of harmless) {
-    test(`is told that it needs ${needs}, and nothing harmful`, (t) => {
+    test(`is told that it needs ${needs}, and nothing harmful`, options.get(needs), (t) => {
       const directory = temporaryDirectory(t);
       prepare(directory);
       const why = start(directory, flags);

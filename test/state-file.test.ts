@@ -7,10 +7,12 @@ import * as fs from 'node:fs';
 import { mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
+import { getSystemErrorMap } from 'node:util';
 import { Failure } from '../src/shell/failure.ts';
 import { JsonStateFile } from '../src/shell/json-state-file.ts';
 import { type FileSystem, whatMayBeLost } from '../src/shell/state-directory.ts';
 import { lostState, STATE_IS_MISSING } from '../src/state.ts';
+import { NEEDS_FILE_MODES, NEEDS_SYMLINKS, skipOnWindows } from './platform.ts';
 import { temporaryDirectory } from './processes.ts';
 
 const STATE = { ...lostState('A', ['A']), instanceNumber: 7, votesFrom: 1 };
@@ -59,7 +61,7 @@ suite('A state file', () => {
     assert.deepEqual(file.load(), { ...edited, currentValue: 'hallo' });
   });
 
-  test('is only for its owner, and so are the directories that it needs', (t) => {
+  test('is only for its owner, and so are its directories', NEEDS_FILE_MODES, (t) => {
     const directory = join(temporaryDirectory(t), 'one', 'two');
     new JsonStateFile(directory, 'A').save(STATE);
     assert.equal(modeOf(join(directory, '..')), 0o700);
@@ -67,7 +69,7 @@ suite('A state file', () => {
     assert.equal(modeOf(join(directory, 'A.json')), 0o600);
   });
 
-  test('is never written through a link at the place of its temporary file', (t) => {
+  test('is never written through a link at its temporary path', NEEDS_SYMLINKS, (t) => {
     const directory = temporaryDirectory(t);
     const victim = join(directory, 'victim');
     writeFileSync(victim, 'precious');
@@ -124,10 +126,11 @@ suite('A state file', () => {
     assert.equal(readFileSync(file.path, 'utf8'), '');
   });
 
-  for (const [code, errno, words] of [
-    ['EACCES', -13, 'permission denied'],
-    ['EIO', -5, 'i/o error'],
+  for (const [code, words] of [
+    ['EACCES', 'permission denied'],
+    ['EIO', 'i/o error'],
   ] as const) {
+    const [errno] = [...getSystemErrorMap()].find(([, [name]]) => name === code) ?? [];
     test(`that cannot be opened or read differs from a missing one: ${code}`, (t) => {
       const directory = temporaryDirectory(t);
       const fail = () => {
@@ -190,7 +193,8 @@ suite('A state file', () => {
     assert.equal(whatMayBeLost('linux'), null);
   });
 
-  test('in a new directory also syncs every new directory above it', (t) => {
+  const NEEDS_DIRECTORY_SYNC = skipOnWindows('Windows cannot fsync a directory');
+  test('in a new directory also syncs every new directory above it', NEEDS_DIRECTORY_SYNC, (t) => {
     const directory = temporaryDirectory(t);
     const opened = new Map<number, string>();
     const synced: (string | undefined)[] = [];
@@ -223,7 +227,7 @@ suite('A state file', () => {
     ['is a directory', (path) => mkdirSync(path), /^it is not a regular file$/],
   ];
   for (const [what, make, says] of bad) {
-    test(`that ${what} is refused`, (t) => {
+    test(`that ${what} is refused`, what === 'is a symbolic link' ? NEEDS_SYMLINKS : {}, (t) => {
       const file = new JsonStateFile(temporaryDirectory(t), 'A');
       make(file.path);
       assert.throws(() => file.load(), { message: says });

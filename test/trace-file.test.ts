@@ -68,6 +68,7 @@ test('even if a writer is killed at any byte, twice, all readers read the same',
   const write = () => {
     const file = new TraceFile(path);
     for (const event of [start, timer]) file.show(event);
+    file.close();
   };
   write();
   const bytes = readFileSync(path);
