@@ -78,9 +78,10 @@ suite('A server', () => {
 
   test('listens only on an address of its own machine', async (t) => {
     const cluster = await prepareCluster(t, { uids: ['A'] });
-    writeFileSync(cluster.clusterFile, '{"A": "192.0.2.1:1234"}'); // reserved for examples
+    const elsewhere = `192.0.2.1:${cluster.server('A').port}`; // reserved for examples
+    writeFileSync(cluster.clusterFile, JSON.stringify({ A: elsewhere }));
     const exit = await run('server.ts', ...cluster.server('A').commandLine('--trust-network'));
-    assertEnds(exit, 1, /192\.0\.2\.1:1234 is not one of this machine/);
+    assertEnds(exit, 1, /192\.0\.2\.1:\d+ is not one of this machine/);
   });
 });
 

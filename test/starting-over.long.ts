@@ -4,7 +4,14 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Uid } from '../src/composable-paxos.ts';
-import { type Cluster, client, type Program, run, startCluster, startProgram } from './processes.ts';
+import {
+  type Cluster,
+  client,
+  type Program,
+  run,
+  startCluster,
+  startProgram,
+} from './processes.ts';
 
 /** Returns the commands that follow the line of advice which matches `heading`. */
 function commandsAfter(text: string, heading: RegExp): string[][] {
