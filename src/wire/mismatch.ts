@@ -1,0 +1,115 @@
+/**
+ * Error messages for data that fails a check of `shapes.ts`: the field, what was expected there,
+ * and what was found. Checks only return booleans. Their descriptions are kept beside them, and are
+ * read only after a check has failed, so valid messages do not pay for them.
+ */
+import type { Uid } from '../composable-paxos.ts';
+
+/** Which servers may be named: a list of them is such a thing. */
+export interface KnownServers {
+  includes(uid: Uid): boolean;
+}
+
+/** Takes the value of a field; `uids` are the servers that it may name. */
+export type Check = (value: unknown, uids: KnownServers) => boolean;
+
+/** The reason why a value failed a check. */
+export interface Mismatch {
+  /** One line of bounded length that is safe to print. */
+  readonly text: string;
+  /** The number of missing and unknown fields. It shows which of two shapes was probably meant. */
+  readonly strayFields: number;
+}
+
+/** What a check accepts. */
+export interface Description {
+  /** A noun phrase that can follow "expected". */
+  readonly expected: string | ((uids: KnownServers) => string);
+  /** Finds the part of a rejected value that is at fault. Returns null if the whole value is. */
+  readonly locate?: (value: unknown, uids: KnownServers, path: string) => Mismatch | null;
+}
+
+const DESCRIPTIONS = new WeakMap<Check, Description>();
+
+/** Attaches a description to a check, and returns the check. */
+export function described<C extends Check>(check: C, description: Description): C {
+  DESCRIPTIONS.set(check, description);
+  return check;
+}
+
+/**
+ * Says what a check expects, and returns the check. If the check only adds a condition to a `base`
+ * check, a value that already fails `base` is explained by the parts of that one.
+ */
+export function expecting<C extends Check>(expected: string, check: C, base: Check = check): C {
+  const inner = DESCRIPTIONS.get(base)?.locate;
+  return described(check, {
+    expected,
+    locate: (value, uids, path) =>
+      base(value, uids) ? null : (inner?.(value, uids, path) ?? null),
+  });
+}
+
+/** Returns what a check expects, as a noun phrase. */
+export function expectedBy(check: Check, uids: KnownServers): string {
+  const { expected = 'a valid value' } = DESCRIPTIONS.get(check) ?? {};
+  return typeof expected === 'string' ? expected : expected(uids);
+}
+
+/** Finds the part of `value` that made `check` fail. Returns null if the whole value did. */
+export function locate(
+  check: Check,
+  value: unknown,
+  uids: KnownServers,
+  path: string,
+): Mismatch | null {
+  return DESCRIPTIONS.get(check)?.locate?.(value, uids, path) ?? null;
+}
+
+/** Explains why `value`, found at `path`, has failed `check`. */
+export function explain(check: Check, value: unknown, uids: KnownServers, path: string): Mismatch {
+  return (
+    locate(check, value, uids, path) ?? {
+      text: invalid(path, expectedBy(check, uids), value),
+      strayFields: 0,
+    }
+  );
+}
+
+/** Formats the error for a field with a wrong value. `undefined` means that it is missing. */
+export function invalid(path: string, expected: string, value: unknown): string {
+  if (value === undefined) return `${path} is missing: expected ${expected}`;
+  return `invalid ${path}: expected ${expected}, got ${excerpt(value)}`;
+}
+
+const MAX_EXCERPT_LENGTH = 32;
+/** Characters that a terminal could obey, and that `JSON.stringify` does not escape. */
+const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+
+/** Returns the beginning of untrusted JSON data as text that is safe to print. */
+export function excerpt(value: unknown): string {
+  if (typeof value === 'number' || value === undefined) return String(value);
+  // Each node takes a character or more, so later ones are cut off anyway. Leaving them out keeps
+  // deeply nested data from overflowing the stack.
+  let nodes = 0;
+  const json = JSON.stringify(value, (_, node: unknown) => {
+    nodes += 1;
+    return nodes > MAX_EXCERPT_LENGTH ? null : node;
+  });
+  const safe = truncate(json, MAX_EXCERPT_LENGTH + 1).replace(UNPRINTABLE, escaped);
+  if (safe.length <= MAX_EXCERPT_LENGTH) return safe;
+  const start = truncate(safe, MAX_EXCERPT_LENGTH);
+  if (typeof value === 'string') return `${start} (${new TextEncoder().encode(json).length} bytes)`;
+  return Array.isArray(value) ? `${start} (length ${value.length})` : start;
+}
+
+function escaped(character: string): string {
+  const units = character.split('').map((unit) => unit.charCodeAt(0).toString(16));
+  return units.map((hex) => `\\u${hex.padStart(4, '0')}`).join('');
+}
+
+/** Cuts text to `maxLength` UTF-16 units, ending in an ellipsis. Never splits a surrogate pair. */
+export function truncate(text: string, maxLength: number): string {
+  if (text.length <= maxLength) return text;
+  return `${text.slice(0, maxLength - 1).replace(/\p{Surrogate}$/u, '')}…`;
+}
