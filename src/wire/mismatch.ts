@@ -113,3 +113,12 @@ export function truncate(text: string, maxLength: number): string {
   if (text.length <= maxLength) return text;
   return `${text.slice(0, maxLength - 1).replace(/\p{Surrogate}$/u, '')}…`;
 }
+
+const MAX_MESSAGE_LENGTH = 300;
+
+/** Leaves out the middle of an error message that quotes a long input. */
+export function abridge(message: string): string {
+  if (message.length <= MAX_MESSAGE_LENGTH) return message;
+  const half = MAX_MESSAGE_LENGTH / 2;
+  return truncate(message, half) + message.slice(-half).replace(/^\p{Surrogate}/u, '');
+}

@@ -27,7 +27,7 @@ export function writtenValue(value: string): string {
   // Plain spaces at the end of a line would be lost.
   const text = value
     .replaceAll('\\', '\\\\')
-    .replace(/^\s+|\s+$/gu, (spaces) =>
+    .replace(/^\s+|(?<!\s)\s+$/gu, (spaces) =>
       spaces.replace(/\s/gu, (space) => `\\u${space.charCodeAt(0).toString(16).padStart(4, '0')}`),
     );
   return printable(text);

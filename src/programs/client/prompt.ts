@@ -1,7 +1,9 @@
 /** A prompt: values one after the other, and below each what became of it. */
-import { createInterface, type Interface } from 'node:readline/promises';
+import type { Interface } from 'node:readline/promises';
 import { Failure } from '../../shell/failure.ts';
 import { printable } from '../../trace/printable.ts';
+import { MAX_VALUE_BYTES } from '../../wire/fields.ts';
+import { openLines, whyTooLong } from '../common/line-input.ts';
 import { whyNoValue } from './options.ts';
 import { sayUnknownFate } from './words.ts';
 
@@ -26,7 +28,7 @@ export async function promptForValues(
   output: NodeJS.WritableStream,
   set: SetValue,
 ): Promise<void> {
-  const lines = createInterface({ input, output, prompt: PROMPT });
+  const lines = openLines({ input, output, prompt: PROMPT }, MAX_VALUE_BYTES);
   // After Ctrl-D the keys are no longer ours, and Ctrl-C is a signal.
   const interrupt = () => lines.emit('SIGINT');
   process.on('SIGINT', interrupt);
@@ -34,8 +36,8 @@ export async function promptForValues(
     await new ValuePrompt(lines, output, set).run();
   } finally {
     process.off('SIGINT', interrupt);
-    // Lines that wait can set even a closed input in motion again, and this process would not end.
-    input.pause();
+    // After `exit` the input is still open, and would keep the process alive.
+    input.unpipe().pause();
   }
 }
 
@@ -86,7 +88,8 @@ class ValuePrompt {
       return;
     }
     try {
-      this.#say(whyNoValue(value) ?? (await this.#outcomeOf(value)));
+      const refusal = whyTooLong(value, MAX_VALUE_BYTES) ?? whyNoValue(value);
+      this.#say(refusal ?? (await this.#outcomeOf(value)));
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
       if (this.#isOpen) this.#say(printable(error.message));

@@ -1,7 +1,8 @@
 /** A prompt below lines that come at any time: they are put above what is being typed. */
 import { clearScreenDown, cursorTo, moveCursor } from 'node:readline';
-import { createInterface, type Interface } from 'node:readline/promises';
+import type { Interface } from 'node:readline/promises';
 import { type LineStream, Lines } from '../../shell/terminal.ts';
+import { MAX_COMMAND_BYTES, openLines, whyTooLong } from '../common/line-input.ts';
 
 export interface PromptOptions {
   readonly input: NodeJS.ReadableStream;
@@ -44,12 +45,15 @@ export class ClusterPrompt {
   async run(obey: (line: string) => Promise<void>, signal: AbortSignal): Promise<void> {
     const { input, output, isTerminal, complete } = this.#options;
     const completer = (line: string): [string[], string] => [[...complete(line)], line];
-    const lines = createInterface({
-      input,
-      ...(isTerminal ? { output, completer, terminal: true } : {}),
-      prompt: isTerminal ? PROMPT : '',
-      signal,
-    });
+    const lines = openLines(
+      {
+        input,
+        ...(isTerminal ? { output, completer, terminal: true } : {}),
+        prompt: isTerminal ? PROMPT : '',
+        signal,
+      },
+      MAX_COMMAND_BYTES,
+    );
     this.#interface = lines;
     const isOver = new Promise<void>((over) => {
       signal.addEventListener('abort', () => over(), { once: true });
@@ -66,7 +70,9 @@ export class ClusterPrompt {
       if (isTerminal) lines.prompt();
       for await (const line of lines) {
         if (signal.aborted) break;
-        const done = line.trim() === '' ? null : obey(line);
+        const tooLong = whyTooLong(line, MAX_COMMAND_BYTES);
+        if (tooLong !== null) this.say(`-- ${tooLong}`);
+        const done = tooLong !== null || line.trim() === '' ? null : obey(line);
         if (!isTerminal) await Promise.race([done, isOver]);
         else if (this.#interface !== null) lines.prompt();
       }
@@ -74,7 +80,6 @@ export class ClusterPrompt {
       if (!isGone) throw error;
     } finally {
       lines.close();
-      input.pause();
     }
   }
 }

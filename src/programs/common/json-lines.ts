@@ -8,6 +8,8 @@ import { describe, Failure } from '../../shell/failure.ts';
 import { isMarked, TextDecoding } from '../../shell/text-file.ts';
 
 const CHUNK_BYTES = 1 << 16;
+/** Far more than the longest event or operation, which has a few values of 32 KiB. */
+const MAX_LINE_BYTES = 1 << 20;
 const [NEWLINE, RETURN] = [10, 13];
 /** Every line of a trace begins so. */
 const BEGINNING = '{"at":';
@@ -61,6 +63,11 @@ export class JsonFile {
   next(): JsonLine | null {
     for (;;) {
       const end = this.#bytes.indexOf(NEWLINE, this.#taken);
+      if ((end < 0 ? this.#bytes.length : end) - this.#taken > MAX_LINE_BYTES) {
+        const why = `is longer than the limit of ${MAX_LINE_BYTES} bytes`;
+        const expected = 'expected one JSON object on each line';
+        throw new Failure(`${this.path}:${this.#number + 1} ${why}: ${expected}`);
+      }
       if (end < 0) {
         if (!this.#readOn()) return null;
         continue;
@@ -122,7 +129,7 @@ export class JsonFile {
     const fresh = Buffer.from(this.#with(() => this.#decoding?.decode(chunk) ?? chunk));
     if (isFirst) this.#isClassic = fresh.includes(RETURN) && !fresh.includes(NEWLINE);
     if (this.#isClassic) {
-      for (let at = fresh.indexOf(RETURN); at >= 0; at = fresh.indexOf(RETURN)) fresh[at] = NEWLINE;
+      for (const [at, byte] of fresh.entries()) if (byte === RETURN) fresh[at] = NEWLINE;
     }
     this.#bytes = Buffer.concat([this.#bytes.subarray(this.#taken), fresh]);
     this.#taken = 0;

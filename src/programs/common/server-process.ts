@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
+import { MAX_OUTPUT_BYTES, openLines } from './line-input.ts';
 import { argumentsOf } from './own-program.ts';
 
 const PROJECT = join(import.meta.dirname, '..', '..', '..');
@@ -49,7 +49,7 @@ export class ServerProcess {
     this.#isToEnd = false;
     const hasSpoken = once(child.stdout, 'data');
     for (const from of ['stdout', 'stderr'] as const) {
-      const lines = createInterface({ input: child[from] });
+      const lines = openLines({ input: child[from] }, MAX_OUTPUT_BYTES);
       lines.on('line', (line) => this.#ears.said(line, from === 'stderr'));
     }
     const hasClosed = once(child, 'close').then(() => {

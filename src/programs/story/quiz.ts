@@ -1,9 +1,12 @@
 /** A lesson in a terminal: it stops at each question, and what is printed next shows the answer. */
-import { createInterface } from 'node:readline';
 import type { Answer, Paragraph } from '../../learn/playground/questions.ts';
 import { commentOf, type Item, readScript } from '../../learn/playground/script.ts';
 import { StorySession } from '../../learn/playground/story-session.ts';
 import { printable } from '../../trace/printable.ts';
+import { openLines } from '../common/line-input.ts';
+
+/** An answer is one digit. A longer line is cut, and then asked for again like any wrong one. */
+const MAX_ANSWER_BYTES = 100;
 
 /** Whether a story asks its reader anything. */
 export function hasQuestions(story: string): boolean {
@@ -22,7 +25,7 @@ export async function tellAndAsk(
 ): Promise<void> {
   const script = readScript(story);
   const session = new StorySession(script);
-  const lines = createInterface({ input });
+  const lines = openLines({ input }, MAX_ANSWER_BYTES);
   const answers = lines[Symbol.asyncIterator]();
   const say = (...said: readonly string[]) => output.write(`${said.map(printable).join('\n')}\n\n`);
   let verdict: string | null = null;

@@ -1,0 +1,66 @@
+/**
+ * `readline` with a limit on the length of a line. By itself `readline` buffers a line of any
+ * length, so a binary file in a pipe, or a paste by mistake, could use up all memory.
+ */
+import { createInterface, type Interface, type ReadLineOptions } from 'node:readline/promises';
+import { Transform } from 'node:stream';
+import type { ReadStream } from 'node:tty';
+
+/** The limit for a command at a prompt: room for the largest value, even with escapes in it. */
+export const MAX_COMMAND_BYTES = 65_536;
+/** The limit for a line that a child process prints. */
+export const MAX_OUTPUT_BYTES = 8_192;
+
+/** Replaces the part of a line that is beyond the limit. */
+const CUT_MARK = '… [cut: the line is too long]';
+const LINE_END = /([\r\n])/;
+/** In a terminal, the keys that delete text or send a signal must get through as well. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: Ctrl-C, -D, -H, -U, -W, -Z, backspace
+const LINE_END_OR_KEY = /([\r\n\x03\x04\x08\x15\x17\x1a\x7f])/;
+
+/**
+ * Creates a `readline` interface that cuts each line at `maxBytes` and discards the rest of it. A
+ * caller that acts on lines must first ask `whyTooLong`.
+ */
+export function openLines(options: ReadLineOptions, maxBytes: number): Interface {
+  const source = options.input;
+  const isTerminal = options.terminal ?? (options.output as Partial<ReadStream>)?.isTTY === true;
+  const input = Object.assign(lineCutter(maxBytes, isTerminal ? LINE_END_OR_KEY : LINE_END), {
+    setRawMode: (isRaw: boolean) => (source as Partial<ReadStream>).setRawMode?.(isRaw),
+  });
+  const lines = createInterface({ ...options, input });
+  const forward = (error: Error) => input.emit('error', error);
+  source.on('error', forward).pipe(input);
+  lines.once('close', () => source.off('error', forward).unpipe(input).pause());
+  return lines;
+}
+
+/** Returns the error for a line of `openLines` that exceeds `maxBytes`, or null if it fits. */
+export function whyTooLong(line: string, maxBytes: number): string | null {
+  const fits = Buffer.byteLength(line) <= maxBytes && !line.includes(CUT_MARK);
+  return fits ? null : `the line is longer than the limit of ${maxBytes} bytes, and is ignored`;
+}
+
+/** Passes on at most `maxBytes` between two separators. `separator` must capture its match. */
+function lineCutter(maxBytes: number, separator: RegExp): Transform {
+  // In Latin-1 a character is a byte.
+  const mark = Buffer.from(CUT_MARK).toString('latin1');
+  let length = 0;
+  const cut = (part: string): string => {
+    const room = maxBytes - length;
+    length += part.length;
+    if (room < 0) return '';
+    return part.length > room ? part.slice(0, room) + mark : part;
+  };
+  return new Transform({
+    transform(chunk: Buffer, _encoding, done) {
+      let kept = '';
+      for (const [index, part] of chunk.toString('latin1').split(separator).entries()) {
+        const isSeparator = index % 2 === 1;
+        if (isSeparator) length = 0;
+        kept += isSeparator ? part : cut(part);
+      }
+      done(null, kept === '' ? undefined : Buffer.from(kept, 'latin1'));
+    },
+  });
+}
