@@ -1,6 +1,6 @@
 /**
  * The book asks its readers to break a rule: change one line, and run a story. Each of these
- * changes finds its line, and the story then says what the book shows.
+ * changes finds its line, and the story then says what the book shows, and ends with a verdict.
  */
 import assert from 'node:assert/strict';
 import { basename, join } from 'node:path';
@@ -8,6 +8,7 @@ import { after, suite, test } from 'node:test';
 import { runInThisContext } from 'node:vm';
 import { context, type PluginBuild } from 'esbuild';
 import type { tellStory } from '../src/learn/simulation/story.ts';
+import { verdictOf } from '../src/learn/simulation/story-verdict.ts';
 import { CHANGED, missingIn, PROJECT, partsOf, textOf } from './book.ts';
 
 const CHANGE =
@@ -86,7 +87,10 @@ suite('After a change that the book describes, a story says what the book shows'
   for (const { title, story, said, path } of BREAKS) {
     test(`${path}: ${title}`, async () => {
       const tell = await tellers.tellerWith(path, changed(textOf(path), title));
-      const now = tell(textOf(story)).text;
+      const told = tell(textOf(story));
+      const verdict = verdictOf(told);
+      assert.match(verdict[0] ?? '', /^✗ /, 'the verdict says that something broke');
+      const now = [told.text, ...verdict].join('\n');
       assert.deepEqual(missingIn(now, partsOf(said)), [], now);
       assert.notDeepEqual(missingIn(textOf(story), partsOf(said)), [], 'it says so anyway');
     });

@@ -16,6 +16,7 @@
  * The commands are listed in `story-grammar.ts`.
  */
 import type { TraceEvent } from '../../trace/events.ts';
+import { abridge } from '../../wire/mismatch.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
 import type { ReplicaClass } from './machine.ts';
 import { type Line, StoryActions } from './story-actions.ts';
@@ -29,10 +30,23 @@ export const COMMANDS: readonly (readonly [usage: string, does: string])[] = GRA
   ({ usage, does }) => [usage, does],
 );
 
+/** One command of a story, and what happened when it ran. */
+export interface ToldStep {
+  readonly command: string;
+  readonly lineNumber: number;
+  /** The output that the story has below the command; null if it has no `----` there. */
+  readonly recorded: readonly string[] | null;
+  /** The output of this run. */
+  readonly printed: readonly string[];
+  /** The invariants that this step was the first to violate. */
+  readonly violations: readonly Violation[];
+}
+
 /** What a run of a story gave. */
 export interface Told {
   /** The story again, with what the servers say now. */
   readonly text: string;
+  readonly steps: readonly ToldStep[];
   /** Which invariants were violated, in order. */
   readonly violations: readonly Violation[];
   /** All that the servers traced. */
@@ -48,9 +62,11 @@ export interface Told {
 export function tellStory(story: string, broken?: (right: ReplicaClass) => ReplicaClass): Told {
   const teller = new StoryTeller(broken);
   const lines: string[] = [];
+  const steps: ToldStep[] = [];
+  const written = story.trimEnd().split(/\r?\n/);
   let isTold = false; // behind `----` is what the command printed last time, up to an empty line
   let isOver = true; // so that an empty line follows what each command prints
-  for (const [index, raw] of story.trimEnd().split(/\r?\n/).entries()) {
+  for (const [index, raw] of written.entries()) {
     const line = raw.startsWith('#') ? writtenComment(raw) : writtenLine(raw);
     if (line === '') isTold = false;
     if (line === '----') isTold = true;
@@ -58,10 +74,28 @@ export function tellStory(story: string, broken?: (right: ReplicaClass) => Repli
     if (!isOver && line !== '') lines.push('');
     lines.push(line);
     isOver = line === '' || line.startsWith('#');
-    if (!isOver) lines.push('----', ...obeyAt(index + 1, line, teller));
+    if (isOver) continue;
+    const known = teller.violations.length;
+    const printed = obeyAt(index + 1, line, teller);
+    lines.push('----', ...printed);
+    steps.push({
+      command: line,
+      lineNumber: index + 1,
+      recorded: recordedFrom(index + 1, written),
+      printed,
+      violations: teller.violations.slice(known),
+    });
   }
   const { violations, events, beliefs } = teller;
-  return { text: `${lines.join('\n').trimEnd()}\n`, violations, events, beliefs };
+  return { text: `${lines.join('\n').trimEnd()}\n`, steps, violations, events, beliefs };
+}
+
+/** Returns the lines from a `----` at `index` to the next empty line, or null without a `----`. */
+function recordedFrom(index: number, written: readonly string[]): readonly string[] | null {
+  if (written[index]?.trimEnd() !== '----') return null;
+  let end = index + 1;
+  while (end < written.length && written[end]?.trim() !== '') end += 1;
+  return written.slice(index + 1, end).map((line) => line.trimEnd());
 }
 
 function obeyAt(lineNumber: number, command: string, teller: StoryTeller): string[] {
@@ -80,6 +114,16 @@ export class StoryTeller extends StoryActions {
    * plain sentence if that is no command, or not one for now. Then a part of it may have happened.
    */
   obey(command: string): readonly Line[] {
+    try {
+      return this.#obey(command);
+    } catch (error) {
+      // An error may quote any part of the command.
+      if (error instanceof Error) error.message = abridge(error.message);
+      throw error;
+    }
+  }
+
+  #obey(command: string): readonly Line[] {
     for (const { pattern, act } of GRAMMAR) {
       const match = pattern.exec(command);
       if (match === null) continue;
