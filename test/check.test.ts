@@ -61,6 +61,11 @@ async function assertSays(args: readonly string[], code: number, words: string):
   assert.equal(exit.code, code);
 }
 
+/** Returns a pattern that matches exactly this text. */
+function literally(text: string): string {
+  return text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+}
+
 suite('npm run check', () => {
   test('finds nothing wrong in a run that keeps all rules', async (t) => {
     const words = '[0-9]+ events of A, B, C: all invariants hold';
@@ -87,10 +92,15 @@ suite('npm run check', () => {
     await assertSays(['--healed', ...paths], 1, `invariant 10 is violated.*\n  ${why}`);
   });
 
-  test('says what it skips if a trace is missing', async (t) => {
-    const [a = '', , c = ''] = writeFiles(t, ...simulatedTraces());
+  test('says what it skips if a trace is empty', async (t) => {
+    const paths = writeFiles(t, ...simulatedTraces().with(1, []));
+    const empty = 'note: there is no event in .*b.ndjson';
     const note = 'note: there is no trace of B: 1, 2, 3 and 9 are checked only in part';
-    await assertSays([a, c], 0, `${note}\n[0-9]+ events of A, C: all invariants but 10 hold`);
+    await assertSays(
+      paths,
+      0,
+      `${empty}\n${note}\n[0-9]+ events of A, C: all invariants but 10 hold`,
+    );
   });
 
   test('judges nothing that has causes behind the end of a trace, and says so', async (t) => {
@@ -133,7 +143,7 @@ suite('npm run check', () => {
       'an event that lacks what its kind must have',
       [],
       asLines(new HandMadeRun(['A']).startAll().events) + noSave,
-      '2 is not an event of a trace: of its "save" instanceNumber is missing',
+      '2 is not an event of a trace: in "save", instanceNumber is missing: expected .*',
     ],
     ['a history', ['--history'], '{"client":\n{}\n', '1 is not JSON'],
     [
@@ -145,9 +155,17 @@ suite('npm run check', () => {
   ] as const) {
     test(`ends with one sentence about ${what} that it cannot use`, async (t) => {
       const [path = ''] = writeFiles(t, content);
-      await assertSays([...flags, path], 1, `error: ${path}:${why}`);
+      await assertSays([...flags, path], 1, `error: ${literally(path)}:${why}`);
     });
   }
+
+  test('fails if there is nothing to check', async (t) => {
+    const [path = ''] = writeFiles(t, '\n');
+    const nothing = (what: string) =>
+      `error: nothing was checked: there is no ${what} in ${literally(path)}; .*`;
+    await assertSays([path], 1, nothing('event'));
+    await assertSays(['--history', path], 1, nothing('operation'));
+  });
 
   test('asks for the traces', async () => {
     await assertSays([], 2, "error: missing required argument 'traces'; see --help");
@@ -173,7 +191,7 @@ suite('The reader of traces', () => {
     [
       'a message to no server',
       `${start}{"at":1,"server":"A","turn":1,"event":"send"}\n`,
-      /:2 .*: of its "send" to is missing$/,
+      /:2 .*: in "send", to is missing: expected an array of one or more distinct servers; /,
     ],
     [
       'a trace without its beginning',

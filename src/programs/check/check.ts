@@ -1,7 +1,7 @@
 /** `npm run check`: checks traces, what clients were told, and logs. */
 import { Command } from 'commander';
 import { INVARIANTS } from '../../learn/checker/invariants/all.ts';
-import { UsageError } from '../../shell/failure.ts';
+import { Failure, UsageError } from '../../shell/failure.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { printable } from '../../trace/printable.ts';
 import { TraceStream } from '../common/read-traces.ts';
@@ -67,6 +67,11 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   };
   const checked = checkTraces(run, isHealed);
   for (const remark of [...traces.remarks, ...checked.remarks]) say(`note: ${remark}`);
+  if (checked.events === 0) {
+    const advice = 'start the servers with --trace FILE, and name these files';
+    throw new Failure(`nothing was checked: there is no event in ${paths.join(', ')}; ${advice}`);
+  }
+  for (const path of traces.silent) say(`note: there is no event in ${path}`);
   const missing = traces.uids.filter((uid) => !traces.traced.includes(uid));
   if (missing.length > 0) {
     say(`note: there is no trace of ${missing.join(', ')}: 1, 2, 3 and 9 are checked only in part`);
@@ -90,7 +95,11 @@ function checkLogFiles(paths: readonly string[], isHealed: boolean): boolean {
 }
 
 function checkHistoryFiles(paths: readonly string[]): boolean {
-  const { isRight, lines } = checkHistory(paths);
+  const { isRight, lines, operations, ofStore } = checkHistory(paths);
+  if (operations.length + ofStore.length === 0) {
+    const why = `there is no operation in ${paths.join(', ')}`;
+    throw new Failure(`nothing was checked: ${why}; see --help for the format of a history`);
+  }
   for (const line of lines) say(line);
   return isRight;
 }
