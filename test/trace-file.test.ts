@@ -1,6 +1,15 @@
 /** Traces are appended to. If their writer is killed at any byte, they can still be read. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { readServerOptions } from '../src/beyond/shell/server-options.ts';
@@ -12,6 +21,7 @@ import { TraceReader } from '../src/programs/common/trace-reader.ts';
 import { noteKill, TraceFile } from '../src/shell/trace-file.ts';
 import { lostState } from '../src/state.ts';
 import type { TraceEvent } from '../src/trace/events.ts';
+import { eventsOfStory } from './drawn-runs.ts';
 import { UIDS } from './hand-made-run.ts';
 import { temporaryDirectory } from './processes.ts';
 
@@ -133,6 +143,47 @@ test('a trace at its limit is moved away, and the new one can be checked alone',
   const longer = readTraces([paths[0] ?? '']).events.length;
   writeFileSync(`${paths[0]}.1`, '');
   assert.ok(readTraces([paths[0] ?? '']).events.length < longer);
+});
+
+/** Writes the traces of a story, and calls `disturb` with that of A before each of its turns. */
+function traceStory(directory: string, disturb: (path: string, turn: number) => void) {
+  const paths = UIDS.map((uid) => join(directory, `${uid}.ndjson`));
+  const warnings: string[] = [];
+  const files = paths.map((path) => new TraceFile(path, Infinity, (why) => warnings.push(why)));
+  let turn = 0;
+  for (const event of eventsOfStory('05-laggard')) {
+    if (event.server === 'A' && event.turn !== turn) {
+      turn = event.turn;
+      disturb(paths[0] ?? '', turn);
+    }
+    files[UIDS.indexOf(event.server)]?.show(event);
+  }
+  for (const file of files) file.close();
+  return { paths, warnings };
+}
+
+test('TraceFile begins again, with a warning, if its file is deleted, moved or emptied', (t) => {
+  const move = (path: string) => renameSync(path, `${path}.old`);
+  for (const disturb of [rmSync, move, truncateSync]) {
+    const { paths, warnings } = traceStory(temporaryDirectory(t), (path, turn) => {
+      if (turn === 5) disturb(path);
+    });
+    assert.equal(warnings.length, 1);
+    assert.match(warnings[0] ?? '', /A\.ndjson was deleted, replaced or truncated/);
+    const [first, second] = readTraces(paths.slice(0, 1)).events;
+    assert.deepEqual([first?.event, second?.turn], ['resume', 5], 'no later event is lost');
+    assert.equal(checkTraces(readTraces(paths), false).violation, null);
+  }
+});
+
+test('TraceFile warns once if its file cannot be created again, and keeps trying', (t) => {
+  const { paths, warnings } = traceStory(temporaryDirectory(t), (path, turn) => {
+    if (turn === 3 || turn === 6) rmSync(path, { recursive: true });
+    if (turn === 3) mkdirSync(path);
+  });
+  assert.equal(warnings.length, 2);
+  assert.match(warnings[0] ?? '', /A\.ndjson is gone, and cannot be opened again/);
+  assert.equal(readTraces(paths.slice(0, 1)).events[1]?.turn, 6);
 });
 
 test('--trace-limit is the maximum size of the trace in megabytes', () => {

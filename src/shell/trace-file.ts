@@ -6,12 +6,15 @@ import {
   openSync,
   readSync,
   renameSync,
+  type Stats,
+  statSync,
   writeSync,
 } from 'node:fs';
 import type { Uid } from '../composable-paxos.ts';
 import type { TraceEvent } from '../trace/events.ts';
 import { Beginning } from '../trace/fold.ts';
 import { lineOf } from '../trace/format.ts';
+import { printable } from '../trace/printable.ts';
 import { describe, Failure } from './failure.ts';
 import { onceFree } from './held-file.ts';
 import type { Sink } from './turns.ts';
@@ -53,10 +56,19 @@ function lastEventIn(path: string): TraceEvent | null {
   }
 }
 
+function warnOnStderr(message: string): void {
+  console.error(`warning: ${printable(message)}`);
+}
+
 export class TraceFile implements Sink {
   readonly #path: string;
   readonly #mostBytes: number;
+  readonly #warn: (message: string) => void;
   #file: number;
+  /** The open file as it was when it was opened: its identity, and whether it is a regular file. */
+  #opened: Stats;
+  /** The file is gone and cannot be created again, and the user was told. */
+  #isLost = false;
   #bytes = 0;
   /** How a new file would begin. */
   readonly #beginning = new Beginning();
@@ -65,14 +77,15 @@ export class TraceFile implements Sink {
   /**
    * Appends to the file at `path`, or begins it. Once it has `mostBytes` it becomes `path.1`, in
    * place of an older one, and a new one begins. Throws a `Failure` if that is impossible.
+   * `warn` is told if the file is deleted, replaced or truncated while it is open.
    */
-  constructor(path: string, mostBytes = Number.POSITIVE_INFINITY) {
+  constructor(path: string, mostBytes = Number.POSITIVE_INFINITY, warn = warnOnStderr) {
+    this.#warn = warn;
     this.#path = path;
     this.#mostBytes = mostBytes;
     try {
       this.#file = openSync(path, 'a+');
-      this.#endCutLine();
-      this.#bytes = fstatSync(this.#file).size;
+      this.#opened = this.#goToEnd();
     } catch (error) {
       throw this.#failure(error);
     }
@@ -80,9 +93,10 @@ export class TraceFile implements Sink {
 
   /** Written at once, so that not even a server that is killed leaves events untold. */
   show(event: TraceEvent): void {
-    this.#latest = event;
-    if (Number.isFinite(this.#mostBytes)) this.#beginning.follow(event);
     try {
+      if (event.turn !== this.#latest?.turn) this.#reopenIfGone();
+      this.#latest = event;
+      this.#beginning.follow(event);
       this.#write(event);
     } catch (error) {
       throw this.#failure(error);
@@ -91,16 +105,12 @@ export class TraceFile implements Sink {
 
   /** Between two turns a trace can be cut: what the server is then is all that is needed. */
   endTurn(): void {
-    if (this.#bytes < this.#mostBytes || this.#latest === null) return;
-    const resumed = this.#beginning.resume();
-    if (resumed === null) return;
-    const { at, server, turn } = this.#latest;
+    if (this.#bytes < this.#mostBytes || this.#beginning.resume() === null) return;
     try {
+      this.#reopenIfGone();
+      if (this.#bytes < this.#mostBytes) return;
       onceFree(() => renameSync(this.#path, this.#path + OLDER_PIECE));
-      closeSync(this.#file);
-      this.#file = openSync(this.#path, 'a+');
-      this.#bytes = 0;
-      this.#write({ at, server, turn, ...resumed });
+      this.#continueIn(openSync(this.#path, 'a+'));
     } catch (error) {
       throw this.#failure(error);
     }
@@ -110,7 +120,52 @@ export class TraceFile implements Sink {
     closeSync(this.#file);
   }
 
+  /**
+   * Writes to a deleted file succeed, and nobody can read them. So the path is looked up once in
+   * each turn. If no new file can be created, the server goes on, and the next turn tries again.
+   */
+  #reopenIfGone(): void {
+    if (!this.#opened.isFile()) return; // a pipe or a terminal
+    let file: number;
+    try {
+      const now = statSync(this.#path, { throwIfNoEntry: false });
+      const isSame = now?.ino === this.#opened.ino && now.dev === this.#opened.dev;
+      if (isSame && !this.#isLost && now.size >= this.#bytes) return;
+      file = openSync(this.#path, 'a+');
+    } catch (error) {
+      const why = `cannot be opened again: ${describe(error)}; events are lost until it can`;
+      if (!this.#isLost) this.#warn(`the trace file ${this.#path} is gone, and ${why}`);
+      this.#isLost = true;
+      this.#bytes = 0;
+      return;
+    }
+    this.#isLost = false;
+    this.#continueIn(file);
+    const what = 'was deleted, replaced or truncated';
+    this.#warn(`the trace file ${this.#path} ${what}: it begins again with the current state`);
+  }
+
+  /** Switches to another open file, and writes the server's state there for its readers. */
+  #continueIn(file: number): void {
+    closeSync(this.#file);
+    this.#file = file;
+    this.#opened = this.#goToEnd();
+    const resumed = this.#beginning.resume();
+    if (resumed === null || this.#latest === null) return;
+    const { at, server, turn } = this.#latest;
+    this.#write({ at, server, turn, ...resumed });
+  }
+
+  /** Prepares a newly opened file for appending, and returns its status. */
+  #goToEnd(): Stats {
+    this.#endCutLine();
+    const stats = fstatSync(this.#file);
+    this.#bytes = stats.size;
+    return stats;
+  }
+
   #write(event: TraceEvent): void {
+    if (this.#isLost) return;
     const bytes = Buffer.from(lineOf(event));
     for (let written = 0; written < bytes.length; ) {
       written += writeSync(this.#file, bytes, written);
