@@ -39,3 +39,15 @@ test('a value stays text, and ends neither its line nor the diagram', () => {
   for (const line of lines) assert.match(line, plain);
   assert.ok(text.includes('#60;b#62;'), text);
 });
+
+test('no value makes a line that Mermaid takes for CSS', () => {
+  for (const word of ['style', 'classDef']) {
+    const value = update(`${word}:#fff`, 'A');
+    const made = new HandMadeRun().startAll().ask('A', value).round(id(2, 'A'), value);
+    const diagram = diagramOf(made.events);
+    const text = mermaidOf(diagram, { from: 1, to: diagram.rows.length });
+    assert.doesNotMatch(text, /(?:style|classDef).*:\S*#.*;/);
+    const drawn = text.replaceAll(/#(\d+);/g, (_, code) => String.fromCodePoint(code));
+    assert.ok(drawn.includes(`"${word}:#fff"`), drawn);
+  }
+});
