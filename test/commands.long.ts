@@ -1,10 +1,12 @@
 /**
  * Every command in a listing of the book does what its page shows: it is typed into a shell, in the
- * order of the page. What cannot run here is listed below, with the reason.
+ * order of the page. The chapters share one directory, in the order in which the README lists them,
+ * because a reader keeps the files of earlier chapters. What cannot run here is listed below, with
+ * the reason.
  */
 import assert from 'node:assert/strict';
 import { suite, type TestContext, test } from 'node:test';
-import { CHANGED, CHAPTERS, LISTINGS, type Listing } from './book.ts';
+import { CHANGED, CHAPTERS, LISTINGS, textOf } from './book.ts';
 import { Desk } from './typed.ts';
 
 /** Commands that this test does not run, and why. */
@@ -35,12 +37,24 @@ const LESS_WORK: readonly (readonly [RegExp, string])[] = [
   [/--for 600\b/, '--for 5'],
 ];
 
+/** Slow commands that read no file of the reader. They run beside the others, to save time. */
+const SELF_CONTAINED = /^npm run (?:explore|simulate|chaos|lost-master)\b|^node .* --test /;
+
+/** The README, and the pages in its table of chapters. */
+const READING_ORDER = [
+  'README.adoc',
+  ...[...textOf('README.adoc').matchAll(/^\| link:(\S+\.adoc)\[/gm)].map(([, page = '']) => page),
+];
+
 const start = (uids: string, flags = '') => {
   return [...uids].map((uid) => `node --import tsx server.ts ${uid}${flags}`);
 };
 const client = (rest: string) => `node --import tsx client.ts ${rest}`;
-/** Stops all servers, and begins in a new directory. */
+/** Stops all servers, and begins in a new directory. Not for chapters: their readers do not. */
 const NEW = 'new';
+/** Starts B and C with the flags with which the page has started A, at the next HTTP ports. */
+const LIKE_A = 'like A';
+const START_OVER = 'rm -r state';
 /** Ends a server. */
 const stop = (uids: string) => [...uids].map((uid) => `stop ${uid}`);
 
@@ -56,13 +70,12 @@ const NEW_KEY = '(umask 077; openssl rand -hex 32 > ~/paxos.key)';
 const BEFORE: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   'src/beyond/http/README.adoc': {
     'curl -X PUT -d "dark blue" localhost:8001/kv/color': [
-      'node --import tsx server.ts B --store --http 8002',
-      'node --import tsx server.ts C --store --http 8003',
+      LIKE_A,
       'curl -f --retry 99 --retry-delay 1 --retry-all-errors localhost:8001/health',
     ],
   },
   'src/beyond/store/README.adoc': {
-    [client('A "set color blue" --wait')]: start('BC', ' --store --state-dir stores'),
+    [client('A "set color blue" --wait')]: [LIKE_A],
     [client('--any --hold leader --for 3000 -- sh leader.sh one')]: [
       `echo 'while sleep 1; do echo "$1 leads, token $LOCK_TOKEN"; done' > leader.sh`,
     ],
@@ -112,10 +125,10 @@ const BEFORE: Readonly<Record<string, Readonly<Record<string, readonly string[]>
   },
   'src/learn/diagram/README.adoc': { 'npm run diagram -- a.ndjson b.ndjson c.ndjson': TRACED },
   'src/learn/simulation/README.adoc': {
-    'node --import tsx server.ts A --trace a.ndjson': [NEW],
+    'node --import tsx server.ts A --trace a.ndjson': [START_OVER],
     'rm state/B.json state/B.mark': stop('AB'),
     'rm state/B.json': [
-      NEW,
+      START_OVER,
       ...start('AB'),
       client('A hello --wait'),
       ...stop('AB'),
@@ -124,50 +137,84 @@ const BEFORE: Readonly<Record<string, Readonly<Record<string, readonly string[]>
   },
   'src/programs/README.adoc': { [client('A hello --wait')]: start('ABC') },
   'src/shell/README.adoc': {
-    'npm run journal -- state/A.journal': [...start('ABC', ' --journal'), client('A hello --wait')],
+    'npm run journal -- journals/A.journal': [LIKE_A, client('A hello --wait')],
     [`${start('A')} --cluster cluster.json --listen 0.0.0.0:1234 --key-file ~/paxos.key`]: [
-      NEW,
+      ...stop('ABC'),
       `echo '{"A":"10.0.0.1:1234","B":"10.0.0.2:1234","C":"10.0.0.3:1234"}' > cluster.json`,
       NEW_KEY,
     ],
-    [client('A hello --wait --key-file ~/paxos.key')]: start('BC', ' --key-file ~/paxos.key'),
+    [client('A hello --wait --key-file ~/paxos.key')]: [LIKE_A],
   },
   'src/trace/README.adoc': { 'npm run check -- a.ndjson b.ndjson c.ndjson': TRACED },
 };
 
-/** Types the commands of these listings, one after the other. */
-async function typeAll(t: TestContext, page: string, listings: readonly Listing[]): Promise<void> {
-  let desk = await Desk.in(t);
-  for (const { line, shown } of listings.flatMap(({ text }) => shownIn(text))) {
-    if (line in NOT_RUN) continue;
-    for (const before of BEFORE[page]?.[line] ?? []) {
-      const [, stopped] = /^stop (\w+)$/.exec(before) ?? [];
-      if (before === NEW) {
-        await desk.leave();
-        desk = await Desk.in(t);
-      } else if (stopped !== undefined) await desk.stop(stopped, 'SIGINT');
-      else await desk.type(before);
+interface Step {
+  readonly line: string;
+  readonly shown: string;
+}
+
+/** Returns the commands of a page that this test types. */
+function stepsOf(page: string): readonly Step[] {
+  // `broken-by-hand.test.ts` types the commands below changes of the sources.
+  const listings = LISTINGS.filter((one) => one.chapter === page && !CHANGED.includes(one));
+  return listings.flatMap(({ text }) => shownIn(text)).filter(({ line }) => !(line in NOT_RUN));
+}
+
+const isSelfContained = ({ line }: Step) => SELF_CONTAINED.test(line);
+
+/** Types these commands of a page, one after the other, and then stops all servers. */
+async function typeAll(t: TestContext, first: Desk, page: string, steps: readonly Step[]) {
+  let desk = first;
+  let startOfA = '';
+  const type = async (line: string, shown = '') => {
+    if (line.startsWith(START_OVER)) await desk.leave(); // the pages say: stop all servers first
+    await desk.type(line, shown);
+  };
+  try {
+    for (const { line, shown } of steps) {
+      for (const before of BEFORE[page]?.[line] ?? []) {
+        const [, stopped] = /^stop (\w+)$/.exec(before) ?? [];
+        if (before === NEW) {
+          assert.ok(!READING_ORDER.includes(page), 'a chapter must work in the same directory');
+          await desk.leave();
+          desk = await Desk.in(t);
+        } else if (before === LIKE_A) {
+          await type(startOfA.replace('.ts A', '.ts B').replace('8001', '8002'));
+          await type(startOfA.replace('.ts A', '.ts C').replace('8001', '8003'));
+        } else if (stopped !== undefined) await desk.stop(stopped, 'SIGINT');
+        else await type(before);
+      }
+      if (line.includes('server.ts A')) startOfA = line;
+      await type(
+        LESS_WORK.reduce((text, [more, less]) => text.replace(more, less), line),
+        shown,
+      );
     }
-    await desk.type(
-      LESS_WORK.reduce((text, [more, less]) => text.replace(more, less), line),
-      shown,
-    );
+  } finally {
+    await desk.leave();
   }
-  await desk.leave();
 }
 
 suite('The commands of a page do what it shows', { concurrency: 3 }, () => {
+  test('all chapters in order, in one directory', { concurrency: 1 }, async (t) => {
+    assert.ok(READING_ORDER.length > 10, 'the README has a table of chapters');
+    const desk = await Desk.in(t);
+    for (const page of READING_ORDER) {
+      const steps = stepsOf(page).filter((step) => !isSelfContained(step));
+      if (steps.length > 0) await t.test(page, (t) => typeAll(t, desk, page, steps));
+    }
+  });
+
   for (const page of CHAPTERS) {
-    // `broken-by-hand.test.ts` types the commands below changes of the sources.
-    const listings = LISTINGS.filter((listing) => {
-      return listing.chapter === page && /^\$ /m.test(listing.text) && !CHANGED.includes(listing);
+    const steps = stepsOf(page).filter((step) => {
+      return isSelfContained(step) || !READING_ORDER.includes(page);
     });
-    if (listings.length > 0) test(page, (t) => typeAll(t, page, listings));
+    if (steps.length > 0) test(page, async (t) => typeAll(t, await Desk.in(t), page, steps));
   }
 });
 
 /** Each command of a listing, with what the page shows below it. */
-function shownIn(text: string): { readonly line: string; readonly shown: string }[] {
+function shownIn(text: string): Step[] {
   const [, ...steps] = `\n${text}`.split('\n$ ');
   return steps.map((step) => {
     const [line = '', ...shown] = step.split('\n');
