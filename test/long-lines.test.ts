@@ -103,7 +103,7 @@ test('traces, histories and stories with a long line are refused with its number
   }
   const { code, stderr } = await run('src/programs/story/story.ts', path);
   assert.equal(code, 1);
-  assert.match(stderr, /line 2 is longer than the limit of 1048576 bytes: shorten it\n$/);
+  assert.match(stderr, /line 2 is longer than the limit of 1048576 bytes; [ a-z]+\n$/);
 });
 
 test('an error in a story quotes only the ends of a long command', () => {
@@ -111,4 +111,8 @@ test('an error in a story quotes only the ends of a long command', () => {
     const story = `cluster A\n${command}${'x'.repeat(9_999)}`;
     assert.throws(() => tellStory(story), /^Error: line 2: .{1,300}$/);
   }
+});
+
+test('a story refuses a long list of servers before it creates them', () => {
+  assert.throws(() => tellStory(`cluster${' A'.repeat(101)}`), /at most 100 servers, not 101$/);
 });

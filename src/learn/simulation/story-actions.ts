@@ -39,6 +39,9 @@ const MOST_IN_FLIGHT = 2_000;
 /** Copies of copies would soon be more than any memory holds. */
 const MOST_COPIED = 1_000;
 
+/** Far more than a real cluster may have. The work of a story grows with its square. */
+const MAX_SERVERS = 100;
+
 /** Those that speak of what the chain has made. */
 const STATE_INVARIANTS = [2, 11];
 
@@ -154,6 +157,9 @@ export class StoryActions {
 
   build(uids: string, kind: string, seed: string): void {
     const cluster = uids.split(' ');
+    if (cluster.length > MAX_SERVERS) {
+      throw new Error(`a story has at most ${MAX_SERVERS} servers, not ${cluster.length}`);
+    }
     const clockRates = clockRatesIn(kind, cluster);
     const overstayers = overstayersOf({ uids: cluster, clockRates, actions: [], faults: [] });
     const leaderless = kind.includes('without a leader');
@@ -447,7 +453,7 @@ export class StoryActions {
 
 /** `AB2` are A and B2. */
 function uidsIn(text: string): readonly Uid[] {
-  return text.match(/[A-Z]\d*/g) ?? [];
+  return [...new Set(text.match(/[A-Z]\d*/g))];
 }
 
 /** `… clocks A 0.5 C 2`: local milliseconds per true one. */
