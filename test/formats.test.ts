@@ -154,10 +154,8 @@ suite('A newer version', () => {
     writeFileSync(path, `{"checksum":"${checksum}",${rest}\n`);
     const { code, stderr } = await run('server.ts', 'A', '--journal', '--state-dir', directory);
     assert.equal(code, 1);
-    assert.ok(
-      stderr.endsWith(`its fields are more than its type has; it is what was saved, so ${NEWER}\n`),
-      stderr,
-    );
+    assert.match(stderr, /unknown field "younger"/);
+    assert.ok(stderr.endsWith(`; it is what was saved, so ${NEWER}\n`), stderr);
   });
 });
 

@@ -243,7 +243,8 @@ export class LocalMessenger implements Messenger {
     const decoded = decodeDatagram(body, known, this.#cluster);
     if ('rejected' in decoded) {
       const { rejected, asked } = decoded;
-      if (rejected === UNKNOWN_TYPE && !this.#knowsAllWords) return void this.#learn(arrival);
+      const isUnknown = rejected.startsWith(UNKNOWN_TYPE);
+      if (isUnknown && !this.#knowsAllWords) return void this.#learn(arrival);
       if (peer === null && asked !== undefined) this.#refuse(client, asked, rejected);
       return this.#reject(source, rejected);
     }
@@ -255,7 +256,8 @@ export class LocalMessenger implements Messenger {
         return receiver.receiveFromClient(client, message);
       }
       this.heard(null, body);
-      return this.#reject(client, `only a server may say ${message.type}, and none is there`);
+      const advice = 'send it from the address of a server of the cluster';
+      return this.#reject(client, `only a server may send ${message.type}: ${advice}`);
     }
     if (!isPeerMessage(message)) {
       return this.#reject(peer, `servers do not say ${message.type} to each other`);

@@ -6,6 +6,8 @@ import { readFileSync } from 'node:fs';
 import { describe } from './failure.ts';
 
 const NEWLINE = 10;
+/** The limit for a line of a story, which may spell out the largest value in escapes. */
+const MAX_LINE_BYTES = 1 << 20;
 
 /** Decodes a text that arrives in pieces, according to its byte order mark, or as UTF-8. */
 export class TextDecoding {
@@ -60,30 +62,41 @@ export function textIn(bytes: Uint8Array): string {
 
 /**
  * The lines of a stream, as they arrive. Throws an `Error` that names the first line that is not
- * text.
+ * text, or that has more than `maxBytes` in UTF-8. It does not read such a line to its end.
  */
-export async function* linesOf(stream: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+export async function* linesOf(
+  stream: AsyncIterable<Uint8Array>,
+  maxBytes = MAX_LINE_BYTES,
+): AsyncGenerator<string> {
   const decoding = new TextDecoding();
-  let number = 0;
-  let rest = '';
-  const decode = (read: () => string) => {
+  let [number, line, bytes] = [1, '', 0];
+  let isAfterReturn = false; // a CR at the end of a piece may be half of a CRLF
+  function* take(decode: () => string): Generator<string> {
+    let text: string;
     try {
-      return rest + read();
+      text = decode();
     } catch {
-      throw new Error(`line ${number + 1} is not UTF-8: save it in that encoding`);
+      throw new Error(`line ${number} is not UTF-8: save it in that encoding`);
     }
-  };
-  for await (const bytes of stream) {
-    for (const piece of cutAtLines(bytes)) {
-      // A CR at the end may be half of a CRLF.
-      const lines = decode(() => decoding.decode(piece)).split(/\r\n|\n|\r(?!$)/);
-      rest = lines.pop() ?? '';
-      number += lines.length;
-      yield* lines;
+    const parts = (isAfterReturn ? text.replace(/^\n/, '') : text).split(/\r\n?|\n/);
+    if (text !== '') isAfterReturn = text.endsWith('\r');
+    for (const [index, part] of parts.entries()) {
+      if (index > 0) {
+        yield line;
+        [number, line, bytes] = [number + 1, '', 0];
+      }
+      line += part;
+      bytes += Buffer.byteLength(part);
+      if (bytes <= maxBytes) continue;
+      const why = `line ${number} is longer than the limit of ${maxBytes} bytes`;
+      throw new Error(`${why}; it and the lines after it were not used`);
     }
   }
-  rest = decode(() => decoding.end()).replace(/\r$/, '');
-  if (rest !== '') yield rest;
+  for await (const chunk of stream) {
+    for (const piece of cutAtLines(chunk)) yield* take(() => decoding.decode(piece));
+  }
+  yield* take(() => decoding.end());
+  if (line !== '') yield line;
 }
 
 /** In pieces, so that the lines before an invalid one can be read. */

@@ -23,6 +23,7 @@ import {
   isValue,
   wrongStateField,
 } from './fields.ts';
+import { expecting } from './mismatch.ts';
 import {
   isBoolean,
   isListOf,
@@ -61,6 +62,14 @@ const isQuestion: Shape<Question> = (value, uids): value is Question => {
   if (type !== 'prepare' && type !== 'accept') return false;
   return wrongField(fields, PEERS[type], uids) === null;
 };
+
+expecting('a string', isText);
+expecting('a number of milliseconds', isMs);
+expecting('a positive integer', isPositive);
+expecting('an array of one or more distinct servers', isUids, isUidList);
+expecting('the fields of a chain', isChain);
+expecting('the state of a server', isState);
+expecting('a prepare or accept message', isQuestion);
 
 const inInstance = { instanceNumber: isStoredNumber };
 const ofProposal = { ...inInstance, proposalId: isStoredId };

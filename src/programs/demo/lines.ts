@@ -3,9 +3,9 @@
  * server holds a line back until its disk is done. So a line waits here for a moment, and one that
  * was said earlier goes before it.
  */
-import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
+import { MAX_OUTPUT_BYTES, openLines } from '../common/line-input.ts';
 
 /** A disk takes less than this for a save, unless the machine is very busy. */
 const WAIT_MS = 300;
@@ -34,7 +34,7 @@ export class LinesInOrder {
   /** Shows the lines of a process. One without a time belongs to the one before it. */
   async follow(stream: Readable): Promise<void> {
     let atMs = Date.now();
-    for await (const text of createInterface({ input: stream })) {
+    for await (const text of openLines({ input: stream }, MAX_OUTPUT_BYTES)) {
       atMs = Math.max(atMs, timeIn(text, Date.now()) ?? atMs);
       this.say(text, atMs);
     }
