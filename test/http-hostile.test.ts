@@ -167,28 +167,36 @@ suite('in bulk', () => {
     assert.deepEqual(statusesIn(await closed), [...Array(6).fill(404), 200]);
   });
 
-  test('too many connections are refused', async (t) => {
+  test('a connection above the limit gets 503, and a closed one frees its place', async (t) => {
     const at = await openDoor(t, { limits: { connections: 3 } });
     const held = [at.connect(), at.connect(), at.connect()];
-    for (const { socket } of held) socket.write('GET');
-    while (at.rejects.length === 0) {
-      const { closed, socket } = at.connect();
-      const timer = setTimeout(() => socket.destroy(), 200);
-      await closed;
-      clearTimeout(timer);
-    }
-    assert.match(at.rejects.join(), /HTTP: 3 are connected already/);
-    for (const { socket, closed } of held) {
-      socket.destroy();
-      await closed;
-    }
-    for (;;) {
-      const isIn = await at.ask('GET', '/health').then(
-        ({ status }) => status === 200,
-        () => false,
-      );
-      if (isIn) break;
-    }
+    for (const { socket } of held) socket.write(`${GET_A}\r\n`);
+    await Promise.all(held.map(({ socket }) => once(socket, 'data')));
+    const { status, headers, json } = await at.ask('PUT', '/kv/a', {}, 'refused');
+    assert.deepEqual([status, headers['retry-after'], json.outcome], [503, '1', 'no effect']);
+    assert.match(at.rejects.join(), /HTTP: too many connections: 3 are allowed;/);
+    for (const { socket } of held) socket.write(LAST);
+    await Promise.all(held.map(({ closed }) => closed));
+    let answer = await at.ask('GET', '/kv/a');
+    // The server may notice the closed connections later than their clients do.
+    while (answer.status === 503) answer = await at.ask('GET', '/kv/a');
+    assert.equal(answer.status, 404);
+  });
+
+  test('watchers get at most half of the connections', async (t) => {
+    const at = await openDoor(t, { limits: { connections: 4 } });
+    const watch = async () => (await at.open('GET', '/watch')).on('error', () => {}).statusCode;
+    assert.deepEqual([await watch(), await watch(), await watch()], [200, 200, 503]);
+    await at.talk(['PUT /kv/a 1', 201]);
+  });
+
+  test('a connection that piles up requests behind an endless answer is closed', async (t) => {
+    const at = await openDoor(t);
+    const one = `GET /health HTTP/1.1\r\n${HOST}\r\n`;
+    await at.raw(`GET /watch HTTP/1.1\r\n${HOST}\r\n`, one.repeat(10_000));
+    await at.metrics(/^paxos_http_connections 1$/m);
+    // Its requests no longer count, so a smaller excess still gets its answer.
+    assert.equal(statusesIn(await at.raw(one.repeat(100))).at(-1), 503);
   });
 });
 

@@ -28,6 +28,7 @@ import { whyPortIsDenied } from '../../shell/udp-socket.ts';
 import { allowedAt, checkAsker, checkRequest, METHODS, routeOf } from './admission.ts';
 import type { Answer, Asking, Served } from './asking.ts';
 import { Body } from './body.ts';
+import { ConnectionLimit } from './connection-limit.ts';
 import { isPreflight, pageHeaders } from './cross-origin.ts';
 import { InnerClients } from './inner-clients.ts';
 import { unavailable } from './inquiries.ts';
@@ -47,6 +48,7 @@ export interface Limits {
   readonly bodyBytes: number;
   /** The request line is one of them here. */
   readonly headerBytes: number;
+  /** Lowered at start-up if the process has too few file descriptors. */
   readonly connections: number;
   /** How many requests of a connection may wait behind the one that is being answered. */
   readonly pipelined: number;
@@ -97,6 +99,18 @@ const UNREADABLE: ReadonlyMap<string | null, readonly [status: number, why: stri
 /** How often the door looks for vanished watchers, in the time that they may be silent. */
 const LOOKS_WHILE_IDLE = 12;
 
+/**
+ * File descriptors that clients never get: for the journal, its replacement and its directory, the
+ * trace, UDP sockets, name lookups, and modules that are loaded later.
+ */
+const RESERVED_DESCRIPTORS = 24;
+
+/**
+ * Node keeps about 2 kB for every pipelined request until its connection closes, even if we ignore
+ * the request. Above this total, a connection that adds another one is closed at once.
+ */
+const MAX_IGNORED_REQUESTS = 5_000;
+
 /** Problems that also appear in the terminal of the server. */
 const REJECTED: ReadonlySet<number> = new Set([401, 403, 421, 500]);
 
@@ -107,6 +121,7 @@ interface Line {
   waiting: number;
   /** Later requests are ignored. */
   isDeaf: boolean;
+  ignoredRequests: number;
   /** An answer has ended it. */
   isOver: boolean;
   /** The body of the latest request. */
@@ -121,12 +136,13 @@ export class HttpDoor {
   readonly #clients: InnerClients;
   readonly #http: NodeServer;
   readonly #lines = new WeakMap<Socket, Line>();
-  readonly #sockets = new Set<Socket>();
+  readonly #connections: ConnectionLimit;
   readonly #watchers = new Set<ServerResponse>();
   readonly #vanished: Vanished;
   readonly #look: NodeJS.Timeout;
   readonly #answered = new Map<string, number>();
   #rejected = 0;
+  #ignoredRequests = 0;
   #replica: Served | null = null;
   #seq = 0;
 
@@ -154,6 +170,11 @@ export class HttpDoor {
     });
     network.listen((from, reply) => from !== uid && this.#clients.receive(from, reply));
     this.#http = this.#createServer();
+    this.#connections = new ConnectionLimit(this.#http, {
+      maxConnections: limits.connections,
+      reservedDescriptors: RESERVED_DESCRIPTORS,
+      onRefused: (socket, why) => this.#reject(addressOf(socket), why),
+    });
     this.#vanished = new Vanished(table);
     const everyMs = limits.idleMs / LOOKS_WHILE_IDLE;
     this.#look = setInterval(() => this.#dropVanished(), everyMs).unref();
@@ -215,7 +236,7 @@ export class HttpDoor {
   close(): void {
     clearInterval(this.#look);
     this.#http.close();
-    for (const socket of this.#sockets) socket.destroy();
+    this.#connections.destroyAll();
     this.#clients.stop();
     this.#network.close();
   }
@@ -232,20 +253,12 @@ export class HttpDoor {
       insecureHTTPParser: false,
     });
     server.maxHeadersCount = 0; // their bytes are bounded; Node would drop those beyond a count
-    server.maxConnections = this.#limits.connections;
     server.timeout = this.#limits.idleMs;
     server.on('request', (request, response) => this.#take(request, response, false));
     server.on('checkExpectation', (request, response) => this.#take(request, response, false));
     server.on('checkContinue', (request, response) => this.#take(request, response, true));
     server.on('clientError', (error, socket) => this.#misread(error, socket as Socket));
     server.on('connect', (_request, socket) => this.#refuseTunnel(socket as Socket));
-    server.on('drop', (data) => {
-      this.#reject(`${data?.remoteAddress}`, `${this.#limits.connections} are connected already`);
-    });
-    server.on('connection', (socket: Socket) => {
-      this.#sockets.add(socket);
-      socket.once('close', () => this.#sockets.delete(socket));
-    });
     return server;
   }
 
@@ -283,15 +296,18 @@ export class HttpDoor {
   #lineOf(socket: Socket): Line {
     const known = this.#lines.get(socket);
     if (known !== undefined) return known;
-    const rest = { waiting: 0, isDeaf: false, isOver: false, body: null };
+    const rest = { waiting: 0, isDeaf: false, ignoredRequests: 0, isOver: false, body: null };
     const line: Line = { last: Promise.resolve(), ...rest };
     this.#lines.set(socket, line);
+    socket.once('close', () => {
+      this.#ignoredRequests -= line.ignoredRequests;
+    });
     return line;
   }
 
   #take(request: IncomingMessage, response: ServerResponse, wantsContinue: boolean): void {
     const line = this.#lineOf(request.socket);
-    if (line.isDeaf) return;
+    if (line.isDeaf) return this.#ignoreRequest(request.socket, line);
     const { bodyBytes, pipelined } = this.#limits;
     const isTooMuch = line.waiting > pipelined;
     if (isTooMuch) {
@@ -307,6 +323,12 @@ export class HttpDoor {
       if (line.isOver || request.socket.destroyed) return;
       await this.#answer(request, response, line, body, isTooMuch);
     });
+  }
+
+  #ignoreRequest(socket: Socket, line: Line): void {
+    if (this.#ignoredRequests >= MAX_IGNORED_REQUESTS) return void socket.destroy();
+    this.#ignoredRequests += 1;
+    line.ignoredRequests += 1;
   }
 
   async #answer(
@@ -358,7 +380,7 @@ export class HttpDoor {
     const { patienceMs, heartbeatMs } = this.#limits;
     const counts = {
       answered: this.#answered,
-      connections: this.#sockets.size,
+      connections: this.#connections.count,
       watchers: this.#watchers.size,
       rejected: this.#rejected,
     };
@@ -371,7 +393,9 @@ export class HttpDoor {
   async #send(response: ServerResponse, answer: Answer | Problem, closes: boolean): Promise<void> {
     const { status, headers, body } = answer;
     const stream = answer instanceof Problem ? undefined : answer.stream;
-    if (stream !== undefined && this.#watchers.size >= this.#limits.watchers) {
+    // A watcher never becomes idle, so watchers must leave connections for other clients.
+    const maxWatchers = Math.min(this.#limits.watchers, Math.ceil(this.#connections.max / 2));
+    if (stream !== undefined && this.#watchers.size >= maxWatchers) {
       return this.#send(
         response,
         unavailable(`${this.#watchers.size} clients watch already`),

@@ -3,12 +3,15 @@ import { once } from 'node:events';
 import type { Server } from 'node:http';
 import { type AddressInfo, isIP } from 'node:net';
 import type { Command } from 'commander';
+import { ConnectionLimit } from '../../beyond/http/connection-limit.ts';
 import { formatAddress, isEverywhere } from '../../shell/cluster-file.ts';
 import { describe, Failure, UsageError } from '../../shell/failure.ts';
 import { wholeNumber } from '../../shell/program.ts';
 import { LOOPBACK } from './free-port.ts';
 
 const MOST_PORTS = 65_535;
+/** The reserve is for the traces that a program follows, and the servers that it starts. */
+const CONNECTION_LIMIT = { maxConnections: 1_000, reservedDescriptors: 96 };
 
 export interface PageOptions {
   /** Port 0: any that is free. */
@@ -38,6 +41,7 @@ export async function serve(
   http: Server,
   { port, host = LOOPBACK }: PageOptions,
 ): Promise<string> {
+  new ConnectionLimit(http, CONNECTION_LIMIT);
   try {
     http.listen(port, host);
     await once(http, 'listening');

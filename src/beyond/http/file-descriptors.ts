@@ -1,0 +1,22 @@
+/** How many more files and sockets this process may open. */
+import { closeSync, openSync } from 'node:fs';
+import { devNull } from 'node:os';
+import { codeOf } from '../../shell/failure.ts';
+
+/**
+ * Counts the free file descriptors, up to `wanted`. Node has no `getrlimit`, so this opens the null
+ * device until the system refuses. That also accounts for the descriptors already in use.
+ */
+export function countFreeDescriptors(wanted: number): number {
+  const opened: number[] = [];
+  try {
+    while (opened.length < wanted) opened.push(openSync(devNull, 'r'));
+    return wanted;
+  } catch (error) {
+    const isAtLimit = codeOf(error) === 'EMFILE' || codeOf(error) === 'ENFILE';
+    // Any other error, such as a sandbox without the device, says nothing about the limit.
+    return isAtLimit ? opened.length : wanted;
+  } finally {
+    for (const descriptor of opened) closeSync(descriptor);
+  }
+}
