@@ -1,0 +1,124 @@
+/**
+ * Makes renamed hooks available under their old names, for layers written for earlier releases.
+ * Importing this file is enough: `server.ts` and the simulator's programs do.
+ *
+ * Forwarding a call would not do, because each layer may add something and then calls `super`. So
+ * every class that has a hook under one name gets it under the other name too, and `super` leads to
+ * the next layer by either.
+ *
+ * A newer layer may use an old name for a member of its own. That member is left alone. It counts
+ * as a hook only if it calls `super` under the same name, or if `old-hooks.ts` is imported.
+ */
+import { Hooks } from '../hooks.ts';
+import { ReplicatedValue } from '../replicated-value.ts';
+
+/** The current name of each renamed hook, by its old name. */
+export const RENAMED = {
+  refuse: 'turnAway',
+  refused: 'preempted',
+  everybody: 'listeners',
+  names: 'knownServers',
+  isBeingTold: 'isCatchingUp',
+  leapsTooFar: 'isImplausible',
+  whyLetGo: 'reasonToDrop',
+  inChain: 'countDone',
+};
+
+/** The hooks that are getters, by their current names. The others are methods. */
+const GETTERS = new Set(['listeners', 'knownServers', 'isCatchingUp']);
+
+type Method = (this: unknown, ...args: unknown[]) => unknown;
+
+/** For each prototype with aliases: the old names that it or its parents use for something else. */
+const takenNames = new WeakMap<object, ReadonlySet<string>>();
+
+/** The arguments of each hook that is running, by its current name. */
+const runningArguments = new Map<string, readonly unknown[]>();
+
+let areOldNamesReserved = false;
+
+/** From now on, a method or getter under an old name is a hook even if it never calls `super`. */
+export function reserveOldNames(): void {
+  areOldNamesReserved = true;
+}
+
+/** Adds the aliases to a prototype and its parents. Returns the names that are not aliased. */
+export function addAliases(prototype: object): ReadonlySet<string> {
+  if (prototype === Object.prototype) return new Set();
+  const known = takenNames.get(prototype);
+  if (known !== undefined) return known;
+  const taken = new Set(addAliases(Object.getPrototypeOf(prototype)));
+  for (const [oldName, name] of Object.entries(RENAMED)) {
+    if (hasUnrelatedMember(prototype, oldName, name)) taken.add(oldName);
+    if (!taken.has(oldName)) addAlias(prototype, oldName, name);
+  }
+  takenNames.set(prototype, taken);
+  return taken;
+}
+
+/** Checks whether a class uses `oldName` for something that is not the hook. */
+function hasUnrelatedMember(prototype: object, oldName: string, name: string): boolean {
+  const member = Object.getOwnPropertyDescriptor(prototype, oldName);
+  if (member === undefined) return false;
+  const code: unknown = GETTERS.has(name) ? member.get : member.value;
+  if (typeof code !== 'function') return true;
+  if (new RegExp(`\\bsuper\\.${oldName}\\b`).test(String(code))) return false;
+  return !areOldNamesReserved || Object.hasOwn(prototype, name);
+}
+
+/** Gives a class the name that it lacks, if it has the other one. */
+function addAlias(prototype: object, oldName: string, name: string): void {
+  const oldHook = Object.getOwnPropertyDescriptor(prototype, oldName);
+  const newHook = Object.getOwnPropertyDescriptor(prototype, name);
+  if (oldHook !== undefined && newHook !== undefined) return;
+  const hook = oldHook ?? newHook;
+  if (hook === undefined) return;
+  const alias = hook === oldHook ? name : oldName;
+  if (hook.get !== undefined) defineGetter(prototype, alias, hook.get);
+  else
+    Object.defineProperty(prototype, alias, { ...hook, value: withAllArguments(hook.value, name) });
+}
+
+/** Defines a getter that gives way if a layer assigns a field of the same name. */
+export function defineGetter(prototype: object, name: string, get: (this: never) => unknown): void {
+  function set(this: object, value: unknown): void {
+    const field = { value, writable: true, enumerable: true, configurable: true };
+    Object.defineProperty(this, name, field);
+  }
+  Object.defineProperty(prototype, name, { get, set, configurable: true });
+}
+
+/** Restores the arguments that an old layer drops because the hook did not have them yet. */
+function withAllArguments(method: Method, name: string): Method {
+  return function (...args) {
+    const outer = runningArguments.get(name) ?? [];
+    const all = [...args, ...outer.slice(args.length)];
+    runningArguments.set(name, all);
+    try {
+      return method.apply(this, all);
+    } finally {
+      runningArguments.set(name, outer);
+    }
+  };
+}
+
+/** Defines two getters that the base class no longer has. */
+export function addRemovedGetters(prototype: object): void {
+  defineGetter(prototype, 'members', () => null);
+  defineGetter(prototype, 'founders', function (this: { readonly servers: unknown }) {
+    return this.servers;
+  });
+}
+
+/**
+ * Inserted above `ReplicatedValue` for its constructor alone. Every replica thus has both names as
+ * soon as it exists, and no class has to be replaced by a subclass.
+ */
+abstract class AliasingHooks extends Hooks {
+  constructor(...args: ConstructorParameters<typeof Hooks>) {
+    super(...args);
+    addAliases(new.target.prototype);
+  }
+}
+Object.setPrototypeOf(ReplicatedValue, AliasingHooks);
+addRemovedGetters(Hooks.prototype);
