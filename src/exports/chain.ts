@@ -1,5 +1,7 @@
 /** All that `chain.ts` gave to other programs before it was divided. */
 
+import type { Link as AnyLink } from '../chain.ts';
+
 export { type BatchLink, isBatch } from '../beyond/store/links.ts';
 export {
   isMembers,
@@ -16,3 +18,15 @@ export { isAlreadySo as isMade } from '../beyond/store/membership.ts';
 export type { Link as SingleLink } from '../chain.ts';
 export * from '../chain.ts';
 export { digestOf } from '../wire/digest.ts';
+
+/**
+ * Any link. Older programs rule out every kind that they know, and then read `link.update`. That
+ * still compiles when part III has added its own kind, which no replica with a leader ever sees.
+ */
+export type Link = ReadableAsUpdate<AnyLink>;
+
+// An index signature, because a required `update` would not accept a `PlacedLink`, and an optional
+// one would add `undefined` to the type of `link.update`.
+type ReadableAsUpdate<L> = L extends { readonly placed: unknown }
+  ? L & { readonly [field: `update${string}`]: never }
+  : L;

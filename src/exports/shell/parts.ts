@@ -33,7 +33,7 @@ export class Throttle<Report extends { readonly why: string }> extends ThrottleT
   }
 }
 
-const VOTES: readonly PeerMessage['type'][] = ['promise', 'nack', 'accepted', 'pre_accepted'];
+const VOTES: readonly string[] = ['promise', 'nack', 'accepted', 'pre_accepted'];
 const ASK_AGAIN_AFTER_MS = 100;
 /** Nothing is known about the others, so they get only a moment to answer. */
 const UNKNOWN = { addressOf: () => null, isSought: () => false };
