@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
+import { MOVED_CHAPTERS } from '../src/exports/moved-chapters.ts';
 import { chapterOf } from '../src/programs/exercises/chapter.ts';
 import { plainText, plainWords } from '../src/programs/exercises/plain-text.ts';
 import { run, temporaryDirectory } from './processes.ts';
@@ -165,6 +166,19 @@ suite('npm run exercises', { concurrency: true }, () => {
     const { stdout: withAnswers } = await run(PROGRAM, '--answers', chapterFile(t, CHAPTER));
     assert.match(withAnswers, /^ +const answer = 42;$/m);
     assert.match(withAnswers, /^ {4}Answer: The second answer\.$/m);
+  });
+
+  test('finds each chapter of an earlier release by its old path', async () => {
+    const [byOldPaths, byCurrentPaths] = await Promise.all([
+      run(PROGRAM, ...Object.keys(MOVED_CHAPTERS)),
+      run(PROGRAM, ...Object.values(MOVED_CHAPTERS)),
+    ]);
+    assert.deepEqual([byOldPaths.code, byOldPaths.stdout], [0, byCurrentPaths.stdout]);
+    // Teachers' scripts print these chapters alone, which fails if one has no exercise.
+    for (const name of ['leaderless', 'log', 'simulation', 'store']) {
+      const path = join(PROJECT, `${MOVED_CHAPTERS[`src/${name}/README.adoc`]}`);
+      assert.notDeepEqual(chapterOf(textOf(path), path).exercises, [], path);
+    }
   });
 
   test('refuses what it cannot do, and explains its use', async (t) => {

@@ -1,0 +1,12 @@
+/** Where the chapters of earlier releases are now, by their old paths from the project's root. */
+export const MOVED_CHAPTERS: Readonly<Record<string, string>> = {
+  'src/diagram/README.adoc': 'src/learn/diagram/README.adoc',
+  'src/leaderless/README.adoc': 'src/beyond/leaderless/README.adoc',
+  'src/log/README.adoc': 'src/beyond/store/README.adoc',
+  'src/node/README.adoc': 'src/shell/README.adoc',
+  'src/node/http/README.adoc': 'src/beyond/http/README.adoc',
+  'src/playground/README.adoc': 'src/learn/playground/README.adoc',
+  'src/simulation/README.adoc': 'src/learn/simulation/README.adoc',
+  'src/store/README.adoc': 'src/beyond/store/README.adoc',
+  'src/store/keeping-a-cluster.adoc': 'src/beyond/store/keeping-a-cluster.adoc',
+};
