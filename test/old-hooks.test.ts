@@ -16,7 +16,9 @@ import { isUpdate, type Link } from '../src/chain.ts';
 import { ClientAnswers } from '../src/client/answers.ts';
 import { ClientSession } from '../src/exports/client-session.ts';
 import { Commands, Forgetting, Reads } from '../src/exports/leaderless/layers.ts';
-import { StoreReplica } from '../src/exports/replicas.ts';
+import { Leaderless as OldLeaderless } from '../src/exports/leaderless/leaderless.ts';
+import { WithOldHooks } from '../src/exports/old-hooks.ts';
+import { LeaderlessReplica, StoreReplica } from '../src/exports/replicas.ts';
 import { type Constructor, ReplicatedValue } from '../src/exports/replicated-value.ts';
 import { UpdateQueue } from '../src/exports/update-queue.ts';
 import { MasterLeases } from '../src/master-strategy.ts';
@@ -193,6 +195,63 @@ test('a layer may have a field of its own under a name that a hook had long ago'
   const promisedProposalId = { number: 9, uid: 'B' };
   one.replica.receive('B', { type: 'nack', instanceNumber, proposalId, promisedProposalId });
   assert.equal((one.replica as unknown as Counting).refused, 1);
+});
+
+test('a field under an old name is not hidden by a layer above that has the hook', () => {
+  class Counting extends UpdateQueue(Driven) {
+    // @ts-expect-error: the package declares a method of this name
+    get refused(): number {
+      return 7;
+    }
+  }
+  class Replica extends (Counting as unknown as typeof Driven) {
+    protected override preempted(from: string): void {
+      super.preempted(from);
+    }
+  }
+  const { replica } = new OneReplica(Replica, ['A']);
+  assert.equal((replica as unknown as Counting).refused, 7);
+});
+
+test('a subclass of WithOldHooks has a hook under both names', () => {
+  class Own extends WithOldHooks {
+    get listeners(): readonly string[] {
+      return ['A'];
+    }
+  }
+  assert.deepEqual([new Own().everybody, new Own().members], [['A'], null]);
+});
+
+test('a leaderless replica still has `readAt`, `reading` and `size`', () => {
+  interface Removed {
+    readonly size: string;
+    readonly reading: number;
+    readAt(requestId: string, place: string, answer: () => void): void;
+  }
+  const Woven = Commands(Reads(Forgetting(Pursuit(Leaderless))));
+  for (const Replica of [LeaderlessReplica, Woven]) {
+    const alone = new OneReplica(Replica, ['A']);
+    alone.replica.start();
+    alone.replica.submit('set a 1');
+    assert.deepEqual([(alone.replica as unknown as Removed).size, alone.replies], ['1 key', []]);
+
+    const one = new OneReplica(Replica, ['A', 'B', 'C']);
+    const replica = one.replica as unknown as Removed;
+    one.replica.start();
+    let answers = 0;
+    replica.readAt('0123456789abcdef-1-1', 'a', () => answers++);
+    assert.deepEqual([answers, replica.reading], [0, 1]);
+    const { instanceNumber, question } = one.lastSent('writers_request');
+    one.replica.receive('B', { type: 'writers', instanceNumber, question, after: [] });
+    assert.deepEqual([answers, replica.reading], [1, 0]);
+  }
+});
+
+test('a layer above Leaderless can answer a peer with `reply`', () => {
+  const progress = { type: 'progress', instanceNumber: 3, latest: [0, 0], snapshot: 0 };
+  const one = new OneReplica(OldLeaderless, ['A', 'B']);
+  (one.replica as unknown as { reply(to: string, message: object): void }).reply('B', progress);
+  assert.deepEqual([one.sentTo, one.sent], [['B'], [progress]]);
 });
 
 test('a layer hears by `close` only of links that others have told', () => {

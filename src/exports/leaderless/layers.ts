@@ -8,21 +8,25 @@ import { Laggards } from '../../beyond/leaderless/laggards.ts';
 import type { Leaderless } from '../../beyond/leaderless/leaderless.ts';
 import type { Pursuit } from '../../beyond/leaderless/pursuit.ts';
 import { Reads as ReadsAbove } from '../../beyond/leaderless/reads.ts';
+import { Status } from '../../beyond/leaderless/status.ts';
 import { Batches } from '../../beyond/store/batches.ts';
 import { Store } from '../../beyond/store/store.ts';
 import { ClientAnswers } from '../../client/answers.ts';
 import type { Constructor } from '../../replicated-value.ts';
+import { CallbackReads, StoreSize } from './removed-hooks.ts';
 
 export type Forgetting = Laggards;
 export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return Laggards(ForgettingAlone(Base));
 }
 
-export function Reads<TBase extends Constructor<Leaderless>>(Base: TBase): TBase {
-  return Base;
+export function Reads<TBase extends Constructor<Leaderless>>(Base: TBase) {
+  return CallbackReads(Base);
 }
 
 export function Commands<TBase extends Constructor<Forgetting & Pursuit>>(Base: TBase) {
   const Answering = Store(ClientAnswers(Batches(Queue(Base) as never)));
-  return ReadsAbove(Answering as unknown as Constructor<Store & Queue & Pursuit>);
+  const Reading = ReadsAbove(Answering as unknown as Constructor<Store & Queue & Pursuit>);
+  // `ReadsAbove` would take the answers that a `CallbackReads` below it waits for.
+  return StoreSize(CallbackReads(Status(Reading)));
 }

@@ -3,6 +3,15 @@ import { type Expiry, Locks as Today } from '../../beyond/store/locks.ts';
 
 export * from '../../beyond/store/locks.ts';
 
+/** @deprecated Use `COMMANDS` of `commands.ts`. */
+export const LOCK_COMMANDS: readonly string[] = [
+  'lock NAME OWNER MS',
+  'renew NAME TOKEN MS',
+  'unlock NAME TOKEN',
+];
+/** @deprecated Use the table in `queries.ts`. */
+export const LOCK_QUERIES: readonly string[] = ['lock NAME'];
+
 export class Locks extends Today {
   /** Carries out `lock NAME OWNER MS`, `renew NAME TOKEN MS` or `unlock NAME TOKEN`. */
   apply(words: readonly string[], instanceNumber: number): string {

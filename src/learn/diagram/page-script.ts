@@ -84,7 +84,7 @@ export class DiagramPage {
     if (innerWidth < 700) this.#fold();
     if (this.data.rows.length === 0) return;
     this.showLanes();
-    const [first] = this.#violations;
+    const [first] = this.shownViolations();
     this.#isPinned = first !== undefined;
     this.moveTo(first === undefined ? 0 : this.indexOf(first.row), first !== undefined);
     this.#followAddress();
@@ -102,12 +102,17 @@ export class DiagramPage {
   readAgain(): void {
     this.data = this.#read();
     this.current = -1;
-    this.#showColumn();
-    this.#show();
+    this.showColumn();
+    this.show();
   }
 
-  get #violations(): readonly ViolationData[] {
+  shownViolations(): readonly ViolationData[] {
     return this.data.violations.filter((it) => this.indexOf(it.row) >= 0);
+  }
+
+  /** How many rows of the run came before the first one on this page. */
+  get rowsBefore(): number {
+    return this.data.before;
   }
 
   /** -1: there is no such row in the picture. */
@@ -117,7 +122,7 @@ export class DiagramPage {
 
   /** The row that the address names; -1: none. */
   get linked(): number {
-    return this.indexOf(Number(location.hash.slice(1)) - this.data.before);
+    return this.indexOf(Number(location.hash.slice(1)) - this.rowsBefore);
   }
 
   /** The row at this height of the picture. */
@@ -162,7 +167,7 @@ export class DiagramPage {
   #showPanel(row: RowData): void {
     const words = row.words === '' ? '' : `: ${row.words}`;
     const times = row.clock === '' ? row.time : `${row.time} \u00b7 ${row.clock} UTC`;
-    const where = `row ${row.number + this.data.before} \u00b7 ${times} \u00b7 ${row.server}`;
+    const where = `row ${row.number + this.rowsBefore} \u00b7 ${times} \u00b7 ${row.server}`;
     this.byId('where').textContent = where + words;
     const latest = new Map<string, StandingData>();
     for (const standing of this.data.standings) {
@@ -174,7 +179,7 @@ export class DiagramPage {
       card.classList.toggle('acting', server === row.server);
       this.#showCard(card, latest.get(server), row);
     }
-    const wrong = this.#violations.filter((it) => it.row === row.number);
+    const wrong = this.shownViolations().filter((it) => it.row === row.number);
     this.byId('violation').textContent = wrong.map((it) => it.words).join(' ');
   }
 
@@ -195,12 +200,12 @@ export class DiagramPage {
     this.#isPinned = this.#isStill;
     this.moveTo(index, true);
     const number = this.data.rows[this.current]?.number ?? 0;
-    history.replaceState(null, '', `#${number + this.data.before}`);
+    history.replaceState(null, '', `#${number + this.rowsBefore}`);
   }
 
   /** To the next violation, or to the previous one. */
   #jump(step: number): void {
-    const rows = this.#violations.map((it) => this.indexOf(it.row));
+    const rows = this.shownViolations().map((it) => this.indexOf(it.row));
     const later = rows.find((row) => row > this.current) ?? rows[0];
     const earlier = rows.findLast((row) => row < this.current) ?? rows.at(-1);
     const next = step > 0 ? later : earlier;
@@ -233,7 +238,7 @@ export class DiagramPage {
   }
 
   /** Hides what is not ticked: kinds of arrows, and whatever belongs to a server. */
-  #show(): void {
+  show(): void {
     const boxes = [...document.querySelectorAll<HTMLInputElement>('#shown input')];
     const hidden = new Set(boxes.filter((box) => !box.checked).map(({ value }) => value));
     for (const arrow of this.picture.querySelectorAll<SVGElement>('.arrow')) {
@@ -248,12 +253,12 @@ export class DiagramPage {
   }
 
   /** The left edge of each row shows what the reader has chosen. */
-  #showColumn(): void {
+  showColumn(): void {
     const choice = document.querySelector<HTMLSelectElement>('#column')?.value ?? '';
     for (const [index, text] of this.picture.querySelectorAll('.time').entries()) {
       const row = this.data.rows[index];
       if (row === undefined) return;
-      if (choice === 'number') text.textContent = `${row.number + this.data.before}`;
+      if (choice === 'number') text.textContent = `${row.number + this.rowsBefore}`;
       else if (!choice.startsWith('time of day')) text.textContent = row.short ?? '';
       else text.textContent = row.words === '' ? '' : row.clock;
     }
@@ -310,9 +315,9 @@ export class DiagramPage {
       const jump = () => (isMark ? this.#jumpToMark(to) : this.#jump(Number(to)));
       button.addEventListener('click', jump);
     }
-    this.byId('shown').addEventListener('change', () => this.#show());
+    this.byId('shown').addEventListener('change', () => this.show());
     document.addEventListener('change', ({ target }) => {
-      if ((target as Element).id === 'column') this.#showColumn();
+      if ((target as Element).id === 'column') this.showColumn();
     });
     this.byId('fold').addEventListener('click', () => this.#fold());
   }

@@ -113,14 +113,13 @@ function titleFor(diagram: Diagram): string {
 }
 
 /** The colours of a page. `theme` null: as the reader likes it. */
-function coloursFor(theme: ThemeName | null): string {
+export function coloursFor(theme: ThemeName | null): string {
   const colours = (name: ThemeName) =>
     `:root { color-scheme: ${name}; ${declareVariables(THEMES[name])} }`;
   if (theme !== null) return colours(theme);
   return `${colours('light')}\n@media (prefers-color-scheme: dark) { ${colours('dark')} }`;
 }
 
-/** The parts of the picture: each is scrolled sideways in its own box where it has no room. */
 function drawPicture(layout: Layout, rowsBefore: number): string {
   const { width, diagram, height } = layout;
   const overview = drawOverview(layout, PAINTS);
@@ -130,12 +129,21 @@ function drawPicture(layout: Layout, rowsBefore: number): string {
   const layers = [lanes, arrows, rows, violated].map((layer) => `<g>\n${layer.join('\n')}\n</g>`);
   const cursor = '<rect id="cursor" width="100%" visibility="hidden"/>';
   const picture = { svg: [...layers, cursor].join('\n'), height };
+  return pictureOf(
+    svgElement('top', width, top),
+    svgElement('heads', width, drawHead(layout, PAINTS)),
+    svgElement('rows', width, picture),
+  );
+}
+
+/** Puts each part of the picture into a box that scrolls sideways if it has no room. */
+export function pictureOf(top: string, heads: string, rows: string): string {
   return [
     '<div id="picture">',
-    `<div class="across">${svgElement('top', width, top)}</div>`,
-    `<div class="across heads">${svgElement('heads', width, drawHead(layout, PAINTS))}</div>`,
+    `<div class="across">${top}</div>`,
+    `<div class="across heads">${heads}</div>`,
     '<div class="across rows" tabindex="0" role="group" aria-label="rows">',
-    svgElement('rows', width, picture),
+    rows,
     '</div>',
     '</div>',
   ].join('\n');
@@ -149,7 +157,7 @@ function svgElement(id: string, width: number, part: Part): string {
 }
 
 /** So wide is the legend, which stays in sight. */
-const LEGEND_PX = 290;
+export const LEGEND_PX = 290;
 
 /** Every part is always there, and what is empty takes no room. Scripts fill those `data-own`. */
 function panelOf(layout: Layout, { news = '', bad = '', notice }: Told): string {
@@ -189,7 +197,7 @@ function escapeLines(text: string): string {
 }
 
 /** What the rows have at their left edge. Servers of a simulation know no time of day. */
-function columnOf({ startMs }: Pick<Diagram, 'startMs'>): string {
+export function columnOf({ startMs }: Pick<Diagram, 'startMs'>): string {
   const choices = [
     'time since the first',
     ...(clockOf(startMs) === '' ? [] : ['time of day (UTC)']),
@@ -199,7 +207,7 @@ function columnOf({ startMs }: Pick<Diagram, 'startMs'>): string {
 }
 
 /** What can be hidden. */
-function boxesOf(uids: readonly Uid[]): string {
+export function boxesOf(uids: readonly Uid[]): string {
   return `show ${[...ARROW_KINDS, ...uids].map(boxOf).join(' ')}`;
 }
 
@@ -212,7 +220,7 @@ function boxOf(what: string): string {
 const FIELDS = ['instance', 'round', 'promised', 'accepted', 'value', 'queue', 'lease'] as const;
 
 /** What a server has is shown here. */
-function cardOf(uid: Uid, index: number): string {
+export function cardOf(uid: Uid, index: number): string {
   const colours = `background: var(--hue${index}); color: var(--onHue${index})`;
   const rows = FIELDS.map((field) => `<dt>${field}</dt><dd data-field="${field}"></dd>`);
   return (
@@ -223,7 +231,7 @@ function cardOf(uid: Uid, index: number): string {
 }
 
 /** What the script needs to know; all of it is shown as text. */
-function dataOf({ diagram, rows }: Layout): Omit<PageData, 'before'> {
+export function dataOf({ diagram, rows }: Layout): Omit<PageData, 'before'> {
   const last = rows.at(-1)?.row.number ?? 0;
   return {
     rows: rows.map((placed) => dataOfRow(placed, diagram)),
@@ -287,6 +295,6 @@ function beliefOf({ condition, holder, round, leads }: Standing): string {
 }
 
 /** JSON that can stand within a script element. */
-function toJson(value: unknown): string {
+export function toJson(value: unknown): string {
   return JSON.stringify(value).replaceAll('<', '\\u003c');
 }

@@ -1,0 +1,29 @@
+/** `node/read-traces.ts`, with two helpers that it no longer needs. */
+import { readFileSync } from 'node:fs';
+import { describe, Failure } from '../../shell/failure.ts';
+
+export * from '../../programs/common/read-traces.ts';
+
+/**
+ * Reads the lines of a file. Throws a `Failure` that calls the file `what`.
+ * @deprecated Use `readTraces`, which also reads files that do not fit into a string.
+ */
+export function readLines(what: string, path: string): readonly string[] {
+  try {
+    return readFileSync(path, 'utf8').split('\n');
+  } catch (error) {
+    throw new Failure(`${what} ${path} cannot be read: ${describe(error)}`);
+  }
+}
+
+/**
+ * Parses a line of JSON. Returns undefined if it is invalid.
+ * @deprecated Use `readTraces`.
+ */
+export function parse(line: string): unknown {
+  try {
+    return JSON.parse(line);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,5 @@
+/** The log, with a constant that it no longer uses. */
+export * from '../../beyond/store/log.ts';
+
+/** @deprecated The limit depends on the server's memory: use the hook `keepBytes`. */
+export const KEEP_BYTES = 4_000_000;
