@@ -15,8 +15,10 @@ const skip = process.platform === 'win32' && 'Windows has no ulimit';
 function ask(socket: Socket, request: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const onClose = () => reject(new Error('the server closed the connection without an answer'));
-    socket.once('close', onClose).once('data', (piece) => {
-      socket.off('close', onClose);
+    if (socket.readableEnded || socket.destroyed) return onClose();
+    socket.once('end', onClose).once('close', onClose);
+    socket.once('data', (piece) => {
+      socket.off('end', onClose).off('close', onClose);
       resolve(`${piece}`);
     });
     socket.write(request);
