@@ -3,6 +3,7 @@
  * lines in three ways. All of that can be read. Anything else is an `Error` that names the line.
  */
 import { readFileSync } from 'node:fs';
+import { TextDecoder } from 'node:util';
 import { describe } from './failure.ts';
 
 const NEWLINE = 10;

@@ -21,6 +21,7 @@ import { MustStop } from '../../trouble/other-cluster.ts';
 import { bytesOf } from '../../update-queue.ts';
 import { isCount, MAX_NUMBER } from '../../wire/fields.ts';
 import { isListOf, isObjectOf, isRecord, isWhole } from '../../wire/shapes.ts';
+import type {} from '../store/events.ts'; // declares the events that it traces
 import { digestOf, singlesOf } from '../store/links.ts';
 import { bytesFor, SHARES } from '../store/memory.ts';
 import { MAX_PART, MAX_VOTERS } from '../store/messages.ts';

@@ -16,6 +16,7 @@
  *   4. *An owner counts answers only until it restarts.* After a crash it does not know what it has
  *      asked under the reserved number, so it asks for promises, as every other server does.
  */
+
 import { type ProposalId, RESERVED_NUMBER, type Uid } from '../../composable-paxos.ts';
 import type {
   Accept,
@@ -28,6 +29,7 @@ import type {
 } from '../../messages.ts';
 import { NOT_BELIEVED } from '../../trouble/doubt.ts';
 import type { Decision } from '../../wire/decisions.ts';
+import type {} from './events.ts'; // declares the events that it traces
 import type { LeaderlessInstance, Verdict } from './instance.ts';
 import { Instances } from './instances.ts';
 import { isMoment, Places, placesOf } from './interference.ts';

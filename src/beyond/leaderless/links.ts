@@ -7,11 +7,11 @@ import type { BatchLink } from '../store/links.ts';
 export type Command = ClientLink | BatchLink;
 
 /** If `placed` is null, the instance was closed with nothing. */
-export interface PlacedLink {
+export type PlacedLink = {
   readonly placed: Command | null;
   readonly after: readonly number[];
   readonly id: LinkId;
-}
+};
 
 declare module '../../chain.ts' {
   interface Links {

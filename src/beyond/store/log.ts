@@ -33,6 +33,7 @@ import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 import { MustStop } from '../../trouble/other-cluster.ts';
 import { isLink } from '../../wire/fields.ts';
 import { isRecord } from '../../wire/shapes.ts';
+import type {} from './events.ts'; // declares the events that it traces
 import { type LinkBlocks, LinkList } from './link-list.ts';
 import { applyLink } from './links.ts';
 import { bytesFor, SHARES } from './memory.ts';

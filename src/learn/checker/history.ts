@@ -2,6 +2,7 @@
  * Records what clients ask and are told: a history, which must be that of *one* register, or of one
  * store. The judges are in `register-history.ts` and `store-history.ts`.
  */
+import type {} from '../../beyond/store/messages.ts'; // declares the messages that it handles
 import type { Inquiry, Outcome } from '../../client/session.ts';
 import { askedOfLock } from './lock-history.ts';
 import { findContradiction, type Operation } from './register-history.ts';

@@ -5,6 +5,7 @@
 
 import { performance } from 'node:perf_hooks';
 import { clearLine, cursorTo } from 'node:readline';
+import type {} from '../../client/messages.ts'; // declares the messages that it handles
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientMessage } from '../../messages.ts';
 
