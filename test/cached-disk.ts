@@ -96,6 +96,11 @@ export class CachedDisk {
     fstatSync: (() => PLAIN_FILE) as unknown as FileSystem['fstatSync'],
     readFileSync: ((file: number) => Buffer.from(this.#inode(file).seen)) as never,
     readdirSync: (() => [...this.#seen.keys()].map((path) => basename(path))) as never,
+    readSync: ((file: number, into: Buffer, from: number, length: number, place: number) => {
+      return this.#inode(file)
+        .seen.subarray(place, place + length)
+        .copy(into, from);
+    }) as never,
     writeSync: (file, bytes, from, length, place) => {
       const inode = this.#inode(file);
       const write = (written: number) => {

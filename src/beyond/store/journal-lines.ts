@@ -1,0 +1,265 @@
+/**
+ * The lines of a journal: their format, and what a reader makes of a bad one.
+ *
+ * The checksum of a line covers the line *and all lines before it*. So a missing line is noticed,
+ * and so is a line of another journal. A bad line is of one of three kinds:
+ *
+ *   1. *A torn write.* The power failed, or the disk was full, while the last line was written. The
+ *      server never told others anything that depends on this line, so the line is cut off. A torn
+ *      line has no end, or it contains zeros, which a whole line never does.
+ *   2. *A gap:* the line contains zeros, and more data follows. A copy of a running server's
+ *      journal looks like this if the server appended between two reads. But so does a disk that
+ *      has lost a sector, so a server must not continue from it.
+ *   3. *Corruption:* the line is whole, but its checksum is wrong. The server may have told others
+ *      what the line contained, so it must not continue.
+ *
+ * A journal can be larger than the largest buffer, so it is read in chunks.
+ */
+
+import { checkVersion } from '../../wire/version.ts';
+
+/** The changes of a record. A field that is not named here is unchanged. */
+export interface RecordChange {
+  /** Fields whose value was in another field before, and the name of that field. */
+  readonly move?: Record<string, string>;
+  readonly set?: Record<string, unknown>;
+  readonly unset?: readonly string[];
+  readonly in?: Record<string, StateChange>;
+}
+
+/**
+ * The changes of a list: the removed entries by their places, and the new ones at the end. Only the
+ * lines of a first state add entries to a list within a list.
+ */
+export interface ListChange {
+  readonly cut?: readonly (readonly [index: number, count: number])[];
+  readonly add?: readonly unknown[];
+  readonly in?: Record<string, StateChange>;
+}
+
+export type StateChange = RecordChange | ListChange;
+
+/** A line with the right checksum. */
+export interface Entry {
+  /** Counts from 1. The first line contains a state, the others contain changes. */
+  readonly entry: number;
+  readonly state?: unknown;
+  readonly change: RecordChange;
+  /** The first state continues in the next line. */
+  readonly isPart: boolean;
+  readonly checksum: number;
+  /** The line as it is in the file, with its newline. */
+  readonly bytes: Uint8Array;
+  /** Where the next line begins. */
+  readonly endsAt: number;
+}
+
+type Sound = Omit<Entry, 'bytes' | 'endsAt'>;
+
+/**
+ * A function that returns the next chunk of a file from this offset on, and an empty chunk at the
+ * end of the file. It must not reuse a chunk's memory.
+ */
+export type ReadChunk = (offset: number) => Uint8Array;
+
+/** A journal in memory, or in a file. */
+export type JournalSource = Uint8Array | ReadChunk;
+
+/** The error for a line with zeros that is not the last one: kind 2 above. */
+export class JournalGap extends Error {
+  /** The number of the line, counted from 1. */
+  readonly entry: number;
+
+  constructor(entry: number) {
+    super(badLine(entry));
+    this.entry = entry;
+  }
+}
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder('utf-8', { fatal: true });
+/** The byte that ends a line. */
+export const NEWLINE = 10;
+const CHECKSUM = '{"checksum":"';
+const CHECKSUM_DIGITS = 8;
+/** The checksum covers what comes after this. */
+const HEAD_BYTES = `${CHECKSUM}01234567",`.length;
+/** The length of V8's longest string, rounded up. No server writes a longer line. */
+const MAX_LINE_LENGTH = 2 ** 29;
+/** In UTF-8, a unit of a string takes up to three bytes. */
+const MAX_LINE_BYTES = 3 * MAX_LINE_LENGTH;
+
+/** Makes the lines of one journal. Each checksum continues the one before it. */
+export class Lines {
+  entry = 0;
+  checksum = 0;
+  bytes = 0;
+
+  goOnFrom({ entry, checksum, endsAt }: Entry): void {
+    this.entry = entry;
+    this.checksum = checksum;
+    this.bytes = endsAt;
+  }
+
+  write(body: object): Uint8Array {
+    this.entry += 1;
+    const rest = JSON.stringify(body).slice(1); // an empty one leaves only its end
+    const comma = rest.length > 1 ? ',' : '';
+    const bytes = encoder.encode(`${CHECKSUM}01234567","entry":${this.entry}${comma}${rest}\n`);
+    this.checksum = crc32(bytes.subarray(HEAD_BYTES, -1), this.checksum);
+    const digits = hexOf(this.checksum);
+    for (let index = 0; index < CHECKSUM_DIGITS; index += 1) {
+      bytes[CHECKSUM.length + index] = digits.charCodeAt(index);
+    }
+    this.bytes += bytes.length;
+    return bytes;
+  }
+}
+
+/**
+ * Yields the sound lines of a journal, without a torn one at its end. A server may append
+ * meanwhile. Throws a `JournalGap` at a gap, and an error of one sentence at a corrupt line.
+ */
+export function* entriesOf(source: JournalSource): Generator<Entry> {
+  const read = typeof source === 'function' ? source : (at: number) => source.subarray(at);
+  const lines = linesFrom(read, 0);
+  let from = 0;
+  let checksum = 0;
+  let isPart = true;
+  let entry = 1;
+  for (const bytes of lines) {
+    if (entry === 1) checkVersion(versionIn(bytes));
+    const sound = wholeLine(bytes, entry, checksum);
+    if (sound === null) {
+      // The first state was complete before the file got its name, so it cannot be torn.
+      if (isPart) throw new Error(badLine(entry));
+      if (isTorn(bytes, lines, entry, checksum)) return;
+      // A running server may have written the line since it was read.
+      const [again = bytes] = linesFrom(read, from);
+      if (wholeLine(again, entry, checksum) !== null) return;
+      const isGap = hasHole(bytes.subarray(0, lengthWithoutPadding(bytes)));
+      throw isGap ? new JournalGap(entry) : new Error(badLine(entry));
+    }
+    from += bytes.length;
+    checksum = sound.checksum;
+    isPart &&= sound.isPart;
+    yield { ...sound, bytes, endsAt: from };
+    entry += 1;
+  }
+  if (isPart && from > 0) throw new Error(`line ${entry} is missing`);
+}
+
+function badLine(entry: number): string {
+  return `line ${entry} is not what was written`;
+}
+
+/**
+ * Yields the lines from this offset on, each with its newline. The last one may have none, and
+ * neither do the parts of a line that is too long to be sound.
+ */
+function* linesFrom(read: ReadChunk, offset: number): Generator<Uint8Array> {
+  let parts: Uint8Array[] = [];
+  let length = 0;
+  let at = offset;
+  for (let chunk = read(at); chunk.length > 0; chunk = read(at)) {
+    at += chunk.length;
+    while (chunk.length > 0) {
+      const newline = chunk.indexOf(NEWLINE);
+      const part = newline < 0 ? chunk : chunk.subarray(0, newline + 1);
+      chunk = chunk.subarray(part.length);
+      parts.push(part);
+      length += part.length;
+      if (newline < 0 && length <= MAX_LINE_BYTES) continue;
+      yield parts.length === 1 ? part : joined(parts);
+      parts = [];
+      length = 0;
+    }
+  }
+  if (length > 0) yield joined(parts);
+}
+
+/** Concatenates byte arrays. */
+export function joined(parts: readonly Uint8Array[]): Uint8Array {
+  const all = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    all.set(part, at);
+    at += part.length;
+  }
+  return all;
+}
+
+/** How a first line begins if its version is not 1. The rest of it may be new. */
+function versionIn(line: Uint8Array): unknown {
+  const head = String.fromCharCode(...line.subarray(0, 24));
+  const [, version] = /^\{"version":([0-9]+),/.exec(head) ?? [];
+  return version === undefined ? undefined : Number(version);
+}
+
+/** Checks whether a bad line and the lines after it may come from a write that did not finish. */
+function isTorn(
+  line: Uint8Array,
+  later: Iterable<Uint8Array>,
+  entry: number,
+  checksum: number,
+): boolean {
+  for (const bytes of later) if (lengthWithoutPadding(bytes) > 0) return false;
+  if (line.at(-1) === NEWLINE) return hasHole(line);
+  // The line is whole, but something other than a newline follows: no write leaves that.
+  return (
+    soundLine(line.subarray(0, lengthWithoutPadding(line)).subarray(0, -1), entry, checksum) ===
+    null
+  );
+}
+
+/** Returns the length without the zeros at the end, which are preallocated space. */
+export function lengthWithoutPadding(bytes: Uint8Array): number {
+  let length = bytes.length;
+  while (length > 0 && bytes[length - 1] === 0) length -= 1;
+  return length;
+}
+
+/** Parses a line with its newline. Returns null if it has none, or is damaged. */
+function wholeLine(line: Uint8Array, entry: number, before: number): Sound | null {
+  return line.at(-1) === NEWLINE ? soundLine(line.subarray(0, -1), entry, before) : null;
+}
+
+/** A single zero inside of it may be a bit that has flipped. */
+function hasHole(line: Uint8Array): boolean {
+  return line[0] === 0 || line.some((byte, index) => byte === 0 && line[index + 1] === 0);
+}
+
+/** The contents of the line, or null if it is damaged. */
+function soundLine(line: Uint8Array, entry: number, before: number): Sound | null {
+  const rest = line.subarray(HEAD_BYTES);
+  const checksum = crc32(rest, before);
+  try {
+    const text = decoder.decode(line);
+    if (!text.startsWith(`${CHECKSUM}${hexOf(checksum)}",`)) return null;
+    const { checksum: _, entry: number, state, isPart = false, ...change } = JSON.parse(text);
+    return number === entry ? { entry, state, change, isPart, checksum } : null;
+  } catch {
+    return null; // not UTF-8, or not JSON
+  }
+}
+
+// Checksums.
+
+/** CRC-32, as in a zip file. Continues the checksum of the bytes before. */
+function crc32(bytes: Uint8Array, before: number): number {
+  let crc = ~before;
+  for (let index = 0; index < bytes.length; index += 1) {
+    crc = (CRC_TABLE[(crc ^ (bytes[index] ?? 0)) & 0xff] ?? 0) ^ (crc >>> 8);
+  }
+  return ~crc >>> 0;
+}
+
+const CRC_TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
+  let crc = byte;
+  for (let bit = 0; bit < 8; bit += 1) crc = (crc & 1) === 0 ? crc >>> 1 : (crc >>> 1) ^ 0xedb88320;
+  return crc;
+});
+
+function hexOf(checksum: number): string {
+  return checksum.toString(16).padStart(CHECKSUM_DIGITS, '0');
+}
