@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { suite, test } from 'node:test';
+import { oldSpaceBytes } from '../src/shell/heap-limit.ts';
 import { JsonStateFile } from '../src/shell/json-state-file.ts';
 import { SystemEnvironment } from '../src/shell/system-environment.ts';
 import { Turns } from '../src/shell/turns.ts';
@@ -32,4 +33,24 @@ test('the memory for data is a little less than the heap that Node was given', (
   const flags = ['--max-old-space-size=100', '--import', 'tsx', '--input-type=module', '-e', code];
   const bytes = Number(execFileSync(process.execPath, flags, { encoding: 'utf8' }));
   assert.ok(bytes > 80_000_000 && bytes < 100_000_000, `${bytes}`);
+});
+
+test('oldSpaceBytes follows the flags and the container, for any young generation', () => {
+  const MIB = 2 ** 20;
+  const cases: [flags: string, heap: number, system: number, old: number][] = [
+    ['--max-old-space-size=64', 112, 16_000, 64], // Node 20 and 22
+    ['--max-old-space-size=64', 256, 16_000, 64], // Node 24
+    ['--max-old-space-size=64', 160, 16_000, 64], // Node 26
+    ['--max-old-space-size=64', 67, 512, 64],
+    ['--max-old-space-size=900 --max_old_space_size=64', 112, 16_000, 64],
+    ['--max-old-space-size-percentage=25 --max-old-space-size=64', 1_096, 4_000, 1_000],
+    ['--max-semi-space-size=128', 640, 1_000, 256],
+    ['', 1_000, 2_000, 900],
+    ['', 259, 128, 64], // V8 does not go below 256 MiB, even in a smaller container
+    ['--max-old-space-size=4000', 4_003, 512, 448],
+  ];
+  for (const [flags, heap, system, old] of cases) {
+    const limits = { flags, heapBytes: heap * MIB, systemBytes: system * MIB };
+    assert.equal(oldSpaceBytes(limits) / MIB, old, `${flags} in ${system} MiB`);
+  }
 });
