@@ -3,10 +3,13 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { LeaderlessReplica } from '../src/beyond/leaderless/replicas.ts';
 import { bytesFor, entryBytes, SHARES } from '../src/beyond/store/memory.ts';
-import type { FoundReply } from '../src/beyond/store/messages.ts';
-import { StoreReplica } from '../src/beyond/store/replicas.ts';
+import type { FoundReply, StatusReply } from '../src/beyond/store/messages.ts';
+import { keeping, StoreReplica } from '../src/beyond/store/replicas.ts';
+import { Watch } from '../src/beyond/store/watch.ts';
 import type { RefusedReply } from '../src/client/messages.ts';
 import type { Environment } from '../src/environment.ts';
+import { sayStatus } from '../src/programs/client/words.ts';
+import { firstForm } from '../src/wire/first-answers.ts';
 import { OneReplica } from './one-replica.ts';
 
 const MEMORY_BYTES = 8_000_000;
@@ -59,11 +62,11 @@ suite('a store whose memory is used up', () => {
     const count = one.fill();
     assert.equal(count, Math.ceil(MEMORY_BYTES / 8 / entryBytes('k1', VALUE)));
     const { why, isFinal, isFull } = one.replies.at(-1) as RefusedReply;
-    assert.match(why, /^the store is full: it takes 1 MB/);
+    assert.match(why, /^the store is full: it uses 1\.0 of 1\.0 MB: delete keys/);
     assert.deepEqual([isFinal, isFull], [false, true]);
     const { digest } = one.replica;
     assert.match(one.ask('add n 1'), /full/);
-    assert.match(one.ask('all "set new 1" "delete k1"'), /full/);
+    assert.match(one.ask(`all "set new ${VALUE}x" "delete k1"`), /full/);
     one.replica.submit('set new 1');
     assert.equal(one.replica.digest, digest);
     assert.equal(one.find('size'), `${count}`);
@@ -75,6 +78,60 @@ suite('a store whose memory is used up', () => {
     assert.equal(one.ask('swap k9 longer x'), 'it is something else by now');
     assert.equal(one.ask('all "set k2 short" "delete k1"'), 'ok');
     assert.equal(one.ask('set new 1'), 'ok');
+  });
+
+  test('accepts every transaction that shrinks it', () => {
+    const shrinking = [
+      'all "delete k0" "set new 1"',
+      `all "set k0 short" "set k1 ${VALUE}longer"`,
+      'all "check none if none" "held job 1" "delete k0"',
+    ];
+    for (const transaction of shrinking) {
+      const one = new Small(MEMORY_BYTES / 8);
+      one.ask('lock job alice 60000');
+      one.fill();
+      assert.equal(one.ask(transaction), 'ok');
+    }
+  });
+
+  test('reports its used and allowed bytes, but not in the form for the oldest clients', () => {
+    const one = new Small(MEMORY_BYTES);
+    one.ask(`set k ${VALUE}€`);
+    one.replica.receiveFromClient('client', { type: 'status', requestId: '00000000000000aa-1-1' });
+    const report = one.replies.at(-1) as StatusReply;
+    const { usedBytes, allowedBytes } = report.log ?? {};
+    assert.deepEqual([usedBytes, allowedBytes], [entryBytes('k', `${VALUE}€`), MEMORY_BYTES / 8]);
+    assert.match(sayStatus('A', report), /\n {2}memory +0\.1 of 1\.0 MB used\n/);
+    const { log } = firstForm(report) as StatusReply;
+    assert.deepEqual(Object.keys(log ?? {}), ['firstKept', 'snapshotAt', 'digest', 'size']);
+  });
+
+  test('reserves memory for waiting commands, and releases it when they are chosen', () => {
+    const one = new Small(MEMORY_BYTES, null, ['A', 'B', 'C']);
+    const manyKeys = (prefix: string) => {
+      return `all ${Array.from({ length: 1_500 }, (_, n) => `"set ${prefix}${n} 1"`).join(' ')}`;
+    };
+    for (const prefix of 'abc') one.ask(manyKeys(prefix));
+    assert.match(one.ask(manyKeys('d')), /reserved for waiting commands/);
+    assert.equal((one.replies.at(-1) as RefusedReply).isFull, undefined);
+    assert.equal(one.replica.waiting, 3);
+
+    // The first one is chosen and then undone. A read takes its place in the queue.
+    const [first] = one.decisions.flatMap((it) => (it.event === 'update' ? [it] : []));
+    const undo = `all ${Array.from({ length: 1_500 }, (_, n) => `"delete a${n}"`).join(' ')}`;
+    const links = [
+      { update: manyKeys('a'), id: first?.id ?? '' },
+      { update: undo, id: 'B-1-1' },
+    ];
+    one.replica.receive('B', { type: 'links', instanceNumber: 3, first: 1, links });
+    one.replica.receiveFromClient('client', {
+      type: 'read',
+      requestId: '00000000000000aa-1-1',
+      isLocal: false,
+    });
+    assert.equal(one.replica.waiting, 3);
+    one.ask(manyKeys('d'));
+    assert.equal(one.replica.waiting, 4);
   });
 
   test('still answers a request that has taken effect', () => {
@@ -140,6 +197,37 @@ for (const Replica of [StoreReplica, LeaderlessReplica]) {
     assert.equal(submit()?.why, `${MEMORY_BYTES / 8} bytes wait already`);
   });
 }
+
+test('a store with --keep-links keeps fewer links if they would fill the heap', () => {
+  const one = new Small(MEMORY_BYTES, null, ['A'], keeping(StoreReplica, 1_000));
+  for (let count = 0; count < 100; count += 1) {
+    one.ask(`set k ${VALUE}`);
+    one.wait(5);
+  }
+  assert.ok((one.replica as StoreReplica).firstKept > 1);
+});
+
+test('the changes for watchers count their objects, and two bytes per wide character', () => {
+  const keptOf = (value: string, count: number): number => {
+    const Watched = Watch(StoreReplica);
+    const one = new Small(MEMORY_BYTES / 8, null, ['A'], Watched);
+    for (let n = 0; n < count; n += 1) one.replica.submit(`set k ${value}`);
+    const { instanceNumber, watchableFrom } = one.replica as InstanceType<typeof Watched>;
+    return instanceNumber - watchableFrom;
+  };
+  assert.deepEqual([keptOf(VALUE, 3), keptOf(`${VALUE}€`, 3)], [2, 1]);
+  assert.ok(keptOf('1', 200) < 200);
+});
+
+test('a leaderless server counts every copy of a wide command towards its next snapshot', () => {
+  const one = new Small(MEMORY_BYTES, null, ['A'], LeaderlessReplica);
+  const count = Math.ceil(MEMORY_BYTES / 16 / (3 * 2 * VALUE.length));
+  for (let n = 0; n < count; n += 1) {
+    one.replica.submit(`set k ${VALUE}€`);
+    one.wait(50);
+  }
+  assert.ok(one.decisions.some((it) => it.event === 'snapshot' && it.what === 'taken'));
+});
 
 test('each share follows the memory, up to a limit; without one it is the limit', () => {
   const environment = (memoryBytes?: number) => ({ memoryBytes }) as Environment;

@@ -19,6 +19,8 @@ test('commands, queries, and lines that are neither', async (t) => {
   const none = await client(cluster, 'A', 'paint color blue', '--wait');
   assert.equal(none.code, 1);
   assert.match(none.stderr, /^error: refused for good: [ABC] says: it is none of these: set KEY/);
+  const query = await client(cluster, 'A', 'get color', '--wait');
+  assert.match(query.stderr, /; try: --read "get color"\n$/);
   const noQuery = await client(cluster, 'A', '--read', 'set color blue');
-  assert.match(noQuery.stderr, /it is none of these: get KEY, entry KEY, .*, size, lock NAME\n$/);
+  assert.match(noQuery.stderr, /without --read; try: "set color blue" --wait\n$/);
 });

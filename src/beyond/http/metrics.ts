@@ -8,7 +8,7 @@ type Sample = readonly [labels: string, value: number];
 
 export function metricsOf(
   { firstKept, watchableFrom }: Served,
-  { instanceNumber, master, leaseLeftMs, reign, waiting, uptimeMs, hasLeases }: StatusReply,
+  { instanceNumber, master, leaseLeftMs, reign, waiting, uptimeMs, hasLeases, log }: StatusReply,
   { answered, connections, watchers, rejected }: Counts,
   busy: number,
 ): string {
@@ -30,6 +30,8 @@ export function metricsOf(
       reign?.since ?? 0,
     ],
     ['paxos_waiting', 'Values and reads that wait for an instance.', waiting],
+    ['paxos_store_used_bytes', 'Estimated memory of the keys and values.', log?.usedBytes ?? 0],
+    ['paxos_store_allowed_bytes', 'The usage at which the store is full.', log?.allowedBytes ?? 0],
     ['paxos_uptime_seconds', 'How long this server runs.', uptimeMs / 1_000],
     ['paxos_http_connections', 'Open connections.', connections],
     ['paxos_http_watchers', 'Open streams of changes.', watchers],

@@ -11,6 +11,7 @@
  * when a new one arrives, and why no request can take effect twice because of that.
  */
 import { partsOf, type RequestId, type Standing, standingBeside } from '../../chain.ts';
+import { compactCopy } from './memory.ts';
 import { MAX_ANSWER_LENGTH, PairsDigest } from './state-machine.ts';
 
 /** Maximum number of clients to remember. */
@@ -61,7 +62,7 @@ export class Answers {
   remember(request: RequestId, instanceNumber: number, answer: string): void {
     const { client, number } = partsOf(request);
     this.#forget(client);
-    this.#put(client, { number, instanceNumber, answer });
+    this.#put(client, { number, instanceNumber, answer: compactCopy(answer) });
     if (this.#known.size <= this.#mostClients) return;
     for (const [oldest, { instanceNumber: forgotten }] of this.#known) {
       this.#forget(oldest);

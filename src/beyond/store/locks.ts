@@ -12,6 +12,7 @@
  * one than it has seen. `set KEY VALUE if-token NAME TOKEN` does so here. Without tokens a lock is
  * only a hint.
  */
+import { compactCopy } from './memory.ts';
 import { result, resultIn } from './results.ts';
 import { entriesFrom, sizeOf, type Tree, valueIn, withKey, withoutKey } from './sorted-map.ts';
 import { type Lock, type PairsDigest, wholeNumberOf, wordsOf } from './state-machine.ts';
@@ -56,7 +57,7 @@ export class Locks {
       return result('manyLocks', { count: MOST_LOCKS });
     }
     const token = held?.token ?? instanceNumber;
-    this.#replace(name, { owner, token, since: instanceNumber, forMs });
+    this.#replace(name, { owner: compactCopy(owner), token, since: instanceNumber, forMs });
     return result('token', { token });
   }
 
@@ -112,7 +113,7 @@ export class Locks {
 
   #replace(name: string, lock: Lock): void {
     this.#drop(name);
-    this.#put(name, lock);
+    this.#put(compactCopy(name), lock);
   }
 
   #put(name: string, lock: Lock): void {

@@ -12,7 +12,7 @@ interface Row {
 /** Maximum number of entries in a list. */
 export const MOST_ENTRIES = 1_000;
 
-const QUERIES: Readonly<Record<string, Row>> = {
+export const QUERIES: Readonly<Record<string, Row>> = {
   get: {
     form: 'get KEY',
     find: ([, key = ''], { keys }) => keys.get(key)?.value ?? null,

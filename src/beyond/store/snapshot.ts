@@ -13,6 +13,7 @@ import { CHAIN, isDigest } from '../../wire/fields.ts';
 import { isRecord, type KnownServers, wrongField } from '../../wire/shapes.ts';
 import { checkVersion } from '../../wire/version.ts';
 import { digestOf } from './links.ts';
+import { compactCopy } from './memory.ts';
 import { MAX_PART, SNAPSHOT_TEXT, type SnapshotChunk } from './messages.ts';
 
 /** The state after all links before `instanceNumber`. It never changes. */
@@ -87,16 +88,15 @@ export class SnapshotWriter {
    * Writes about this many characters. Returns the snapshot when it is complete, and null before.
    */
   write(characters: number): Snapshot | null {
-    const lines: string[] = [this.#text];
     let isWhole = false;
     for (let length = 0; length < characters && !isWhole; ) {
       const { value, done } = this.#pieces.next();
       isWhole = done === true;
       const line = isWhole ? '' : lineOf(value);
-      lines.push(line);
+      this.#text += line;
       length += line.length;
+      if (this.#text.length >= this.#partLength || isWhole) this.#cut(this.#text, isWhole);
     }
-    this.#cut(lines.join(''), isWhole);
     return isWhole ? { instanceNumber: this.#instanceNumber, parts: this.#parts } : null;
   }
 
@@ -109,10 +109,10 @@ export class SnapshotWriter {
     const length = this.#partLength;
     let from = 0;
     for (; from + length <= text.length; from += length) {
-      this.#parts.push(text.slice(from, from + length));
+      this.#parts.push(compactCopy(text.slice(from, from + length)));
     }
     this.#text = text.slice(from);
-    if (isWhole && this.#text !== '') this.#parts.push(this.#text);
+    if (isWhole && this.#text !== '') this.#parts.push(compactCopy(this.#text));
   }
 }
 

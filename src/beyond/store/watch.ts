@@ -15,7 +15,7 @@
  */
 import type { Link, LinkId, UpdateLink } from '../../chain.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { bytesFor, SHARES } from './memory.ts';
+import { bytesFor, heapBytes, SHARES } from './memory.ts';
 import { entriesFrom, type Tree, valueIn } from './sorted-map.ts';
 import type { Change, Lock } from './state-machine.ts';
 import type { Store } from './store.ts';
@@ -24,6 +24,8 @@ import type { Store } from './store.ts';
 const MOST_CHANGES = 100_000;
 /** At most one entry in this many is a forgotten one. */
 const MOST_GONE = 10;
+/** What a change takes besides its key and value: its objects, its version and its link's id. */
+const CHANGE_BYTES = 400;
 
 /** A client has taken a lock, or no longer holds it. */
 export interface LockChange extends Pick<Lock, 'owner' | 'token'> {
@@ -43,11 +45,11 @@ export interface Changed {
 export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
   return class Watch extends Base {
     /** The changes by instance, oldest first. Instances without changes are left out. */
-    #kept: Changed[] = [];
+    #kept: (Changed | null)[] = [];
     /** The position of the oldest entry that is not forgotten. */
     #first = 0;
     #count = 0;
-    #characters = 0;
+    #bytes = 0;
     /** All changes since this instance are kept. */
     #since = 0;
     /** The next instance, unless there is a jump. */
@@ -127,16 +129,17 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
     #beginAt(instanceNumber: number): void {
       this.#since = this.#next = instanceNumber;
       this.#kept = [];
-      this.#first = this.#count = this.#characters = 0;
+      this.#first = this.#count = this.#bytes = 0;
     }
 
     #keep(changed: Changed): void {
       this.#kept.push(changed);
       this.#measure(changed, 1);
-      const mostCharacters = bytesFor(SHARES.changes, this.environment);
-      while (this.#count > this.keepChanges || this.#characters > mostCharacters) {
+      const maxBytes = bytesFor(SHARES.changes, this.environment);
+      while (this.#count > this.keepChanges || this.#bytes > maxBytes) {
         const oldest = this.#kept[this.#first];
-        if (oldest === undefined) break;
+        if (!oldest) break;
+        this.#kept[this.#first] = null; // frees its values now
         this.#first += 1;
         this.#measure(oldest, -1);
         this.#since = oldest.instanceNumber + 1;
@@ -148,9 +151,11 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
     }
 
     #measure({ changes, locks }: Changed, by: 1 | -1): void {
-      this.#count += by * (changes.length + locks.length);
+      const count = changes.length + locks.length;
+      this.#count += by * count;
+      this.#bytes += by * count * CHANGE_BYTES;
       for (const { key, value } of changes) {
-        this.#characters += by * (key.length + (value?.length ?? 0));
+        this.#bytes += by * (heapBytes(key) + heapBytes(value ?? ''));
       }
     }
   };

@@ -1,0 +1,151 @@
+/**
+ * Suggestions for lines that a store refuses: the usual slips, and what was probably meant.
+ *
+ * A correction is only shown, never executed. It is used only when a server admits a line: the
+ * answer to a malformed line that was chosen anyway is replicated state, and must never change.
+ */
+import { COMMANDS, whyNoCommand } from './commands.ts';
+import { QUERIES, whyNoQuery } from './queries.ts';
+import { MAX_ANSWER_LENGTH, spelled, wordsOf } from './state-machine.ts';
+
+/** A usual slip. */
+interface Slip {
+  /** What was wrong. If missing, the parser's own message says it. */
+  readonly reason?: string;
+  /** Returns the line without this slip. */
+  readonly correct: (line: string) => string;
+}
+
+const NEEDS_QUOTES = 'a key or value with spaces or quotes must be a JSON string in double quotes';
+const CONDITION_WORDS = /\s(?:if\s+(?:[0-9][0-9.,]*|none|any)$|if-token(?=\s+\S+\s+\S+$))/i;
+const PART_VERBS = ['set', 'delete', 'check', 'held'];
+
+/** Each correction continues from the result of the previous ones. */
+const SLIPS: readonly Slip[] = [
+  { correct: (line) => line.trim().replace(/^"?(all)"?\s+/i, '$1 ') },
+  { reason: 'the whole line must not be in quotes', correct: withoutOuterQuotes },
+  { reason: 'verbs and conditions are in lower case', correct: withLowerCase },
+  { reason: 'a space separates key and value, not =', correct: withoutEquals },
+  { reason: 'only straight double quotes group words', correct: withStraightQuotes },
+  { reason: 'a closing quote is missing', correct: withClosingQuote },
+  { reason: NEEDS_QUOTES, correct: withQuotedText },
+  { reason: 'each part of a transaction is one quoted command', correct: withQuotedParts },
+];
+
+/** Returns the remedy for a line that is not a command, or `why` if it knows none. */
+export function explainCommand(line: string, why: string): string {
+  const verb = verbOf(line);
+  if (!Object.hasOwn(QUERIES, verb) || Object.hasOwn(COMMANDS, verb)) {
+    return withCorrection(why, line, whyNoCommand);
+  }
+  const query = correctionOf(line, whyNoQuery)?.line ?? QUERIES[verb]?.form ?? verb;
+  const reason = `${verb} is a query, not a command: send it with --read`;
+  return withExample(reason, `--read ${forShell(query)}`);
+}
+
+/** Returns the remedy for a line that is not a query, or `why` if it knows none. */
+export function explainQuery(line: string, why: string): string {
+  const verb = verbOf(line);
+  const command = correctionOf(line, whyNoCommand)?.line;
+  const row = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
+  // `lock` is a verb of both kinds.
+  const isCommand = command !== undefined || !Object.hasOwn(QUERIES, verb);
+  if (row === undefined || row.isOfServers || !isCommand) {
+    return withCorrection(why, line, whyNoQuery);
+  }
+  const reason = 'it is a command, not a query: send it without --read';
+  return withExample(reason, `${forShell(command ?? row.form)} --wait`);
+}
+
+type WhyInvalid = (line: string) => string | null;
+
+function withCorrection(why: string, line: string, whyInvalid: WhyInvalid): string {
+  const correction = correctionOf(line, whyInvalid);
+  return correction === null ? why : withExample(correction.reason ?? why, correction.line);
+}
+
+/** Leaves the example out if it does not fit into an answer: a shortened one would be wrong. */
+function withExample(reason: string, example: string): string {
+  const both = `${reason}; try: ${example}`;
+  return both.length <= MAX_ANSWER_LENGTH ? both : reason;
+}
+
+/** Returns the first valid correction of a line, with the last slip that it needed; or null. */
+function correctionOf(
+  wrong: string,
+  whyInvalid: WhyInvalid,
+): { line: string; reason: string | undefined } | null {
+  let line = wrong;
+  for (const { reason, correct } of SLIPS) {
+    line = correct(line);
+    if (whyInvalid(line) === null) return { line, reason };
+  }
+  return null;
+}
+
+function verbOf(line: string): string {
+  return /^\s*["']?([a-z]+)(?![^\s"'])/i.exec(line)?.[1]?.toLowerCase() ?? '';
+}
+
+/** Quotes a line as one argument of a POSIX shell. */
+function forShell(line: string): string {
+  return /["$`\\!]/.test(line) ? `'${line.replaceAll("'", "'\\''")}'` : `"${line}"`;
+}
+
+function withoutOuterQuotes(line: string): string {
+  return /^(["'])(.*)\1$/s.exec(line)?.[2] ?? line;
+}
+
+function withLowerCase(line: string): string {
+  const lower = (text: string) => text.toLowerCase();
+  return line.replace(/^\S+/, lower).replace(CONDITION_WORDS, lower);
+}
+
+function withoutEquals(line: string): string {
+  return line.replace(/^(set\s+[^\s="]+)(?:=(?=\S+$)|\s+=\s+)/, '$1 ');
+}
+
+function withStraightQuotes(line: string): string {
+  return line.replace(/(?<=\s)['‘“„]([^'‘’“”„]*)['’”“](?=\s|$)/g, (_, text) =>
+    JSON.stringify(text),
+  );
+}
+
+function withClosingQuote(line: string): string {
+  return wordsOf(line) === null && wordsOf(`${line}"`) !== null ? `${line}"` : line;
+}
+
+/** Makes one word of the last key or value, up to a condition. */
+function withQuotedText(line: string): string {
+  const start = /^(?:set\s+(?:"[^"]*"|\S+)|get|entry|keys|delete)\s+/.exec(line)?.[0];
+  if (start === undefined) return line;
+  const rest = line.slice(start.length);
+  const condition = /\sif(?:\s+(?:[0-9][0-9.,]*|none|any)?$|$|-token\b)/.exec(rest);
+  const end = condition?.index ?? rest.length;
+  const text = rest.slice(0, end).trimEnd();
+  return text === '' || wordsOf(text)?.length === 1
+    ? line
+    : `${start}${spelled(text)}${rest.slice(end)}`;
+}
+
+/** Groups the words of a transaction into parts, and corrects each part. */
+function withQuotedParts(line: string): string {
+  const [verb, ...words] = wordsOf(line) ?? [];
+  if (verb !== 'all') return line;
+  const isUnquoted = PART_VERBS.includes(words[0]?.toLowerCase() ?? '');
+  const parts = isUnquoted ? groupedByVerbs(words) : words;
+  const corrected = parts.map((part) => {
+    const isSimple = ['set', 'delete'].includes(verbOf(part));
+    return (isSimple ? correctionOf(part, whyNoCommand)?.line : null) ?? withLowerCase(part);
+  });
+  return ['all', ...corrected.map(spelled)].join(' ');
+}
+
+function groupedByVerbs(words: readonly string[]): readonly string[] {
+  const parts: string[][] = [];
+  for (const word of words) {
+    if (PART_VERBS.includes(word.toLowerCase())) parts.push([]);
+    parts.at(-1)?.push(spelled(word));
+  }
+  return parts.map((part) => part.join(' '));
+}

@@ -1,0 +1,31 @@
+/**
+ * The memory that is reserved for commands which a server has accepted but not yet applied.
+ *
+ * Without reservations, a store with one free byte would accept a whole queue of commands. A
+ * transaction of many short keys takes twenty times its own length, so that could exhaust the heap.
+ */
+export class Reservations {
+  /** The commands and their bytes, oldest first. */
+  readonly #queue: { readonly line: string; readonly bytes: number }[] = [];
+  #bytes = 0;
+
+  /** The sum of all reservations. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  add(line: string, bytes: number): void {
+    this.#queue.push({ line, bytes });
+    this.#bytes += bytes;
+  }
+
+  /** Releases the oldest reservation if it is for this command, which has been applied. */
+  release(line: string): void {
+    if (this.#queue[0]?.line === line) this.keepLatest(this.#queue.length - 1);
+  }
+
+  /** Releases all but the latest `count`, since commands may be dropped, or reordered. */
+  keepLatest(count: number): void {
+    while (this.#queue.length > count) this.#bytes -= this.#queue.shift()?.bytes ?? 0;
+  }
+}
