@@ -9,19 +9,56 @@ import { isRecord } from '../../wire/shapes.ts';
 
 /** A line is this many times shorter than a piece of a new journal. */
 const LINES_PER_PIECE = 4;
+/** A list gets its own lines if it has an entry for every this many bytes of a piece. */
+const BYTES_PER_ENTRY = 2_000;
+/** A list or record that is longer than this is never written in one line. */
+const MAX_UNSPLIT_LENGTH = 16_000;
 /** The estimate for a number, a boolean or null. */
 const SCALAR_LENGTH = 6;
 
+/** A list or record that the first line leaves empty, and the keys that lead to it. */
+type Deferred = readonly [path: readonly string[], value: object];
+
 /** Yields the contents of the lines of a checkpoint. All but the last one have `isPart`. */
 export function* checkpointLines(state: object, pieceBytes: number): Generator<object, void> {
-  const maxLength = pieceBytes / LINES_PER_PIECE;
-  if (!isLarge(state, maxLength)) return yield { state };
-  let line: object = { state: {} };
-  for (const change of changesToFill(state, maxLength)) {
-    yield { isPart: true, ...line };
-    line = change;
+  const deferred: Deferred[] = [];
+  let line: object = { state: headOf(state, [], pieceBytes / BYTES_PER_ENTRY, deferred) };
+  for (const [path, value] of deferred) {
+    for (const change of changesToFill(value, pieceBytes / LINES_PER_PIECE)) {
+      yield { isPart: true, ...line };
+      line = path.reduceRight((inside, key) => ({ in: { [key]: inside } }), change);
+    }
   }
   yield line;
+}
+
+/** Returns the value with its long lists and large records emptied; adds these to `deferred`. */
+function headOf(
+  value: unknown,
+  path: readonly string[],
+  maxEntries: number,
+  deferred: Deferred[],
+): unknown {
+  const inside = (key: string | number, one: unknown) =>
+    headOf(one, [...path, `${key}`], maxEntries, deferred);
+  const defer = (whole: object) => {
+    deferred.push([path, whole]);
+    return emptied(whole);
+  };
+  if (path.length > 0 && isLarge(value)) return defer(value);
+  if (isRecord(value)) {
+    return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, inside(key, one)]));
+  }
+  if (!Array.isArray(value)) return value;
+  if (value.some((one) => Array.isArray(one) && one.length > maxEntries)) {
+    return value.map((one, index) => (Array.isArray(one) ? inside(index, one) : one));
+  }
+  return value.length + entriesInside(value) <= maxEntries ? value : defer(value);
+}
+
+/** The number of entries in all lists within a list. */
+export function entriesInside(list: readonly unknown[]): number {
+  return list.reduce((sum: number, one) => sum + (Array.isArray(one) ? one.length : 0), 0);
 }
 
 /** Yields the changes that turn an empty list or record into this one. */
@@ -37,10 +74,10 @@ function* changesToFill(whole: object, maxLength: number): Generator<object, voi
     return change;
   };
   for (const [key, value] of isList ? whole.entries() : Object.entries(whole)) {
-    const isSplit = isLarge(value, maxLength);
-    const entry = isSplit ? (Array.isArray(value) ? [] : {}) : value;
+    const isSplit = isLarge(value);
+    const entry = isSplit ? emptied(value) : value;
     batch.push([`${key}`, entry]);
-    length += (isList ? 0 : `${key}`.length) + estimatedLength(entry, maxLength) + 1;
+    length += (isList ? 0 : `${key}`.length) + (JSON.stringify(entry)?.length ?? 0);
     if (isSplit || length >= maxLength) yield flush();
     if (!isSplit) continue;
     for (const change of changesToFill(value, maxLength)) yield { in: { [key]: change } };
@@ -48,8 +85,14 @@ function* changesToFill(whole: object, maxLength: number): Generator<object, voi
   if (batch.length > 0) yield flush();
 }
 
-function isLarge(value: unknown, maxLength: number): value is object {
-  return typeof value === 'object' && estimatedLength(value, maxLength) > maxLength;
+function isLarge(value: unknown): value is object {
+  return (
+    typeof value === 'object' && estimatedLength(value, MAX_UNSPLIT_LENGTH) > MAX_UNSPLIT_LENGTH
+  );
+}
+
+function emptied(value: object): object {
+  return Array.isArray(value) ? [] : {};
 }
 
 /**
