@@ -27,6 +27,7 @@ export interface FileSystem
     | 'closeSync'
     | 'fstatSync'
     | 'readFileSync'
+    | 'readSync'
     | 'fsyncSync'
     | 'fdatasyncSync'
     | 'ftruncateSync'
@@ -75,6 +76,16 @@ export function contentOf(
   fs: Pick<FileSystem, 'openSync' | 'closeSync' | 'fstatSync' | 'readFileSync'>,
   mayBeLink = false,
 ): Buffer | null {
+  return withOpenFile(path, fs, mayBeLink, (file) => fs.readFileSync(file));
+}
+
+/** Opens a file as `contentOf` does, and returns what `read` makes of it; null: there is none. */
+export function withOpenFile<Result>(
+  path: string,
+  fs: Pick<FileSystem, 'openSync' | 'closeSync' | 'fstatSync'>,
+  mayBeLink: boolean,
+  read: (file: number) => Result,
+): Result | null {
   let file: number;
   try {
     // O_NONBLOCK: opening a named pipe must not wait for a writer.
@@ -86,7 +97,7 @@ export function contentOf(
   }
   try {
     if (!fs.fstatSync(file).isFile()) throw new Error('it is not a regular file');
-    return fs.readFileSync(file);
+    return read(file);
   } finally {
     fs.closeSync(file);
   }

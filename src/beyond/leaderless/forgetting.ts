@@ -18,12 +18,11 @@ import { EMPTY_CHAIN } from '../../chain.ts';
 import type { Timer } from '../../environment.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import { MustStop } from '../../trouble/other-cluster.ts';
-import { bytesOf } from '../../update-queue.ts';
 import { isCount, MAX_NUMBER } from '../../wire/fields.ts';
 import { isListOf, isObjectOf, isRecord, isWhole } from '../../wire/shapes.ts';
 import type {} from '../store/events.ts'; // declares the events that it traces
-import { digestOf, singlesOf } from '../store/links.ts';
-import { bytesFor, SHARES } from '../store/memory.ts';
+import { digestOf } from '../store/links.ts';
+import { bytesFor, linkBytes, SHARES } from '../store/memory.ts';
 import { MAX_PART, MAX_VOTERS } from '../store/messages.ts';
 import {
   isSnapshot,
@@ -50,6 +49,8 @@ const WRITE_ON_AFTER_MS = 1;
 const MOST_KEPT = 100_000;
 /** … nor if the commands since the snapshot take this many times the usual memory. */
 const MOST_TIMES = 4;
+/** An instance holds its command up to three times: as seen, as accepted and as chosen. */
+const COPIES = 3;
 
 /** What the disk contains besides the chain, which stays empty. */
 export interface KeptInstances {
@@ -202,7 +203,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     protected override carryOut(number: number, command: Command, version: number): void {
       super.carryOut(number, command, version);
-      const bytes = singlesOf(command).reduce((sum, one) => sum + bytesOf(one), 0);
+      const bytes = COPIES * linkBytes(command);
       this.#sinceMoment += 1;
       this.#bytesSinceMoment += bytes;
       this.#bytesSinceSnapshot += bytes;
