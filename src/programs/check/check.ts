@@ -1,4 +1,7 @@
-/** `npm run check`: checks traces, what clients were told, and logs. */
+/**
+ * `npm run check`: checks traces against the invariants, checks client histories for
+ * linearizability, and compares the logs of stores.
+ */
 import { Command } from 'commander';
 import { INVARIANTS } from '../../learn/checker/invariants/all.ts';
 import { Failure, UsageError } from '../../shell/failure.ts';

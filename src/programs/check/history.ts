@@ -1,20 +1,25 @@
-/** What clients were told, checked as the history of one register or store; what to say of it. */
+/**
+ * Checks that a client history of a register or a store is linearizable, and formats the result.
+ */
 
 import { contradictionIn, type History } from '../../learn/checker/history.ts';
 import type { Operation } from '../../learn/checker/register-history.ts';
 import { headlineOf } from '../../learn/checker/violation.ts';
 import { readHistory } from '../common/read-history.ts';
 
-/** No answer is a lie, and neither is one that says what the value was long ago. */
+/** The number of the invariant that a false or stale answer violates. */
 const INVARIANT = 9;
 
 export interface CheckedHistory extends History {
   readonly isRight: boolean;
-  /** What to say of it, in single lines. */
+  /** The report to print, line by line. */
   readonly lines: readonly string[];
 }
 
-/** Checks the files of one history together. Throws a `Failure` that names the file and line. */
+/**
+ * Checks the files together, as one history. Throws a `Failure` that names the file and line if the
+ * input is invalid.
+ */
 export function checkHistory(paths: readonly string[]): CheckedHistory {
   const { operations, ofStore, remarks } = readHistory(paths);
   const contradiction = contradictionIn({ operations, ofStore });
@@ -29,7 +34,7 @@ export function checkHistory(paths: readonly string[]): CheckedHistory {
   return { operations, ofStore, isRight, lines };
 }
 
-/** "12 operations of 3 clients (10 answered, 2 unknown)" */
+/** Summarizes a history: "12 operations of 3 clients (10 answered, 2 unknown)". */
 function sizeOf(operations: readonly Pick<Operation, 'client' | 'outcome'>[]): string {
   const clients = new Set(operations.map(({ client }) => client)).size;
   const count = (wanted: Operation['outcome']) =>

@@ -1,32 +1,35 @@
-/** Traces of real servers through the invariants, and what to say of what is found. */
+/** Checks the traces of real servers against the invariants, and formats a violation. */
 import type { Uid } from '../../composable-paxos.ts';
 import { Invariants, type Violation } from '../../learn/checker/invariants/checker.ts';
 import { headlineOf, placeInRun } from '../../learn/checker/violation.ts';
 import type { ServerState } from '../../state.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 
-/** The events of a run, all at once or one after the other, and whose they are. */
+/** The events of a run, as an array or a stream, and the servers that they belong to. */
 export interface Recorded {
-  /** Where traces begin that begin in the middle of the run. */
+  /** The initial server states of traces that start in the middle of the run. */
   readonly resumed: readonly ServerState[];
   readonly uids: readonly Uid[];
   readonly traced: readonly Uid[];
   readonly events: Iterable<TraceEvent>;
-  /** From this event on, causes are in no trace. May turn up while the events are read. */
+  /**
+   * The first event whose cause is in no trace. Checking stops there. It may become known only
+   * while `events` is read.
+   */
   readonly cutAt?: TraceEvent | null;
 }
 
 export interface Checked {
-  /** The first one, or null. What comes after it is read, but not checked. */
+  /** The first violation, or null. Later events are read and counted, but not checked. */
   readonly violation: Violation | null;
   readonly events: number;
-  /** What is not wrong, and yet not as it should be, in sentences. */
+  /** Notes about behaviour that is unexpected but violates no invariant. */
   readonly remarks: readonly string[];
 }
 
 /**
- * Puts traces through the invariants. `isHealed`: the run ended in peace, so that the servers that
- * still run must be level.
+ * Checks traces against the invariants. `isHealed` means that the run ended without faults, so the
+ * servers that are still running must have caught up.
  */
 export function checkTraces(run: Recorded, isHealed: boolean): Checked {
   const { uids, traced, resumed, events } = run;
@@ -41,13 +44,13 @@ export function checkTraces(run: Recorded, isHealed: boolean): Checked {
       if (!isCut) violation ??= invariants.observe(event);
     }
   } catch (error) {
-    if (violation === null) throw error; // a line that cannot be read hides none before it
+    if (violation === null) throw error; // an unreadable line must not hide an earlier violation
   }
   violation ??= invariants.end(isHealed && !isCut);
   return { violation, events: count, remarks: invariants.remarks };
 }
 
-/** The violation in a few lines: its invariant, where in the run, and what is wrong. */
+/** Formats a violation as lines: the invariant, the position in the run, and the reason. */
 export function describeViolation(
   violation: Violation,
   placeOf: (event: TraceEvent) => string,
