@@ -19,14 +19,17 @@ export type CommandTask =
   | ({ readonly kind: 'on change' } & Watched);
 
 const FOR_MS = 30_000;
-/** Less leaves no time to renew it. */
+/** A shorter lock would leave no time to renew it. */
 const LEAST_FOR_MS = 1_000;
 const RUNS_COMMAND = /^--(?:hold|on-change)(?:=|$)/;
 const HOLD_WANTS = '--hold needs a command after --, as in --hold job -- ./backup.sh';
 
 export const HOLD_FOR_HELP = `with --hold: how long the lock lasts (default: ${FOR_MS})`;
 
-/** If a command is to run, everything after the first -- is that command. */
+/**
+ * Splits the arguments at the first `--` into the client's own and the command to run. Without
+ * `--hold` or `--on-change`, nothing is split off and the command is null.
+ */
 export function splitAtCommand(
   args: readonly string[],
 ): readonly [readonly string[], readonly string[] | null] {
@@ -34,14 +37,17 @@ export function splitAtCommand(
   const before = at < 0 ? args : args.slice(0, at);
   if (!before.some((arg) => RUNS_COMMAND.test(arg))) return [args, null];
   const isHelp = before.some((arg) => arg === '--help' || arg === '-h');
-  // Checked before the options are read, which would call those of the command unknown.
+  // Check this before parsing, which would report the command's flags as unknown options.
   if (at < 0 && !isHelp && before.some((arg) => /^--hold/.test(arg))) {
     throw new UsageError(HOLD_WANTS);
   }
   return [before, at < 0 ? [] : args.slice(at + 1)];
 }
 
-/** The command to run, and when; null: there is none. Throws a `UsageError`. */
+/**
+ * Returns the task for `--hold` or `--on-change`, or null if neither is given. Throws a
+ * `UsageError` if the flags are invalid.
+ */
 export function commandTaskOf(
   { hold: name, for: forMs, onChange: key, wait }: CommandFlags,
   command: readonly string[] | null,

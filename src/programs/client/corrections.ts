@@ -1,4 +1,4 @@
-/** Corrects the mistakes that people make with the client's server and value. */
+/** Suggests a corrected command line after a mistake in the client's server or value argument. */
 import type { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
 import { commandLine } from '../../shell/called.ts';
@@ -7,7 +7,7 @@ import { describe, UsageError } from '../../shell/failure.ts';
 import { type Correction, classify, findOption, respelled } from '../../shell/typos.ts';
 import { UID } from '../../wire/shapes.ts';
 
-/** Flags that ask a question by themselves. */
+/** Flags that make a complete request without a further argument. */
 const QUESTIONS = ['--status', '--watch', '--members', '--read'];
 /** Flags with which the client takes neither a value nor a query. */
 const NO_VALUE = '--status --watch --members --transfer --add --remove --replace --on-change'.split(

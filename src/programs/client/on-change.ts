@@ -2,9 +2,9 @@
  * `--on-change KEY [-- COMMAND]`: prints the value of a key, or runs a command with it, once at the
  * start and then after each change.
  *
- * It asks again and again, in ways that add no link: a quorum, or the master if there is one. So it
- * never goes back to an older value. If the key changes several times between two questions, or
- * while the command runs, only the latest change counts.
+ * The client polls with reads that add no link: quorum reads, or reads from the master if there is
+ * one. Neither is stale, so it never goes back to an older value. If the key changes several times
+ * between two polls, or while the command runs, only the latest value is reported.
  */
 import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -16,7 +16,7 @@ import type { Ask } from './hold.ts';
 import { aborted } from './watch.ts';
 import type { Held } from './words.ts';
 
-/** A key, and the command to run when it changes; if that is empty, the key is printed. */
+/** A key, and the command to run when it changes. If the command is empty, the value is printed. */
 export interface Watched {
   readonly key: string;
   readonly command: readonly string[];
@@ -25,7 +25,7 @@ export interface Watched {
 const LOOK_EVERY_MS = 500;
 const ANSWER_WITHIN_MS = 5_000;
 
-/** Shows the value, or runs the command with it, until `signal` ends that. */
+/** Polls the key until `signal` aborts. On each change, calls `show` or runs the command. */
 export async function onChange(
   ask: Ask,
   { key, command }: Watched,
@@ -64,7 +64,7 @@ function heldIn(key: string, entry: string | null): Held {
   return { key, value, version };
 }
 
-/** Runs the command to its end. If it fails, it still runs after the next change. */
+/** Runs the command and waits for it. A failure is printed, and does not stop the polling. */
 function run(
   [program = '', ...args]: readonly string[],
   { key, value, version }: Held,

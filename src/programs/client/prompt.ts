@@ -1,4 +1,4 @@
-/** A prompt: values one after the other, and below each what became of it. */
+/** The client's interactive prompt: sends each typed line as a value and prints the outcome. */
 import type { Interface } from 'node:readline/promises';
 import { Failure } from '../../shell/failure.ts';
 import { printable } from '../../trace/printable.ts';
@@ -8,20 +8,20 @@ import { whyNoValue } from './options.ts';
 import { sayUnknownFate } from './words.ts';
 
 const PROMPT = 'value> ';
-/** What people type when they want to leave, and not to set this as a value. */
+/** Words that exit the prompt instead of being sent as a value. */
 const LEAVING = /^(?:exit|quit)$/;
 const HELP = [
   'Each line is a value. Ctrl-D, exit and quit wait for the answers and end this, Ctrl-C at once.',
   'To set one of these words as a value: client.ts A help',
 ].join('\n');
 
-/** Sets a value, and says what became of it. Throws a `Failure` if that is not known. */
+/** Sets a value and returns the outcome as text. Throws a `Failure` unless it is confirmed. */
 type SetValue = (value: string) => Promise<string>;
 
 /**
- * Reads values from `input`, line by line, and shows below each what `set` says of it. Arrow keys
- * bring back earlier ones. Ctrl-D ends it when there is an answer for all that was typed before;
- * Ctrl-C ends it at once. Throws a `Failure` if something is then not known to be done.
+ * Reads values from `input`, one per line, and prints the result of `set` below each. The arrow
+ * keys recall earlier lines. Ctrl-D exits once all typed values are answered; Ctrl-C exits
+ * immediately. Throws a `Failure` if a value is still unconfirmed or unsent at exit.
  */
 export async function promptForValues(
   input: NodeJS.ReadableStream,
@@ -29,7 +29,7 @@ export async function promptForValues(
   set: SetValue,
 ): Promise<void> {
   const lines = openLines({ input, output, prompt: PROMPT }, MAX_VALUE_BYTES);
-  // After Ctrl-D the keys are no longer ours, and Ctrl-C is a signal.
+  // After Ctrl-D the terminal leaves raw mode, so Ctrl-C arrives as a signal and not as a key.
   const interrupt = () => lines.emit('SIGINT');
   process.on('SIGINT', interrupt);
   try {
@@ -48,7 +48,7 @@ class ValuePrompt {
   readonly #interruption: Promise<null>;
   #isOpen = true;
   #isInterrupted = false;
-  /** Nobody can type this value again. */
+  /** A failure after the input has closed, when the user can no longer retry the value. */
   #failure: Failure | null = null;
   #unsent = 0;
 

@@ -1,7 +1,9 @@
 /**
- * A command that ends in time, and with this process. The command and everything that it starts are
- * a group of processes, which end together. Timers stand still while the machine sleeps, so this
- * looks again and again at a clock that does not.
+ * Runs the command of `--hold` as a child process that outlives neither its lock nor the client.
+ *
+ * The command and its descendants form one process group, which is signalled as a whole. Timers
+ * stop while the machine sleeps, so the deadline is enforced by polling a clock that keeps
+ * counting.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
@@ -14,27 +16,30 @@ import { SleeplessClock } from '../../time/sleepless-clock.ts';
 const [CANNOT_RUN, NOT_FOUND, BY_SIGNAL] = [126, 127, 128];
 const SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** How long a command has at most to end in good order. */
+/** The longest grace period between SIGTERM and SIGKILL. */
 const MOST_GRACE_MS = 2_000;
 const LOOK_EVERY_MS = 100;
 
 const clock = new SleeplessClock({ now: () => performance.now(), wallNow: () => Date.now() });
 
-/** Milliseconds, for durations. Time in which the machine sleeps counts. */
+/** Returns a monotonic time in milliseconds that includes time spent in system sleep. */
 export function now(): number {
   return clock.now();
 }
 
 /**
- * A shell that reads the id of the group, and then waits for another line, which says that all is
- * done. If this process ends before it writes that, the system closes the pipe, and the shell kills
- * the group.
+ * A watchdog shell script. It reads the process group id, then waits for a second line, which means
+ * that the command has finished. If the client dies first, the operating system closes the pipe and
+ * the watchdog kills the group.
  */
 const GUARD = 'read -r group && { read -r all_done || kill -s KILL -- "-$group"; }';
-/** A second shell: when the guard knows the group, it becomes the command, by `execIn`. */
+/**
+ * The shell script that starts the command. It waits for an `exec` line on file descriptor 3, which
+ * the client sends only after it has written the group id to the watchdog.
+ */
 const START = 'eval "$(cat <&3)"';
 
-/** Shells may drop variables with a name like `a.b`, so `env` sets those. */
+/** Builds the `exec` line. Shells may drop variables with names like `a.b`, so `env` sets those. */
 function execIn(environment: NodeJS.ProcessEnv): string {
   const strange = Object.entries(environment).filter(([name]) => !/^[A-Za-z_]\w*$/.test(name));
   const settings = strange.map((pair) => ` '${pair.join('=').replaceAll("'", "'\\''")}'`);
@@ -42,7 +47,7 @@ function execIn(environment: NodeJS.ProcessEnv): string {
 }
 
 export interface Command {
-  /** The name of the lock under which it runs. */
+  /** The name of the lock under which the command runs. */
   readonly name: string;
   readonly forMs: number;
   readonly command: readonly string[];
@@ -52,13 +57,13 @@ export class Running {
   readonly #child: ChildProcess;
   readonly #guard: ChildProcess;
   readonly graceMs: number;
-  /** Its exit code, or one that stands for the reason why there is none. */
+  /** The command's exit code. As in a shell: 128 + n for signal n, 126 or 127 if it cannot run. */
   readonly ended: Promise<number>;
-  /** Why it was ended before its time; null: it was not. */
+  /** Why the command was stopped early, or null if it was not. */
   whyEnded: string | null = null;
-  /** By then it must be dead … */
+  /** The deadline by which the command must be dead. */
   #untilMs = Number.POSITIVE_INFINITY;
-  /** … and from then on it is killed. */
+  /** When to send SIGKILL. Set when SIGTERM is sent. */
   #killAtMs = Number.POSITIVE_INFINITY;
   readonly #look = setInterval(() => this.#lookAtClock(), LOOK_EVERY_MS);
 
@@ -73,19 +78,20 @@ export class Running {
       detached,
     });
     const begin = this.#child.stdio[3] as Writable;
-    for (const pipe of [this.#guard.stdin, begin]) pipe?.on('error', () => {}); // it is gone
-    this.#guard.once('error', () => {}); // the command cannot be run either, and says so
+    // its reader has exited
+    for (const pipe of [this.#guard.stdin, begin]) pipe?.on('error', () => {});
+    this.#guard.once('error', () => {}); // then the command fails too, and reports it
     this.#guard.stdin?.write(`${this.#child.pid}\n`, () => begin.end(execIn(env)));
     this.ended = this.#whenEnded(name);
   }
 
-  /** It will be dead at this time, unless this is called again. */
+  /** Sets or moves the deadline by which the command is killed. */
   endBy(atMs: number): void {
     this.#untilMs = atMs;
     this.#lookAtClock();
   }
 
-  /** Ends it now. */
+  /** Sends SIGTERM now, and SIGKILL after the grace period or at the deadline. */
   end(why: string): void {
     if (this.whyEnded !== null) return;
     this.whyEnded = why;
@@ -102,7 +108,7 @@ export class Running {
 
   #whenEnded(name: string): Promise<number> {
     const removers = SIGNALS.map((signal) => onSignal(signal, () => this.#kill(signal)));
-    // The signal would stop this process, which renews the lock, and not the command.
+    // Ignore Ctrl-Z: it would suspend the client, which renews the lock, but not the command.
     const stay = () => console.error(`Ctrl-Z stops nothing while ${name} is held`);
     process.on('SIGTSTP', stay);
     return new Promise((ended) => {
@@ -119,7 +125,7 @@ export class Running {
         end(codeOf(error) === 'ENOENT' ? NOT_FOUND : CANNOT_RUN);
       });
       this.#child.once('exit', (code, signal) => {
-        this.#kill('SIGKILL'); // whatever it has started: nothing runs without the lock
+        this.#kill('SIGKILL'); // no descendant may keep running without the lock
         end(code ?? BY_SIGNAL + constants.signals[signal ?? 'SIGKILL']);
       });
     });
@@ -131,7 +137,7 @@ export class Running {
     try {
       process.kill(-pid, signal);
     } catch (error) {
-      if (codeOf(error) !== 'ESRCH') throw error; // nothing of it is left
+      if (codeOf(error) !== 'ESRCH') throw error; // ESRCH: the group has already exited
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Which server the client waits for: a line at the bottom of a terminal. Elsewhere, where no line
- * can be taken back, one sentence after a long silence.
+ * A progress line that shows which server the client is waiting for. If the output is not a
+ * terminal, lines cannot be erased, so it prints a single notice after a long wait instead.
  */
 
 import { performance } from 'node:perf_hooks';
@@ -15,7 +15,7 @@ export class WaitingLine {
   readonly #screen: NodeJS.WritableStream & { readonly isTTY?: boolean };
   readonly #now: () => number;
   #isShown = false;
-  /** When the client began to wait for what it waits for now; null: it does not wait. */
+  /** When the current wait began, or null if the client is not waiting. */
   #sinceMs: number | null = null;
   #hasSaidSo = false;
 
@@ -27,7 +27,7 @@ export class WaitingLine {
     this.#now = now;
   }
 
-  /** Shows what the client has just asked, and which server. */
+  /** Shows the request that the client has just sent. */
   show(to: Uid, { type }: ClientMessage): void {
     if (this.#screen.isTTY !== true) return this.#sayAfterLong(to);
     this.clear();
@@ -35,7 +35,7 @@ export class WaitingLine {
     this.#screen.write(type === 'reach' ? 'asks how far the chain is …' : `waits for ${to} …`);
   }
 
-  /** Makes room for whatever is printed next. */
+  /** Erases the line. Call this before printing anything else. */
   clear(): void {
     this.#sinceMs = null;
     if (!this.#isShown) return;

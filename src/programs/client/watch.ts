@@ -1,18 +1,20 @@
-/** How all servers are, again and again: in place on a terminal, else one line a round. */
+/**
+ * `--watch`: polls the servers' status. Redraws a terminal in place, or prints a line per round.
+ */
 import { clearScreenDown, cursorTo, moveCursor } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Report, sayRound, sayStatusLine, statusJson } from './words.ts';
 
 const ROUND_MS = 1_000;
 
-/** Where the rounds are shown. */
+/** The output stream, which may be a terminal. */
 export interface Screen {
   write(text: string): unknown;
   readonly isTTY?: boolean;
   readonly columns?: number;
 }
 
-/** Asks and shows, round after round, until `signal` says that it is enough. */
+/** Calls `ask` once a second and prints the reports, until `signal` aborts. */
 export async function watch(
   ask: () => Promise<readonly Report[]>,
   screen: Screen & NodeJS.WritableStream,
@@ -51,14 +53,14 @@ function showInPlace(
 }
 
 /**
- * The last column is left free: some terminals would begin a new line there. A terminal that does
- * not know how wide it is says 0.
+ * Returns the usable width. The last column stays empty, because some terminals wrap there. A
+ * terminal of unknown width reports 0 columns.
  */
 function columnsOf({ columns }: Screen): number {
   return (columns || 80) - 1;
 }
 
-/** Resolves when the signal comes. */
+/** Resolves when the signal aborts. */
 export function aborted(signal: AbortSignal): Promise<null> {
   return new Promise((resolve) => {
     signal.addEventListener('abort', () => resolve(null), { once: true });
