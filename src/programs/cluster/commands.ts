@@ -1,6 +1,6 @@
 /**
- * What can be typed at the prompt of a cluster: one row for each command. What happens to servers
- * and links is written as in stories.
+ * Parses and completes the commands of the cluster prompt, from a table with one row per command.
+ * Commands for server and network faults have the same syntax as in stories.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { normalUid } from '../../shell/cluster.ts';
@@ -8,17 +8,17 @@ import { closestName } from '../../shell/typos.ts';
 import { whyNoValue } from '../client/options.ts';
 import type { Direction } from '../common/udp-relay.ts';
 
-/** What a server can go through. */
+/** A lifecycle action on a server process. */
 export type Turn = 'kill' | 'stop' | 'start' | 'restart' | 'pause' | 'resume';
 
 export type Command =
   | { readonly kind: 'fire' | 'set'; readonly server: Uid; readonly value: string }
   | { readonly kind: 'read'; readonly server: Uid; readonly isLocal: boolean }
-  /** `server` null: all. */
+  /** A null `server` means all servers. */
   | { readonly kind: 'status'; readonly server: Uid | null }
   | { readonly kind: Turn; readonly server: Uid }
   | { readonly kind: 'cut'; readonly directions: readonly Direction[] }
-  /** Without directions: everything. */
+  /** Without `directions`, all cuts and the packet loss are removed. */
   | { readonly kind: 'mend'; readonly directions?: readonly Direction[] }
   | { readonly kind: 'loss'; readonly probability: number }
   | { readonly kind: 'wait'; readonly ms: number }
@@ -27,13 +27,13 @@ export type Command =
 const MOST_WAIT_MS = 3_600_000;
 
 interface Row {
-  /** The command begins with one of these. */
+  /** The command's name and its aliases. */
   readonly words: readonly string[];
-  /** How it is written, and what it does. */
+  /** The help lines: syntax and description. */
   readonly help: readonly (readonly [usage: string, does: string])[];
-  /** Reads what is behind the word. A string says in a sentence why it cannot be meant. */
+  /** Parses the arguments. Returns an error message if they are invalid. */
   readonly read: (rest: string, uids: readonly Uid[]) => Command | string;
-  /** What Tab puts behind the word; left out: nothing. */
+  /** Returns the Tab completions of the arguments. Omitted if the command takes none. */
   readonly offers?: (uids: readonly Uid[]) => readonly string[];
 }
 
@@ -102,10 +102,10 @@ const ROWS: readonly Row[] = [
   alone('quit', 'ends the servers and this program (also: Ctrl-C, Ctrl-D)'),
 ];
 
-/** What can be typed, and what it does; as `help` lists it. */
+/** The syntax and description of each command, as `help` lists them. */
 export const COMMANDS = ROWS.flatMap(({ help }) => help);
 
-/** Reads a line. What cannot be meant is a string: why not, in a sentence. */
+/** Parses a line. Returns an error message if it is invalid. */
 export function readCommand(line: string, uids: readonly Uid[]): Command | string {
   const [, word = '', rest = ''] = /^(\S+)\s*(.*)$/su.exec(line.trim()) ?? [];
   const row = ROWS.find(({ words }) => words.includes(word.toLowerCase()));
@@ -118,7 +118,7 @@ export function readCommand(line: string, uids: readonly Uid[]): Command | strin
   return `there is no command "${word}"; ${advice}`;
 }
 
-/** All lines that this one may become, by one word more. */
+/** Returns the Tab completions of a line, each as a whole line. */
 export function completionsOf(line: string, uids: readonly Uid[]): readonly string[] {
   const [, word = '', gap = '', rest = ''] = /^(\S*)(\s*)(.*)$/su.exec(line) ?? [];
   if (gap === '') {
@@ -150,7 +150,7 @@ function readValue(kind: 'fire' | 'set', rest: string, uids: readonly Uid[]): Co
   return whyNoValue(meant) ?? { kind, server, value: meant };
 }
 
-/** People who are used to a shell put text with blanks into quotes. */
+/** Removes surrounding double quotes, which shell users put around text with spaces. */
 function withoutQuotes(text: string): string {
   if (!/^".*"$/s.test(text)) return text;
   try {

@@ -1,4 +1,4 @@
-/** A prompt below lines that come at any time: they are put above what is being typed. */
+/** An interactive prompt that prints asynchronous output above the line being typed. */
 import { clearScreenDown, cursorTo, moveCursor } from 'node:readline';
 import type { Interface } from 'node:readline/promises';
 import { type LineStream, Lines } from '../../shell/terminal.ts';
@@ -7,9 +7,9 @@ import { MAX_COMMAND_BYTES, openLines, whyTooLong } from '../common/line-input.t
 export interface PromptOptions {
   readonly input: NodeJS.ReadableStream;
   readonly output: NodeJS.WritableStream & LineStream;
-  /** A person types here, and sees the prompt. */
+  /** Whether input and output are a terminal. Otherwise no prompt is shown. */
   readonly isTerminal: boolean;
-  /** All lines that this one may become. */
+  /** Returns the Tab completions of a line, each as a whole line. */
   readonly complete: (line: string) => readonly string[];
 }
 
@@ -25,7 +25,7 @@ export class ClusterPrompt {
     this.#lines = new Lines(options.output);
   }
 
-  /** Shows a line, now. */
+  /** Prints a line above the prompt. */
   say(line: string): void {
     const { output, isTerminal } = this.#options;
     const prompt = isTerminal ? this.#interface : null;
@@ -39,8 +39,8 @@ export class ClusterPrompt {
   }
 
   /**
-   * Hands every line that is typed to `obey`, until the input ends or `signal` says that it is
-   * enough. A person need not wait until it has done what it was told; a script does.
+   * Passes each input line to `obey`, until the input ends or `signal` aborts. In a terminal the
+   * prompt returns immediately; in a script each command finishes before the next one starts.
    */
   async run(obey: (line: string) => Promise<void>, signal: AbortSignal): Promise<void> {
     const { input, output, isTerminal, complete } = this.#options;

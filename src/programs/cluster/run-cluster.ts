@@ -36,8 +36,9 @@ const START_HELP = `
   npm start -- --master`;
 
 /**
- * Reads the arguments, and runs a cluster until the user ends it. Unless `--servers` is given, the
- * servers are those of `configured`, on its ports if they are free; null: three, on any free ports.
+ * Parses the arguments and runs a cluster until the user quits. Unless `--servers` is given, the
+ * servers are those of `configured`, on its ports if they are free. If `configured` is null, the
+ * default is three servers on any free ports.
  */
 export async function runClusterProgram(
   name: string,
@@ -107,7 +108,7 @@ async function runCluster(
   exitFrom(terminals);
 }
 
-/** Tells how a client in another terminal reaches this cluster. */
+/** Returns a hint on how to reach this cluster with a client in another terminal. */
 function howToConnect(
   { addresses, clusterFile, uids }: LocalCluster,
   wanted: Cluster | null,
@@ -131,13 +132,13 @@ function promptFor(uids: readonly Uid[]): ClusterPrompt {
   });
 }
 
-/** The first signal ends it in good order, a second one at once. */
+/** Returns a controller that the first signal aborts. A second signal exits immediately. */
 function endOnSignal(): AbortController {
   const end = new AbortController();
-  process.stdout.on('error', () => end.abort()); // nobody reads what we say
+  process.stdout.on('error', () => end.abort()); // the reader of stdout is gone
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     onSignal(signal, () => {
-      // A terminal that closes sends one by itself, and its shell another.
+      // SIGHUP comes twice when a terminal closes: from the terminal and from its shell.
       if (end.signal.aborted && signal !== 'SIGHUP') process.exit(EXIT_CODE_OF_INTERRUPTION);
       end.abort();
     });
