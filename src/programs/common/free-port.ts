@@ -1,25 +1,25 @@
-/** Ports of this machine for servers that a program starts by itself: the demo and the tests. */
+/** Allocates loopback ports for the servers that the demo and the tests start. */
 import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 
 export const LOOPBACK = '127.0.0.1';
-/** Below the ports that systems hand out by themselves: nobody gets one while it is free. */
+/** The blocks lie below the ephemeral range, so the operating system never assigns their ports. */
 const FIRST_PORT = 10_000;
 const BLOCKS = 440;
 const BLOCK_SIZE = 50;
 
 /**
- * Hands out ports in blocks that no other process gets, even while nobody uses them: a server that
- * is down keeps its port, and no server of another cluster answers in its place. What shows others
- * that a block is taken is a TCP socket at its first port. It is closed when the process ends.
+ * Allocates ports from blocks that are reserved for this process, even while the ports are unbound.
+ * So a stopped server keeps its port, and no server of another cluster answers in its place. A
+ * block is reserved by a TCP socket that listens on its first port until the process exits.
  */
 export class PortBlocks {
   #next = 0;
   #end = 0;
-  /** A block on its way, for all that wait for it. */
+  /** The reservation in progress, shared by concurrent callers. */
   #taking: Promise<void> | undefined;
 
-  /** A UDP port that no program uses. Throws if all blocks are taken. */
+  /** Returns an unused UDP port. Throws if all blocks are reserved. */
   async freePort(): Promise<number> {
     for (;;) {
       while (this.#next === this.#end) {
@@ -47,19 +47,19 @@ export class PortBlocks {
 
 const ofThisProcess = new PortBlocks();
 
-/** This many different UDP ports of this machine that no program uses. */
+/** Returns `count` different unused UDP ports. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) ports.push(await freePort());
   return ports;
 }
 
-/** A UDP port of this machine that no program uses, and that no other process gets from here. */
+/** Returns an unused UDP port that no other process gets from this module. */
 export function freePort(): Promise<number> {
   return ofThisProcess.freePort();
 }
 
-/** Takes this TCP port until the process ends, without keeping it alive. */
+/** Listens on a TCP port until the process exits, without keeping it alive. False if that fails. */
 function hold(port: number): Promise<boolean> {
   const server = createServer();
   return new Promise((answer) => {

@@ -1,7 +1,6 @@
 /**
- * Files with one JSON text in each line, as they are when their writer may have been killed at any
- * byte. A file that no longer grows and one that still does are read the same way: traces and
- * histories, by all programs.
+ * Reads newline-delimited JSON (traces and histories) whose writer may have been killed in the
+ * middle of a line. Works for finished files and for files that are still growing.
  */
 import { closeSync, fstatSync, openSync, readSync, type Stats } from 'node:fs';
 import { describe, Failure } from '../../shell/failure.ts';
@@ -11,47 +10,47 @@ const CHUNK_BYTES = 1 << 16;
 /** Far more than the longest event or operation, which has a few values of 32 KiB. */
 const MAX_LINE_BYTES = 1 << 20;
 const [NEWLINE, RETURN] = [10, 13];
-/** Every line of a trace begins so. */
+/** The prefix of every line of a trace. */
 const BEGINNING = '{"at":';
 
-/** What a line says, and the number of that line, from 1 on. */
+/** A parsed line and its line number, counted from 1. */
 export interface JsonLine {
   readonly value: unknown;
   readonly number: number;
 }
 
-/** What such a file is called, who writes it, and what a run of the writer begins with. */
+/** A kind of file. `name` and `writer` are used in messages. */
 export interface Kind {
   readonly name: string;
   readonly writer: string;
-  /** Null: the file is that of a single run. */
+  /** Whether a line is the first after a (re)start of the writer. Null if it never restarts. */
   readonly begins: ((value: unknown) => boolean) | null;
-  /** What people write in such a file and does not count. */
+  /** Text to strip from each line before parsing, such as comments in a hand-written file. */
   readonly passedOver?: RegExp;
 }
 
 /**
- * Tells whole lines from half ones. A killed writer leaves half a line at the end of its file. Its
- * next run ends that line, and may be killed before or while it writes its own first one; so there
- * may be several, but after them comes the beginning of a run. A line that is no JSON anywhere else
- * is not what a writer has written.
+ * A reader that tolerates torn lines. A killed writer leaves a partial line at the end of its file.
+ * After a restart it terminates that line, and may be killed again while it writes its first one.
+ * So several torn lines may follow each other, but the next complete line must begin a run. Invalid
+ * JSON anywhere else is an error.
  */
 export class JsonFile {
   readonly path: string;
-  /** Sentences about half lines. */
+  /** Notes about the torn lines that were skipped. */
   readonly remarks: string[] = [];
   readonly #kind: Kind;
   #file: number | null = null;
   #bytesRead = 0;
-  /** Of a file that an editor saved in another encoding. */
+  /** The decoder for a file that an editor saved in another encoding. */
   #decoding: TextDecoding | null = null;
-  /** Its lines end with a CR alone: in JSON that is a blank like any other. */
+  /** Whether lines end with a lone CR, as on classic Mac OS. Each CR is then read as LF. */
   #isClassic = false;
-  /** What has been read, and how much of it has been taken. */
+  /** The read buffer. Its first `#taken` bytes have been consumed. */
   #bytes: Buffer = Buffer.alloc(0);
   #taken = 0;
   #number = 0;
-  /** The numbers of lines that are no JSON, and not explained yet. */
+  /** The numbers of invalid lines that are not yet known to be torn writes. */
   #unexplained: number[] = [];
 
   constructor(kind: Kind, path: string) {
@@ -59,7 +58,10 @@ export class JsonFile {
     this.path = path;
   }
 
-  /** The next whole line; null: there is none, or not yet. Throws a `Failure`. */
+  /**
+   * Returns the next complete line, or null if there is none yet. Throws a `Failure` if the file is
+   * unreadable, or a line is invalid or too long.
+   */
   next(): JsonLine | null {
     for (;;) {
       const end = this.#bytes.indexOf(NEWLINE, this.#taken);
@@ -79,7 +81,7 @@ export class JsonFile {
     }
   }
 
-  /** The file does not grow any more: what follows its last line end; null: nothing. */
+  /** Finishes a file that no longer grows. Returns its unterminated last line if that is valid. */
   end(): JsonLine | null {
     const rest = this.#textUpTo(this.#bytes.length);
     this.#taken = this.#bytes.length;
@@ -89,7 +91,7 @@ export class JsonFile {
     return line;
   }
 
-  /** All lines of a file that does not grow any more. */
+  /** Yields all lines of a file that no longer grows, then closes it. */
   *all(): Generator<JsonLine> {
     try {
       for (let line = this.next(); line !== null; line = this.next()) yield line;
@@ -100,18 +102,18 @@ export class JsonFile {
     }
   }
 
-  /** What has been read so far is no longer all there. */
+  /** Whether the file has been truncated to less than was already read. */
   isCutShort(): boolean {
     return this.#with((file) => fstatSync(file).size < this.#bytesRead);
   }
 
-  /** Whether it is this file that is being read, and not another one of that name. */
+  /** Whether these stats belong to the open file, and not to a replacement with the same name. */
   is({ ino, dev }: Stats): boolean {
     const own = this.#with(fstatSync);
     return own.ino === ino && own.dev === dev;
   }
 
-  /** It can be read on later. */
+  /** Closes the descriptor. A later read reopens the file and continues at the same offset. */
   close(): void {
     if (this.#file !== null) closeSync(this.#file);
     this.#file = null;
@@ -145,13 +147,13 @@ export class JsonFile {
     }
   }
 
-  /** What was written from what is taken up to here, and counts. */
+  /** Returns the unconsumed text before `end`, without the parts that `passedOver` matches. */
   #textUpTo(end: number): string {
     const text = this.#bytes.toString('utf8', this.#taken, end);
     return text.replace(this.#kind.passedOver ?? '', '');
   }
 
-  /** Null: the line says nothing. */
+  /** Parses a line. Returns null if it is blank or may be torn. */
   #lineOf(text: string): JsonLine | null {
     this.#number += 1;
     const { begins } = this.#kind;
@@ -180,12 +182,12 @@ export class JsonFile {
   }
 }
 
-/** Whether this may be the beginning of a line as `TraceFile` writes it. */
+/** Whether the text could be a prefix of a line that `TraceFile` wrote. */
 function isHalf(text: string): boolean {
   return text.startsWith(BEGINNING) || BEGINNING.startsWith(text);
 }
 
-/** Undefined if the text is not JSON. */
+/** Parses JSON. Returns undefined if the text is invalid. */
 function parse(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -1,6 +1,6 @@
 /**
- * Loaded into a process before its program, it ends the process in good order when the process that
- * started it is gone, even if that was killed: then the standard input ends.
+ * Preloaded into a child process with `--import`, so that the child does not outlive its parent.
+ * When the parent exits or is killed, standard input closes and the child sends itself SIGTERM.
  */
 process.stdin.once('close', () => process.kill(process.pid, 'SIGTERM'));
 process.stdin.on('error', () => {});

@@ -6,7 +6,7 @@ import { createInterface, type Interface, type ReadLineOptions } from 'node:read
 import { Transform } from 'node:stream';
 import type { ReadStream } from 'node:tty';
 
-/** The limit for a command at a prompt: room for the largest value, even with escapes in it. */
+/** The limit for a command at a prompt. The largest value fits, even with escapes in it. */
 export const MAX_COMMAND_BYTES = 65_536;
 /** The limit for a line that a child process prints. */
 export const MAX_OUTPUT_BYTES = 8_192;

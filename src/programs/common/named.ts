@@ -1,11 +1,14 @@
-/** What if nobody knows the name that an option was given? Then similar names are offered. */
+/** Looks up an option's argument in a table, and suggests similar names if it is unknown. */
 import { UsageError } from '../../shell/failure.ts';
 
-/** How much two names must share, from 0 to 1, for one to be offered in place of the other. */
+/** The minimum similarity, from 0 to 1, at which a name is suggested. */
 const SIMILAR = 0.4;
 const MOST_OFFERED = 3;
 
-/** The row of this name. Throws a `UsageError` if there is none; `--help` must list them all. */
+/**
+ * Returns the row with this name. Throws a `UsageError` if there is none. The error refers to
+ * `--help`, which must list all names.
+ */
 export function named<Row extends { readonly name: string }>(
   option: string,
   name: string,
@@ -23,7 +26,7 @@ export function named<Row extends { readonly name: string }>(
   throw new UsageError(`${option} knows no ${JSON.stringify(name)}${offered}; see --help`);
 }
 
-/** Which part of their pairs of neighbouring letters two names share. */
+/** Returns the share of letter pairs that two names have in common (Dice coefficient), 0 to 1. */
 function likeness(one: string, other: string): number {
   const [pairs, others] = [pairsOf(one), pairsOf(other)];
   const shared = [...pairs].filter((pair) => others.has(pair)).length;

@@ -1,4 +1,4 @@
-/** Where programs serve their pages: to this machine alone, unless `--host` says otherwise. */
+/** HTTP server setup for programs that serve a page. Binds to loopback unless `--host` is given. */
 import { once } from 'node:events';
 import type { Server } from 'node:http';
 import { type AddressInfo, isIP } from 'node:net';
@@ -10,24 +10,24 @@ import { wholeNumber } from '../../shell/program.ts';
 import { LOOPBACK } from './free-port.ts';
 
 const MOST_PORTS = 65_535;
-/** The reserve is for the traces that a program follows, and the servers that it starts. */
+/** The reserved descriptors are for the program's trace files and child processes. */
 const CONNECTION_LIMIT = { maxConnections: 1_000, reservedDescriptors: 96 };
 
 export interface PageOptions {
-  /** Port 0: any that is free. */
+  /** The TCP port, or 0 for any free port. */
   readonly port: number;
-  /** Left out: only this machine can open the page. */
+  /** The address to listen on. Defaults to loopback. */
   readonly host?: string;
 }
 
-/** Adds the options of a program that serves a page. */
+/** Adds the options `--port` and `--host`. */
 export function withPage(command: Command): Command {
   return command
     .option('--port <NUMBER>', 'where the page is served; 0: any port that is free', '0')
     .option('--host <HOST>', 'for whom; 0.0.0.0: other machines, too (in a container)', LOOPBACK);
 }
 
-/** Reads them. Throws a `UsageError`. */
+/** Returns the values of `--port` and `--host`. Throws a `UsageError` if one is invalid. */
 export function pageOptionsOf(command: Command): PageOptions {
   const { port, host } = command.opts<{ port: string; host: string }>();
   const number = wholeNumber('--port', port, 0, MOST_PORTS);
@@ -35,7 +35,7 @@ export function pageOptionsOf(command: Command): PageOptions {
   throw new UsageError(`--host must be like 0.0.0.0, not ${JSON.stringify(host)}`);
 }
 
-/** Serves a page, and returns its address for a browser. Throws a `Failure` that says `what`. */
+/** Starts listening and returns the page's URL. On error, throws a `Failure` that names `what`. */
 export async function serve(
   what: string,
   http: Server,
@@ -55,10 +55,10 @@ export async function serve(
 }
 
 /**
- * Does this `Host` name the machine that serves the page? Any site can point its own name here, and
- * have its pages read what they find. It cannot do that with `localhost`, with the number of an
- * address, or with the name that a codespace has for its ports. The port may be any: a tunnel or a
- * container has its own.
+ * Whether a `Host` header names this machine. This protects against DNS rebinding, in which a site
+ * points its own name at this machine so that its scripts can read the page. That is impossible
+ * with `localhost`, an IP address, or a GitHub codespace's port-forwarding name. The value of
+ * `--host` is allowed too. The port is ignored, because a tunnel or container may map it.
  */
 export function isOwnHost(
   header: string,

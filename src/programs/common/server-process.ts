@@ -1,4 +1,4 @@
-/** A server in a process of its own, in all its lives. It does not outlive who starts it. */
+/** Runs a server as a child process that can be restarted and does not outlive its parent. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -8,11 +8,11 @@ import { argumentsOf } from './own-program.ts';
 const PROJECT = join(import.meta.dirname, '..', '..', '..');
 const LEASH = 'src/programs/common/leash.ts';
 
-/** What its owner wants to hear of it. */
+/** The listener for a server process's output and exit. */
 export interface ServerEars {
-  /** A line that it says; `isComplaint`: on stderr. */
+  /** Called for each line of output. `isComplaint` means that it was on stderr. */
   said(line: string, isComplaint: boolean): void;
-  /** It has ended without having been told to, with this exit code or signal. */
+  /** Called with the exit code or signal if the process exits without `kill` or `stop`. */
   ended(how: number | NodeJS.Signals | null): void;
 }
 
@@ -21,12 +21,12 @@ export class ServerProcess {
   readonly #env: NodeJS.ProcessEnv;
   readonly #ears: ServerEars;
   #child: ChildProcess | null = null;
-  /** It was told to end, so its end is nothing to speak of. */
+  /** Whether the exit was requested, and so is not reported to the listener. */
   #isToEnd = false;
 
-  /** `args` are those of `server.ts`; `env` is added to the environment. */
+  /** `args` are passed to `server.ts`. `env` is added to the environment. */
   constructor(args: readonly string[], ears: ServerEars, env: NodeJS.ProcessEnv = {}) {
-    // The program that starts these servers also fires at them, and does not seal what it fires.
+    // Drop the shared key: the parent sends these servers unauthenticated datagrams.
     const { PAXOS_KEY: _none, ...ours } = process.env;
     this.#args = args;
     this.#env = { ...ours, ...env };
@@ -37,7 +37,7 @@ export class ServerProcess {
     return this.#child !== null && !hasEnded(this.#child);
   }
 
-  /** Starts it, with these flags in addition. Waits until it has said something, or has ended. */
+  /** Starts the server with these extra flags, and waits for its first output or its exit. */
   async start(...flags: readonly string[]): Promise<void> {
     const node = argumentsOf('server.ts', LEASH);
     const child = spawn(process.execPath, [...node, ...this.#args, ...flags], {
@@ -60,21 +60,21 @@ export class ServerProcess {
     await Promise.race([hasSpoken, hasClosed]);
   }
 
-  /** Kills it, asleep or not, and waits until it is gone. */
+  /** Sends SIGKILL, which also ends a paused process, and waits for the exit. */
   async kill(): Promise<void> {
     this.killNow();
     if (this.#child !== null) await untilEnded(this.#child);
   }
 
-  /** The same, without waiting. */
+  /** Sends SIGKILL without waiting. */
   killNow(): void {
     this.#isToEnd = true;
     this.#child?.kill('SIGKILL');
   }
 
   /**
-   * Ends it as Ctrl-C does, and returns its exit code or signal once it is gone. Null: it is not
-   * after so long.
+   * Sends SIGINT, as Ctrl-C does, and returns the exit code or signal. Returns null if the process
+   * is still running after `patienceMs`.
    */
   async stop(patienceMs: number): Promise<number | NodeJS.Signals | null> {
     const child = this.#child;
@@ -91,7 +91,7 @@ export class ServerProcess {
     return child.exitCode ?? child.signalCode;
   }
 
-  /** Stops its process as if the machine were asleep, until `wake`. */
+  /** Suspends the process until `wake`, as if its machine were asleep. */
   pause(): void {
     this.#child?.kill('SIGSTOP');
   }

@@ -1,12 +1,12 @@
-/** Following servers that run by what they trace, for those who started them: demo and tests. */
+/** Lets the demo and the tests follow the traces of running servers and wait for events. */
 import { realpathSync, watch } from 'node:fs';
 import type { TraceEvent } from '../../trace/events.ts';
 import { Trace } from './trace.ts';
 
-/** A file watcher may miss changes, so a reader looks again after this time at the latest. */
+/** The polling interval, needed because a file watcher may miss changes. */
 const LOOK_AGAIN_MS = 200;
 
-/** All that a trace tells, which may still grow. */
+/** A reader of a growing trace. `read` returns all events written so far. */
 export class TraceReader {
   readonly #trace: Trace;
   readonly #events: TraceEvent[] = [];
@@ -26,7 +26,7 @@ export class TraceReader {
   }
 }
 
-/** Rings when something may have changed, for those who wait. */
+/** A condition variable: `waitFor` checks its condition again on `ring` or when a file changes. */
 export class Bell {
   #waiting: (() => void)[] = [];
   #watchers: { close(): void }[] = [];

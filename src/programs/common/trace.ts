@@ -1,4 +1,4 @@
-/** One trace, as `--trace FILE` writes it: one event a line. Its writer may have been killed. */
+/** Reads one file written by `--trace FILE`: one event per line, possibly with torn lines. */
 import { existsSync, type Stats, statSync } from 'node:fs';
 import type { Uid } from '../../composable-paxos.ts';
 import { codeOf, describe, Failure } from '../../shell/failure.ts';
@@ -8,18 +8,18 @@ import { EventReader } from '../../trace/format.ts';
 import { isRecord } from '../../wire/shapes.ts';
 import { JsonFile, type JsonLine, type Kind } from './json-lines.ts';
 
-/** What a server may tell that has not begun. */
+/** The event types that may occur before a server has started. */
 export const BEFORE_START = ['start', 'resume', 'fail', 'lost', 'reject', 'address'];
 
 const TRACE: Kind = {
   name: 'the trace',
   writer: 'server',
-  /** A run of a server, or the end of one that was killed, by the program that killed it. */
+  /** A torn line is followed by a restart, or by a `crash` from the program that killed it. */
   begins: (line) =>
     isRecord(line) && [...BEFORE_START, 'crash'].some((event) => event === line['event']),
 };
 
-/** A trace that cannot be read, or not beside the others; the message says why. */
+/** The error for a trace that is unreadable, invalid, or inconsistent with the other traces. */
 export class BadTrace extends Failure {
   readonly path: string;
 
@@ -29,52 +29,52 @@ export class BadTrace extends Failure {
   }
 }
 
-/** Where an event was read, and when. */
+/** The file and line of an event, and the time at which it was read. */
 interface Place {
   readonly line: string;
   readonly atMs: number;
 }
 
 /**
- * The events of a trace, one after the other. If it still grows, that it is done means only that
- * there is no more for now, and it may not exist yet. A trace that no longer grows ends there.
+ * An iterator over the events of a trace. For a growing trace, `done` means only that there are no
+ * more events for now, and the file need not exist yet.
  */
 export class Trace implements Iterator<TraceEvent> {
   readonly path: string;
-  /** Why it must be read from its beginning again, in a sentence; null: it need not. */
+  /** The reason why the trace must be read again from the start, or null if it need not be. */
   whyAgain: string | null = null;
-  /** An event has been read. */
+  /** Whether any event has been read. */
   hasBegun = false;
   readonly #now: (() => number) | null;
   readonly #places = new WeakMap<TraceEvent, Place>();
   readonly #reader: EventReader;
-  /** What has been read and has not had its turn. */
+  /** The read-ahead buffer. `next` has returned its first `#taken` events. */
   #ahead: TraceEvent[] = [];
   #taken = 0;
-  /** What was moved out of the file when it grew too large, and the file: those to be read yet. */
+  /** The files still to read: the rotated file, if any, then the current one. */
   #pieces: string[] | null = null;
   #file: JsonFile | null = null;
   #isOver = false;
   readonly #remarks: string[] = [];
 
-  /** `now`: the clock by which events are stamped, if the trace still grows. */
+  /** If the trace is still growing, pass as `now` the clock that timestamps its events. */
   constructor(path: string, now: (() => number) | null = null) {
     this.path = path;
     this.#now = now;
     this.#reader = new EventReader(() => serversIn(path));
   }
 
-  /** Sentences about half lines. */
+  /** Notes about the torn lines that were skipped. */
   get remarks(): readonly string[] {
     return [...this.#remarks, ...(this.#file?.remarks ?? [])];
   }
 
-  /** Where this event was read, `a.ndjson:12`, and when; undefined: not here. */
+  /** Returns where and when an event was read, or undefined if it is from another trace. */
   placeOf(event: TraceEvent): Place | undefined {
     return this.#places.get(event);
   }
 
-  /** Throws a `Failure` that names the line, if it is no event. */
+  /** Returns the next event. Throws a `Failure` that names the line if a line is invalid. */
   next(): IteratorResult<TraceEvent, undefined> {
     while (this.#taken >= this.#ahead.length) {
       if (!this.#readOn()) return { done: true, value: undefined };
@@ -84,18 +84,18 @@ export class Trace implements Iterator<TraceEvent> {
     return { done: false, value };
   }
 
-  /** The next events, at most this many, without taking them. */
+  /** Returns up to `most` of the next events without consuming them. */
   lookAhead(most: number): readonly TraceEvent[] {
     while (this.#ahead.length - this.#taken < most && this.#readOn());
     return this.#ahead.slice(this.#taken, this.#taken + most);
   }
 
-  /** It can be read on later. */
+  /** Closes the file. A later read reopens it and continues. */
   close(): void {
     this.#file?.close();
   }
 
-  /** False: there is no more, or not yet. */
+  /** Reads a line or moves on to the next file. Returns false if there is no more input yet. */
   #readOn(): boolean {
     if (this.#taken > 0) {
       this.#ahead = this.#ahead.slice(this.#taken);
@@ -139,7 +139,10 @@ export class Trace implements Iterator<TraceEvent> {
     return true;
   }
 
-  /** Here is no more. It goes on elsewhere if this is only what came before the file. */
+  /**
+   * Handles the end of a file: continues with the next file after a rotation, and detects a
+   * truncated or replaced trace. Returns false if there is no more input yet.
+   */
   #goOnElsewhere(): boolean {
     const file = this.#file;
     if (file === null) return false;
@@ -152,7 +155,7 @@ export class Trace implements Iterator<TraceEvent> {
       if (moved === null || !file.is(moved)) return this.#readAgain('is another file now');
       this.#pieces = [this.path];
     }
-    // What was written between our last look and the moment at which the file was moved.
+    // Lines may have been written between the last read and the rotation.
     const line = file.next() ?? file.end();
     if (line !== null) this.#take(line);
     return line !== null || this.#openNext();
@@ -164,7 +167,7 @@ export class Trace implements Iterator<TraceEvent> {
   }
 }
 
-/** Null: there is no such file. Throws a `Failure` if that cannot be told, or it is no file. */
+/** Stats a trace, or returns null if it is missing. Any other problem throws a `Failure`. */
 function statOf(path: string): Stats | null {
   try {
     const stats = statSync(path);
@@ -176,7 +179,9 @@ function statOf(path: string): Stats | null {
   throw new Failure(`the trace ${path} cannot be read: it is not a file`);
 }
 
-/** What was moved out of the file comes before it, if the file goes on with something. */
+/**
+ * Lists the files of a trace. The rotated file is included only if the current one continues it.
+ */
 function piecesOf(path: string): string[] {
   const older = path + OLDER_PIECE;
   if (!existsSync(older)) return [path];
@@ -188,7 +193,7 @@ function piecesOf(path: string): string[] {
   return [path];
 }
 
-/** All servers that a trace names, which need not say which they are. */
+/** Collects the senders and recipients in a trace, for traces that do not list the members. */
 function serversIn(path: string): readonly Uid[] {
   const uids = new Set<Uid>();
   for (const { value } of new JsonFile(TRACE, path).all()) {

@@ -1,11 +1,11 @@
 /**
- * A network with an owner: every datagram between two servers passes through here, and here it can
- * be lost, late or doubled, and links can be cut, in one direction or both.
+ * A UDP proxy for fault injection. Every datagram between two servers passes through it, and can be
+ * dropped, delayed or duplicated. Connections can be cut in one direction or both.
  *
- * Servers know their peers by source address, so the relay has one socket for each pair (X, Y):
- * there X finds Y. What arrives at it from X goes on to Y out of the socket where Y finds X. What
- * arrives from another port comes from a client inside X: it goes on out of a socket of its own,
- * and what Y answers there goes back to that port.
+ * Servers identify their peers by source address, so the relay has one socket for each ordered pair
+ * (X, Y), which X uses as the address of Y. A datagram that X sends there is forwarded to Y from
+ * the socket (Y, X). A datagram from any other port comes from a client inside X's process. It is
+ * forwarded from a socket dedicated to that client, and Y's replies go back to the client's port.
  */
 import type { Socket } from 'node:dgram';
 import type { Uid } from '../../composable-paxos.ts';
@@ -25,16 +25,16 @@ export const FAIR_WEATHER: NetworkFaults = {
 };
 
 export class UdpRelay {
-  /** What the network does to every datagram. */
+  /** The faults that are applied to every datagram. */
   weather: NetworkFaults = FAIR_WEATHER;
   /** How many datagrams did not get through. */
   lost = 0;
   readonly #ports: ReadonlyMap<Uid, number>;
   readonly #random: Random;
   readonly #sockets = new Map<string, Socket>();
-  /** Those of clients, by the two servers and the client's port. */
+  /** The sockets dedicated to clients, by server pair and client port. */
   readonly #doors = new Map<string, Promise<Socket>>();
-  /** How many cuts each direction has suffered that are not mended yet. */
+  /** The number of active cuts in each direction. */
   readonly #cuts = new Map<string, number>();
   readonly #delayed = new Set<NodeJS.Timeout>();
   #isClosed = false;
@@ -44,7 +44,7 @@ export class UdpRelay {
     this.#random = random;
   }
 
-  /** Stands between servers that listen on these ports of this machine. */
+  /** Opens a relay between servers that listen on these loopback ports. */
   static async open(ports: ReadonlyMap<Uid, number>, random: Random): Promise<UdpRelay> {
     const relay = new UdpRelay(ports, random);
     for (const uid of ports.keys()) {
@@ -53,7 +53,7 @@ export class UdpRelay {
     return relay;
   }
 
-  /** What the cluster file of server `uid` must say, so that all that it sends comes here. */
+  /** Returns the cluster file content that routes all traffic of server `uid` through the relay. */
   clusterOf(uid: Uid): Readonly<Record<Uid, string>> {
     const portOf = (peer: Uid) =>
       peer === uid ? this.#ports.get(uid) : this.#socket(uid, peer).address().port;
@@ -61,7 +61,7 @@ export class UdpRelay {
     return Object.fromEntries(addresses);
   }
 
-  /** Nothing gets through in these directions until `mend` was called as often as this. */
+  /** Blocks these directions. Cuts are counted: each must be undone by its own call of `mend`. */
   cut(directions: readonly Direction[]): void {
     for (const [from, to] of directions) this.#countCut(nameOf(from, to), 1);
   }
@@ -79,7 +79,7 @@ export class UdpRelay {
 
   async #openSocket(uid: Uid, peer: Uid): Promise<void> {
     const socket = await openSocket({ host: LOOPBACK, port: 0 });
-    socket.on('error', () => {}); // a datagram was lost, as datagrams may be
+    socket.on('error', () => {}); // same as a lost datagram
     socket.on('message', (bytes, { port }) => {
       if (port === this.#ports.get(uid)) {
         return this.#pass(uid, peer, () => this.#deliver(uid, peer, bytes));
@@ -92,7 +92,7 @@ export class UdpRelay {
     this.#sockets.set(nameOf(uid, peer), socket);
   }
 
-  /** The socket through which a client in the process of `uid` asks `peer` and gets its answers. */
+  /** Returns the socket that relays between `peer` and a client in the process of `uid`. */
   #doorOf(uid: Uid, peer: Uid, port: number): Promise<Socket> {
     const name = `${nameOf(uid, peer)} ${port}`;
     const known = this.#doors.get(name);
@@ -140,7 +140,7 @@ export class UdpRelay {
     });
   }
 
-  /** The socket where `uid` finds `peer`. */
+  /** Returns the socket that `uid` uses as the address of `peer`. */
   #socket(uid: Uid, peer: Uid): Socket {
     const socket = this.#sockets.get(nameOf(uid, peer));
     if (socket === undefined) throw new Error(`there is no link from ${uid} to ${peer}`);

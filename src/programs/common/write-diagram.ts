@@ -1,4 +1,4 @@
-/** Diagrams as files: a page for a browser (.html), or a picture for a document (.svg). */
+/** Writes a diagram to a file: an interactive page (.html) or an image (.svg). */
 import { extname } from 'node:path';
 import type { Diagram } from '../../learn/diagram/diagram.ts';
 import type { Window } from '../../learn/diagram/layout.ts';
@@ -10,7 +10,7 @@ import { checkOutput, type Output, writeOutput } from './write-output.ts';
 
 const DIAGRAM: Output = { name: 'the diagram', sign: '<title>Space-time diagram of ' };
 
-/** Throws a `Failure` unless a diagram can be written to a file of that name. */
+/** Throws a `Failure` if the extension is wrong, or the path holds a file that is no diagram. */
 export function checkDiagramFile(option: string, path: string): void {
   if (!['.html', '.svg'].includes(extname(path))) {
     throw new UsageError(`${option} must end in .html or .svg, not ${JSON.stringify(path)}`);
@@ -19,8 +19,8 @@ export function checkDiagramFile(option: string, path: string): void {
 }
 
 /**
- * Writes a diagram, and returns what to tell about it. `theme` null: as the reader of a page likes
- * it, and light for a picture. Throws a `Failure` if the file cannot be written.
+ * Writes a diagram and returns a message for the user. If `theme` is null, a page follows the
+ * browser's colour scheme and an image is light. Throws a `Failure` if the file cannot be written.
  */
 export function writeDiagram(
   path: string,

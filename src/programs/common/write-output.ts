@@ -1,8 +1,11 @@
-/** The files that users ask for with a flag, like `--output`. */
+/** Writes the file that a flag like `--output` names, without overwriting an unrelated file. */
 import { closeSync, openSync, readSync, statSync, writeFileSync } from 'node:fs';
 import { describe, Failure } from '../../shell/failure.ts';
 
-/** What such a file contains, and words that are in its first lines, in every release. */
+/**
+ * A kind of output file: its name in messages, and a signature that every release writes near the
+ * start of such a file.
+ */
 export interface Output {
   readonly name: string;
   readonly sign: string;
@@ -11,8 +14,8 @@ export interface Output {
 const FIRST_BYTES = 4_096;
 
 /**
- * Writes a file. An earlier one of the same kind is replaced, but not silently: returns what to add
- * to the message, or nothing. Throws a `Failure` if the file cannot be written.
+ * Writes a file, replacing an earlier one of the same kind. Returns a suffix for the caller's
+ * message that reports the replacement, or ''. Throws a `Failure` if the file cannot be written.
  */
 export function writeOutput(output: Output, path: string, text: string): string {
   const isThere = checkOutput(output, path);
@@ -21,8 +24,8 @@ export function writeOutput(output: Output, path: string, text: string): string 
 }
 
 /**
- * Whether there is an earlier file. Throws a `Failure` if it is something else, which a user would
- * lose: ask this before the work begins.
+ * Returns whether the file exists. Throws a `Failure` if it is of another kind and must not be
+ * overwritten. Call this before starting long work.
  */
 export function checkOutput(output: Output, path: string): boolean {
   const isThere = orFail(output, path, () => {
@@ -33,7 +36,7 @@ export function checkOutput(output: Output, path: string): boolean {
   throw new Failure(`${path} exists, and is not ${name} of an earlier run: choose another name`);
 }
 
-/** An empty file has nothing to lose. */
+/** Whether the file has the signature, or is empty and so safe to overwrite. */
 function isOf({ sign }: Output, path: string): boolean {
   const file = openSync(path, 'r');
   try {
