@@ -1,16 +1,16 @@
 /**
- * `npm run demo -- --leaderless`: three servers of which none leads, as real processes on this
- * machine, and then three with a master. For each change the demo counts the round trips between
- * the question of a client and its answer.
+ * `npm run demo -- --leaderless`: runs three leaderless (EPaxos) servers as local processes, and
+ * then three with a master for comparison. For each write, the demo counts the round trips between
+ * the client's request and its answer.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import { Stage } from './stage.ts';
 import { bold, heading, lines, say } from './words.ts';
 
-/** What a server asks its peers before it can answer a client. */
+/** The message types that each cost a round trip to the peers before a client is answered. */
 const QUESTIONS = ['pre_accept', 'prepare', 'accept'];
-/** The answer to the last visit: three servers count once, and then two of them. */
+/** The final value of `visits`: three increments with all servers up, and two without B. */
 const VISITS = '5';
 const MASTER_FLAGS = ['--store', '--master', '--quiet'] as const;
 
@@ -53,12 +53,12 @@ export class LeaderlessDemo {
   }
 }
 
-/** Whether a server has carried out a command with this answer. */
+/** Whether a server has executed a command with this answer. */
 function hasDone(events: readonly TraceEvent[], answer: string): boolean {
   return events.some((one) => one.event === 'done' && one.answers.includes(answer));
 }
 
-/** How many round trips the client of each server waited for. */
+/** The number of round trips that the client of each server waited for. */
 type Trips = ReadonlyMap<Uid, number>;
 
 async function tripsWithMaster(uids: readonly Uid[]): Promise<Trips> {
@@ -74,7 +74,7 @@ async function tripsWithMaster(uids: readonly Uid[]): Promise<Trips> {
   }
 }
 
-/** A client at each server makes a change, all at the same time. */
+/** Runs one client per server concurrently, each with one write, and counts the round trips. */
 async function changeAll(
   stage: Stage,
   uids: readonly Uid[],
@@ -87,8 +87,9 @@ async function changeAll(
 }
 
 /**
- * The first server that a client asks is next to it, and each other one is a round trip away. The
- * server that answers asks its peers: a question that is repeated is the same round trip.
+ * Counts the round trips of one request from the traces. The client is assumed to be next to server
+ * `first`, so an answer from another server costs one round trip. Each type of message that the
+ * answering server sends to its peers costs one more; retransmissions do not count.
  */
 function tripsOf(
   first: Uid,

@@ -1,13 +1,13 @@
 /**
- * The lines of several processes, in the order of their times. Each process writes by itself, and a
- * server holds a line back until its disk is done. So a line waits here for a moment, and one that
- * was said earlier goes before it.
+ * Merges the output of several processes in timestamp order. A server holds its lines back until
+ * its save is complete, so they can arrive out of order. Each line is therefore buffered briefly,
+ * and lines with earlier timestamps overtake it.
  */
 import type { Readable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import { MAX_OUTPUT_BYTES, openLines } from '../common/line-input.ts';
 
-/** A disk takes less than this for a save, unless the machine is very busy. */
+/** How long a line is buffered. A save takes less, unless the machine is very busy. */
 const WAIT_MS = 300;
 const [HOUR_MS, MINUTE_MS, SECOND_MS] = [3_600_000, 60_000, 1_000];
 const TIME = /^(\d\d):(\d\d\.\d{3}) /;
@@ -25,13 +25,13 @@ export class LinesInOrder {
     this.#write = write;
   }
 
-  /** Shows this text after all that was said before now. */
+  /** Prints the text after a short delay, behind all lines with earlier timestamps. */
   say(text: string, atMs = Date.now()): void {
     this.#waiting = [...this.#waiting, { atMs, text }].sort((one, other) => one.atMs - other.atMs);
     setTimeout(() => this.#showUpTo(atMs), WAIT_MS);
   }
 
-  /** Shows the lines of a process. One without a time belongs to the one before it. */
+  /** Prints a process's output. A line without a timestamp inherits that of the previous line. */
   async follow(stream: Readable): Promise<void> {
     let atMs = Date.now();
     for await (const text of openLines({ input: stream }, MAX_OUTPUT_BYTES)) {
@@ -40,7 +40,7 @@ export class LinesInOrder {
     }
   }
 
-  /** Shows all that still waits. */
+  /** Flushes all buffered lines. */
   end(): void {
     this.#showUpTo(Number.POSITIVE_INFINITY);
   }
@@ -52,7 +52,7 @@ export class LinesInOrder {
   }
 }
 
-/** A line names the minute, and not the hour: it is the one that is nearest to now. */
+/** Parses a line's timestamp, or returns null. It has no hour, so the nearest one is assumed. */
 function timeIn(text: string, nowMs: number): number | null {
   const [, minutes, seconds] = TIME.exec(stripVTControlCharacters(text)) ?? [];
   if (minutes === undefined) return null;

@@ -1,7 +1,7 @@
 /**
- * `npm run demo -- --store`: three stores as real processes on this machine. Keys are set and read
- * through all of them; one is killed twice, and misses a few changes, and then thousands. What the
- * servers do is told here in lines that begin with `--`; they are too many to print their own.
+ * `npm run demo -- --store`: runs three stores as local processes, and sets and reads keys through
+ * all of them. One is killed twice: it first misses a hundred writes, and then thousands. The
+ * servers' own output would be too long, so the demo summarizes it in lines that start with `--`.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Uid } from '../../composable-paxos.ts';
@@ -15,11 +15,14 @@ import { freePort, LOOPBACK } from '../common/free-port.ts';
 import type { Stage } from './stage.ts';
 import { bold, heading, lines, say } from './words.ts';
 
-/** A link holds as many changes as there were waiting; so few links that thousands are too many. */
+/**
+ * Writes are batched into links. The log is kept so short that catching up on thousands of writes
+ * needs a snapshot.
+ */
 const FLAGS = ['--store', '--quiet', '--keep-links', '20'] as const;
 const FEW_CHANGES = 100;
 const MANY_CHANGES = 3_000;
-/** So many clients change something at the same time. */
+/** The number of concurrent clients. */
 const CROWD = 32;
 const KEYS = 1_000;
 const PATIENCE_MS = 60_000;
@@ -56,7 +59,7 @@ export class StoreDemo {
     await this.#compare();
   }
 
-  /** One is killed, the others go on without it, and it comes back. */
+  /** Kills a server, makes `changes` writes without it, and restarts it. */
   async #lose(lost: Uid, changes: number): Promise<void> {
     const many = changes > FEW_CHANGES ? 'thousands of' : 'some';
     await heading(`${lost} is killed with SIGKILL; ${many} changes without it`);
@@ -71,14 +74,14 @@ export class StoreDemo {
     await this.#stage.start(uid, ...FLAGS, '--http', `${await this.#httpPortOf(uid)}`);
   }
 
-  /** The same after a restart. */
+  /** Returns a server's HTTP port, which stays the same across restarts. */
   async #httpPortOf(uid: Uid): Promise<number> {
     const port = this.#httpPorts.get(uid) ?? (await freePort());
     this.#httpPorts.set(uid, port);
     return port;
   }
 
-  /** Says how it is asked, asks it, and shows the answer. */
+  /** Prints the equivalent `curl` command, sends the request, and prints the response. */
   async #http(uid: Uid, method: 'GET' | 'PUT', key: string, body?: string): Promise<void> {
     const url = `http://${LOOPBACK}:${await this.#httpPortOf(uid)}/kv/${key}`;
     say(`$ curl ${body === undefined ? '' : `-X ${method} -d ${body} `}${url}`);
@@ -88,7 +91,7 @@ export class StoreDemo {
     lines.say(text);
   }
 
-  /** Waits until it is as far as the others were, and says how it has got there. */
+  /** Restarts a server, waits until it is at instance `reached`, and prints how it caught up. */
   async #startAgain(uid: Uid, reached: number): Promise<void> {
     const past = this.#stage.eventsOf(uid).length;
     await this.#start(uid);
@@ -96,7 +99,7 @@ export class StoreDemo {
     const level = await this.#stage.waitFor(`${uid} to catch up`, () => {
       return fresh().find((one, index, events) => {
         if (one.event !== 'advance' || one.instanceNumber < reached) return false;
-        // A jump is explained by the event that follows it.
+        // An advance without a link is a jump: wait for the snapshot event that follows it.
         return one.link !== null || events.slice(index).some(isInstalled);
       });
     });
@@ -105,7 +108,7 @@ export class StoreDemo {
     say(`${uid} was level ${Math.ceil(level.at - (start?.at ?? 0))} ms after its start`);
   }
 
-  /** A crowd of clients changes keys, and waits for each answer. Returns how far the log is. */
+  /** Makes `count` writes from concurrent clients. Returns the instance that the log reached. */
   async #changeMany(server: Uid, count: number): Promise<number> {
     const network = await ClientNetwork.open(this.#stage.addresses, UNSEALED, () => {});
     const [startMs, until] = [performance.now(), this.#changes + count];
@@ -134,7 +137,7 @@ export class StoreDemo {
     return reached;
   }
 
-  /** The last act. What is compared is what they have on their disks. */
+  /** The last step: checks that the servers' state files agree. */
   async #compare(): Promise<void> {
     await heading('What the three have on their disks, side by side');
     let { sentence, isLevel } = compareLogFiles([this.#stage.stateDirectory]);
@@ -153,7 +156,7 @@ function isInstalled(event: TraceEvent): boolean {
   return event.event === 'snapshot' && event.what === 'installed';
 }
 
-/** How a server that was behind has caught up, by what it has traced. */
+/** Describes from its trace how a server caught up: by snapshot, by links, or both. */
 function wayOf(uid: Uid, events: readonly TraceEvent[]): string[] {
   const came: string[] = [];
   let links = 0;

@@ -1,13 +1,13 @@
-/** What the demo says between the lines of its servers. */
+/** The demo's narration: headings and remarks between the servers' own output. */
 import { setTimeout as pause } from 'node:timers/promises';
 import chalk from 'chalk';
 import { wantsColour } from '../../shell/terminal.ts';
 import { LinesInOrder } from './lines.ts';
 
-/** Before each act, for eyes to follow. */
+/** The pause before each heading, so that the viewer can follow. */
 const PAUSE_MS = 700;
 
-/** All that is seen of the demo and its servers. */
+/** The shared output of the demo and its servers. */
 export const lines = new LinesInOrder((text) => process.stdout.write(text));
 process.once('exit', () => lines.end());
 
@@ -27,7 +27,7 @@ export function bold(text: string): string {
   return wantsColour({ isColoured: true }) ? chalk.bold(text) : text;
 }
 
-/** What tells a process that writes to us which colours our terminal has. */
+/** Returns the environment that makes a child process use the colours of the demo's terminal. */
 export function colours(): NodeJS.ProcessEnv {
   return wantsColour({ isColoured: true }) ? { FORCE_COLOR: `${chalk.level}` } : {};
 }
