@@ -1,14 +1,13 @@
 /**
- * The exercises of a chapter. Each has an answer that is hidden until the reader clicks on it: a
- * block that says `[%collapsible]`. Its question is the title of that block, as in
- * `.Question: Why two clocks?`; or the title is only `.Answer`, and the question is what stands
- * before it, from `Exercise` on.
+ * Extracts the exercises from an AsciiDoc chapter. Each answer is a block marked `[%collapsible]`.
+ * The question is that block's title, as in `.Question: Why two clocks?`. If the title is only
+ * `.Answer`, the question is the preceding text, starting at the word `Exercise`.
  */
 import { Failure } from '../../shell/failure.ts';
 
 /** A question and its answer, both as lines of AsciiDoc. */
 export interface Exercise {
-  /** The heading under which it stands. */
+  /** The heading of the section that contains the exercise. */
   readonly section: string;
   readonly question: readonly string[];
   readonly answer: readonly string[];
@@ -23,17 +22,17 @@ const HIDDEN = /^\[[^\]]*%collapsible/;
 const ATTRIBUTES = /^\[.*\]$/;
 const TITLE = /^\.(?=[^. ])/;
 const HEADING = /^=+ (?=\S)/;
-/** The beginning of a question, as a paragraph, a title of a block or a heading. */
+/** The start of a question: a paragraph, block title or heading that begins with `Exercise`. */
 const EXERCISE = /^(?:=+ |\.|\*|_)*Exercise\b/;
 const LISTING = /^(?:-{4,}|\.{4,}|\+{4,})$/;
 const EXAMPLE = /^={4,}$/;
 
-/** All exercises of a chapter, in their order. Throws a `Failure` if one has no question. */
+/** Parses a chapter's title and exercises. Throws a `Failure` if an exercise is malformed. */
 export function chapterOf(text: string, path: string): Chapter {
   const lines = text.split(/\r?\n/);
   const exercises: Exercise[] = [];
   let [title, section] = [path, ''];
-  /** Nothing before this line belongs to the next exercise. */
+  /** The first line that can belong to the next exercise. */
   let from = 0;
   for (let index = 0; index < lines.length; index += 1) {
     const line = lines[index] ?? '';
@@ -53,7 +52,7 @@ export function chapterOf(text: string, path: string): Chapter {
   return { title, exercises };
 }
 
-/** The line that ends the block that begins with `fence`. */
+/** Returns the index of the line that closes the block opened by `fence` at `start`. */
 function endOf(fence: string, start: number, lines: readonly string[], path: string): number {
   const end = lines.indexOf(fence, start + 1);
   if (end === -1) throw new Failure(`${path}:${start + 1}: this block has no end`);

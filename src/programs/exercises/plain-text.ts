@@ -1,4 +1,4 @@
-/** AsciiDoc as plain text, as far as the exercises need it: for a printer, or to be read aloud. */
+/** Converts the subset of AsciiDoc that the exercises use to plain text. */
 import { columnsOf } from '../../trace/printable.ts';
 
 const FENCE = /^(?:-{4,}|\.{4,}|\+{4,}|={4,}|\|={3,})$/;
@@ -6,7 +6,7 @@ const BLOCK_TITLE = /^\.(?=[^. ])/;
 const LEFT_OUT = /^(?:\[.*\]|\/\/.*|\+)$/;
 const ITEM = /^(?:[*.-]+|[0-9]+\.) +/;
 
-/** The lines of a text. Except in listings, none is longer than this many columns. */
+/** Converts lines of AsciiDoc. Paragraphs are wrapped at `columns`; listings are not. */
 export function plainText(lines: readonly string[], columns: number): string[] {
   const out: string[] = [];
   let paragraph: string[] = [];
@@ -40,13 +40,13 @@ export function plainText(lines: readonly string[], columns: number): string[] {
   return out.slice(0, out.findLastIndex((line) => line !== '') + 1);
 }
 
-/** Words without the marks of AsciiDoc; what stands in the letters of code keeps its own. */
+/** Removes inline markup, except inside code spans. */
 export function plainWords(text: string): string {
   const parts = text.split(/(`\+.+?\+`|`[^`]+`)/);
   return parts.map((part, index) => (index % 2 === 0 ? unmark(part) : uncode(part))).join('');
 }
 
-/** A line of a terminal or a command is quoted, since nothing else tells where it ends. */
+/** Removes backticks. Code with spaces is quoted instead, to show where it ends. */
 function uncode(marked: string): string {
   const code = marked.replace(/^`\+?/, '').replace(/\+?`$/, '');
   if (!code.includes(' ')) return code;
@@ -63,7 +63,7 @@ function unmark(text: string): string {
     .replaceAll(/\^(\w+)\^/g, '$1');
 }
 
-/** The text in lines of at most this many columns, unless a word is longer. */
+/** Wraps text at `columns`. A longer word is not split. */
 function wrapColumns(text: string, columns: number): string[] {
   const lines: string[] = [];
   let line = '';
