@@ -1,4 +1,4 @@
-/** `npm run explore -- --leaderless`: every schedule of two commands where nobody leads. */
+/** `npm run explore -- --leaderless`: model-checks EPaxos with conflicting commands. */
 import { performance } from 'node:perf_hooks';
 import type { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
@@ -14,14 +14,14 @@ import { named } from '../common/named.ts';
 export interface LeaderlessOptions {
   /** 0 or 1. */
   readonly crashes: number;
-  /** The rule that is broken on purpose; null: none. */
+  /** The rule to break on purpose, or null. */
   readonly rule: LeaderlessRule | null;
 }
 
-/** The flags that mean something here. All others are refused. */
+/** The flags that apply in this mode. All others are refused. */
 const FLAGS = ['leaderless', 'crashes', 'break'];
 
-/** An exploration has no end, so it cannot show that a command never gets its answer. */
+/** The liveness invariant. The explorer cannot show that a command is never answered. */
 const HEALING = 10;
 /** The rules that can be broken here. */
 export const LEADERLESS_BREAKS = LEADERLESS_RULES.filter(({ invariants }) =>
@@ -40,7 +40,10 @@ export function leaderlessOptions(command: Command): LeaderlessOptions {
   return { crashes: wholeNumber('--crashes', crashes, 0, 1), rule };
 }
 
-/** A and B change the same key; one server may die, and one may recover the command of A. */
+/**
+ * Yields the named scenarios. In each, A and B change the same key. One server may crash, and one
+ * may recover A's command.
+ */
 export function* worldsOf(crashes: number): Generator<readonly [string, LeaderlessWorld]> {
   const keys = ['a', 'a', null];
   const recovered = (uid: Uid) => ({ by: [uid], instances: [1] });
@@ -57,7 +60,7 @@ export function* worldsOf(crashes: number): Generator<readonly [string, Leaderle
   }
 }
 
-/** Explores them one after the other, and prints what it finds. True: nothing is wrong. */
+/** Explores each scenario and prints the result. Returns true if there is no violation. */
 export function exploreWorlds({ crashes, rule }: LeaderlessOptions): boolean {
   for (const [name, world] of worldsOf(crashes)) {
     const startedMs = performance.now();
