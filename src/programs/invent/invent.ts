@@ -1,4 +1,4 @@
-/** `npm run invent`: a protocol of your own, checked whenever you save it. */
+/** `npm run invent`: checks the user's own consensus protocol each time its file is saved. */
 import { unwatchFile, watchFile, writeFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { Command } from 'commander';
@@ -41,7 +41,7 @@ await runProgram(async (args) => {
   await checkAtEverySave(path);
 });
 
-/** False if there is such a file: it stays as it is. */
+/** Writes the template. Returns false if the file already exists, and leaves it unchanged. */
 function writeNew(file: string): boolean {
   try {
     writeFileSync(file, TEMPLATE, { flag: 'wx' });
@@ -78,7 +78,7 @@ async function checkAtEverySave(path: string): Promise<void> {
   });
 }
 
-/** Checks the protocol, and prints what comes of it. True: nothing goes wrong. */
+/** Checks the protocol and prints the results. Returns true if it passes. */
 async function check(path: string, signal: AbortSignal): Promise<boolean> {
   let isRight = false;
   say('');

@@ -1,4 +1,4 @@
-/** Has a reader's protocol checked by a thread, and ends a call that never returns. */
+/** Checks the user's protocol in a worker thread, with a watchdog against infinite loops. */
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { DECISIONS } from '../../learn/invent/own-protocol.ts';
@@ -6,14 +6,15 @@ import { scriptOf } from '../common/own-program.ts';
 import { lineOf, type News, PROGRESS } from './news.ts';
 
 const LOOK_EVERY_MS = 100;
-/** Time that the processor has worked, so that a busy machine ends nothing too early. */
+/** These limits are in CPU time, so that a busy machine does not cause a false timeout. */
 const LONGEST_CALL_MS = 3_000;
 const LONGEST_LOAD_MS = 15_000;
 const MICROSECONDS_IN_MS = 1_000;
 
 /**
- * tsx must be there before the first file of TypeScript, and a thread begins without it. It has two
- * halves, since a file outside of this project may be a module of the older kind.
+ * The worker's bootstrap script. A worker starts without tsx, and must register it before it
+ * imports TypeScript. It registers both the CommonJS and the ESM hook, because a file outside this
+ * project may be treated as CommonJS.
  */
 const BOOT = `const { workerData } = require('node:worker_threads');
 Promise.all(workerData.tsx.map((half) => import(half))).then((halves) => {
@@ -22,8 +23,8 @@ Promise.all(workerData.tsx.map((half) => import(half))).then((halves) => {
 });`;
 
 /**
- * Checks the file, and tells what it finds. Returns when that is all; `signal` ends it earlier, and
- * so does a call that takes `longestMs`.
+ * Checks the file, passes each result to `tell`, and resolves after the last one. Ends early if
+ * `signal` aborts, or if a call of the user's code takes `longestMs` of CPU time.
  */
 export async function judge(
   path: string,
@@ -53,7 +54,7 @@ export async function judge(
   worker.on('message', (news: News) => {
     isOver = news.kind !== 'tried' || news.wrong !== null;
     tell(news);
-    if (isOver) end(); // a timer in the reader's file would keep the thread alive
+    if (isOver) end(); // a timer in the user's file would keep the thread alive
   });
   const fail = (why: string) => {
     if (!isOver && !signal.aborted) tell({ kind: 'error', line: null, why });
@@ -68,7 +69,7 @@ export async function judge(
   signal.removeEventListener('abort', end);
 }
 
-/** Watches the calls of the reader's functions, and tells of one that takes too long. */
+/** Starts the watchdog, which reports a call that takes too long. Returns its stop function. */
 function endIfStuck(
   path: string,
   progress: Int32Array,

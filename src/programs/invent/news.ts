@@ -1,13 +1,13 @@
-/** What the thread that checks a reader's protocol tells the program. */
+/** The messages and shared memory through which the checking worker reports to the main thread. */
 import { existsSync, readFileSync } from 'node:fs';
 import type { DecisionName } from '../../learn/invent/own-protocol.ts';
 
-/** A schedule: what each step says, line by line. */
+/** A schedule: the lines of text for each step. */
 type Schedule = readonly (readonly string[])[];
 
 export type News =
   | {
-      /** A small world was searched; `wrong` null: all is well there. */
+      /** One small scenario was searched. `wrong` describes the violation, or is null. */
       readonly kind: 'tried';
       readonly name: string;
       readonly states: number;
@@ -15,23 +15,26 @@ export type News =
       readonly schedule: Schedule;
     }
   | {
-      /** Every message, loss and crash, with the real roles. */
+      /** The final, exhaustive search over all messages, losses and crashes has finished. */
       readonly kind: 'explored';
       readonly states: number;
       readonly wrong: string | null;
       readonly schedule: Schedule;
     }
   | {
-      /** The reader's code cannot be checked; `line` null: nobody knows where. */
+      /** The user's code cannot be checked. `line` is null if the location is unknown. */
       readonly kind: 'error';
       readonly line: number | null;
       readonly why: string;
     };
 
-/** Two numbers that both threads see, and what `doing` says beside the number of a decision. */
+/**
+ * The layout of the shared `Int32Array`. `doing` and `calls` are indexes. The `doing` slot holds
+ * the running function's index in `DECISIONS`, or `nothing` or `loading`.
+ */
 export const PROGRESS = { doing: 0, calls: 1, length: 2, nothing: -1, loading: -2 } as const;
 
-/** The line where this function of the reader begins; null: the file is gone, or has none. */
+/** Returns the line where the user's file defines this function, or null if it is not found. */
 export function lineOf(decision: DecisionName, path: string): number | null {
   const isBegin = new RegExp(`\\b(?:function|const|let|var)\\s+${decision}\\b`);
   const text = existsSync(path) ? readFileSync(path, 'utf8') : '';

@@ -1,4 +1,4 @@
-/** What `npm run invent` writes for the reader to change: a vote in which everybody says yes. */
+/** The starter file that `npm run invent` writes: a protocol in which all servers say yes. */
 export const TEMPLATE = `\
 /**
  * Three servers must agree on one value. These four functions decide how.

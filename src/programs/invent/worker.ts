@@ -1,6 +1,7 @@
 /**
- * Checks the protocol in a reader's file, for `judge.ts` in a thread of its own: it may never
- * return. It tells what it finds, and in `PROGRESS` what it is doing.
+ * The worker thread that checks the user's protocol for `judge.ts`. It is a separate thread because
+ * the user's code may never return. It posts its results as messages, and records what it is
+ * running in shared memory (see `PROGRESS`).
  */
 import { pathToFileURL } from 'node:url';
 import { parentPort, workerData } from 'node:worker_threads';
@@ -37,7 +38,7 @@ function explore(protocol: Protocol): News {
   return { kind: 'explored', states, wrong: violation?.why ?? null, schedule };
 }
 
-/** The line in the reader's file; where the error names none, that of the function that threw. */
+/** Returns an error's line in the user's file, or else the line of the function that failed. */
 function placeOf(error: unknown, path: string, doing: number): number | null {
   const { message = '', stack = '' } = error instanceof Error ? error : {};
   const place = `${message}\n${stack}`.split(path)[1] ?? '';
@@ -48,7 +49,7 @@ function placeOf(error: unknown, path: string, doing: number): number | null {
   return decision === undefined ? null : lineOf(decision, path);
 }
 
-/** What an error says. That of a file that cannot be read by tsx has its reason at its end. */
+/** Returns an error's message as one line. A tsx compile error has its reason after `ERROR:`. */
 function whyOf(error: unknown): string {
   const why = describe(error);
   const [, wrong] = /ERROR: (.*)/.exec(why) ?? [];
