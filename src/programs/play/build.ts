@@ -1,4 +1,4 @@
-/** Builds the playground: one page that needs nothing else. */
+/** Builds the playground as one self-contained HTML page. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
@@ -11,10 +11,10 @@ const PROJECT = join(import.meta.dirname, '..', '..', '..');
 const STORIES = join(PROJECT, 'test', 'stories');
 const LESSONS = join(STORIES, 'lessons');
 
-/** What browsers of the last two years understand. */
+/** The oldest supported browsers. */
 const TARGETS = ['chrome120', 'firefox121', 'safari17'];
 
-/** The whole page as text. `picture` and `book`: see `playgroundPage`. */
+/** Returns the page's HTML. For `picture` and `book`, see `playgroundPage`. */
 export async function buildPlayground(
   picture: string | null = null,
   book: string | null = null,
@@ -32,7 +32,7 @@ async function bundle(file: string, define: Record<string, string> = {}): Promis
     write: false,
     minify: true,
     charset: 'utf8',
-    keepNames: true, // the layers of a replica tell their names
+    keepNames: true, // layers are identified by their class names
     format: 'iife',
     target: TARGETS,
     legalComments: 'none',
@@ -41,7 +41,7 @@ async function bundle(file: string, define: Record<string, string> = {}): Promis
   return outputFiles[0]?.text ?? '';
 }
 
-/** The lessons, in their order. Throws an `Error` that names the file if one cannot be told. */
+/** Reads and validates the lessons. Throws an `Error` that names an invalid one. */
 function readLessons() {
   const lessons = readStories(LESSONS);
   for (const { name } of lessons) {
@@ -54,7 +54,7 @@ function readLessons() {
   return lessons;
 }
 
-/** The stories by name, without what they print: the page makes that itself. */
+/** Reads the stories in a directory, without their recorded output: the page recomputes it. */
 function readStories(directory: string) {
   const files = readdirSync(directory).filter((name) => name.endsWith('.txt'));
   return files.map((file) => {

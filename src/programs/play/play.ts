@@ -1,4 +1,4 @@
-/** `npm run play`: the playground in a browser, or as a file. */
+/** `npm run play`: serves the playground, or writes it to a file. */
 import { createServer } from 'node:http';
 import { Command } from 'commander';
 import { UsageError } from '../../shell/failure.ts';
@@ -51,7 +51,7 @@ function write(output: string, page: string): void {
 async function serveForEver(page: string, place: PageOptions): Promise<void> {
   const server = createServer((request, response) => {
     const { url = '' } = request;
-    // Chats and mail filters write a link's # as %23. The page itself reads what is behind it.
+    // Chat apps and mail filters may encode a URL's # as %23. Redirect to the real fragment.
     const [, fragment] = /^\/%(?:25)*23(.*)$/.exec(url) ?? [];
     if (fragment !== undefined) {
       return response.writeHead(302, { location: `/#${fragment}` }).end();
