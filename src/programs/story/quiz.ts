@@ -1,14 +1,14 @@
-/** A lesson in a terminal: it stops at each question, and what is printed next shows the answer. */
+/** Runs a lesson as a terminal quiz. It stops at each question, then plays on to the answer. */
 import type { Answer, Paragraph } from '../../learn/playground/questions.ts';
 import { commentOf, type Item, readScript } from '../../learn/playground/script.ts';
 import { StorySession } from '../../learn/playground/story-session.ts';
 import { printable } from '../../trace/printable.ts';
 import { openLines } from '../common/line-input.ts';
 
-/** An answer is one digit. A longer line is cut, and then asked for again like any wrong one. */
+/** An answer is one digit. A longer line is truncated, and rejected like any invalid answer. */
 const MAX_ANSWER_BYTES = 100;
 
-/** Whether a story asks its reader anything. */
+/** Whether a story contains questions. */
 export function hasQuestions(story: string): boolean {
   return readScript(story).some(isQuestion);
 }
@@ -17,7 +17,7 @@ function isQuestion(item: Item): item is Paragraph & Required<Pick<Paragraph, 'q
   return item.kind === 'paragraph' && item.question !== undefined;
 }
 
-/** Tells a story, and waits for an answer to each question until the input ends. */
+/** Plays a story and waits for an answer to each question. At end of input, skips the questions. */
 export async function tellAndAsk(
   story: string,
   input: NodeJS.ReadableStream,
