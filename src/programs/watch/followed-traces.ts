@@ -1,13 +1,14 @@
 /**
- * The traces of a run that goes on: files that grow, one for each server or one for all of them.
+ * Follows the growing traces of a running cluster, like `tail -f`. There is one file per server, or
+ * one for all of them.
  *
- * It is not known at first which servers there are, and which of them have traces. So whenever a
- * new server appears, or a file is replaced, all files are read again from the beginning.
+ * The servers are not known in advance. So whenever a new server appears, or a file is replaced,
+ * all files are read again from the start.
  *
- * A trace with a line that is none is left out as a whole, as if it had not been given. To skip the
- * line, or to stop there, would be to take a trace with a gap for all that its server did: what
- * was chosen with its help would look as if it had not been. A server without a trace is nothing
- * new, and the invariants say of it only what the other traces tell.
+ * A trace with an invalid line is excluded entirely. Skipping the line or stopping there would
+ * treat an incomplete trace as complete: a value chosen with that server's vote would seem to lack
+ * a quorum. The invariants already handle a server without a trace, and check only what the other
+ * traces show about it.
  */
 import { type Stats, statSync } from 'node:fs';
 import type { Uid } from '../../composable-paxos.ts';
@@ -16,20 +17,20 @@ import type { TraceEvent } from '../../trace/events.ts';
 import { LateServer, Servers, TraceStream } from '../common/read-traces.ts';
 import { BadTrace } from '../common/trace.ts';
 
-/** A trace may be empty for this long before a word is said about it. */
+/** How long a trace may stay empty before a note is printed. */
 const PATIENCE_MS = 1_000;
 
 export interface Follower {
-  /** From its beginning: its servers, those with a trace, and where traces begin later. */
+  /** Called when reading (re)starts, with the same arguments as `Invariants` takes. */
   begin(uids: readonly Uid[], traced: readonly Uid[], resumed: readonly ServerState[]): void;
-  /** In the order in which they happened. */
+  /** Called for each event, in the order in which they happened. */
   take(event: TraceEvent): void;
   note(sentence: string): void;
-  /** A trace is left out: what was taken until now is void, and the run is told again. */
+  /** Called when a trace is excluded. Discard all events so far: reading starts over. */
   leaveOut(sentence: string): void;
 }
 
-/** Why a trace is left out, and what was there then. */
+/** Why a trace is excluded, and the file's stats at that time. */
 interface LeftOut {
   readonly sentence: string;
   readonly was: Stats | null;
@@ -40,28 +41,28 @@ export class FollowedTraces {
   readonly #follower: Follower;
   readonly #now: () => number;
   #stream: TraceStream | null = null;
-  /** Those of all that was read, whichever time it was. */
+  /** The servers seen so far. They are kept when a late server makes reading start over. */
   #servers = new Servers();
   readonly #told = new Set<string>();
   readonly #leftOut = new Map<string, LeftOut>();
   #waitsFor = '';
   #waitsSinceMs = 0;
 
-  /** `now`: the wall clock, by which events are stamped as well. */
+  /** `now` is the wall clock that timestamps the events. */
   constructor(paths: readonly string[], follower: Follower, now: () => number = Date.now) {
     this.#paths = paths;
     this.#now = now;
     this.#follower = follower;
   }
 
-  /** Sentences about traces that are left out. */
+  /** The explanation for each excluded trace. */
   get leftOut(): readonly string[] {
     return [...this.#leftOut.values()].map(({ sentence }) => sentence);
   }
 
   /**
-   * Reads up to `most` events. True: there are more. A bad trace is left out; if it is the last
-   * one, this throws a `BadTrace`.
+   * Reads up to `most` events, and returns true if there may be more. A bad trace is excluded. If
+   * it is the last remaining one, throws a `BadTrace` instead.
    */
   readOn(most: number): boolean {
     try {
@@ -99,7 +100,7 @@ export class FollowedTraces {
     return true;
   }
 
-  /** Reads all traces from their beginning. They have begun once one of them tells something. */
+  /** Opens all traces at their start. The stream is kept only once some trace has an event. */
   #begin(): TraceStream {
     const paths = this.#paths.filter((path) => !this.#leftOut.has(path));
     const stream = new TraceStream(paths, this.#now, this.#servers);
@@ -122,7 +123,9 @@ export class FollowedTraces {
     this.#follower.leaveOut(sentence);
   }
 
-  /** A trace that was left out is another file now, and gets another chance. */
+  /**
+   * Retries the excluded traces that were replaced or truncated. Returns whether there were any.
+   */
   #takeBack(): boolean {
     const back = [...this.#leftOut].filter(([path, { was }]) => {
       const now = statusOf(path);
@@ -136,7 +139,7 @@ export class FollowedTraces {
     return back.length > 0;
   }
 
-  /** Nothing that was known of the run need be so any more. */
+  /** Discards the stream and the known servers, so that reading starts over. */
   #forget(): void {
     this.close();
     this.#servers = new Servers();
@@ -154,19 +157,19 @@ export class FollowedTraces {
     for (const remark of remarks) this.#tell(remark);
   }
 
-  /** Once. */
+  /** Passes a note to the follower, unless it was passed before. */
   #tell(sentence: string): void {
     if (!this.#told.has(sentence)) this.#follower.note(sentence);
     this.#told.add(sentence);
   }
 }
 
-/** What is there now, to be compared; null: nothing that could be read. */
+/** Returns a file's stats, or null if it does not exist. */
 function statusOf(path: string): Stats | null {
   return statSync(path, { throwIfNoEntry: false }) ?? null;
 }
 
-/** Whether it is the file that it was, and nothing has been taken out of it. */
+/** Whether it is still the same file, and has not been truncated. */
 function hasOnlyGrown(now: Stats, then: Stats): boolean {
   return now.ino === then.ino && now.dev === then.dev && now.size >= then.size;
 }

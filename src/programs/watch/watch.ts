@@ -1,4 +1,4 @@
-/** `npm run watch`: the diagram of traces that are still growing. */
+/** `npm run watch`: serves a live diagram of traces that are still growing. */
 import { Command } from 'commander';
 import { UsageError } from '../../shell/failure.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
