@@ -1,11 +1,11 @@
 /**
- * The places of everything in a diagram, in pixels: lanes from left to right, rows from top to
- * bottom, each as high as its words need. So no words ever meet: they stay in their lane and
- * in their row.
+ * Computes the pixel positions of everything in a space-time diagram. Each server has a vertical
+ * lane, and rows run from top to bottom. A label stays within its lane and row, and a row is as
+ * high as its label needs, so labels never overlap.
  *
- * With two or three servers the first one has its words on its left, and the others close to it.
- * With more, every lane has its words on the right, and the more lanes there are the narrower
- * they get: words are broken into lines then.
+ * With two or three servers, the first lane has its labels on the left, and the second lane is
+ * close to it. With more, all labels are on the right. The more lanes there are, the narrower they
+ * get, and long labels are wrapped.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Arrow, Diagram, Row } from './diagram.ts';
@@ -15,9 +15,9 @@ import type { Icon, Phrase, PhraseMood } from './words.ts';
 export interface Lane {
   readonly uid: Uid;
   readonly index: number;
-  /** Where time runs down. */
+  /** The position of the lane's vertical time line. */
   readonly x: number;
-  /** The words beside it are on this side, and take this room. */
+  /** The side of the lane that has the labels. They lie between `wordsFrom` and `wordsTo`. */
   readonly side: 'left' | 'right';
   readonly wordsFrom: number;
   readonly wordsTo: number;
@@ -25,14 +25,14 @@ export interface Lane {
 
 export interface PlacedLine {
   readonly text: string;
-  /** The words as they are, if the line does not show all of them. */
+  /** The full label if it had to be truncated, otherwise null. */
   readonly whole: string | null;
   readonly mood: PhraseMood;
   readonly icon: Icon | null;
-  /** Where the icon's inner edge is, and the words'. */
+  /** The edge of the icon that faces the lane. `x` is the same edge of the text. */
   readonly iconX: number;
   readonly x: number;
-  /** The middle of the line. */
+  /** The vertical centre of the line. */
   readonly y: number;
 }
 
@@ -41,12 +41,12 @@ export interface PlacedRow {
   readonly lane: Lane;
   readonly top: number;
   readonly bottom: number;
-  /** Where arrows leave and arrive. */
+  /** The height at which arrows leave and arrive. */
   readonly y: number;
   readonly lines: readonly PlacedLine[];
-  /** The middle of the fold above it; null if there is none. */
+  /** The centre of the fold above the row, which marks a pause or omitted repeats; null if none. */
   readonly foldY: number | null;
-  /** The text in the column of times; null if it is the same as before. */
+  /** The text in the time column, or null if it would repeat the previous one. */
   readonly time: string | null;
 }
 
@@ -61,11 +61,11 @@ export interface PlacedArrow {
   readonly y1: number;
   readonly x2: number;
   readonly y2: number;
-  /** Where it turns, to get round the words in its way; none: it is straight. */
+  /** The points where the arrow bends around a label. Empty for a straight arrow. */
   readonly bends: readonly Point[];
-  /** Only its beginning, or only its end, is in the picture. */
+  /** Whether only the start or only the end of the arrow is drawn. */
   readonly isStub: boolean;
-  /** Its end is in the picture, and it got there. */
+  /** Whether the message arrived and its arrival is in the picture. */
   readonly arrives: boolean;
 }
 
@@ -73,42 +73,42 @@ export interface Layout {
   readonly diagram: Diagram;
   readonly width: number;
   readonly lanes: readonly Lane[];
-  /** Null without clients. */
+  /** The position of the clients' line, or null if the run has no clients. */
   readonly clientX: number | null;
   readonly clientWordsTo: number;
-  /** Where the column of times ends. */
+  /** The right edge of the time column. */
   readonly timesTo: number;
   readonly sizePx: number;
   readonly rows: readonly PlacedRow[];
   readonly arrows: readonly PlacedArrow[];
-  /** Of the part with the rows. */
+  /** The height of the rows, without the legend, overview and lane headings. */
   readonly height: number;
-  /** Where a row begins in the picture: at its edge, if it is not in the picture at all. */
+  /** Returns the y of a row. A row outside the window maps to the top or bottom edge. */
   yOf(row: number): number;
 }
 
-/** Which rows are drawn, the last one inclusive. */
+/** The range of row numbers to draw, inclusive. */
 export interface Window {
   readonly from: number;
   readonly to: number;
 }
 
-/** Room for words beside a lane, by the number of servers. */
+/** The label width of a lane, indexed by the number of servers. */
 const WORDS_PX = [0, 420, 290, 208, 184, 164, 146, 132, 124, 118];
 const TIMES_TO = 50;
-/** From the times to where clients are, and to the end of their room. */
+/** Distances from the time column: to the clients' line, and to the end of the clients' area. */
 const CLIENT_PX = 34;
 const CLIENTS_PX = 118;
-/** From a lane to its words, and from the words to the next lane. */
+/** The gaps between a lane and its labels, and between the labels and the next lane. */
 const BESIDE_PX = 19;
 const GUTTER_PX = 36;
-/** Between the first lane and the second, when the words are on the outer sides. */
+/** The distance between the first two lanes when their labels are on the outer sides. */
 const CLOSE_PX = 124;
 const MARGIN_PX = 16;
 const LEAST_WIDTH_PX = 760;
-/** Many servers are drawn closer, if they do not fit into this. */
+/** The default width limit. Lanes are narrowed if they do not fit. */
 const MOST_WIDTH_PX = 1_400;
-/** Where room is scarce: fewer pixels for clients and between lanes, and words break sooner. */
+/** The spacing of the narrow layout. */
 const NARROW = { clientsPx: 54, closePx: 72, gutterPx: 24, leastWordsPx: 76 };
 
 const TOP_PX = 8;
@@ -118,27 +118,27 @@ const LINE_PX = 15;
 const ASKED_PX = 18;
 const FOLD_PX = 26;
 
-/** From a lane to the tip of an arrow, and to the mark of a lost one. */
+/** Distances from a lane: to the tip of an arrow, and to the cross that marks a lost message. */
 const TIP_PX = 8;
 const LOST_PX = 24;
 const STUB_PX = 46;
 const BEND_PX = 12;
 const BELOW_PX = 2;
 const ABOVE_PX = 1;
-/** From words to what comes round them. */
+/** The clearance between a label and an arrow that bends around it. */
 const CLEAR_PX = 6;
-/** From the line of the clients to the head of an answer. */
+/** The distance from the clients' line to the arrowhead of a reply. */
 const ANSWER_PX = 4;
 
 const ICON_GAP_PX = 4;
 
-/** `roomPx`: the picture should not be wider than that, if its words can be broken so far. */
+/** Lays out the rows in `window`. Labels are wrapped to fit the width `roomPx` if possible. */
 export function layOut(diagram: Diagram, window: Window, roomPx: number | null = null): Layout {
   const { uids, hasClients } = diagram;
   const timesTo = endOfTimes(diagram);
   const clientX = hasClients ? timesTo + CLIENT_PX : null;
   const lanes = placeLanes(uids, hasClients, timesTo, roomPx ?? MOST_WIDTH_PX);
-  // The wish of a client is above its row, where only lanes are in its way.
+  // A client's request is labelled above its row, so the text can extend to the first lane.
   const clientWordsTo = (lanes[0]?.x ?? timesTo + CLIENTS_PX) - BESIDE_PX;
   const sizePx = uids.length > 5 ? 11 : 12;
   const right = Math.max(...lanes.map(({ x, wordsTo }) => Math.max(x, wordsTo)), 0);
@@ -168,7 +168,7 @@ export function layOut(diagram: Diagram, window: Window, roomPx: number | null =
   };
 }
 
-/** Times that are long take more room. */
+/** Returns the right edge of the time column, which widens for long timestamps. */
 function endOfTimes(diagram: Diagram): number {
   const { startMs, endMs } = diagram;
   const texts = [timeOf(diagram, endMs), clockOf(startMs)];
@@ -176,23 +176,23 @@ function endOfTimes(diagram: Diagram): number {
   return Math.max(TIMES_TO, Math.ceil(Math.max(...widths)) + 10);
 }
 
-/** Earlier than this no server has told the time of day: it is a simulation's. */
+/** Timestamps below this (September 2001) are simulated time, not wall-clock time. */
 const FIRST_DAY_MS = 1_000_000_000_000;
 
-/** The time of day as servers tell it (UTC); empty: their time is none of any day. */
+/** Formats a timestamp as a UTC time of day. Returns '' for simulated time. */
 export function clockOf(ms: number): string {
   return ms < FIRST_DAY_MS ? '' : new Date(ms).toISOString().slice(11, 23);
 }
 
-/** From this many milliseconds on, a run has times with hours, minutes and seconds. */
+/** Runs at least this long show their times in hours, minutes and seconds. */
 export const LONG_MS = 1_000_000;
 
-/** The heading of the times. */
+/** Returns the heading of the time column. */
 export function unitOf({ endMs }: Diagram): string {
   return endMs < LONG_MS ? 'ms' : 'time';
 }
 
-/** Milliseconds, or in a long run `1:02:03.004`. */
+/** Formats a time in milliseconds, or in a long run as `1:02:03.004`. */
 export function timeOf({ endMs }: Pick<Diagram, 'endMs'>, ms: number): string {
   const whole = Math.round(ms);
   if (endMs < LONG_MS) return String(whole);
@@ -228,11 +228,11 @@ function placeLanes(
 }
 
 interface Gaps {
-  /** The words left of all lanes end here. */
+  /** The right edge of the time column and the clients' area. */
   readonly left: number;
   readonly closePx: number;
   readonly gutterPx: number;
-  /** Room for words beside a lane. */
+  /** The label width of a lane. */
   readonly words: number;
 }
 
@@ -315,7 +315,7 @@ function placeLines(
   return lines;
 }
 
-/** How a line is set. */
+/** Returns the font style of a line. */
 export function styleOf({ mood }: PlacedLine, sizePx: number): TextStyle {
   return { sizePx, isBold: isBold(mood) };
 }
@@ -332,17 +332,17 @@ export function iconWidth(icon: Icon): number {
   return Math.max(14, Math.ceil(widthOf(String(icon.accepted), SQUARE_STYLE)) + 6);
 }
 
-/** Whether the words of this row are on this side of their lane: 1 is the right one. */
+/** Whether the row has a label on this side of its lane: 1 is right, -1 is left. */
 function hasWordsAt({ lines, lane }: PlacedRow, side: number): boolean {
   return lines.length > 0 && side > 0 === (lane.side === 'right');
 }
 
-/** An arrow towards the words of its row begins below them, and does not run through them. */
+/** Returns the y where an arrow starts: below the row's label if it would cross it. */
 function leavesAt(row: PlacedRow, ahead: number): number {
   return hasWordsAt(row, ahead) ? row.bottom - BELOW_PX : row.y;
 }
 
-/** An arrow that comes from the side of the words gets round them, above. */
+/** Returns the bends that lead an arrow over the row's label, if it arrives from that side. */
 function bendsOf(row: PlacedRow, ahead: number, sizePx: number): readonly Point[] {
   if (!hasWordsAt(row, -ahead)) return [];
   const { lane, lines, top } = row;

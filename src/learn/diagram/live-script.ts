@@ -1,26 +1,26 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
 /**
- * What a live page does beside a diagram's page: it becomes each page that its server sends, and
- * scrolls along unless the reader has scrolled up.
+ * The extra browser script of a live diagram. It applies each new page that arrives as a
+ * server-sent event, and scrolls to the newest row unless the user has scrolled up.
  *
- * A browser opens six connections to one server, for all of its pages together, and a live page
- * needs one for as long as it listens. So a page that is not in sight stops listening when another
- * one has been opened, and goes on when the reader comes back to it.
+ * A browser opens at most six connections to one server across all tabs, and each live page keeps
+ * one open. So once a second tab has been opened, a hidden tab disconnects, and reconnects when it
+ * becomes visible again.
  *
- * Like `DiagramPage`, the class is written into the page as its own source.
+ * Like `DiagramPage`, the class is embedded in the page as source text.
  */
 import type { DiagramPage } from './page-script.ts';
 
 class LivePage {
   readonly #page: DiagramPage;
-  /** The reader is at the end of the picture, and wants to see what comes. */
+  /** Whether the view is at the bottom and should follow new rows. */
   #follows = true;
   #events: EventSource | null = null;
   #isOver = false;
-  /** The other pages of this server, in the same browser … */
+  /** A channel to the other tabs that show this server's page. */
   readonly #others = new BroadcastChannel('live pages');
-  /** … and whether there has been none yet. */
+  /** True until another tab has announced itself. */
   #isAlone = true;
 
   constructor(page: DiagramPage) {
@@ -78,7 +78,7 @@ class LivePage {
     window.scrollTo({ top, left: scrollX, behavior: 'instant' });
   }
 
-  /** Where the first row is that the reader sees, to keep it there when others go. */
+  /** Returns the first visible row and its position, to restore the scroll after an update. */
   #firstSeen(): { readonly number: number; readonly y: number } | null {
     const { picture, heads, data } = this.#page;
     const { top } = picture.getBoundingClientRect();
@@ -87,7 +87,7 @@ class LivePage {
     return row === undefined ? null : { number: row.number + data.before, y: top + row.top };
   }
 
-  /** Becomes this page: what the reader looks at stays where it is, or is the newest row. */
+  /** Applies a new page. The view stays on the same row, or follows the newest one. */
   #take(html: string): void {
     const page = this.#page;
     const before = page.data;
@@ -116,7 +116,7 @@ class LivePage {
     this.#setFollows(false);
   }
 
-  /** Changes an element only where the next one differs, so that a reader keeps what is open. */
+  /** Patches `now` to match `next` in place, which preserves the state of its controls. */
   #become(now: Element, next: Element): void {
     if (now.hasAttribute('data-own') || now.isEqualNode(next)) return;
     for (const { name } of [...now.attributes]) {
@@ -135,5 +135,5 @@ class LivePage {
   }
 }
 
-/** Follows `PAGE_SCRIPT` in the page. */
+/** The script text. It must come after `PAGE_SCRIPT`, which defines `page`. */
 export const LIVE_SCRIPT = `new (${LivePage})(page);\n`;

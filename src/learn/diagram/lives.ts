@@ -1,7 +1,7 @@
 /**
- * What goes on at every server while a run goes on: what it has promised and accepted, how far
- * its chain is, and whom it takes for master. In a diagram that becomes the stripe in its lane,
- * and what the panel beside it says.
+ * Derives each server's state from its trace events: what it has promised and accepted, how long
+ * its chain is, and which server it considers master. A diagram shows this state as the stripe in
+ * the server's lane and in the side panel.
  */
 
 import { chainOf } from '../../beyond/store/links.ts';
@@ -12,19 +12,19 @@ import type { EventOf, TraceEvent } from '../../trace/events.ts';
 import { chainAfter } from '../../trace/fold.ts';
 
 /**
- * `absent`: not started yet. `down`: stopped, crashed or killed. `candidate`: it asks for promises,
- * or leads a round. `follows`: it knows of the lease of another server.
+ * A server's role. `absent`: not started yet. `down`: stopped, crashed or killed. `candidate`: it
+ * asks for promises or leads a round. `follows`: it knows that another server holds the lease.
  */
 export type Condition = 'absent' | 'down' | 'idle' | 'candidate' | 'master' | 'follows';
 
-/** What a server is and has at some moment. Replaced, never changed. */
+/** An immutable snapshot of one server's state. */
 export interface Standing {
   readonly condition: Condition;
-  /** Who may be master, as far as it knows. */
+  /** The lease holder, as far as this server knows. */
   readonly holder: Uid | null;
-  /** Its own round, from the first question until it is over. */
+  /** The proposal id of its own round, or null if it has none in progress. */
   readonly round: ProposalId | null;
-  /** How many have promised in that round, as far as it has counted. */
+  /** The number of promises that it has counted in that round. */
   readonly promises: number;
   readonly leads: boolean;
   readonly instanceNumber: number;
@@ -32,9 +32,9 @@ export interface Standing {
   readonly acceptedId: ProposalId | null;
   readonly acceptedValue: Link | null;
   readonly chain: ChainState;
-  /** How many values and reads wait in its queue. */
+  /** The number of values and reads in its queue. */
   readonly waiting: number;
-  /** When its own lease ends, by its clock, if nothing renews it; null: it has none. */
+  /** When its own lease expires, by its own clock. Null if it holds none. */
   readonly leaseUntilMs: number | null;
 }
 
@@ -54,23 +54,23 @@ export const ABSENT: Standing = {
   leaseUntilMs: null,
 };
 
-/** A server between two rounds of its own. */
+/** The fields of a server that has no round in progress. */
 const NO_ROUND = { round: null, promises: 0, leads: false } as const;
 
-/** What a server is and has after an event of its own. */
+/** Returns a server's state after one of its own events. */
 export function standingAfter(before: Standing, event: TraceEvent): Standing {
   const after = changed(before, event);
   if (after === before) return before;
   return { ...after, condition: conditionOf(after, event) };
 }
 
-/** A server that was killed could tell nothing of it. */
+/** Returns the state of a server that has gone down. A killed server traces no event for this. */
 export function standingAfterDeath(before: Standing): Standing {
   const nothing = { holder: null, waiting: 0, leaseUntilMs: null };
   return { ...before, ...NO_ROUND, ...nothing, condition: 'down' };
 }
 
-/** What a server believes of itself counts more than what it has traced; null: unknown. */
+/** Overrides the traced role with the server's own `isMaster`, unless that is unknown (null). */
 export function standingOfBelief(told: Standing, isMaster: boolean | null): Standing {
   const { condition, round, holder } = told;
   if (isMaster === null || condition === 'down' || isMaster === (condition === 'master')) {
@@ -127,7 +127,7 @@ function changed(before: Standing, event: TraceEvent): Standing {
   }
 }
 
-/** A server that has nothing but what is on its disk. */
+/** Returns the state of a server that has just started from its saved state. */
 function withState(state: ServerState): Standing {
   return { ...ABSENT, condition: 'idle', ...acceptorOf(state), chain: chainOf(state) };
 }
@@ -137,7 +137,7 @@ function acceptorOf(holder: AcceptorState<Link> & { readonly instanceNumber: num
   return { instanceNumber, promisedId, acceptedId, acceptedValue };
 }
 
-/** A promise to itself is the beginning of its own round. */
+/** Applies a promise. A promise to itself marks the start of the server's own round. */
 function afterPromise(
   before: Standing,
   { server, to, proposalId: promisedId }: EventOf<'promise'>,
@@ -151,7 +151,7 @@ function afterAdvance(before: Standing, instanceNumber: number, chain: ChainStat
   return { ...before, ...open, ...NO_ROUND, instanceNumber, chain };
 }
 
-/** A renewed lease ends later, one that is only wanted as before. */
+/** Returns when the server's own lease expires after this event. `wanted` does not change it. */
 function leaseAfter(
   { leaseUntilMs }: Standing,
   { what, at, lastsMs }: EventOf<'lease'>,
@@ -166,7 +166,7 @@ function afterLease(before: Standing, { server, what, holder }: EventOf<'lease'>
     case 'theirs':
       return { ...before, holder };
     case 'unknown':
-      // It no longer uses a lease of its own, and no other server has one.
+      // The server no longer relies on its own lease. Another server's lease still counts.
       return { ...before, holder: holder === server ? null : holder };
     case 'wanted':
       return { ...before, holder: before.holder === server ? server : null };

@@ -1,19 +1,19 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
 /**
- * The script of a diagram's page: a cursor that a mouse or the keys j and k move, and a panel that
- * says what every server has at that row. All that it shows it puts there as text, never as markup.
+ * The browser script of a diagram page. The mouse or the keys j and k move a cursor, and a panel
+ * shows every server's state at that row. All data is inserted as text, never as markup.
  *
- * The class is written into the page as its own source, by `toString`. So it must not refer to
- * anything outside of itself but what a browser has.
+ * The class is embedded in the page as source text, by `toString`. So it may refer only to itself
+ * and to browser globals.
  */
 
-/** What the script knows of the picture. */
+/** The data that the page embeds as JSON for this script. */
 export interface PageData {
   readonly rows: RowData[];
   readonly standings: StandingData[];
   readonly violations: ViolationData[];
-  /** How many rows of the run were before the first one here. */
+  /** The number of rows of the run that precede this page's first row. */
   readonly before: number;
 }
 
@@ -30,7 +30,7 @@ export interface RowData {
   readonly marks: readonly string[];
 }
 
-/** What a server has from this row on. Each text is shown in the field of its name. */
+/** A server's state from `row` on. Each text is shown in the panel field of the same name. */
 export interface StandingData {
   readonly row: number;
   readonly server: string;
@@ -54,15 +54,15 @@ export class DiagramPage {
   data = this.#read();
   readonly picture = this.byId('rows');
   readonly heads = this.byId('heads');
-  /** The row under the cursor; -1: none is. */
+  /** The index of the row under the cursor, or -1. */
   current = -1;
   #touched: readonly Element[] = [];
-  /** A row that was clicked stays, wherever the mouse goes. */
+  /** Whether the cursor is pinned to its row, and so does not follow the mouse. */
   #isPinned = false;
-  /** The page of a run that is still going on follows its end instead. */
+  /** Whether the page is static. A live page follows its newest row and does not pin the cursor. */
   readonly #isStill = document.getElementById('newest') === null;
   #mouseY: number | null = null;
-  /** Each part of the picture has a box of its own; all are scrolled sideways together. */
+  /** The scroll containers of the picture's parts. They scroll horizontally together. */
   readonly #boxes = [...document.querySelectorAll('.across')];
   readonly #keys: Readonly<Record<string, () => void>> = {
     j: () => this.#link(this.current + 1),
@@ -98,7 +98,7 @@ export class DiagramPage {
     return JSON.parse(this.byId('data').textContent ?? '');
   }
 
-  /** The page is another one now. */
+  /** Reloads the embedded data after a live update has replaced the page's content. */
   readAgain(): void {
     this.data = this.#read();
     this.current = -1;
@@ -110,22 +110,21 @@ export class DiagramPage {
     return this.data.violations.filter((it) => this.indexOf(it.row) >= 0);
   }
 
-  /** How many rows of the run came before the first one on this page. */
   get rowsBefore(): number {
     return this.data.before;
   }
 
-  /** -1: there is no such row in the picture. */
+  /** Returns the index of the row with this number, or -1 if it is not in the picture. */
   indexOf(number: number): number {
     return this.data.rows.findIndex((row) => row.number === number);
   }
 
-  /** The row that the address names; -1: none. */
+  /** The index of the row that the URL fragment names, or -1. */
   get linked(): number {
     return this.indexOf(Number(location.hash.slice(1)) - this.rowsBefore);
   }
 
-  /** The row at this height of the picture. */
+  /** Returns the index of the row at this y of the picture, by binary search. */
   rowAt(y: number): number {
     let from = 0;
     let to = this.data.rows.length - 1;
@@ -194,7 +193,7 @@ export class DiagramPage {
     }
   }
 
-  /** The place of the row is part of the address from here on, so that it can be passed on. */
+  /** Moves the cursor to a row and puts the row in the URL fragment, so that it can be shared. */
   #link(index: number): void {
     if (this.data.rows.length === 0) return;
     this.#isPinned = this.#isStill;
@@ -203,7 +202,7 @@ export class DiagramPage {
     history.replaceState(null, '', `#${number + this.rowsBefore}`);
   }
 
-  /** To the next violation, or to the previous one. */
+  /** Jumps to the next violation, or to the previous one if `step` is negative. Wraps around. */
   #jump(step: number): void {
     const rows = this.shownViolations().map((it) => this.indexOf(it.row));
     const later = rows.find((row) => row > this.current) ?? rows[0];
@@ -212,7 +211,7 @@ export class DiagramPage {
     if (next !== undefined) this.#link(next);
   }
 
-  /** The rows in which an instance is over for the first server. */
+  /** Returns the indexes of the rows in which the first server reaches a new instance. */
   #newInstances(): readonly number[] {
     let highest = 1;
     return this.data.standings.flatMap(({ row, number }) => {
@@ -237,7 +236,7 @@ export class DiagramPage {
     this.moveTo(this.linked, true);
   }
 
-  /** Hides what is not ticked: kinds of arrows, and whatever belongs to a server. */
+  /** Applies the checkboxes: hides the unticked kinds of arrows and the unticked servers. */
   show(): void {
     const boxes = [...document.querySelectorAll<HTMLInputElement>('#shown input')];
     const hidden = new Set(boxes.filter((box) => !box.checked).map(({ value }) => value));
@@ -252,7 +251,7 @@ export class DiagramPage {
     }
   }
 
-  /** The left edge of each row shows what the reader has chosen. */
+  /** Fills the left column with the selected label: elapsed time, time of day or row number. */
   showColumn(): void {
     const choice = document.querySelector<HTMLSelectElement>('#column')?.value ?? '';
     for (const [index, text] of this.picture.querySelectorAll('.time').entries()) {
@@ -276,7 +275,7 @@ export class DiagramPage {
     document.addEventListener('keydown', (event) => {
       if (!isOther(event)) this.#keys[event.key]?.();
     });
-    // Readers who have come to the rows by the tabulator move on by the arrow keys.
+    // Keyboard users who have focused the rows with Tab can move with the arrow keys.
     this.picture.parentElement?.addEventListener('keydown', (event) => {
       const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
       if (step === undefined || isOther(event)) return;
@@ -295,7 +294,7 @@ export class DiagramPage {
       event.preventDefault();
       this.#link(rowOf(event.clientY));
     });
-    // Scrolling shows what belongs to the row under the mouse, or else to the first in sight.
+    // While scrolling, select the row under the mouse, or else the first visible row.
     addEventListener('scroll', () => {
       if (!this.#isStill || this.#isPinned) return;
       this.moveTo(rowOf(this.#mouseY ?? this.heads.getBoundingClientRect().bottom + 20), false);
@@ -322,7 +321,7 @@ export class DiagramPage {
     this.byId('fold').addEventListener('click', () => this.#fold());
   }
 
-  /** Where not all of the picture has room, its lanes come first. */
+  /** On a narrow screen, scrolls horizontally so that the lanes are visible. */
   showLanes(): void {
     const lane = this.heads.querySelector('rect')?.getBoundingClientRect();
     if (innerWidth >= 700 || lane === undefined) return;
@@ -330,8 +329,8 @@ export class DiagramPage {
   }
 }
 
-/** What compilers may put into a class to keep the names of its functions. */
+/** A stub for the `__name` helper, which esbuild may insert into the class to keep names. */
 const HELPERS = 'const __name = (it) => it;';
 
-/** Makes the page follow its reader. The page is `page` for what comes behind. */
+/** The script text. It defines `page`, which scripts that follow it can use. */
 export const PAGE_SCRIPT = `${HELPERS}\nconst page = new (${DiagramPage})();\n`;

@@ -1,7 +1,7 @@
 /** The style sheet of a diagram's page, without its colours. */
 import { FONT_FAMILY } from './text.ts';
 
-/** `pictureWidth` in pixels: beside it stands the panel, or below it where there is no room. */
+/** Returns the CSS. The panel is beside the picture, or at the bottom of a narrow window. */
 export function pageStyle(pictureWidth: number): string {
   return `
 * { box-sizing: border-box; }

@@ -1,8 +1,7 @@
 /**
- * A diagram as one page of HTML: a picture, and a panel that says what every server has promised,
- * accepted and believes at the row under the cursor. It needs nothing else and asks for nothing
- * else, and is light or dark as its reader likes it. Only the page of a run that goes on asks its
- * server for newer ones.
+ * Renders a diagram as one self-contained HTML page: the picture, and a panel with every server's
+ * state at the row under the cursor. The page follows the browser's light or dark colour scheme. It
+ * makes no network requests, except that a live page subscribes to updates from its server.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/words.ts';
@@ -26,18 +25,18 @@ const PAINTS = variablePaints();
 /** A longer value is cut off in the panel. */
 const VALUE_COLUMNS = 200;
 
-/** What a page tells beside its picture, in sentences; each may be empty. */
+/** The messages that a page shows beside its picture. Each may be empty. */
 interface Told {
-  /** What else there is to tell, and why traces are left out. */
+  /** General notes. `bad` explains why traces are excluded. */
   readonly news?: string;
   readonly bad?: string;
-  /** That the picture does not show all. */
+  /** A notice that the picture shows only part of the run. */
   readonly notice: string;
-  /** How many rows of the run were before the first one; null: the run is over. */
+  /** The number of dropped rows before the first one shown, or null for a static page. */
   readonly rowsBefore: number | null;
 }
 
-/** The whole page. `theme` null: as the reader likes it. */
+/** Renders a static page. If `theme` is null, it follows the browser's colour scheme. */
 export function pageOf(
   diagram: Diagram,
   theme: ThemeName | null = null,
@@ -51,18 +50,18 @@ export function pageOf(
   });
 }
 
-/** A page loads nothing, whatever a trace may hold. */
+/** The Content Security Policy: a page can load nothing, whatever a trace contains. */
 const POLICY =
   "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:";
-/** That of a run which goes on asks the server that it comes from. */
+/** The policy of a live page, which may also connect to its own server. */
 export const LIVE_POLICY = `${POLICY}; connect-src 'self'`;
 
-/** Nothing is known of the run yet. */
+/** An empty run, shown until the first event arrives. */
 export const NO_RUN: LatestPart = { diagram: diagramOf([]), rowsBefore: 0, earlier: [] };
 
 /**
- * The page of a run that goes on, as it is now. Once it is open it follows the pages after it.
- * `news`: what else there is to tell, in a sentence or a few; `bad`: why traces are left out.
+ * Renders the current state of a live page, which updates itself once it is open. `news` holds
+ * general notes, and `bad` explains why traces are excluded.
  */
 export function livePageOf(latest: LatestPart, news = '', bad = ''): string {
   const { diagram, rowsBefore, earlier } = latest;
@@ -112,7 +111,7 @@ function titleFor(diagram: Diagram): string {
   return diagram.uids.length === 0 ? 'Waiting for the first event' : titleOf(diagram);
 }
 
-/** The colours of a page. `theme` null: as the reader likes it. */
+/** Returns the CSS colour variables. If `theme` is null, they follow the browser's scheme. */
 export function coloursFor(theme: ThemeName | null): string {
   const colours = (name: ThemeName) =>
     `:root { color-scheme: ${name}; ${declareVariables(THEMES[name])} }`;
@@ -124,7 +123,7 @@ function drawPicture(layout: Layout, rowsBefore: number): string {
   const { width, diagram, height } = layout;
   const overview = drawOverview(layout, PAINTS);
   const top = { ...overview, svg: drawPatterns(diagram, PAINTS) + overview.svg };
-  // One group for each layer: what is added to a layer moves nothing in the others.
+  // One group per layer, so that a live update to one layer does not shift the others' elements.
   const { lanes, arrows, rows, violated } = drawLayers(layout, PAINTS, rowsBefore);
   const layers = [lanes, arrows, rows, violated].map((layer) => `<g>\n${layer.join('\n')}\n</g>`);
   const cursor = '<rect id="cursor" width="100%" visibility="hidden"/>';
@@ -136,7 +135,7 @@ function drawPicture(layout: Layout, rowsBefore: number): string {
   );
 }
 
-/** Puts each part of the picture into a box that scrolls sideways if it has no room. */
+/** Wraps each part of the picture in a container that scrolls horizontally if needed. */
 export function pictureOf(top: string, heads: string, rows: string): string {
   return [
     '<div id="picture">',
@@ -156,10 +155,13 @@ function svgElement(id: string, width: number, part: Part): string {
   );
 }
 
-/** So wide is the legend, which stays in sight. */
+/** The width of the legend in the side panel. */
 export const LEGEND_PX = 290;
 
-/** Every part is always there, and what is empty takes no room. Scripts fill those `data-own`. */
+/**
+ * Renders the side panel. Every element is always present, and empty ones are hidden. Elements
+ * marked `data-own` are filled by the script and left alone by live updates.
+ */
 function panelOf(layout: Layout, { news = '', bad = '', notice }: Told): string {
   const { diagram } = layout;
   const { uids, hued, violations, clocksDifferMs } = diagram;
@@ -196,7 +198,7 @@ function escapeLines(text: string): string {
   return text.split('\n').map(escapeXml).join('\n');
 }
 
-/** What the rows have at their left edge. Servers of a simulation know no time of day. */
+/** Renders the selector for the left column. A simulated run offers no time of day. */
 export function columnOf({ startMs }: Pick<Diagram, 'startMs'>): string {
   const choices = [
     'time since the first',
@@ -206,12 +208,12 @@ export function columnOf({ startMs }: Pick<Diagram, 'startMs'>): string {
   return `<p><label>rows by <select id="column">${options.join('')}</select></label></p>`;
 }
 
-/** What can be hidden. */
+/** Renders the checkboxes that show or hide kinds of arrows and servers. */
 export function boxesOf(uids: readonly Uid[]): string {
   return `show ${[...ARROW_KINDS, ...uids].map(boxOf).join(' ')}`;
 }
 
-/** Ticked: arrows of this kind are shown, or whatever this server does. */
+/** Renders the checkbox for one kind of arrow or one server. */
 function boxOf(what: string): string {
   const value = escapeXml(what);
   return `<label><input type="checkbox" value="${value}" checked>${value}</label>`;
@@ -219,7 +221,7 @@ function boxOf(what: string): string {
 
 const FIELDS = ['instance', 'round', 'promised', 'accepted', 'value', 'queue', 'lease'] as const;
 
-/** What a server has is shown here. */
+/** Renders a server's card in the panel, with empty fields for the script to fill. */
 export function cardOf(uid: Uid, index: number): string {
   const colours = `background: var(--hue${index}); color: var(--onHue${index})`;
   const rows = FIELDS.map((field) => `<dt>${field}</dt><dd data-field="${field}"></dd>`);
@@ -230,7 +232,7 @@ export function cardOf(uid: Uid, index: number): string {
   );
 }
 
-/** What the script needs to know; all of it is shown as text. */
+/** Returns the data for the page's script, which displays all of it as plain text. */
 export function dataOf({ diagram, rows }: Layout): Omit<PageData, 'before'> {
   const last = rows.at(-1)?.row.number ?? 0;
   return {
@@ -260,7 +262,7 @@ function dataOfRow({ row, top, bottom, time: short }: PlacedRow, diagram: Diagra
   return { number, server, time, short, at, clock, top, bottom, words, marks };
 }
 
-/** What a server has, in words. */
+/** Formats a server's state for its card. */
 function describe(standing: Standing) {
   const { round, promises, leads, waiting, leaseUntilMs } = standing;
   const { instanceNumber, promisedId, acceptedId, acceptedValue, chain } = standing;
@@ -294,7 +296,7 @@ function beliefOf({ condition, holder, round, leads }: Standing): string {
   return holder === null ? 'idle' : `takes ${holder} for master`;
 }
 
-/** JSON that can stand within a script element. */
+/** Serializes JSON that is safe inside a `<script>` element. */
 export function toJson(value: unknown): string {
   return JSON.stringify(value).replaceAll('<', '\\u003c');
 }

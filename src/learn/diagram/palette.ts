@@ -1,42 +1,43 @@
 /**
- * The colours of diagrams: a hue for each owner of proposals, and a few that mean the same
- * everywhere.
+ * The colours of diagrams: one hue per proposer, and a few colours with a fixed meaning.
  *
- * Hues must keep apart at a glance, for colour-blind eyes, too. Their distance is the Euclidean
- * one in CIELAB (ΔE*ab of 1976), the least over normal sight and the three kinds of dichromacy as
- * Machado, Oliveira and Fernandes simulate them (2009, severity 1). Among the hues it is at least
- * 40 (`quiet` and `trouble` are nearer to some of them, and differ by shape and words), and all
- * have a contrast of at least 3:1 against the background. A search found at most six that have
- * both, some of them glaring or nearly black, and none for a fifth beside a blue and an orange that
- * read well on white. So there are four. In a larger cluster the busiest four owners get them,
- * and all others the quiet colour. And a hue is never the only sign: an id names its owner, and
- * every lane has its letter.
+ * The hues must be easy to tell apart, including for colour-blind readers. They meet two criteria:
+ *
+ * - Any two are at least 40 apart in CIELAB (ΔE*ab of 1976), in normal vision and in the three
+ *   kinds of dichromacy as simulated by Machado, Oliveira and Fernandes (2009, severity 1). `quiet`
+ *   and `trouble` are closer to some hues, and are distinguished by shape and text.
+ * - Each has a contrast of at least 3:1 against the background.
+ *
+ * A search found at most six such hues, some of them glaring or nearly black. With a blue and an
+ * orange that read well on white, it found no more than four. So in a larger cluster the four
+ * busiest proposers get a hue, and the others get the `quiet` colour. Colour is never the only cue:
+ * a proposal id names its server, and every lane has its letter.
  */
 
 /** All colours as `#rrggbb`. */
 export interface Theme {
   readonly background: string;
-  /** Words. */
+  /** The colour of text. */
   readonly ink: string;
-  /** Words that matter less, clients, and messages that belong to no proposal. */
+  /** The colour of secondary text, clients, and messages that belong to no proposal. */
   readonly quiet: string;
-  /** Lines that only guide the eye. */
+  /** The colour of guide lines and borders. */
   readonly guide: string;
   readonly trouble: string;
-  /** The hatch of a server that is down, and what is below it. */
+  /** The hatching of a server that is down. `paleDown` is its background. */
   readonly down: string;
   readonly paleDown: string;
-  /** By the place of the server among those that have a hue, see `Diagram`. */
+  /** The proposers' hues, indexed by a server's position in `Diagram.hued`. */
   readonly hues: readonly string[];
-  /** How much of a hue is in its pale form, from 0 to 1. */
+  /** The share of a hue, from 0 to 1, that is mixed with the background for its pale form. */
   readonly paleness: number;
 }
 
 export type ThemeName = 'light' | 'dark';
 
-/** The most servers with a hue of their own. */
+/** The maximum number of servers with a hue of their own. */
 export const MOST_HUES = 4;
-/** The place of a server that has none. */
+/** The hue index of a server without a hue. */
 const NO_HUE = -1;
 
 export const THEMES: Readonly<Record<ThemeName, Theme>> = {
@@ -64,15 +65,15 @@ export const THEMES: Readonly<Record<ThemeName, Theme>> = {
   },
 };
 
-/** What things are painted with: a literal colour each, or the name of a variable of a page. */
+/** The colours to draw with: either literal colours or references to CSS variables. */
 export interface Paints extends Omit<Theme, 'hues' | 'paleness'> {
-  /** The hue at this place, its pale form, and what is readable on it; -1: the quiet colour. */
+  /** A hue, its pale form, and a text colour that is readable on it. Index -1 is `quiet`. */
   hue(index: number): string;
   pale(index: number): string;
   onHue(index: number): string;
 }
 
-/** Literal colours: for pictures in documents. */
+/** Returns literal colours, for standalone SVG files. */
 export function literalPaints(theme: Theme): Paints {
   const hue = (index: number) => theme.hues[index] ?? theme.quiet;
   return {
@@ -88,7 +89,7 @@ export function literalPaints(theme: Theme): Paints {
 
 const PLAIN_NAMES = ['background', 'ink', 'quiet', 'guide', 'trouble', 'down', 'paleDown'] as const;
 
-/** Variables that a style sheet sets, so that a page can follow its reader from light to dark. */
+/** Returns references to CSS variables, so that a page can switch between light and dark. */
 export function variablePaints(): Paints {
   const plain = Object.fromEntries(PLAIN_NAMES.map((name) => [name, `var(--${name})`]));
   return {
@@ -99,7 +100,7 @@ export function variablePaints(): Paints {
   };
 }
 
-/** All variables, as declarations of a style sheet. */
+/** Returns the CSS declarations of all colour variables. */
 export function declareVariables(theme: Theme): string {
   const paints = literalPaints(theme);
   const lines = PLAIN_NAMES.map((name) => `--${name}: ${paints[name]};`);

@@ -1,4 +1,4 @@
-/** A diagram as one SVG picture with literal colours, to be put into a document. */
+/** Renders a diagram as a standalone SVG image with literal colours, for use in documents. */
 
 import type { Diagram } from './diagram.ts';
 import { layOut, type Window } from './layout.ts';
@@ -11,8 +11,8 @@ import { drawLegend, drawOverview } from './top.ts';
 export const MOST_ROWS = 2_000;
 
 /**
- * Which rows are drawn by default: all, or as many as a browser shows at once. If something is
- * wrong in the run, then those around the first violation.
+ * Returns the rows to draw by default: all of them, up to `MOST_ROWS`. Of a longer run it picks the
+ * rows around the first violation, or else the first rows.
  */
 export function defaultWindow({ rows, violations }: Diagram): Window {
   const last = rows.length;
@@ -22,18 +22,18 @@ export function defaultWindow({ rows, violations }: Diagram): Window {
   return { from, to: from + MOST_ROWS - 1 };
 }
 
-/** What to tell about a picture that shows only a part of its run; null if it shows all. */
+/** Describes the range of rows shown, or returns null if the picture shows the whole run. */
 export function noticeOf({ rows }: Diagram, { from, to }: Window): string | null {
   if (from === 1 && to === rows.length) return null;
   return `rows ${from} to ${to} of ${rows.length}`;
 }
 
-/** Whose diagram this is, in words. */
+/** Returns the diagram's title, which names its servers. */
 export function titleOf({ uids }: Diagram): string {
   return `Space-time diagram of ${uids.join(', ')}`;
 }
 
-/** The whole picture as the text of an SVG file. */
+/** Returns the content of the SVG file. */
 export function svgOf(diagram: Diagram, theme: Theme, window = defaultWindow(diagram)): string {
   const layout = layOut(diagram, window);
   const paints = literalPaints(theme);

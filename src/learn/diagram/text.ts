@@ -1,7 +1,6 @@
 /**
- * How wide text is, and where it may be broken, without asking a browser. Widths are those of the
- * DejaVu Sans and Verdana family, the widest of the common ones, so that text which fits here fits
- * wherever it is shown.
+ * Measures, wraps and escapes text without a browser. The widths are those of DejaVu Sans and
+ * Verdana, the widest of the common fonts, so text that fits here also fits in other fonts.
  */
 import { columnsOf, printable, shorten } from '../../trace/printable.ts';
 import { formatValue, type Words } from '../../trace/words.ts';
@@ -13,7 +12,7 @@ export interface TextStyle {
   readonly isBold: boolean;
 }
 
-/** In hundredths of the size of the font, from the space to the tilde. */
+/** The widths of the ASCII characters from space to tilde, in hundredths of the font size. */
 const WIDTHS = (
   '32 41 46 84 64 96 78 28 40 40 50 84 32 37 32 34 64 64 64 64 64 64 64 64 ' +
   '64 64 34 34 84 84 84 54 100 69 69 70 78 64 58 78 76 30 30 66 56 87 75 79 ' +
@@ -28,18 +27,18 @@ const BOLD_WIDTHS = (
 ).split(' ');
 const FIRST_CODE = 32;
 const ARROW_OR_ELLIPSIS = 100;
-/** Latin letters with accents, Greek, Cyrillic; everything else is taken to be square or wider. */
+/** The estimate for accented Latin, Greek and Cyrillic. Other scripts count as square or wider. */
 const ACCENTED = 70;
 const LAST_ACCENTED = '\u052f';
 const SQUARE = 100;
 const WIDE = 140;
 
-/** The width of other characters is not known before they are drawn. */
+/** Whether the widths of all characters in the text are known, and not just estimated. */
 export function isMeasured(text: string): boolean {
   return /^[ -~→…]*$/.test(text);
 }
 
-/** The most pixels that a measured text takes; an estimate for any other text. */
+/** Returns the width in pixels: an upper bound if `isMeasured(text)`, otherwise an estimate. */
 export function widthOf(text: string, { sizePx, isBold }: TextStyle): number {
   let hundredths = 0;
   for (const character of text) hundredths += widthOfCharacter(character, isBold);
@@ -54,7 +53,7 @@ function widthOfCharacter(character: string, isBold: boolean): number {
   return columnsOf(character) > 1 ? WIDE : SQUARE;
 }
 
-/** The text in lines of at most `maxPx` pixels, broken at spaces where that is possible. */
+/** Wraps text into lines of at most `maxPx` pixels, at spaces where possible. */
 export function wrap(text: string, maxPx: number, style: TextStyle): string[] {
   const lines: string[] = [];
   let line = '';
@@ -72,7 +71,7 @@ export function wrap(text: string, maxPx: number, style: TextStyle): string[] {
   return [...lines, line];
 }
 
-/** A word in pieces that fit, at least one character each. */
+/** Splits a word into pieces that fit, with at least one character each. */
 function cut(word: string, maxPx: number, style: TextStyle): string[] {
   const pieces: string[] = [];
   let piece = '';
@@ -86,14 +85,14 @@ function cut(word: string, maxPx: number, style: TextStyle): string[] {
   return [...pieces, piece];
 }
 
-/** How many columns a value may take, tried one after the other until the words fit. */
+/** The lengths to which a value is truncated, tried in order until the label fits. */
 const VALUE_COLUMNS = [32, 20, 12, 8] as const;
 const SHORTEST_VALUE_COLUMNS = 8;
-/** More than two lines are taken only when the words do not fit otherwise. */
+/** A label takes more lines than this only if truncating its value is not enough. */
 const CALM_LINES = 2;
 const MOST_LINES = 4;
 
-/** Words in as few lines as they need; what does not fit even so is cut off with an ellipsis. */
+/** Wraps a label into few lines. Truncates its value, and as a last resort the label itself. */
 export function fitWords(words: Words, maxPx: number, style: TextStyle): readonly string[] {
   for (const columns of words.value === undefined ? [0] : VALUE_COLUMNS) {
     const text = textOf(words, columns);
@@ -105,7 +104,7 @@ export function fitWords(words: Words, maxPx: number, style: TextStyle): readonl
   return [...kept.slice(0, -1), withEllipsis(kept.at(-1) ?? '', maxPx, style)];
 }
 
-/** Words in one line, as much of the value as fits; cut off with an ellipsis if nothing does. */
+/** Fits a label on one line. Truncates its value, and as a last resort the label itself. */
 export function fitLine(words: Words, maxPx: number, style: TextStyle): string {
   for (let columns: number = VALUE_COLUMNS[0]; columns > 0; columns -= 1) {
     const text = textOf(words, columns);
@@ -114,7 +113,7 @@ export function fitLine(words: Words, maxPx: number, style: TextStyle): string {
   return withEllipsis(textOf(words, 1), maxPx, style);
 }
 
-/** As few lines as possible, and none of them much shorter than the others. */
+/** Wraps text into the fewest lines, and makes them similar in length. */
 function balance(text: string, maxPx: number, style: TextStyle): readonly string[] {
   const few = wrap(text, maxPx, style);
   for (let px = maxPx / 2; px < maxPx; px += maxPx / 20) {
@@ -130,14 +129,14 @@ function withEllipsis(line: string, maxPx: number, style: TextStyle): string {
   return `${kept.join('')}…`;
 }
 
-/** Words as one text, with values cut to a number of columns; safe to be shown. */
+/** Returns a label as printable text, with values truncated to `valueColumns`. */
 export function textOf({ before = '', value, after = '' }: Words, valueColumns: number): string {
   const quote = (text: string) => `"${shorten(printable(text), valueColumns)}"`;
   const middle = value === undefined ? '' : formatValue(value, quote);
   return printable(before) + printable(middle) + printable(after);
 }
 
-/** The escape of a character that has a meaning in XML, or is forbidden there. */
+/** The entities for XML's special characters. */
 const REPLACEMENTS: Readonly<Record<string, string>> = {
   '&': '&amp;',
   '<': '&lt;',
@@ -146,7 +145,7 @@ const REPLACEMENTS: Readonly<Record<string, string>> = {
   "'": '&#39;',
 };
 
-/** Text that is safe in XML and in HTML, within elements and within attributes. */
+/** Escapes text for XML and HTML, in elements and attributes. Replaces forbidden characters. */
 export function escapeXml(text: string): string {
   return printable(text).replace(/[&<>"'\ufffe\uffff]/g, (it) => REPLACEMENTS[it] ?? '\ufffd');
 }

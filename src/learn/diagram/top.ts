@@ -1,4 +1,4 @@
-/** The top of a diagram: what its marks mean, and the whole run in proportion to time. */
+/** Draws the top of a diagram: the legend, and an overview of the run on a linear time axis. */
 
 import type { Uid } from '../../composable-paxos.ts';
 import type { Arrow, Diagram, Stretch } from './diagram.ts';
@@ -24,14 +24,14 @@ const ITEM_GAP_PX = 20;
 const LINE_PX = 21;
 const LEFT_PX = 20;
 
-/** A sample, drawn around a middle line, and its meaning. */
+/** A legend entry: a sample, vertically centred on `y`, and its caption. */
 interface Item {
   readonly words: string;
   readonly draw: (x: number, y: number) => string;
   readonly width: number;
 }
 
-/** What the lines, stripes and marks mean; only those that appear in the picture. */
+/** Draws the legend, with only the lines, stripes and icons that the diagram uses. */
 export function drawLegend(layout: Layout, paints: Paints): Part {
   const parts: string[] = [];
   let x = LEFT_PX;
@@ -146,7 +146,7 @@ function iconItems({ rows, diagram }: Layout, paints: Paints): Item[] {
 const STRIP_LEFT_PX = 84;
 const TICKS = 5;
 
-/** The whole run in proportion to time. Nothing, if no time passed in it. */
+/** Draws the whole run on a linear time axis. Draws nothing if the run took under 1 ms. */
 export function drawOverview(layout: Layout, paints: Paints): Part {
   const { diagram, width, rows } = layout;
   const { durationMs, endMs, uids } = diagram;
@@ -204,7 +204,7 @@ function drawStrip(
   return [...bars, ...stars].join('');
 }
 
-/** Which part of the run the rows show, if it is not the whole. */
+/** Frames the part of the overview that the rows show, unless they show all of it. */
 function drawWindow({ rows, diagram }: Layout, bottom: number, paints: Paints, xOf: XOf): string[] {
   if (rows.length === diagram.rows.length) return [];
   const [x1, x2] = [rows[0]?.row.atMs ?? 0, rows.at(-1)?.row.atMs ?? 0].map(xOf);
@@ -213,7 +213,7 @@ function drawWindow({ rows, diagram }: Layout, bottom: number, paints: Paints, x
   return [`<rect ${place} fill="none" stroke="${paints.ink}" stroke-width="1.5" rx="3"/>`];
 }
 
-/** Round times. The first one has its unit, and the others if they are long. */
+/** Draws axis ticks at round times. Of ticks in milliseconds, only the first shows its unit. */
 function drawTicks(y: number, { durationMs, endMs }: Diagram, paints: Paints, xOf: XOf): string {
   const step = roundStep(durationMs / TICKS);
   const firstMs = Math.ceil((endMs - durationMs) / step) * step;
@@ -230,7 +230,7 @@ function drawTicks(y: number, { durationMs, endMs }: Diagram, paints: Paints, xO
   return parts.join('');
 }
 
-/** 1, 2 or 5 times a power of ten, at least 1. */
+/** Rounds up to 1, 2 or 5 times a power of ten, and to at least 1. */
 function roundStep(least: number): number {
   const power = 10 ** Math.max(0, Math.floor(Math.log10(least)));
   const factor = [1, 2, 5, 10].find((candidate) => candidate * power >= least) ?? 10;

@@ -1,42 +1,42 @@
 /**
- * Trace events as turns and datagrams, the raw material of a diagram: who did something, in which
- * order, and which datagram came from where. Positions are places in the order of the events.
+ * Groups trace events into turns, and matches each received datagram with its sending. Diagrams are
+ * built from the result. A turn's position is its place in the order of events.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
 
-/** What one datagram, one timer or one call from outside caused at one server. */
+/** All events that one datagram, timer or external call caused at one server. */
 export interface Turn {
-  /** Its place among all turns: whole numbers, but for the deaths put in between. */
+  /** The sort key. An integer, except for the inferred kills that are inserted between turns. */
   readonly position: number;
-  /** Milliseconds. */
+  /** The time in milliseconds. */
   readonly at: number;
   readonly server: Uid;
-  /** None if this is a death: a server that was killed cannot tell. */
+  /** Empty for an inferred kill, because a killed server traces nothing. */
   readonly events: readonly TraceEvent[];
 }
 
-/** One datagram on its way to one server, or one copy of it. */
+/** One datagram to one server. Each duplicate counts separately. */
 export interface Datagram {
   readonly message: Message;
-  /** Null: a client, or the sending is not in the trace. */
+  /** The sender, or null for a client. `sent` is null if the sending is in no trace. */
   readonly from: Uid | null;
   readonly to: Uid;
   readonly sent: Turn | null;
-  /** The turn that it caused; for a lost one, the last turn before it got lost. */
+  /** The turn that its arrival caused. If it was lost, the last turn before the loss. */
   readonly ended: Turn;
   readonly end: 'arrived' | 'lost' | 'unknown';
 }
 
 export interface Turns {
-  /** In order. */
+  /** Sorted by position. */
   readonly turns: readonly Turn[];
   readonly datagrams: readonly Datagram[];
   turnOf(event: TraceEvent): Turn | undefined;
 }
 
-/** Groups the events of a run, which come in the order in which they happened. */
+/** Groups the events of a run. They must be in the order in which they happened. */
 export function turnsOf(events: readonly TraceEvent[]): Turns {
   const grouping = new Grouping();
   for (const event of events) grouping.add(event);
@@ -47,7 +47,7 @@ interface GrowingTurn extends Turn {
   readonly events: TraceEvent[];
 }
 
-/** A datagram to one server that has not arrived yet, or has arrived before. */
+/** A datagram sent to one server. `isSettled` means that it is known to be received or lost. */
 interface Sent {
   readonly event: EventOf<'send'>;
   readonly to: Uid;
@@ -55,7 +55,7 @@ interface Sent {
   isSettled: boolean;
 }
 
-/** One life of a server, from one start to the next. */
+/** One incarnation of a server, from one start to the next. */
 interface Life {
   readonly number: number;
   lastTurn: Turn | null;
@@ -71,7 +71,7 @@ class Grouping {
   readonly #sentByName = new Map<string, Sent>();
   readonly #datagrams: Datagram[] = [];
   readonly #downtimes: { readonly uid: Uid; readonly from: number; to: number }[] = [];
-  /** Starts of servers whose life before had no end: they were killed in between. */
+  /** Starts that follow no stop, crash or failure: the server must have been killed before. */
   readonly #unexplained: { readonly uid: Uid; readonly last: Turn | null; readonly start: Turn }[] =
     [];
 
@@ -135,7 +135,7 @@ class Grouping {
     });
   }
 
-  /** The numbers of turns begin again with each life of a server. */
+  /** Finds or creates an event's turn. Turn numbers start over when a server restarts. */
   #turnOf({ server, turn, at }: TraceEvent): GrowingTurn {
     const name = `${server} ${this.#life(server).number} ${turn}`;
     let found = this.#turnsByName.get(name);
@@ -151,7 +151,7 @@ class Grouping {
     for (const to of event.to) {
       const sent = { event, to, turn, isSettled: false };
       this.#sent.push(sent);
-      // A number that was used before belongs to an earlier life: the latest is meant from here on.
+      // Sequence numbers are reused after a restart, so the latest send replaces an earlier one.
       this.#sentByName.set(nameOf(event.server, event.seq, to), sent);
     }
   }
@@ -168,7 +168,7 @@ class Grouping {
     const { server, seq } = event;
     const ended = this.#turns.at(-1);
     for (const to of event.to) {
-      // A receiver may tell that it dropped one, but not by a number of its own.
+      // A receiver can also trace a loss, but then `seq` is not one of its own sequence numbers.
       const sent = to === server ? undefined : this.#sentByName.get(nameOf(server, seq, to));
       if (sent === undefined || ended === undefined) continue;
       sent.isSettled = true;
@@ -178,7 +178,10 @@ class Grouping {
     }
   }
 
-  /** It died between its last sign of life and its next start: before it missed a datagram. */
+  /**
+   * Infers the turn in which a server was killed, between its last event and its restart: when the
+   * first datagram that it missed was sent, or else just before the restart.
+   */
   #death(server: Uid, last: Turn | null, start: Turn): Turn {
     const missed = this.#sent.find(
       ({ to, turn, isSettled }) =>
@@ -197,12 +200,12 @@ function nameOf(sender: Uid, seq: number, receiver: Uid): string {
   return `${sender} ${seq} ${receiver}`;
 }
 
-/** The same number may be that of another datagram, of another life of the sender. */
+/** Compares type, instance and proposal, because a restarted sender reuses sequence numbers. */
 function isSameMessage(a: Message, b: Message): boolean {
   return a.type === b.type && placeOf(a) === placeOf(b);
 }
 
-/** Which instance and which proposal a message is about. */
+/** Returns a key for the instance and proposal that a message refers to. */
 function placeOf(message: Message): string {
   const instanceNumber = 'instanceNumber' in message ? message.instanceNumber : 0;
   const id = 'proposalId' in message ? message.proposalId : null;
