@@ -1,4 +1,4 @@
-/** `npm run lost-master`: how long a cluster is without a master when it loses the one it has. */
+/** `npm run lost-master`: measures the duration of a master failover in the simulator. */
 import { Command } from 'commander';
 import { LOSSES, type Loss, masterlessMs } from '../learn/simulation/lost-master.ts';
 import { parseArguments, runProgram, wholeNumber } from '../shell/program.ts';
@@ -6,7 +6,7 @@ import { parseArguments, runProgram, wholeNumber } from '../shell/program.ts';
 const SERVERS = [3, 4, 5];
 const COLUMN = 14;
 
-/** The shortest and the longest time in this many runs, in seconds. */
+/** Formats the shortest and longest time without a master over `runs` seeds, in seconds. */
 function measure(loss: Loss, servers: number, runs: number): string {
   const times = Array.from({ length: runs }, (_, index) => masterlessMs(loss, servers, index + 1));
   if (times.includes(Number.POSITIVE_INFINITY)) return 'stays master';

@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 /**
- * The command that the package installs: `multi-paxos server A` is `node --import tsx server.ts A`
- * in a checkout, and `multi-paxos demo` is `npm run demo`. What a program keeps is in the directory
- * in which it is called.
+ * The executable that the package installs. `multi-paxos server A` is
+ * `node --import tsx server.ts A` in a checkout, and `multi-paxos demo` is `npm run demo`. Programs
+ * store their files in the current directory.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,10 +11,10 @@ import { release, shellQuote } from '../shell/called.ts';
 import { complain, UsageError } from '../shell/failure.ts';
 import { closestName } from '../shell/typos.ts';
 
-/** From here, and from where the package has this file in JavaScript. */
+/** The package root: two levels up from this file, and also from its compiled copy. */
 const PROJECT = join(import.meta.dirname, '..', '..');
 
-/** The file of each program that the package has, by its name. */
+/** Maps each program name to its source file, from the scripts in `package.json`. */
 function programs(): ReadonlyMap<string, string> {
   const { scripts } = JSON.parse(readFileSync(join(PROJECT, 'package.json'), 'utf8'));
   const files = Object.entries<string>(scripts).map(([name, script]) => {
