@@ -18,13 +18,13 @@ export type CommandTask =
   | ({ readonly kind: 'hold' } & Holding)
   | ({ readonly kind: 'on change' } & Watched);
 
-const FOR_MS = 30_000;
+const DEFAULT_FOR_MS = 30_000;
 /** A shorter lock would leave no time to renew it. */
-const LEAST_FOR_MS = 1_000;
+const MIN_FOR_MS = 1_000;
 const RUNS_COMMAND = /^--(?:hold|on-change)(?:=|$)/;
-const HOLD_WANTS = '--hold needs a command after --, as in --hold job -- ./backup.sh';
+const HOLD_NEEDS_COMMAND = '--hold needs a command after --, as in --hold job -- ./backup.sh';
 
-export const HOLD_FOR_HELP = `with --hold: how long the lock lasts (default: ${FOR_MS})`;
+export const HOLD_FOR_HELP = `with --hold: how long the lock lasts (default: ${DEFAULT_FOR_MS})`;
 
 /**
  * Splits the arguments at the first `--` into the client's own and the command to run. Without
@@ -39,7 +39,7 @@ export function splitAtCommand(
   const isHelp = before.some((arg) => arg === '--help' || arg === '-h');
   // Check this before parsing, which would report the command's flags as unknown options.
   if (at < 0 && !isHelp && before.some((arg) => /^--hold/.test(arg))) {
-    throw new UsageError(HOLD_WANTS);
+    throw new UsageError(HOLD_NEEDS_COMMAND);
   }
   return [before, at < 0 ? [] : args.slice(at + 1)];
 }
@@ -67,7 +67,7 @@ export function commandTaskOf(
     if (isKey(key)) return { kind: 'on change', key, command: command ?? [] };
     throw new UsageError(`a key has 1 to ${MAX_KEY_LENGTH} characters`);
   }
-  if (command === null || command.length === 0) throw new UsageError(HOLD_WANTS);
+  if (command === null || command.length === 0) throw new UsageError(HOLD_NEEDS_COMMAND);
   return holdTask(name ?? '', forMs, command);
 }
 
@@ -80,6 +80,7 @@ function holdTask(
     const why = 'the name of a lock has 1 to 64 printable ASCII characters, no space and no quote';
     throw new UsageError(`${why}, not ${JSON.stringify(name)}`);
   }
-  const ms = forMs === undefined ? FOR_MS : wholeNumber('--for', forMs, LEAST_FOR_MS, MOST_LOCK_MS);
+  const ms =
+    forMs === undefined ? DEFAULT_FOR_MS : wholeNumber('--for', forMs, MIN_FOR_MS, MOST_LOCK_MS);
   return { kind: 'hold', name, forMs: ms, command };
 }

@@ -22,7 +22,7 @@ export interface Watched {
   readonly command: readonly string[];
 }
 
-const LOOK_EVERY_MS = 500;
+const POLL_INTERVAL_MS = 500;
 const ANSWER_WITHIN_MS = 5_000;
 
 /** Polls the key until `signal` aborts. On each change, calls `show` or runs the command. */
@@ -51,15 +51,15 @@ export async function onChange(
     isSilent = found === null;
     if (found !== null && found.found !== latest) {
       latest = found.found;
-      const held = heldIn(key, latest);
+      const held = parseEntry(key, latest);
       if (command.length === 0) show(held);
       else await run(command, held, signal);
     }
-    await pause(LOOK_EVERY_MS, undefined, { signal }).catch(() => {});
+    await pause(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
   }
 }
 
-function heldIn(key: string, entry: string | null): Held {
+function parseEntry(key: string, entry: string | null): Held {
   const [version = null, value = null] = entry === null ? [] : (wordsOf(entry) ?? []);
   return { key, value, version };
 }

@@ -9,7 +9,7 @@ import { sayUnknownFate } from './words.ts';
 
 const PROMPT = 'value> ';
 /** Words that exit the prompt instead of being sent as a value. */
-const LEAVING = /^(?:exit|quit)$/;
+const EXIT_WORDS = /^(?:exit|quit)$/;
 const HELP = [
   'Each line is a value. Ctrl-D, exit and quit wait for the answers and end this, Ctrl-C at once.',
   'To set one of these words as a value: client.ts A help',
@@ -72,7 +72,7 @@ class ValuePrompt {
   async run(): Promise<void> {
     this.#lines.prompt();
     for await (const value of this.#lines) {
-      if (LEAVING.test(value)) break;
+      if (EXIT_WORDS.test(value)) break;
       if (value === 'help') this.#say(HELP);
       else if (value !== '') await this.#take(value);
       if (this.#isOpen) this.#lines.prompt();

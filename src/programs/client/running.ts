@@ -17,8 +17,8 @@ const [CANNOT_RUN, NOT_FOUND, BY_SIGNAL] = [126, 127, 128];
 const SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** The longest grace period between SIGTERM and SIGKILL. */
-const MOST_GRACE_MS = 2_000;
-const LOOK_EVERY_MS = 100;
+const MAX_GRACE_MS = 2_000;
+const POLL_INTERVAL_MS = 100;
 
 const clock = new SleeplessClock({ now: () => performance.now(), wallNow: () => Date.now() });
 
@@ -32,7 +32,7 @@ export function now(): number {
  * that the command has finished. If the client dies first, the operating system closes the pipe and
  * the watchdog kills the group.
  */
-const GUARD = 'read -r group && { read -r all_done || kill -s KILL -- "-$group"; }';
+const WATCHDOG = 'read -r group && { read -r all_done || kill -s KILL -- "-$group"; }';
 /**
  * The shell script that starts the command. It waits for an `exec` line on file descriptor 3, which
  * the client sends only after it has written the group id to the watchdog.
@@ -40,7 +40,7 @@ const GUARD = 'read -r group && { read -r all_done || kill -s KILL -- "-$group";
 const START = 'eval "$(cat <&3)"';
 
 /** Builds the `exec` line. Shells may drop variables with names like `a.b`, so `env` sets those. */
-function execIn(environment: NodeJS.ProcessEnv): string {
+function buildExecLine(environment: NodeJS.ProcessEnv): string {
   const strange = Object.entries(environment).filter(([name]) => !/^[A-Za-z_]\w*$/.test(name));
   const settings = strange.map((pair) => ` '${pair.join('=').replaceAll("'", "'\\''")}'`);
   return `exec ${strange.length > 0 ? `env --${settings.join('')} ` : ''}"$@" 3<&-`;
@@ -55,7 +55,7 @@ export interface Command {
 
 export class Running {
   readonly #child: ChildProcess;
-  readonly #guard: ChildProcess;
+  readonly #watchdog: ChildProcess;
   readonly graceMs: number;
   /** The command's exit code. As in a shell: 128 + n for signal n, 126 or 127 if it cannot run. */
   readonly ended: Promise<number>;
@@ -65,13 +65,16 @@ export class Running {
   #untilMs = Number.POSITIVE_INFINITY;
   /** When to send SIGKILL. Set when SIGTERM is sent. */
   #killAtMs = Number.POSITIVE_INFINITY;
-  readonly #look = setInterval(() => this.#lookAtClock(), LOOK_EVERY_MS);
+  readonly #pollTimer = setInterval(() => this.#checkDeadline(), POLL_INTERVAL_MS);
 
   constructor({ name, forMs, command }: Command, token: number) {
     const env = { ...process.env, LOCK_NAME: name, LOCK_TOKEN: `${token}` };
-    this.graceMs = Math.min(MOST_GRACE_MS, forMs / 5);
+    this.graceMs = Math.min(MAX_GRACE_MS, forMs / 5);
     const detached = true;
-    this.#guard = spawn('sh', ['-c', GUARD], { stdio: ['pipe', 'ignore', 'ignore'], detached });
+    this.#watchdog = spawn('sh', ['-c', WATCHDOG], {
+      stdio: ['pipe', 'ignore', 'ignore'],
+      detached,
+    });
     this.#child = spawn('sh', ['-c', START, 'hold', ...command], {
       stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
       env,
@@ -79,16 +82,16 @@ export class Running {
     });
     const begin = this.#child.stdio[3] as Writable;
     // its reader has exited
-    for (const pipe of [this.#guard.stdin, begin]) pipe?.on('error', () => {});
-    this.#guard.once('error', () => {}); // then the command fails too, and reports it
-    this.#guard.stdin?.write(`${this.#child.pid}\n`, () => begin.end(execIn(env)));
+    for (const pipe of [this.#watchdog.stdin, begin]) pipe?.on('error', () => {});
+    this.#watchdog.once('error', () => {}); // then the command fails too, and reports it
+    this.#watchdog.stdin?.write(`${this.#child.pid}\n`, () => begin.end(buildExecLine(env)));
     this.ended = this.#whenEnded(name);
   }
 
   /** Sets or moves the deadline by which the command is killed. */
   endBy(atMs: number): void {
     this.#untilMs = atMs;
-    this.#lookAtClock();
+    this.#checkDeadline();
   }
 
   /** Sends SIGTERM now, and SIGKILL after the grace period or at the deadline. */
@@ -97,10 +100,10 @@ export class Running {
     this.whyEnded = why;
     this.#kill('SIGTERM');
     this.#killAtMs = Math.min(now() + this.graceMs, this.#untilMs);
-    this.#lookAtClock();
+    this.#checkDeadline();
   }
 
-  #lookAtClock(): void {
+  #checkDeadline(): void {
     const nowMs = now();
     if (nowMs >= this.#untilMs - this.graceMs) this.end('it was not renewed in time');
     if (nowMs >= this.#killAtMs) this.#kill('SIGKILL');
@@ -113,8 +116,8 @@ export class Running {
     process.on('SIGTSTP', stay);
     return new Promise((ended) => {
       const end = (code: number) => {
-        clearInterval(this.#look);
-        this.#guard.stdin?.end('\n');
+        clearInterval(this.#pollTimer);
+        this.#watchdog.stdin?.end('\n');
         for (const remove of removers) remove();
         process.off('SIGTSTP', stay);
         ended(code);

@@ -9,7 +9,7 @@ import type {} from '../../client/messages.ts'; // declares the messages that it
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientMessage } from '../../messages.ts';
 
-const LONG_MS = 3_000;
+const LONG_WAIT_MS = 3_000;
 
 export class WaitingLine {
   readonly #screen: NodeJS.WritableStream & { readonly isTTY?: boolean };
@@ -17,7 +17,7 @@ export class WaitingLine {
   #isShown = false;
   /** When the current wait began, or null if the client is not waiting. */
   #sinceMs: number | null = null;
-  #hasSaidSo = false;
+  #hasPrintedNotice = false;
 
   constructor(
     screen: NodeJS.WritableStream & { readonly isTTY?: boolean },
@@ -29,7 +29,7 @@ export class WaitingLine {
 
   /** Shows the request that the client has just sent. */
   show(to: Uid, { type }: ClientMessage): void {
-    if (this.#screen.isTTY !== true) return this.#sayAfterLong(to);
+    if (this.#screen.isTTY !== true) return this.#noteLongWait(to);
     this.clear();
     this.#isShown = true;
     this.#screen.write(type === 'reach' ? 'asks how far the chain is …' : `waits for ${to} …`);
@@ -44,10 +44,10 @@ export class WaitingLine {
     clearLine(this.#screen, 0);
   }
 
-  #sayAfterLong(to: Uid): void {
+  #noteLongWait(to: Uid): void {
     this.#sinceMs ??= this.#now();
-    if (this.#hasSaidSo || this.#now() - this.#sinceMs < LONG_MS) return;
-    this.#hasSaidSo = true;
+    if (this.#hasPrintedNotice || this.#now() - this.#sinceMs < LONG_WAIT_MS) return;
+    this.#hasPrintedNotice = true;
     this.#screen.write(`still waits for an answer, now from ${to} …\n`);
   }
 }
