@@ -24,7 +24,7 @@ export type Command =
   | { readonly kind: 'wait'; readonly ms: number }
   | { readonly kind: 'help' | 'quit' };
 
-const MOST_WAIT_MS = 3_600_000;
+const MAX_WAIT_MS = 3_600_000;
 
 interface Row {
   /** The command's name and its aliases. */
@@ -213,8 +213,8 @@ function serversIn(group: string): readonly Uid[] {
 
 function readWait(rest: string): Command | string {
   const ms = Number(rest);
-  if (/^\d+$/.test(rest) && ms <= MOST_WAIT_MS) return { kind: 'wait', ms };
-  return `"wait" is followed by milliseconds, ${MOST_WAIT_MS} at most`;
+  if (/^\d+$/.test(rest) && ms <= MAX_WAIT_MS) return { kind: 'wait', ms };
+  return `"wait" is followed by milliseconds, ${MAX_WAIT_MS} at most`;
 }
 
 function readLoss(rest: string): Command | string {

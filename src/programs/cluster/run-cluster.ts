@@ -16,7 +16,7 @@ import { Director } from './director.ts';
 import { LocalCluster } from './local-cluster.ts';
 import { ClusterPrompt } from './prompt.ts';
 
-const MOST_SERVERS = 9;
+const MAX_SERVERS = 9;
 const EXIT_CODE_OF_INTERRUPTION = 130;
 const FIRST_LETTER = 65;
 
@@ -62,7 +62,7 @@ export async function runClusterProgram(
   };
   parseArguments(command, args, { correct });
   const options = command.opts();
-  const servers = wholeNumber('--servers', options['servers'] ?? '3', 1, MOST_SERVERS);
+  const servers = wholeNumber('--servers', options['servers'] ?? '3', 1, MAX_SERVERS);
   const place = pageOptionsOf(command);
   const wanted = options['servers'] === undefined ? configured : null;
   const letters = Array.from({ length: servers }, (_, index) => {
