@@ -45,7 +45,7 @@ export class PortBlocks {
   }
 }
 
-const ofThisProcess = new PortBlocks();
+const processBlocks = new PortBlocks();
 
 /** Returns `count` different unused UDP ports. */
 export async function freePorts(count: number): Promise<number[]> {
@@ -56,7 +56,7 @@ export async function freePorts(count: number): Promise<number[]> {
 
 /** Returns an unused UDP port that no other process gets from this module. */
 export function freePort(): Promise<number> {
-  return ofThisProcess.freePort();
+  return processBlocks.freePort();
 }
 
 /** Listens on a TCP port until the process exits, without keeping it alive. False if that fails. */

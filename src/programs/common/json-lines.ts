@@ -11,7 +11,7 @@ const CHUNK_BYTES = 1 << 16;
 const MAX_LINE_BYTES = 1 << 20;
 const [NEWLINE, RETURN] = [10, 13];
 /** The prefix of every line of a trace. */
-const BEGINNING = '{"at":';
+const TRACE_LINE_PREFIX = '{"at":';
 
 /** A parsed line and its line number, counted from 1. */
 export interface JsonLine {
@@ -45,13 +45,13 @@ export class JsonFile {
   /** The decoder for a file that an editor saved in another encoding. */
   #decoding: TextDecoding | null = null;
   /** Whether lines end with a lone CR, as on classic Mac OS. Each CR is then read as LF. */
-  #isClassic = false;
+  #hasCrLineEnds = false;
   /** The read buffer. Its first `#taken` bytes have been consumed. */
   #bytes: Buffer = Buffer.alloc(0);
   #taken = 0;
   #number = 0;
   /** The numbers of invalid lines that are not yet known to be torn writes. */
-  #unexplained: number[] = [];
+  #suspectLines: number[] = [];
 
   constructor(kind: Kind, path: string) {
     this.#kind = kind;
@@ -71,12 +71,12 @@ export class JsonFile {
         throw new Failure(`${this.path}:${this.#number + 1} ${why}: ${expected}`);
       }
       if (end < 0) {
-        if (!this.#readOn()) return null;
+        if (!this.#readChunk()) return null;
         continue;
       }
       const text = this.#textUpTo(end);
       this.#taken = end + 1;
-      const line = this.#lineOf(text);
+      const line = this.#parseLine(text);
       if (line !== null) return line;
     }
   }
@@ -85,9 +85,9 @@ export class JsonFile {
   end(): JsonLine | null {
     const rest = this.#textUpTo(this.#bytes.length);
     this.#taken = this.#bytes.length;
-    const line = rest === '' || parse(rest) !== undefined ? this.#lineOf(rest) : null;
-    if (rest !== '' && line === null) this.#unexplained.push(this.#number + 1);
-    this.#explain();
+    const line = rest === '' || parse(rest) !== undefined ? this.#parseLine(rest) : null;
+    if (rest !== '' && line === null) this.#suspectLines.push(this.#number + 1);
+    this.#noteTornLines();
     return line;
   }
 
@@ -104,12 +104,12 @@ export class JsonFile {
 
   /** Whether the file has been truncated to less than was already read. */
   isCutShort(): boolean {
-    return this.#with((file) => fstatSync(file).size < this.#bytesRead);
+    return this.#withFile((file) => fstatSync(file).size < this.#bytesRead);
   }
 
   /** Whether these stats belong to the open file, and not to a replacement with the same name. */
   is({ ino, dev }: Stats): boolean {
-    const own = this.#with(fstatSync);
+    const own = this.#withFile(fstatSync);
     return own.ino === ino && own.dev === dev;
   }
 
@@ -119,8 +119,8 @@ export class JsonFile {
     this.#file = null;
   }
 
-  #readOn(): boolean {
-    const chunk = this.#with((file) => {
+  #readChunk(): boolean {
+    const chunk = this.#withFile((file) => {
       const bytes = Buffer.allocUnsafe(CHUNK_BYTES);
       return bytes.subarray(0, readSync(file, bytes, 0, CHUNK_BYTES, this.#bytesRead));
     });
@@ -128,9 +128,9 @@ export class JsonFile {
     const isFirst = this.#bytesRead === 0;
     if (isFirst && isMarked(chunk)) this.#decoding = new TextDecoding();
     this.#bytesRead += chunk.length;
-    const fresh = Buffer.from(this.#with(() => this.#decoding?.decode(chunk) ?? chunk));
-    if (isFirst) this.#isClassic = fresh.includes(RETURN) && !fresh.includes(NEWLINE);
-    if (this.#isClassic) {
+    const fresh = Buffer.from(this.#withFile(() => this.#decoding?.decode(chunk) ?? chunk));
+    if (isFirst) this.#hasCrLineEnds = fresh.includes(RETURN) && !fresh.includes(NEWLINE);
+    if (this.#hasCrLineEnds) {
       for (const [at, byte] of fresh.entries()) if (byte === RETURN) fresh[at] = NEWLINE;
     }
     this.#bytes = Buffer.concat([this.#bytes.subarray(this.#taken), fresh]);
@@ -138,7 +138,7 @@ export class JsonFile {
     return true;
   }
 
-  #with<T>(act: (file: number) => T): T {
+  #withFile<T>(act: (file: number) => T): T {
     try {
       this.#file ??= openSync(this.path, 'r');
       return act(this.#file);
@@ -154,24 +154,24 @@ export class JsonFile {
   }
 
   /** Parses a line. Returns null if it is blank or may be torn. */
-  #lineOf(text: string): JsonLine | null {
+  #parseLine(text: string): JsonLine | null {
     this.#number += 1;
     const { begins } = this.#kind;
     if (text.trim() === '') return null;
     const value = parse(text);
     if (value === undefined) {
-      if (begins === null || !isHalf(text)) throw this.#notJson(this.#number);
-      this.#unexplained.push(this.#number);
+      if (begins === null || !mayBeTorn(text)) throw this.#notJson(this.#number);
+      this.#suspectLines.push(this.#number);
       return null;
     }
-    const [first] = this.#unexplained;
+    const [first] = this.#suspectLines;
     if (first !== undefined && begins?.(value) !== true) throw this.#notJson(first);
-    this.#explain();
+    this.#noteTornLines();
     return { value, number: this.#number };
   }
 
-  #explain(): void {
-    for (const number of this.#unexplained.splice(0)) {
+  #noteTornLines(): void {
+    for (const number of this.#suspectLines.splice(0)) {
       const killed = `its ${this.#kind.writer} was killed while it wrote`;
       this.remarks.push(`${this.path}:${number} is not a whole line: ${killed}`);
     }
@@ -183,8 +183,8 @@ export class JsonFile {
 }
 
 /** Whether the text could be a prefix of a line that `TraceFile` wrote. */
-function isHalf(text: string): boolean {
-  return text.startsWith(BEGINNING) || BEGINNING.startsWith(text);
+function mayBeTorn(text: string): boolean {
+  return text.startsWith(TRACE_LINE_PREFIX) || TRACE_LINE_PREFIX.startsWith(text);
 }
 
 /** Parses JSON. Returns undefined if the text is invalid. */

@@ -2,8 +2,8 @@
 import { UsageError } from '../../shell/failure.ts';
 
 /** The minimum similarity, from 0 to 1, at which a name is suggested. */
-const SIMILAR = 0.4;
-const MOST_OFFERED = 3;
+const MIN_SIMILARITY = 0.4;
+const MAX_SUGGESTIONS = 3;
 
 /**
  * Returns the row with this name. Throws a `UsageError` if there is none. The error refers to
@@ -18,9 +18,9 @@ export function named<Row extends { readonly name: string }>(
   if (found !== undefined) return found;
   const offers = rows
     .map((row) => ({ name: row.name, likeness: likeness(row.name, name) }))
-    .filter((offer) => offer.likeness >= SIMILAR)
+    .filter((offer) => offer.likeness >= MIN_SIMILARITY)
     .sort((a, b) => b.likeness - a.likeness)
-    .slice(0, MOST_OFFERED);
+    .slice(0, MAX_SUGGESTIONS);
   const names = offers.map((offer) => offer.name).join(' or ');
   const offered = names === '' ? '' : ` (did you mean ${names}?)`;
   throw new UsageError(`${option} knows no ${JSON.stringify(name)}${offered}; see --help`);

@@ -9,7 +9,7 @@ import { describe, Failure, UsageError } from '../../shell/failure.ts';
 import { wholeNumber } from '../../shell/program.ts';
 import { LOOPBACK } from './free-port.ts';
 
-const MOST_PORTS = 65_535;
+const MAX_PORT = 65_535;
 /** The reserved descriptors are for the program's trace files and child processes. */
 const CONNECTION_LIMIT = { maxConnections: 1_000, reservedDescriptors: 96 };
 
@@ -30,7 +30,7 @@ export function withPage(command: Command): Command {
 /** Returns the values of `--port` and `--host`. Throws a `UsageError` if one is invalid. */
 export function pageOptionsOf(command: Command): PageOptions {
   const { port, host } = command.opts<{ port: string; host: string }>();
-  const number = wholeNumber('--port', port, 0, MOST_PORTS);
+  const number = wholeNumber('--port', port, 0, MAX_PORT);
   if (/^[\w.:%-]+$/.test(host)) return { port: number, host };
   throw new UsageError(`--host must be like 0.0.0.0, not ${JSON.stringify(host)}`);
 }

@@ -19,18 +19,18 @@ export interface ServerEars {
 export class ServerProcess {
   readonly #args: readonly string[];
   readonly #env: NodeJS.ProcessEnv;
-  readonly #ears: ServerEars;
+  readonly #listener: ServerEars;
   #child: ChildProcess | null = null;
   /** Whether the exit was requested, and so is not reported to the listener. */
-  #isToEnd = false;
+  #isExitRequested = false;
 
   /** `args` are passed to `server.ts`. `env` is added to the environment. */
-  constructor(args: readonly string[], ears: ServerEars, env: NodeJS.ProcessEnv = {}) {
+  constructor(args: readonly string[], listener: ServerEars, env: NodeJS.ProcessEnv = {}) {
     // Drop the shared key: the parent sends these servers unauthenticated datagrams.
     const { PAXOS_KEY: _none, ...ours } = process.env;
     this.#args = args;
     this.#env = { ...ours, ...env };
-    this.#ears = ears;
+    this.#listener = listener;
   }
 
   get isRunning(): boolean {
@@ -46,18 +46,18 @@ export class ServerProcess {
       stdio: ['pipe', 'pipe', 'pipe'],
     });
     this.#child = child;
-    this.#isToEnd = false;
-    const hasSpoken = once(child.stdout, 'data');
+    this.#isExitRequested = false;
+    const firstOutput = once(child.stdout, 'data');
     for (const from of ['stdout', 'stderr'] as const) {
       const lines = openLines({ input: child[from] }, MAX_OUTPUT_BYTES);
-      lines.on('line', (line) => this.#ears.said(line, from === 'stderr'));
+      lines.on('line', (line) => this.#listener.said(line, from === 'stderr'));
     }
     const hasClosed = once(child, 'close').then(() => {
-      if (child === this.#child && !this.#isToEnd) {
-        this.#ears.ended(child.exitCode ?? child.signalCode);
+      if (child === this.#child && !this.#isExitRequested) {
+        this.#listener.ended(child.exitCode ?? child.signalCode);
       }
     });
-    await Promise.race([hasSpoken, hasClosed]);
+    await Promise.race([firstOutput, hasClosed]);
   }
 
   /** Sends SIGKILL, which also ends a paused process, and waits for the exit. */
@@ -68,7 +68,7 @@ export class ServerProcess {
 
   /** Sends SIGKILL without waiting. */
   killNow(): void {
-    this.#isToEnd = true;
+    this.#isExitRequested = true;
     this.#child?.kill('SIGKILL');
   }
 
@@ -80,7 +80,7 @@ export class ServerProcess {
     const child = this.#child;
     if (child === null) return 0;
     if (!hasEnded(child)) {
-      this.#isToEnd = true;
+      this.#isExitRequested = true;
       child.kill('SIGINT');
       const patience = new AbortController();
       const timeout = setTimeout(() => patience.abort(), patienceMs);

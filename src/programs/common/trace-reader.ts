@@ -4,7 +4,7 @@ import type { TraceEvent } from '../../trace/events.ts';
 import { Trace } from './trace.ts';
 
 /** The polling interval, needed because a file watcher may miss changes. */
-const LOOK_AGAIN_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
 /** A reader of a growing trace. `read` returns all events written so far. */
 export class TraceReader {
@@ -53,7 +53,7 @@ export class Bell {
       if (performance.now() > untilMs) {
         throw new Error(`waited in vain for ${what}${hint()}`);
       }
-      await this.#rung();
+      await this.#waitForRing();
     }
   }
 
@@ -61,9 +61,9 @@ export class Bell {
     for (const watcher of this.#watchers) watcher.close();
   }
 
-  async #rung(): Promise<void> {
+  async #waitForRing(): Promise<void> {
     await new Promise<void>((wake) => {
-      const timeout = setTimeout(wake, LOOK_AGAIN_MS);
+      const timeout = setTimeout(wake, POLL_INTERVAL_MS);
       this.#waiting.push(() => {
         clearTimeout(timeout);
         wake();

@@ -52,7 +52,7 @@ export class Trace implements Iterator<TraceEvent> {
   #ahead: TraceEvent[] = [];
   #taken = 0;
   /** The files still to read: the rotated file, if any, then the current one. */
-  #pieces: string[] | null = null;
+  #pendingFiles: string[] | null = null;
   #file: JsonFile | null = null;
   #isOver = false;
   readonly #remarks: string[] = [];
@@ -61,7 +61,7 @@ export class Trace implements Iterator<TraceEvent> {
   constructor(path: string, now: (() => number) | null = null) {
     this.path = path;
     this.#now = now;
-    this.#reader = new EventReader(() => serversIn(path));
+    this.#reader = new EventReader(() => readServers(path));
   }
 
   /** Notes about the torn lines that were skipped. */
@@ -77,7 +77,7 @@ export class Trace implements Iterator<TraceEvent> {
   /** Returns the next event. Throws a `Failure` that names the line if a line is invalid. */
   next(): IteratorResult<TraceEvent, undefined> {
     while (this.#taken >= this.#ahead.length) {
-      if (!this.#readOn()) return { done: true, value: undefined };
+      if (!this.#readMore()) return { done: true, value: undefined };
     }
     const value = this.#ahead[this.#taken] as TraceEvent;
     this.#taken += 1;
@@ -86,7 +86,7 @@ export class Trace implements Iterator<TraceEvent> {
 
   /** Returns up to `most` of the next events without consuming them. */
   lookAhead(most: number): readonly TraceEvent[] {
-    while (this.#ahead.length - this.#taken < most && this.#readOn());
+    while (this.#ahead.length - this.#taken < most && this.#readMore());
     return this.#ahead.slice(this.#taken, this.#taken + most);
   }
 
@@ -96,7 +96,7 @@ export class Trace implements Iterator<TraceEvent> {
   }
 
   /** Reads a line or moves on to the next file. Returns false if there is no more input yet. */
-  #readOn(): boolean {
+  #readMore(): boolean {
     if (this.#taken > 0) {
       this.#ahead = this.#ahead.slice(this.#taken);
       this.#taken = 0;
@@ -105,7 +105,7 @@ export class Trace implements Iterator<TraceEvent> {
     try {
       if (this.#file === null && !this.#openNext()) return false;
       const line = this.#file?.next() ?? null;
-      if (line === null) return this.#goOnElsewhere();
+      if (line === null) return this.#handleEndOfFile();
       this.#take(line);
       return true;
     } catch (error) {
@@ -123,11 +123,11 @@ export class Trace implements Iterator<TraceEvent> {
   }
 
   #openNext(): boolean {
-    if (this.#pieces === null) {
-      if (this.#now !== null && statOf(this.path) === null) return false;
-      this.#pieces = piecesOf(this.path);
+    if (this.#pendingFiles === null) {
+      if (this.#now !== null && statTrace(this.path) === null) return false;
+      this.#pendingFiles = listTraceFiles(this.path);
     }
-    const path = this.#pieces.shift();
+    const path = this.#pendingFiles.shift();
     if (path === undefined) {
       this.#isOver = true;
       this.close();
@@ -143,17 +143,17 @@ export class Trace implements Iterator<TraceEvent> {
    * Handles the end of a file: continues with the next file after a rotation, and detects a
    * truncated or replaced trace. Returns false if there is no more input yet.
    */
-  #goOnElsewhere(): boolean {
+  #handleEndOfFile(): boolean {
     const file = this.#file;
     if (file === null) return false;
-    const isLast = this.#pieces?.length === 0;
+    const isLast = this.#pendingFiles?.length === 0;
     if (isLast && this.#now !== null) {
-      if (file.isCutShort()) return this.#readAgain('was cut short');
-      const now = statOf(this.path);
+      if (file.isCutShort()) return this.#requestReread('was cut short');
+      const now = statTrace(this.path);
       if (now === null || file.is(now)) return false;
-      const moved = statOf(this.path + OLDER_PIECE);
-      if (moved === null || !file.is(moved)) return this.#readAgain('is another file now');
-      this.#pieces = [this.path];
+      const moved = statTrace(this.path + OLDER_PIECE);
+      if (moved === null || !file.is(moved)) return this.#requestReread('is another file now');
+      this.#pendingFiles = [this.path];
     }
     // Lines may have been written between the last read and the rotation.
     const line = file.next() ?? file.end();
@@ -161,14 +161,14 @@ export class Trace implements Iterator<TraceEvent> {
     return line !== null || this.#openNext();
   }
 
-  #readAgain(what: string): boolean {
+  #requestReread(what: string): boolean {
     this.whyAgain = `${this.path} ${what}: it is read from its beginning`;
     return false;
   }
 }
 
 /** Stats a trace, or returns null if it is missing. Any other problem throws a `Failure`. */
-function statOf(path: string): Stats | null {
+function statTrace(path: string): Stats | null {
   try {
     const stats = statSync(path);
     if (stats.isFile()) return stats;
@@ -182,7 +182,7 @@ function statOf(path: string): Stats | null {
 /**
  * Lists the files of a trace. The rotated file is included only if the current one continues it.
  */
-function piecesOf(path: string): string[] {
+function listTraceFiles(path: string): string[] {
   const older = path + OLDER_PIECE;
   if (!existsSync(older)) return [path];
   for (const { value } of new JsonFile(TRACE, path).all()) {
@@ -194,7 +194,7 @@ function piecesOf(path: string): string[] {
 }
 
 /** Collects the senders and recipients in a trace, for traces that do not list the members. */
-function serversIn(path: string): readonly Uid[] {
+function readServers(path: string): readonly Uid[] {
   const uids = new Set<Uid>();
   for (const { value } of new JsonFile(TRACE, path).all()) {
     if (!isRecord(value)) continue;

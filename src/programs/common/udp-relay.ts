@@ -33,7 +33,7 @@ export class UdpRelay {
   readonly #random: Random;
   readonly #sockets = new Map<string, Socket>();
   /** The sockets dedicated to clients, by server pair and client port. */
-  readonly #doors = new Map<string, Promise<Socket>>();
+  readonly #clientSockets = new Map<string, Promise<Socket>>();
   /** The number of active cuts in each direction. */
   readonly #cuts = new Map<string, number>();
   readonly #delayed = new Set<NodeJS.Timeout>();
@@ -74,7 +74,8 @@ export class UdpRelay {
     this.#isClosed = true;
     for (const timeout of this.#delayed) clearTimeout(timeout);
     for (const socket of this.#sockets.values()) socket.close();
-    for (const door of this.#doors.values()) void door.then((socket) => socket.close());
+    for (const clientSocket of this.#clientSockets.values())
+      void clientSocket.then((socket) => socket.close());
   }
 
   async #openSocket(uid: Uid, peer: Uid): Promise<void> {
@@ -84,27 +85,27 @@ export class UdpRelay {
       if (port === this.#ports.get(uid)) {
         return this.#pass(uid, peer, () => this.#deliver(uid, peer, bytes));
       }
-      void this.#doorOf(uid, peer, port).then((door) => {
+      void this.#clientSocketFor(uid, peer, port).then((clientSocket) => {
         if (this.#isClosed) return;
-        this.#pass(uid, peer, () => this.#send(door, bytes, this.#ports.get(peer)));
+        this.#pass(uid, peer, () => this.#send(clientSocket, bytes, this.#ports.get(peer)));
       });
     });
     this.#sockets.set(nameOf(uid, peer), socket);
   }
 
   /** Returns the socket that relays between `peer` and a client in the process of `uid`. */
-  #doorOf(uid: Uid, peer: Uid, port: number): Promise<Socket> {
+  #clientSocketFor(uid: Uid, peer: Uid, port: number): Promise<Socket> {
     const name = `${nameOf(uid, peer)} ${port}`;
-    const known = this.#doors.get(name);
+    const known = this.#clientSockets.get(name);
     if (known !== undefined) return known;
-    const opened = openSocket({ host: LOOPBACK, port: 0 }).then((door) => {
-      door.on('error', () => {});
-      door.on('message', (bytes) => {
+    const opened = openSocket({ host: LOOPBACK, port: 0 }).then((clientSocket) => {
+      clientSocket.on('error', () => {});
+      clientSocket.on('message', (bytes) => {
         this.#pass(peer, uid, () => this.#send(this.#socket(uid, peer), bytes, port));
       });
-      return door;
+      return clientSocket;
     });
-    this.#doors.set(name, opened);
+    this.#clientSockets.set(name, opened);
     return opened;
   }
 

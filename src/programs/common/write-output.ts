@@ -31,13 +31,13 @@ export function checkOutput(output: Output, path: string): boolean {
   const isThere = orFail(output, path, () => {
     return statSync(path, { throwIfNoEntry: false })?.isFile() === true;
   });
-  if (!isThere || orFail(output, path, () => isOf(output, path))) return isThere;
+  if (!isThere || orFail(output, path, () => isReplaceable(output, path))) return isThere;
   const { name } = output;
   throw new Failure(`${path} exists, and is not ${name} of an earlier run: choose another name`);
 }
 
 /** Whether the file has the signature, or is empty and so safe to overwrite. */
-function isOf({ sign }: Output, path: string): boolean {
+function isReplaceable({ sign }: Output, path: string): boolean {
   const file = openSync(path, 'r');
   try {
     const first = Buffer.alloc(FIRST_BYTES);
