@@ -23,10 +23,10 @@ const FLAGS = ['--store', '--quiet', '--keep-links', '20'] as const;
 const FEW_CHANGES = 100;
 const MANY_CHANGES = 3_000;
 /** The number of concurrent clients. */
-const CROWD = 32;
+const CLIENTS = 32;
 const KEYS = 1_000;
-const PATIENCE_MS = 60_000;
-const LOOK_AGAIN_MS = 50;
+const TIMEOUT_MS = 60_000;
+const POLL_INTERVAL_MS = 50;
 
 export class StoreDemo {
   readonly #stage: Stage;
@@ -54,13 +54,13 @@ export class StoreDemo {
     await this.#http('B', 'PUT', 'color', 'green');
     await this.#http('C', 'GET', 'color');
 
-    await this.#lose('C', FEW_CHANGES);
-    await this.#lose('C', MANY_CHANGES);
+    await this.#killAndRestart('C', FEW_CHANGES);
+    await this.#killAndRestart('C', MANY_CHANGES);
     await this.#compare();
   }
 
   /** Kills a server, makes `changes` writes without it, and restarts it. */
-  async #lose(lost: Uid, changes: number): Promise<void> {
+  async #killAndRestart(lost: Uid, changes: number): Promise<void> {
     const many = changes > FEW_CHANGES ? 'thousands of' : 'some';
     await heading(`${lost} is killed with SIGKILL; ${many} changes without it`);
     await this.#stage.kill(lost);
@@ -104,7 +104,7 @@ export class StoreDemo {
       });
     });
     const [start] = fresh();
-    for (const line of wayOf(uid, fresh())) say(line);
+    for (const line of describeCatchUp(uid, fresh())) say(line);
     say(`${uid} was level ${Math.ceil(level.at - (start?.at ?? 0))} ms after its start`);
   }
 
@@ -118,7 +118,7 @@ export class StoreDemo {
       while (this.#changes < until) {
         this.#changes += 1;
         const value = `set key-${this.#changes % KEYS} ${this.#changes}`;
-        const options = { server, timeoutMs: PATIENCE_MS, mayMove: true };
+        const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
         const ended = await asker.ask({ type: 'request', value }, options);
         if (ended.outcome !== 'answered') throw new Failure(`no answer: ${ended.lastWord}`);
         const { reply } = ended;
@@ -126,13 +126,13 @@ export class StoreDemo {
       }
     };
     try {
-      await Promise.all(Array.from({ length: CROWD }, change));
+      await Promise.all(Array.from({ length: CLIENTS }, change));
     } finally {
       network.close();
     }
     const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
     const speed = Math.round((1_000 * count) / (performance.now() - startMs));
-    say(`${CROWD} clients have changed ${count} keys in ${seconds} s, ${speed} a second`);
+    say(`${CLIENTS} clients have changed ${count} keys in ${seconds} s, ${speed} a second`);
     say(`the log is at instance ${reached}`);
     return reached;
   }
@@ -141,9 +141,9 @@ export class StoreDemo {
   async #compare(): Promise<void> {
     await heading('What the three have on their disks, side by side');
     let { sentence, isLevel } = compareLogFiles([this.#stage.stateDirectory]);
-    const untilMs = performance.now() + PATIENCE_MS;
+    const untilMs = performance.now() + TIMEOUT_MS;
     while (!isLevel && performance.now() < untilMs) {
-      await pause(LOOK_AGAIN_MS);
+      await pause(POLL_INTERVAL_MS);
       ({ sentence, isLevel } = compareLogFiles([this.#stage.stateDirectory]));
     }
     await this.#stage.clear();
@@ -157,7 +157,7 @@ function isInstalled(event: TraceEvent): boolean {
 }
 
 /** Describes from its trace how a server caught up: by snapshot, by links, or both. */
-function wayOf(uid: Uid, events: readonly TraceEvent[]): string[] {
+function describeCatchUp(uid: Uid, events: readonly TraceEvent[]): string[] {
   const came: string[] = [];
   let links = 0;
   let parts = 0;
