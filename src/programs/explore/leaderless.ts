@@ -22,10 +22,10 @@ export interface LeaderlessOptions {
 const FLAGS = ['leaderless', 'crashes', 'break'];
 
 /** The liveness invariant. The explorer cannot show that a command is never answered. */
-const HEALING = 10;
+const LIVENESS_INVARIANT = 10;
 /** The rules that can be broken here. */
 export const LEADERLESS_BREAKS = LEADERLESS_RULES.filter(({ invariants }) =>
-  invariants.some((one) => one !== HEALING),
+  invariants.some((one) => one !== LIVENESS_INVARIANT),
 );
 
 export function leaderlessOptions(command: Command): LeaderlessOptions {
