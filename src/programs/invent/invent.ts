@@ -11,7 +11,7 @@ import type { News } from './news.ts';
 import { TEMPLATE } from './template.ts';
 
 const FILE = 'my-paxos.ts';
-const LOOK_EVERY_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
 const HELP = `
 It writes four short functions into ${FILE}, unless that file exists. At first they are a plain
@@ -59,7 +59,7 @@ async function checkAtEverySave(path: string): Promise<void> {
     running = new AbortController();
     void check(path, running.signal);
   };
-  watchFile(path, { interval: LOOK_EVERY_MS }, ({ mtimeMs }, before) => {
+  watchFile(path, { interval: POLL_INTERVAL_MS }, ({ mtimeMs }, before) => {
     if (mtimeMs === before.mtimeMs) return;
     if (mtimeMs !== 0) return begin();
     running.abort();

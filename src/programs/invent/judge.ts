@@ -5,10 +5,10 @@ import { DECISIONS } from '../../learn/invent/own-protocol.ts';
 import { scriptOf } from '../common/own-program.ts';
 import { lineOf, type News, PROGRESS } from './news.ts';
 
-const LOOK_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 /** These limits are in CPU time, so that a busy machine does not cause a false timeout. */
-const LONGEST_CALL_MS = 3_000;
-const LONGEST_LOAD_MS = 15_000;
+const MAX_CALL_MS = 3_000;
+const MAX_LOAD_MS = 15_000;
 const MICROSECONDS_IN_MS = 1_000;
 
 /**
@@ -30,7 +30,7 @@ export async function judge(
   path: string,
   tell: (news: News) => void,
   signal: AbortSignal,
-  longestMs = LONGEST_CALL_MS,
+  longestMs = MAX_CALL_MS,
 ): Promise<void> {
   const memory = new SharedArrayBuffer(PROGRESS.length * Int32Array.BYTES_PER_ELEMENT);
   const worker = new Worker(BOOT, {
@@ -46,7 +46,7 @@ export async function judge(
   const end = () => void worker.terminate();
   signal.addEventListener('abort', end);
   let isOver = false;
-  const stopLooking = endIfStuck(path, new Int32Array(memory), longestMs, (news) => {
+  const stopWatchdog = startWatchdog(path, new Int32Array(memory), longestMs, (news) => {
     isOver = true;
     tell(news);
     end();
@@ -65,34 +65,34 @@ export async function judge(
     worker.once('exit', () => resolve());
   });
   fail('it ends the program that checks it');
-  stopLooking();
+  stopWatchdog();
   signal.removeEventListener('abort', end);
 }
 
 /** Starts the watchdog, which reports a call that takes too long. Returns its stop function. */
-function endIfStuck(
+function startWatchdog(
   path: string,
   progress: Int32Array,
   longestMs: number,
   tell: (news: News) => void,
 ): () => void {
-  const workedMs = () => process.cpuUsage().user / MICROSECONDS_IN_MS;
+  const cpuMs = () => process.cpuUsage().user / MICROSECONDS_IN_MS;
   let calls = -1;
-  let sinceMs = workedMs();
+  let sinceMs = cpuMs();
   const timer = setInterval(() => {
     const doing = progress[PROGRESS.doing] ?? PROGRESS.nothing;
     const now = progress[PROGRESS.calls] ?? 0;
     if (now !== calls || doing === PROGRESS.nothing) {
       calls = now;
-      sinceMs = workedMs();
+      sinceMs = cpuMs();
       return;
     }
     const isLoading = doing === PROGRESS.loading;
-    if (workedMs() - sinceMs < (isLoading ? LONGEST_LOAD_MS : longestMs)) return;
+    if (cpuMs() - sinceMs < (isLoading ? MAX_LOAD_MS : longestMs)) return;
     clearInterval(timer);
     const decision = DECISIONS[doing];
     const line = decision === undefined ? null : lineOf(decision, path);
     tell({ kind: 'error', line, why: `${decision ?? 'the file'} never comes to an end` });
-  }, LOOK_EVERY_MS);
+  }, POLL_INTERVAL_MS);
   return () => clearInterval(timer);
 }
