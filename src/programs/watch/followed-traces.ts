@@ -18,7 +18,7 @@ import { LateServer, Servers, TraceStream } from '../common/read-traces.ts';
 import { BadTrace } from '../common/trace.ts';
 
 /** How long a trace may stay empty before a note is printed. */
-const PATIENCE_MS = 1_000;
+const EMPTY_NOTICE_AFTER_MS = 1_000;
 
 export interface Follower {
   /** Called when reading (re)starts, with the same arguments as `Invariants` takes. */
@@ -66,7 +66,7 @@ export class FollowedTraces {
    */
   readOn(most: number): boolean {
     try {
-      return this.#takeBack() || this.#readOn(most);
+      return this.#retryLeftOut() || this.#readEvents(most);
     } catch (error) {
       if (!(error instanceof BadTrace)) throw error;
       this.close();
@@ -80,7 +80,7 @@ export class FollowedTraces {
     this.#stream = null;
   }
 
-  #readOn(most: number): boolean {
+  #readEvents(most: number): boolean {
     const stream = this.#stream ?? this.#begin();
     this.#tellWaiting(stream.silent);
     if (this.#stream === null) return false;
@@ -88,7 +88,7 @@ export class FollowedTraces {
       const event = stream.next();
       if (stream.whyAgain !== null) {
         this.#follower.note(stream.whyAgain);
-        this.#forget();
+        this.#reset();
         return true;
       }
       if (event === undefined) {
@@ -118,29 +118,29 @@ export class FollowedTraces {
     const sentence =
       `${message}: this trace is left out as a whole, since what has a gap cannot be checked; ` +
       'the others are followed on';
-    this.#leftOut.set(path, { sentence, was: statusOf(path) });
-    this.#forget();
+    this.#leftOut.set(path, { sentence, was: statOrNull(path) });
+    this.#reset();
     this.#follower.leaveOut(sentence);
   }
 
   /**
    * Retries the excluded traces that were replaced or truncated. Returns whether there were any.
    */
-  #takeBack(): boolean {
+  #retryLeftOut(): boolean {
     const back = [...this.#leftOut].filter(([path, { was }]) => {
-      const now = statusOf(path);
+      const now = statOrNull(path);
       return now?.isFile() === true && (was === null || !hasOnlyGrown(now, was));
     });
     for (const [path] of back) {
       this.#leftOut.delete(path);
-      this.#forget();
+      this.#reset();
       this.#follower.note(`${path} is another file now: it is read again`);
     }
     return back.length > 0;
   }
 
   /** Discards the stream and the known servers, so that reading starts over. */
-  #forget(): void {
+  #reset(): void {
     this.close();
     this.#servers = new Servers();
   }
@@ -149,7 +149,7 @@ export class FollowedTraces {
     const waitsFor = silent.join(', ');
     if (waitsFor !== this.#waitsFor) this.#waitsSinceMs = this.#now();
     this.#waitsFor = waitsFor;
-    const isLong = this.#now() - this.#waitsSinceMs > PATIENCE_MS;
+    const isLong = this.#now() - this.#waitsSinceMs > EMPTY_NOTICE_AFTER_MS;
     if (waitsFor !== '' && isLong) this.#tell(`waiting for the first event in ${waitsFor}`);
   }
 
@@ -165,7 +165,7 @@ export class FollowedTraces {
 }
 
 /** Returns a file's stats, or null if it does not exist. */
-function statusOf(path: string): Stats | null {
+function statOrNull(path: string): Stats | null {
   return statSync(path, { throwIfNoEntry: false }) ?? null;
 }
 
