@@ -105,9 +105,9 @@ const GUTTER_PX = 36;
 /** The distance between the first two lanes when their labels are on the outer sides. */
 const CLOSE_PX = 124;
 const MARGIN_PX = 16;
-const LEAST_WIDTH_PX = 760;
+const MIN_WIDTH_PX = 760;
 /** The default width limit. Lanes are narrowed if they do not fit. */
-const MOST_WIDTH_PX = 1_400;
+const MAX_WIDTH_PX = 1_400;
 /** The spacing of the narrow layout. */
 const NARROW = { clientsPx: 54, closePx: 72, gutterPx: 24, leastWordsPx: 76 };
 
@@ -137,7 +137,7 @@ export function layOut(diagram: Diagram, window: Window, roomPx: number | null =
   const { uids, hasClients } = diagram;
   const timesTo = endOfTimes(diagram);
   const clientX = hasClients ? timesTo + CLIENT_PX : null;
-  const lanes = placeLanes(uids, hasClients, timesTo, roomPx ?? MOST_WIDTH_PX);
+  const lanes = placeLanes(uids, hasClients, timesTo, roomPx ?? MAX_WIDTH_PX);
   // A client's request is labelled above its row, so the text can extend to the first lane.
   const clientWordsTo = (lanes[0]?.x ?? timesTo + CLIENTS_PX) - BESIDE_PX;
   const sizePx = uids.length > 5 ? 11 : 12;
@@ -155,7 +155,7 @@ export function layOut(diagram: Diagram, window: Window, roomPx: number | null =
   );
   return {
     diagram,
-    width: Math.max(right + MARGIN_PX, roomPx ?? LEAST_WIDTH_PX),
+    width: Math.max(right + MARGIN_PX, roomPx ?? MIN_WIDTH_PX),
     lanes,
     clientX,
     clientWordsTo,
@@ -177,11 +177,11 @@ function endOfTimes(diagram: Diagram): number {
 }
 
 /** Timestamps below this (September 2001) are simulated time, not wall-clock time. */
-const FIRST_DAY_MS = 1_000_000_000_000;
+const MIN_WALL_CLOCK_MS = 1_000_000_000_000;
 
 /** Formats a timestamp as a UTC time of day. Returns '' for simulated time. */
 export function clockOf(ms: number): string {
-  return ms < FIRST_DAY_MS ? '' : new Date(ms).toISOString().slice(11, 23);
+  return ms < MIN_WALL_CLOCK_MS ? '' : new Date(ms).toISOString().slice(11, 23);
 }
 
 /** Runs at least this long show their times in hours, minutes and seconds. */

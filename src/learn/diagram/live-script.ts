@@ -35,13 +35,13 @@ class LivePage {
     });
     this.#others.addEventListener('message', () => {
       this.#isAlone = false;
-      this.#listenInSight();
+      this.#updateConnection();
     });
-    document.addEventListener('visibilitychange', () => this.#listenInSight());
-    this.#listenInSight();
+    document.addEventListener('visibilitychange', () => this.#updateConnection());
+    this.#updateConnection();
   }
 
-  #listenInSight(): void {
+  #updateConnection(): void {
     const isToListen = this.#isAlone || document.visibilityState === 'visible';
     if (this.#isOver || isToListen === (this.#events !== null)) return;
     this.#events?.close();
@@ -58,7 +58,7 @@ class LivePage {
     events.addEventListener('error', () => {
       tell('The server does not answer: trying again \u2026');
     });
-    events.addEventListener('page', ({ data }) => this.#take(JSON.parse(data)));
+    events.addEventListener('page', ({ data }) => this.#applyPage(JSON.parse(data)));
     events.addEventListener('end', ({ data }) => {
       this.#isOver = true;
       events.close();
@@ -79,7 +79,7 @@ class LivePage {
   }
 
   /** Returns the first visible row and its position, to restore the scroll after an update. */
-  #firstSeen(): { readonly number: number; readonly y: number } | null {
+  #firstVisibleRow(): { readonly number: number; readonly y: number } | null {
     const { picture, heads, data } = this.#page;
     const { top } = picture.getBoundingClientRect();
     const y = heads.getBoundingClientRect().bottom - top;
@@ -88,17 +88,17 @@ class LivePage {
   }
 
   /** Applies a new page. The view stays on the same row, or follows the newest one. */
-  #take(html: string): void {
+  #applyPage(html: string): void {
     const page = this.#page;
     const before = page.data;
     const wasFollowing = this.#follows;
-    const seen = wasFollowing ? null : this.#firstSeen();
+    const seen = wasFollowing ? null : this.#firstVisibleRow();
     const isFirst = page.current < 0;
     const wasLast = page.current === before.rows.length - 1;
     const chosen = (before.rows[page.current]?.number ?? 0) + before.before;
     const next = new DOMParser().parseFromString(html, 'text/html');
-    this.#become(document.head, next.head);
-    this.#become(document.body, next.body);
+    this.#patch(document.head, next.head);
+    this.#patch(document.body, next.body);
     page.readAgain();
     if (isFirst) page.showLanes();
     const { linked, data } = page;
@@ -117,7 +117,7 @@ class LivePage {
   }
 
   /** Patches `now` to match `next` in place, which preserves the state of its controls. */
-  #become(now: Element, next: Element): void {
+  #patch(now: Element, next: Element): void {
     if (now.hasAttribute('data-own') || now.isEqualNode(next)) return;
     for (const { name } of [...now.attributes]) {
       if (!next.hasAttribute(name)) now.removeAttribute(name);
@@ -128,7 +128,7 @@ class LivePage {
       const known = nodes[place];
       if (known === undefined) now.append(wanted);
       else if (known.nodeName !== wanted.nodeName) known.replaceWith(wanted);
-      else if (known instanceof Element) this.#become(known, wanted as Element);
+      else if (known instanceof Element) this.#patch(known, wanted as Element);
       else known.nodeValue = wanted.nodeValue;
     }
     for (const known of nodes.slice(next.childNodes.length)) known.remove();

@@ -60,7 +60,7 @@ export class DiagramPage {
   /** Whether the cursor is pinned to its row, and so does not follow the mouse. */
   #isPinned = false;
   /** Whether the page is static. A live page follows its newest row and does not pin the cursor. */
-  readonly #isStill = document.getElementById('newest') === null;
+  readonly #isStatic = document.getElementById('newest') === null;
   #mouseY: number | null = null;
   /** The scroll containers of the picture's parts. They scroll horizontally together. */
   readonly #boxes = [...document.querySelectorAll('.across')];
@@ -80,14 +80,14 @@ export class DiagramPage {
     this.#listenToKeys();
     this.#listenToMouse();
     this.#listenToPanel();
-    addEventListener('hashchange', () => this.#followAddress());
+    addEventListener('hashchange', () => this.#followFragment());
     if (innerWidth < 700) this.#fold();
     if (this.data.rows.length === 0) return;
     this.showLanes();
     const [first] = this.shownViolations();
     this.#isPinned = first !== undefined;
     this.moveTo(first === undefined ? 0 : this.indexOf(first.row), first !== undefined);
-    this.#followAddress();
+    this.#followFragment();
   }
 
   byId(id: string): HTMLElement {
@@ -196,7 +196,7 @@ export class DiagramPage {
   /** Moves the cursor to a row and puts the row in the URL fragment, so that it can be shared. */
   #link(index: number): void {
     if (this.data.rows.length === 0) return;
-    this.#isPinned = this.#isStill;
+    this.#isPinned = this.#isStatic;
     this.moveTo(index, true);
     const number = this.data.rows[this.current]?.number ?? 0;
     history.replaceState(null, '', `#${number + this.rowsBefore}`);
@@ -230,9 +230,9 @@ export class DiagramPage {
     if (next !== undefined) this.#link(next);
   }
 
-  #followAddress(): void {
+  #followFragment(): void {
     if (this.linked < 0) return;
-    this.#isPinned = this.#isStill;
+    this.#isPinned = this.#isStatic;
     this.moveTo(this.linked, true);
   }
 
@@ -296,7 +296,7 @@ export class DiagramPage {
     });
     // While scrolling, select the row under the mouse, or else the first visible row.
     addEventListener('scroll', () => {
-      if (!this.#isStill || this.#isPinned) return;
+      if (!this.#isStatic || this.#isPinned) return;
       this.moveTo(rowOf(this.#mouseY ?? this.heads.getBoundingClientRect().bottom + 20), false);
     });
     for (const box of this.#boxes) {

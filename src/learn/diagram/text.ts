@@ -87,20 +87,20 @@ function cut(word: string, maxPx: number, style: TextStyle): string[] {
 
 /** The lengths to which a value is truncated, tried in order until the label fits. */
 const VALUE_COLUMNS = [32, 20, 12, 8] as const;
-const SHORTEST_VALUE_COLUMNS = 8;
+const MIN_VALUE_COLUMNS = 8;
 /** A label takes more lines than this only if truncating its value is not enough. */
-const CALM_LINES = 2;
-const MOST_LINES = 4;
+const PREFERRED_MAX_LINES = 2;
+const MAX_LINES = 4;
 
 /** Wraps a label into few lines. Truncates its value, and as a last resort the label itself. */
 export function fitWords(words: Words, maxPx: number, style: TextStyle): readonly string[] {
   for (const columns of words.value === undefined ? [0] : VALUE_COLUMNS) {
     const text = textOf(words, columns);
-    if (wrap(text, maxPx, style).length <= CALM_LINES) return balance(text, maxPx, style);
+    if (wrap(text, maxPx, style).length <= PREFERRED_MAX_LINES) return balance(text, maxPx, style);
   }
-  const lines = wrap(textOf(words, SHORTEST_VALUE_COLUMNS), maxPx, style);
-  if (lines.length <= MOST_LINES) return lines;
-  const kept = lines.slice(0, MOST_LINES);
+  const lines = wrap(textOf(words, MIN_VALUE_COLUMNS), maxPx, style);
+  if (lines.length <= MAX_LINES) return lines;
+  const kept = lines.slice(0, MAX_LINES);
   return [...kept.slice(0, -1), withEllipsis(kept.at(-1) ?? '', maxPx, style)];
 }
 

@@ -72,8 +72,11 @@ class Grouping {
   readonly #datagrams: Datagram[] = [];
   readonly #downtimes: { readonly uid: Uid; readonly from: number; to: number }[] = [];
   /** Starts that follow no stop, crash or failure: the server must have been killed before. */
-  readonly #unexplained: { readonly uid: Uid; readonly last: Turn | null; readonly start: Turn }[] =
-    [];
+  readonly #restartsAfterKill: {
+    readonly uid: Uid;
+    readonly last: Turn | null;
+    readonly start: Turn;
+  }[] = [];
 
   add(event: TraceEvent): void {
     if (event.event === 'lost') return this.#lose(event);
@@ -93,7 +96,9 @@ class Grouping {
   }
 
   result(): Turns {
-    const deaths = this.#unexplained.map(({ uid, last, start }) => this.#death(uid, last, start));
+    const deaths = this.#restartsAfterKill.map(({ uid, last, start }) =>
+      this.#inferKill(uid, last, start),
+    );
     const turns = [...this.#turns, ...deaths].sort((a, b) => a.position - b.position);
     for (const { event, to, turn, isSettled } of this.#sent) {
       if (isSettled) continue;
@@ -126,7 +131,7 @@ class Grouping {
     const downtime = this.#downtimes.findLast((known) => known.uid === uid);
     if (downtime !== undefined) downtime.to = Math.min(downtime.to, start.position);
     if (before === undefined || before.hasEnded) return;
-    this.#unexplained.push({ uid, last: before.lastTurn, start });
+    this.#restartsAfterKill.push({ uid, last: before.lastTurn, start });
   }
 
   #isDown(uid: Uid, { position }: Turn): boolean {
@@ -182,7 +187,7 @@ class Grouping {
    * Infers the turn in which a server was killed, between its last event and its restart: when the
    * first datagram that it missed was sent, or else just before the restart.
    */
-  #death(server: Uid, last: Turn | null, start: Turn): Turn {
+  #inferKill(server: Uid, last: Turn | null, start: Turn): Turn {
     const missed = this.#sent.find(
       ({ to, turn, isSettled }) =>
         to === server &&
