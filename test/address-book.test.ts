@@ -1,4 +1,6 @@
-/** How the names of servers are looked up again, without delaying messages to known addresses. */
+/**
+ * Tests `AddressBook`, which re-resolves host names without delaying messages to known addresses.
+ */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
@@ -18,8 +20,8 @@ const NAMES = parseCluster({ B: 'b.example:1', C: 'c.example:2' });
 const [OF_B, OF_C] = [['10.0.0.2'], ['10.0.0.3']];
 
 /**
- * A book with names and its own clock. Tests may change where the names lead to, `hosts`; an empty
- * list: the name is not found.
+ * Creates an address book with a fake clock and a fake DNS. Tests may change the DNS records in
+ * `hosts`; an empty list means that the name is not found.
  */
 function openBook(cluster = NAMES, ofB: readonly string[] = OF_B, ofC: readonly string[] = OF_C) {
   const hosts: Record<string, readonly string[]> = { 'b.example': ofB, 'c.example': ofC };
@@ -46,7 +48,7 @@ function openBook(cluster = NAMES, ofB: readonly string[] = OF_B, ofC: readonly 
     },
     tell: ({ why, againMs }) => told.push(againMs === null ? why : `${why} (${againMs})`),
   });
-  /** Lets time go by, and waits for every look-up in it. */
+  /** Advances the clock, and waits for every lookup that becomes due. */
   const pass = async (ms: number) => {
     const untilMs = nowMs + ms;
     while (agenda.nextAtMs <= untilMs) {
@@ -61,7 +63,7 @@ function openBook(cluster = NAMES, ofB: readonly string[] = OF_B, ofC: readonly 
 }
 
 suite('A cluster of real servers', () => {
-  test('goes on without a server whose name is not found, and names that server', async (t) => {
+  test('works without a server whose host is not found, and reports that server', async (t) => {
     const cluster = await prepareCluster(t);
     const [a, b] = [cluster.server('A'), cluster.server('B')];
     const hosts = { A: `${LOOPBACK}:${a.port}`, B: `${LOOPBACK}:${b.port}`, C: 'c.invalid:1' };
@@ -81,7 +83,7 @@ suite('A cluster of real servers', () => {
     );
   });
 
-  test('may have addresses of both families, and a waiting client reaches them', async (t) => {
+  test('can mix IPv4 and IPv6 addresses, and answers a client with --wait', async (t) => {
     const cluster = await prepareCluster(t);
     const [a, b, c] = cluster.servers.map(({ port }) => port);
     const ofC = (await hasIpv6()) ? '[::1]' : LOOPBACK;
@@ -95,8 +97,8 @@ suite('A cluster of real servers', () => {
   });
 });
 
-suite('An address book', () => {
-  test('has literal addresses at once, without looking them up', async () => {
+suite('AddressBook', () => {
+  test('uses literal IP addresses without a lookup', async () => {
     const cluster = parseCluster({ B: '10.0.0.2:1', C: '[fd00::3]:2' });
     const { book, lookups, at, pass } = openBook(cluster);
     await book.open();
@@ -106,14 +108,14 @@ suite('An address book', () => {
     assert.equal(book.ownerOf('[fd00::3]:1'), null);
   });
 
-  test('knows all addresses of a name, of both families', async () => {
+  test('returns both the IPv4 and the IPv6 address of a host', async () => {
     const { book, at } = openBook(NAMES, ['10.0.0.2', 'FD00::2']);
     await book.open();
     assert.deepEqual(at('B'), ['10.0.0.2:1', '[fd00::2]:1']);
     assert.deepEqual([book.ownerOf('10.0.0.2:1'), book.ownerOf('[fd00::2]:1')], ['B', 'B']);
   });
 
-  test('looks up a missing name again, after longer and longer waits, and says so', async () => {
+  test('retries a failed lookup with exponential backoff, and reports each failure', async () => {
     const { book, hosts, lookups, told, pass, at } = openBook(NAMES, OF_B, []);
     await book.open();
     assert.deepEqual([at('B'), at('C')], [['10.0.0.2:1'], []]);
@@ -147,7 +149,7 @@ suite('An address book', () => {
     assert.deepEqual(at('C'), ['10.0.0.8:2']);
   });
 
-  test('looks up all names when a stranger speaks like a server, but not often', async () => {
+  test('re-resolves all hosts when an unknown address sends, with a rate limit', async () => {
     const { book, lookups, pass } = openBook();
     await book.open();
     await pass(100);
@@ -194,7 +196,7 @@ suite('An address book', () => {
     assert.deepEqual([at('B'), at('C')], [['10.0.0.7:1'], ['10.0.0.2:1']]);
   });
 
-  test('knows a server of this machine by the loopback address of the other family', async () => {
+  test('recognises a local server by the loopback address of the other IP family', async () => {
     const cluster = parseCluster({
       A: '127.0.0.1:1',
       B: '[::1]:2',
@@ -208,7 +210,7 @@ suite('An address book', () => {
     assert.deepEqual(owners, ['A', 'B', 'C', 'D']);
   });
 
-  test('looks up nothing and says nothing once it is closed', async () => {
+  test('makes no lookups and reports nothing after close()', async () => {
     const { book, lookups, told, pass } = openBook(NAMES, [], []);
     const opened = book.open();
     book.close();

@@ -1,4 +1,4 @@
-/** `npm run bench` in its smallest size: tests that it measures everything, not how fast it is. */
+/** Runs `npm run bench` with minimal sizes. Checks what it reports, not how fast anything is. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,10 @@ import { run, temporaryDirectory } from './processes.ts';
 
 const BENCH = 'test/lab/bench/bench.ts';
 
-/** Returns what it prints, and its report if it writes one. It leaves nothing else behind. */
+/**
+ * Runs the benchmark, and returns its output and a function that reads its JSON report. Asserts
+ * that it leaves no state files behind.
+ */
 async function measured(t: TestContext, flags: string) {
   const directory = temporaryDirectory(t);
   const [states, out] = [join(directory, 'state'), join(directory, 'bench.json')];
@@ -22,10 +25,10 @@ async function measured(t: TestContext, flags: string) {
   return { stdout, report: () => JSON.parse(readFileSync(out, 'utf8')).reports[0] };
 }
 
-/** What is measured with which flags, and the lines that must be there. */
+/** Benchmark modes: a description, the flags, and the lines that the output must contain. */
 const PARTS: readonly (readonly [what: string, flags: string, lines: readonly RegExp[]])[] = [
   [
-    'catching up, with one datagram under way and with more',
+    'catch-up, with one and with several datagrams in flight',
     '--catch-up --keys 1000 --value-length 100 --delay 5',
     ['links', 'a snapshot'].flatMap((way) => [
       new RegExp(`^by ${way}, one datagram at a time( +[0-9.]+){4} ms$`, 'm'),
@@ -33,7 +36,7 @@ const PARTS: readonly (readonly [what: string, flags: string, lines: readonly Re
     ]),
   ],
   [
-    'restarts, of a small store',
+    'the restart time of a small store',
     '--restart --links 1000',
     [
       /^1,000 links kept, 1,000 keys +[0-9.]+ MB( +[0-9]+ ms){3}$/m,
@@ -41,7 +44,7 @@ const PARTS: readonly (readonly [what: string, flags: string, lines: readonly Re
     ],
   ],
   [
-    'an old log next to a young one',
+    'the cost of an update with a long and with a short log',
     '--long-run --links 2000',
     [
       /^ +[0-9.]+ MB in use at +1000 links$/m,
@@ -50,12 +53,12 @@ const PARTS: readonly (readonly [what: string, flags: string, lines: readonly Re
     ],
   ],
   [
-    'saves alone, as files and in journals',
+    'saves in isolation, to state files and to journals',
     '--saves --updates 10 --no-memory',
     [/^a store with 10,000 links +[0-9]+ +[0-9]+ +[0-9]+\.[0-9]$/m],
   ],
   [
-    'the speed with a delay between servers, next to the possible speed',
+    'throughput with network delay, and its theoretical bound',
     '--store --delay 1 --rounds 1',
     [
       /^one update in a link \(part I\)( +[0-9.]+){5}$/m,
@@ -66,20 +69,20 @@ const PARTS: readonly (readonly [what: string, flags: string, lines: readonly Re
 ];
 
 for (const [what, flags, lines] of PARTS) {
-  test(`it measures ${what}`, async (t) => {
+  test(`the benchmark measures ${what}`, async (t) => {
     const { stdout } = await measured(t, flags);
     for (const line of lines) assert.match(stdout, line);
   });
 }
 
-test('it measures turns, of a small store', async (t) => {
+test('the benchmark measures the event-loop turns of a small store', async (t) => {
   const { stdout } = await measured(t, '--turns --keys 1000 --value-length 10');
   assert.match(stdout, /^B catches up by 1000 links$/m);
   assert.match(stdout, /^C reads a snapshot, while A and B serve$/m);
   assert.equal(stdout.match(/( +[0-9]+\.[0-9]{2}){3}$/gm)?.length, 13);
 });
 
-test('it measures everything, and leaves only its figures behind', async (t) => {
+test('the benchmark reports latency and throughput for every subject', async (t) => {
   const { stdout, report } = await measured(t, '--rounds 1 --updates 2 --no-memory');
   assert.equal(stdout.match(/to reach: at most/g)?.length, 3);
   const { subjects, ratios } = report() as Report;
@@ -92,7 +95,7 @@ test('it measures everything, and leaves only its figures behind', async (t) => 
   assert.ok(ratios.every(({ ratio }) => ratio > 0));
 });
 
-test('it measures everything about stores, including the cost of a long log', async (t) => {
+test('the store benchmark reports latency, throughput, memory and restart time', async (t) => {
   const size = '--store --rounds 1 --updates 2 --no-memory --links 1000 --fill 300';
   const { stdout, report } = await measured(t, size);
   for (const line of [
@@ -114,7 +117,7 @@ test('it measures everything about stores, including the cost of a long log', as
   assert.equal(subjects.etcd, undefined);
 });
 
-test('it refuses flags that do not go together', async () => {
+test('the benchmark rejects incompatible flags', async () => {
   for (const [flags, why] of [
     ['--against etcd', '--against knows etcd, with --store'],
     ['--store --against zookeeper', '--against knows etcd, with --store'],

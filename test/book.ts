@@ -1,6 +1,6 @@
 /**
- * What the tests read from the book: its chapters (all files called `*.adoc`), and in them the
- * listings and the names in code font.
+ * Parses the book for tests: its chapters (all `*.adoc` files), their listings, and the names that
+ * they set in code font.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
@@ -8,10 +8,10 @@ import { join, posix } from 'node:path';
 export const PROJECT = join(import.meta.dirname, '..');
 export const textOf = (path: string) => readFileSync(join(PROJECT, path), 'utf8');
 
-/** Stands for lines that are left out. */
+/** Marks omitted lines in a listing. */
 const ELISION = '…';
 
-/** The text between two lines of dashes, and its title from the lines above. */
+/** An AsciiDoc listing block, with the title and language given on the lines above it. */
 export interface Listing {
   readonly chapter: string;
   readonly language: string;
@@ -19,13 +19,13 @@ export interface Listing {
   readonly text: string;
 }
 
-/** The README, and the chapters in the folders. */
+/** The paths of the README and of all chapters under `src/` and `test/`. */
 export const CHAPTERS = ['README.adoc', ...chaptersBelow('src'), ...chaptersBelow('test')];
 export const LISTINGS = CHAPTERS.flatMap(listingsOf);
-/** What a story says after a reader has changed a source. */
+/** The "Break it" listings, which show a story's output after the reader has changed the source. */
 export const CHANGED = LISTINGS.filter(({ title }) => title.startsWith('Break it: '));
 export const PROSE = CHAPTERS.map((chapter) => proseOf(textOf(chapter))).join('\n');
-/** Everything that the prose shows in code font, without the marks of AsciiDoc. */
+/** Every text that the prose sets in code font, without the AsciiDoc markup. */
 export const QUOTES = [...PROSE.matchAll(/`\+(.+?)\+`|`([^`]+)`/g)].map(([, a, b]) => a ?? b ?? '');
 
 function chaptersBelow(directory: string): string[] {
@@ -51,7 +51,7 @@ function listingsOf(chapter: string): Listing[] {
   return listings;
 }
 
-/** A chapter without its listings. */
+/** Returns the text of a chapter without its listings. */
 export function proseOf(text: string): string {
   let fence = '';
   const prose = text.split('\n').filter((line) => {
@@ -62,13 +62,13 @@ export function proseOf(text: string): string {
   return prose.join('\n');
 }
 
-/** The parts of a listing between elisions, each with its own indentation. */
+/** Splits a listing at its elision marks. Each part keeps its indentation. */
 export function partsOf(text: string): string[] {
   const parts = text.split(new RegExp(`^ *${ELISION}$`, 'm'));
   return parts.map((part) => part.replace(/^\n+/, '').trimEnd()).filter((part) => part !== '');
 }
 
-/** The parts that the text does not contain as whole lines, in this order. */
+/** Returns the parts that `text` does not contain as whole lines and in the given order. */
 export function missingIn(text: string, parts: readonly string[]): readonly string[] {
   let from = 0;
   return parts.filter((part) => {
@@ -79,9 +79,9 @@ export function missingIn(text: string, parts: readonly string[]): readonly stri
 }
 
 /**
- * The current text of a part that has changed: everything from its first line to its last or, if
- * one of these has changed, around the lines that still exist, as much text as before. Null if most
- * lines are gone.
+ * Finds the current version of an outdated listing part in `text`. Returns everything from the
+ * part's first line to its last. If one of those has changed, returns the surviving lines with as
+ * many lines before and after them as the part had. Returns null if most lines are gone.
  */
 export function refreshed(part: string, text: string): string | null {
   const [old, lines] = [part.split('\n'), text.split('\n')];
@@ -101,7 +101,9 @@ export function refreshed(part: string, text: string): string | null {
   return lines.slice(first - before, last + after + 1).join('\n');
 }
 
-/** The places of the old lines, in order and close together, beginning at `start`. */
+/**
+ * Returns the indexes at which the `old` lines occur in `lines`, in order, shortly after `start`.
+ */
 function hitsFrom(old: readonly string[], lines: readonly string[], start: number): number[] {
   const hits: number[] = [];
   let next = start;
@@ -114,7 +116,7 @@ function hitsFrom(old: readonly string[], lines: readonly string[], start: numbe
   return hits;
 }
 
-/** The command lines of a listing: what follows a `$`. Several may be joined by `&&`. */
+/** Returns the commands of a listing: the lines that start with `$`, split at `&&`. */
 export function commandsIn(text: string): string[] {
   const lines = text.split('\n').filter((line) => line.startsWith('$ '));
   return lines.flatMap((line) => line.slice(2).split(' && '));

@@ -1,4 +1,4 @@
-/** The simulator finds each rule that was broken on purpose, and reduces the run that shows it. */
+/** Tests that the simulator detects each deliberately broken rule, and shrinks the failing run. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ALL_BREAKS } from '../src/learn/simulation/broken/all.ts';
@@ -9,7 +9,7 @@ import { minimise } from '../src/learn/simulation/minimise.ts';
 import { run } from '../src/learn/simulation/run.ts';
 
 const SECONDS = 60;
-/** In so many runs each action is left out once. To reduce a schedule completely takes minutes. */
+/** Enough runs to try omitting each action once. Shrinking a schedule fully takes minutes. */
 const MOST_RUNS = 500;
 
 for (const one of ALL_BREAKS.filter((rule) => !FORGETTING_BREAKS.includes(rule))) {
@@ -21,7 +21,7 @@ for (const one of ALL_BREAKS.filter((rule) => !FORGETTING_BREAKS.includes(rule))
       if (violation === null) continue;
       t.diagnostic(`seed ${seed}: ${violation.why}`);
       assert.ok(invariants.includes(violation.invariant), `${violation.invariant}`);
-      // These take too long to reduce: hardly any client of a crowd can be left out.
+      // Shrinking these takes too long: hardly any of the many clients can be omitted.
       if (leaderless === true || faults?.includes('crowds')) return;
       const least = minimise(schedule, one, violation.invariant, () => {}, MOST_RUNS);
       assert.ok(least.actions.length < schedule.actions.length);

@@ -1,6 +1,7 @@
 /**
- * The book asks its readers to break a rule: change one line, and run a story. Each of these
- * changes finds its line, and the story then says what the book shows, and ends with a verdict.
+ * Tests the book's "Break it" exercises, in which the reader changes one line and runs a story.
+ * Each change must match exactly one place in the source. The story must then print what the book
+ * shows, and end with a violation.
  */
 import assert from 'node:assert/strict';
 import { basename, join } from 'node:path';
@@ -14,7 +15,9 @@ import { CHANGED, missingIn, PROJECT, partsOf, textOf } from './book.ts';
 const CHANGE =
   /^Break it: (?:in `(\S+)`, )?(?:delete|change) (the line with )?`(.+?)`(?: to `(.+)`)?$/;
 
-/** The functions, classes and constants with this name, without their comments. */
+/**
+ * Returns the source of the functions, classes and constants with this name, without doc comments.
+ */
 function partsNamed(name: string, source: string): string[] {
   const starts = source.matchAll(new RegExp(`^( *)(?:[a-z]+ )*#?${name}\\b[^;]*?[{};]$`, 'gm'));
   return [...starts].map(({ index, 0: start, 1: indent }) => {
@@ -23,7 +26,7 @@ function partsNamed(name: string, source: string): string[] {
   });
 }
 
-/** The source after the change that a title describes, if a reader finds only one place for it. */
+/** Applies the change that a listing's title describes. Asserts that it matches exactly once. */
 function changed(source: string, title: string): string {
   const words = CHANGE.exec(title.replaceAll(/`\+(.+?)\+`/g, '`$1`'));
   assert.ok(words !== null, `what is to be changed? ${title}`);
@@ -38,12 +41,12 @@ function changed(source: string, title: string): string {
   return source.replace(part, () => now);
 }
 
-/** Builds the teller of stories again and again, each time with one changed source. */
+/** Rebuilds the story runner with esbuild, each time with one modified source file. */
 class Tellers {
   readonly #context: ReturnType<typeof context>;
   #instead = { path: '', contents: '' };
 
-  /** `names`: the files that may be changed. Only they take the slow way through JavaScript. */
+  /** `names` are the files that may be modified. Only they pass through the slow JS plugin. */
   constructor(names: readonly string[]) {
     const filter = new RegExp(`(?:${names.join('|')})$`);
     const setup = ({ onLoad }: PluginBuild) =>
@@ -80,7 +83,7 @@ const BREAKS = CHANGED.map(({ title, text }) => {
   return { title, story, said, path };
 });
 
-suite('After a change that the book describes, a story says what the book shows', () => {
+suite('After a "Break it" change, the story prints what the book shows', () => {
   const tellers = new Tellers(BREAKS.map(({ path }) => basename(path)));
   after(() => tellers.end());
 

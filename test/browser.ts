@@ -1,4 +1,4 @@
-/** A browser for tests: Chromium, at /usr/bin/chromium or at the path in the variable CHROMIUM. */
+/** Helpers for browser tests. They use Chromium, at `$CHROMIUM` or else at /usr/bin/chromium. */
 import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,13 +10,13 @@ import { layOut } from '../src/learn/diagram/layout.ts';
 import { PATIENCE_MS, temporaryDirectory } from './processes.ts';
 
 const CHROMIUM = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
-/** Why the tests with a browser are skipped, or false. */
+/** The reason to skip browser tests, or false if Chromium is installed. */
 export const skip = existsSync(CHROMIUM) ? false : `there is no Chromium at ${CHROMIUM}`;
 export const WIDE = { width: 1_500, height: 900 };
 /** Two boxes may overlap by this many pixels: boxes of text are larger than the visible text. */
 const TOUCH_PX = 1;
 
-/** A text as the browser lays it out, and the lane that its words belong to. */
+/** The bounding box of a rendered text, and the lane that the text belongs to. */
 interface Box {
   readonly text: string;
   readonly lane: string | null;
@@ -52,9 +52,9 @@ export async function load(t: TestContext, page: Page, html: string, hash = ''):
   await page.goto(`${pathToFileURL(file)}${hash}`);
 }
 
-/** All texts of the picture on the page, except for its legend, relative to its left edge. */
+/** Returns the boxes of all SVG texts except the legend, with x relative to the SVG's left edge. */
 export function boxesOf(page: Page): Promise<Box[]> {
-  // This runs in the browser. It is text, since the types of a server do not include a browser's.
+  // This code runs in the browser. It is a string because the tests compile without DOM types.
   const texts = 'svg:not(#legend) text:not(:empty)';
   return page.evaluate(`[...document.querySelectorAll('${texts}')].map((element) => {
     const { left, right, top, bottom } = element.getBoundingClientRect();
@@ -99,7 +99,7 @@ export function assertApart(boxes: readonly Box[]): void {
   }
 }
 
-/** Asserts that no part of a picture is outside of it, not even a line or an arrow head. */
+/** Asserts that no shape, not even a line or an arrowhead, extends beyond its SVG. */
 export async function assertWithin(page: Page): Promise<void> {
   const outside = await page.evaluate(`[...document.querySelectorAll('svg')].flatMap((picture) => {
     const room = picture.getBoundingClientRect();

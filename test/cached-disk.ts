@@ -1,8 +1,8 @@
 /**
- * A disk as the system shows it to a program. What is written stays in memory, and reaches the disk
- * in sectors, in any order, during a sync or before. After a power cut, only the sectors that
- * reached the disk are left. If a sync fails, the system reports it once and then treats the lost
- * sectors as clean: it still shows their contents, and the next sync succeeds.
+ * A simulated file system with a page cache, for crash tests. Writes stay in memory and reach the
+ * disk sector by sector, in any order, during or before an fsync. After a power cut, only the
+ * sectors that reached the disk remain. A failed fsync is reported once, and the lost sectors then
+ * count as clean: reads still return their contents, and the next fsync succeeds.
  */
 import * as fs from 'node:fs';
 import { basename } from 'node:path';
@@ -13,7 +13,7 @@ import type { FileSystem } from '../src/shell/state-directory.ts';
 const SECTOR_BYTES = 512;
 const PLAIN_FILE = { isFile: () => true } as fs.Stats;
 
-/** A file: the contents that programs see, those on the disk, and the sectors that may differ. */
+/** A file: its cached contents (`seen`), its contents on disk (`kept`), and its dirty sectors. */
 interface Inode {
   seen: Buffer;
   kept: Buffer;
@@ -22,23 +22,23 @@ interface Inode {
 
 type Names = ReadonlyMap<string, Inode>;
 
-/** The process ends in the middle of a call. */
+/** Thrown to simulate that the process dies during a system call. */
 export class Killed extends Error {}
 
 export type Trouble = 'the power is cut' | 'it is killed' | 'it fails';
 
 export class CachedDisk {
-  /** The names that programs see, after each change since the last sync, the oldest first. */
+  /** Every version of the directory since its last fsync, oldest first. */
   #names: Names[] = [new Map()];
   readonly #open = new Map<number, Inode | null>();
   #file = 100;
-  /** The trouble comes after this many calls, of one kind or of any kind. */
+  /** The number of calls until the fault is injected. If `#of` is set, only such calls count. */
   #after = Number.POSITIVE_INFINITY;
   #of: string | null = null;
   #trouble: Trouble = 'it fails';
-  /** After it was killed, the process does nothing more. */
+  /** Whether the process has been killed. Further writes and syncs then throw `Killed`. */
   #isOver = false;
-  /** The calls in which there was trouble, and which trouble. */
+  /** The faults injected so far, each as "call: fault". */
   readonly disturbed = new Set<string>();
   readonly #luck: Random;
 
@@ -46,19 +46,19 @@ export class CachedDisk {
     this.#luck = luck;
   }
 
-  /** Causes trouble in the call after this many others. With `of`, only such calls count. */
+  /** Injects a fault after `after` successful calls. With `of`, only calls of that kind count. */
   disturb(trouble: Trouble, after: number, of: string | null = null): void {
     this.#after = after;
     this.#of = of;
     this.#trouble = trouble;
   }
 
-  /** What a process would read now. */
+  /** Returns what a process would read now, including unsynced writes. */
   contentOf(path: string): Buffer {
     return this.#seen.get(path)?.seen ?? Buffer.alloc(0);
   }
 
-  /** Leaves only what is on the disk. It may include sectors and names that were not synced. */
+  /** Drops the cache. A random part of the unsynced sectors and directory changes survives. */
   cutPower(): void {
     const luck = this.#luck;
     this.kill();
@@ -69,7 +69,7 @@ export class CachedDisk {
     }
   }
 
-  /** The process is killed: it loses only its open files. */
+  /** Simulates a killed process: its files are closed, but the cache survives. */
   kill(): void {
     this.#after = Number.POSITIVE_INFINITY;
     this.#isOver = false;
@@ -166,7 +166,7 @@ export class CachedDisk {
     inode.dirty.clear();
   }
 
-  /** If the sync of a directory fails, its names stay unsynced: a file system stops there. */
+  /** If the fsync of a directory fails, its entries stay unsynced. */
   #sync(call: string, file: number): void {
     const inode = this.#open.get(file) ?? null;
     const fail = () => inode !== null && this.#bringSome(inode);
@@ -202,7 +202,7 @@ function writeInto(inode: Inode, bytes: Uint8Array, place: number): void {
   for (let at = sectorOf(place); at * SECTOR_BYTES < end; at += 1) inode.dirty.add(at);
 }
 
-/** Brings these sectors to the disk. A file that ends in or before one of them ends there, too. */
+/** Writes these sectors to the disk, and updates the file's length on disk to match. */
 function bringToDisk(inode: Inode, sectors: readonly number[]): void {
   const { seen } = inode;
   const end = (Math.max(-1, ...sectors) + 1) * SECTOR_BYTES;

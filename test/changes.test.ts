@@ -1,4 +1,4 @@
-/** The changes that a store keeps for watchers: since when it knows all, and who holds a lock. */
+/** Tests the change history that a store keeps for watchers: its start, and changes of locks. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SmallWatchedStore } from './http-door.ts';
@@ -16,14 +16,14 @@ function started(uids: readonly string[], from: OneReplica | null = null) {
   return { one, store: one.replica as Watched };
 }
 
-test('a store knows all changes only after the last one that it has forgotten', () => {
+test('a store can be watched only from after the last change that it has discarded', () => {
   const { one, store } = started(['A']);
   for (let n = 1; n <= 5; n += 1) one.replica.submit(`set key ${n}`);
   assert.equal(store.watchableFrom, 3);
   assert.equal(store.changesFrom(1)?.instanceNumber, 3);
 });
 
-test('after a restart a store knows no changes before its snapshot', () => {
+test('after a restart, a store cannot be watched from before its snapshot', () => {
   const { one, store } = started(['A']);
   for (let n = 1; n <= 50; n += 1) {
     one.replica.submit(`set key ${n}`);
@@ -35,7 +35,7 @@ test('after a restart a store knows no changes before its snapshot', () => {
   assert.ok(again.watchableFrom >= again.snapshotAt, `${again.watchableFrom}`);
 });
 
-test('a lock that another client takes in the same instance changes hands', () => {
+test('a lock released and retaken in one instance is reported as two changes', () => {
   const { one, store } = started(['A', 'B', 'C']);
   const choose = () => {
     const { instanceNumber, proposalId } = one.lastSent('prepare');

@@ -16,7 +16,7 @@ export function startChaos(t: TestContext, ...args: readonly string[]): Program 
   return startProgram(t, CHAOS, ['-v', ...args]);
 }
 
-/** Waits until one server is killed and stays down for a while: time to damage its files. */
+/** Starts a chaos run, and waits until its server is down for long enough to damage its files. */
 export async function untilKilled(t: TestContext) {
   const isLongKill = ({ action, forMs }: PlannedFault) => action.do === 'crash' && forMs > 2_000;
   const seed = seedOf(['A'], 12, isLongKill);
@@ -26,14 +26,14 @@ export async function untilKilled(t: TestContext) {
   return { chaos, directory, seed };
 }
 
-/** The directory of its files. It is removed when the test ends. */
+/** Returns the working directory of a chaos run, and removes it when the test ends. */
 export async function directoryOf(t: TestContext, chaos: Program): Promise<string> {
   const [, directory = ''] = await chaos.says(/all files are in (.*)\n/);
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   return directory;
 }
 
-/** A seed whose first fault matches. */
+/** Returns the first seed whose plan starts with a fault that satisfies `isWanted`. */
 function seedOf(
   uids: readonly string[],
   seconds: number,
@@ -50,7 +50,7 @@ export function countIn({ stdout }: Exit, name: string): number {
   return Number(new RegExp(`^ *([0-9]+) {2}${name}$`, 'm').exec(stdout)?.[1]);
 }
 
-/** Asserts that a signal in the middle of a fault ends the program, and that nothing is left. */
+/** Asserts that `signal`, sent while a server is paused, ends the run with `code` and cleans up. */
 export async function assertEndsBy(
   t: TestContext,
   signal: NodeJS.Signals,
@@ -65,7 +65,9 @@ export async function assertEndsBy(
   await assertNothingIsLeft(exit.stdout);
 }
 
-/** Asserts that there is no file and no process: even a paused server holds its port. */
+/**
+ * Asserts that no file or server remains. It probes the ports, which even a paused server holds.
+ */
 export async function assertNothingIsLeft(stdout: string): Promise<void> {
   const directory = /all files are in (.*)/.exec(stdout)?.[1] ?? '';
   assert.match(directory, /paxos-chaos-/);
@@ -75,7 +77,7 @@ export async function assertNothingIsLeft(stdout: string): Promise<void> {
   for (const [, port] of ports) await untilFree(Number(port));
 }
 
-/** Waits, since the system takes a moment to remove a killed process. */
+/** Waits until `port` can be bound. The OS needs a moment to clean up a killed process. */
 async function untilFree(port: number): Promise<void> {
   const untilMs = performance.now() + PATIENCE_MS;
   for (;;) {

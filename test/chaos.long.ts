@@ -1,4 +1,6 @@
-/** Runs `npm run chaos` for half a minute each, with new seeds. Also tests how it fails. */
+/**
+ * Runs `npm run chaos` for 30 s per configuration with random seeds, and tests its failure modes.
+ */
 import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +12,7 @@ import { LONG_PATIENCE_MS, run, startProgram } from './processes.ts';
 
 const SECONDS = '30';
 
-suite('Half a minute of chaos', () => {
+suite('A chaos run of 30 seconds', () => {
   for (const flags of [
     [],
     ['--master'],
@@ -40,8 +42,8 @@ suite('Half a minute of chaos', () => {
   }
 });
 
-suite('A chaos run with a fault', () => {
-  test('names an answer that a store cannot have given', async (t) => {
+suite('A chaos run that fails or is interrupted', () => {
+  test('reports a store answer that is not linearizable', async (t) => {
     const chaos = startChaos(t, '--servers', '1', '--seconds', '1', '--store');
     const directory = await directoryOf(t, chaos);
     const lie = { client: 'liar', line: 'add n0 1', answer: '-7', call: 1e9, return: 1e9 };
@@ -67,10 +69,10 @@ suite('A chaos run with a fault', () => {
     await assertEndsBy(t, 'SIGTERM', 143);
   });
 
-  test('names the invariant, the event, the seed and the files', async (t) => {
+  test('reports the invariant, event, seed and files after a server loses its state', async (t) => {
     const { chaos, directory, seed } = await untilKilled(t);
     for (const name of ['A.json', 'A.mark']) {
-      rmSync(join(directory, 'state', name)); // it forgets its promises, and that it made any
+      rmSync(join(directory, 'state', name)); // the server loses its promises without noticing
     }
     const { code, stdout } = await chaos.end();
     assert.equal(code, 1);
@@ -83,7 +85,7 @@ suite('A chaos run with a fault', () => {
     assert.ok(existsSync(join(directory, 'A.ndjson')));
   });
 
-  test('names an impossible answer, and keeps the history', async (t) => {
+  test('reports a read that is not linearizable, and keeps the history', async (t) => {
     const chaos = startChaos(t, '--servers', '1', '--seconds', '1');
     const directory = await directoryOf(t, chaos);
     const history = join(directory, 'history.ndjson');
@@ -112,7 +114,7 @@ suite('A chaos run with a fault', () => {
     await assertEndsBy(t, 'SIGINT', 130);
   });
 
-  test('refuses wrong options', async () => {
+  test('rejects invalid options', async () => {
     for (const args of [['--seconds', '0'], ['--servers', '10'], ['--seed', 'x'], ['--what']]) {
       const { code, stderr } = await run(CHAOS, ...args);
       assert.equal(code, 2);

@@ -1,4 +1,4 @@
-/** The parts of `npm run chaos`: its plan, its relay, and how it finds out the members. */
+/** Tests the parts of `npm run chaos`: the fault plan, the UDP relay and membership tracking. */
 import assert from 'node:assert/strict';
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
@@ -14,7 +14,7 @@ import { ChaosCluster } from './lab/chaos/cluster.ts';
 import { MembersChaos } from './lab/chaos/members.ts';
 import { drawPlan } from './lab/chaos/plan.ts';
 
-test('the newest disk names the members, not that of a removed server', async (t) => {
+test('a chaos run takes the members from the newest state file, not a stale one', async (t) => {
   const random = new Random(1, 'members');
   const calm = { drop: 0, duplicate: 0, minDelayMs: 0, maxDelayMs: 0 };
   const cluster = await ChaosCluster.prepare(['A', 'B', 'C'], ['--members'], calm, random);
@@ -54,7 +54,7 @@ suite('The plan of a chaos run', () => {
     assert.notDeepEqual(draw(7), draw(8));
   });
 
-  test('has one master killed, one cut off and one paused, the last two beyond their lease', () => {
+  test('kills, partitions and pauses a master once each, the last two beyond the lease', () => {
     for (let seed = 1; seed <= 100; seed += 1) {
       const { faults } = draw(seed);
       const pieces = faults.filter(({ needsMaster }) => needsMaster);
@@ -63,7 +63,7 @@ suite('The plan of a chaos run', () => {
     }
   });
 
-  test('contains only faults without a network if there is one server', () => {
+  test('contains no network faults if there is only one server', () => {
     const { faults } = drawPlan(7, ['A'], 60_000, false);
     const kinds = new Set(faults.map(({ action }) => action.do));
     assert.deepEqual([...kinds].sort(), ['crash', 'pause', 'stop', 'switch']);
@@ -82,7 +82,7 @@ suite('The plan of a chaos run', () => {
   });
 });
 
-suite('The relay', () => {
+suite('UdpRelay', () => {
   test('passes datagrams between two servers, and cuts each direction separately', async (t) => {
     const [a, b] = [await openSocket(t), await openSocket(t)];
     const ports = new Map([
@@ -128,7 +128,7 @@ async function openSocket(t: TestContext): Promise<Socket> {
   return socket;
 }
 
-/** The text and the source port of the next datagram, or of the n-th one from now. */
+/** Waits for the `nth` datagram from now, and returns its text and source port. */
 async function arrival(socket: Socket, nth = 1): Promise<[string, number]> {
   return await new Promise((arrived) => {
     let left = nth;

@@ -1,4 +1,4 @@
-/** A checkout installs and starts on the machines and with the tools that people have. */
+/** Tests that a checkout installs and starts with different Node versions and package managers. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, readFileSync, symlinkSync } from 'node:fs';
@@ -14,7 +14,7 @@ function textOf(path: string): string {
   return readFileSync(join(PROJECT, path), 'utf8');
 }
 
-test('every program prints which release it is', () => {
+test('the server, client and journal programs print the package version with --version', () => {
   const lock = JSON.parse(textOf('package-lock.json'));
   assert.deepEqual([lock.version, lock.packages[''].version], [manifest.version, manifest.version]);
   const programs = ['client.ts', 'src/programs/journal.ts'].map(argumentsFor);
@@ -29,7 +29,7 @@ test('every program prints which release it is', () => {
   }
 });
 
-test('the packages can be installed before the sources are there', (t) => {
+test('npm run prepare succeeds in a directory without the sources', (t) => {
   const directory = temporaryDirectory(t);
   copyFileSync(join(PROJECT, 'package.json'), join(directory, 'package.json'));
   symlinkSync(join(PROJECT, 'node_modules'), join(directory, 'node_modules'), 'junction');
@@ -38,7 +38,7 @@ test('the packages can be installed before the sources are there', (t) => {
   assert.equal(status, 0, stderr);
 });
 
-test('an old Node gets one sentence that says which one is needed', () => {
+test('on an unsupported Node version, the server prints the required version and exits', () => {
   const { outputFiles } = buildSync({
     entryPoints: [join(PROJECT, 'server.ts')],
     bundle: true,
@@ -46,7 +46,7 @@ test('an old Node gets one sentence that says which one is needed', () => {
     platform: 'node',
     packages: 'external',
     write: false,
-    define: { 'import.meta.dirname': 'undefined' }, // as Node 18 has it
+    define: { 'import.meta.dirname': 'undefined' }, // as in Node 18
   });
   const input = outputFiles[0]?.text ?? '';
   const node = [process.execPath, ['--input-type=module', '-', '--help']] as const;
@@ -56,7 +56,7 @@ test('an old Node gets one sentence that says which one is needed', () => {
   assert.equal(manifest.engines.node, '>=20.19');
 });
 
-test('pnpm and npm are told the same about install scripts', () => {
+test('pnpm and npm have the same settings for install scripts', () => {
   const [, listed = ''] =
     /^allowBuilds:\n((?: {2}.*\n)*)/m.exec(textOf('pnpm-workspace.yaml')) ?? [];
   const entries = listed.trim().split('\n');
@@ -65,6 +65,6 @@ test('pnpm and npm are told the same about install scripts', () => {
   assert.deepEqual(manifest.allowScripts, { esbuild: false });
 });
 
-test('a clone on Windows has lines that end as everywhere', () => {
+test('.gitattributes enforces LF line endings, also on Windows', () => {
   assert.match(textOf('.gitattributes'), /^\* text=auto eol=lf$/m);
 });

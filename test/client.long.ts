@@ -1,4 +1,4 @@
-/** The client when something is wrong: real servers, and fake ones. */
+/** Tests `client.ts` with masters, earlier releases and failures, against real and fake servers. */
 
 import assert from 'node:assert/strict';
 import { createSocket, type Socket } from 'node:dgram';
@@ -32,7 +32,7 @@ test('A client of servers with a master', async (t) => {
   const client = (...args: string[]) => runClient(cluster, ...args);
   const isKnown = new RegExp(`\n {2}master +${master.uid}, since instance [0-9]+,`);
 
-  await t.test('is sent to the master by the other servers', async () => {
+  await t.test('is redirected to the master by the other servers', async () => {
     const answered = new RegExp(`, answered by ${master.uid}\n$`);
     const exits = [client(other, 'hello', '--wait'), client(other, '--read')];
     for (const exit of await Promise.all(exits)) assertPrints(exit, answered);
@@ -54,7 +54,7 @@ test('A client of servers with a master', async (t) => {
     assertPrints(await client(other, '--status'), isKnown);
   });
 
-  await t.test('has the lease handed over to the server that it names', async () => {
+  await t.test('moves the lease to the named server with --transfer', async () => {
     const isMasterNow = new RegExp(`^${other} is master, for [0-9.]+ s`);
     assertPrints(await client(master.uid, '--transfer', other), isMasterNow);
     const named = new RegExp(isKnown.source.replace(master.uid, other));
@@ -64,7 +64,7 @@ test('A client of servers with a master', async (t) => {
 
 suite('A client of an earlier release', () => {
   for (const release of ['627b37e', 'b0a1f58']) {
-    test(`sets, reads, and is told how servers are and why they refuse: ${release}`, async (t) => {
+    test(`writes, reads, gets a status and reports refusals: ${release}`, async (t) => {
       const file = `test/earlier/${release}/client.mjs`;
       const cluster = await startCluster(t, { uids: ['A'] });
       const client = (...args: string[]) => run(file, ...args, '--cluster', cluster.clusterFile);
@@ -81,8 +81,8 @@ suite('A client of an earlier release', () => {
   }
 });
 
-suite('A client without an answer', () => {
-  test('says that the outcome is unknown', async (t) => {
+suite('A client that times out', () => {
+  test('reports what is unknown or unsent if no server is up', async (t) => {
     const cluster = await prepareCluster(t);
     for (const [args, says] of [
       [['hello', '--wait'], /no server has answered within 100 ms: nothing was asked for/],
@@ -93,7 +93,7 @@ suite('A client without an answer', () => {
     }
   });
 
-  test('says so when its server is up, but too few others are', async (t) => {
+  test('reports the missing quorum if only one server is up', async (t) => {
     const cluster = await prepareCluster(t);
     await cluster.server('B').start();
     const few = /\(only B is up, and it takes 2 of 3 servers\)\n$/;
@@ -106,14 +106,14 @@ suite('A client without an answer', () => {
   });
 });
 
-suite('A client that is answered', () => {
+suite('A client of fake servers', () => {
   const answers: Answers = {
     reach: (told) => ({ type: 'reached', ...told }),
     request: (told) => ({ type: 'chosen', ...told }),
   };
   const said = 'chosen in instance 3, answered by B\n';
 
-  test('goes on with the server that answered last', async (t) => {
+  test('sends the next value to the server that answered last', async (t) => {
     const { client, heard } = await fakeServers(t, answers);
     const exit = await client(['A', '--wait'], 'one\n\ntwo\nthree\n');
     assert.deepEqual(exit, { code: 0, signal: null, stdout: said.repeat(3), stderr: '' });
@@ -130,7 +130,7 @@ suite('A client that is answered', () => {
     assert.match(stderr, /\nignored 2 datagrams in all\n$/);
   });
 
-  test('ends at once, with the reason, when no server will ever accept its value', async (t) => {
+  test('exits immediately with the reason after a final refusal', async (t) => {
     const never = {
       type: 'refused',
       master: null,
@@ -145,7 +145,7 @@ suite('A client that is answered', () => {
     assertFails(exit, 1, /^error: refused for good: B says: no need to shout\n$/);
   });
 
-  test('reads values from its input, and says which line is wrong', async (t) => {
+  test('reads values from stdin, and reports the number of an invalid line', async (t) => {
     const { client, heard } = await fakeServers(t, {});
     const long = 'x'.repeat(MAX_VALUE_BYTES);
     const exit = await client(['B', '-'], `one\r\ntwo\n${long}\nthree\n`);
@@ -159,12 +159,12 @@ suite('A client that is answered', () => {
   });
 });
 
-suite('At the prompt', () => {
+suite("At the client's prompt,", () => {
   const unknown = 'the outcome is unknown: "two" may have been chosen, or may be later';
 
   test('Ctrl-D ends the client when every line has its answer', async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });
-    // Before the second one ends, more lines have come and gone than the client reads ahead.
+    // In the second run, the input has more lines than the client reads ahead.
     for (const empty of ['', '\r'.repeat(1_500)]) {
       const exit = await (await typeAtPrompt(t, cluster, `one\r${empty}\u0004`)).end();
       assertPrints(exit, /^value> one\s+chosen in instance [12], answered by A\n/);
@@ -172,7 +172,7 @@ suite('At the prompt', () => {
     }
   });
 
-  test('Ctrl-C ends it at once, and it says what is unknown and what was not sent', async (t) => {
+  test('Ctrl-C exits immediately, and reports unknown outcomes and unsent values', async (t) => {
     const client = await typeAtPrompt(t, await prepareCluster(t), 'two\rthree\r');
     await client.says(/two\r?\nthree\r?\n/);
     client.type('\u0003');
@@ -181,15 +181,15 @@ suite('At the prompt', () => {
     assert.deepEqual([code, stderr], [1, `error: given up: ${unknown}; ${unsent}\n`]);
   });
 
-  test('Ctrl-C ends it at once after Ctrl-D, too', async (t) => {
+  test('Ctrl-C exits immediately even after Ctrl-D', async (t) => {
     const client = await typeAtPrompt(t, await prepareCluster(t), 'two\r\u0004');
     await client.says(/two\r?\n\n/);
-    client.signal('SIGINT'); // by now nobody reads the keys, and Ctrl-C is a signal
+    client.signal('SIGINT'); // stdin is no longer read, so Ctrl-C arrives as a signal
     const { code, stderr } = await client.end();
     assert.deepEqual([code, stderr], [1, `error: given up: ${unknown}\n`]);
   });
 
-  test('Ctrl-D ends it even without an answer, when the time is up', async (t) => {
+  test('Ctrl-D exits after the timeout if no server answers', async (t) => {
     const keys = 'two\rthree\rfour\r\u0004';
     const client = await typeAtPrompt(t, await prepareCluster(t), keys, '--timeout', '500');
     const { code, stderr } = await client.end();
@@ -198,7 +198,7 @@ suite('At the prompt', () => {
     assert.match(stderr, /; values that were typed but not sent: 2\n$/);
   });
 
-  test('nothing is wrong if nothing was asked', async (t) => {
+  test('Ctrl-C and Ctrl-D exit without an error if nothing was typed', async (t) => {
     const cluster = await prepareCluster(t);
     for (const key of ['\u0003', '\u0004']) {
       assertPrints(await (await typeAtPrompt(t, cluster, key)).end(), /^value> \n$/);
@@ -206,14 +206,16 @@ suite('At the prompt', () => {
   });
 });
 
-/** Pipes that look like a terminal. Like one, they keep a process alive only while it reads. */
+/**
+ * A preload script that makes pipes look like a TTY, which keeps a process alive only while read.
+ */
 const TERMINAL = `
   process.env.TERM = 'dumb';
   for (const at of ['stdin', 'stdout']) process[at].isTTY = true;
   process.stdin.on('pause', () => process.stdin.unref()).on('resume', () => process.stdin.ref());
 `;
 
-/** A client at its prompt, where these keys are typed. Its input stays open, as at a terminal. */
+/** Starts a client and types `keys` at its prompt. Its stdin stays open, as on a terminal. */
 async function typeAtPrompt(
   t: TestContext,
   { clusterFile }: Cluster,
@@ -242,8 +244,8 @@ type Told = { readonly requestId: string; readonly instanceNumber: number };
 type Answers = Partial<Record<ClientMessage['type'], (told: Told) => Reply>>;
 
 /**
- * Server A, which never answers, server B, which answers like this, and a client. Before B answers,
- * a stranger says the same.
+ * Sets up two fake servers and a client runner. A never answers, and B replies with `answers`.
+ * Before each reply of B, a socket outside the cluster sends the same reply.
  */
 async function fakeServers(t: TestContext, answers: Answers) {
   const heard: [Uid, ClientMessage][] = [];
@@ -251,7 +253,7 @@ async function fakeServers(t: TestContext, answers: Answers) {
   for (const [uid, socket] of [['A', a] as const, ['B', b] as const]) {
     socket.on('message', async (bytes, { port }) => {
       const decoded = decodeDatagram(bytes, ['A', 'B']);
-      // The client also says that it takes long answers in parts. Older servers do not know that.
+      // Skips the client's announcement that it supports fragments, as older servers do.
       if (!('message' in decoded)) return;
       const message = decoded.message as ClientMessage;
       heard.push([uid, message]);

@@ -1,4 +1,4 @@
-/** `npm run cluster`: cut links, directories that are kept, sudden ends, and a real terminal. */
+/** Tests `npm run cluster` with partitions, persistent directories, signals and a real terminal. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
@@ -24,14 +24,16 @@ function startCluster(t: TestContext, ...args: readonly string[]): Program {
   return startProgram(t, CLUSTER, args, { hasInput: true });
 }
 
-/** Waits until it has ended well, and returns what it has printed. */
+/** Waits for the program to exit with code 0, and returns its stdout. */
 async function toldBy(cluster: Program): Promise<string> {
   const { code, stdout, stderr } = await cluster.exited;
   assert.equal(code, 0, `${stdout}${stderr}`);
   return stdout;
 }
 
-/** What it prints when it starts again, once no other program has one of its ports. */
+/**
+ * Restarts the cluster in `directory`, types `lines` and returns stdout. Retries if a port is busy.
+ */
 async function toldAgain(t: TestContext, directory: string, lines: string): Promise<string> {
   for (;;) {
     const cluster = startCluster(t, '--directory', directory);
@@ -42,7 +44,7 @@ async function toldAgain(t: TestContext, directory: string, lines: string): Prom
   }
 }
 
-/** The traces in this directory, which must violate nothing. */
+/** Reads the traces in `directory`, and asserts that they violate no invariant. */
 function checkedTraces(directory: string) {
   const traces = readTraces(UIDS.map((uid) => join(directory, `${uid}.ndjson`)));
   assert.equal(checkTraces(traces, false).violation, null);
@@ -55,7 +57,7 @@ function lastOf(uid: string, directory: string) {
 }
 
 suite('npm run cluster', { concurrency: true }, () => {
-  test('a cut link lets nothing through until it is mended', async (t) => {
+  test('"cut" isolates a server until "mend"', async (t) => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory);
     cluster.type('cut A\nset B hello\nread A local\nmend\nset A there\nquit\n');
@@ -66,7 +68,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     checkedTraces(directory);
   });
 
-  test('a paused server answers nothing until it goes on, and can be stopped', async (t) => {
+  test('a paused server answers nothing until it is resumed, and can be stopped', async (t) => {
     const cluster = startCluster(t);
     cluster.type('pause B\nstatus B\nset A hello\nresume B\nset B there\npause B\nstop B\n');
     cluster.type('pause B\npause C\nquit\n');
@@ -87,7 +89,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     );
   });
 
-  test('a directory that was named is kept, and serves one cluster at a time', async (t) => {
+  test('keeps a --directory on exit, and lets only one cluster use it at a time', async (t) => {
     const directory = join(temporaryDirectory(t), 'run');
     const first = startCluster(t, '--directory', directory, '--servers', '3');
     first.type('set A hello\n');
@@ -119,10 +121,10 @@ suite('npm run cluster', { concurrency: true }, () => {
       const hasStopped = () => lastOf(uid, directory)?.event === 'stop';
       await bell.waitFor(`${uid} to stop`, hasStopped, () => '', PATIENCE_MS);
     }
-    await cluster.exited; // they would keep it open
+    await cluster.exited; // surviving servers would keep its output pipes open
   });
 
-  test('a killed server is down in its trace at once, not only after it restarts', async (t) => {
+  test('records a crash in the trace as soon as a server is killed', async (t) => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory);
     cluster.type('set A hello\nkill B\nstatus A\n');
@@ -150,7 +152,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     assert.equal(lastOf('A', directory)?.event, 'stop');
   });
 
-  test('wrong arguments are refused with one sentence', async () => {
+  test('rejects invalid arguments with a one-line error', async () => {
     for (const [args, why] of [
       [['-n', '10'], /^error: --servers must be .*\n$/],
       [['-n', '0'], /^error: --servers must be .*\n$/],
@@ -168,7 +170,10 @@ suite('npm run cluster', { concurrency: true }, () => {
   });
 });
 
-/** Runs a command on a terminal. The test types on it. It closes when its input ends. */
+/**
+ * A Python script that runs a command on a pseudo-terminal. It forwards its stdin to the terminal,
+ * and closes the terminal at end of input.
+ */
 const ON_A_TERMINAL = `
 import os, pty, select, sys
 pid, terminal = pty.fork()
@@ -218,7 +223,7 @@ suite('A cluster on a terminal', { skip, concurrency: true }, () => {
     cluster.type('status\n');
     await cluster.says(/-- C /);
     cluster.endInput();
-    await cluster.says(/ended with -1\r?\n/); // by the signal, but only after a clean end
+    await cluster.says(/ended with -1\r?\n/); // SIGHUP, but after a clean shutdown
     for (const uid of UIDS) assert.equal(lastOf(uid, directory)?.event, 'stop');
   });
 });

@@ -1,4 +1,4 @@
-/** `npm run cluster`: the commands, their effects, and that it leaves nothing behind. */
+/** Tests the prompt of `npm run cluster`: parsing, completion, execution and cleanup. */
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { suite, test } from 'node:test';
@@ -9,8 +9,8 @@ import { writtenTo } from './written.ts';
 
 const UIDS = ['A', 'B', 'C'];
 
-suite('What is typed', () => {
-  test('means this', () => {
+suite('The cluster prompt', () => {
+  test('parses each command and its aliases', () => {
     for (const [line, command] of [
       ['fire A hello', { kind: 'fire', server: 'A', value: 'hello' }],
       ['  set B two  words ', { kind: 'set', server: 'B', value: 'two  words' }],
@@ -48,7 +48,7 @@ suite('What is typed', () => {
     }
   });
 
-  test('or is refused with one sentence', () => {
+  test('rejects an invalid command with a one-line reason', () => {
     for (const [line, why] of [
       ['hello', 'there is no command "hello"; "help" lists all'],
       ['fire', '"fire" needs a server, like "fire A"'],
@@ -73,14 +73,14 @@ suite('What is typed', () => {
     }
   });
 
-  test('every command in the list of help can be typed', () => {
+  test('accepts every command that its help lists', () => {
     for (const [usage] of COMMANDS) {
       const read = readCommand(usage.replaceAll(/[[\]]/g, ''), UIDS);
       assert.equal(typeof read, 'object', usage);
     }
   });
 
-  test('Tab completes a line to a valid command', () => {
+  test('completes a line to a valid command on Tab', () => {
     assert.deepEqual(completionsOf('re', UIDS), ['request ', 'read ', 'restart ', 'resume ']);
     assert.deepEqual(completionsOf('kill ', UIDS), ['kill A', 'kill B', 'kill C']);
     assert.deepEqual(completionsOf('set B', UIDS), ['set B ']);
@@ -97,7 +97,7 @@ suite('What is typed', () => {
     }
   });
 
-  test('in a script, which can be interrupted, each line waits for the one before', async () => {
+  test('runs piped lines one after another, and can be interrupted', async () => {
     const [input, output] = [new PassThrough(), new PassThrough()];
     const done: string[] = [];
     const prompt = new ClusterPrompt({ input, output, isTerminal: false, complete: () => [] });
@@ -119,7 +119,7 @@ suite('What is typed', () => {
 });
 
 suite('npm run cluster', { concurrency: true }, () => {
-  test('does what it is told, and leaves nothing behind', async (t) => {
+  test('executes a script of commands, and removes its files on exit', async (t) => {
     const cluster = startProgram(t, 'src/programs/cluster/cluster.ts', [], { hasInput: true });
     cluster.type('set A hello\nkill B\nkill B\nset C there\nread A\nfly\n');
     cluster.type('cut A->B\nmend A\nloss 0.5\nmend\nstart B\nstop C\nstatus\n');

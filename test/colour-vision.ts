@@ -1,13 +1,13 @@
 /**
- * How different colours look to all kinds of eyes, and how well they stand out from a background.
- * `src/learn/diagram/palette.ts` refers to these computations.
+ * Computes the perceived distance between colours, also with colour blindness, and their contrast
+ * against a background. `src/learn/diagram/palette.ts` refers to these computations.
  */
 import { luminance } from '../src/learn/diagram/palette.ts';
 
 type Triple = readonly [number, number, number];
 type Matrix = readonly [Triple, Triple, Triple];
 
-/** Machado, Oliveira and Fernandes 2009, severity 1, for linear RGB. */
+/** Colour-blindness matrices for linear RGB: Machado, Oliveira and Fernandes 2009, severity 1. */
 const SIGHTS: Readonly<Record<string, Matrix>> = {
   normal: [
     [1, 0, 0],
@@ -38,7 +38,7 @@ const TO_XYZ: Matrix = [
   [0.0193339 / 1.08883, 0.119192 / 1.08883, 0.9503041 / 1.08883],
 ];
 
-/** The Euclidean distance in CIELAB for the eyes that see the smallest difference. */
+/** Returns the smallest CIELAB distance between two colours over all types of colour vision. */
 export function leastDistance(a: string, b: string): number {
   const distances = Object.values(SIGHTS).map((sight) => {
     const [one, other] = [a, b].map((colour) => toLab(multiply(sight, toLinear(colour))));
@@ -69,7 +69,7 @@ function toLinear(colour: string): Triple {
   return [red, green, blue];
 }
 
-/** Colours that a simulated eye would see outside of RGB are clipped. */
+/** Multiplies a colour by a matrix, and clamps each component to the range from 0 to 1. */
 function multiply(matrix: Matrix, [x, y, z]: Triple): Triple {
   const [a, b, c] = matrix.map((row) =>
     Math.min(1, Math.max(0, row[0] * x + row[1] * y + row[2] * z)),

@@ -1,8 +1,7 @@
 /**
- * Every command in a listing of the book does what its page shows: it is typed into a shell, in the
- * order of the page. The chapters share one directory, in the order in which the README lists them,
- * because a reader keeps the files of earlier chapters. What cannot run here is listed below, with
- * the reason.
+ * Runs the shell commands in the book's listings, in page order, and compares their output with
+ * what the page shows. The chapters run in the README's order and share one directory, because a
+ * reader keeps the files of earlier chapters. `NOT_RUN` lists the exceptions.
  */
 import assert from 'node:assert/strict';
 import { suite, type TestContext, test } from 'node:test';
@@ -23,21 +22,21 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'npm run bench -- --store --against etcd': 'it needs etcd',
   'npm run explore -- --leaderless': 'it takes minutes; leaderless-explorer.test.ts does less',
   'npm run explore -- --deviations 2 --master': 'it takes minutes; deviations.long.ts does less',
-  // `containers.long.ts` does the same without an engine.
+  // `containers.long.ts` covers these without a container engine.
   'docker compose up --build --detach': 'it needs a container engine',
   'docker compose exec a node --import tsx client.ts A hello --wait --cluster /cluster.json':
     'it needs a container engine',
   'docker compose logs --follow': 'it needs a container engine',
 };
 
-/** The same with less work: the output has the same form. */
+/** Replacements that shorten slow commands without changing the form of their output. */
 const LESS_WORK: readonly (readonly [RegExp, string])[] = [
   [/--seeds 1-[0-9]+/, '--seeds 1-10'],
   [/--seconds (?:20|120)\b/, '--seconds 5'],
   [/--for 600\b/, '--for 5'],
 ];
 
-/** Slow commands that read no file of the reader. They run beside the others, to save time. */
+/** Slow commands that need no files from earlier commands. They run concurrently to save time. */
 const SELF_CONTAINED = /^npm run (?:explore|simulate|chaos|lost-master)\b|^node .* --test /;
 
 /** The README, and the pages in its table of chapters. */
@@ -50,15 +49,15 @@ const start = (uids: string, flags = '') => {
   return [...uids].map((uid) => `node --import tsx server.ts ${uid}${flags}`);
 };
 const client = (rest: string) => `node --import tsx client.ts ${rest}`;
-/** Stops all servers, and begins in a new directory. Not for chapters: their readers do not. */
+/** A setup step: stop all servers and use a new directory. Not allowed in `READING_ORDER` pages. */
 const NEW = 'new';
-/** Starts B and C with the flags with which the page has started A, at the next HTTP ports. */
+/** A setup step: start B and C with the flags that the page gave A, on the next HTTP ports. */
 const LIKE_A = 'like A';
 const START_OVER = 'rm -r state';
-/** Ends a server. */
+/** Returns the setup steps that stop these servers. */
 const stop = (uids: string) => [...uids].map((uid) => `stop ${uid}`);
 
-/** The other two servers of three that keep traces, and a value. */
+/** Setup steps that start B and C with tracing, and get a value chosen. */
 const TRACED = [
   'node --import tsx server.ts B --trace b.ndjson',
   'node --import tsx server.ts C --trace c.ndjson',
@@ -66,7 +65,7 @@ const TRACED = [
 ];
 const NEW_KEY = '(umask 077; openssl rand -hex 32 > ~/paxos.key)';
 
-/** By page, what its text asks for before a command, or what must have happened. */
+/** The setup steps that a page describes only in prose, by page and by the command they precede. */
 const BEFORE: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   'src/beyond/http/README.adoc': {
     'curl -X PUT -d "dark blue" localhost:8001/kv/color': [
@@ -155,7 +154,7 @@ interface Step {
 
 /** Returns the commands of a page that this test types. */
 function stepsOf(page: string): readonly Step[] {
-  // `broken-by-hand.test.ts` types the commands below changes of the sources.
+  // `broken-by-hand.test.ts` covers the "Break it" listings.
   const listings = LISTINGS.filter((one) => one.chapter === page && !CHANGED.includes(one));
   return listings.flatMap(({ text }) => shownIn(text)).filter(({ line }) => !(line in NOT_RUN));
 }
@@ -195,7 +194,7 @@ async function typeAll(t: TestContext, first: Desk, page: string, steps: readonl
   }
 }
 
-suite('The commands of a page do what it shows', { concurrency: 3 }, () => {
+suite('The commands in the book print what their page shows', { concurrency: 3 }, () => {
   test('all chapters in order, in one directory', { concurrency: 1 }, async (t) => {
     assert.ok(READING_ORDER.length > 10, 'the README has a table of chapters');
     const desk = await Desk.in(t);
@@ -213,7 +212,7 @@ suite('The commands of a page do what it shows', { concurrency: 3 }, () => {
   }
 });
 
-/** Each command of a listing, with what the page shows below it. */
+/** Splits a listing into its commands, each with the output shown below it. */
 function shownIn(text: string): Step[] {
   const [, ...steps] = `\n${text}`.split('\n$ ');
   return steps.map((step) => {
@@ -222,7 +221,7 @@ function shownIn(text: string): Step[] {
   });
 }
 
-test('the lists of this test name commands of the book', () => {
+test('NOT_RUN and BEFORE name only commands that are in the book', () => {
   const lines = new Map(
     CHAPTERS.map((page) => {
       const listings = LISTINGS.filter(({ chapter }) => chapter === page);

@@ -1,4 +1,4 @@
-/** The three roles by themselves, where no story shows what they do: `stories/` shows the rest. */
+/** Unit tests for the acceptor, proposer and learner. `stories/` covers the remaining behaviour. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -49,7 +49,7 @@ test('acceptor: a duplicate gets the same answer, and nothing needs to be saved'
   assert.equal(acceptor.state, afterAccept);
 });
 
-/** The proposer of one of three servers, in its first round, 2.A. */
+/** Returns A's proposer in a cluster of three, after it has prepared its first round, 2.A. */
 function preparing(): Proposer<string> {
   const proposer = new Proposer<string>('A', 2, null);
   assert.deepEqual(proposer.prepare(), prepare(id(2, 'A')));
@@ -89,7 +89,7 @@ test('proposer: a value without the id under which it was accepted does not coun
   assert.deepEqual(proposer.accept('mine'), accept(id(2, 'A'), 'mine'));
 });
 
-test('proposer: if it has proposed nothing, it finishes a value that a late promise names', () => {
+test('proposer: before it has proposed, it adopts the value from a late promise', () => {
   const proposer = preparing();
   proposer.receivePromise('A', promise(id(2, 'A')));
   assert.equal(proposer.receivePromise('B', promise(id(2, 'A'))), true);

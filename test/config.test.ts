@@ -1,4 +1,4 @@
-/** Cluster files and options of servers, right and wrong. */
+/** Tests the parsing and validation of cluster files and server options. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
@@ -29,12 +29,12 @@ suite('A cluster', () => {
     assert.deepEqual(linkLocal, { host: 'fe80::1%eth0', port: 1_234 });
   });
 
-  test('is explained by an example that a server can use', () => {
+  test('is parsed from the example in the comment of cluster.ts', () => {
     const source = readFileSync(new URL('../src/shell/cluster.ts', import.meta.url), 'utf8');
     const [, example = ''] = /`(\{"A": [^`]+\})`/.exec(source) ?? [];
     const hosts = [...parseCluster(JSON.parse(example.replaceAll('\n *', ''))).values()];
     const families = new Set(hosts.map(({ host }) => isIP(host)));
-    assert.deepEqual(families, new Set([4, 0])); // and a name, with addresses of any family
+    assert.deepEqual(families, new Set([4, 0])); // 0 is a host name
   });
 
   test('lists its servers in the order of their names, however it is written', () => {
@@ -62,7 +62,7 @@ suite('A cluster', () => {
     ['has a bare IPv6 address', { A: '::1:1234' }, /address of A/],
     ['has a bad IPv6 address', { A: '[1::2::3]:1234' }, /address of A/],
     ['has a zone without a name', { A: '[fe80::1%]:1234' }, /address of A/],
-    ['has an address to nowhere', { A: '0.0.0.0:1234' }, /others can send to/],
+    ['has a wildcard address', { A: '0.0.0.0:1234' }, /others can send to/],
     ['has one address twice', { A: '[::1]:1', B: '[0:0::1]:1' }, /A and B have the same address/],
   ];
   for (const [what, written, says] of bad) {
@@ -71,7 +71,7 @@ suite('A cluster', () => {
     });
   }
 
-  test('without the server that is asked for names its servers', () => {
+  test('lists its servers in the error if an unknown server is requested', () => {
     const ask = () => addressOf(parseCluster(servers(2)), 'X');
     assert.throws(ask, /there is no server X in this cluster, only A, B/);
   });
@@ -100,7 +100,7 @@ suite('A cluster file', () => {
 });
 
 suite('The options of a server', () => {
-  test('have harmless defaults', () => {
+  test('default to no master, no rejoin, no trace and no injected faults', () => {
     const options = readServerOptions(['A']);
     assert.equal(options.uid, 'A');
     assert.equal(options.isMaster, false);
@@ -115,7 +115,7 @@ suite('The options of a server', () => {
     assert.deepEqual(listen, { host: '::', port: 1_234, origin: '--listen' });
   });
 
-  test('are all accepted', () => {
+  test('include --master, -v, --no-color and the fault injection flags', () => {
     const faults = ['--drop', '0.25', '--duplicate', '1', '--delay', '5-50'];
     const options = readServerOptions(['B', '--master', '-v', '--no-color', ...faults]);
     assert.deepEqual(options.faults, { drop: 0.25, duplicate: 1, minDelayMs: 5, maxDelayMs: 50 });
@@ -175,7 +175,7 @@ suite('The options of a server', () => {
     [['A', '--delay', '0-60001'], /up to 60000/],
   ];
   for (const [args, says] of bad) {
-    test(`refuse ${JSON.stringify(args)} in one sentence`, () => {
+    test(`reject ${JSON.stringify(args)} with a one-line error`, () => {
       assert.throws(() => readServerOptions(args), isUsageError(says));
     });
   }
@@ -240,7 +240,7 @@ test('a store keeps a journal, and with --journal every server does', () => {
   );
 });
 
-test('a name that nobody knows is answered with similar ones, if there are any', () => {
+test('an unknown name in an option is rejected, with similar names as suggestions', () => {
   const rows = ['lost disks', 'slow disks', 'loss'].map((name) => ({ name }));
   assert.equal(named('--faults', 'loss', rows), rows[2]);
   for (const [name, says] of [
@@ -254,7 +254,7 @@ test('a name that nobody knows is answered with similar ones, if there are any',
   }
 });
 
-test('no cluster has traits that rule each other out, and every other kind has a name', () => {
+test('whyNoKind rejects incompatible cluster traits, and describeKind names valid ones', () => {
   const kinds: readonly (readonly [Kind, says: string])[] = [
     [{}, 'servers without leases'],
     [{ leases: true, store: true, members: true }, 'stores with leases, whose members change'],

@@ -1,4 +1,4 @@
-/** The files that the page on containers shows make servers that agree, also without an engine. */
+/** Checks the Dockerfile and compose file of `containers.adoc` without a container engine. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
@@ -17,7 +17,7 @@ function listing(title: string): string {
   return found;
 }
 
-/** Carries out the Dockerfile in an empty directory. Returns its entry point. */
+/** Emulates the Dockerfile's steps in an empty directory, and returns its entry point. */
 function build(directory: string): readonly string[] {
   let entry: readonly string[] = [];
   for (const line of listing('Dockerfile').split('\n')) {
@@ -37,11 +37,11 @@ function build(directory: string): readonly string[] {
   return entry;
 }
 
-test('the page on containers: three servers, and a client inside one of them', async (t) => {
+test('the setup in containers.adoc starts three servers that answer a client', async (t) => {
   const directory = temporaryDirectory(t);
-  assert.deepEqual(build(directory), ['node', '--import', 'tsx']); // as `Program` does it, too
+  assert.deepEqual(build(directory), ['node', '--import', 'tsx']); // the same as `Program` uses
 
-  // All of them are on this machine, so each name becomes its address, with a port of its own.
+  // All servers run on this machine, so replace each host name by a loopback port.
   const [, content = ''] = /content: '(.*)'/.exec(listing('compose.yaml')) ?? [];
   const cluster: Record<string, string> = JSON.parse(content);
   const ports = await freePorts(Object.keys(cluster).length);

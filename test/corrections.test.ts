@@ -1,4 +1,4 @@
-/** The suggestions with which a store refuses a malformed command or query. */
+/** Tests the corrections that a store suggests when it refuses a malformed command or query. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KeyValue } from '../src/beyond/store/key-value.ts';
@@ -12,7 +12,7 @@ function suggestionFor(kind: 'command' | 'query', line: string): string | undefi
   return machine.explain(kind, line, why).split('; try: ')[1];
 }
 
-test('a command with a usual slip is refused with a valid correction', () => {
+test('a command with a common mistake is refused with a valid correction', () => {
   const slips = [
     ['set color dark blue', 'set color "dark blue"'],
     ['set color dark blue if 17', 'set color "dark blue" if 17'],
@@ -38,7 +38,7 @@ test('a command with a usual slip is refused with a valid correction', () => {
   }
 });
 
-test('a query with a usual slip is refused with a correction', () => {
+test('a query with a common mistake is refused with a correction', () => {
   assert.equal(suggestionFor('query', 'GET color'), 'get color');
   assert.equal(suggestionFor('query', 'get my color'), 'get "my color"');
 });

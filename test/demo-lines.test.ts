@@ -1,15 +1,15 @@
-/** The lines of several processes come in the order of their times. */
+/** Tests `LinesInOrder`, which merges the output of several processes by timestamp. */
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import { LinesInOrder } from '../src/programs/demo/lines.ts';
 
-/** How a line of a server begins that is said so many milliseconds from now. */
+/** Returns the timestamp that a server would print `ms` milliseconds from now. */
 function after(ms: number): string {
   return new Date(Date.now() + ms).toISOString().slice(14, 23);
 }
 
-test('What was said first is shown first, whichever process wrote first', async () => {
+test('LinesInOrder sorts lines by timestamp, whichever process wrote first', async () => {
   let shown = '';
   const lines = new LinesInOrder((text) => {
     shown += text;
@@ -32,7 +32,7 @@ test('What was said first is shown first, whichever process wrote first', async 
   ]);
 });
 
-test('Nothing waits for long', async () => {
+test('LinesInOrder prints a buffered line even if no other line follows', async () => {
   const shown = await new Promise((done) => new LinesInOrder(done).say('hello'));
   assert.equal(shown, 'hello\n');
 });

@@ -1,11 +1,13 @@
-/** `npm run demo -- --store`, as people run it, and a demo that is interrupted. */
+/**
+ * Tests `npm run demo` with `--store` and `--leaderless`, and its handling of SIGINT and arguments.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assertNoFilesLeft, LONG_PATIENCE_MS, run, startProgram } from './processes.ts';
 
 const DEMO = 'src/programs/demo/demo.ts';
 
-test('the demo of stores ends with three stores that have the same on their disks', async (t) => {
+test('the store demo ends with the same log and state on all three disks', async (t) => {
   const { code, stdout, stderr } = await startProgram(t, DEMO, ['--store']).end(LONG_PATIENCE_MS);
   assert.deepEqual([code, stderr], [0, ''], stdout);
   const last = stdout.trimEnd().split('\n').at(-1) ?? '';
@@ -22,7 +24,7 @@ test('the demo of stores ends with three stores that have the same on their disk
   assert.equal(stdout.match(/^-- C was level [0-9]+ ms after its start$/gm)?.length, 2);
 });
 
-test('without a leader the demo counts one round trip at every server', async (t) => {
+test('the leaderless demo reports the round trips of each server', async (t) => {
   const { code, stdout, stderr } = await startProgram(t, DEMO, ['--leaderless']).end(
     LONG_PATIENCE_MS,
   );
@@ -34,7 +36,7 @@ test('without a leader the demo counts one round trip at every server', async (t
   assert.match(stdout, /^"5", answered by [ABC]$/m);
 });
 
-test('demos that no picture can show refuse to draw one', async () => {
+test('the store and leaderless demos reject --diagram', async () => {
   for (const flag of ['--store', '--leaderless']) {
     const { code, stderr } = await run(DEMO, flag, '--diagram', 'demo.svg');
     assert.equal(code, 2);
@@ -42,7 +44,7 @@ test('demos that no picture can show refuse to draw one', async () => {
   }
 });
 
-test('the demo ends at once on request, and leaves nothing behind', async (t) => {
+test('the demo exits on SIGINT and removes its files', async (t) => {
   const demo = startProgram(t, DEMO, []);
   await demo.says(/"hello" is CHOSEN/);
   demo.signal('SIGINT');

@@ -1,4 +1,4 @@
-/** `npm run demo`, as people run it, to its end. */
+/** Runs `npm run demo` from start to finish. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { assertNoFilesLeft, startProgram } from './processes.ts';

@@ -1,4 +1,8 @@
-/** Whole replicas under all schedules with one deviation, and under some with two. */
+/**
+ * Runs the deviation-bounded schedule search on complete replicas. A deviation is one departure
+ * from the default schedule, such as a lost message or a crash. The search covers every schedule
+ * with one deviation, and some with two.
+ */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { MembersReplica } from '../src/beyond/store/replicas.ts';
@@ -7,7 +11,7 @@ import { type Scenario, search } from '../src/learn/simulation/explorer/deviatio
 import { placesOf } from '../src/learn/simulation/machine.ts';
 import { scenarioOf } from '../src/programs/explore/deviations.ts';
 
-/** A and B vote. C gets a vote while A and B are asked for values. */
+/** A reconfiguration: C becomes a voting member while A and B are proposing values. */
 const FROM_TWO_TO_THREE: Scenario = {
   uids: ['A', 'B', 'C'],
   founders: ['A', 'B'],
@@ -21,8 +25,8 @@ const FROM_TWO_TO_THREE: Scenario = {
   steps: 60,
 };
 
-suite('more deviations', () => {
-  test('two members become three: any kill or loss at any step is safe', () => {
+suite('The schedule search', () => {
+  test('finds no violation with one deviation while two members become three', () => {
     const found = search(FROM_TWO_TO_THREE, 1, 10_000);
     assert.equal(found.violation, null);
     assert.deepEqual(found.runs, [1, 548]);
@@ -30,7 +34,7 @@ suite('more deviations', () => {
     assert.equal(found.completeUpTo, 1);
   });
 
-  test('… but with a quorum of the old members it is not', () => {
+  test('finds a violation if quorums are counted among the founding members', () => {
     const broken = MEMBERS_BREAKS.find(({ name }) => name === 'quorum-of-founders');
     assert.ok(broken);
     const { replicaClass } = broken;
@@ -39,7 +43,7 @@ suite('more deviations', () => {
   });
 
   for (const leases of [false, true]) {
-    test(`no violation (leases: ${leases})`, () => {
+    test(`finds no violation with up to two deviations (leases: ${leases})`, () => {
       const options = { leases, isStore: false, breakName: null, deviations: 2, maxRuns: 3_000 };
       const found = search(scenarioOf(options), options.deviations, options.maxRuns);
       assert.equal(found.violation, null);
@@ -49,7 +53,7 @@ suite('more deviations', () => {
   }
 
   for (const leases of [false, true]) {
-    test(`no violation with stores, by links and by snapshots (leases: ${leases})`, () => {
+    test(`finds no violation in stores with one deviation (leases: ${leases})`, () => {
       const options = { leases, isStore: true, breakName: null, deviations: 1, maxRuns: 3_000 };
       const found = search(scenarioOf(options), options.deviations, options.maxRuns);
       assert.equal(found.violation, null);

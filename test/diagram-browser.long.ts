@@ -1,4 +1,4 @@
-/** Diagrams of random runs in a browser, while any keys are pressed. */
+/** Fuzzes the diagram page in a browser, with random runs and random key presses. */
 import assert from 'node:assert/strict';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
@@ -14,11 +14,11 @@ const SLICE_MS = 30_000;
 const KEYS = ['j', 'k', 'n', 'p', 'x', 'ArrowDown', 'ArrowUp', 'Home', 'End', 'Escape', 'Tab'];
 const KEYS_IN_A_ROW = 50;
 
-suite('Any diagram in a browser', { skip }, () => {
+suite('A random diagram in a browser', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
-  test('has every text in its lane, and survives any keys', async (t) => {
+  test('has every text in its lane, and throws no error on random key presses', async (t) => {
     const firstSeed = Math.floor(Math.random() * 1e9);
     const page = await openPage(t);
     const errors: string[] = [];
@@ -42,13 +42,13 @@ async function lookAndPlay(t: TestContext, page: Page, seed: number): Promise<vo
   const random = new Random(seed, 'browser');
   const diagram = diagramOf(anyEvents(random, seed));
   await load(t, page, pageOf(diagram));
-  await assertHasItsPlaces(page, diagram); // before the keys scroll it under its heads
+  await assertHasItsPlaces(page, diagram); // before scrolling moves text under the headers
   for (let count = 0; count < KEYS_IN_A_ROW; count += 1) {
     await page.keyboard.press(random.pick(KEYS));
   }
 }
 
-/** The first events of a run with all kinds of faults, in a cluster of any size. */
+/** Returns the first events of a run with random faults and one to nine servers. */
 function anyEvents(random: Random, seed: number): readonly TraceEvent[] {
   const events: TraceEvent[] = [];
   const servers = 1 + random.below(9);

@@ -1,4 +1,4 @@
-/** What a diagram says next to its arrows, what it can hide, and how much room it takes. */
+/** Tests details of the space-time diagram: labels, arrow routing, filters, size and colours. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { type Diagram, diagramOf } from '../src/learn/diagram/diagram.ts';
@@ -30,7 +30,10 @@ function saidIn({ rows }: Diagram): string[] {
   return rows.flatMap(({ phrases }) => phrases.map(({ words }) => textOf(words, 40)));
 }
 
-/** A master that is cut off, with a broken rule: it believes in a lease from the moment it asks. */
+/**
+ * A story with two masters: C is cut off, and a broken rule makes it assume a lease that it has
+ * only requested.
+ */
 const TWO_MASTERS = [
   'cluster A B C with leases',
   'break lease-from-attempt',
@@ -42,7 +45,7 @@ const TWO_MASTERS = [
   ...[10_600, 1_000, 1_000].flatMap((ms) => [`wait ${ms}`, 'deliver all']),
 ].join('\n');
 
-/** Whether a straight line runs through the small letters of these words. */
+/** Returns whether the segment from `from` to `to` crosses the x-height band of a text line. */
 function crosses(from: Point, to: Point, line: PlacedLine, { side }: Lane, sizePx: number) {
   const width = widthOf(line.text, styleOf(line, sizePx));
   const left = side === 'left' ? line.x - width : line.x;
@@ -54,7 +57,7 @@ function crosses(from: Point, to: Point, line: PlacedLine, { side }: Lane, sizeP
 }
 
 suite('A diagram', () => {
-  test('shows what a replica believes, if that is known, instead of what it should believe', () => {
+  test('shows the role that a replica assumes, if known, even when that is wrong', () => {
     const { events, beliefs, violations } = tellStory(TWO_MASTERS);
     assert.ok(violations.some(({ invariant }) => invariant === 8));
     const told = diagramOf(events, { violations });
@@ -69,7 +72,7 @@ suite('A diagram', () => {
     assert.equal(masters.length, 2);
   });
 
-  test('leads no arrow through the words of the rows at its ends, however narrow it is', () => {
+  test('routes no arrow through the labels at its ends, even in narrow lanes', () => {
     let round = 0;
     for (const events of [eventsOfStory('02-duel'), simulatedEvents(5, 4), simulatedEvents(9, 3)]) {
       const { arrows, rows, sizePx } = whole(diagramOf(events));
@@ -93,7 +96,7 @@ suite('A diagram', () => {
     assert.ok(round > 50);
   });
 
-  test('has a strip that shows exactly its time, even for a part of a run', () => {
+  test('has an overview strip that spans exactly the time of the part shown', () => {
     const events = simulatedEvents(3, 8);
     const middle = events.slice(events.length / 2);
     const past = { startMs: events[0]?.at ?? 0, standings: new Map(), chosenUpTo: 0 };
@@ -124,7 +127,7 @@ suite('A diagram', () => {
     for (const { row } of rows) assert.equal(row, diagram.rows[row.number - 1]);
   });
 
-  test('hides no message between servers with those of clients, even without a leader', () => {
+  test('keeps leaderless messages between servers when client messages are hidden', () => {
     const diagram = diagramOf(eventsOfStory('70-one-round-trip-anywhere'));
     const less = without(diagram, { kinds: new Set(['clients']), servers: new Set() });
     const between = diagram.arrows.filter(({ from, to }) => from !== null && to !== null);
@@ -147,7 +150,7 @@ suite('A diagram', () => {
     assert.match(svgOf(diagram, THEMES.light), />62 min of silence</);
   });
 
-  test('does not go back in time if a clock was asleep, and says so', () => {
+  test("keeps its times monotonic if the servers' clocks differ, and warns about it", () => {
     const run = new HandMadeRun(['A', 'B']).startAll().wait(7_200_000).tell('A', { event: 'stop' });
     const last = { ...run.last, at: 500, server: 'B' };
     const diagram = diagramOf([...run.events, last]);
@@ -177,7 +180,7 @@ suite('A diagram', () => {
   });
 });
 
-test('What a server has follows from each of its events', () => {
+test('standingAfter updates the displayed state of a server for each kind of event', () => {
   const [ballot, x] = [id(2, 'A'), update('x')];
   const noRound = { round: null, promises: 0, leads: false };
   const open = { promisedId: null, acceptedId: null, acceptedValue: null };

@@ -1,6 +1,4 @@
-/**
- * The space-time diagram in a real browser: the places of its words, and the functions of its page.
- */
+/** Tests the diagram page in a real browser: text layout, navigation, filters and load time. */
 import assert from 'node:assert/strict';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
@@ -23,10 +21,12 @@ import {
 import { eventsOfStory, STORY_NAMES, simulatedEvents } from './drawn-runs.ts';
 import { HandMadeRun, UIDS } from './hand-made-run.ts';
 
-/** Compared with a tiny page, since machines differ. Measured: less than twice as long. */
+/** The limit for a large page's load time relative to a tiny page's. Measured: less than 2. */
 const MOST_TIMES_AS_LONG = 10;
 
-/** Opens the page of a run, or of a story, from the disk, like a reader. It causes no errors. */
+/**
+ * Opens the diagram of a run or story from a file. Fails the test on any error or console output.
+ */
 async function openDiagram(
   t: TestContext,
   run: Diagram | string,
@@ -42,7 +42,10 @@ async function openDiagram(
   return page;
 }
 
-/** Playwright's own way of waiting uses `eval` in the page, which the page forbids. */
+/**
+ * Polls `condition` in the page. Playwright's own waiting uses `eval`, which the page's CSP
+ * forbids.
+ */
 async function untilTrue(page: Page, condition: string): Promise<void> {
   await page.evaluate(`new Promise((done) => {
     const look = () => (${condition} ? done() : requestAnimationFrame(look));
@@ -54,18 +57,18 @@ async function press(page: Page, ...keys: readonly string[]): Promise<void> {
   for (const key of keys) await page.keyboard.press(key);
 }
 
-/** The panel tells of this row, or says this. */
+/** Asserts that the side panel shows this row number, or matches this pattern. */
 async function assertAt(page: Page, where: number | RegExp, message?: string): Promise<void> {
   const pattern = typeof where === 'number' ? new RegExp(`^row ${where} `) : where;
   assert.match(await page.locator('#where').innerText(), pattern, message);
 }
 
-/** Asks the page itself, since `page.url()` learns of a change a moment later. */
+/** Returns the URL fragment. Asks the page itself, because `page.url()` is updated with a delay. */
 function hashOf(page: Page): Promise<string> {
   return page.evaluate('location.hash');
 }
 
-/** Where a reader clicks to choose this row. */
+/** Returns the position to click in order to select this row. */
 function placeOf(diagram: Diagram, number: number, x = 300) {
   const { rows } = layOut(diagram, { from: 1, to: diagram.rows.length });
   return { x, y: rows[number - 1]?.y ?? assert.fail() };
@@ -76,7 +79,7 @@ async function assertCursorIsInSight(page: Page, bottom = WIDE.height): Promise<
   assert.ok(box !== null && box.y > 0 && box.y + box.height < bottom);
 }
 
-/** A is asked for these values, and does nothing. */
+/** Returns a run in which A receives these values from a client, and does nothing. */
 function askedFor(...values: readonly string[]): HandMadeRun {
   const run = new HandMadeRun().startAll();
   for (const value of values) {
@@ -85,7 +88,7 @@ function askedFor(...values: readonly string[]): HandMadeRun {
   return run;
 }
 
-/** Values in many scripts, and values that are much too long: every server refuses them. */
+/** Returns a run in which every server refuses values in unusual scripts and of extreme length. */
 function withStrangeValues(): readonly TraceEvent[] {
   const scripts = ['漢字かな交じり文'.repeat(9), 'שלום עולם'];
   const joined = ['👩‍👩‍👧‍👦🎉🎉🎉', 'é́́́́', '﷽﷽﷽'];
@@ -115,7 +118,7 @@ suite('A diagram in a browser', { skip }, () => {
     }
   });
 
-  test('is a well-formed picture of its own', async (t) => {
+  test('is well-formed XML as a standalone SVG', async (t) => {
     const page = await openPage(t);
     for (const events of [eventsOfStory('02-duel'), withStrangeValues(), simulatedEvents(5, 3)]) {
       const svg = svgOf(diagramOf(events), THEMES.light);
@@ -170,7 +173,7 @@ suite('A diagram in a browser', { skip }, () => {
     await page.waitForSelector('#where >> text=/^row (?:[2-9][0-9]|1[1-9]) /');
   });
 
-  test('opens at the row in its address, and scrolls to it', async (t) => {
+  test('opens at the row in its URL fragment, and scrolls to it', async (t) => {
     const page = await openDiagram(t, '09-cut-off-master', { hash: '#40' });
     await assertAt(page, 40);
     await assertCursorIsInSight(page);
@@ -178,7 +181,7 @@ suite('A diagram in a browser', { skip }, () => {
     await untilTrue(page, "document.getElementById('where').innerText.startsWith('row 2 ')");
   });
 
-  test('opens at its first row if its address names no row', async (t) => {
+  test('opens at its first row if its URL fragment is not a valid row', async (t) => {
     for (const hash of ['#1.5', '#0', '#-3', '#9999', '#row', '#%20', '#']) {
       const page = await openDiagram(t, '02-duel', { hash });
       await assertAt(page, 1, hash);
@@ -187,7 +190,7 @@ suite('A diagram in a browser', { skip }, () => {
     }
   });
 
-  test('shows what a client asks for, in full if there is room, and next to the row', async (t) => {
+  test("shows a client's value beside its row, truncated only if it is too long", async (t) => {
     const long = 'w'.repeat(150);
     const page = await openDiagram(t, diagramOf(askedFor('without a master', long).events));
     const wishes = (await boxesOf(page)).filter(({ lane }) => lane === 'client');
@@ -282,7 +285,7 @@ suite('A diagram in a browser', { skip }, () => {
     await page.click('#fold');
     assert.equal(await page.locator('.server:visible').count(), 3);
 
-    // It scrolls sideways in its own box, together with its heads; the page does not scroll.
+    // The rows scroll horizontally together with their headers; the page itself does not.
     const widthOfPage = 'document.documentElement.scrollWidth';
     assert.ok(Number(await page.evaluate(widthOfPage)) <= viewport.width);
     const places = `['heads', 'rows'].map((id) => document.getElementById(id)
@@ -303,7 +306,7 @@ suite('A diagram in a browser', { skip }, () => {
     await assertAt(page, 3);
   });
 
-  test('loads nothing else', async (t) => {
+  test('requests no other resources', async (t) => {
     const page = await openDiagram(t, diagramOf(withStrangeValues()));
     const requests: string[] = [];
     page.on('request', (request) => requests.push(request.url()));
@@ -313,7 +316,7 @@ suite('A diagram in a browser', { skip }, () => {
     assert.deepEqual(others, []);
   });
 
-  test('is dark for readers who prefer that', async (t) => {
+  test("follows the browser's light or dark colour scheme", async (t) => {
     for (const colorScheme of ['light', 'dark'] as const) {
       const page = await openDiagram(t, '02-duel', { colorScheme });
       const colour = (selector: string, property: string) =>
@@ -332,7 +335,7 @@ suite('A diagram in a browser', { skip }, () => {
     await assertCursorIsInSight(page, panel.y);
   });
 
-  test('appears soon, even with as many rows as are drawn at once', async (t) => {
+  test('renders the maximum number of rows within 10 times the time of a small page', async (t) => {
     const large = diagramOf(simulatedEvents(9, 90));
     const small = diagramOf(eventsOfStory('01-first-round'));
     assert.ok(large.rows.length > MOST_ROWS, `${large.rows.length} rows`);

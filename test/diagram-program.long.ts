@@ -1,4 +1,4 @@
-/** What `npm run diagram` refuses, and diagrams that other programs write. */
+/** Tests the errors of `npm run diagram`, and `--diagram` in the simulator and the demo. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,8 +8,8 @@ import { simulatedEvents } from './drawn-runs.ts';
 import { run, temporaryDirectory } from './processes.ts';
 import { tracesOf, writeFiles } from './trace-files.ts';
 
-suite('npm run diagram, and its relatives', { concurrency: true }, () => {
-  test('refuses what it cannot do', async (t) => {
+suite('Diagrams on the command line', { concurrency: true }, () => {
+  test('npm run diagram rejects invalid arguments and unusable files', async (t) => {
     const directory = temporaryDirectory(t);
     const files = writeFiles(t, ...tracesOf(simulatedEvents(3, 5)));
     const wrong: [readonly string[], number, RegExp][] = [
@@ -32,7 +32,7 @@ suite('npm run diagram, and its relatives', { concurrency: true }, () => {
     }
   });
 
-  test('also draws simulated runs, and runs with a violation', async (t) => {
+  test('the simulator draws its run with --diagram, and marks a violation', async (t) => {
     const directory = temporaryDirectory(t);
     const [page, trace] = [join(directory, 'run.html'), join(directory, 'run.ndjson')];
     const simulate = (...args: readonly string[]) =>
@@ -50,7 +50,7 @@ suite('npm run diagram, and its relatives', { concurrency: true }, () => {
     assert.match(readFileSync(page, 'utf8'), />VIOLATES 12: Bound</);
   });
 
-  test('is refused by simulator and demo if the name of its file ends differently', async () => {
+  test('the simulator and the demo reject a --diagram file that is not .html or .svg', async () => {
     for (const program of ['src/programs/simulate.ts', 'src/programs/demo/demo.ts']) {
       const { code, stderr } = await run(program, '--diagram', 'run.png');
       assert.equal(code, 2);

@@ -1,6 +1,6 @@
 /**
- * How the space-time diagram is made from the events of a run, without a browser. `REWRITE=1`
- * writes the pictures in `diagrams/*.svg` again; look at them before you trust them.
+ * Tests how the space-time diagram is built from the events of a run, without a browser.
+ * `REWRITE=1` regenerates the expected images in `diagrams/*.svg`; review them afterwards.
  */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -29,18 +29,18 @@ function prepare(number: number): PeerMessage {
   return { type: 'prepare', instanceNumber: 1, proposalId: id(number, 'A') };
 }
 
-/** A and B have started. */
+/** Returns a run in which A and B have started. */
 function twoServers(): HandMadeRun {
   return new HandMadeRun(['A', 'B']).startAll();
 }
 
-/** A moves on by a link that nobody has chosen. */
+/** Returns a run with a violation: A advances by a link that was never chosen. */
 function wrongRun(): HandMadeRun {
   const wrong = { event: 'advance', instanceNumber: 9, link: X, chain: null } as const;
   return twoServers().tell('A', { ...wrong, digest: '00000000' });
 }
 
-/** Arrows in short: `A2>B4 prepare arrived` leads from row 2 of A to row 4 of B. */
+/** Formats the arrows compactly: `A2>B4 prepare arrived` goes from row 2 of A to row 4 of B. */
 function arrowsOf({ arrows }: Diagram): string[] {
   return arrows.map(({ from, fromRow, to, toRow, type, end }) => {
     return `${from ?? 'client'}${fromRow}>${to}${toRow} ${type} ${end}`;
@@ -51,7 +51,7 @@ function wordsOf({ phrases }: Row): string {
   return phrases.map(({ words }) => textOf(words, 40)).join('; ');
 }
 
-/** The stories whose pictures the book shows. They also need a picture in dark colours. */
+/** Returns the stories whose diagrams the book shows. These also need a dark variant. */
 function shownInBook(): string[] {
   const project = join(import.meta.dirname, '..');
   const pages = ['src', 'test'].flatMap((name) =>
@@ -63,15 +63,15 @@ function shownInBook(): string[] {
   return STORY_NAMES.filter((name) => book.some((text) => text.includes(`${name}-dark.svg`)));
 }
 
-suite('A diagram as a picture', () => {
+suite('The SVG diagram', () => {
   const shown = shownInBook();
   const isRewritten = process.env['REWRITE'] === '1';
-  /** All of them are compared by `kept-diagrams.long.ts`. */
+  /** A sample of the stories. `kept-diagrams.long.ts` compares all of them. */
   const drawn = STORY_NAMES.filter((name, index) => {
     return isRewritten || shown.includes(name) || index % 6 === 0;
   });
   for (const name of drawn) {
-    test(`of story ${name}`, () => {
+    test(`of story ${name} matches the stored file`, () => {
       const diagram = diagramOf(eventsOfStory(name));
       assertHasNoHoles(svgOf(diagram, THEMES.light), !EDITED.includes(name));
       for (const theme of ['light', 'dark'] as const) {
@@ -84,7 +84,7 @@ suite('A diagram as a picture', () => {
     });
   }
 
-  test('exists for no other story', () => {
+  test('files in diagrams/ all belong to an existing story', () => {
     const pictures = readdirSync(new URL('diagrams/', import.meta.url));
     const others = pictures.filter((it) => !STORY_NAMES.includes(it.replace(/-\w+\.svg$/, '')));
     assert.deepEqual(others, []);
@@ -97,10 +97,13 @@ suite('A diagram as a picture', () => {
   });
 });
 
-/** In these stories a person edits a file, and so breaks rules that the protocol keeps. */
+/** Stories in which a state file is edited by hand, so that a violation is expected. */
 const EDITED = ['48-a-state-of-its-own', '82-two-wrong-of-five'];
 
-/** A picture is complete: it also refers to nothing outside of it. */
+/**
+ * Asserts that an SVG has no missing values or external references, and a violation only if
+ * expected.
+ */
 function assertHasNoHoles(svg: string, isRight = true): void {
   assert.doesNotMatch(svg, /NaN|undefined|null|Infinity/);
   assert.doesNotMatch(svg.replace('http://www.w3.org/2000/svg', ''), /https?:|var\(|class="[^a]/);
@@ -108,7 +111,7 @@ function assertHasNoHoles(svg: string, isRight = true): void {
   assert.equal(svg.includes('VIOLATES'), !isRight);
 }
 
-suite('An arrow', () => {
+suite('An arrow in a diagram', () => {
   const message = (number: number) => ({ seq: 1, message: prepare(number) });
   const sent = (number: number, ...to: Uid[]) =>
     ({ event: 'send', to, ...message(number) }) as const;
@@ -127,7 +130,7 @@ suite('An arrow', () => {
       ['A4>C5 prepare arrived', 'A4>B6 prepare arrived', 'A4>B7 prepare arrived'],
     ],
     [
-      'begins at the latest life of its sender that can have sent it',
+      'starts at the latest matching send if its sender has restarted',
       (run) => {
         run.tell('A', sent(2, 'B')).tell('B', got(2)).tell('A', { event: 'stop' }).start('A');
         run.tell('A', sent(3, 'B')).tell('B', got(3)).tell('B', got(9));
@@ -143,12 +146,12 @@ suite('An arrow', () => {
       ['A4>B5 prepare lost'],
     ],
     [
-      'is lost if its receiver is down, and only begins if no trace tells what happened',
+      'is lost if its receiver is down, and is a stub if no trace records its fate',
       (run) => run.tell('B', { event: 'stop' }).tell('A', sent(2, 'B', 'C')),
       ['A5>B5 prepare lost', 'A5>C5 prepare unknown'],
     ],
     [
-      'is there for each repetition that one server gets, although another one does not',
+      'is drawn for each retransmission, even if only one recipient gets them',
       (run) => {
         for (const seq of [1, 2, 3, 4]) run.tell('A', { ...sent(2, 'B', 'C'), seq });
         for (const seq of [1, 2, 3, 4]) run.tell('B', { ...got(2), seq });
@@ -159,12 +162,12 @@ suite('An arrow', () => {
       ],
     ],
     [
-      'comes from a client, whose sending no trace tells',
+      'is drawn from a client, although no trace records the send',
       (run) => run.tell('A', { ...got(2), from: null, message: { type: 'propose', value: 'x' } }),
       ['client4>A4 propose arrived'],
     ],
     [
-      'is missing for questions between servers that are equally far',
+      'is omitted for sync requests between servers at the same instance',
       (run) => {
         run.tell('A', { ...sent(2, 'B'), message: question });
         run.tell('B', { ...got(2), message: question });
@@ -181,8 +184,8 @@ suite('An arrow', () => {
   }
 });
 
-suite('A part of a run', () => {
-  /** What lies between these times, of a trace with these events. */
+suite('The diagram of part of a run', () => {
+  /** Writes the events to a trace file, and returns the part between these times. */
   function partOf(t: TestContext, events: readonly TraceEvent[], fromMs: number, toMs: number) {
     return pieceOf(new TraceStream(writeFiles(t, events)), fromMs, toMs);
   }
@@ -203,7 +206,7 @@ suite('A part of a run', () => {
     assert.deepEqual([drawn.uids, piece.earlier], [whole.uids, []]);
   });
 
-  test('comes with the violations before it', (t) => {
+  test('reports the violations that occurred before that part', (t) => {
     const { events } = wrongRun();
     const later = events.map((event) => ({ ...event, at: event.at + 60_000 }));
     const part = partOf(t, [...events, ...later], 59_000, 70_000);
@@ -211,7 +214,7 @@ suite('A part of a run', () => {
   });
 });
 
-suite('A row', () => {
+suite('A row in a diagram', () => {
   test('marks violations in the run', () => {
     const diagram = diagramOf(wrongRun().events);
     const [violated] = diagram.violations;
@@ -238,21 +241,21 @@ suite('Text from the network', () => {
   const run = twoServers().tell('A', { event: 'receive', from: null, seq: 1, message });
   const diagram = diagramOf(run.tell('A', { ...refused, why: NASTY }).events);
 
-  test('is only text in a picture', () => {
+  test('is escaped in the SVG', () => {
     const svg = svgOf(diagram, THEMES.light);
     assert.doesNotMatch(svg, /<script|\p{Cc}(?<!\n)|\u202e|\uffff|<\/text><\//u);
     assert.match(svg, /&lt;\/text&gt;/);
     assert.equal(svg.match(/<text/g)?.length, svg.match(/<\/text>/g)?.length);
   });
 
-  test('is only text in a page', () => {
+  test('is escaped in the HTML page', () => {
     const page = pageOf(diagram);
     assert.equal(page.match(/<script/g)?.length, 2);
     assert.equal(page.match(/<\/script>/g)?.length, 2);
     assert.doesNotMatch(page, /alert\(1\)<\/script|\p{Cc}(?<!\n)|\u202e/u);
   });
 
-  test('does not take more room than there is', () => {
+  test('is wrapped or truncated to the available width', () => {
     const style = { sizePx: 12, isBold: false };
     for (const value of ['w'.repeat(32_000), '漢'.repeat(500), 'a b '.repeat(500), NASTY]) {
       const lines = fitWords({ before: 'accepts #1 ', value }, 120, style);
@@ -264,10 +267,10 @@ suite('Text from the network', () => {
   });
 });
 
-suite('A page', () => {
+suite('A diagram page', () => {
   const page = pageOf(diagramOf(eventsOfStory('09-cut-off-master')));
 
-  test('refers to nothing outside of it', () => {
+  test('refers to no external resource', () => {
     assert.doesNotMatch(page, /https?:|\bsrc=|@import|url\((?!#)|href="(?!#|data:,")/);
     assert.match(page, /default-src 'none'/);
   });
@@ -288,7 +291,7 @@ suite('A large diagram', () => {
   });
   const diagram: Diagram = { ...diagramOf(twoServers().events), rows };
 
-  test('is drawn in part, and says so', () => {
+  test('is limited to 2,000 rows, with a notice', () => {
     const window = defaultWindow(diagram);
     assert.deepEqual(window, { from: 1, to: MOST_ROWS });
     assert.equal(noticeOf(diagram, window), 'rows 1 to 2000 of 5000');
@@ -296,7 +299,7 @@ suite('A large diagram', () => {
     assert.match(svgOf(diagram, THEMES.light), />rows 1 to 2000 of 5000</);
   });
 
-  test('shows violations wherever they are', () => {
+  test('chooses a default window that includes the violation', () => {
     const violation = { invariant: 1, sentence: 's', event: null, why: 'w' };
     for (const row of [1, 1_500, 3_000, 5_000]) {
       const { from, to } = defaultWindow({ ...diagram, violations: [{ row, violation }] });
@@ -306,7 +309,7 @@ suite('A large diagram', () => {
   });
 });
 
-suite('The hues', () => {
+suite('The server colours of a diagram', () => {
   test('go to all servers or, if there are many, to the owners of the most proposals', () => {
     assert.deepEqual(diagramOf(simulatedEvents(3, 5)).hued, ['A', 'B', 'C']);
     const { uids, hued, arrows } = diagramOf(simulatedEvents(9, 5));
@@ -320,12 +323,12 @@ suite('The hues', () => {
   for (const theme of ['light', 'dark'] as const) {
     const { hues, background, ink, quiet, trouble } = THEMES[theme];
 
-    test(`differ for all kinds of eyes: ${theme}`, () => {
+    test(`are distinguishable with every type of colour blindness: ${theme}`, () => {
       assert.equal(hues.length, MOST_HUES);
       assert.ok(leastDistanceWithin(hues) >= 40);
     });
 
-    test(`stand out, and so does text: ${theme}`, () => {
+    test(`and its text have enough contrast against the background: ${theme}`, () => {
       for (const hue of hues) assert.ok(contrast(hue, background) >= 3, hue);
       for (const text of [ink, quiet, trouble]) assert.ok(contrast(text, background) >= 4.5, text);
       const { onHue } = literalPaints(THEMES[theme]);
@@ -335,7 +338,7 @@ suite('The hues', () => {
 });
 
 suite('npm run diagram', () => {
-  test('writes a page, or a picture, of all or of a part', async (t) => {
+  test('writes HTML or SVG, for a whole run or a range of rows', async (t) => {
     const directory = temporaryDirectory(t);
     const files = writeFiles(t, ...tracesOf(simulatedEvents(3, 5)));
     const draw = (...args: readonly string[]) => run('src/programs/diagram.ts', ...files, ...args);

@@ -1,4 +1,4 @@
-/** Runs for tests that draw them. */
+/** Story runs and simulated runs that serve as input for the diagram tests. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../src/learn/simulation/run.ts';
@@ -8,19 +8,19 @@ import type { TraceEvent } from '../src/trace/events.ts';
 
 const STORIES = join(import.meta.dirname, 'stories');
 
-/** The names of all stories. Their pictures are kept in `diagrams/`, for documents. */
+/** The names of all stories. Their diagrams are stored in `diagrams/` for use in the book. */
 export const STORY_NAMES = readdirSync(STORIES)
   .filter((name) => name.endsWith('.txt'))
   .map((name) => name.slice(0, -'.txt'.length));
 
-/** What the servers of a story trace, from its first command to its last. */
+/** Runs a story, and returns its trace events. */
 export function eventsOfStory(name: string): readonly TraceEvent[] {
   return tellStory(readFileSync(join(STORIES, `${name}.txt`), 'utf8')).events;
 }
 
 const FAULTS: readonly Fault[] = ['loss', 'delay', 'duplication', 'crashes', 'stops'];
 
-/** A simulated run of this many servers, with several kinds of faults; it is always the same. */
+/** Returns the events of a deterministic simulated run with several kinds of faults. */
 export function simulatedEvents(servers: number, seconds: number): TraceEvent[] {
   const events: TraceEvent[] = [];
   const schedule = drawSchedule(3, servers, seconds, FAULTS);

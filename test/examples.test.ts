@@ -1,5 +1,5 @@
 /**
- * The layers in `examples/`, which the book shows, do what it says. So does
+ * Tests that the example layers in `examples/` behave as the book says. Also tests
  * `src/learn/simulation/my-layer.ts`, the template for new layers.
  */
 import assert from 'node:assert/strict';
@@ -30,7 +30,7 @@ import { temporaryDirectory } from './processes.ts';
 
 type Layer = (Base: ReplicaClass) => ReplicaClass;
 
-/** The methods of each class of a replica, from the outermost, read before any replica exists. */
+/** The methods of each class in a replica, outermost first. Collected before any replica exists. */
 const METHODS = methodsByClass(MasterReplica.prototype);
 const TEMPLATE = methodsByClass(MyLayer(PlainReplica).prototype)[0]?.methods ?? [];
 
@@ -45,7 +45,7 @@ function methodsByClass(replica: object) {
   return classes;
 }
 
-/** A running simulated cluster, whose only faults come from the test. */
+/** Starts a simulated cluster that has no faults except those that the test injects. */
 function runningWorld(replicaClass: ReplicaClass, servers = 3) {
   const events: TraceEvent[] = [];
   const world = new World({
@@ -104,7 +104,7 @@ test('History keeps the links that a server has seen', () => {
 
 test('Silent is safe if a server still answers itself', async (t) => {
   const violationWith = (layer: Layer, seed: number) => {
-    // One silent server of three is already a bad minority.
+    // The silent server already uses up the one failure that three servers tolerate.
     const { faults } = drawSchedule(seed, 3, 30, null);
     const mix = faults.filter((fault) => fault !== 'bad minority' && fault !== 'lost disks');
     return simulate(drawSchedule(seed, 3, 30, mix), { leases: false, broken: layer }).violation;
@@ -123,7 +123,7 @@ test('Silent is safe if a server still answers itself', async (t) => {
   assert.deepEqual(['A', 'B', 'C'].map(valueAt), ['of B', 'of B', 'of B']);
 });
 
-/** `Silent` with a change that one of its exercises asks for. */
+/** Imports a copy of `Silent` in which `before` is replaced by `after`, as in its exercises. */
 async function changedSilent(t: TestContext, before: string, after: string): Promise<Layer> {
   const text = readFileSync(join(import.meta.dirname, 'examples', 'silent.ts'), 'utf8');
   assert.ok(text.includes(before));
@@ -132,7 +132,7 @@ async function changedSilent(t: TestContext, before: string, after: string): Pro
   return (await import(pathToFileURL(path).href)).Silent;
 }
 
-test('Flexible lets a master of four servers go on with one other', () => {
+test('Flexible lets the master of four servers make progress with only one peer', () => {
   const survives = (replicaClass: ReplicaClass) => {
     const { world, valueAt } = runningWorld(replicaClass, 4);
     world.runUntil(3_000);
@@ -151,7 +151,7 @@ test('Flexible lets a master of four servers go on with one other', () => {
   assert.equal(violation?.invariant, 2);
 });
 
-test('ByMyRules lets servers vote by a protocol of your own, a right one or a wrong one', () => {
+test('ByMyRules runs a custom protocol: Paxos is safe, and a plain vote is not', () => {
   const layer = (choice: Choice) => (Base: ReplicaClass) => ByMyRules(Base, protocolOf(choice));
   for (let seed = 1; seed <= 10; seed += 1) {
     const schedule = drawSchedule(seed, 3, 30, ['loss', 'crashes']);
@@ -168,7 +168,7 @@ test('ByMyRules lets servers vote by a protocol of your own, a right one or a wr
   assert.deepEqual(new Set(values), new Set(['plum', 'pear']));
 });
 
-test('the template has every hook', () => {
+test('the layer template has every hook that other layers override, and only hooks', () => {
   const base = METHODS.findIndex(({ prototype }) => prototype === ReplicatedValue.prototype);
   const hooks = METHODS.slice(base).flatMap(({ methods }) => methods);
   assert.deepEqual(
@@ -184,7 +184,7 @@ test('the template has every hook', () => {
   );
 });
 
-test('the template changes nothing', () => {
+test('the layer template does not change the events of a run', () => {
   for (const leases of [false, true]) {
     const runWith = (layer: Layer) => {
       const events: string[] = [];

@@ -1,4 +1,7 @@
-/** The exercises after the lessons, as a learner does them: with the buttons of their stage. */
+/**
+ * Plays the exercises that follow the playground's lessons, using only the actions of their
+ * buttons.
+ */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { AFTERWARDS, NEXT_RULES } from '../src/learn/playground/after-lessons.ts';
@@ -15,8 +18,9 @@ function exerciseOf(name: string): Exercise {
 }
 
 /**
- * Does what a learner clicks. `ask A`, `crash A`, `cut AC`, `wait`, `go` (the big button), and
- * `A->B accept` chooses that message and delivers it; with `lose` before it, loses it.
+ * Plays comma-separated moves as a learner would click them: `ask A`, `crash A`, `cut AC`, `wait`
+ * or `go` (the main button). `A->B accept` selects and delivers that message, and `lose A->B
+ * accept` drops it.
  */
 function play(exercise: Exercise, moves: string): void {
   for (const move of moves.split(',').map((it) => it.trim())) {
@@ -58,7 +62,7 @@ const SOLUTIONS: Readonly<Record<string, string>> = {
 
 suite('An exercise', () => {
   for (const [name, moves] of Object.entries(SOLUTIONS)) {
-    test(`${name} is solved with the buttons of its stage`, () => {
+    test(`${name} can be solved with the available buttons`, () => {
       const exercise = exerciseOf(name);
       assert.equal(exercise.progress, 'open');
       play(exercise, moves);
@@ -66,7 +70,7 @@ suite('An exercise', () => {
     });
   }
 
-  test('follows each lesson, and each broken rule', () => {
+  test('exists for each goal that a lesson or a broken rule names', () => {
     const named = [
       ...Object.values(AFTERWARDS).map(({ goal }) => goal),
       ...Object.values(NEXT_RULES),
@@ -82,7 +86,7 @@ suite('An exercise', () => {
     assert.equal(exercise.said, 'C refuses A: it has promised 2.B.');
   });
 
-  test('says when its goal is out of reach, and a step back helps', () => {
+  test('reports when its goal has become unreachable, and recovers after an undo', () => {
     const exercise = exerciseOf('without-one');
     play(exercise, 'ask A, A->D prepare');
     assert.deepEqual(
@@ -93,7 +97,7 @@ suite('An exercise', () => {
     assert.equal(exercise.progress, 'open');
   });
 
-  test('goes back to where the learner began, and no further', () => {
+  test('cannot be undone beyond its starting position', () => {
     const exercise = new Exercise(null, readScript(THREE_SERVERS));
     play(exercise, 'ask A, go');
     for (let step = 0; step < 5; step += 1) exercise.back();
@@ -101,7 +105,7 @@ suite('An exercise', () => {
     assert.equal(exercise.session.stage?.cards.length, 3);
   });
 
-  test('gives each client another value', () => {
+  test('gives each client a different value', () => {
     const exercise = new Exercise(null, readScript(THREE_SERVERS));
     play(exercise, 'ask A, ask B');
     const wanted = exercise.session.script.slice(-2).map(({ text }) => text);
@@ -109,7 +113,7 @@ suite('An exercise', () => {
   });
 });
 
-test('a lie is told again as a lesson, one press a move', () => {
+test('that ends in a violation can be replayed as a lesson, one move per press', () => {
   const exercise = exerciseOf('broken-word');
   play(exercise, SOLUTIONS['broken-word'] ?? '');
   const tale = taleOf(exercise.session, exercise.given);

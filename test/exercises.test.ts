@@ -1,4 +1,4 @@
-/** The exercise sheet contains every exercise of every chapter, and no answer. */
+/** Tests `npm run exercises`, which extracts the book's exercises as a plain-text sheet. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -78,7 +78,7 @@ suite('The exercises of a chapter', () => {
     assert.deepEqual(second?.answer, ['The second answer.']);
   });
 
-  test('have questions and answers, or an error names the line', () => {
+  test('are rejected with a line number if a question or an answer is malformed', () => {
     const alone = '= X\n\n*Exercise:* One?\n\n.Answer\n[%collapsible]\n====\nYes.\n====\n\n';
     assert.equal(chapterOf(alone, 'x').exercises.length, 1);
     const again = `${alone}.Answer\n[%collapsible]\n====\nNo.\n====\n`;
@@ -90,7 +90,7 @@ suite('The exercises of a chapter', () => {
     assert.throws(() => chapterOf(bare, 'x'), /x:2: there is no answer between/);
   });
 
-  test('are as many in the book as there are hidden answers', () => {
+  test('match the collapsible answers in number, across the whole book', () => {
     const hidden = CHAPTERS.map((path) => textOf(path).match(/^\[%collapsible/gm)?.length ?? 0);
     assert.equal(
       EXERCISES.length,
@@ -99,8 +99,8 @@ suite('The exercises of a chapter', () => {
   });
 });
 
-suite('Plain text', () => {
-  test('has no marks, but quotes around code of several words', () => {
+suite('AsciiDoc converted to plain text', () => {
+  test('has no markup, and quotes code that consists of several words', () => {
     const marked = 'A *bold* _word_, `code`, `+#49+`, `I LEAD`, <<x,a link>>, P1^a^, 2 * 3 * 4';
     assert.equal(plainWords(marked), 'A bold word, code, #49, "I LEAD", a link, P1a, 2 * 3 * 4');
     assert.equal(plainWords('link:src/README.adoc#x[there], `say "x"`'), `there, 'say "x"'`);
@@ -144,7 +144,7 @@ suite('npm run exercises', { concurrency: true }, () => {
     for (const line of stdout.split('\n')) assert.ok(line.length <= 78 || line.startsWith('    '));
   });
 
-  test('prints the answers for the teacher', async () => {
+  test('prints the answers with --answers', async () => {
     const { code, stdout } = await run(PROGRAM, '--answers');
     assert.equal(code, 0);
     const sheet = words(stdout);
@@ -181,7 +181,7 @@ suite('npm run exercises', { concurrency: true }, () => {
     }
   });
 
-  test('refuses what it cannot do, and explains its use', async (t) => {
+  test('reports an empty or missing chapter and an unknown flag, and prints help', async (t) => {
     const none = await run(PROGRAM, chapterFile(t, '= A chapter\n\nNothing is asked.\n'));
     assert.deepEqual([none.code, none.stdout], [1, '']);
     assert.match(none.stderr, /^error: there is no exercise in \S+chapter\.adoc\n$/);

@@ -1,4 +1,4 @@
-/** A small world whose schedules are all explored. */
+/** A helper that runs the explorer (the exhaustive model checker) to completion. */
 import {
   type Exploration,
   Explorer,

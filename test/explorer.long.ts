@@ -1,4 +1,4 @@
-/** Every schedule of small worlds with many schedules. */
+/** The slow explorer tests: exhaustive model checking of configurations with many states. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BROKEN_RULES } from '../src/learn/simulation/broken/roles.ts';
@@ -6,7 +6,7 @@ import { explore } from './explored.ts';
 
 const WORLD = { servers: 3, proposers: 2, proposals: 1, crashes: 1 };
 
-test('with a crash, too, the explorer reaches the same histories if it forgets nothing', () => {
+test('pruning does not change the number of histories (3 servers, 1 crash)', () => {
   const tidy = explore(WORLD);
   const untidy = explore({ ...WORLD, isTidy: false });
   assert.ok(untidy.states > 10 * tidy.states);

@@ -1,4 +1,7 @@
-/** Every schedule of small worlds, with the right rules and with each broken one. */
+/**
+ * Tests the explorer, which checks every schedule of a small cluster, with correct and broken
+ * rules.
+ */
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { BROKEN_RULES } from '../src/learn/simulation/broken/roles.ts';
@@ -18,17 +21,17 @@ function tell(t: TestContext, { states, violation }: Exploration): void {
   }
 }
 
-/** [options, states, states in which a value is chosen] of completely explored worlds. */
+/** [options, expected states, expected states with a chosen value] for complete explorations. */
 const WORLDS: readonly [ExplorerOptions, number, number][] = [
   [SMALL, 431, 241],
   [{ ...SMALL, crashes: 1 }, 1_630, 738],
   [{ ...SMALL, crashes: 2 }, 3_109, 1_289],
 ];
 
-describe('the explorer, with the right rules', () => {
+describe('the explorer, with the correct rules', () => {
   for (const [options, states, chosen] of WORLDS) {
     const { proposers, proposals, crashes } = options;
-    it(`finds nothing wrong: ${proposers} × ${proposals}, crashes: ${crashes}`, () => {
+    it(`finds no violation: ${proposers} × ${proposals} rounds, crashes: ${crashes}`, () => {
       const exploration = explore(options);
       assert.equal(exploration.violation, null);
       assert.equal(exploration.isComplete, true);
@@ -42,7 +45,7 @@ describe('the explorer, with the right rules', () => {
     for (const [sight, steps] of Object.entries(sights)) assert.ok(steps > 0, sight);
   });
 
-  it('reaches the same histories if it forgets nothing', () => {
+  it('finds the same number of histories with and without pruning', () => {
     const tidy = explore(SMALL);
     const untidy = explore({ ...SMALL, isTidy: false });
     assert.ok(untidy.states > 10 * tidy.states);
@@ -50,27 +53,27 @@ describe('the explorer, with the right rules', () => {
     assert.equal(untidy.violation, null);
   });
 
-  it('stops at its limit of states', () => {
+  it('stops at maxStates, and reports an incomplete search', () => {
     const exploration = explore({ ...SMALL, maxStates: 100 });
     assert.equal(exploration.isComplete, false);
     assert.equal(exploration.violation, null);
     assert.ok(exploration.states >= 100 && exploration.frontier > 0);
   });
 
-  it('refuses an impossible world', () => {
+  it('throws a RangeError for invalid options', () => {
     assert.throws(() => new Explorer({ ...SMALL, proposers: 4 }), RangeError);
     assert.throws(() => new Explorer({ ...SMALL, crashes: Number.NaN }), RangeError);
   });
 });
 
-/** These broken rules show only if a proposer may try twice. */
+/** The broken rules that cause a violation only if a proposer may start a second round. */
 const TWO_ROUNDS = ['reused-id'];
 
 describe('the explorer, with a broken rule', () => {
   for (const rules of BROKEN_RULES) {
-    // It takes nearly a million states, and the simulator finds it sooner.
+    // This one needs nearly a million states; the simulator finds it faster.
     if (rules.name === 'first-value') continue;
-    it(`finds: ${rules.breaks}`, (t) => {
+    it(`detects: ${rules.breaks}`, (t) => {
       const proposals = TWO_ROUNDS.includes(rules.name) ? 2 : 1;
       const exploration = explore({ ...SMALL, proposals, crashes: 1, rules });
       tell(t, exploration);
@@ -80,8 +83,8 @@ describe('the explorer, with a broken rule', () => {
 });
 
 /**
- * [name, rounds of each proposer, crashes, steps] until two values are chosen. (The rule
- * `lax-acceptor` is in `explorer.long.ts`: it takes 12 steps, and the explorer some ten seconds.)
+ * [rule, rounds per proposer, crashes, steps until two values are chosen]. `lax-acceptor` is tested
+ * in `explorer.long.ts`, because its 12 steps take the explorer about ten seconds.
  */
 const DISAGREEMENTS: readonly [string, number, number, number][] = [
   ['careless-acceptor', 1, 0, 8],

@@ -1,6 +1,6 @@
 /**
- * This version reads everything that b0a1f58 has written (in `earlier/`), and recognizes what a
- * newer version has written. See `formats.adoc`.
+ * Compatibility tests: this version reads what earlier releases wrote (the files in `earlier/`),
+ * and recognises data from a newer version. See `formats.adoc`.
  */
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
@@ -30,7 +30,7 @@ import { run, temporaryDirectory } from './processes.ts';
 
 const EARLIER = join(import.meta.dirname, 'earlier');
 
-/** The same replica, whose commands are those of a release to come. */
+/** Returns a subclass of `Replica` that treats every command as one from a future release. */
 function withNewCommand(Replica: typeof StoreReplica | typeof LeaderlessReplica): ReplicaClass {
   class NewMachine extends KeyValue {
     override releaseOf(): number {
@@ -44,14 +44,14 @@ function withNewCommand(Replica: typeof StoreReplica | typeof LeaderlessReplica)
   };
 }
 
-/** A copy of the state directory of server A, as an earlier version has written it. */
+/** Copies a state directory of server A from `earlier/` to a temporary directory. */
 function copyOf(t: TestContext, name: string): string {
   const directory = temporaryDirectory(t);
   cpSync(join(EARLIER, name), directory, { recursive: true });
   return directory;
 }
 
-/** Server A, started from this file, after it has saved its state there again. */
+/** Starts server A from this state file and stops it again, which saves its state there. */
 function startedFrom(file: StateFile, replicaClass: ReplicaClass = PlainReplica): OneReplica {
   const one = new OneReplica(replicaClass, ['A', 'B', 'C']);
   Object.assign(one.environment.storage, {
@@ -63,7 +63,7 @@ function startedFrom(file: StateFile, replicaClass: ReplicaClass = PlainReplica)
   return one;
 }
 
-/** The values of these keys at this server. */
+/** Reads these keys locally at this server, and returns their values. */
 function foundAt({ replica, replies }: OneReplica, ...keys: readonly string[]) {
   return keys.map((key) => {
     const [requestId, query] = ['0123456789abcdef-1-1', `get ${JSON.stringify(key)}`];
@@ -73,7 +73,7 @@ function foundAt({ replica, replies }: OneReplica, ...keys: readonly string[]) {
   });
 }
 
-suite('Written by an earlier version:', () => {
+suite('This version reads, as written by an earlier one,', () => {
   const KINDS = [
     ['b0a1f58/plain', JsonStateFile],
     ['b0a1f58/journal', JournalFile],
@@ -81,7 +81,7 @@ suite('Written by an earlier version:', () => {
     ['627b37e/plain', JournalFile],
   ] as const;
   for (const [name, File] of KINDS) {
-    test(`the state in ${name}, read by a ${File.name}`, (t) => {
+    test(`the state in ${name}, using ${File.name}`, (t) => {
       const directory = copyOf(t, name);
       for (const _ of ['the first time', 'after it was saved by this version']) {
         const { replica } = startedFrom(new File(directory, 'A'));
@@ -105,7 +105,7 @@ suite('Written by an earlier version:', () => {
     ]);
   });
 
-  test('a server without a leader, with its snapshot, its commands and its votes', (t) => {
+  test("a leaderless server's snapshot, commands and votes", (t) => {
     const directory = copyOf(t, '80536e9/leaderless');
     for (const _ of ['the first time', 'after it was saved by this version']) {
       const one = startedFrom(new JournalFile(directory, 'A'), LeaderlessReplica);
@@ -127,10 +127,10 @@ suite('Written by an earlier version:', () => {
   });
 });
 
-suite('A newer version', () => {
+suite('Data from a newer version', () => {
   const names = { message: NEWER };
 
-  test('is reported if the format names its version', (t) => {
+  test('is reported as newer if it has a higher version field', (t) => {
     const directory = temporaryDirectory(t);
     writeFileSync(join(directory, 'A.json'), '{"version":2,"checksum":"of another kind"}');
     assert.throws(() => new JsonStateFile(directory, 'A').load(), names);
@@ -145,7 +145,7 @@ suite('A newer version', () => {
     assert.deepEqual([...readClusterFile(cluster).keys()], ['A']);
   });
 
-  test('is reported if a state has additional fields, and the state is kept', async (t) => {
+  test('is reported as newer if a state has unknown fields and a valid checksum', async (t) => {
     const directory = copyOf(t, 'b0a1f58/journal');
     const path = join(directory, 'A.journal');
     const line = readFileSync(path, 'utf8').split('\n')[0] ?? '';
@@ -170,8 +170,8 @@ test('a journal replaces the state file by one that an older version refuses', (
 });
 
 suite('Commands of a store', () => {
-  test('that earlier releases do not know name the release that does', () => {
-    // What each release has brought. Add a line when a release is out.
+  test('are each marked with the release that introduced them', () => {
+    // The commands that each release introduced. Add an entry for every new release.
     const known = [['set', 'delete', 'swap', 'add', 'lock', 'renew', 'unlock', 'expire'], ['all']];
     for (const [verb, { release }] of Object.entries(COMMANDS)) {
       const first = 1 + known.findIndex((verbs) => verbs.includes(verb));
@@ -201,21 +201,21 @@ suite('Commands of a store', () => {
     older = [];
     one.environment.messenger.unheard = () => ['C'];
     assert.match(`${ask('all "set a 2" "set b 2"', 3)}`, /^server C may be older/);
-    // Any release answers a server that is behind.
+    // Servers of every release answer a sync request for instance 1, which reveals their release.
     assert.equal(one.lastSent('sync_request').instanceNumber, 1);
     assert.equal(ask('set a 2', 4), 'answered');
     one.environment.messenger.unheard = () => [];
     for (older of [[], ['B']]) {
       assert.equal(ask('all "set a 2" "set b 2"', 5), 'answered', 'it was carried out already');
     }
-    // An older server takes such lines for something else: it must be `all ` or nothing.
+    // An older server would misread these lines, so `all ` must be the exact start of the line.
     for (const line of [' all "set a 3"', '"all" "set a 3"', 'all\t"set a 3"']) {
       assert.match(`${ask(line, 6)}`, /^all comes first/);
     }
   });
 
   for (const Replica of [StoreReplica, LeaderlessReplica]) {
-    test(`are held back by a ${Replica.name} until it has heard every server`, () => {
+    test(`are refused by a ${Replica.name} until it knows the release of every server`, () => {
       const one = new OneReplica(withNewCommand(Replica), ['A']);
       let unheard = ['C'];
       one.environment.messenger.unheard = () => unheard;
@@ -234,7 +234,7 @@ suite('Commands of a store', () => {
     });
   }
 
-  test('have results that are kept as earlier releases keep them', () => {
+  test('produce the same state and client-table digests as in earlier releases', () => {
     const [machine, answers] = [new KeyValue(), new Answers(100)];
     const lines = [
       ...['set a 1', 'set a 2 if 1', 'set a 3 if 1', 'swap a 1 2', 'swap b 1 2', 'add a 1'],
@@ -253,11 +253,11 @@ suite('Commands of a store', () => {
   });
 });
 
-/** Resolves paths as a program does that uses the package. */
+/** Resolves paths in the same way as a program that depends on the package. */
 const { resolve } = createRequire(import.meta.url);
 
 for (const release of ['627b37e', '80536e9']) {
-  test(`every module of ${release} still has its path and its names`, async (t) => {
+  test(`every module of ${release} keeps its import path and its exports`, async (t) => {
     t.after(register());
     const gone: string[] = [];
     const modules = readFileSync(join(EARLIER, release, 'imports.txt'), 'utf8').trim();

@@ -1,11 +1,11 @@
-/** Tells the violation of a broken rule as a story. */
+/** A helper that checks that the violation of a broken rule can be turned into a story. */
 import assert from 'node:assert/strict';
 import { contradictedEvents } from '../src/learn/playground/contradiction.ts';
 import { trySeed } from '../src/learn/playground/find.ts';
 import { BREAKS } from '../src/learn/simulation/broken/layers.ts';
 import { tellStory } from '../src/learn/simulation/story.ts';
 
-/** Asserts that a seed violates this broken rule, and that its story shows the same violation. */
+/** Asserts that some seed exposes this broken rule, and that its story reproduces the violation. */
 export function assertTold(name: string): void {
   const broken = BREAKS.find((known) => known.name === name);
   assert.ok(broken);

@@ -1,9 +1,9 @@
-/** Ports for clusters that run side by side. */
+/** Tests the allocation of ports for clusters that run concurrently. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PortBlocks } from '../src/programs/common/free-port.ts';
 
-test('no port is handed out twice, although nobody uses it yet', async () => {
+test('PortBlocks never hands out a port twice, even before it is bound', async () => {
   const programs = Array.from({ length: 20 }, () => new PortBlocks());
   const all = programs.flatMap((ports) => Array.from({ length: 60 }, () => ports.freePort()));
   const ports = await Promise.all(all);

@@ -1,4 +1,6 @@
-/** Generators of awkward input for `properties.test.ts`, and ways to damage valid input. */
+/**
+ * Generators of edge-case input for `properties.test.ts`, and mutators that corrupt valid input.
+ */
 import fc, { type Arbitrary } from 'fast-check';
 import { spelled } from '../src/beyond/store/state-machine.ts';
 

@@ -1,11 +1,14 @@
 /**
- * Histories for tests: written by hand, as `c1 1..2 write x; c2 3..? read x`, or drawn. And a
- * second opinion on small ones, which tries all orders.
+ * Helpers for linearizability tests: a parser for histories such as `c1 1..2 write x; c2 3..? read
+ * x`, a random generator, and a brute-force reference checker.
  */
 import type { Timed } from '../src/learn/checker/linearizability.ts';
 import type { Random } from '../src/learn/simulation/random.ts';
 
-/** Who asked, and from when until when; `?`: nobody knows the outcome. The rest is in words. */
+/**
+ * Parses the client, times and outcome of each operation, and leaves the rest in `words`. An end
+ * time of `?` means that the outcome is unknown.
+ */
 export function askedIn(text: string): readonly (Timed & { readonly words: string })[] {
   return text.split('; ').flatMap((one) => {
     const shape = /^(\w+) ([0-9.]+?)\.\.([0-9.]+|\?) (refused )?(.+)$/;
@@ -17,7 +20,10 @@ export function askedIn(text: string): readonly (Timed & { readonly words: strin
   });
 }
 
-/** When clients ask and are answered: what is asked as number n takes effect at time n. */
+/**
+ * Generates random call and return times such that operation n can take effect at time n. `unknown`
+ * is the probability of an unknown outcome.
+ */
 export function drawTimes(random: Random, count: number, clients: number, unknown: number) {
   const freeFrom = Array.from({ length: clients }, () => -1);
   return Array.from({ length: count }, (_, at): Timed => {
@@ -33,8 +39,8 @@ export function drawTimes(random: Random, count: number, clients: number, unknow
 }
 
 /**
- * Tries all orders. `after` gives the state after an operation; undefined: in this state it would
- * have been answered otherwise.
+ * Checks linearizability by trying all orders. `after` returns the state after an operation, or
+ * undefined if the operation's result is impossible in the given state.
  */
 export function canBeOrdered<T extends Timed>(
   history: readonly T[],

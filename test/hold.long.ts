@@ -1,4 +1,4 @@
-/** `client.ts --hold` on real servers: killed servers, and paused clients. */
+/** Tests `client.ts --hold` against real servers, with a killed server and a paused client. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Cluster, Program, run, startCluster } from './processes.ts';
@@ -12,7 +12,7 @@ function holding(t: TestContext, cluster: Cluster, forMs: number, script: string
   return program;
 }
 
-test('a client gets and keeps a short lock while the server that it asks is down', async (t) => {
+test('--hold acquires and keeps a short lock while the named server is down', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
   await cluster.server('A').kill();
   const program = holding(t, cluster, 1_500, 'sleep 3; echo ran');
@@ -21,7 +21,7 @@ test('a client gets and keeps a short lock while the server that it asks is down
   assert.deepEqual([code, stdout], [0, 'ran\n']);
 });
 
-test('a client that was paused for too long ends its command at once', async (t) => {
+test('--hold kills its command immediately after a pause that outlasts the lock', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
   const long = 'trap "" TERM; echo began; sleep 60; sleep 60';
   const first = holding(t, cluster, 5_000, long);
@@ -35,7 +35,7 @@ test('a client that was paused for too long ends its command at once', async (t)
   first.signal('SIGCONT');
   const wentOnMs = performance.now();
   assert.equal((await first.end()).code, 124);
-  // The client does not wait for a command that ignores the signal, since its time is up.
+  // The lock has expired, so a command that ignores SIGTERM gets no grace period.
   assert.ok(performance.now() - wentOnMs < 900);
   const clusterFile = ['--cluster', cluster.clusterFile];
   const { stderr } = await run('client.ts', 'A', `unlock job ${token}`, '--wait', ...clusterFile);

@@ -1,6 +1,6 @@
 /**
- * Three servers that answer over HTTP, as processes, and their users: one writes, and one watches
- * at any server that runs.
+ * Test support: three server processes with `--http`, and a scenario in which one client writes and
+ * another watches while servers are killed.
  */
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
@@ -15,10 +15,10 @@ import { watch } from './examples/watch.ts';
 import { type Cluster, prepareCluster, run } from './processes.ts';
 
 export const UIDS = ['A', 'B', 'C'] as const;
-/** Between two questions for the master: the servers need the processor, too. */
+/** The interval for polling who is master. It leaves CPU time for the servers. */
 const LOOK_EVERY_MS = 50;
 
-/** A free TCP port of this machine. */
+/** Returns a free TCP port on the loopback interface. */
 export async function freeTcpPort(): Promise<number> {
   for (;;) {
     const port = await freePort();
@@ -54,7 +54,9 @@ export class HttpCluster {
     return fetch(`${this.urlOf(uid)}${path}`, options);
   }
 
-  /** Repeats a request until the server can answer it. Only for requests that may be made twice. */
+  /**
+   * Retries a request while the status is 503. Use it only for requests that are safe to repeat.
+   */
   async insist(uid: Uid, path: string, options: RequestInit = {}): Promise<Response> {
     for (;;) {
       const response = await this.ask(uid, path, options);
@@ -77,7 +79,7 @@ export class HttpCluster {
     }
   }
 
-  /** The links of its chain. */
+  /** Fetches the first 1,000 links that this server keeps. */
   async log(uid: Uid): Promise<readonly Link[]> {
     const response = await this.ask(uid, '/log?limit=1000');
     const { links } = (await response.json()) as { links: readonly { link: Link }[] };
@@ -94,7 +96,7 @@ export async function startHttp(t: TestContext, master: boolean): Promise<HttpCl
   return http;
 }
 
-/** The changes in a log, each once: a client that gets no answer sends it again. */
+/** Returns the commands in a log, without the duplicates that retries have caused. */
 function changesIn(log: readonly Link[]): string[] {
   const changes = new Map<string, string>();
   for (const single of log.flatMap(singlesOf)) {
@@ -104,11 +106,13 @@ function changesIn(log: readonly Link[]): string[] {
   return [...changes.values()];
 }
 
-/** Sets a key `count` times, one after the other, at any server that answers. Each value is new. */
+/**
+ * Sets the key `n` to each number from 1 to `count`, and fails over when a server is unreachable.
+ */
 async function write(http: HttpCluster, uids: readonly Uid[], count: number): Promise<void> {
   let [uid = 'A', ...others] = uids;
   for (let number = 1; number <= count; number += 1) {
-    const id = `00000000000000aa-1-${number}`; // repeats the change under the same id
+    const id = `00000000000000aa-1-${number}`; // retries reuse this id, so they are deduplicated
     for (;;) {
       const options = { method: 'PUT', body: `${number}`, headers: { 'request-id': id } };
       const status = await http.ask(uid, '/kv/n', options).then(
@@ -123,9 +127,9 @@ async function write(http: HttpCluster, uids: readonly Uid[], count: number): Pr
 }
 
 /**
- * Sets and reads keys through each server, over HTTP and with `client.ts`. Then kills one server
- * after the other, the master first, while one program writes and another watches. Asserts that the
- * watcher is told every change once, in order.
+ * Writes and reads keys through each server, over HTTP and with `client.ts`. Then kills two servers
+ * in turn, the master first, while one client writes and another watches. Asserts that the watcher
+ * receives every change exactly once and in order.
  */
 export async function assertNothingIsMissed(t: TestContext, master: boolean): Promise<void> {
   const http = await startHttp(t, master);

@@ -1,4 +1,4 @@
-/** Checks that an HTTP answer matches `openapi.json`: its status, headers and fields. */
+/** Validates the status, headers and body of HTTP responses against `openapi.json`. */
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
@@ -31,12 +31,12 @@ export const DESCRIPTION = JSON.parse(readFileSync(FILE, 'utf8')) as {
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
 };
 
-/** Headers of HTTP itself, and those that browsers and proxies ask for. */
+/** Generic HTTP, caching and CORS headers, which `openapi.json` need not list. */
 const OF_HTTP = 'date|connection|keep-alive|content-(?:type|length)|transfer-encoding';
 const OF_BROWSERS = 'cache-control|vary|allow|x-.*|access-control-.*';
 const OF_ANY_ANSWER = new RegExp(`^(?:${OF_HTTP}|${OF_BROWSERS})$`);
 
-/** The differences between this answer and the description of its route, in a few words each. */
+/** Returns a short description of each way in which a response differs from `openapi.json`. */
 export function whatIsNotDescribed(
   method: string,
   path: string,
@@ -62,7 +62,7 @@ export function whatIsNotDescribed(
   ];
 }
 
-/** What a reference leads to. */
+/** Resolves a `$ref` within `openapi.json`. Returns any other object unchanged. */
 export function resolved<T extends { readonly $ref?: string }>(said: T | undefined): T | undefined {
   if (said?.$ref === undefined) return said;
   const steps = said.$ref.split('/').slice(1);

@@ -1,4 +1,4 @@
-/** A server with a low limit of open files keeps running, however many clients connect. */
+/** Tests that a server with a low file descriptor limit survives a burst of HTTP connections. */
 import assert from 'node:assert/strict';
 import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
@@ -11,7 +11,7 @@ const CLIENTS = 200;
 const HEAD = 'HTTP/1.1\r\nhost: localhost\r\n';
 const skip = process.platform === 'win32' && 'Windows has no ulimit';
 
-/** Sends a request, and returns the first piece of the answer. Throws if there is none. */
+/** Sends a request, and returns the first chunk of the response. Rejects if there is none. */
 function ask(socket: Socket, request: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const onClose = () => reject(new Error('the server closed the connection without an answer'));

@@ -1,6 +1,6 @@
 /**
- * A server that answers over HTTP, in the process of the test. It is a real replica, alone in its
- * cluster or cut off from the others. Tests send it well-formed requests, and any other bytes.
+ * Test support: an in-process HTTP server backed by a real replica, which is either alone in its
+ * cluster or cut off from its peers. Tests can send it requests or raw bytes.
  */
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
@@ -30,13 +30,13 @@ import type { ServerState } from '../src/state.ts';
 import type { TraceEvent } from '../src/trace/events.ts';
 import { whatIsNotDescribed } from './http-description.ts';
 
-/** The class of a server with `--http`. */
+/** The replica class that `--http` uses. */
 export class WatchedStore extends Watch(StoreReplica) {}
 
-/** The same with few links, and with snapshots in short parts. */
+/** A `WatchedStore` that keeps few links and sends snapshots in small parts. */
 export class SmallWatchedStore extends Watch(SmallStoreReplica) {}
 
-/** A server with `--http` that keeps so many changes for watchers. */
+/** Returns a `WatchedStore` class that keeps this many changes for watchers. */
 export function keeping(changes: number): StoreClass {
   return class extends WatchedStore {
     protected override get keepChanges(): number {
@@ -45,7 +45,7 @@ export function keeping(changes: number): StoreClass {
   };
 }
 
-/** Between two looks at the metrics, which tell what no event does. */
+/** The interval for polling `/metrics`, for conditions that no trace event reports. */
 const LOOK_EVERY_MS = 20;
 
 type Replica = ReplicatedValue & Served;
@@ -57,11 +57,11 @@ export interface DoorOptions {
   readonly origins?: readonly string[];
   readonly limits?: Partial<Limits>;
   readonly replicaClass?: StoreClass;
-  /** The memory of the server. */
+  /** The amount of memory that the server may use. */
   readonly memoryBytes?: number;
-  /** What the system says of its connections. */
+  /** A replacement for the operating system's table of TCP connections. */
   readonly table?: TcpTable;
-  /** If true, no server answers behind the port yet. */
+  /** If true, the port is open but no replica is attached yet. */
   readonly isClosed?: boolean;
 }
 
@@ -75,15 +75,15 @@ export interface Answered {
 }
 
 /**
- * A request like `PUT /kv/a value`, its headers if it needs any, and its answer: the status alone;
- * a pattern; or the status, the header `ETag` or `Allow`, and the text or the sentence of an error:
- * `200 "17" value`.
+ * A request such as `PUT /kv/a value`, optional headers, and the expected response. The latter is a
+ * status, a pattern, or a string such as `200 "17" value`: the status, the `ETag` or `Allow`
+ * header, and the body or the error's `detail`.
  */
 export type Turn =
   | readonly [request: string, answer: number | string | RegExp]
   | readonly [request: string, headers: OutgoingHttpHeaders, answer: number | string | RegExp];
 
-/** The statuses that each route has answered with, in this process, like `GET /kv 200`. */
+/** Every combination of route and status seen in this process, such as `GET /kv 200`. */
 export const SEEN = new Set<string>();
 
 export class DoorInTest {
@@ -107,7 +107,10 @@ export class DoorInTest {
     return Number(new URL(this.door.url).port);
   }
 
-  /** Sends a request on its own connection, and reads the whole answer. */
+  /**
+   * Sends a request on a new connection, reads the response, and validates it against
+   * `openapi.json`.
+   */
   async ask(
     method: string,
     path: string,
@@ -126,7 +129,7 @@ export class DoorInTest {
     return { status, headers: told, text, json };
   }
 
-  /** Sends these requests one after the other, and compares the answers. */
+  /** Sends these requests in order, and asserts that each gets the expected response. */
   async talk(...turns: readonly Turn[]): Promise<void> {
     for (const turn of turns) {
       const [request, headers, expected] = turn.length === 3 ? turn : [turn[0], {}, turn[1]];
@@ -142,7 +145,7 @@ export class DoorInTest {
     }
   }
 
-  /** Does the same, but leaves the body of the answer to be read. */
+  /** Sends a request, and returns the response with its body unread. */
   open(
     method: string,
     path: string,
@@ -168,7 +171,7 @@ export class DoorInTest {
     while (!this.events.some(isIt)) await once(this.#traced, 'event');
   }
 
-  /** Reads the metrics until they match, all over one connection: ports are not endless. */
+  /** Polls `/metrics` until it matches. Reuses one connection, so as not to run out of ports. */
   async metrics(pattern: RegExp, headers: OutgoingHttpHeaders = {}): Promise<void> {
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     try {
@@ -183,14 +186,14 @@ export class DoorInTest {
     }
   }
 
-  /** Sends these bytes. Returns all that comes back before the server closes the connection. */
+  /** Sends raw bytes, and returns everything received until the server closes the connection. */
   raw(...pieces: readonly (string | Buffer)[]): Promise<string> {
     const { socket, closed } = this.connect();
     for (const piece of pieces) socket.write(piece);
     return closed;
   }
 
-  /** A connection that can send any bytes, and all that comes back before it is closed. */
+  /** Opens a raw connection. `closed` resolves to everything received on it. */
   connect(): { readonly socket: Socket; readonly closed: Promise<string> } {
     const socket = connect(this.port, LOOPBACK).setEncoding('utf8');
     let text = '';
@@ -201,7 +204,7 @@ export class DoorInTest {
     return { socket, closed: new Promise((done) => socket.once('close', () => done(text))) };
   }
 
-  /** Sends these commands one after the other, each in its own instance. */
+  /** Sets these keys one after another, each in its own instance. */
   async set(...pairs: readonly (readonly [key: string, value: string])[]): Promise<void> {
     for (const [key, value] of pairs) {
       const { status } = await this.ask('PUT', `/kv/${encodeURIComponent(key)}`, {}, value);
@@ -209,18 +212,18 @@ export class DoorInTest {
     }
   }
 
-  /** The messages about peers that the server did not believe. */
+  /** The reasons given in the server's `reject` events. */
   get rejects(): string[] {
     return this.events.flatMap((event) => (event.event === 'reject' ? [event.why] : []));
   }
 }
 
-/** Starts a store in memory that answers over HTTP. It goes away when the test ends. */
+/** Starts an in-memory store with an HTTP server, and stops both when the test ends. */
 export async function openDoor(
   t: TestContext,
   { uids = ['A'], token = null, origins = [], limits = {}, ...rest }: DoorOptions = {},
 ): Promise<DoorInTest> {
-  // A test looks for vanished watchers many times a second: too often for a real table.
+  // Tests check for dead connections many times a second, too often to read the real TCP table.
   const { replicaClass = WatchedStore, isClosed = false, table = () => '', ...memory } = rest;
   const ports = await Promise.all(uids.map(() => freePort()));
   const cluster = new Map(
@@ -249,7 +252,7 @@ export async function openDoor(
   return inTest;
 }
 
-/** An environment in which no message reaches another server or comes from one. */
+/** Returns an environment with in-memory storage and no connection to other servers. */
 function environmentOf(door: HttpDoor, turns: Turns): Environment {
   let saved: ServerState | null = null;
   return {

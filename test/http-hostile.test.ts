@@ -1,4 +1,6 @@
-/** Hostile HTTP has no effect: slow, huge, incomplete, in bulk, or readable in two ways. */
+/**
+ * Tests how the HTTP server handles malformed, slow, oversized, ambiguous and pipelined requests.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { suite, test } from 'node:test';
@@ -23,7 +25,7 @@ function statusesIn(text: string): number[] {
   return [...text.matchAll(/HTTP\/1\.1 ([0-9]{3}) /g)].map(([, status]) => Number(status));
 }
 
-/** Asserts that the server works, and has only these keys. */
+/** Asserts that the server still answers, and that the store contains exactly `stored`. */
 async function assertWell(at: DoorInTest, stored: Readonly<Record<string, string>> = {}) {
   const { status, json } = await at.ask('GET', '/kv');
   assert.equal(status, 200);
@@ -34,11 +36,11 @@ async function assertWell(at: DoorInTest, stored: Readonly<Record<string, string
 suite('invalid HTTP', () => {
   const wrong: Readonly<Record<string, readonly [status: number, text: string | Buffer]>> = {
     'no request line': [400, 'hello\r\n\r\n'],
-    'only bytes': [400, Buffer.from([0, 1, 2, 255, 13, 10, 13, 10])],
+    'binary garbage': [400, Buffer.from([0, 1, 2, 255, 13, 10, 13, 10])],
     TLS: [400, Buffer.from('160301020001000001fc0303', 'hex')],
     'HTTP/2': [400, 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'],
     'HTTP/0.9': [400, 'GET /kv/a\r\n'],
-    'another version': [400, `GET /kv/a HTTP/3.7\r\n${HOST}\r\n`],
+    'an unknown HTTP version': [400, `GET /kv/a HTTP/3.7\r\n${HOST}\r\n`],
     'an unknown method': [501, `BREW /kv/a HTTP/1.1\r\n${HOST}\r\n`],
     'a NUL in the target': [400, `GET /kv/a\0b HTTP/1.1\r\n${HOST}\r\n`],
     'a NUL in a header': [400, `${GET_A}x: \0\r\n\r\n`],
@@ -63,23 +65,23 @@ suite('invalid HTTP', () => {
       `${PUT_A}transfer-encoding: chunked, identity\r\n\r\n0\r\n\r\n`,
     ],
     'gzip, then chunked': [501, `${PUT_A}transfer-encoding: gzip, chunked\r\n\r\n0\r\n\r\n`],
-    'chunks from an old client': [
+    'chunks in HTTP/1.0': [
       400,
       `PUT /kv/a HTTP/1.0\r\n${HOST}connection: keep-alive\r\n${CHUNKED}\r\n0\r\n\r\n`,
     ],
-    'a version with another syntax': [505, `GET /kv/a HTTP/2.0\r\n${HOST}\r\n`],
-    'an old version': [505, `GET /kv/a HTTP/0.9\r\n${HOST}\r\n`],
-    'a part of a value': [400, `${PUT_A}content-range: bytes 0-0/5\r\n${ONE_BYTE}`],
+    'HTTP/2.0 in the request line': [505, `GET /kv/a HTTP/2.0\r\n${HOST}\r\n`],
+    'HTTP/0.9 in the request line': [505, `GET /kv/a HTTP/0.9\r\n${HOST}\r\n`],
+    'a PUT with Content-Range': [400, `${PUT_A}content-range: bytes 0-0/5\r\n${ONE_BYTE}`],
     'an unknown expectation': [417, `${PUT_A}expect: x\r\n${ONE_BYTE}`],
     'one expectation too many': [417, `${PUT_A}expect: 100-continue, x\r\n${ONE_BYTE}`],
-    'a tunnel': [405, TUNNEL],
+    'a CONNECT request': [405, TUNNEL],
     'a chunk that is longer than announced': [400, `${PUT_A}${CHUNKED}\r\n1\r\nxy\r\n0\r\n\r\n`],
     'a chunk without a length': [400, `${PUT_A}${CHUNKED}\r\nz\r\nx\r\n0\r\n\r\n`],
     'headers that are too long': [431, `${GET_A}x: ${'y'.repeat(9_000)}\r\n\r\n`],
     'a target that is too long': [431, `GET /kv/${'a'.repeat(9_000)} HTTP/1.1\r\n${HOST}\r\n`],
     'too many headers': [431, `${GET_A}${'x: y\r\n'.repeat(5_000)}\r\n`],
     'a body that is announced as too long': [413, `${PUT_A}content-length: 40000\r\n\r\n`],
-    'one of a client that asks first': [
+    'an oversized body with Expect: 100-continue': [
       413,
       `${PUT_A}expect: 100-continue\r\ncontent-length: 40000\r\n\r\n`,
     ],
@@ -88,13 +90,13 @@ suite('invalid HTTP', () => {
   };
 
   for (const [what, [status, text]] of Object.entries(wrong)) {
-    test(`${what}: ${status}, and the connection ends`, async (t) => {
+    test(`${what} gets ${status}, and the connection is closed`, async (t) => {
       const at = await openDoor(t);
       const answer = await at.raw(text, put('smuggled', 'x'), LAST);
       assert.deepEqual(statusesIn(answer), [status], answer);
       assert.match(answer, /\r\ncontent-type: application\/problem\+json\r\n/);
       assert.match(answer, /\r\nconnection: close\r\n/i);
-      assert.match(answer, /\r\ndate: .* GMT\r\n/i); // Node does not write it everywhere
+      assert.match(answer, /\r\ndate: .* GMT\r\n/i); // Node does not add it to every response
       await assertWell(at);
     });
   }
@@ -109,7 +111,7 @@ suite('slow and incomplete requests', () => {
     ['a body byte by byte', `${PUT_A}content-length: 1000\r\n\r\n`, 'x'],
     ['a chunked body byte by byte', `${PUT_A}${CHUNKED}\r\n`, '1\r\nx\r\n'],
   ] as const) {
-    test(`the server does not wait for ${what}`, async (t) => {
+    test(`the server times out with 408 on ${what}`, async (t) => {
       const at = await openDoor(t, { limits });
       const { socket, closed } = at.connect();
       socket.write(start);
@@ -120,7 +122,7 @@ suite('slow and incomplete requests', () => {
     });
   }
 
-  test('half a request has no effect', async (t) => {
+  test('a truncated request has no effect', async (t) => {
     const at = await openDoor(t);
     const whole = put('a', 'value');
     for (let bytes = 1; bytes < whole.length; bytes += 7) {
@@ -131,11 +133,11 @@ suite('slow and incomplete requests', () => {
     await assertWell(at);
   });
 
-  test('an answer that the client does not read is given up', async (t) => {
+  test('a connection is closed if its client does not read the response', async (t) => {
     const at = await openDoor(t, { limits: { idleMs: 2_000 } });
     for (let number = 1; number <= 40; number += 1) await at.set(['a', 'x'.repeat(32_000)]);
     const many = `GET /log?limit=1000 HTTP/1.1\r\n${HOST}\r\n`.repeat(20);
-    // Node no longer looks after a connection whose client asked for a tunnel.
+    // Node's HTTP server stops managing a connection after a CONNECT request.
     const deaf = [many, `${many}${TUNNEL}`].map((sent) => {
       const { socket } = at.connect();
       socket.pause().write(sent);
@@ -146,8 +148,8 @@ suite('slow and incomplete requests', () => {
   });
 });
 
-suite('in bulk', () => {
-  test('too many requests at once are refused', async (t) => {
+suite('HTTP request and connection limits', () => {
+  test('too many pipelined requests get 503', async (t) => {
     const at = await openDoor(t, { limits: { pipelined: 3 } });
     const one = `GET /health HTTP/1.1\r\n${HOST}\r\n`;
     const answer = await at.raw(one.repeat(500));
@@ -156,7 +158,7 @@ suite('in bulk', () => {
     assert.match(answer, /too many requests wait on this connection/);
   });
 
-  test('many requests on one connection are answered, one after the other', async (t) => {
+  test('sequential requests on one connection do not count as pipelined', async (t) => {
     const at = await openDoor(t, { limits: { pipelined: 3 } });
     const { socket, closed } = at.connect();
     for (let time = 0; time < 6; time += 1) {
@@ -190,17 +192,17 @@ suite('in bulk', () => {
     await at.talk(['PUT /kv/a 1', 201]);
   });
 
-  test('a connection that piles up requests behind an endless answer is closed', async (t) => {
+  test('a connection that pipelines requests behind a watch stream is closed', async (t) => {
     const at = await openDoor(t);
     const one = `GET /health HTTP/1.1\r\n${HOST}\r\n`;
     await at.raw(`GET /watch HTTP/1.1\r\n${HOST}\r\n`, one.repeat(10_000));
     await at.metrics(/^paxos_http_connections 1$/m);
-    // Its requests no longer count, so a smaller excess still gets its answer.
+    // The closed connection's requests no longer count, so a smaller burst still gets its 503.
     assert.equal(statusesIn(await at.raw(one.repeat(100))).at(-1), 503);
   });
 });
 
-suite('requests that are sent at once', () => {
+suite('pipelined HTTP requests', () => {
   const [one, two, other] = [put('a', '1'), put('a', '2'), put('b', '3')];
   const closing = put('a', '1', 'connection: close\r\n');
   const upgrade = put('a', '1', 'connection: upgrade\r\nupgrade: h2c\r\n');
@@ -209,19 +211,21 @@ suite('requests that are sent at once', () => {
   const noLength = `${PUT_A}content-length: x\r\n\r\n`;
   const unread = `PUT /kv/%ZZ HTTP/1.1\r\n${HOST}${ONE_BYTE}`;
   const chunks = `${PUT_A}${CHUNKED}\r\n1\r\nx\r\n2;e=1\r\nyz\r\n0\r\nt: u\r\n\r\n`;
-  /** All that is sent, the statuses that come back, and the value of `a`, the only key then. */
+  /**
+   * For each case: the bytes sent, the expected statuses, and the final value of the only key, `a`.
+   */
   const cases: Readonly<Record<string, readonly [string, readonly number[], string]>> = {
     'continue after an error': [`${GET_A}\r\n${one}${LAST}`, [404, 201, 200], '1'],
     'read what was set before': [`${one}${local}${LAST}`, [201, 200, 200], '1'],
-    'can come through a proxy': [`${one}${proxied}${LAST}`, [201, 200, 200], '1'],
+    'can have an absolute URL, as from a proxy': [`${one}${proxied}${LAST}`, [201, 200, 200], '1'],
     'can have chunks and trailers': [`${chunks}${LAST}`, [201, 200], 'xyz'],
-    'end with one that is no HTTP': [`${one}${two}x\r\n\r\n${other}`, [201, 200, 400], '2'],
-    'end with one that has no length': [`${one}${two}${noLength}${other}`, [201, 200, 400], '2'],
-    'end with a tunnel': [`${one}${two}${TUNNEL}${other}`, [201, 200, 405], '2'],
-    'end with a body that was not read': [`${one}${unread}${other}`, [201, 400], '1'],
-    'end where the client wants it': [`${closing}${other}`, [201], '1'],
-    'end with a wish for another protocol': [`${upgrade}${other}`, [201], '1'],
-    'end with that of an old client': [`${one}GET /kv/a HTTP/1.0\r\n\r\n${other}`, [201, 200], '1'],
+    'stop at a malformed request': [`${one}${two}x\r\n\r\n${other}`, [201, 200, 400], '2'],
+    'stop at an invalid Content-Length': [`${one}${two}${noLength}${other}`, [201, 200, 400], '2'],
+    'stop at a CONNECT request': [`${one}${two}${TUNNEL}${other}`, [201, 200, 405], '2'],
+    'stop after a request whose body was not read': [`${one}${unread}${other}`, [201, 400], '1'],
+    'stop after Connection: close': [`${closing}${other}`, [201], '1'],
+    'stop after an Upgrade request': [`${upgrade}${other}`, [201], '1'],
+    'stop after an HTTP/1.0 request': [`${one}GET /kv/a HTTP/1.0\r\n\r\n${other}`, [201, 200], '1'],
   };
   for (const [what, [sent, statuses, a]] of Object.entries(cases)) {
     test(what, async (t) => {
@@ -242,7 +246,7 @@ suite('requests that are sent at once', () => {
   });
 });
 
-test('a client can ask before it sends a body', async (t) => {
+test('the HTTP server supports Expect: 100-continue', async (t) => {
   const at = await openDoor(t);
   const { socket, closed } = at.connect();
   socket.write(`${PUT_A}expect: 100-continue\r\ncontent-length: 2\r\n\r\n`);
@@ -252,7 +256,7 @@ test('a client can ask before it sends a body', async (t) => {
   await assertWell(at, { a: 'hi' });
 });
 
-test('the server reports little about strangers, and no control characters', async (t) => {
+test('reports of rejected requests are rate-limited and printable ASCII', async (t) => {
   const at = await openDoor(t);
   await at.ask('GET', '/', { host: 'a\u00a0b' });
   const startMs = performance.now();

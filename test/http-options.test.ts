@@ -1,4 +1,4 @@
-/** Where a server may answer over HTTP, and what it says if it may not. */
+/** Tests the validation of `--http`, `--http-token-file` and `--http-allow-origin`. */
 import assert from 'node:assert/strict';
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { UsageError } from '../src/shell/failure.ts';
 import { NEEDS_FILE_MODES } from './platform.ts';
 import { temporaryDirectory } from './processes.ts';
 
-test('impossible options are refused with one sentence', (t) => {
+test('invalid HTTP options are rejected with a one-line error', (t) => {
   const directory = temporaryDirectory(t);
   const fileOf = (name: string, text: string) => {
     const file = join(directory, name);
@@ -53,7 +53,7 @@ test('a token file that other users can read is refused', NEEDS_FILE_MODES, (t) 
   assert.throws(() => readServerOptions(args), { exitCode: 2, message: /: chmod 600 / });
 });
 
-test('a port is one of this machine, and with a token any address will do', (t) => {
+test('--http with a bare port uses loopback, and a token permits any address', (t) => {
   assert.equal(readServerOptions(['A', '--store']).http, null);
   const pages = ['--http-allow-origin', 'http://LOCALHOST:80/'];
   const { http } = readServerOptions(['A', '--store', '--http', '8001', ...pages]);

@@ -1,7 +1,7 @@
-/** Keys set through three processes that are killed while a client watches. */
+/** Tests watching over HTTP against three server processes that are killed in turn. */
 import { test } from 'node:test';
 import { assertNothingIsMissed } from './http-cluster.ts';
 
-test('no change is missed while servers are killed, the master first', (t) => {
+test('a watcher misses no change while servers are killed, the master first', (t) => {
   return assertNothingIsMissed(t, true);
 });

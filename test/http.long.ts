@@ -1,4 +1,6 @@
-/** HTTP tests that take longer: starts, killed servers, a paused master, floods of requests. */
+/**
+ * Slow HTTP tests: startup errors, killed servers, a paused master, floods and corrupt requests.
+ */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -9,11 +11,11 @@ import { assertNothingIsMissed, freeTcpPort, startHttp, UIDS } from './http-clus
 import { openDoor } from './http-door.ts';
 import { run, sendBytes, startCluster } from './processes.ts';
 
-test('without a master no change is missed while servers are killed', (t) => {
+test('without a master, a watcher misses no change while servers are killed', (t) => {
   return assertNothingIsMissed(t, false);
 });
 
-test('a master that was paused answers nothing outdated, and changes nothing', async (t) => {
+test('a paused ex-master serves no stale read and applies no stale write', async (t) => {
   const http = await startHttp(t, true);
   const old = await http.master();
   const [other = 'B'] = UIDS.filter((uid) => uid !== old);
@@ -21,7 +23,7 @@ test('a master that was paused answers nothing outdated, and changes nothing', a
   const stale = { 'if-match': `${before.headers.get('etag')}` };
   const { program, port } = http.cluster.server(old);
   program.signal('SIGSTOP');
-  // This fills its socket, which it does not read now. So no news waits for it there.
+  // Fill the paused server's UDP buffer, so that messages about the new master are dropped.
   for (let count = 0; count < 20; count += 1) await sendBytes(port, Buffer.alloc(60_000));
 
   const after = await http.insist(other, '/kv/k', { method: 'PUT', body: 'new' });
@@ -75,7 +77,7 @@ test('a flood of requests on many connections takes only limited memory', async 
   assert.equal((await at.ask('GET', '/health')).status, 200);
 });
 
-test('a request with a broken byte in its head has no effect', async (t) => {
+test('a request with a corrupt byte in its head gets 4xx and has no effect', async (t) => {
   const at = await openDoor(t);
   const head = 'PUT /kv/a HTTP/1.1\r\nhost: localhost\r\ncontent-length: 5\r\n\r\n';
   const before = at.replica.digest;
@@ -93,7 +95,7 @@ test('a request with a broken byte in its head has no effect', async (t) => {
   }
 });
 
-test('a port that is in use is refused, and other machines need a token', async (t) => {
+test('--http reports a port in use, and enforces its token on 0.0.0.0', async (t) => {
   const taken = createServer();
   const port = await freeTcpPort();
   await new Promise<void>((listening) => taken.listen(port, LOOPBACK, listening));

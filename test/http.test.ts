@@ -1,4 +1,6 @@
-/** HTTP at a server: every route, and all its answers, to good and to bad requests. */
+/**
+ * Tests every HTTP route with valid and invalid requests, and checks them against `openapi.json`.
+ */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { InnerClients } from '../src/beyond/http/inner-clients.ts';
@@ -17,7 +19,7 @@ import {
   WatchedStore,
 } from './http-door.ts';
 
-/** One of three servers. The other two are not there. */
+/** Options for one server of three whose peers are unreachable. */
 const ALONE = { uids: ['A', 'B', 'C'], limits: { patienceMs: 600 } };
 const ID = { 'request-id': '00000000000000aa-1-1' };
 
@@ -33,7 +35,9 @@ const MOVE = [
   { key: 'rate', if: 'none' },
 ];
 
-/** What one client after the other asks a new server. So each number of an instance is known. */
+/**
+ * Sequences of requests by test title. Each runs on a new server, so instance numbers are known.
+ */
 const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
   'a key is set, read and deleted; its ETag is the instance of its latest change': [
     ['GET /kv/color', '404 there is no such key'],
@@ -46,7 +50,7 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
     ['DELETE /kv/color', 404],
     ['GET /kv/color?local=true', 404],
   ],
-  'a key changes under a condition only if it is met': [
+  'a conditional PUT or DELETE takes effect only if its precondition holds': [
     ['PUT /kv/a x', { 'if-match': '*' }, 412],
     ['PUT /kv/a x', { 'if-match': '"1"' }, '412 there is no such key'],
     ['PUT /kv/a x', { 'if-none-match': '*' }, /^201 "3"/],
@@ -61,7 +65,7 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
     ['DELETE /kv/a', { 'if-match': '"8"' }, 200],
     ['DELETE /kv/a', { 'if-match': '*' }, 404],
   ],
-  'a value is not sent again to a client that has the newest version': [
+  'a conditional GET of a key returns 304 or 412 according to its ETag': [
     ['PUT /kv/a x', 201],
     ['GET /kv/a', { 'if-none-match': '"1"' }, '304 "1"'],
     ['GET /kv/a', { 'if-none-match': '"0", W/"1"' }, '304 "1"'],
@@ -73,7 +77,7 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
     ['GET /kv/a', { 'if-match': 'W/"1"' }, /^412 .* has a weak tag/],
     ['GET /kv/b', { 'if-match': '*' }, 404],
   ],
-  'a lock is taken, renewed and given back; its ETag is the token': [
+  'a lock is acquired, renewed and released; its ETag is the fencing token': [
     ['GET /locks/job', 404],
     [take('alice'), /^201 "1" {"name":"job","owner":"alice","token":1,"ms":30000,"since":1,/],
     [take('alice'), /^200 "1" .*"since":2,/],
@@ -90,7 +94,7 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
     ['DELETE /locks/job', { 'if-match': '"1"' }, 404],
     [take('bob'), /^201 "9"/],
   ],
-  'a lock is compared with the tags that a client has got': [
+  'conditional requests on a lock compare ETags with its token': [
     [take('alice'), { 'if-none-match': '*', ...ID }, /^201 "1"/],
     [take('alice'), { 'if-none-match': '*', ...ID }, /^201 "1"/],
     ['GET /locks/job', { 'if-none-match': 'W/"1"' }, '304 W/"1"'],
@@ -100,17 +104,17 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
     ['GET /locks/job', { 'if-match': '*' }, 200],
     ['GET /locks/job', { 'if-match': 'W/"1"' }, 412],
     ['GET /locks/job', { 'if-match': '"0"' }, '412 held by alice, token 1'],
-    // An owner that takes its lock again renews it, unless it wants a new one.
+    // Acquiring one's own lock again renews it, unless If-None-Match asks for a new lock.
     [take('alice'), { 'if-none-match': '*' }, /^412 .*"token":1/],
     [take('bob'), { 'if-none-match': '*' }, 409],
     ['GET /locks/job', /"since":1}/],
     [take('alice'), 200],
-    // For a change the token counts, however GET has written it.
+    // For writes, the weak ETag that GET returns is accepted as the token.
     ['POST /locks/job?ms=5000', { 'if-match': 'W/"1"' }, 200],
     ['DELETE /locks/job', { 'if-match': '"1"', 'if-none-match': '*' }, 400],
     ['DELETE /locks/job', { 'if-match': 'W/"1"' }, 200],
   ],
-  'a lock can guard a change, which then needs the token': [
+  'a write guarded by a lock needs the current fencing token': [
     ['PUT /kv/a 1', 201],
     [take('alice'), 201],
     ['PUT /kv/b?lock=job&token=2 2', 201],
@@ -122,7 +126,7 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
     ['POST /kv?lock=job&token=2 [{"key":"b","value":"2"}]', 200],
     ['POST /kv?lock=job&token=2 [{"key":"b","if":"none"}]', /^412 .*"change":1}/],
   ],
-  'several changes are made in one instance, or none is': [
+  'POST /kv applies several changes atomically': [
     ['PUT /kv/from 100', 201],
     ['PUT /kv/to 0', 201],
     ['PUT /kv/old x', 201],
@@ -139,14 +143,14 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
     ['POST /kv [{"key":"b","value":"1"}]', ID, /^200 {"instance":8,/],
     ['POST /kv [{"key":"b","value":"2"}]', ID, 409],
   ],
-  'OPTIONS tells which methods a path has': [
+  'OPTIONS lists the methods that a path allows': [
     ['OPTIONS /kv/a', '204 GET, HEAD, PUT, DELETE, OPTIONS'],
     ['OPTIONS /locks/a', '204 GET, HEAD, POST, DELETE, OPTIONS'],
     ['OPTIONS /watch', '204 GET, HEAD, OPTIONS'],
     ['OPTIONS *', '204 GET, HEAD, PUT, POST, DELETE, OPTIONS'],
     ['PUT /watch', /^405 GET, HEAD, OPTIONS .*"this path allows GET, HEAD, OPTIONS"/],
   ],
-  'a repeated request gets the same answer, and its id is for no other one': [
+  'a retry gets the same response, and reusing its Request-Id otherwise gets 409': [
     ['PUT /kv/a 1', ID, /^201 "1"/],
     ['PUT /kv/a 2', 200],
     ['PUT /kv/a 1', ID, /^201 "1"/],
@@ -162,7 +166,7 @@ for (const [what, turns] of Object.entries(CONVERSATIONS)) {
 }
 
 const LONG = 'x'.repeat(201);
-/** Requests that make no sense. */
+/** Invalid requests and their expected errors. */
 const NONSENSE: readonly Turn[] = [
   ['GET /', /^404 {"title":"Not Found","status":404,"detail":"there .*: see \/openapi.json"}\n$/],
   ['GET /KV/a', 404],
@@ -236,11 +240,11 @@ const NONSENSE: readonly Turn[] = [
   ['POST /kv [{"key":"a","value":"1"},{"key":"a","value":null}]', /^400 .*the key \\"a\\" twice/],
   ['POST /kv []', { 'if-match': '*' }, /^400 .*give each its own, as \\"if\\"/],
   ['POST /kv []', { 'if-none-match': '*' }, /^400 .*give each its own, as \\"if\\"/],
-  // As a command it is four times as long.
+  // The escaped command is four times as long as the value, and so exceeds the limit.
   [`POST /kv [{"key":"a","value":"${'\\"'.repeat(10_000)}"}]`, 413],
 ];
 
-test('nonsense changes nothing, and the answer says in one sentence what is wrong', async (t) => {
+test('an invalid HTTP request changes nothing, and its response names the error', async (t) => {
   const at = await openDoor(t);
   await at.set(['a', '1']);
   const before = at.replica.digest;
@@ -252,8 +256,8 @@ test('nonsense changes nothing, and the answer says in one sentence what is wron
   assert.equal(at.replica.digest, before);
 });
 
-suite('keys', () => {
-  test('have headers that tell the length, the type, and how new the answer is', async (t) => {
+suite('keys over HTTP', () => {
+  test('are served with length, type, instance and cache headers', async (t) => {
     const at = await openDoor(t);
     await at.set(['a', 'é'], ['b', '2']);
     const { headers } = await at.ask('HEAD', '/kv/a');
@@ -305,10 +309,11 @@ suite('keys', () => {
       ['?limit=2', 6, ['a b', 'b'], 'b!since=6'],
       ['?limit=2&after=b', 6, ['b!', 'ba'], 'ba!since=6'],
       ['?limit=2&after=c&local', 6, ['…'], null],
-      // The next page has the same instance: a watcher must hear of later changes on the first one.
+      // The next page reports the first page's instance, so that a watch from there misses no
+      // change.
       ['?limit=1&after=b!since=5', 5, ['b!'], 'b!!since=5'],
       ['?limit=1&after=b!%21since%3D5', 5, ['ba'], 'ba!since=5'],
-      // Servers of earlier releases write it like this.
+      // The cursor format of earlier releases.
       ['?limit=1&after=b%01since=5', 5, ['b!'], 'b!!since=5'],
     ] as const) {
       const { json } = await at.ask('GET', `/kv${query}`);
@@ -344,14 +349,14 @@ suite('keys', () => {
   });
 });
 
-test('of two clients that want a new lock for the same owner, one gets it', async (t) => {
+test('of two concurrent requests for a new lock with one owner, one succeeds', async (t) => {
   const at = await openDoor(t, { replicaClass: Pairs });
   const ask = () => at.ask('POST', '/locks/job?owner=alice&ms=30000', { 'if-none-match': '*' });
   const answers = await Promise.all([ask(), ask()]);
   assert.deepEqual(answers.map(({ status }) => status).sort(), [201, 412]);
 });
 
-test('an id stays for its request when no log has that any more', async (t) => {
+test('reusing a Request-Id gets 409 even after the log has been compacted', async (t) => {
   const at = await openDoor(t, { replicaClass: SmallWatchedStore });
   await at.talk([take('alice'), ID, 201]);
   for (let number = 1; number <= 10; number += 1) await at.set(['a', `${number}`]);
@@ -363,8 +368,8 @@ test('an id stays for its request when no log has that any more', async (t) => {
   );
 });
 
-suite('if nobody knows', () => {
-  test('the status is 503, and the answer says what may still happen', async (t) => {
+suite('when the HTTP server cannot complete a request,', () => {
+  test('the status is 503, and a write reports an unknown outcome and its id', async (t) => {
     const at = await openDoor(t, ALONE);
     const [put] = await Promise.all([
       at.ask('PUT', '/kv/a', {}, 'x'),
@@ -378,9 +383,9 @@ suite('if nobody knows', () => {
       assert.match(json.detail, /^after 600 ms the outcome is unknown \(.*\): ask again with its/);
       assert.equal(headers['request-id'], json.requestId);
     }
-    // Each has its own client name. Otherwise nobody could repeat the first request.
+    // Each write uses its own client id. Otherwise the first one could not be retried.
     assert.notEqual(drop.json.requestId.slice(0, 16), put.json.requestId.slice(0, 16));
-    // The server still answers what it knows itself, and does not ask the master for that.
+    // The server still answers local reads, without asking the master.
     Object.defineProperty(at.replica, 'master', { value: 'B' });
     await at.talk(['GET /kv/a?local', 404], ['GET /status', /"waiting":[1-9]/]);
   });
@@ -392,7 +397,7 @@ suite('if nobody knows', () => {
     assert.ok(outcomes.includes('no effect'));
   });
 
-  test('a request that is forgotten, or new, is not carried out', async (t) => {
+  test('a request that may come from an evicted client is not applied', async (t) => {
     const at = await openDoor(t, { replicaClass: TwoClients, limits: { patienceMs: 500 } });
     const idOf = (client: string) => ({ 'request-id': `00000000000000${client}-1-1` });
     await at.talk(
@@ -401,7 +406,7 @@ suite('if nobody knows', () => {
       ['PUT /kv/a cc', idOf('cc'), 200],
     );
     const before = at.replica.digest;
-    // The request of aa had its effect before, and that of dd never had one. Neither has one now.
+    // The request of aa was applied earlier, and that of dd never was. Neither is applied now.
     await at.talk(
       ['PUT /kv/a aa', idOf('aa'), /^503 .*unknown \(A says: too many others came in between/],
       ['PUT /kv/a dd', idOf('dd'), /^503 .*"outcome":"unknown","requestId":"00000000000000dd-1-1"/],
@@ -410,7 +415,7 @@ suite('if nobody knows', () => {
     await at.talk(['PUT /kv/a cc', idOf('cc'), 200]);
   });
 
-  test('a request that is under way cannot be repeated', async (t) => {
+  test('a duplicate of a request in flight gets 409', async (t) => {
     const at = await openDoor(t, ALONE);
     const ask = () => at.ask('PUT', '/kv/a', ID, '1');
     const [one, two] = await Promise.all([ask(), ask()]);
@@ -424,11 +429,11 @@ suite('if nobody knows', () => {
   });
 });
 
-suite('the clients inside a server', () => {
+suite('InnerClients', () => {
   const answer = { type: 'answered', instanceNumber: 1, answer: 'done' } as const;
   const [first, reached] = [() => 'A', () => 1];
 
-  test('are as few as possible, since a store forgets the oldest', async () => {
+  test('reuses client ids until the members change, to spare the client table', async () => {
     const names = new Set<string>();
     let uids = ['A'];
     const send = (to: Uid, message: ClientMessage) => {
@@ -440,12 +445,12 @@ suite('the clients inside a server', () => {
     const ask = () => clients.ask({ type: 'request', value: 'set a 1' }, 1_000);
     for (const _ of 'ab') await ask();
     assert.equal(names.size, 1);
-    uids = ['A', 'B']; // that client knows only former members
+    uids = ['A', 'B']; // the existing client knows only the old members
     await ask();
     assert.equal(names.size, 2);
   });
 
-  test('wait in line if the store would forget one of them', async () => {
+  test('queues a request if another client id would overflow the client table', async () => {
     const sent: ClientMessage[] = [];
     const uids = Array(5_000).fill('A');
     const send = (_to: Uid, message: ClientMessage) => sent.push(message);
@@ -457,7 +462,7 @@ suite('the clients inside a server', () => {
   });
 });
 
-test('without a leader the answers are the same, but changes cannot be watched', async (t) => {
+test('a leaderless store serves keys and locks, but 501 for /watch and /log', async (t) => {
   const replicaClass = LeaderlessReplica as unknown as typeof WatchedStore;
   const at = await openDoor(t, { replicaClass });
   await at.talk(
@@ -468,13 +473,13 @@ test('without a leader the answers are the same, but changes cannot be watched',
     ['GET /kv', 200],
     ['GET /watch', 501],
     ['GET /log', 501],
-    ['PUT /kv/a 2', /"instance":null,"version":"3"/], // a version is no instance
+    ['PUT /kv/a 2', /"instance":null,"version":"3"/], // no instance numbers here
     [take('bob'), { 'if-none-match': '*' }, 201],
     [take('bob'), { 'if-none-match': '*' }, 412],
   );
 });
 
-test('every GET works as HEAD, too: without the body', async (t) => {
+test('every GET route answers HEAD with the same headers and no body', async (t) => {
   const at = await openDoor(t);
   await at.talk(['PUT /kv/a 1', 201], ['POST /locks/a?owner=b&ms=60000', 201]);
   const unlike = /^(?:date|connection|keep-alive|content-length|transfer-encoding)$/;
@@ -489,8 +494,8 @@ test('every GET works as HEAD, too: without the body', async (t) => {
   }
 });
 
-suite('the server itself', () => {
-  test('sends the log as far as it is kept', async (t) => {
+suite('the HTTP server', () => {
+  test('serves the retained log at /log, and 410 for compacted links', async (t) => {
     const at = await openDoor(t, { replicaClass: SmallWatchedStore });
     for (let number = 1; number <= 10; number += 1) await at.set(['a', `${number}`]);
     const { instanceNumber: open, firstKept } = at.replica;
@@ -509,7 +514,7 @@ suite('the server itself', () => {
     await at.talk(['GET /log', /^500 .*"it failed: /], ['GET /health', 200]);
   });
 
-  test('sends no more than a part of a long log', async (t) => {
+  test('limits a /log response to about 1 MB', async (t) => {
     const at = await openDoor(t);
     const value = 'x'.repeat(32_000);
     for (let number = 1; number <= 40; number += 1) await at.set(['a', value]);
@@ -517,7 +522,7 @@ suite('the server itself', () => {
     assert.ok(text.length < 1_100_000 && json.links.length < 35);
   });
 
-  test('tells its status, metrics and health', async (t) => {
+  test('serves /status, /metrics and /health', async (t) => {
     const at = await openDoor(t);
     await at.set(['a', '1']);
     const { json } = await at.ask('GET', '/status');
@@ -547,7 +552,7 @@ suite('the server itself', () => {
     }
   });
 
-  test('is healthy if a quorum of the present voters answers, not of the founders', async (t) => {
+  test('is healthy if a quorum of the current voters answers, not of the founders', async (t) => {
     const at = await openDoor(t, ALONE);
     const vote = (...uids: Uid[]) =>
       Object.defineProperty(at.replica, 'uids', { value: uids, configurable: true });
@@ -569,14 +574,14 @@ suite('the server itself', () => {
   });
 });
 
-suite('who may ask', () => {
+suite('HTTP access control', () => {
   const token = 'correct-horse-battery';
   const right = { authorization: `Bearer ${token}` };
   const origin = 'https://app.example';
   const origins = [origin, 'http://localhost:5173'];
   const asking = { origin, 'access-control-request-method': 'PUT', 'sec-fetch-site': 'cross-site' };
 
-  test('with a token: each client that has it, whatever host name it uses', async (t) => {
+  test('with a token, requires it on every route and accepts any Host', async (t) => {
     const at = await openDoor(t, { token });
     for (const authorization of ['', `Bearer ${token}x`, 'Bearer', `Basic ${token}`]) {
       const { status, headers } = await at.ask('GET', '/health', { authorization });
@@ -596,7 +601,7 @@ suite('who may ask', () => {
     assert.ok(!JSON.stringify(at.events).includes(token));
   });
 
-  test('without a token: clients that use a name of this machine', async (t) => {
+  test('without a token, accepts only a loopback Host', async (t) => {
     const at = await openDoor(t);
     const { port } = at;
     for (const host of ['localhost', `127.0.0.1:${port}`, `[::1]:${port}`, 'LOCALHOST:1']) {
@@ -609,7 +614,7 @@ suite('who may ask', () => {
     assert.match(await at.raw(proxied), /^HTTP\/1.1 421 /);
   });
 
-  test('without a token: no page of another site', async (t) => {
+  test('without a token, rejects cross-site requests with 403', async (t) => {
     const at = await openDoor(t);
     const others = ['http://a.example', 'null', 'http://localhost.a.example', 'a:localhost'];
     for (const other of others) await at.talk([take('page'), { origin: other }, 403]);
@@ -627,7 +632,7 @@ suite('who may ask', () => {
     );
   });
 
-  test('pages of an allowed origin, which can read all answers', async (t) => {
+  test('answers preflights and sends CORS headers for an allowed origin', async (t) => {
     for (const own of [{}, right]) {
       const at = await openDoor(t, { origins, token: own === right ? token : null });
       const may = await at.ask('OPTIONS', '/kv/a', asking); // browsers send no token with it
@@ -646,12 +651,12 @@ suite('who may ask', () => {
         assert.match(`${headers['access-control-expose-headers']}`, /ETag/);
         assert.equal(headers['vary'], 'Origin');
       }
-      // Only the question of the browser needs no token.
+      // Only the OPTIONS preflight is exempt from the token.
       await at.talk(['DELETE /kv/a', asking, own === right ? 401 : 200]);
     }
   });
 
-  test('no pages of other origins; and without the option no page may read', async (t) => {
+  test('rejects other origins, and sends no CORS headers by default', async (t) => {
     const at = await openDoor(t, { origins });
     for (const other of ['https://app.example.org', 'http://app.example', 'null']) {
       await at.talk(['OPTIONS /kv/a', { ...asking, origin: other }, 403]);
@@ -667,7 +672,7 @@ suite('who may ask', () => {
 
 const END = 'GET /health HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n';
 
-suite('the description', () => {
+suite('openapi.json', () => {
   const operations = Object.entries(DESCRIPTION.paths).flatMap(
     ([path, { parameters, ...methods }]) =>
       Object.entries(methods).map(([method, operation]) => {
@@ -686,7 +691,7 @@ suite('the description', () => {
     assert.deepEqual(described.sort(), routes.sort());
   });
 
-  test('contains every field of a status once', async (t) => {
+  test('describes exactly the fields of /status', async (t) => {
     const { json } = await (await openDoor(t)).ask('GET', '/status');
     const { Status } = DESCRIPTION.components.schemas;
     for (const [told, schema] of [
@@ -731,7 +736,7 @@ class TwoClients extends WatchedStore {
   }
 }
 
-/** Takes two requests at a time, so both clients have seen the same before. */
+/** A store that holds back a request until a second one arrives, so that the two race. */
 class Pairs extends WatchedStore {
   #first: (() => void) | null = null;
 

@@ -1,4 +1,7 @@
-/** "Invent it" in a browser: the way from a vote to Paxos, with mouse, keyboard and touch. */
+/**
+ * Tests the "Invent it" page, which leads from a plain vote to Paxos, with mouse, keyboard and
+ * touch.
+ */
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
@@ -10,7 +13,7 @@ const CALM = { reducedMotion: 'reduce' } as const;
 
 const verdict = (page: Page) => page.innerText('#invent-verdict h3');
 
-/** Presses the big button until the schedule is over. Returns how often that was. */
+/** Presses the main button until the schedule ends, and returns the number of presses. */
 async function playToEnd(page: Page): Promise<number> {
   for (let presses = 0; presses < 20; presses += 1) {
     if ((await page.innerText(key('invent-press'))) === 'Change an answer') return presses;
@@ -47,12 +50,12 @@ suite('Invent it in a browser', { skip }, () => {
     await page.waitForSelector('#lesson-text h2');
     await page.click(key('press'));
 
-    // Who has begun the lessons goes on there.
+    // A reader who has started the lessons returns to them.
     await page.goto((await page.evaluate('location.href.split("#")[0]')) as string);
     await page.waitForSelector('#lesson-text h2');
   });
 
-  test('a reader who did lessons in an earlier release goes on with the next one', async (t) => {
+  test('is skipped for a reader who did lessons in an earlier release', async (t) => {
     const done = "localStorage.setItem('paxos-lessons-done', 'first-round a-quorum-is-enough')";
     const prepare = (page: Page) => void page.addInitScript(done);
     const { page } = await openPlayground(t, { ...CALM, hash: '', prepare });
@@ -60,7 +63,7 @@ suite('Invent it in a browser', { skip }, () => {
     assert.match((await page.evaluate('location.hash')) as string, /^#lesson=two-at-once/);
   });
 
-  test('marks the answer that lets it happen at the step where it does', async (t) => {
+  test('highlights the faulty answer at the step where it causes the failure', async (t) => {
     const hash = '#invent=promise,unless,majority,highest';
     const { page } = await openPlayground(t, { ...CALM, hash });
     await page.waitForSelector('#invent-verdict .bad');
@@ -107,14 +110,14 @@ suite('Invent it in a browser', { skip }, () => {
       }).map((element) => element.textContent)`);
       assert.deepEqual(await cut(), []);
       assert.equal(await count(page, '#invent-stage .server'), 3);
-      // There is most to say, and least room for the stage, at the end.
+      // The text is longest at the end, which leaves the least space for the stage.
       await playToEnd(page);
       while ((await count(page, key('hint'))) > 0) await page.click(key('hint'));
       assert.deepEqual(await cut(), []);
     });
   }
 
-  test('answers an address that names no protocol', async (t) => {
+  test('explains an invalid URL fragment, and falls back to the plain vote', async (t) => {
     const { page } = await openPlayground(t, { ...CALM, hash: '#invent=yes,<b>' });
     assert.match(await page.innerText('#invent-verdict .said'), /^This address names no protocol/);
     assert.equal(await page.evaluate('location.hash'), '#invent=yes,always,one,own');

@@ -1,4 +1,4 @@
-/** `npm run invent`, as a reader uses it from the first vote to Paxos. */
+/** Tests `npm run invent` end to end, as a reader edits the file from a plain vote to Paxos. */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { Program, run, temporaryDirectory } from './processes.ts';
 
 const INVENT = 'src/programs/invent/invent.ts';
 
-test('a file is written once, and checked at every save until it is Paxos', async (t) => {
+test('npm run invent creates its file once, and checks it on every save', async (t) => {
   const file = join(temporaryDirectory(t), 'my-paxos.ts');
   const program = new Program(INVENT, [file]);
   const saying = (words: string) =>

@@ -1,4 +1,4 @@
-/** `npm run invent`: what it says of mistakes in a reader's file, and of wrong arguments. */
+/** Tests how `npm run invent` reports mistakes in the reader's file, and invalid arguments. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { changed } from './own-protocol.ts';
 import { run, temporaryDirectory } from './processes.ts';
 
 const INVENT = 'src/programs/invent/invent.ts';
-/** A call that takes this long has no end. Others take a thousandth, and more on a busy machine. */
+/** The timeout for detecting an endless loop. A normal call takes about a thousandth of this. */
 const LONGEST_MS = 1_500;
 
 function fileWith(t: TestContext, text: string, name = 'mine.ts'): string {
@@ -21,10 +21,10 @@ function fileWith(t: TestContext, text: string, name = 'mine.ts'): string {
   return path;
 }
 
-/** Code that never returns, ends its process, or is no code. */
+/** Matches code that must run in a worker thread: endless loops, exits and syntax errors. */
 const NEEDS_THREAD = /for|exit|\.\./;
 
-/** What is said of a file with this text, in a thread, as a reader hears it. */
+/** Checks a file with this text in a worker thread, and returns the reports. */
 async function judged(t: TestContext, text: string): Promise<News[]> {
   const path = fileWith(t, text);
   const all: News[] = [];
@@ -32,7 +32,7 @@ async function judged(t: TestContext, text: string): Promise<News[]> {
   return all;
 }
 
-/** The same, without a thread. */
+/** Like `judged`, but in the current thread. */
 async function checked(t: TestContext, text: string): Promise<News[]> {
   const all: News[] = [];
   const path = fileWith(t, text, 'mine.mts');
@@ -40,7 +40,7 @@ async function checked(t: TestContext, text: string): Promise<News[]> {
   return all;
 }
 
-/** The mistakes of a reader's own code, and what is said of them: a line, and one sentence. */
+/** Mistakes as [original code, replacement, expected line number, expected message]. */
 const MISTAKES: readonly (readonly [string, string, number | null, RegExp])[] = [
   ['return memory;', 'return memory.accepted!.id ? memory : null;', 22, /^Cannot read prop.* null/],
   ['return memory;', 'return memory..x;', 22, /^Expected identifier/],
@@ -54,7 +54,7 @@ const MISTAKES: readonly (readonly [string, string, number | null, RegExp])[] = 
   ['export function quorum', 'export async function quorum', 31, /^quorum returns a promise, /],
 ];
 
-suite('mistakes in the code of a reader', () => {
+suite('npm run invent reports the mistake in', () => {
   for (const [before, after, line, why] of MISTAKES) {
     test(after, async (t: TestContext) => {
       const text = changed({ [before]: after });
@@ -66,19 +66,19 @@ suite('mistakes in the code of a reader', () => {
   }
 });
 
-test('a file that is removed while its code runs for ever has no line to name', async (t) => {
+test('an endless loop in a file that has been removed is reported without a line', async (t) => {
   const removed = "process.getBuiltinModule('fs').rmSync(new URL(import.meta.url)); for (;;);";
   const [news] = await judged(t, changed({ 'return own;': removed }));
   const why = 'propose never comes to an end';
   assert.deepEqual(news, { kind: 'error', line: null, why });
 });
 
-test('a timer in the file does not keep the check from its end', async (t) => {
+test('a timer in the checked file does not keep the check from finishing', async (t) => {
   const news = await judged(t, `${TEMPLATE}setInterval(() => {}, 1_000);\n`);
   assert.equal(news.length, 1);
 });
 
-test('what cannot be written, or read as arguments, is said in one sentence', async (t) => {
+test('npm run invent reports an unwritable path, and rejects an unknown flag', async (t) => {
   const nowhere = join(temporaryDirectory(t), 'none', 'my-paxos.ts');
   const failed = await run(INVENT, nowhere);
   assert.equal(failed.code, 1);

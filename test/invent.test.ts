@@ -1,4 +1,7 @@
-/** "Invent it": which of the 108 protocols hold, and that the real roles play what it shows. */
+/**
+ * Tests "Invent it": which of its 108 protocols are correct, its hints, and that its
+ * counterexamples replay on the real Paxos roles.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type AcceptMessage, PaxosInstance, type Uid, UNTOUCHED } from '../src/composable-paxos.ts';
@@ -35,7 +38,7 @@ const FAULTS = OUTCOMES.flatMap(({ choice, outcome: { fault } }) =>
   fault === null ? [] : [{ choice, fault }],
 );
 
-test('of 108 protocols, only Paxos holds in all worlds', () => {
+test('of the 108 protocols, only Paxos passes all trials', () => {
   assert.equal(new Set(ALL_CHOICES.map(formatChoice)).size, 108);
   const holding = OUTCOMES.filter(({ outcome }) => outcome.fault === null);
   assert.deepEqual(
@@ -52,7 +55,7 @@ function faultOf(choice: Choice): Fault | null {
   return found.outcome.fault;
 }
 
-/** How many protocols fall in this world after so many steps, by the kind of fault. */
+/** The number of protocols that fail, by trial, length of the schedule and kind of failure. */
 const FALLS = {
   'two rounds, 4 steps, two values': 36,
   'two rounds, 6 steps, two values': 14,
@@ -64,7 +67,7 @@ const FALLS = {
   'three rounds, 8 steps, two values': 3,
 };
 
-test('the other 107 fall, after eight steps at most', () => {
+test('the other 107 protocols fail within eight steps', () => {
   const falls: Record<string, number> = {};
   for (const { outcome } of OUTCOMES) {
     if (outcome.fault === null) continue;
@@ -76,7 +79,10 @@ test('the other 107 fall, after eight steps at most', () => {
   assert.deepEqual(falls, FALLS);
 });
 
-/** The way from a vote to Paxos, as the chapter takes it, and the steps of each schedule. */
+/**
+ * The chapter's sequence of protocols from a plain vote to Paxos, with each counterexample's
+ * length.
+ */
 const WAY: readonly (readonly [string, number])[] = [
   ['yes,always,one,own', 4],
   ['yes,always,majority,own', 6],
@@ -86,7 +92,7 @@ const WAY: readonly (readonly [string, number])[] = [
   ['promise,unless,majority,highest', 8],
 ];
 
-test('a protocol may change the memory that it is given', () => {
+test('a custom protocol may mutate the memory object that it is given', () => {
   const changing = ownProtocol({
     prepare(memory: { promised: number }, id: number) {
       if (id < memory.promised) return null;
@@ -108,7 +114,7 @@ test('a protocol may change the memory that it is given', () => {
   }
 });
 
-test('an id that no proposal has is shown as the number that it is', () => {
+test('an id that belongs to no proposal is shown as a plain number', () => {
   const accept: Protocol['accept'] = (memory, _id, value) => {
     return { ...memory, accepted: { id: memory.promised, value } };
   };
@@ -118,7 +124,7 @@ test('an id that no proposal has is shown as the number that it is', () => {
   assert.ok(words.includes('yes: I have accepted "plum" under 0'));
 });
 
-test('the schedules on the way from a vote to Paxos have these lengths', () => {
+test('the counterexamples for the protocols in the chapter have the expected lengths', () => {
   for (const [address, steps] of WAY) {
     const choice = parseChoice(address);
     assert.ok(choice !== null);
@@ -133,8 +139,8 @@ test('the schedules on the way from a vote to Paxos have these lengths', () => {
 type Create = (uid: Uid) => PaxosInstance<string>;
 
 /**
- * Plays a schedule with these roles, message by message, as far as they go along. Returns how many
- * steps that are, and the values that learners announce.
+ * Replays a counterexample with these roles until they deviate from it. Returns the number of
+ * completed steps, and the values that the learners announced.
  */
 function playWithRoles(create: Create, { world, schedule }: Fault) {
   const servers = Object.fromEntries(SERVERS.map((uid) => [uid, create(uid)]));
@@ -171,7 +177,7 @@ function playWithRoles(create: Create, { world, schedule }: Fault) {
   return { steps: schedule.length, announced };
 }
 
-test('the real roles play every schedule step by step, and choose the same values', () => {
+test('every counterexample replays on the real roles, and chooses the same values', () => {
   for (const { choice, fault } of FAULTS) {
     const protocol = protocolOf(choice);
     const create: Create = (uid) => rolesOf(protocol, uid, SERVERS, UNTOUCHED);
@@ -181,7 +187,7 @@ test('the real roles play every schedule step by step, and choose the same value
   }
 });
 
-test('Paxos itself, without these decisions, refuses each schedule in time', () => {
+test('unmodified Paxos departs from each counterexample before it disagrees', () => {
   for (const { choice, fault } of FAULTS.filter(({ fault }) => fault.down === null)) {
     const create: Create = (uid) => PaxosInstance.restore(uid, 2, UNTOUCHED);
     const { steps, announced } = playWithRoles(create, fault);
@@ -190,7 +196,7 @@ test('Paxos itself, without these decisions, refuses each schedule in time', () 
   }
 });
 
-test('the stage plays every schedule, a message at a time', () => {
+test('every counterexample can be shown on the stage, one message at a time', () => {
   for (const { choice, fault } of FAULTS) {
     const moments = momentsOf(fault);
     const last = moments.at(-1);
@@ -224,7 +230,7 @@ test('the chapter shows the shortest schedule of each protocol on the way to Pax
   }
 });
 
-test('one answer is to blame for a fault, or two together, and there is a reason', () => {
+test('each failure is blamed on at most two answers, each with an explanation', () => {
   for (const { choice, fault } of FAULTS) {
     const { decisions, step } = blameFor(choice, fault);
     assert.ok(decisions.length <= 2 && step < linesOf(fault).length, formatChoice(choice));
@@ -232,7 +238,7 @@ test('one answer is to blame for a fault, or two together, and there is a reason
   }
 });
 
-/** The changes until nothing goes wrong, if the answer that is marked is always replaced. */
+/** Counts the changes needed to reach Paxos if the blamed answer is always the one replaced. */
 function changesFrom(start: Choice, replace: (choice: Choice, decision: Decision) => Choice) {
   let choice = start;
   let changes = 0;
@@ -246,7 +252,7 @@ function changesFrom(start: Choice, replace: (choice: Choice, decision: Decision
   return changes;
 }
 
-test('an answer is to blame at the step where that of Paxos would have been another', () => {
+test('an answer is blamed at the step where Paxos would have acted differently', () => {
   const choice = parseChoice('promise,unless,majority,highest') as Choice;
   // C has accepted under 3.B, and now accepts the older 2.A.
   const blame = blameFor(choice, faultOf(choice) as Fault);
@@ -262,7 +268,7 @@ test('from any protocol, hints lead to Paxos in four changes at most', () => {
   }
 });
 
-test('without hints, a reader who tries the next answer instead arrives, too', () => {
+test('without hints, trying the next answer reaches Paxos within nine changes', () => {
   const next = (choice: Choice, decision: Decision): Choice => {
     const answers = QUESTIONS.find((question) => question.decision === decision)?.answers ?? [];
     const place = answers.findIndex(({ key }) => key === choice[decision]);

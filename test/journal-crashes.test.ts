@@ -1,4 +1,7 @@
-/** State files on a disk that fails or loses power in any call keep all that others were told. */
+/**
+ * Crash-consistency tests for journals and JSON state files. Whichever system call fails or is hit
+ * by a kill or a power cut, every state that a server may have revealed to others must survive.
+ */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -15,11 +18,11 @@ import { CachedDisk, Killed, type Trouble } from './cached-disk.ts';
 const WALKS = 60;
 const LIVES = 12;
 const MOST_SAVES = 5;
-/** Longer than a sector, and short enough that most walks begin several journals. */
+/** Longer than a sector, and sized so that most walks compact their journal several times. */
 const LONGEST_VALUE = 1_800;
 const LIMITS = [2_000, 700] as const;
 const PATH = join('/disk', 'A.journal');
-/** A line whose beginning and end are there, but not its middle. */
+/** Matches a line with a hole: zeros between its start and its end. */
 const HOLE = /[^\0\n]\0+[^\0]/;
 const TROUBLES: readonly Trouble[] = ['the power is cut', 'it is killed', 'it fails'];
 const EVERYTHING = [
@@ -32,12 +35,12 @@ function drawState(instanceNumber: number, luck: Random): ServerState {
   return { ...state, uid: 'A', members: ['A'] };
 }
 
-/** Several servers, one after the other, on the same disk. Each of them ends in trouble. */
+/** A random sequence of server restarts on one disk, with a fault injected into each run. */
 class Walk {
   readonly luck: Random;
   readonly disk: CachedDisk;
   readonly #isJournal: boolean;
-  /** The latest state that others may have been told of; null: none. */
+  /** The latest state that the server may have revealed to others, or null. */
   #told: ServerState | null = null;
   /** The state that was being saved when the last server ended. It may be on the disk as well. */
   #tried: ServerState | null = null;
@@ -50,7 +53,7 @@ class Walk {
 
   live(): void {
     const { luck, disk } = this;
-    // Reading takes few calls, but half of the trouble should come there.
+    // Loading makes few system calls, but about half of the faults should hit it.
     const trouble = luck.pick(TROUBLES);
     disk.disturb(trouble, luck.below(luck.chance(0.5) ? 4 : 4 * MOST_SAVES));
     try {
@@ -70,7 +73,7 @@ class Walk {
     }
   }
 
-  /** A server tells others of the state that it has read. */
+  /** Loads and checks the state, which counts as revealed from then on. */
   startAgain(): StateFile {
     const given = ['/disk', 'A', this.disk.system, 'linux'] as const;
     const file = this.#isJournal ? new JournalFile(...given, LIMITS) : new JsonStateFile(...given);
@@ -82,7 +85,7 @@ class Walk {
   }
 }
 
-test('what a server has told others survives every failure and every power cut', () => {
+test('a saved state survives an I/O error, kill or power cut in any system call', () => {
   const disturbed = new Set<string>();
   for (let seed = 1; seed <= 2 * WALKS; seed += 1) {
     const walk = new Walk(seed, seed <= WALKS);
@@ -100,7 +103,7 @@ test('what a server has told others survives every failure and every power cut',
   );
 });
 
-test('a line is ignored if its sectors are incomplete or its sync has failed', () => {
+test('a torn or unsynced journal line never causes the loss of a revealed state', () => {
   let holes = 0;
   for (const trouble of ['it fails', 'the power is cut'] as const) {
     for (let seed = 1; seed <= 120; seed += 1) {
@@ -113,7 +116,7 @@ test('a line is ignored if its sectors are incomplete or its sync has failed', (
       if (trouble === 'it fails') disk.kill();
       else disk.cutPower();
       if (HOLE.test(disk.contentOf(PATH).toString('latin1'))) holes += 1;
-      walk.startAgain(); // it reads what the system shows, which may differ from the disk
+      walk.startAgain(); // reads the cache, which may differ from the disk
       disk.cutPower();
       walk.startAgain();
     }
@@ -121,7 +124,7 @@ test('a line is ignored if its sectors are incomplete or its sync has failed', (
   assert.ok(holes > 3, `${holes}`);
 });
 
-test('a line that one start could not bring to the disk is not believed by the next one', () => {
+test('a journal line whose fsync failed at one start is not trusted by the next', () => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const walk = new Walk(seed);
     const { disk } = walk;
@@ -130,7 +133,7 @@ test('a line that one start could not bring to the disk is not believed by the n
     disk.disturb('it is killed', 0, 'fdatasync');
     assert.throws(() => walk.save(file, 1), Killed);
     disk.kill();
-    // No server was told of this line yet, but it will be read.
+    // This line is in the cache only, but the next start will read it.
     disk.disturb('it fails', 0, 'fdatasync');
     assert.throws(() => walk.startAgain(), /A\.journal cannot be kept: i\/o error/);
     disk.kill();
@@ -140,14 +143,14 @@ test('a line that one start could not bring to the disk is not believed by the n
   }
 });
 
-test('after the journal has replaced a state file, that file is never believed again', () => {
+test('a JSON state file is never loaded again once a journal has replaced it', () => {
   let journals = 0;
   for (let seed = 1; seed <= 200; seed += 1) {
     const luck = new Random(seed, 'take over');
     const disk = new CachedDisk(luck);
     new JsonStateFile('/disk', 'A', disk.system, 'linux').save(drawState(1, luck));
     let told = 1;
-    // There is trouble twice, at any step. Then the journal is gone.
+    // Inject two faults at random calls, then delete the journal.
     for (const trouble of [luck.pick(TROUBLES), luck.pick(TROUBLES)]) {
       disk.disturb(trouble, luck.below(24));
       try {

@@ -1,4 +1,6 @@
-/** Journals in the simulator: they meet every kind of trouble, and violate no invariant. */
+/**
+ * Tests journals in the simulator: every kind of disk fault occurs, and no invariant is violated.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JOURNAL_SITUATIONS, JournalDisk } from '../src/learn/simulation/journal-disk.ts';
@@ -13,7 +15,7 @@ import type { World } from '../src/learn/simulation/world.ts';
 
 const SECONDS = 60;
 const SEEDS = 12;
-/** The faults of disks. Other tests draw the other faults. */
+/** The disk-related faults. Other tests cover the rest. */
 const OF_DISKS: readonly Fault[] = ['crashes', 'power', 'saves', 'bit flips', 'lost disks'];
 const VARIANTS = [
   { leases: false, journal: true },
@@ -22,7 +24,7 @@ const VARIANTS = [
   { leases: true, store: true },
 ];
 
-/** Every two seconds, one of the servers loses power right before something is durable. */
+/** Adds a power cut every two seconds, on each server in turn, just before an fsync. */
 function withPowerCuts(schedule: Schedule): Schedule {
   const { uids, actions, healMs } = schedule;
   const cuts = Array.from({ length: healMs / 2_000 }, (_, n): Action => {
@@ -33,7 +35,7 @@ function withPowerCuts(schedule: Schedule): Schedule {
   return { ...schedule, actions: [...actions, ...cuts].toSorted((a, b) => a.atMs - b.atMs) };
 }
 
-test('journals survive every kind of trouble', () => {
+test('simulated clusters with journals keep all invariants under every disk fault', () => {
   const total = new Map<string, number>();
   for (const variant of VARIANTS) {
     for (let seed = 1; seed <= SEEDS; seed += 1) {

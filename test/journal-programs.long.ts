@@ -1,4 +1,4 @@
-/** Journals that are cut, swapped, taken over or damaged, and the message for each case. */
+/** Tests how real programs handle journals that are truncated, swapped, migrated or corrupt. */
 import assert from 'node:assert/strict';
 import { copyFileSync, existsSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ function journalOf(cluster: Cluster, uid: string): string {
   return join(cluster.stateDirectory, `${uid}.journal`);
 }
 
-/** The error with which this server refuses to start now. */
+/** Starts this server, asserts that it fails, and returns its error message. */
 async function whyNot(cluster: Cluster, uid: string, ...flags: string[]): Promise<string> {
   const exit = await run('server.ts', ...cluster.server(uid).commandLine(...flags));
   assert.equal(exit.code, 1, exit.stderr);
@@ -29,7 +29,7 @@ async function whyNot(cluster: Cluster, uid: string, ...flags: string[]): Promis
 }
 
 suite('A server with a journal', () => {
-  test('does not start from a bad line, or from the journal of another server', async (t) => {
+  test('refuses to start from a corrupt journal, or that of another server', async (t) => {
     const cluster = await startCluster(t, { flags: ['--journal'] });
     await cluster.propose('A', 'hello');
     for (const server of cluster.servers) {
@@ -39,7 +39,7 @@ suite('A server with a journal', () => {
 
     const path = journalOf(cluster, 'A');
     const bytes = readFileSync(path);
-    truncateSync(path, bytes.indexOf(0) - 5); // torn; the zeros are room for more lines
+    truncateSync(path, bytes.indexOf(0) - 5); // torn; the zeros are preallocated space
     await cluster.server('A').start();
     await cluster.server('A').kill();
 
@@ -67,7 +67,7 @@ suite('A server with a journal', () => {
     );
   });
 
-  test('takes over its earlier state file, and says so; there is no way back', async (t) => {
+  test('migrates its JSON state file, reports it, and cannot migrate back', async (t) => {
     const cluster = await prepareCluster(t, { uids: ['A'] });
     const server = cluster.server('A');
     await server.start();
@@ -112,7 +112,7 @@ suite('npm run journal', () => {
     return Buffer.concat([bytes, Buffer.from(`{"checksum":"${checksum}",${rest}\n`)]);
   }
 
-  test('refuses a damaged journal with one sentence', async (t) => {
+  test('notes a torn journal, and rejects a corrupt, empty or unreadable one', async (t) => {
     const { path, bytes } = journal(t);
     const print = async (content: Uint8Array) => {
       writeFileSync(path, content);

@@ -1,4 +1,4 @@
-/** Journals as people use them: servers that keep them, and the program that prints them. */
+/** Tests real servers with `--journal`, and `npm run journal`, which prints a journal. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,12 +16,12 @@ function journalOf(cluster: Cluster, uid: string): string {
 }
 
 suite('A server with a journal', () => {
-  test('restarts with everything that it has told others, wherever it was killed', async (t) => {
+  test('violates no invariant when it is killed during saves and restarted', async (t) => {
     const cluster = await startCluster(t, { flags: ['--journal'] });
     for (let round = 1; round <= 4; round += 1) {
       const from = cluster.server('C').events.length;
       for (let n = 1; n <= 20; n += 1) await cluster.propose('A', `${round}-${n}`);
-      // It is killed while it saves: it has saved this many times, and continues to.
+      // Kill C in the middle of a series of saves, a little later in each round.
       await cluster.server('C').waitFor('some saves', () => {
         const saves = cluster.server('C').events.slice(from);
         return saves.filter(({ event }) => event === 'save').length >= 5 * round;

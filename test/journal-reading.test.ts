@@ -1,4 +1,4 @@
-/** Journals that are large, or are read while their server writes. */
+/** Tests journals that are large, or that are read while their server appends to them. */
 import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { suite, test } from 'node:test';
@@ -16,7 +16,7 @@ function at(instanceNumber: number, more: Partial<ServerState> = {}): ServerStat
 }
 
 const journal = new Journal();
-/** Line n leads to instance n. */
+/** Line n holds the state of instance n. */
 const LINES = [1, 2, 3, 4, 5].map((number) => {
   const { line, piece } = journal.save(at(number, { currentValue: `€${number}` }));
   return Buffer.from(line ?? piece?.bytes ?? []);
@@ -41,7 +41,7 @@ suite('A journal that is read in chunks', () => {
     }
   });
 
-  test('is never requested from the file system as a whole', (t) => {
+  test('is read in requests of at most 1 MiB', (t) => {
     const directory = temporaryDirectory(t);
     const state = at(1, { kept: Array.from({ length: 300 }, (_, n) => `${n}`.padEnd(8_000)) });
     new JournalFile(directory, 'A').save(state);
@@ -61,7 +61,7 @@ suite('A journal that is read in chunks', () => {
   });
 });
 
-suite('A copy that was made while the server appended', () => {
+suite('A journal copy that was made while the server appended', () => {
   test('is read up to its gap by readUpToGap, and refused by a server', () => {
     for (const from of [endOf(2), endOf(2) + 20]) {
       for (let to = from + 2; to < endOf(4) - 1; to += 1) {

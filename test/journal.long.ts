@@ -1,4 +1,4 @@
-/** Journals of real servers that are killed again and again, even while new journals begin. */
+/** Tests the journals of real servers that are killed repeatedly, also around compactions. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ const VALUES = 6;
 const LENGTH = 30_000;
 
 for (const master of [false, true]) {
-  test(`servers restart with all that they have told others (masters: ${master})`, async (t) => {
+  test(`repeated kills with --journal violate no invariant (masters: ${master})`, async (t) => {
     const cluster = await startCluster(t, { master, flags: ['--journal'] });
     const { uids } = cluster;
     let begunAnew = 0;
@@ -32,7 +32,7 @@ for (const master of [false, true]) {
       await server.kill();
       const bytes = readFileSync(join(cluster.stateDirectory, `${server.uid}.journal`));
       const { state } = new Journal().load(bytes);
-      // The first line is no longer the one with which its server began.
+      // A different first line shows that the journal has been compacted.
       const [first = ''] = bytes.toString().split('\n', 1);
       if (!first.includes('"instanceNumber":1,')) begunAnew += 1;
       assert.ok((state as { instanceNumber: number }).instanceNumber > 0);

@@ -1,4 +1,7 @@
-/** The journal: what it writes of a state, and what it accepts when it is read. */
+/**
+ * Tests the journal (the write-ahead log) in memory: its encoding of changes, its compaction, and
+ * its handling of torn or corrupt data.
+ */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { crc32 } from 'node:zlib';
@@ -24,12 +27,12 @@ const STATE: ServerState = {
   ...UNTOUCHED,
 };
 
-/** The bytes that are appended, if no new journal begins. */
+/** Returns the appended line or, if there is none, the piece of a new journal. */
 function bytesIn({ line, piece }: Write): Uint8Array {
   return line ?? piece?.bytes ?? assert.fail();
 }
 
-/** The contents of a journal that is written from beginning to end. */
+/** Concatenates writes into a journal. Asserts that only the first write starts a new journal. */
 function bytesOf(writes: readonly Write[]): Buffer {
   assert.deepEqual(
     writes.map(({ line, piece }) => [line === null, piece !== null]),
@@ -38,10 +41,10 @@ function bytesOf(writes: readonly Write[]): Buffer {
   return Buffer.concat(writes.map(bytesIn));
 }
 
-/** A file with a journal, and the file that will replace it. */
+/** An in-memory journal file, together with the compacted file that will replace it. */
 class JournalInMemory {
   bytes = Buffer.alloc(0);
-  /** The number of pieces of each journal. */
+  /** The number of pieces in which each completed journal was written. */
   readonly pieces: number[] = [];
   #next = Buffer.alloc(0);
   #pieces = 0;
@@ -68,7 +71,7 @@ function read(bytes: Uint8Array) {
   return new Journal().load(bytes);
 }
 
-/** The state after it was written to a disk and read again. */
+/** Returns the state after a JSON round trip. */
 function onDisk(state: unknown): unknown {
   return JSON.parse(JSON.stringify(state));
 }
@@ -79,7 +82,7 @@ function lineOf(write: Write): object {
   return line;
 }
 
-/** The second line, if `kept` changes from `before` to `after`. */
+/** Returns the line that records a change of `kept`, and asserts that it replays correctly. */
 function change(before: unknown, after: unknown): object {
   const states = [before, after].map((kept) => ({ ...STATE, kept }));
   const [first, second] = written(states);
@@ -88,7 +91,7 @@ function change(before: unknown, after: unknown): object {
   return lineOf(second);
 }
 
-suite('A line', () => {
+suite('A journal line', () => {
   const [one, two, three, four] = [{ n: 1 }, { n: 2 }, { n: 3 }, { n: 4 }];
 
   test('contains the whole state at first, and then the fields that have changed', () => {
@@ -133,7 +136,7 @@ suite('A line', () => {
     assert.deepEqual(change({ a: one }, undefined), { entry: 2, unset: ['kept'] });
   });
 
-  test('can change fields with names that every object has', () => {
+  test('can change fields named like Object.prototype members', () => {
     const list = [one];
     const before = JSON.parse('{"__proto__":1,"constructor":2}');
     const after = JSON.parse('{"__proto__":3,"toString":4}');
@@ -167,14 +170,14 @@ suite('A journal', () => {
     }
   });
 
-  test('begins again when it is long, or when a line would be', () => {
+  test('is compacted when its size or a single line exceeds the limit', () => {
     const states = Array.from({ length: 100 }, (_, n) => ({ ...STATE, instanceNumber: n + 1 }));
     const begun = (limitBytes: number) =>
       written(states, limitBytes).filter(({ piece }) => piece?.isLast).length;
     assert.equal(begun(JOURNAL_LIMIT_BYTES), 1);
     const few = begun(1_000);
     assert.ok(few > 4 && few < 15, `${few}`);
-    // Its first state is longer than the limit, so the changes may take as much as that state.
+    // With a limit below the size of the first state, the changes may grow as large as that state.
     assert.ok(begun(0) > few && begun(0) < 40, `${begun(0)}`);
     const long = { ...STATE, currentValue: 'x'.repeat(2_000) };
     assert.deepEqual(
@@ -183,7 +186,7 @@ suite('A journal', () => {
     );
   });
 
-  test('begins with a long state in short lines, and is valid only with all of them', () => {
+  test('splits a large first state into short lines, and needs all of them to load', () => {
     const list = Array.from({ length: 40_000 }, (_, n) => ({ n, word: `the number ${n}` }));
     const kept = { short: [1], long: list, deep: { empty: [], list: list.slice(0, 33) } };
     const [first] = written([{ ...STATE, kept }]) as [Write];
@@ -203,7 +206,7 @@ suite('A journal', () => {
     }
   });
 
-  test('writes only these pieces with a save while it begins again', () => {
+  test('writes a bounded piece per save during compaction', () => {
     const list = Array.from({ length: 40_000 }, (_, n) => ({ n }));
     const journal = new Journal(1_000, 50_000);
     const file = new JournalInMemory();
@@ -218,7 +221,7 @@ suite('A journal', () => {
     assert.ok(longest < 150_000, `${longest}`);
   });
 
-  test('continues from what it has read as from what it has written', () => {
+  test('appends only the changes after it has been loaded', () => {
     const [state] = statesOfAStore(20).slice(-1) as [ServerState];
     const bytes = bytesIn(new Journal().save(state));
     const journal = new Journal();
@@ -244,7 +247,7 @@ suite('The journal of a long log', () => {
     return ends.map((end, index) => end - (ends[index - 1] ?? 0));
   };
 
-  test('has only short lines, and begins again in pieces', () => {
+  test('has only short lines, and is compacted in pieces', () => {
     const [first] = written([stateOf(log)]) as [Write];
     assert.deepEqual(read(bytesIn(first)).state, onDisk(stateOf(log)));
     const blockBytes = JSON.stringify(log.kept.blocks[0]).length;
@@ -257,7 +260,7 @@ suite('The journal of a long log', () => {
     let longestPiece = 0;
     let hasBegun = false;
     for (; saves < 1_000 && file.pieces.length < 2; saves += 1) {
-      // Long lines until a new journal begins, and then short ones, which follow it.
+      // Write long lines until compaction starts, and short ones from then on.
       const currentValue = `${saves}`.repeat(hasBegun ? 1 : 50_000);
       const write = journal.save({ ...stateOf(log), currentValue });
       file.write(write);
@@ -293,7 +296,7 @@ suite('The journal of a long log', () => {
     assert.deepEqual(read(Buffer.concat(all)).state, onDisk(stateOf(restored, 3)));
   });
 
-  test('begins again in short lines if all its blocks have changed', () => {
+  test('is rewritten in short lines if all its blocks have changed', () => {
     const journal = new Journal();
     journal.save(stateOf(log));
     const other = stateOf(new LinkList(BLOCK_LENGTH / 2, log.kept));
@@ -309,7 +312,7 @@ const NO_JOURNAL = (line: number) => ({
   message: `line ${line} says what no journal can say, unless ${NEWER}`,
 });
 
-suite('A journal that is read', () => {
+suite('A loaded journal', () => {
   const states = statesOfAStore(9).slice(-4);
   const writes = written(states);
   const bytes = bytesOf(writes);
@@ -320,7 +323,7 @@ suite('A journal that is read', () => {
     return wrong;
   };
 
-  test('and was cut has the state of its last whole line; without one it is refused', () => {
+  test('that is truncated has the state of its last whole line, and needs one', () => {
     for (let length = 0; length < bytes.length; length += 1) {
       const lines = ends.filter((end) => end <= length).length;
       const cut = bytes.subarray(0, length);
@@ -340,7 +343,7 @@ suite('A journal that is read', () => {
     }
   });
 
-  test('is the same with room after it, even if it is torn or a bit has flipped', () => {
+  test('gives the same results with preallocated zeros, even if torn or corrupt', () => {
     const room = Buffer.alloc(40);
     const [first = 0] = ends;
     for (let length = first; length < bytes.length; length += 1) {
@@ -359,7 +362,7 @@ suite('A journal that is read', () => {
     }
   });
 
-  test('ignores its last line if a sector is missing, or if it comes after the room', () => {
+  test('ignores its last line if a sector is missing, or if zeros precede it', () => {
     const from = ends.at(-2) ?? 0;
     for (const size of [8, 16, 64]) {
       const sectors = Math.ceil((bytes.length - from) / size);
@@ -447,7 +450,7 @@ suite('A journal that is read', () => {
   });
 });
 
-suite('A large snapshot', () => {
+suite('A large snapshot in a journal', () => {
   const partsOf = (count: number, of: string) =>
     Array.from({ length: count }, (_, n) => `${of} ${n} ${'x'.repeat(1_000)}`);
   const onDiskBytes = (state: ServerState) => JSON.stringify(state).length;
@@ -474,7 +477,7 @@ suite('A large snapshot', () => {
     assert.deepEqual(state, { ...STATE, instanceNumber: 2, kept: { snapshot: whole } });
   });
 
-  test('does not share its contents with the next one in its old place', () => {
+  test('is restored correctly when it moves between fields or shares data', () => {
     const [one, two, three] = ['one', 'two', 'three'].map((name) => ({ name, list: [name] }));
     const kept = [
       { a: one, b: two },
