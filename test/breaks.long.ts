@@ -10,7 +10,7 @@ import { run } from '../src/learn/simulation/run.ts';
 
 const SECONDS = 60;
 /** Enough runs to try omitting each action once. Shrinking a schedule fully takes minutes. */
-const MOST_RUNS = 500;
+const MAX_SHRINK_RUNS = 500;
 
 for (const one of ALL_BREAKS.filter((rule) => !FORGETTING_BREAKS.includes(rule))) {
   const { name, breaks, invariants, servers, faults, leaderless, firstSeed = 1 } = one;
@@ -23,7 +23,7 @@ for (const one of ALL_BREAKS.filter((rule) => !FORGETTING_BREAKS.includes(rule))
       assert.ok(invariants.includes(violation.invariant), `${violation.invariant}`);
       // Shrinking these takes too long: hardly any of the many clients can be omitted.
       if (leaderless === true || faults?.includes('crowds')) return;
-      const least = minimise(schedule, one, violation.invariant, () => {}, MOST_RUNS);
+      const least = minimise(schedule, one, violation.invariant, () => {}, MAX_SHRINK_RUNS);
       assert.ok(least.actions.length < schedule.actions.length);
       assert.equal(run(least, one).violation?.invariant, violation.invariant);
       return;

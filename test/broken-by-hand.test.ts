@@ -42,7 +42,7 @@ function changed(source: string, title: string): string {
 }
 
 /** Rebuilds the story runner with esbuild, each time with one modified source file. */
-class Tellers {
+class StoryRunnerBuilder {
   readonly #context: ReturnType<typeof context>;
   #instead = { path: '', contents: '' };
 
@@ -84,7 +84,7 @@ const BREAKS = CHANGED.map(({ title, text }) => {
 });
 
 suite('After a "Break it" change, the story prints what the book shows', () => {
-  const tellers = new Tellers(BREAKS.map(({ path }) => basename(path)));
+  const tellers = new StoryRunnerBuilder(BREAKS.map(({ path }) => basename(path)));
   after(() => tellers.end());
 
   for (const { title, story, said, path } of BREAKS) {

@@ -37,13 +37,13 @@ export class CachedDisk {
   #of: string | null = null;
   #trouble: Trouble = 'it fails';
   /** Whether the process has been killed. Further writes and syncs then throw `Killed`. */
-  #isOver = false;
+  #isKilled = false;
   /** The faults injected so far, each as "call: fault". */
   readonly disturbed = new Set<string>();
-  readonly #luck: Random;
+  readonly #random: Random;
 
-  constructor(luck: Random) {
-    this.#luck = luck;
+  constructor(random: Random) {
+    this.#random = random;
   }
 
   /** Injects a fault after `after` successful calls. With `of`, only calls of that kind count. */
@@ -60,11 +60,11 @@ export class CachedDisk {
 
   /** Drops the cache. A random part of the unsynced sectors and directory changes survives. */
   cutPower(): void {
-    const luck = this.#luck;
+    const random = this.#random;
     this.kill();
-    this.#names = [new Map(this.#names[luck.below(this.#names.length)])];
+    this.#names = [new Map(this.#names[random.below(this.#names.length)])];
     for (const inode of new Set(this.#names[0]?.values())) {
-      this.#bringSome(inode);
+      this.#flushRandomSectors(inode);
       inode.seen = Buffer.from(inode.kept);
     }
   }
@@ -72,7 +72,7 @@ export class CachedDisk {
   /** Simulates a killed process: its files are closed, but the cache survives. */
   kill(): void {
     this.#after = Number.POSITIVE_INFINITY;
-    this.#isOver = false;
+    this.#isKilled = false;
     this.#open.clear();
   }
 
@@ -87,7 +87,7 @@ export class CachedDisk {
         return this.#opened(named);
       }
       if (named !== undefined) throw errorOf('EEXIST');
-      this.#happens('open', () => {});
+      this.#injectFaultIfDue('open', () => {});
       const inode = { seen: Buffer.alloc(0), kept: Buffer.alloc(0), dirty: new Set<number>() };
       this.#rename((names) => names.set(`${path}`, inode));
       return this.#opened(inode);
@@ -107,13 +107,13 @@ export class CachedDisk {
         writeInto(inode, bytes.subarray(from, from + written), place);
         return written;
       };
-      this.#happens('write', () => write(length >> 1));
+      this.#injectFaultIfDue('write', () => write(length >> 1));
       return write(length);
     },
     fsyncSync: (file) => this.#sync('fsync', file),
     fdatasyncSync: (file) => this.#sync('fdatasync', file),
     ftruncateSync: (file, length) => {
-      this.#happens('truncate', () => {});
+      this.#injectFaultIfDue('truncate', () => {});
       const inode = this.#inode(file);
       inode.seen = inode.seen.subarray(0, length ?? 0);
       const last = sectorOf(length ?? 0);
@@ -121,7 +121,7 @@ export class CachedDisk {
       inode.dirty.add(last);
     },
     renameSync: (from, to) => {
-      this.#happens('rename', () => {});
+      this.#injectFaultIfDue('rename', () => {});
       this.#rename((names) => {
         const inode = names.get(`${from}`);
         if (inode === undefined) throw errorOf('ENOENT');
@@ -130,7 +130,7 @@ export class CachedDisk {
       });
     },
     rmSync: (path) => {
-      this.#happens('remove', () => {});
+      this.#injectFaultIfDue('remove', () => {});
       this.#rename((names) => names.delete(`${path}`));
     },
   };
@@ -157,11 +157,11 @@ export class CachedDisk {
     return inode;
   }
 
-  #bringSome(inode: Inode): void {
-    const chance = this.#luck.pick([0, 0.5, 0.8, 1]);
-    bringToDisk(
+  #flushRandomSectors(inode: Inode): void {
+    const chance = this.#random.pick([0, 0.5, 0.8, 1]);
+    flushSectors(
       inode,
-      [...inode.dirty].filter(() => this.#luck.chance(chance)),
+      [...inode.dirty].filter(() => this.#random.chance(chance)),
     );
     inode.dirty.clear();
   }
@@ -169,22 +169,22 @@ export class CachedDisk {
   /** If the fsync of a directory fails, its entries stay unsynced. */
   #sync(call: string, file: number): void {
     const inode = this.#open.get(file) ?? null;
-    const fail = () => inode !== null && this.#bringSome(inode);
-    this.#happens(inode === null ? `${call} directory` : call, fail);
+    const fail = () => inode !== null && this.#flushRandomSectors(inode);
+    this.#injectFaultIfDue(inode === null ? `${call} directory` : call, fail);
     if (inode === null) this.#names.splice(0, this.#names.length - 1);
-    else bringToDisk(inode, [...inode.dirty]);
+    else flushSectors(inode, [...inode.dirty]);
     inode?.dirty.clear();
   }
 
-  #happens(call: string, actHalf: () => void): void {
-    if (this.#isOver) throw new Killed();
+  #injectFaultIfDue(call: string, actPartially: () => void): void {
+    if (this.#isKilled) throw new Killed();
     if (this.#of !== null && this.#of !== call) return;
     this.#after -= 1;
     if (this.#after !== -1) return;
     this.disturbed.add(`${call}: ${this.#trouble}`);
-    this.#isOver = this.#trouble !== 'it fails';
-    if (call === 'write' || !this.#isOver) actHalf();
-    if (this.#isOver) throw new Killed();
+    this.#isKilled = this.#trouble !== 'it fails';
+    if (call === 'write' || !this.#isKilled) actPartially();
+    if (this.#isKilled) throw new Killed();
     throw errorOf(call === 'write' ? 'ENOSPC' : 'EIO');
   }
 }
@@ -203,7 +203,7 @@ function writeInto(inode: Inode, bytes: Uint8Array, place: number): void {
 }
 
 /** Writes these sectors to the disk, and updates the file's length on disk to match. */
-function bringToDisk(inode: Inode, sectors: readonly number[]): void {
+function flushSectors(inode: Inode, sectors: readonly number[]): void {
   const { seen } = inode;
   const end = (Math.max(-1, ...sectors) + 1) * SECTOR_BYTES;
   const length = end > seen.length ? seen.length : Math.max(inode.kept.length, end);

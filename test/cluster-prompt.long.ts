@@ -25,7 +25,7 @@ function startCluster(t: TestContext, ...args: readonly string[]): Program {
 }
 
 /** Waits for the program to exit with code 0, and returns its stdout. */
-async function toldBy(cluster: Program): Promise<string> {
+async function waitForOutput(cluster: Program): Promise<string> {
   const { code, stdout, stderr } = await cluster.exited;
   assert.equal(code, 0, `${stdout}${stderr}`);
   return stdout;
@@ -34,7 +34,7 @@ async function toldBy(cluster: Program): Promise<string> {
 /**
  * Restarts the cluster in `directory`, types `lines` and returns stdout. Retries if a port is busy.
  */
-async function toldAgain(t: TestContext, directory: string, lines: string): Promise<string> {
+async function restartAndRun(t: TestContext, directory: string, lines: string): Promise<string> {
   for (;;) {
     const cluster = startCluster(t, '--directory', directory);
     cluster.type(lines);
@@ -61,7 +61,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory);
     cluster.type('cut A\nset B hello\nread A local\nmend\nset A there\nquit\n');
-    const told = await toldBy(cluster);
+    const told = await waitForOutput(cluster);
     assert.match(told, /^-- hello: chosen in instance 1, answered by B$/m);
     assert.match(told, /^-- there is no value yet at A, in instance 1; it may be stale$/m);
     assert.match(told, /^-- there: chosen in instance \d, answered by A$/m);
@@ -72,7 +72,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     const cluster = startCluster(t);
     cluster.type('pause B\nstatus B\nset A hello\nresume B\nset B there\npause B\nstop B\n');
     cluster.type('pause B\npause C\nquit\n');
-    const told = (await toldBy(cluster)).match(/^-- .*$/gm);
+    const told = (await waitForOutput(cluster)).match(/^-- .*$/gm);
     assert.deepEqual(
       told?.map((line) => line.replace(/ by [ABC]$/, '')),
       [
@@ -98,9 +98,9 @@ suite('npm run cluster', { concurrency: true }, () => {
     assert.equal(beside.code, 1);
     assert.match(beside.stderr, /^error: .* is in use: does this cluster run already\?\n$/);
     first.endInput();
-    await toldBy(first);
+    await waitForOutput(first);
 
-    const again = await toldAgain(t, directory, 'read B\nquit\n');
+    const again = await restartAndRun(t, directory, 'read B\nquit\n');
     assert.match(again, /^-- "hello" is the value, answered by [A-C]$/m);
     const larger = await run(CLUSTER, '--directory', directory, '-n', '5');
     assert.equal(larger.code, 2);
@@ -132,7 +132,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     const last = lastOf('B', directory);
     assert.deepEqual([last?.event, last?.server], ['crash', 'B']);
     cluster.type('start B\nset B there\nquit\n');
-    await toldBy(cluster);
+    await waitForOutput(cluster);
     const { events } = checkedTraces(directory);
     assert.deepEqual(
       events.filter(({ event }) => event === 'crash'),
@@ -148,7 +148,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     cluster.type('cut A\nset A hello\n');
     await cluster.says(/A ←cl +request/);
     cluster.signal('SIGINT');
-    await toldBy(cluster);
+    await waitForOutput(cluster);
     assert.equal(lastOf('A', directory)?.event, 'stop');
   });
 

@@ -8,7 +8,7 @@ type Triple = readonly [number, number, number];
 type Matrix = readonly [Triple, Triple, Triple];
 
 /** Colour-blindness matrices for linear RGB: Machado, Oliveira and Fernandes 2009, severity 1. */
-const SIGHTS: Readonly<Record<string, Matrix>> = {
+const VISION_TYPES: Readonly<Record<string, Matrix>> = {
   normal: [
     [1, 0, 0],
     [0, 1, 0],
@@ -40,7 +40,7 @@ const TO_XYZ: Matrix = [
 
 /** Returns the smallest CIELAB distance between two colours over all types of colour vision. */
 export function leastDistance(a: string, b: string): number {
-  const distances = Object.values(SIGHTS).map((sight) => {
+  const distances = Object.values(VISION_TYPES).map((sight) => {
     const [one, other] = [a, b].map((colour) => toLab(multiply(sight, toLinear(colour))));
     return Math.hypot(...[0, 1, 2].map((axis) => (one?.[axis] ?? 0) - (other?.[axis] ?? 0)));
   });

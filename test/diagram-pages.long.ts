@@ -22,7 +22,7 @@ import { eventsOfStory, STORY_NAMES, simulatedEvents } from './drawn-runs.ts';
 import { HandMadeRun, UIDS } from './hand-made-run.ts';
 
 /** The limit for a large page's load time relative to a tiny page's. Measured: less than 2. */
-const MOST_TIMES_AS_LONG = 10;
+const MAX_LOAD_TIME_RATIO = 10;
 
 /**
  * Opens the diagram of a run or story from a file. Fails the test on any error or console output.
@@ -89,7 +89,7 @@ function askedFor(...values: readonly string[]): HandMadeRun {
 }
 
 /** Returns a run in which every server refuses values in unusual scripts and of extreme length. */
-function withStrangeValues(): readonly TraceEvent[] {
+function withUnusualValues(): readonly TraceEvent[] {
   const scripts = ['漢字かな交じり文'.repeat(9), 'שלום עולם'];
   const joined = ['👩‍👩‍👧‍👦🎉🎉🎉', 'é́́́́', '﷽﷽﷽'];
   const { events } = askedFor(...scripts, ...joined, 'W'.repeat(900), '   ');
@@ -111,7 +111,7 @@ suite('A diagram in a browser', { skip }, () => {
   test('has every text in its lane, and none on top of another', async (t) => {
     const page = await openPage(t);
     const clusters = [1, 2, 3, 4, 5, 6, 7, 8, 9].map((servers) => simulatedEvents(servers, 4));
-    for (const events of [...STORY_NAMES.map(eventsOfStory), ...clusters, withStrangeValues()]) {
+    for (const events of [...STORY_NAMES.map(eventsOfStory), ...clusters, withUnusualValues()]) {
       const diagram = diagramOf(events);
       await load(t, page, pageOf(diagram));
       await assertHasItsPlaces(page, diagram);
@@ -120,7 +120,7 @@ suite('A diagram in a browser', { skip }, () => {
 
   test('is well-formed XML as a standalone SVG', async (t) => {
     const page = await openPage(t);
-    for (const events of [eventsOfStory('02-duel'), withStrangeValues(), simulatedEvents(5, 3)]) {
+    for (const events of [eventsOfStory('02-duel'), withUnusualValues(), simulatedEvents(5, 3)]) {
       const svg = svgOf(diagramOf(events), THEMES.light);
       const parse = `new DOMParser().parseFromString(${JSON.stringify(svg)}, 'image/svg+xml')`;
       const isWrong = await page.evaluate(`${parse}.querySelector('parsererror') !== null`);
@@ -307,7 +307,7 @@ suite('A diagram in a browser', { skip }, () => {
   });
 
   test('requests no other resources', async (t) => {
-    const page = await openDiagram(t, diagramOf(withStrangeValues()));
+    const page = await openDiagram(t, diagramOf(withUnusualValues()));
     const requests: string[] = [];
     page.on('request', (request) => requests.push(request.url()));
     await page.reload();
@@ -342,7 +342,7 @@ suite('A diagram in a browser', { skip }, () => {
     const largeMs = await firstDrawnMs(t, pageOf(large));
     const smallMs = await firstDrawnMs(t, pageOf(small));
     t.diagnostic(`first drawn after ${Math.round(largeMs)} ms, a small one ${Math.round(smallMs)}`);
-    assert.ok(largeMs < MOST_TIMES_AS_LONG * smallMs);
+    assert.ok(largeMs < MAX_LOAD_TIME_RATIO * smallMs);
   });
 });
 

@@ -73,7 +73,7 @@ suite('The SVG diagram', () => {
   for (const name of drawn) {
     test(`of story ${name} matches the stored file`, () => {
       const diagram = diagramOf(eventsOfStory(name));
-      assertHasNoHoles(svgOf(diagram, THEMES.light), !EDITED.includes(name));
+      assertIsCompleteSvg(svgOf(diagram, THEMES.light), !EDITED.includes(name));
       for (const theme of ['light', 'dark'] as const) {
         if (theme === 'dark' && !shown.includes(name)) continue;
         const file = new URL(`diagrams/${name}-${theme}.svg`, import.meta.url);
@@ -92,7 +92,7 @@ suite('The SVG diagram', () => {
 
   test('can have one to nine servers', () => {
     for (const servers of [1, 2, 9]) {
-      assertHasNoHoles(svgOf(diagramOf(simulatedEvents(servers, 5)), THEMES.light));
+      assertIsCompleteSvg(svgOf(diagramOf(simulatedEvents(servers, 5)), THEMES.light));
     }
   });
 });
@@ -104,7 +104,7 @@ const EDITED = ['48-a-state-of-its-own', '82-two-wrong-of-five'];
  * Asserts that an SVG has no missing values or external references, and a violation only if
  * expected.
  */
-function assertHasNoHoles(svg: string, isRight = true): void {
+function assertIsCompleteSvg(svg: string, isRight = true): void {
   assert.doesNotMatch(svg, /NaN|undefined|null|Infinity/);
   assert.doesNotMatch(svg.replace('http://www.w3.org/2000/svg', ''), /https?:|var\(|class="[^a]/);
   assert.doesNotMatch(svg, /url\((?!#)|<style|<script|href/);

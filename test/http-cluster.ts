@@ -16,7 +16,7 @@ import { type Cluster, prepareCluster, run } from './processes.ts';
 
 export const UIDS = ['A', 'B', 'C'] as const;
 /** The interval for polling who is master. It leaves CPU time for the servers. */
-const LOOK_EVERY_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 /** Returns a free TCP port on the loopback interface. */
 export async function freeTcpPort(): Promise<number> {
@@ -75,7 +75,7 @@ export class HttpCluster {
     for (;;) {
       const [first = null, ...others] = await Promise.all(UIDS.map((uid) => this.masterBy(uid)));
       if (first !== null && others.every((other) => other === first)) return first;
-      await setTimeout(LOOK_EVERY_MS);
+      await setTimeout(POLL_INTERVAL_MS);
     }
   }
 

@@ -46,7 +46,7 @@ export function keeping(changes: number): StoreClass {
 }
 
 /** The interval for polling `/metrics`, for conditions that no trace event reports. */
-const LOOK_EVERY_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 type Replica = ReplicatedValue & Served;
 type StoreClass = new (uid: Uid, uids: readonly Uid[], environment: Environment) => Replica;
@@ -179,7 +179,7 @@ export class DoorInTest {
         text = '';
         const response = await this.open('GET', '/metrics', headers, undefined, agent);
         for await (const piece of response.setEncoding('utf8')) text += piece;
-        await setTimeout(LOOK_EVERY_MS);
+        await setTimeout(POLL_INTERVAL_MS);
       }
     } finally {
       agent.destroy();

@@ -26,7 +26,7 @@ function statusesIn(text: string): number[] {
 }
 
 /** Asserts that the server still answers, and that the store contains exactly `stored`. */
-async function assertWell(at: DoorInTest, stored: Readonly<Record<string, string>> = {}) {
+async function assertStoreContains(at: DoorInTest, stored: Readonly<Record<string, string>> = {}) {
   const { status, json } = await at.ask('GET', '/kv');
   assert.equal(status, 200);
   const keys: readonly { readonly key: string; readonly value: string }[] = json.keys;
@@ -97,7 +97,7 @@ suite('invalid HTTP', () => {
       assert.match(answer, /\r\ncontent-type: application\/problem\+json\r\n/);
       assert.match(answer, /\r\nconnection: close\r\n/i);
       assert.match(answer, /\r\ndate: .* GMT\r\n/i); // Node does not add it to every response
-      await assertWell(at);
+      await assertStoreContains(at);
     });
   }
 });
@@ -118,7 +118,7 @@ suite('slow and incomplete requests', () => {
       const timer = setInterval(() => socket.write(drip), 20);
       assert.deepEqual(statusesIn(await closed), [408]);
       clearInterval(timer);
-      await assertWell(at);
+      await assertStoreContains(at);
     });
   }
 
@@ -130,7 +130,7 @@ suite('slow and incomplete requests', () => {
       socket.end(whole.slice(0, bytes));
       await closed;
     }
-    await assertWell(at);
+    await assertStoreContains(at);
   });
 
   test('a connection is closed if its client does not read the response', async (t) => {
@@ -231,7 +231,7 @@ suite('pipelined HTTP requests', () => {
     test(what, async (t) => {
       const at = await openDoor(t);
       assert.deepEqual(statusesIn(await at.raw(sent)), statuses);
-      await assertWell(at, { a });
+      await assertStoreContains(at, { a });
     });
   }
 
@@ -253,7 +253,7 @@ test('the HTTP server supports Expect: 100-continue', async (t) => {
   await once(socket, 'data');
   socket.write(`hi${LAST}`);
   assert.deepEqual(statusesIn(await closed), [100, 201, 200]);
-  await assertWell(at, { a: 'hi' });
+  await assertStoreContains(at, { a: 'hi' });
 });
 
 test('reports of rejected requests are rate-limited and printable ASCII', async (t) => {

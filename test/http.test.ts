@@ -167,7 +167,7 @@ for (const [what, turns] of Object.entries(CONVERSATIONS)) {
 
 const LONG = 'x'.repeat(201);
 /** Invalid requests and their expected errors. */
-const NONSENSE: readonly Turn[] = [
+const INVALID_REQUESTS: readonly Turn[] = [
   ['GET /', /^404 {"title":"Not Found","status":404,"detail":"there .*: see \/openapi.json"}\n$/],
   ['GET /KV/a', 404],
   ['PUT //kv/a x', 404],
@@ -248,7 +248,7 @@ test('an invalid HTTP request changes nothing, and its response names the error'
   const at = await openDoor(t);
   await at.set(['a', '1']);
   const before = at.replica.digest;
-  await at.talk(...NONSENSE);
+  await at.talk(...INVALID_REQUESTS);
   const bad = await at.ask('PUT', '/kv/a', {}, Buffer.from([0xff]));
   assert.deepEqual([bad.status, bad.json.detail], [400, 'a value is text in UTF-8']);
   const tunnel = await at.raw('CONNECT a:1 HTTP/1.1\r\n\r\n');

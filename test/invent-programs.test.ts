@@ -13,7 +13,7 @@ import { run, temporaryDirectory } from './processes.ts';
 
 const INVENT = 'src/programs/invent/invent.ts';
 /** The timeout for detecting an endless loop. A normal call takes about a thousandth of this. */
-const LONGEST_MS = 1_500;
+const CALL_TIMEOUT_MS = 1_500;
 
 function fileWith(t: TestContext, text: string, name = 'mine.ts'): string {
   const path = join(temporaryDirectory(t), name);
@@ -25,14 +25,14 @@ function fileWith(t: TestContext, text: string, name = 'mine.ts'): string {
 const NEEDS_THREAD = /for|exit|\.\./;
 
 /** Checks a file with this text in a worker thread, and returns the reports. */
-async function judged(t: TestContext, text: string): Promise<News[]> {
+async function checkInWorker(t: TestContext, text: string): Promise<News[]> {
   const path = fileWith(t, text);
   const all: News[] = [];
-  await judge(path, (news) => all.push(news), new AbortController().signal, LONGEST_MS);
+  await judge(path, (news) => all.push(news), new AbortController().signal, CALL_TIMEOUT_MS);
   return all;
 }
 
-/** Like `judged`, but in the current thread. */
+/** Like `checkInWorker`, but in the current thread. */
 async function checked(t: TestContext, text: string): Promise<News[]> {
   const all: News[] = [];
   const path = fileWith(t, text, 'mine.mts');
@@ -58,7 +58,7 @@ suite('npm run invent reports the mistake in', () => {
   for (const [before, after, line, why] of MISTAKES) {
     test(after, async (t: TestContext) => {
       const text = changed({ [before]: after });
-      const [news, ...others] = await (NEEDS_THREAD.test(after) ? judged : checked)(t, text);
+      const [news, ...others] = await (NEEDS_THREAD.test(after) ? checkInWorker : checked)(t, text);
       assert.ok(news?.kind === 'error' && others.length === 0);
       assert.equal(news.line, line);
       assert.match(news.why, why);
@@ -68,13 +68,13 @@ suite('npm run invent reports the mistake in', () => {
 
 test('an endless loop in a file that has been removed is reported without a line', async (t) => {
   const removed = "process.getBuiltinModule('fs').rmSync(new URL(import.meta.url)); for (;;);";
-  const [news] = await judged(t, changed({ 'return own;': removed }));
+  const [news] = await checkInWorker(t, changed({ 'return own;': removed }));
   const why = 'propose never comes to an end';
   assert.deepEqual(news, { kind: 'error', line: null, why });
 });
 
 test('a timer in the checked file does not keep the check from finishing', async (t) => {
-  const news = await judged(t, `${TEMPLATE}setInterval(() => {}, 1_000);\n`);
+  const news = await checkInWorker(t, `${TEMPLATE}setInterval(() => {}, 1_000);\n`);
   assert.equal(news.length, 1);
 });
 

@@ -56,7 +56,7 @@ function faultOf(choice: Choice): Fault | null {
 }
 
 /** The number of protocols that fail, by trial, length of the schedule and kind of failure. */
-const FALLS = {
+const FAILURE_COUNTS = {
   'two rounds, 4 steps, two values': 36,
   'two rounds, 6 steps, two values': 14,
   'two rounds, 8 steps, two values': 14,
@@ -76,14 +76,14 @@ test('the other 107 protocols fail within eight steps', () => {
     const fall = `${outcome.trial.name}, ${schedule.length} steps, ${kind}`;
     falls[fall] = (falls[fall] ?? 0) + 1;
   }
-  assert.deepEqual(falls, FALLS);
+  assert.deepEqual(falls, FAILURE_COUNTS);
 });
 
 /**
  * The chapter's sequence of protocols from a plain vote to Paxos, with each counterexample's
  * length.
  */
-const WAY: readonly (readonly [string, number])[] = [
+const PATH_TO_PAXOS: readonly (readonly [string, number])[] = [
   ['yes,always,one,own', 4],
   ['yes,always,majority,own', 6],
   ['yes,first,majority,own', 2],
@@ -125,7 +125,7 @@ test('an id that belongs to no proposal is shown as a plain number', () => {
 });
 
 test('the counterexamples for the protocols in the chapter have the expected lengths', () => {
-  for (const [address, steps] of WAY) {
+  for (const [address, steps] of PATH_TO_PAXOS) {
     const choice = parseChoice(address);
     assert.ok(choice !== null);
     assert.equal(faultOf(choice)?.schedule.length, steps, address);
@@ -218,7 +218,7 @@ test('the chapter shows the shortest schedule of each protocol on the way to Pax
   const shown = LISTINGS.filter(({ title }) => title.startsWith('`#invent='));
   assert.deepEqual(
     shown.map(({ title }) => title.slice('`#invent='.length, title.indexOf('`', 1))),
-    WAY.map(([address]) => address),
+    PATH_TO_PAXOS.map(([address]) => address),
   );
   for (const { title, text } of shown) {
     const [, address = '', what = ''] = /^`#invent=(.*)`: (.*)$/.exec(title) ?? [];

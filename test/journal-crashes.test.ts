@@ -16,21 +16,21 @@ import { type ServerState, STATE_IS_MISSING } from '../src/state.ts';
 import { CachedDisk, Killed, type Trouble } from './cached-disk.ts';
 
 const WALKS = 60;
-const LIVES = 12;
-const MOST_SAVES = 5;
+const RUNS_PER_WALK = 12;
+const MAX_SAVES = 5;
 /** Longer than a sector, and sized so that most walks compact their journal several times. */
-const LONGEST_VALUE = 1_800;
+const MAX_VALUE_LENGTH = 1_800;
 const LIMITS = [2_000, 700] as const;
 const PATH = join('/disk', 'A.journal');
 /** Matches a line with a hole: zeros between its start and its end. */
 const HOLE = /[^\0\n]\0+[^\0]/;
 const TROUBLES: readonly Trouble[] = ['the power is cut', 'it is killed', 'it fails'];
-const EVERYTHING = [
+const ALL_FAULTS = [
   ...['open', 'write', 'fsync', 'fsync directory', 'fdatasync', 'truncate', 'rename', 'remove'],
 ].flatMap((call) => TROUBLES.map((trouble) => `${call}: ${trouble}`));
 
 function drawState(instanceNumber: number, luck: Random): ServerState {
-  const currentValue = `${luck.below(1_000)} `.repeat(1 + luck.below(LONGEST_VALUE / 4));
+  const currentValue = `${luck.below(1_000)} `.repeat(1 + luck.below(MAX_VALUE_LENGTH / 4));
   const state = { ...EMPTY_CHAIN, ...UNTOUCHED, instanceNumber, currentValue, votesFrom: 1 };
   return { ...state, uid: 'A', members: ['A'] };
 }
@@ -41,7 +41,7 @@ class Walk {
   readonly disk: CachedDisk;
   readonly #isJournal: boolean;
   /** The latest state that the server may have revealed to others, or null. */
-  #told: ServerState | null = null;
+  #revealed: ServerState | null = null;
   /** The state that was being saved when the last server ended. It may be on the disk as well. */
   #tried: ServerState | null = null;
 
@@ -55,9 +55,9 @@ class Walk {
     const { luck, disk } = this;
     // Loading makes few system calls, but about half of the faults should hit it.
     const trouble = luck.pick(TROUBLES);
-    disk.disturb(trouble, luck.below(luck.chance(0.5) ? 4 : 4 * MOST_SAVES));
+    disk.disturb(trouble, luck.below(luck.chance(0.5) ? 4 : 4 * MAX_SAVES));
     try {
-      this.save(this.startAgain(), luck.below(MOST_SAVES));
+      this.save(this.restart(), luck.below(MAX_SAVES));
     } catch (error) {
       if (!(error instanceof Killed) && !(error instanceof Failure)) throw error;
     }
@@ -67,20 +67,20 @@ class Walk {
 
   save(file: StateFile, times: number): void {
     for (let n = 0; n < times; n += 1) {
-      this.#tried = drawState((this.#told?.instanceNumber ?? 0) + 1, this.luck);
+      this.#tried = drawState((this.#revealed?.instanceNumber ?? 0) + 1, this.luck);
       file.save(this.#tried);
-      this.#told = this.#tried;
+      this.#revealed = this.#tried;
     }
   }
 
   /** Loads and checks the state, which counts as revealed from then on. */
-  startAgain(): StateFile {
+  restart(): StateFile {
     const given = ['/disk', 'A', this.disk.system, 'linux'] as const;
     const file = this.#isJournal ? new JournalFile(...given, LIMITS) : new JsonStateFile(...given);
     const state = file.load() as ServerState | null;
-    if (state?.currentValue !== this.#tried?.currentValue) assert.deepEqual(state, this.#told);
+    if (state?.currentValue !== this.#tried?.currentValue) assert.deepEqual(state, this.#revealed);
     else assert.deepEqual(state, this.#tried);
-    this.#told = this.#tried = state;
+    this.#revealed = this.#tried = state;
     return file;
   }
 }
@@ -90,15 +90,15 @@ test('a saved state survives an I/O error, kill or power cut in any system call'
   for (let seed = 1; seed <= 2 * WALKS; seed += 1) {
     const walk = new Walk(seed, seed <= WALKS);
     try {
-      for (let life = 0; life < LIVES; life += 1) walk.live();
-      walk.startAgain();
+      for (let life = 0; life < RUNS_PER_WALK; life += 1) walk.live();
+      walk.restart();
     } catch (error) {
       throw new Error(`walk ${seed}: ${(error as Error).stack}`);
     }
     for (const call of walk.disk.disturbed) disturbed.add(call);
   }
   assert.deepEqual(
-    EVERYTHING.filter((call) => !disturbed.has(call)),
+    ALL_FAULTS.filter((call) => !disturbed.has(call)),
     [],
   );
 });
@@ -109,16 +109,16 @@ test('a torn or unsynced journal line never causes the loss of a revealed state'
     for (let seed = 1; seed <= 120; seed += 1) {
       const walk = new Walk(seed);
       const { disk } = walk;
-      walk.save(walk.startAgain(), 1);
-      const file = walk.startAgain();
+      walk.save(walk.restart(), 1);
+      const file = walk.restart();
       disk.disturb(trouble, seed % 4, 'fdatasync');
       assert.throws(() => walk.save(file, 100));
       if (trouble === 'it fails') disk.kill();
       else disk.cutPower();
       if (HOLE.test(disk.contentOf(PATH).toString('latin1'))) holes += 1;
-      walk.startAgain(); // reads the cache, which may differ from the disk
+      walk.restart(); // reads the cache, which may differ from the disk
       disk.cutPower();
-      walk.startAgain();
+      walk.restart();
     }
   }
   assert.ok(holes > 3, `${holes}`);
@@ -128,18 +128,18 @@ test('a journal line whose fsync failed at one start is not trusted by the next'
   for (let seed = 1; seed <= 20; seed += 1) {
     const walk = new Walk(seed);
     const { disk } = walk;
-    const file = walk.startAgain();
+    const file = walk.restart();
     walk.save(file, 3);
     disk.disturb('it is killed', 0, 'fdatasync');
     assert.throws(() => walk.save(file, 1), Killed);
     disk.kill();
     // This line is in the cache only, but the next start will read it.
     disk.disturb('it fails', 0, 'fdatasync');
-    assert.throws(() => walk.startAgain(), /A\.journal cannot be kept: i\/o error/);
+    assert.throws(() => walk.restart(), /A\.journal cannot be kept: i\/o error/);
     disk.kill();
-    walk.startAgain();
+    walk.restart();
     disk.cutPower();
-    walk.startAgain();
+    walk.restart();
   }
 });
 

@@ -21,7 +21,11 @@ function journalOf(cluster: Cluster, uid: string): string {
 }
 
 /** Starts this server, asserts that it fails, and returns its error message. */
-async function whyNot(cluster: Cluster, uid: string, ...flags: string[]): Promise<string> {
+async function startAndGetError(
+  cluster: Cluster,
+  uid: string,
+  ...flags: string[]
+): Promise<string> {
   const exit = await run('server.ts', ...cluster.server(uid).commandLine(...flags));
   assert.equal(exit.code, 1, exit.stderr);
   assert.match(exit.stderr, /^error: .*\n$/);
@@ -46,12 +50,12 @@ suite('A server with a journal', () => {
     writeFileSync(path, bytes.toString().replace('"instanceNumber":1', '"instanceNumber":3'));
     const advice =
       'if you have edited it, undo that; if not, move it away and start it with --rejoin';
-    const bad = await whyNot(cluster, 'A');
+    const bad = await startAndGetError(cluster, 'A');
     assert.ok(bad.includes(`A.journal cannot be used: line 1 is not what was written; ${advice}`));
 
     copyFileSync(journalOf(cluster, 'B'), path);
     assert.match(
-      await whyNot(cluster, 'A'),
+      await startAndGetError(cluster, 'A'),
       /A\.journal cannot be used: it belongs to server "B": start that one/,
     );
 
@@ -84,11 +88,11 @@ suite('A server with a journal', () => {
     await server.interrupt();
     assert.equal(server.state, null);
     assert.match(
-      await whyNot(cluster, 'A'),
+      await startAndGetError(cluster, 'A'),
       /A\.journal has taken its place: start it with --jour/,
     );
     writeFileSync(path, before); // as if the server was killed before it removed this file
-    assert.match(await whyNot(cluster, 'A', '--store'), /it was made without --store/);
+    assert.match(await startAndGetError(cluster, 'A', '--store'), /it was made without --store/);
     assert.equal(existsSync(path), true);
     await server.start('--journal');
     await server.waitFor('one state', () => server.state === null);

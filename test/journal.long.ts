@@ -17,7 +17,7 @@ for (const master of [false, true]) {
   test(`repeated kills with --journal violate no invariant (masters: ${master})`, async (t) => {
     const cluster = await startCluster(t, { master, flags: ['--journal'] });
     const { uids } = cluster;
-    let begunAnew = 0;
+    let compactedCount = 0;
     for (let round = 1; round <= ROUNDS; round += 1) {
       const server = cluster.server(uids[round % uids.length] ?? '');
       const from = server.events.length;
@@ -34,7 +34,7 @@ for (const master of [false, true]) {
       const { state } = new Journal().load(bytes);
       // A different first line shows that the journal has been compacted.
       const [first = ''] = bytes.toString().split('\n', 1);
-      if (!first.includes('"instanceNumber":1,')) begunAnew += 1;
+      if (!first.includes('"instanceNumber":1,')) compactedCount += 1;
       assert.ok((state as { instanceNumber: number }).instanceNumber > 0);
       await server.start();
     }
@@ -42,6 +42,6 @@ for (const master of [false, true]) {
     const events = mergeTraces(cluster.servers.map((server) => server.events));
     const { violation } = checkTraces({ uids, traced: uids, resumed: [], events }, false);
     assert.equal(violation, null);
-    assert.ok(begunAnew > 0, 'a new journal was begun');
+    assert.ok(compactedCount > 0, 'a new journal was begun');
   });
 }
