@@ -1,17 +1,22 @@
-/** What comes after each lesson: an exercise that the page checks, and a section of the book. */
+/**
+ * What follows each lesson: an exercise that the page checks, and a section of the book to read.
+ */
 
 export interface Afterwards {
-  /** The name of a goal of `goals.ts`. It leads on to the next lesson, so no two share one. */
+  /**
+   * The name of a goal in `goals.ts`. Reaching the goal leads to the next lesson, so no two lessons
+   * may share one.
+   */
   readonly goal: string;
-  /** `README.adoc#stays` */
+  /** The file and anchor of the section, such as `README.adoc#stays`. */
   readonly section: string;
-  /** How the heading of that section ends. */
+  /** The heading of that section, or the end of the heading. */
   readonly heading: string;
-  /** The lesson compares all quorums that a server may ask. */
+  /** Set if the lesson shows all possible quorums side by side. */
   readonly hasQuorums?: true;
 }
 
-/** By the name of a lesson in addresses. */
+/** The follow-up of each lesson, keyed by the lesson's name in URLs. */
 export const AFTERWARDS: Readonly<Record<string, Afterwards>> = {
   'first-round': {
     goal: 'first-value',
@@ -71,13 +76,13 @@ export const AFTERWARDS: Readonly<Record<string, Afterwards>> = {
   },
 };
 
-/** Exercises with a broken rule: which one comes after which. */
+/** For exercises with a broken rule: maps each goal's name to the goal that follows it. */
 export const NEXT_RULES: Readonly<Record<string, string>> = {
   'broken-word': 'two-values',
   'two-values': 'old-news',
 };
 
-/** The lesson in `04-orphan.txt` is `orphan` in an address, whatever its number. */
+/** Returns a lesson's name in URLs, which omits the number: `04-orphan` becomes `orphan`. */
 export function addressOf(name: string): string {
   return name.replace(/^[0-9]+-/, '');
 }

@@ -1,6 +1,6 @@
 /**
- * Playing by itself: whatever is under way arrives after a delay that a seed draws, timers run out
- * in between, and all of it is written down as the commands that a person would have given.
+ * Automatic play. Each message in flight is delivered after a pseudo-random delay, and timers fire
+ * in between. The output is ordinary story commands, the same that a user would have given.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
@@ -11,7 +11,7 @@ const [LEAST_DELAY_MS, MOST_DELAY_MS] = [20, 80];
 
 export class Autopilot {
   readonly #seed: string | number;
-  /** When what is under way arrives, by true time. */
+  /** The simulated time at which each message in flight arrives, keyed by `keyOf`. */
   #dueMs = new Map<string, number>();
 
   constructor(seed: string | number) {
@@ -19,8 +19,8 @@ export class Autopilot {
   }
 
   /**
-   * The commands for what happens next: time passes, a datagram arrives, or both; none if nothing
-   * is under way and no timer runs.
+   * Returns the commands for the next step: a `wait`, a `deliver`, or both. Returns none if no
+   * message is in flight and no timer is pending.
    */
   next(stage: Stage): readonly string[] {
     const { flights, nowMs, nextTimerMs } = stage;
@@ -40,7 +40,7 @@ export class Autopilot {
     const dueMs = new Map<string, number>();
     for (const flight of flights) {
       const key = keyOf(flight);
-      // The seed alone decides the delay of a message, whenever it is asked for.
+      // The delay depends only on the seed and the message, not on when it is drawn.
       const random = () => new Random(this.#seed, 'autopilot', key);
       const drawn = () => nowMs + Math.round(random().between(LEAST_DELAY_MS, MOST_DELAY_MS));
       dueMs.set(key, this.#dueMs.get(key) ?? drawn());
@@ -53,11 +53,11 @@ function keyOf({ from, to, seq }: Flight): string {
   return `${from ?? ''}->${to} ${seq}`;
 }
 
-/** The events at which a reader may want it to stop. */
+/** The kinds of event at which the user can have automatic play pause. */
 export const STOPS = ['chosen', 'nack', 'master', 'violation'] as const;
 export type Stop = (typeof STOPS)[number];
 
-/** Which of these a server has told of in these events, and who; null: none. */
+/** Returns the first of `events` that matches one of `stops`, with its server, or null. */
 export function stopIn(
   events: readonly TraceEvent[],
   stops: ReadonlySet<Stop>,

@@ -1,19 +1,25 @@
-/** What a learner need not step through: servers that are level tell each other so for ever. */
+/**
+ * Detects "chatter": the sync requests that servers keep exchanging when all are caught up. A user
+ * should not have to step through them.
+ */
 import type { Flight, Stage } from './stage.ts';
 
-/** A question how far the chain is, to a server that is no farther. */
+/** Returns true for a sync request whose receiver is not ahead of the sender. */
 export function isChatter({ message, to }: Flight, { cards }: Pick<Stage, 'cards'>): boolean {
   if (message.type !== 'sync_request') return false;
   const receiver = cards.find(({ uid }) => uid === to);
   return receiver === undefined || receiver.instanceNumber <= message.instanceNumber;
 }
 
-/** The message that a step delivers, with all chatter before it; null: it lets time pass. */
+/**
+ * Returns the oldest message in flight that is not chatter, or null if there is none. A step
+ * delivers this message and all chatter before it.
+ */
 export function nextFlightOf(stage: Stage): Flight | null {
   return stage.flights.find((flight) => !isChatter(flight, stage)) ?? null;
 }
 
-/** Nothing is under way, and no timer will do more than ask whether all are level. */
+/** Returns true if no message is in flight and the timers will produce nothing but chatter. */
 export function isIdle({ cards, flights, hasLeases }: Stage): boolean {
   const running = cards.filter(({ condition }) => condition === 'running');
   const instances = new Set(running.map(({ instanceNumber }) => instanceNumber));

@@ -1,4 +1,4 @@
-/** Which cluster a story has, and which rule is broken there. */
+/** The cluster configuration of a story, including any rule that is broken on purpose. */
 import { breakNamed } from '../simulation/broken/all.ts';
 import type { Break } from '../simulation/broken/layers.ts';
 import type { Item } from './script.ts';
@@ -7,14 +7,17 @@ export interface Choice {
   readonly servers: number;
   readonly store: boolean;
   readonly leases: boolean;
-  /** True: `servers` vote at first, and a few more are there. False: all vote for ever. */
+  /**
+   * Whether the membership can change. If true, `servers` is the initial number of voters, and a
+   * few spare servers exist too.
+   */
   readonly members: boolean;
-  /** The seed of chance, in timers and in delays; null: one that is not said. */
+  /** The random seed for timers and delays, or null if the story does not set one. */
   readonly seed: string | null;
   readonly broken: Break | null;
 }
 
-/** Null: the script names no cluster. */
+/** Reads the configuration from a script. Returns null if it has no `cluster` command. */
 export function choiceIn(script: readonly Item[]): Choice | null {
   const commands = script.flatMap(({ kind, text }) => (kind === 'command' ? [text] : []));
   const cluster = commands.find((text) => text.startsWith('cluster '));
@@ -32,11 +35,11 @@ export function choiceIn(script: readonly Item[]): Choice | null {
   };
 }
 
-/** Where members change, this many more servers run than vote at first. */
+/** The number of spare servers in a cluster whose membership can change. */
 const STANDING_BY = 2;
 const NAMES = 'ABCDEFGHI';
 
-/** The commands that begin such a cluster, in which nothing has happened yet. */
+/** Returns the commands that create and start a fresh cluster with this configuration. */
 export function commandsOf(choice: Choice): readonly string[] {
   const { broken, seed } = choice;
   const kind = broken ?? choice;

@@ -1,4 +1,4 @@
-/** Which events contradict each other where an invariant is violated, to show them side by side. */
+/** Finds the two events that contradict each other in a violation, to show them side by side. */
 import type { Link } from '../../chain.ts';
 import { compareProposalIds } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
@@ -6,7 +6,7 @@ import type { Violation } from '../checker/invariants/checker.ts';
 
 type Test = (earlier: TraceEvent, later: TraceEvent) => boolean;
 
-/** The link that an event of this kind names for an instance. */
+/** Returns the chain link that the event proposes, accepts, chooses or advances by, or null. */
 function linkIn(event: TraceEvent): Link | null {
   if (event.event === 'accept' || event.event === 'chosen') return event.value;
   if (event.event === 'send' && event.message.type === 'accept') return event.message.proposalValue;
@@ -38,7 +38,7 @@ const isOwn: Test = (earlier, later) => earlier.server === later.server;
 const isLeaseOfAnother: Test = (earlier, later) =>
   earlier.event === 'lease' && earlier.what === 'ours' && !isOwn(earlier, later);
 
-/** What to look for, by invariant; the latest that fits is meant. */
+/** By invariant number: the test for the earlier event. The latest event that passes is used. */
 const EARLIER: Readonly<Record<number, Test>> = {
   1: (earlier, later) => earlier.event === 'accept' && isOtherLink(earlier, later),
   2: (earlier, later) => earlier.event === 'accept' && isOtherLink(earlier, later),
@@ -56,7 +56,10 @@ const EARLIER: Readonly<Record<number, Test>> = {
     earlier.event === 'reply' && later.event === 'reply' && earlier.message.type === 'chosen',
 };
 
-/** The event that must not be, and before it the one that it contradicts, where there is one. */
+/**
+ * Returns the violating event, preceded by the earlier event that it contradicts if there is one.
+ * Returns no events if the violation is not tied to an event.
+ */
 export function contradictedEvents(
   { invariant, event: later }: Violation,
   events: readonly TraceEvent[],

@@ -1,11 +1,11 @@
 /**
- * Finding a violation: seeds are run in the simulator until one falls, its schedule is cut down,
- * and what is left is written out as a story, every arrival a command.
+ * Finds an invariant violation and turns it into a story. A seed is run in the simulator. If it
+ * fails, its schedule is minimised and written out as a story, with one command per delivery.
  *
- * The story runs in a world that is driven by hand, but with the same chance: the seed is the same,
- * so the same timers run out at the same times. What cannot be said in a story is left out from the
- * beginning; what it says less exactly (a crash at the third of several points) may make it end
- * otherwise. Then there is no story, only the seed.
+ * The story uses the same seed, so the same timers fire at the same times. Faults that no story
+ * command can express are removed from the schedule first. Others can be expressed only roughly (a
+ * crash at the third of several crash points), so the story may end differently from the
+ * simulation. In that case the result has a seed but no story.
  */
 
 import type { MembersChange } from '../../beyond/store/messages.ts';
@@ -28,13 +28,14 @@ export interface Found {
   readonly seed: number;
   readonly invariant: number;
   readonly why: string;
-  /** Null: this run cannot be told as a story. */
+  /** Null if no story reproduces the violation. */
   readonly story: string | null;
 }
 
 /**
- * Runs one seed with a broken rule; null: nothing is violated that this rule guards. `fell` hears
- * that something is, before its schedule is cut down, which may take longer than all before.
+ * Runs one seed with a broken rule. Returns null if none of the invariants that the rule protects
+ * is violated. Calls `fell` as soon as a violation is found, before the schedule is minimised,
+ * which may take longer than the whole search so far.
  */
 export function trySeed(broken: Break, seed: number, fell = () => {}): Found | null {
   const { servers, faults, invariants } = broken;
@@ -45,7 +46,7 @@ export function trySeed(broken: Break, seed: number, fell = () => {}): Found | n
   };
   const schedule = tellable(whole);
   const told = violationOf(schedule);
-  // It may take just what no story can say.
+  // The violation may depend on exactly those faults that a story cannot express.
   const isLess = schedule.actions.length < whole.actions.length;
   const violation = told ?? (isLess ? violationOf(whole) : null);
   if (violation === null) return null;
@@ -57,7 +58,7 @@ export function trySeed(broken: Break, seed: number, fell = () => {}): Found | n
   return { seed, invariant, why, story };
 }
 
-/** As much of a story as it takes to violate one of these; null: it does not. */
+/** Cuts a story off after it first violates one of `invariants`. Returns null if it never does. */
 function upToViolation(story: string, invariants: readonly number[]): string | null {
   const teller = new StoryTeller();
   const items = readScript(story);
@@ -70,13 +71,13 @@ function upToViolation(story: string, invariants: readonly number[]): string | n
   return null;
 }
 
-/** The schedule without what no story can say: servers that are bad for ever from some event on. */
+/** Removes the faults that a story cannot express: those that impair a server permanently. */
 function tellable(schedule: Schedule): Schedule {
   const actions = schedule.actions.filter((action) => action.do !== 'spoil');
   return { ...schedule, actions };
 }
 
-/** What the run of a schedule does, as the commands of a story. */
+/** Runs a schedule, and returns a story whose commands reproduce the run. */
 export function storyOf(schedule: Schedule, variant: Variant, broken: string | null): string {
   const writer = new Writer(schedule, variant, broken);
   const events: TraceEvent[] = [];
@@ -92,7 +93,7 @@ interface Flying {
   readonly type: string;
 }
 
-/** So that a bit is flipped after its server has been killed, which the same action does. */
+/** Delays a bit flip until just after the crash that the same action causes. */
 const SHORTLY_AFTER_MS = 0.001;
 
 type Crash = EventOf<'crash'>;
@@ -103,6 +104,7 @@ function sayCrash({ server, where, lost }: Crash): string {
   return `crash ${server}${at}${lost === null ? '' : ' with power cut'}`;
 }
 
+/** Translates the trace of a simulated run into story commands. */
 class Writer {
   readonly #commands: string[];
   readonly #leases: boolean;
@@ -111,7 +113,7 @@ class Writer {
   #flying: Flying[] = [];
   #nowMs = 0;
   readonly #clients = new Map<string, string>();
-  /** What is due apart from what the servers tell, earliest first. */
+  /** Commands for scheduled actions that leave no event in the trace, earliest first. */
   readonly #actions: { readonly atMs: number; readonly command: string }[];
 
   constructor(schedule: Schedule, variant: Variant, broken: string | null) {
@@ -170,7 +172,10 @@ class Writer {
     }
   }
 
-  /** What makes this turn happen. Copies are made as soon as their original is sent. */
+  /**
+   * Pending `repeat` commands for duplicated datagrams. They are written right after the turn that
+   * sent the original.
+   */
   #repeats: string[] = [];
 
   #repeat(from: Uid, to: Uid, type: string): void {
@@ -191,7 +196,7 @@ class Writer {
     if (event.event === 'receive') this.#deliver(event);
   }
 
-  /** With the layers that it had then, which need not be those of its cluster. */
+  /** Starts a server with the layers that it had in the run, which may not be the cluster's. */
   #start({ server, layers }: EventOf<'start'>): void {
     const hasLeases = layers.includes('MasterLeases');
     const named = (leases: boolean) => `switch to ${leases ? 'leases' : 'plain'}`;
@@ -227,7 +232,7 @@ class Writer {
       case 'read':
         return `read ${to} ${this.#client(message.requestId)}${message.isLocal ? ' locally' : ''}`;
       case 'query':
-        // What the store has by itself takes no part in anything.
+        // A local query has no effect on the protocol, so the story omits it.
         if (message.isLocal) return null;
         return `query ${to} ${this.#client(message.requestId)} ${writtenValue(message.query)}`;
       case 'transfer':
@@ -266,7 +271,7 @@ class Writer {
   }
 }
 
-/** What a client wants of the members, in the words of a story. */
+/** Formats a membership change as the arguments of the story command `change`. */
 function wordsOf({ remove, vote, join, follow, isForced }: MembersChange): string {
   const named = { join, vote, follow };
   return [
@@ -278,7 +283,10 @@ function wordsOf({ remove, vote, join, follow, isForced }: MembersChange): strin
   ].join(', ');
 }
 
-/** In which turns a server was killed. One that is down may lose more, but dies once. */
+/**
+ * Returns the first crash event of each turn, keyed by server and turn. A server that is already
+ * down may lose more data in the same turn, but it crashes only once.
+ */
 function crashesIn(events: readonly TraceEvent[]): ReadonlyMap<string, Crash> {
   const crashes = new Map<string, Crash>();
   for (const event of events) {

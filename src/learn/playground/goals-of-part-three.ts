@@ -1,4 +1,4 @@
-/** Goals of part III: in clusters where nobody leads. */
+/** The goals of part III, set in leaderless (EPaxos) clusters. */
 import { isPlaced } from '../../beyond/leaderless/links.ts';
 import { all, type Goal } from './goal.ts';
 

@@ -1,4 +1,4 @@
-/** Goals of part II: in clusters of stores, and in clusters whose members change. */
+/** The goals of part II, set in key-value stores and in clusters whose membership changes. */
 
 import { isBatch } from '../../beyond/store/links.ts';
 import { isMembers, type Roster } from '../../beyond/store/members-link.ts';
@@ -18,7 +18,7 @@ function votersIn(members: Roster): readonly Uid[] {
   return Object.keys(members).filter((uid) => members[uid]?.role === 'voting');
 }
 
-/** Which changes of the members were chosen, in order: who votes from then on. */
+/** Returns the voters after each chosen membership change, in instance order. */
 function changesIn(played: Played): readonly (readonly Uid[])[] {
   const changes = new Map<number, readonly Uid[]>();
   for (const { instanceNumber, value } of all(played, 'chosen')) {
@@ -27,14 +27,19 @@ function changesIn(played: Played): readonly (readonly Uid[])[] {
   return [...changes].sort(([a], [b]) => a - b).map(([, voters]) => voters);
 }
 
-/** A batch that one server has proposed, and another one has got chosen. */
+/**
+ * Returns true if `value` is a batch of several commands from `dead`, and `by` is another server.
+ */
 function isInherited(value: Link, by: Uid, dead: Uid): boolean {
   return (
     isBatch(value) && value.batch.length >= 2 && value.id.startsWith(`${dead}-`) && by !== dead
   );
 }
 
-/** Whether another one has got a batch of this server chosen that was not chosen before. */
+/**
+ * Returns true if, in `after`, another server gets a batch of `dead` chosen that was not chosen in
+ * `before`.
+ */
 function isFinished(
   before: readonly TraceEvent[],
   after: readonly TraceEvent[],
@@ -49,7 +54,10 @@ function isFinished(
   );
 }
 
-/** The answers that were given to each request, by whom, and what came between. */
+/**
+ * Returns true if two servers gave the same answer to the same request, although a later update was
+ * applied between the two answers.
+ */
 function isRemembered({ events }: Played): boolean {
   const answered = events.flatMap(({ server, ...event }, at) =>
     event.event === 'reply' && event.message.type === 'answered'
@@ -70,7 +78,7 @@ function isRemembered({ events }: Played): boolean {
   );
 }
 
-/** A link that changes the state, of a later instance. */
+/** Returns true if the event applies an update or a batch of an instance above `than`. */
 function isUpdateAfter({ link, instanceNumber }: EventOf<'advance'>, than: number): boolean {
   return link !== null && ('update' in link || isBatch(link)) && instanceNumber - 1 > than;
 }

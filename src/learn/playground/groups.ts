@@ -1,6 +1,7 @@
 /**
- * Which servers have promised or accepted the same, so that a quorum can be seen. Of all that was
- * ever asked in the latest instance, the last two matter: where they overlap, a server knows both.
+ * Groups the servers that have promised or accepted the same proposal, so that the stage can show
+ * quorums. Only the last two groups of the latest instance are kept: a server in their overlap
+ * knows about both proposals.
  */
 
 import { askerOf } from '../../chain.ts';
@@ -10,21 +11,21 @@ import { formatId } from '../../trace/words.ts';
 import { curly, shortValue } from './labels.ts';
 import type { Group } from './scene.ts';
 
-/** More could not be told apart. */
+/** More groups would be hard to tell apart on the stage. */
 const MOST_GROUPS = 2;
 
 interface Answer extends Pick<Group, 'kind' | 'owner' | 'label'> {
   readonly instanceNumber: number;
   readonly uid: Uid;
-  /** Null: nobody leads, and several instances go on at the same time. */
+  /** Null in a leaderless cluster, where several instances run at the same time. */
   readonly id: ProposalId | null;
 }
 
 export function groupsIn(events: readonly TraceEvent[], uids: readonly Uid[]): readonly Group[] {
   const groups = new Map<string, Group & { readonly id: ProposalId | null }>();
-  let latest: ProposalId | null = null; // under which something was accepted
+  let latest: ProposalId | null = null; // the highest id under which a value was accepted
   for (const { kind, owner, label, uid, id } of answersIn(events)) {
-    // A late promise: its round went on without it.
+    // Ignore a late promise: its round has already moved on to the second phase.
     if (kind === 'promised' && compareProposalIds(id, latest) <= 0) continue;
     if (kind === 'accepted' && id !== null) {
       if (compareProposalIds(id, latest) > 0) latest = id;
@@ -35,19 +36,24 @@ export function groupsIn(events: readonly TraceEvent[], uids: readonly Uid[]): r
     }
     const others = groups.get(label)?.uids.filter((other) => other !== uid) ?? [];
     const members = [...others, uid];
-    groups.delete(label); // the latest are at the end
+    groups.delete(label); // re-insert, so that the most recent group comes last
     const isQuorum = members.length >= quorumOf(uids.length);
     groups.set(label, { kind, owner, label, isQuorum, uids: members, id });
   }
   const inTurn = [...groups.values()];
   const isAccepted = ({ kind }: Group) => kind === 'accepted';
   const asked = inTurn.filter((group) => !isAccepted(group));
-  // Who is asked now is compared with who has accepted; or else, with who was asked before.
+  // If any server has accepted, show only the latest group of promises next to the acceptances.
+  // Otherwise compare the last two groups of promises.
   const compared = inTurn.some(isAccepted) ? asked.slice(-1) : asked;
   return [...inTurn.filter(isAccepted), ...compared].slice(-MOST_GROUPS);
 }
 
-/** Those of one instance: the latest, or the one that was chosen last, if nobody has gone on. */
+/**
+ * Returns the promises and acceptances of the latest active instance. Answers given in the turn of
+ * the last `chosen` event do not make an instance the latest, so a chosen instance stays visible
+ * until something else happens. In a leaderless cluster, returns all `seen` answers instead.
+ */
 function answersIn(events: readonly TraceEvent[]): readonly Answer[] {
   const chosen = events.findLast(({ event }) => event === 'chosen');
   const isOfChoice = ({ server, turn }: TraceEvent) =>
@@ -68,7 +74,7 @@ function answerIn(event: TraceEvent): Answer | null {
   }
   if (event.event === 'accept') {
     const { instanceNumber, proposalId, value } = event;
-    const owner = askerOf(value); // a value keeps its hue, whichever server proposes it
+    const owner = askerOf(value); // a value keeps its colour, whichever server proposes it
     const label = curly(`accepted ${shortValue(value)}`);
     return { instanceNumber, kind: 'accepted', uid, owner, id: proposalId, label };
   }

@@ -1,11 +1,11 @@
-/** Lengths that grow with the window, so that a projected page is readable from the last row. */
+/** Makes CSS lengths scale with the window, so that the page is readable on a projector. */
 
-/** Where a letter has so many pixels, lengths are what the style sheet says. */
+/** The root font size at which lengths are exactly as written in the style sheet. */
 const LETTER_PX = 16;
 
 /**
- * The same style with all pixels as parts of a letter, except for the limits of media queries. In a
- * drawing, which grows as a whole, lengths are written as `PX`: they stay.
+ * Converts all `px` lengths of a style sheet to `rem`, except in the conditions of media queries.
+ * Lengths written as `PX` are left alone: use that inside an SVG, which scales as a whole.
  */
 export function growing(style: string): string {
   return style.replaceAll(/@media[^{]*|([\d.]+)px/g, (all, px) =>

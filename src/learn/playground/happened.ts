@@ -1,4 +1,4 @@
-/** What has just happened, in one plain sentence. */
+/** Summarises the latest events in one plain sentence. */
 
 import type { Link } from '../../chain.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
@@ -11,7 +11,7 @@ type Telling = {
 
 const words = (link: Link) => curly(shortValue(link));
 
-/** By the event that matters most in a turn; what is above matters more. */
+/** The sentence for each kind of event, most important kind first. */
 const SENTENCES: Telling = {
   chosen: ({ server, value, count }) =>
     `${server} counts ${count} acceptances: ${words(value)} is chosen.`,
@@ -43,7 +43,7 @@ const SENTENCES: Telling = {
   lost: ({ server }) => `A message of ${server} is lost.`,
 };
 
-/** About the last turns: those of one command. Empty: nothing that a learner has to hear. */
+/** Describes the most important of the events of one command. Returns '' if none is of interest. */
 export function happened(events: readonly TraceEvent[]): string {
   for (const kind of Object.keys(SENTENCES) as (keyof Telling)[]) {
     const event = events.findLast((it) => it.event === kind);

@@ -1,10 +1,13 @@
-/** What a reader wants to go to next in a long run. */
+/** Finds the points in a long run that the user can jump to. */
 import type { TraceEvent } from '../../trace/events.ts';
 import type { Place, StorySession } from './story-session.ts';
 
 export type Landmark = 'chosen' | 'instance' | 'violation';
 
-/** The next one after the moment that is shown, or else the first one; null: there is none. */
+/**
+ * Returns the position of the next such landmark after the current moment, wrapping around to the
+ * first. Returns null if the run has none.
+ */
 export function landmarkAfter(session: StorySession, landmark: Landmark): Place | null {
   const { allEvents, moment } = session;
   const places = indicesOf(session, landmark, allEvents);

@@ -1,4 +1,4 @@
-/** What a card shows where nobody leads: commands that are open or done, and who has answered. */
+/** The content of a server's card in a leaderless cluster: its latest commands, and its votes. */
 import { isPlaced } from '../../beyond/leaderless/links.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
@@ -7,10 +7,10 @@ import { wordsOfLink } from './labels.ts';
 import type { Instance, Votes } from './scene.ts';
 import type { Card } from './stage.ts';
 
-/** As many commands as the widest card has room for. */
+/** The number of commands that fit on the widest card. */
 const MOST_SHOWN = 3;
 
-/** The latest commands that a server has heard of, in the order of their numbers. */
+/** Returns the latest commands that a server has seen, sorted by instance number. */
 export function chainWithoutLeader(
   { unfinished = [] }: Pick<Card, 'unfinished'>,
   own: readonly TraceEvent[],
@@ -26,7 +26,9 @@ export function chainWithoutLeader(
   return [...heard.values()].sort((a, b) => a.number - b.number).slice(-MOST_SHOWN);
 }
 
-/** Which servers have answered: this one itself, and those from which such a message has come. */
+/**
+ * Counts the votes of a server: its own, and one per sender of a message that passes `isAnswer`.
+ */
 export function countOf(
   uid: Uid,
   servers: number,
@@ -40,7 +42,10 @@ export function countOf(
   return { by, servers, missing: Math.max(0, quorumOf(servers) - by.length) };
 }
 
-/** Its own answer counts from the beginning, and the others as it hears of them. */
+/**
+ * Returns the votes for the server's latest unfinished command, or null if it has none. Its own
+ * vote counts from the start, and the others count as their messages arrive.
+ */
 export function votesWithoutLeader(
   { uid, condition, unfinished = [] }: Card,
   servers: number,

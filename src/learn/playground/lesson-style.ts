@@ -1,4 +1,4 @@
-/** How the lessons look: calm, one text, one stage, one button. */
+/** The CSS of the lessons: an uncluttered layout with one text, one stage and one main button. */
 import { growing } from './growing.ts';
 
 export const LESSON_STYLE = growing(`

@@ -1,10 +1,10 @@
-/** The words of a lesson: what the next press will do, and what a message says. */
+/** Interprets a lesson's commands: the button label, the next message, and the owners of values. */
 
 import type { Uid } from '../../composable-paxos.ts';
 import { nameOf } from './message-words.ts';
 import type { Flight, Stage } from './stage.ts';
 
-/** What the button says for a step with such a command; the first that fits counts. */
+/** Command patterns and their button labels. The first pattern that matches wins. */
 const STEPS: readonly (readonly [RegExp, (a: string, b: string) => string])[] = [
   [/^crash ([A-Z]\d*)$/, (uid) => `Crash ${uid}`],
   [/^start ([A-Z]\d*)$/, (uid) => `Start ${uid} again`],
@@ -21,13 +21,13 @@ function timeOf(ms: number): string {
   return seconds === 1 ? 'a second' : `${seconds} seconds`;
 }
 
-/** What the button says that does all of these commands. */
+/** Returns the label of the button that runs these commands. */
 export function labelOfStep(commands: readonly string[]): string {
   for (const [pattern, words] of STEPS) {
     const match = commands.map((command) => pattern.exec(command)).find((it) => it !== null);
     if (match === undefined) continue;
     const label = words(match[1] ?? '', match[2] ?? '');
-    // Otherwise a learner may think that the crash takes them away.
+    // Mention the dropped messages, or the user may think that the crash removes them.
     return /^Crash/.test(label) && commands.includes('drop all')
       ? `${label}, lose all messages`
       : label;
@@ -35,7 +35,7 @@ export function labelOfStep(commands: readonly string[]): string {
   return 'Go on';
 }
 
-/** The message that a step delivers first; null: it begins otherwise. */
+/** Returns the message that these commands deliver first, or null if something else comes first. */
 export function nextFlight(commands: readonly string[], stage: Stage | null): Flight | null {
   const isDelivery = (command: string) => /^deliver [A-Z]/.test(command);
   const command = commands.find((it) => isDelivery(it) || /^(?:submit|start|wait) /.test(it));
@@ -46,7 +46,7 @@ export function nextFlight(commands: readonly string[], stage: Stage | null): Fl
   return stage?.flights.find(isMeant) ?? null;
 }
 
-/** By each value that a client wants in this story: which server it was given to. */
+/** Maps each value that a client submits in these commands to the server that receives it. */
 export function ownersIn(commands: readonly string[]): ReadonlyMap<string, Uid> {
   return new Map(
     commands.flatMap((command) => {

@@ -1,4 +1,4 @@
-/** A message on the stage: what it is called, what it says, and whose proposal it is about. */
+/** Converts a message in flight into what the stage shows: its name, its text and its proposer. */
 
 import { isPlaced } from '../../beyond/leaderless/links.ts';
 import type { Link } from '../../chain.ts';
@@ -16,14 +16,14 @@ export function messageOf({ message, name, from, to }: Flight): MessageOnStage {
   return {
     ...{ name, from, to, id, carries },
     type: typeOf(message.type),
-    // Where nobody leads, a question has no id, and is called by its instance.
+    // A leaderless message without a proposal id already shows its instance as its id.
     instance: id.startsWith('#') ? '' : number,
     says: curly(says),
     owner: ownerOf({ message, from, to }),
   };
 }
 
-/** What it says in the first person, and the same as short as possible. */
+/** Returns the message's text in the first person, and the shortest form of its payload. */
 function wordsOf(message: Message): readonly [says: string, carries: string] {
   switch (message.type) {
     case 'prepare':
@@ -57,40 +57,44 @@ function wordsOf(message: Message): readonly [says: string, carries: string] {
   }
 }
 
-/** A command and its place leave no room for more. */
+/**
+ * Prefixes a value with `words`, unless it is a command with dependencies, which fills the line.
+ */
 function about(words: string, value: Link): readonly [says: string, carries: string] {
   const short = shortValue(value);
   return [isPlaced(value) ? short : `${words} ${short}`, short];
 }
 
-/** Where nobody leads, an owner asks without a proposal id, and only the instance tells which. */
+/**
+ * Formats the proposal id. Leaderless messages that have none use their instance number instead.
+ */
 function idOf(message: Message): string {
   if ('proposalId' in message) return formatId(message.proposalId);
   const isOfOwner = ['pre_accept', 'pre_accepted', 'commit'].includes(message.type);
   return isOfOwner && 'instanceNumber' in message ? `#${message.instanceNumber}` : '';
 }
 
-/** Whose proposal a message is about; null: it is about none. */
+/** Returns the server whose proposal the message is about, or null if it is about no proposal. */
 export function ownerOf({ message, from, to }: Omit<Flight, 'seq' | 'name'>): Uid | null {
   if ('proposalId' in message) return message.proposalId.uid;
-  // Where nobody leads, the owner of an instance asks without a proposal id.
+  // In a leaderless cluster, the owner of an instance sends pre-accepts without a proposal id.
   if (message.type === 'pre_accept') return from;
   return message.type === 'pre_accepted' ? to : null;
 }
 
-/** Messages whose type is not the word for them. */
+/** Display names that differ from the message type. */
 const NAMES: Readonly<Record<string, string>> = {
   catchup: 'catch-up',
   pre_accept: 'pre-accept',
   pre_accepted: 'answer',
 };
 
-/** What a message is called on the stage. */
+/** Returns the display name of a message type. */
 function typeOf(type: string): string {
   return NAMES[type] ?? type.replace('_', ' ');
 }
 
-/** A promise or an answer is a thing; the other messages are called by what they ask for. */
+/** Returns a message type's name for use in a sentence. Names that are not nouns get quotes. */
 export function nameOf(type: string): string {
   return ['promise', 'nack', 'catchup', 'pre_accepted'].includes(type)
     ? typeOf(type)

@@ -1,4 +1,4 @@
-/** Texts, compressed, in letters that an address and a page can contain. */
+/** Compresses text (DEFLATE) and encodes it as base64url, which is safe in URLs and in HTML. */
 
 export async function packed(text: string): Promise<string> {
   const stream = new Blob([text]).stream().pipeThrough(new CompressionStream('deflate-raw'));
@@ -8,8 +8,8 @@ export async function packed(text: string): Promise<string> {
 }
 
 /**
- * What was packed. Throws a `RangeError` if that has more characters than these, and something else
- * if it is damaged.
+ * Reverses `packed`. Throws a `RangeError` if the text has more than `mostCharacters` characters,
+ * and another error if the input is corrupt.
  */
 export async function unpackedText(base64: string, mostCharacters: number): Promise<string> {
   const binary = atob(base64.replaceAll('-', '+').replaceAll('_', '/'));

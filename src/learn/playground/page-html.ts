@@ -1,4 +1,4 @@
-/** The page of the playground, around its program: its parts, and how they look. */
+/** The HTML skeleton and the base CSS of the playground's page. */
 import { declareVariables, THEMES, type ThemeName } from '../diagram/palette.ts';
 import { FONT_FAMILY } from '../diagram/text.ts';
 import { INVENT_PLACES, INVENT_STYLE } from '../invent/page-html.ts';
@@ -7,8 +7,12 @@ import { LESSON_STYLE } from './lesson-style.ts';
 import { STAGE_STYLE } from './stage-style.ts';
 
 /**
- * `program`: the bundled script. `stories`: those of the project, packed. `picture`: the address of
- * a picture for those who share the page; `book`: where the book is; null: there is none.
+ * Returns the complete HTML page.
+ *
+ * - `program`: the bundled script.
+ * - `stories`: the project's stories, compressed with `packed`.
+ * - `picture`: the URL of a preview image for shared links, or null.
+ * - `book`: the base URL of the book, or null.
  */
 export function playgroundPage(
   program: string,
@@ -21,7 +25,8 @@ export function playgroundPage(
     '<html lang="en">',
     '<head>',
     '<meta charset="utf-8">',
-    // Whatever a story may hold, this page loads nothing. A blob is its own script, as a worker.
+    // The page can load nothing, whatever a story contains. `blob:` allows it to run its own script
+    // as a Web Worker.
     '<meta http-equiv="Content-Security-Policy" content="default-src \'none\'; worker-src blob:; ' +
       "style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:\">",
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
@@ -46,7 +51,7 @@ export function playgroundPage(
 const ABOUT =
   'Three servers must agree on one value. Answer four questions, see at once what goes wrong, ' +
   'and invent Paxos.';
-/** What chats and search engines show of the page. */
+/** Metadata for link previews in chats and search engines. */
 const PREVIEW = [
   `<meta name="description" content="${ABOUT}">`,
   '<meta property="og:type" content="website">',
@@ -59,7 +64,7 @@ function inAttribute(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('"', '&quot;').replaceAll('<', '&lt;');
 }
 
-/** The places of the lessons; the program fills them. */
+/** The empty containers of the lessons, which the script fills. */
 const LESSON_PLACES = [
   '<div id="lessons">',
   '<header id="lesson-top"></header>',
@@ -72,7 +77,7 @@ const LESSON_PLACES = [
   '</div>',
 ];
 
-/** Those of free play. */
+/** The empty containers of the expert view. */
 const PLACES = [
   '<div id="free">',
   '<header id="top">',
@@ -107,12 +112,12 @@ const PLACES = [
   '</div>',
 ];
 
-/** A text that is safe in a script element: it neither ends it nor begins a comment there. */
+/** Escapes text for a script element, so that it cannot close the element or open a comment. */
 function inScript(text: string): string {
   return text.replaceAll(/<(?=!--|\/?script)/gi, '\\x3c');
 }
 
-/** `--label`: quiet words that are readable on the pale form of every hue, 4.5:1 and better. */
+/** `--label` is for secondary text. Its contrast is at least 4.5:1 on every pale server colour. */
 const OWN_COLOURS: Readonly<Record<ThemeName, string>> = {
   light: `--panel: #f4f7f9; --strong: #1a1a1a; --onStrong: #ffffff; --good: #05683b;
     --label: #505050;`,

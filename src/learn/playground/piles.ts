@@ -1,8 +1,8 @@
 /**
- * Which messages under way are shown on the stage, and where: those of a link in a pile beside it,
- * oldest first. A few are shown with all that they carry. The more there are, the less is shown of
- * each. Messages without any room are counted, and listed in a menu. No message ever covers a
- * server or another message: a stage that hides what its servers believe teaches nothing.
+ * Lays out the messages in flight on the stage. The messages from one server to another form a pile
+ * beside the connection, oldest first. The more messages there are, the less detail each shows.
+ * Messages that do not fit are only counted, and listed in a menu. A message never covers another
+ * message or a server's card, because the cards show the state that the user needs to see.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { widthOf } from '../diagram/text.ts';
@@ -11,24 +11,25 @@ import { type MessageOnStage, type Scene, wordsOn } from './scene.ts';
 
 /** The height of a message and the gap below it. */
 export const ROW_PX = 28;
-/** What is around the words of a message, and what counts those that are not shown. */
+/** The padding around the text of a message. */
 const AROUND_PX = 28;
+/** The width of the counter of hidden messages. */
 const COUNT_PX = 40;
 const MOST_PX = 230;
 const OTHERS = { width: 104, height: 26 };
 const CUT = { width: 62, height: 18 };
-/** The words about a cut link are at most this far from its middle, or are left out. */
+/** The label of a cut connection is omitted unless it fits this close to the midpoint. */
 const NEAR_PX = 60;
 const WORDS = { sizePx: 12, isBold: false };
 
-/** How much is shown: the most messages of a link, with or without what they carry. */
+/** A level of detail: the maximum number of messages per pile, and whether to omit payloads. */
 interface Detail {
   readonly most: number;
   readonly isBrief: boolean;
 }
 
 const LEAST_DETAIL: Detail = { most: 1, isBrief: true };
-/** From the most to the least. */
+/** The levels of detail, from highest to lowest. */
 const DETAILS: readonly Detail[] = [
   { most: 3, isBrief: false },
   { most: 2, isBrief: false },
@@ -36,30 +37,30 @@ const DETAILS: readonly Detail[] = [
   LEAST_DETAIL,
 ];
 
-/** A pile that has no place yet. */
+/** A pile that has a size but no position yet. */
 interface Sized extends Size {
   readonly from: Uid | null;
   readonly to: Uid;
   /** Oldest first. */
   readonly shown: readonly MessageOnStage[];
-  /** What is only counted. */
+  /** The messages that are only counted. */
   readonly rest: readonly MessageOnStage[];
 }
 
-/** What is under way on one link in one direction. */
+/** The messages in flight from one sender to one receiver, with their position. */
 export type Pile = Sized & Box;
 
 export interface Piles {
   readonly piles: readonly Pile[];
-  /** Without what they carry. */
+  /** Whether payloads are omitted. */
   readonly isBrief: boolean;
-  /** What has no room beside its own link, and where that is said; null: there is nothing. */
+  /** The messages whose piles did not fit, and the position of their counter, or null. */
   readonly others: { readonly messages: readonly MessageOnStage[]; readonly at: Box } | null;
-  /** Where it is said that a link is cut, as far as there is room: by its two ends. */
+  /** The positions of the "cut" labels that fit, keyed by the two uids in sorted order. */
   readonly cuts: ReadonlyMap<string, Box>;
 }
 
-/** Everything between the cards. `cards`: their middles, all of them of this size. */
+/** Lays out everything between the cards. `cards` has their centres, and `card` their size. */
 export function pilesOn(
   messages: readonly MessageOnStage[],
   cuts: Scene['cuts'],
@@ -84,7 +85,7 @@ export function pilesOn(
 
 type Place = (label: Beside, taken: readonly Box[]) => Box | null;
 
-/** More than there is room for: the oldest are shown, the others counted in the middle. */
+/** The fallback if not all piles fit: shows the oldest, and counts the rest near the centre. */
 function crowd(
   links: readonly (readonly MessageOnStage[])[],
   stage: Size,
@@ -100,7 +101,7 @@ function crowd(
   return { piles, isBrief: true, others, cuts: new Map() };
 }
 
-/** What is under way on one link in one direction, oldest first. */
+/** Groups messages by sender and receiver, oldest first. */
 function groupsOf(messages: readonly MessageOnStage[]): readonly (readonly MessageOnStage[])[] {
   const groups = new Map<string, MessageOnStage[]>();
   for (const message of messages) {
@@ -130,7 +131,7 @@ function sizedPile(
   };
 }
 
-/** In this order, up to the first one that there is no room for. */
+/** Places piles in order, and stops at the first one that does not fit. */
 function placePiles(
   piles: readonly Sized[],
   obstacles: readonly Box[],

@@ -1,6 +1,6 @@
 /**
- * The places on the stage, in pixels: servers around an ellipse, and what is under way
- * beside its link, where it covers neither a server nor anything else.
+ * The geometry of the stage, in pixels. Server cards lie on an ellipse. Each label goes beside the
+ * connection between two servers, where it covers nothing else.
  */
 import type { Uid } from '../../composable-paxos.ts';
 
@@ -9,7 +9,7 @@ export interface Point {
   readonly y: number;
 }
 
-/** `x` and `y` are its middle. */
+/** A rectangle. `x` and `y` are its centre. */
 export interface Box extends Point, Size {}
 
 export interface Size {
@@ -18,25 +18,27 @@ export interface Size {
 }
 
 const MARGIN = 8;
-/** The best place for a label: this far along its link, and this far to the side of it. */
+/** A label's ideal position: this fraction along its connection, and `ASIDE_PX` to the side. */
 const FORWARD = 0.55;
 const ASIDE_PX = 16;
-/** Between any two things, from the edge of the stage, and from one tried place to the next. */
+/** The minimum gap between two boxes. */
 const GAP_PX = 3;
+/** The minimum distance from the edge of the stage. */
 const EDGE_PX = 4;
+/** The spacing of the grid of candidate positions. */
 const SPOT_PX = 6;
 
-/** A phone that is held sideways has such a stage. */
+/** A stage below this height gets a compact layout, as on a phone in landscape orientation. */
 const LOW_PX = 320;
 
-/** How much a card says. */
+/** The size class of a card, which decides how much it shows. */
 export type Form = 'wide' | 'large' | 'medium' | 'small' | 'narrow';
 
-/** The size of the card of a server, by the number of servers and the size of the stage. */
+/** Returns the size of a server's card, given the number of servers and the size of the stage. */
 export function cardSize(servers: number, { width, height }: Size): Size & { readonly form: Form } {
   const room = (most: number, share: number) => Math.min(most, Math.floor(share * width));
   const [large, medium] = [room(178, 0.4), room(150, 0.3)];
-  // Three cards that are low and side by side leave room for messages.
+  // On a low stage, smaller cards leave room for the messages.
   if (servers <= 3 && height < LOW_PX) return { width: medium, height: 98, form: 'medium' };
   if (servers <= 3 && large >= 165) return { width: large, height: 132, form: 'large' };
   if (servers <= 3) return { width: large, height: 114, form: 'medium' };
@@ -47,7 +49,7 @@ export function cardSize(servers: number, { width, height }: Size): Size & { rea
   return { width: small, height: Math.min(82, low), form };
 }
 
-/** The middle of each card: the first on top, the others clockwise. */
+/** Returns the centre of each card: the first at the top, the others clockwise. */
 export function placeCards(uids: readonly Uid[], stage: Size, card: Size): ReadonlyMap<Uid, Point> {
   const [rx, ry] = [(stage.width - card.width) / 2, (stage.height - card.height) / 2];
   const places = uids.map((uid, index) => {
@@ -59,7 +61,7 @@ export function placeCards(uids: readonly Uid[], stage: Size, card: Size): Reado
   return new Map(spread(places, stage, card));
 }
 
-/** Cards of an ellipse that is flat at its top and bottom are pulled out to the edges. */
+/** Stretches the positions vertically, so that the lowest cards reach the bottom of the stage. */
 function spread(
   places: readonly (readonly [Uid, Point])[],
   stage: Size,
@@ -73,15 +75,15 @@ function spread(
   return places.map(([uid, { x, y }]) => [uid, { x, y: top + (y - top) * scale }]);
 }
 
-/** A label beside the way from one server to another, as large as its words. */
+/** A label of a given size that belongs beside the connection between two servers. */
 export interface Beside extends Size {
   readonly from: Uid;
   readonly to: Uid;
 }
 
 /**
- * The place of a label: the free one that is nearest to its link. It covers nothing that has its
- * place already. Null: there is no room left for it.
+ * Returns the position nearest to the label's connection that overlaps nothing in `taken`, or null
+ * if there is no room.
  */
 export function placeBeside(
   label: Beside,
@@ -108,8 +110,8 @@ export function placeBeside(
 }
 
 /**
- * The place of a menu: on the side of its owner where it hides the least of the cards. If all
- * sides are alike, it is below.
+ * Positions a menu on the side of its owner where it covers the least card area. On a tie, the menu
+ * goes below.
  */
 export function placeMenu(menu: Size, owner: Box, cards: readonly Box[], stage: Size): Box {
   const across = (owner.width + menu.width) / 2 + MARGIN;
@@ -129,12 +131,12 @@ export function placeMenu(menu: Size, owner: Box, cards: readonly Box[], stage: 
   return boxes.reduce((best, box) => (hidden(box) < hidden(best) ? box : best));
 }
 
-/** The middle of something so long that it is within the room, at the beginning if it is not. */
+/** Clamps the centre of a span so that it fits into `room`. A longer span aligns at the start. */
 function within(middle: number, length: number, room: number): number {
   return Math.max(length / 2 + EDGE_PX, Math.min(room - length / 2 - EDGE_PX, middle));
 }
 
-/** The area that is common to both. */
+/** Returns the area in which two boxes overlap. */
 function shared(a: Box, b: Box): number {
   const x = (a.width + b.width) / 2 - Math.abs(a.x - b.x);
   const y = (a.height + b.height) / 2 - Math.abs(a.y - b.y);
@@ -144,22 +146,22 @@ function shared(a: Box, b: Box): number {
 interface Link {
   readonly from: Point;
   readonly to: Point;
-  /** The best place for a label: close to the line, beside it. */
+  /** The ideal position of a label: close beside the line. */
   readonly anchor: Point;
 }
 
-/** A client has no card: its messages come from the middle of the stage. */
+/** Returns the line that a label belongs to. A client has no card, so it starts at the centre. */
 function linkOf({ from, to }: Beside, cards: ReadonlyMap<Uid, Point>, stage: Size): Link {
   const centre = { x: stage.width / 2, y: stage.height / 2 };
   const [a, b] = [cards.get(from) ?? centre, cards.get(to) ?? centre];
   const length = Math.hypot(b.x - a.x, b.y - a.y) || 1;
   const [nx, ny] = [-(b.y - a.y) / length, (b.x - a.x) / length];
-  // A little nearer to the receiver, and to the side, so that both directions have their place.
+  // Offset towards the receiver and to one side, so that the two directions do not collide.
   const [x, y] = [a.x + FORWARD * (b.x - a.x), a.y + FORWARD * (b.y - a.y)];
   return { from: a, to: b, anchor: { x: x + ASIDE_PX * nx, y: y + ASIDE_PX * ny } };
 }
 
-/** `Math.hypot` is much slower, and a stage asks for thousands of distances. */
+/** Avoids `Math.hypot`, which is much slower: one layout computes thousands of distances. */
 function distance(a: Point, b: Point): number {
   return Math.sqrt((a.x - b.x) ** 2 + (a.y - b.y) ** 2);
 }
@@ -173,7 +175,7 @@ function distanceFromLine(point: Point, { from, to }: Link): number {
   return distance(point, foot);
 }
 
-/** Whether there is less than a small gap between the two. */
+/** Returns true if two boxes overlap or are less than `GAP_PX` apart. */
 function isTooNear(a: Box, b: Box): boolean {
   return (
     Math.abs(a.x - b.x) < (a.width + b.width) / 2 + GAP_PX &&

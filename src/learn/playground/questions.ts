@@ -1,6 +1,6 @@
 /**
- * What the second format of stories adds to their comments: headings, and questions that a reader
- * answers before the next command shows who was right.
+ * Parses and writes what story format 2 adds to comments: headings, and questions that the user
+ * answers before the next command reveals the right answer.
  *
  *     # story format 2
  *     #
@@ -18,13 +18,13 @@
 export interface Answer {
   readonly text: string;
   readonly isRight: boolean;
-  /** The explanation for a reader who has chosen it. */
+  /** The explanation for a user who chose this answer. */
   readonly why: string;
 }
 
 export interface Question {
   readonly answers: readonly Answer[];
-  /** Some server prints this in the next step. */
+  /** Text that a server prints in the next step, which proves the right answer. */
   readonly proof: string;
 }
 
@@ -35,13 +35,13 @@ export interface Paragraph {
   readonly question?: Question;
 }
 
-/** A story that does not name its format has the first one. */
+/** The newest story format. A story that does not declare its format has format 1. */
 export const NEWEST_FORMAT = 2;
 const FORMAT = /^\uFEFF?# *story format ([0-9]+)$/i;
 const ENTRY = /^# ([?+!-]) (.+)$/;
 const COLUMNS = 98;
 
-/** The format of a story. Throws an `Error` with one sentence if it is newer than this program. */
+/** Returns the format version of a story. Throws an `Error` if the version is not supported. */
 export function formatOf(story: string): number {
   const [first = ''] = story.trimStart().split(/\r?\n/, 1);
   const format = Number(FORMAT.exec(first.trimEnd())?.[1] ?? 1);
@@ -52,7 +52,10 @@ export function formatOf(story: string): number {
   );
 }
 
-/** The paragraph in these lines, which all begin with `#`; null: they name the format. */
+/**
+ * Parses comment lines, which all start with `#`, into a paragraph. Returns null for the format
+ * declaration. Throws an `Error` if a question is malformed.
+ */
 export function paragraphOf(lines: readonly string[], lineNumber: number): Paragraph | null {
   const [first = ''] = lines;
   if (FORMAT.test(first)) return null;
@@ -94,12 +97,12 @@ function faultOf({ answers, proof }: Question): string | null {
   return proof === '' ? 'has no proof: what does a server print next? Add "! …"' : null;
 }
 
-/** Whether only the second format can say this. */
+/** Returns true if the paragraph needs story format 2. */
 export function isOfSecondFormat({ isHeading, question }: Paragraph): boolean {
   return isHeading === true || question !== undefined;
 }
 
-/** The comment that tells a paragraph. */
+/** Formats a paragraph as a story comment. */
 export function writtenParagraph({ text, isHeading, question }: Paragraph): string {
   if (isHeading === true) return wrapped('##', '##', text);
   if (question === undefined) return wrapped('#', '#', text);
@@ -112,7 +115,7 @@ export function writtenParagraph({ text, isHeading, question }: Paragraph): stri
   ].join('\n');
 }
 
-/** A comment of several lines: `first` begins the first one, and `others` all that follow. */
+/** Word-wraps a comment. `first` is the prefix of the first line, and `others` of the rest. */
 export function wrapped(first: string, others: string, text: string): string {
   const lines: string[] = [];
   let line = first;

@@ -1,6 +1,7 @@
 /**
- * Where everything in a scene is. A calm stage has large cards, the one message that arrives next,
- * and a mark for each other one. A full stage shows every message, so that each can be chosen.
+ * Lays out a scene in one of two densities. A `calm` stage has large cards, shows the next message
+ * to arrive in full (the "letter"), and shows each other message as a small mark. A `full` stage
+ * shows every message, so that the user can select any of them.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { type Pile, type Piles, pilesOn } from './piles.ts';
@@ -17,11 +18,11 @@ import type { MessageOnStage, Scene } from './scene.ts';
 
 export type Density = 'calm' | 'full';
 
-/** A calm stage: the most room that its cards take, and what is free above and below them. */
+/** On a calm stage: the maximum area of the cards, and the margins below and above it. */
 const MOST: Size = { width: 700, height: 590 };
 const BELOW_PX = 12;
 const ABOVE_PX = 14;
-/** How much the cards say, and how large they and the message are. */
+/** The size class and size of the cards, and the size of the next message. */
 interface Sizes {
   readonly form: Form;
   readonly card: Size;
@@ -33,7 +34,7 @@ const WIDE: Sizes = {
   card: { width: 228, height: 152 },
   letter: { width: 206, height: 56 },
 };
-/** Around a message between two cards. */
+/** The gap around a message between two cards. */
 const GAP_PX = 8;
 const NARROW_PX = 520;
 const LOW_PX = 340;
@@ -44,11 +45,11 @@ const NARROW = {
   low: 66,
   letter: { width: 178, height: 46 },
 };
-/** Between the marks of two messages on one link, and from the link to either side. */
+/** The spacing of marks along a connection. `ASIDE_PX` is their offset to the side. */
 const MARK_PX = 15;
 const ASIDE_PX = 8;
 
-/** Another message under way: which way it goes, as an angle. */
+/** The mark for a message in flight, with its direction as an angle. */
 export interface Mark extends Point {
   readonly message: MessageOnStage;
   readonly degrees: number;
@@ -57,28 +58,28 @@ export interface Mark extends Point {
 export interface Places {
   readonly cards: ReadonlyMap<Uid, Box>;
   readonly form: Form;
-  /** The message that arrives next, on a calm stage; null: none does. */
+  /** On a calm stage, the message that arrives next. Null if there is none. */
   readonly letter: (Box & { readonly message: MessageOnStage }) | null;
   readonly marks: readonly Mark[];
   /** On a full stage: every message. */
   readonly piles: readonly Pile[];
   readonly isBrief: boolean;
   readonly others: Piles['others'];
-  /** Where it is said that a link is cut, by its two ends. */
+  /** The positions of the "cut" labels, keyed by the two uids in sorted order. */
   readonly cuts: ReadonlyMap<string, Point>;
 }
 
-/** Room for the words below the cards, and above them if something is wrong. */
+/** The height of the legend below the cards. `ALARM_PX` is that of the alarm above them. */
 const LEGEND_PX = { calm: 46, full: 24 };
 const ALARM_PX = 58;
 
-/** What is left for the scene itself. `isBelow`: the alarm takes the place of the words below. */
+/** The area left for the scene itself. `isBelow`: the alarm replaces the legend. */
 export interface Room extends Size {
   readonly top: number;
   readonly isBelow: boolean;
 }
 
-/** On a phone there is no room for both the words below the cards and an alarm above them. */
+/** Returns the area left for the scene. A phone has no room for both a legend and an alarm. */
 export function roomOf({ alarm }: Pick<Scene, 'alarm'>, stage: Size, density: Density): Room {
   const isBelow = alarm !== null && isSmall(stage);
   const top = alarm === null || isBelow ? 0 : ALARM_PX;
@@ -131,8 +132,9 @@ function calmPlaces(scene: Scene, stage: Size): Places {
 }
 
 /**
- * Where three cards have no room side by side, a message fits between the upper and the lower. If
- * the stage is too low for that, smaller cards are side by side after all, and a message is below.
+ * Chooses the sizes for a small stage. If three cards do not fit side by side, the message goes
+ * between the upper and the lower cards. If the stage is too low for that, smaller cards go side by
+ * side, with the message below them.
  */
 function narrowSizes({ width, height }: Size): Sizes {
   const { letter, card: most, share, least } = NARROW;
@@ -148,7 +150,7 @@ function narrowSizes({ width, height }: Size): Sizes {
   return { form: 'small', card: low, letter: { ...letter, width: third - 2 } };
 }
 
-/** Out to both sides of the room, so that a message has its place between two cards. */
+/** Stretches the positions horizontally to `width`, so that a message fits between two cards. */
 function spread(middles: readonly [Uid, Point][], width: number): readonly [Uid, Point][] {
   const all = middles.map(([, { x }]) => x);
   const [least, most] = [Math.min(...all), Math.max(...all)];
@@ -157,7 +159,7 @@ function spread(middles: readonly [Uid, Point][], width: number): readonly [Uid,
   return middles.map(([uid, { x, y }]) => [uid, { x: middle + (x - middle) * scale, y }]);
 }
 
-/** In the middle of its link; if a card is there, beside it. */
+/** Places the next message at the midpoint of its connection, or nearby if a card is there. */
 function placeLetter(
   message: MessageOnStage,
   cards: ReadonlyMap<Uid, Box>,
@@ -178,7 +180,7 @@ function boxOfMark({ x, y }: Point): Box {
   return { x, y, width: MARK_PX - 4, height: MARK_PX - 4 };
 }
 
-/** The free place on its side of the link that is nearest to its sender. */
+/** Places a mark beside its connection, at the free position nearest to the sender. */
 function placeMark(
   message: MessageOnStage,
   cards: ReadonlyMap<Uid, Box>,
@@ -199,7 +201,7 @@ function placeMark(
   return null;
 }
 
-/** Beside the middle of a link, on its outer side, where no message covers it. */
+/** Places each "cut" label outside the midpoint of its connection, clear of the next message. */
 function placeCuts(
   cuts: Scene['cuts'],
   cards: ReadonlyMap<Uid, Box>,

@@ -1,7 +1,7 @@
 /**
- * A scene: what the stage draws at one moment, as plain data. `page/stage-view.ts` draws it. The
- * lessons, the exercises and free play take their scenes from a simulation, with `sceneOf` of
- * `scene-of-run.ts`. A page that simulates nothing writes its own:
+ * A scene is the view model of the stage: what it shows at one moment, as plain data.
+ * `page/stage-view.ts` draws it. Lessons, exercises and free play build their scenes from a
+ * simulation, with `sceneOf` in `scene-of-run.ts`. A page without a simulation builds its own:
  *
  *     const chain = [{ number: 1, isChosen: false, value: 'plum', id: '2.A' }];
  *     const servers = [{ ...CALM, uid: 'A', headline: 'wants “plum”', chain }];
@@ -14,104 +14,104 @@ import type { Card, Membership } from './stage.ts';
 export interface Instance {
   readonly number: number;
   readonly isChosen: boolean;
-  /** What was chosen, or what the server has accepted; empty: nothing. */
+  /** The chosen value, or else the value that the server has accepted. Empty if there is none. */
   readonly value: string;
-  /** Under which id the server has accepted it, such as `2.A`; empty: that does not matter. */
+  /** The proposal id of the accepted value, such as `2.A`. Empty if it is not to be shown. */
   readonly id: string;
 }
 
-/** Which servers have answered in a server's own round. */
+/** The servers that have answered in a server's own round. */
 export interface Votes {
-  /** `promised by` */
+  /** A caption, such as `promised by`. */
   readonly label: string;
   readonly by: readonly Uid[];
   readonly servers: number;
-  /** How many more it needs. */
+  /** The number of votes still needed for a quorum. */
   readonly missing: number;
 }
 
 export interface ServerOnStage {
   readonly uid: Uid;
   readonly condition: Card['condition'];
-  /** What it does, in a few words. */
+  /** What the server is doing, in a few words. */
   readonly headline: string;
-  /** `busy`: it has a round of its own. */
+  /** `busy`: the server is running a round of its own. */
   readonly role: 'calm' | 'busy' | 'master';
   readonly membership: Membership;
-  /** The instances that matter, in their order: at the end those that are open. */
+  /** The instances to show, in order. Open instances come last. */
   readonly chain: readonly Instance[];
-  /** Null: it counts none. */
+  /** Null if the server is not collecting votes. */
   readonly votes: Votes | null;
-  /** What else matters, a few words each; the first are shown if there is little room. */
+  /** Short notes, most important first: later ones are cut off if there is little room. */
   readonly notes: readonly string[];
-  /** What is left of its own lease: 0 (nothing) to 1 (a whole one). */
+  /** The remaining fraction of the server's own lease, from 0 to 1. */
   readonly leaseLeft: number;
 }
 
-/** A message under way. */
+/** A message in flight. */
 export interface MessageOnStage {
-  /** Tells it from all others. */
+  /** A unique name. */
   readonly name: string;
-  /** Null: a client. */
+  /** Null if a client sent the message. */
   readonly from: Uid | null;
   readonly to: Uid;
-  /** `accept` */
+  /** The display name of the message type, such as `accept`. */
   readonly type: string;
-  /** `2.A`, or nothing. */
+  /** The proposal id, such as `2.A`, or empty. */
   readonly id: string;
-  /** `#1`, or nothing. */
+  /** The instance, such as `#1`, or empty. */
   readonly instance: string;
-  /** What it says, in the first person: `please accept “plum”`. */
+  /** The message's text in the first person, such as `please accept “plum”`. */
   readonly says: string;
-  /** The same as short as possible: `"plum"`, or nothing. */
+  /** The shortest form of the payload, such as `"plum"`, or empty. */
   readonly carries: string;
-  /** Whose proposal it is about; null: nobody's. */
+  /** The server whose proposal the message is about, or null. */
   readonly owner: Uid | null;
 }
 
-/** A message in a line; where there is little room, what it carries is left out. */
+/** Formats a message as one line. `isBrief` omits the instance and the payload. */
 export function wordsOn(message: MessageOnStage, isBrief = false): string {
   const { type, id, instance, carries } = message;
   const words = [wayOf(message), type, id, ...(isBrief ? [] : [instance, carries])];
   return words.filter((word) => word !== '').join(' ');
 }
 
-/** `A → B`; `→ B` of a client. */
+/** Formats sender and receiver as `A → B`, or as `→ B` for a client's message. */
 export function wayOf({ from, to }: MessageOnStage): string {
   return `${from ?? ''} → ${to}`.trim();
 }
 
-/** Servers that belong together, since they have promised or accepted the same. */
+/** The servers that have promised or accepted the same proposal. */
 export interface Group {
   readonly kind: 'promised' | 'accepted';
   readonly uids: readonly Uid[];
-  /** Whose proposal it is. */
+  /** The server whose colour the group has. */
   readonly owner: Uid;
-  /** `accepted “plum”` */
+  /** A caption, such as `accepted “plum”`. */
   readonly label: string;
   readonly isQuorum: boolean;
 }
 
 export interface Scene {
-  /** The first is on top, the others follow clockwise. The first four have a hue of their own. */
+  /** The first is at the top, and the others follow clockwise. The first four get a colour each. */
   readonly servers: readonly ServerOnStage[];
   /** Oldest first. */
   readonly messages: readonly MessageOnStage[];
-  /** The name of the message that arrives next; null: something else happens. */
+  /** The name of the message that arrives next, or null if the next step is not a delivery. */
   readonly next: string | null;
-  /** Two at most can be told apart. */
+  /** At most two groups: more would be hard to tell apart. */
   readonly groups: readonly Group[];
-  /** What the stage calls enough servers: `a quorum`. Empty: a reader is yet to learn the word. */
+  /** The stage's term for enough servers, such as `a quorum`. Empty until a lesson defines it. */
   readonly enough: string;
-  /** Links that are cut, each in one direction. */
+  /** The cut connections, as pairs of sender and receiver. */
   readonly cuts: readonly (readonly [Uid, Uid])[];
-  /** What goes wrong, in a sentence that nobody can miss; null: nothing. */
+  /** A prominent sentence that reports a violation, or null. */
   readonly alarm: string | null;
-  /** Which server a client gave each value to: wherever the value is read, it has that hue. */
+  /** Maps each value to the server it was submitted to. The value is shown in that colour. */
   readonly owners: ReadonlyMap<string, Uid>;
 }
 
-/** A server that has done nothing yet; only its name and its headline are missing. */
+/** The defaults for an idle server. Add `uid` and `headline`. */
 export const CALM: Omit<ServerOnStage, 'uid' | 'headline'> = {
   condition: 'running',
   role: 'calm',
@@ -133,7 +133,10 @@ export const EMPTY_SCENE: Scene = {
   owners: new Map(),
 };
 
-/** The servers that are in all groups, if there are several groups and some server is not. */
+/**
+ * Returns the servers that are in every group. Returns none if there are fewer than two groups, or
+ * if all servers are in every group.
+ */
 export function sharedServers({ groups, servers }: Pick<Scene, 'groups' | 'servers'>): Uid[] {
   const [first, ...others] = groups;
   if (first === undefined || others.length === 0) return [];
@@ -141,15 +144,15 @@ export function sharedServers({ groups, servers }: Pick<Scene, 'groups' | 'serve
   return shared.length === servers.length ? [] : shared;
 }
 
-/** A quorum that a server may ask, and who of it has accepted the value that is chosen. */
+/** A quorum that a proposer could ask. `know` lists its members that accepted the chosen value. */
 export interface AskedQuorum {
   readonly uids: readonly Uid[];
   readonly know: readonly Uid[];
-  /** It is asked now. */
+  /** Whether this is the quorum that has promised in the current round. */
   readonly isNow: boolean;
 }
 
-/** Every smallest quorum; none: nothing is chosen. */
+/** Returns every minimal quorum, or none if no value is chosen. */
 export function quorumsIn({ groups, servers }: Pick<Scene, 'groups' | 'servers'>): AskedQuorum[] {
   const accepted = groups.find(({ kind, isQuorum }) => kind === 'accepted' && isQuorum);
   if (accepted === undefined) return [];
@@ -162,7 +165,7 @@ export function quorumsIn({ groups, servers }: Pick<Scene, 'groups' | 'servers'>
   }));
 }
 
-/** All ways to choose this number of these. */
+/** Returns all subsets of `all` that have `count` elements. */
 function choose(all: readonly Uid[], count: number): readonly (readonly Uid[])[] {
   if (count === 0) return [[]];
   return all.flatMap((first, index) =>

@@ -1,6 +1,6 @@
 /**
- * The text of a story, apart from what it prints: what is told to the reader, paragraph by
- * paragraph, and the commands in between. A story is read into this, and written out of it.
+ * Parses and writes the script of a story: its paragraphs and commands, without the output of the
+ * commands.
  */
 import { writtenComment, writtenLine } from '../simulation/story-text.ts';
 import {
@@ -13,29 +13,35 @@ import {
   writtenParagraph,
 } from './questions.ts';
 
-/** Adjacent `#` lines are one paragraph; a `#` alone ends it, as an empty line does. */
+/**
+ * A paragraph or a command. Adjacent `#` lines form one paragraph, which ends at an empty line or a
+ * lone `#`.
+ */
 export type Item = Paragraph | { readonly kind: 'command'; readonly text: string };
 
-/** The most commands that a story may have. */
+/** The maximum number of commands in a story. */
 export const MOST_COMMANDS = 10_000;
 
-/** An item, and the line of the story in which it begins. */
+/** An item, and the number of the line on which it starts. */
 export interface NumberedItem {
   readonly item: Item;
   readonly lineNumber: number;
 }
 
-/** Reads a story; what it printed last time is passed over. Throws an `Error` with a sentence. */
+/**
+ * Parses a story, skipping any recorded output. Throws an `Error` with a message for the user if
+ * the story is invalid.
+ */
 export function readScript(story: string): readonly Item[] {
   return readNumbered(story).map(({ item }) => item);
 }
 
-/** The same with the lines. */
+/** Like `readScript`, but returns line numbers too. */
 export function readNumbered(story: string): readonly NumberedItem[] {
   const items: NumberedItem[] = [];
   const isFirstFormat = formatOf(story) === 1;
   let paragraph: string[] = [];
-  let isTold = false; // what follows a command is what it printed, up to an empty line
+  let isTold = false; // true within a command's recorded output, up to an empty line
   const endParagraph = (endNumber: number) => {
     const plain = paragraph.map((line) => line.replace(/^#+ ?/, '')).join(' ');
     const lineNumber = endNumber - paragraph.length;
@@ -70,7 +76,7 @@ export function readNumbered(story: string): readonly NumberedItem[] {
   return items;
 }
 
-/** How many items at the beginning of both scripts are the same. */
+/** Returns the length of the common prefix of two scripts. */
 export function sharedBy(one: readonly Item[], other: readonly Item[]): number {
   const isOther = ({ kind, text }: Item, index: number) =>
     other[index]?.kind !== kind || other[index]?.text !== text;
@@ -78,7 +84,7 @@ export function sharedBy(one: readonly Item[], other: readonly Item[]): number {
   return at < 0 ? one.length : at;
 }
 
-/** The story as text, without what it prints, or with what each of these items has printed. */
+/** Formats a script as a story. If `printed` is given, it supplies the output of each command. */
 export function writeScript(
   items: readonly Item[],
   printed: ((index: number) => readonly string[]) | null = null,
@@ -96,7 +102,7 @@ export function writeScript(
   return `${format}${blocks.join('\n').trimEnd()}\n`;
 }
 
-/** A paragraph as the comment that tells it. */
+/** Formats plain text as a story comment. */
 export function commentOf(paragraph: string): string {
   return wrapped('#', '#', paragraph);
 }

@@ -1,25 +1,31 @@
 /**
- * A story in an address: `#story=…`, compressed, so that two hundred commands fit into what every
- * browser, and every program that passes addresses on, takes without a word. `#break=…` and
- * `#goal=…` begin an exercise, `#at=02-duel` a story of the project, and `#at=02-duel:12` after
- * 12 of its items. `#lesson=orphan:3` is a lesson that has been pressed three times, `#exercise=…`
- * a goal on the stage of the lessons, `#lie=…` a run that is told there, `#play` an idle cluster
- * there, and `#free` one in the expert view. `#invent=…` is a protocol of four answers.
+ * Encodes and parses the URL fragments of the playground.
+ *
+ * - `#story=…`: a whole story, compressed so that 200 commands fit into a URL that any browser or
+ *   chat program accepts.
+ * - `#break=…`, `#goal=…`: a cluster with a broken rule, or a goal, in the expert view.
+ * - `#at=02-duel`: one of the project's stories. `#at=02-duel:12` opens it after 12 items.
+ * - `#free`: an idle cluster in the expert view.
+ * - `#lesson=orphan:3`: a lesson, after three presses.
+ * - `#exercise=…`: a goal, on the stage of the lessons.
+ * - `#lie=…`: a user's run that violates an invariant, presented as a lesson.
+ * - `#play`: an idle cluster on the stage of the lessons.
+ * - `#invent=…`: a protocol of "Invent it", given by its four answers.
  */
 import { packed, unpackedText } from './packing.ts';
 import { MOST_COMMANDS } from './script.ts';
 
 export { packed } from './packing.ts';
 
-/** What an address asks the expert view for. */
+/** A parsed URL fragment that opens the expert view. */
 export type WantedByExperts =
   | { readonly kind: 'story'; readonly text: string }
   | { readonly kind: 'break' | 'goal'; readonly name: string }
-  /** `item`: how many paragraphs and commands are done; null: it begins. */
+  /** `item` is the number of paragraphs and commands to play first. Null opens the beginning. */
   | { readonly kind: 'at'; readonly name: string; readonly item: number | null }
   | { readonly kind: 'free' };
 
-/** What an address asks for. */
+/** A parsed URL fragment. */
 export type Wanted =
   | WantedByExperts
   | { readonly kind: 'lie'; readonly text: string }
@@ -28,20 +34,20 @@ export type Wanted =
   | { readonly kind: 'invent'; readonly name: string }
   | { readonly kind: 'play' | 'lessons' };
 
-/** What a story may have at most, in characters; no address blows up to more than that. */
+/** The maximum length of a decompressed story. It guards against decompression bombs. */
 const MOST_CHARACTERS = 100 * MOST_COMMANDS;
 
-/** The part of an address behind its `#` for a story (without what it prints). */
+/** Encodes a story, given without its output, as a URL fragment without the `#`. */
 export async function fragmentOf(text: string): Promise<string> {
   return `story=${await packed(text)}`;
 }
 
 /**
- * What the part of an address behind its `#` asks for; null: nothing. Throws an `Error` with one
- * sentence if it is cut, or nothing that this page has ever made.
+ * Parses a URL fragment, given without the `#`. Returns null if it is empty. Throws an `Error` with
+ * a message for the user if it is truncated or has an unknown form.
  */
 export async function wantedIn(written: string): Promise<Wanted | null> {
-  // Chats and mail filters write = as %3D, some of them twice. No address of ours has a %.
+  // Chats and mail filters encode = as %3D, some of them twice. Our own fragments contain no %.
   const fragment = written.replaceAll(/%(?:25)*([0-7][0-9a-f])/gi, (_, code) => {
     return String.fromCharCode(Number.parseInt(code, 16));
   });
@@ -49,7 +55,7 @@ export async function wantedIn(written: string): Promise<Wanted | null> {
   if (fragment === 'free' || fragment === 'play' || fragment === 'lessons') {
     return { kind: fragment };
   }
-  // A protocol that never was is for the page to name.
+  // An unknown protocol is passed on, so that the page can report it.
   const [, protocol] = /^invent(?:=(.{0,80}).*)?$/s.exec(fragment) ?? [];
   if (fragment.startsWith('invent')) return { kind: 'invent', name: protocol ?? '' };
   const [, kind, value = ''] =
@@ -59,7 +65,7 @@ export async function wantedIn(written: string): Promise<Wanted | null> {
     const [, name, count] = /^([\w-]{1,80})(?::([0-9]{1,5}))?$/.exec(value) ?? [];
     const item = count === undefined ? null : Number(count);
     if (name !== undefined && kind === 'at') return { kind, name, item };
-    // A lesson that is gone, or never was, is for the page to name.
+    // An unknown lesson is passed on, so that the page can report it.
     if (kind === 'lesson') return { kind, name: name ?? value.slice(0, 80), pressed: item ?? 0 };
   } else if (kind !== undefined && /^[\w-]{1,80}$/.test(value)) {
     return { kind: kind as 'break' | 'goal' | 'exercise', name: value };
@@ -67,7 +73,7 @@ export async function wantedIn(written: string): Promise<Wanted | null> {
   throw new Error('this address does not say what to play');
 }
 
-/** What was packed. Throws an `Error` with one sentence, which is about an address. */
+/** Decompresses the story in a URL. Throws an `Error` for the user if it is corrupt or too long. */
 export async function unpacked(base64: string): Promise<string> {
   const broken = new Error('the story in this address is cut off or damaged');
   if (!/^[\w-]+$/.test(base64)) throw broken;

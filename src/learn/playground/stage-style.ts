@@ -1,4 +1,4 @@
-/** How the stage looks: the same in lessons, exercises and free play. */
+/** The CSS of the stage, shared by lessons, exercises and free play. */
 import { growing } from './growing.ts';
 
 export const STAGE_STYLE = growing(`

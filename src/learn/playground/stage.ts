@@ -1,7 +1,7 @@
 /**
- * What the stage of the playground shows at one moment: a card for each server, with what it
- * believes and what is on its disk, and the messages that are under way. Plain data, taken from
- * the world and from what the servers have told.
+ * A snapshot of the simulated cluster, as plain data: one card per server, with its state in memory
+ * and on disk, and the messages in flight. It is built from the simulated world and the servers'
+ * trace events.
  */
 
 import { Leaderless } from '../../beyond/leaderless/leaderless.ts';
@@ -13,7 +13,7 @@ import { ABSENT, type Standing } from '../diagram/lives.ts';
 import type { Datagram } from '../simulation/network.ts';
 import type { World } from '../simulation/world.ts';
 
-/** What a disk holds that no power cut can take away. */
+/** The fsynced state of a server, which survives a power cut. */
 export interface OnDisk {
   readonly instanceNumber: number;
   readonly promisedId: ProposalId | null;
@@ -24,72 +24,76 @@ export interface OnDisk {
 export interface Card {
   readonly uid: Uid;
   readonly condition: 'absent' | 'down' | 'paused' | 'asleep' | 'running';
-  /** It will be killed at that point of its next turn; null: it will not. */
+  /** The crash point at which the server will be killed in its next turn, or null. */
   readonly dies: string | null;
   readonly instanceNumber: number;
   readonly promisedId: ProposalId | null;
   readonly acceptedId: ProposalId | null;
   readonly acceptedValue: Link | null;
   readonly currentValue: string | null;
-  /** Its own round, how many have promised in it, and whether they are enough. */
+  /**
+   * The id of the server's own round, or null. `promises` counts the promises for that round, and
+   * `leads` says whether they are a quorum.
+   */
   readonly round: ProposalId | null;
   readonly promises: number;
   readonly leads: boolean;
   readonly isMaster: boolean;
-  /** Which server it takes for master; null: none. */
+  /** The server that this one believes to be master, or null. */
   readonly master: Uid | null;
-  /** What is left of its own lease: 0 (nothing) to 1 (a whole window). */
+  /** The remaining fraction of the server's own lease, from 0 to 1. */
   readonly leaseLeft: number;
-  /** How many values and reads wait in its queue. */
+  /** The number of values and reads in the server's queue. */
   readonly waiting: number;
-  /** Null: there is nothing on its disk. */
+  /** Null if the disk is empty. */
   readonly disk: OnDisk | null;
-  /** False: it has promised or accepted more than what its disk would still know. */
+  /** False if the server has promised or accepted something that is not fsynced yet. */
   readonly isDurable: boolean;
   readonly membership: Membership;
-  /** Where nobody leads: the instances that are not chosen, as far as this server knows. */
+  /** Only in a leaderless cluster: the instances that this server does not know to be chosen. */
   readonly unfinished?: readonly number[];
 }
 
 /**
- * What a server is among the members, by what it knows itself: `passive` listens, and has no vote
- * (or none yet), `unknown` is in no cluster file, and has not heard that it was let in.
+ * A server's role in the cluster, as far as the server itself knows. A `passive` server follows the
+ * chain but has no vote, or none yet. An `unknown` server is not a founding member, and has not
+ * learned that it was added.
  */
 export type Membership = 'voting' | 'passive' | 'removed' | 'unknown';
 
-/** A message under way, or put aside. */
+/** A message that is in flight or held back. */
 export interface Flight {
-  /** Null: a client. */
+  /** Null if a client sent the message. */
   readonly from: Uid | null;
   readonly to: Uid;
-  /** Which of its sender's datagrams it is; copies have the same number. */
+  /** The sender's sequence number for the datagram. Duplicates have the same number. */
   readonly seq: number;
   readonly message: Message;
-  /** What a command calls it: `A->B accept 1st`. */
+  /** The name by which story commands refer to the message, such as `A->B accept 1st`. */
   readonly name: string;
 }
 
 export interface Stage {
   readonly uids: readonly Uid[];
-  /** The servers are stores, and values are commands. */
+  /** Whether the servers are key-value stores, whose values are commands. */
   readonly isStore: boolean;
-  /** Its members can be changed. */
+  /** Whether the membership can change. */
   readonly hasMembers: boolean;
   readonly hasLeases: boolean;
   readonly hasJournals: boolean;
   readonly nowMs: number;
   readonly cards: readonly Card[];
-  /** Oldest first. */
+  /** The messages in flight, oldest first. */
   readonly flights: readonly Flight[];
-  /** What was put aside, oldest first. */
+  /** The messages that are held back, oldest first. */
   readonly kept: readonly Flight[];
-  /** Links that are cut, each in one direction. */
+  /** The cut connections, as pairs of sender and receiver. */
   readonly cuts: readonly (readonly [Uid, Uid])[];
-  /** In how many milliseconds a timer runs out, if nothing else happens; null: none runs. */
+  /** The time until the next timer fires, or null if no timer is pending. */
   readonly nextTimerMs: number | null;
 }
 
-/** The stage now. `standings`: what each server has told of itself until now. */
+/** Takes a snapshot. `standings` has each server's state as derived from its trace events. */
 export function stageOf(
   world: World,
   kept: readonly Datagram[],
@@ -97,7 +101,7 @@ export function stageOf(
   { isStore, hasMembers }: Pick<Stage, 'isStore' | 'hasMembers'>,
 ): Stage {
   const { uids, nowMs, nextAtMs } = world;
-  // Many moments are kept, and few of them are looked at.
+  // Name the messages lazily: many snapshots are kept, but few are ever shown.
   const [flying, aside] = [[...world.inFlight], [...kept]];
   let [flights, putAside]: (readonly Flight[] | null)[] = [null, null];
   const links = uids.flatMap((from) => uids.map((to) => [from, to] as const));
@@ -160,7 +164,7 @@ function onDisk({ instanceNumber, promisedId, acceptedId, acceptedValue }: OnDis
   return { instanceNumber, promisedId, acceptedId, acceptedValue };
 }
 
-/** Whether the disk knows all that the acceptor has promised and accepted. */
+/** Returns true if the disk holds everything that the acceptor has promised and accepted. */
 function isCovered(
   instanceNumber: number,
   { promisedId, acceptedId }: Pick<OnDisk, 'promisedId' | 'acceptedId'>,
@@ -175,7 +179,7 @@ function isCovered(
   );
 }
 
-/** Each with the name by which a command finds it among the others. */
+/** Gives each datagram the unique name by which story commands refer to it. */
 function flightsOf(datagrams: readonly Datagram[]): Flight[] {
   const counts = new Map<string, number>();
   return datagrams.map(({ from, to, seq, message }) => {
@@ -186,7 +190,7 @@ function flightsOf(datagrams: readonly Datagram[]): Flight[] {
   });
 }
 
-/** 1st, 2nd, 3rd, 4th, … 11th, … 21st. */
+/** Formats a number as an English ordinal: 1st, 2nd, 3rd, 4th, 11th, 21st. */
 export function ordinal(count: number): string {
   const isTeen = count % 100 >= 11 && count % 100 <= 13;
   const ending = isTeen ? 'th' : (['th', 'st', 'nd', 'rd'][count % 10] ?? 'th');

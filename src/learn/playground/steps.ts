@@ -1,4 +1,7 @@
-/** One step of a session: the next of its story, or else the oldest message, or else a timer. */
+/**
+ * Single-stepping through a session. A step plays the next moment of the story if there is one.
+ * Otherwise it delivers the oldest message, or else waits for a timer.
+ */
 
 import { isChatter, isIdle, nextFlightOf } from './chatter.ts';
 import { nextFlight } from './lesson-words.ts';
@@ -7,10 +10,10 @@ import { wordsOn } from './scene.ts';
 import type { Flight } from './stage.ts';
 import type { Place, StorySession } from './story-session.ts';
 
-/** What is said where a step has nothing to do. */
+/** The notice for a step that has nothing to do. */
 const IDLE = 'nothing is under way: set the value at a server, or crash one';
 
-/** What a step does next, in a few words, and the message that it delivers. */
+/** Returns a short description of the next step, and the message that it delivers, if any. */
 export function nextStepOf(session: StorySession): {
   readonly words: string;
   readonly flight: Flight | null;
@@ -30,7 +33,7 @@ export function nextStepOf(session: StorySession): {
   return { words, flight };
 }
 
-/** Shows the next moment of what is told, or was done before; false: there is none. */
+/** Advances to the next moment of the script. Returns false at the end of the script. */
 export function showNextMoment(session: StorySession): boolean {
   const { item, moment } = session.place;
   const moments = session.known[item - 1]?.moments.length ?? 1;
@@ -42,7 +45,10 @@ export function showNextMoment(session: StorySession): boolean {
   return true;
 }
 
-/** The oldest message arrives, and with it all chatter that is older. */
+/**
+ * Delivers messages, oldest first, up to and including the first that is not chatter. If there is
+ * no such message, waits for a timer. Throws an `Error` for the user if the cluster is idle.
+ */
 export function deliverOldest(session: StorySession): void {
   for (;;) {
     const { stage } = session;
@@ -55,13 +61,13 @@ export function deliverOldest(session: StorySession): void {
   waitForTimer(session);
 }
 
-/** Throws an `Error` with one sentence if no timer runs. */
+/** Advances time to the next timer. Throws an `Error` for the user if no timer is pending. */
 export function waitForTimer(session: StorySession): void {
   const step = session.stage === null ? null : session.waitForTimer();
   if (step === null) throw new Error('nothing is under way, and no timer runs');
 }
 
-/** The first moment after this many events in which more is wrong; null: there is none. */
+/** Returns the position of the first new violation after the first `before` events, or null. */
 export function firstViolation({ steps, violations }: StorySession, before: number): Place | null {
   if (violations.length === 0) return null;
   const moments = steps.flatMap(({ moments }, index) =>

@@ -1,18 +1,20 @@
 /**
- * A session: a story that is being played, forwards and backwards.
+ * A session plays a story forwards and backwards, with undo, redo and branches.
  *
- * Everything that happens is a command of a story, so a run *is* its list of commands. A session
- * remembers the stage moment by moment, and going back just shows an earlier one. A new command
- * from there carries out the commands before it again, and the old end becomes a branch, which the
- * reader can go back to.
+ * Everything that happens is a story command, so a run is fully defined by its list of commands.
+ * The session keeps a snapshot of every moment, and going back only shows an earlier snapshot. A
+ * new command from there first replays the commands before it. The abandoned run becomes a branch,
+ * to which the user can return.
  *
- * A session moves in *items* (a paragraph of the story, or a command) and shows *moments*, one at
- * the end of each turn of a server: `deliver all` is one command and many moments. A place is an
- * item and a moment of it, and all that is shown (stage, lines, events) is of that place.
+ * A session advances by *items* (a paragraph or a command) and shows *moments*, one at the end of
+ * each turn of a server: `deliver all` is one command with many moments. A *place* is a position in
+ * the session: an item, and a moment within it. The stage, lines and events all reflect the current
+ * place.
  *
- * An act in the middle of a command cuts it: the part that was seen becomes commands of its own,
- * such as single deliveries, or a shorter `wait`. Some cannot be cut, since no command does half of
- * them (`resume`). Then the session only shows a later moment, from which the reader can act.
+ * Acting in the middle of a command splits it: the part already shown becomes separate commands,
+ * such as single deliveries or a shorter `wait`. Some commands (`resume`) cannot be split, because
+ * no command does half of their work. The session then moves to a later moment at which the user
+ * can act.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
@@ -23,77 +25,79 @@ import { writtenLine } from '../simulation/story-text.ts';
 import { type Item, readScript, sharedBy, writeScript } from './script.ts';
 import { type Stage, stageOf } from './stage.ts';
 
-/** What has become of one item of the script. */
+/** The result of executing one item of the script. */
 export interface Step {
   readonly item: Item;
   /** What the servers printed. */
   readonly lines: readonly Line[];
-  /** Its events are those from here on to the next step's. */
+  /** The index of the step's first event. Its events end where those of the next step begin. */
   readonly firstEvent: number;
   readonly moments: readonly Moment[];
-  /** The commands that it consists of, one for each server or datagram; none: it is one. */
+  /** The smaller commands that this one expands to, one per server or datagram. May be empty. */
   readonly parts: readonly string[];
 }
 
-/** The end of a turn, or of a command. */
+/** A snapshot taken at the end of a turn or of a command. */
 export interface Moment {
-  /** What is on the stage; null before the story has named its cluster. */
+  /** Null before the story's `cluster` command. */
   readonly stage: Stage | null;
-  /** All events up to this one have happened; 0: none. */
+  /** The number of events so far. */
   readonly events: number;
-  /** How many invariants have been violated until now. */
+  /** The number of invariants violated so far. */
   readonly violations: number;
-  /** How many of the parts of the command have begun. */
+  /** The number of the command's parts that have started. */
   readonly parts: number;
-  /** How many lines of the command are printed by then. */
+  /** The number of lines that the command has printed so far. */
   readonly lines: number;
 }
 
 /**
- * A run that was left for another one: all of it, since the script may also leave the part that
- * both once had in common.
+ * A run that the user left for another one. It stores its whole script, because the current script
+ * may later diverge within the prefix that the two once shared.
  */
 export interface Branch {
   readonly script: readonly Item[];
-  /** How far it had ever been carried out. */
+  /**
+   * The place to go to when switching to this branch. For an abandoned run, the furthest reached.
+   */
   readonly place: Place;
 }
 
-/** Where a session is: how many items are done, and how many moments of the last one are shown. */
+/** A position in a session: the number of items executed, and a moment of the last one. */
 export interface Place {
   readonly item: number;
-  /** From 0 on; the last moment of an item, or anything beyond it, is its end. */
+  /** The index of the moment. Any value from the last index upwards means the end of the item. */
   readonly moment: number;
 }
 
-/** From where something else was done, and where that led. */
+/** A fork in the history, for undo and redo: where the user diverged, and where that led. */
 interface Turning {
   readonly before: Branch;
   readonly after: Branch;
-  /** `undo` takes it back after this many items of it. */
+  /** The length of the script up to and including the command that caused the fork. */
   readonly item: number;
 }
 
 const NOWHERE: Moment = { stage: null, events: 0, violations: 0, parts: 0, lines: 0 };
 const END = Number.POSITIVE_INFINITY;
-/** The most runs that are kept whole after they were left: going back to them takes no time. */
+/** The maximum number of abandoned runs that are cached, so that returning needs no replay. */
 const MOST_SPARE_RUNS = 3;
-/** The most turnings in a row that an `undo` finds again. */
+/** The maximum number of forks that `undo` remembers. */
 const MOST_TURNINGS = 100;
-/** The most moments of a command that can be shown one by one; of a longer one, the first. */
+/** The maximum number of snapshots within one command. After that, only its end is recorded. */
 const MOST_MOMENTS = 1_000;
 
-/** The answer to an act in the middle of a command that cannot be cut there. */
+/** The error message for acting in the middle of a command that cannot be split there. */
 export const UNCUT =
   'a story cannot stop in the middle of this command: go on from here, a little later';
 
 export class StorySession {
   #script: readonly Item[];
-  /** What is known of the script: as many of its items as were ever carried out. */
+  /** The execution of the script, up to the furthest item ever reached. */
   #run = new Run();
-  /** How many items are shown as done. */
+  /** The number of items that are shown as executed. */
   #item = 0;
-  /** Which moment of the last of them is shown; null: its last. */
+  /** The index of the shown moment within the last of those items, or null for its end. */
   #shown: number | null = null;
   #branches: readonly Branch[] = [];
   #turnings: readonly Turning[] = [];
@@ -101,30 +105,30 @@ export class StorySession {
   readonly #given: readonly Item[];
 
   /**
-   * Begins a story that is not played yet. `isGiven`: it comes with the project, so it need not be
-   * kept as one of the reader's own.
+   * Creates a session at the start of `script`. `isGiven` marks a script that ships with the
+   * project, which therefore is not kept as one of the user's own runs.
    */
   constructor(script: readonly Item[] = [], isGiven = false) {
     this.#script = script;
     this.#given = isGiven ? script : [];
   }
 
-  /** Begins the story of this text. Throws an `Error` with one sentence if that is none. */
+  /** Creates a session from a story's text. Throws an `Error` for the user if it is invalid. */
   static ofStory(story: string): StorySession {
     return new StorySession(readScript(story));
   }
 
-  /** All items: those that are done, and those that come next. */
+  /** All items, both executed and upcoming. */
   get script(): readonly Item[] {
     return this.#script;
   }
 
-  /** What is done of the script, item by item. */
+  /** The steps up to the current place. */
   get steps(): readonly Step[] {
     return this.#run.steps.slice(0, this.#item);
   }
 
-  /** What is known of the script: what is done, and what was done before going back. */
+  /** All steps executed so far, including those after the current place. */
   get known(): readonly Step[] {
     return this.#run.steps;
   }
@@ -133,23 +137,28 @@ export class StorySession {
     return this.#branches;
   }
 
-  /** All runs of the reader's own: the branches, and this one. */
+  /**
+   * The user's own runs: the branches and the current run, except for prefixes of a script that
+   * ships with the project.
+   */
   get own(): readonly Branch[] {
     return [...this.#branches, this.#asBranch].filter(
       ({ script }) => sharedBy(script, this.#given) < script.length,
     );
   }
 
-  /** Another session ends here: its runs are what was left behind. */
+  /** Adopts the user's runs from the session that this one replaces, as branches. */
   inherit({ own }: StorySession): void {
     const others = own.filter(({ script }) => !isSame(script, this.#script));
     this.#branches = [...others, ...this.#branches];
   }
 
   /**
-   * The items that lead to the shown moment: in the middle of a command, parts of it. Throws an
-   * `Error` with one sentence if that cannot be cut; then a later moment is shown, from which one
-   * can go on: all that happens at that instant of a `wait`, or else the end of the command.
+   * Returns the items that lead to the shown moment, splitting the current command if necessary.
+   *
+   * Throws an `Error` for the user if the command cannot be split there. The session then shows a
+   * later moment at which the user can act: after all events of the same instant of a `wait`, or
+   * else the end of the command.
    */
   done(): readonly Item[] {
     const items = this.#leading();
@@ -164,7 +173,7 @@ export class StorySession {
     throw new Error(UNCUT);
   }
 
-  /** The items that lead here, if the command that is half done can be cut. */
+  /** Returns the items that lead to the shown moment, assuming that the command can be split. */
   #leading(): readonly Item[] {
     const step = this.#step;
     if (this.#shown === null || step === undefined) return this.#script.slice(0, this.#item);
@@ -173,8 +182,9 @@ export class StorySession {
   }
 
   /**
-   * Carries out again, a little at a time, the commands that a `do` from here needs, or a change to
-   * a branch. Yields how many items are done. After its end, that `do` takes no time.
+   * Replays, one item per iteration, the commands that a `do` from here or a switch to `branch`
+   * needs, and caches the result. Yields the number of items replayed. Once the generator has
+   * finished, that operation needs no replay.
    */
   *prepare(branch: Branch | null = null): Generator<number> {
     const items = branch?.script.slice(0, branch.place.item) ?? this.#leading();
@@ -201,29 +211,29 @@ export class StorySession {
     return this.moment.stage;
   }
 
-  /** What the servers have printed until now. */
+  /** The lines that the servers have printed up to the current place. */
   get lines(): readonly Line[] {
     const [earlier, last] = [this.steps.slice(0, -1), this.#step];
     const ofLast = last === undefined ? [] : last.lines.slice(0, this.moment.lines);
     return [...earlier.flatMap(({ lines }) => lines), ...ofLast];
   }
 
-  /** All that the servers have traced until now. */
+  /** The trace events up to the current place. */
   get events(): readonly TraceEvent[] {
     return this.#run.teller.events.slice(0, this.moment.events);
   }
 
-  /** What is wrong until now: the first violation of each invariant. */
+  /** The first violation of each invariant, up to the current place. */
   get violations(): readonly Violation[] {
     return this.#run.teller.violations.slice(0, this.moment.violations);
   }
 
-  /** Those, and the later ones from before going back. */
+  /** All trace events, including those after the current place. */
   get allEvents(): readonly TraceEvent[] {
     return this.#run.teller.events;
   }
 
-  /** By the last event of a turn: whether its server then believed itself master. */
+  /** For the last event of each turn: whether its server believed itself to be master then. */
   get beliefs(): ReadonlyMap<TraceEvent, boolean> {
     return this.#run.teller.beliefs;
   }
@@ -232,15 +242,15 @@ export class StorySession {
     return this.#run.teller.violations;
   }
 
-  /** Whether the script goes on: with what was done before, or with the story. */
+  /** Whether the script has items after the current place. */
   get hasNext(): boolean {
     return this.#item < this.#script.length;
   }
 
   /**
-   * Does something: the command becomes the next item. What stood there before is left behind as
-   * a branch. Throws an `Error` with one sentence, and changes nothing, if it cannot be done; or,
-   * in the middle of a command that cannot be cut there, shows where it can be.
+   * Executes a command as the next item. Any items after the current place become a branch. If the
+   * command fails, throws an `Error` for the user and changes nothing. In the middle of a command
+   * that cannot be split, throws and moves on as `done` does.
    */
   do(command: string): Step {
     const before = this.done();
@@ -251,8 +261,8 @@ export class StorySession {
   }
 
   /**
-   * Lets time go on until a timer has made something happen that a server tells of: a `wait` is
-   * the next item. Null, and nothing is changed, if no timer runs.
+   * Advances time until a timer causes a trace event, and records that as a `wait` command. Returns
+   * null, and changes nothing, if no timer is pending.
    */
   waitForTimer(): Step | null {
     const before = this.done();
@@ -262,7 +272,7 @@ export class StorySession {
     return step;
   }
 
-  /** Carries out the next item of the script. Throws, and changes nothing, if it cannot be done. */
+  /** Executes the next item of the script. If that fails, throws and changes nothing. */
   next(): Step {
     const item = this.#script[this.#item];
     if (item === undefined) throw new Error('the story is at its end');
@@ -272,12 +282,12 @@ export class StorySession {
     return step;
   }
 
-  /** Where `undo` leads to, if it is not just the place before the last command. */
+  /** The branch that `undo` would switch to, or null if it would only step back. */
   get undone(): Branch | null {
     return this.#turningTo(this.#lastCommand)?.before ?? null;
   }
 
-  /** Goes to a place, forwards or backwards. Throws if a command on the way cannot be done. */
+  /** Moves to a place, forwards or backwards. Throws if a command on the way fails. */
   goTo({ item, moment }: Place): void {
     const wanted = Math.max(0, Math.min(item, this.#script.length));
     this.#item = Math.min(wanted, this.known.length);
@@ -287,8 +297,8 @@ export class StorySession {
   }
 
   /**
-   * Takes the last command back, and the paragraphs behind it; false: there is none. If it was done
-   * in the middle of something, that is where this leads to.
+   * Undoes the last command and any paragraphs after it. Returns false if there is no command. If
+   * the command caused a fork, returns to the script and the place from before the fork.
    */
   undo(): boolean {
     const at = this.#lastCommand;
@@ -309,7 +319,7 @@ export class StorySession {
     return this.steps.findLastIndex(({ item }) => item.kind === 'command');
   }
 
-  /** How the command at this place was come to, if not by just going on. */
+  /** Returns the fork that the command at index `at` caused, if any. */
   #turningTo(at: number): Turning | undefined {
     return this.#turnings.findLast(
       ({ item, after: { script } }) =>
@@ -317,7 +327,7 @@ export class StorySession {
     );
   }
 
-  /** Does again what was taken back, or else what comes next; null: there is nothing. */
+  /** Redoes an undone command, or else executes the next item. Returns null if there is neither. */
   redo(): Step | null {
     const here = { script: this.#script, place: this.place };
     const turning = this.#turnings.findLast(({ before }) => isSameBranch(before, here));
@@ -327,8 +337,8 @@ export class StorySession {
   }
 
   /**
-   * A branch, or another script, takes the place of this one, which becomes a branch.
-   * Throws an `Error` with one sentence, and changes nothing, if it cannot be carried out so far.
+   * Replaces the current script, which becomes a branch, and moves to the given place. Throws an
+   * `Error` for the user, and changes nothing, if the new script fails before that place.
    */
   switchTo({ script, place }: Branch): void {
     const run =
@@ -338,11 +348,11 @@ export class StorySession {
   }
 
   /**
-   * What leads to the shown moment as the text of a story, with all that it prints. Throws as `do`
-   * does where no story can say that, and where nothing is done yet.
+   * Returns the run up to the shown moment as a story, including its output. Throws if no command
+   * has been executed yet, or if the current command cannot be split (see `done`).
    */
   story(): string {
-    // In the middle of a command there is more to do than to write down what is known.
+    // In the middle of a command, the recorded output does not fit: the story must be replayed.
     const done = this.done();
     if (done.every(({ kind }) => kind === 'paragraph')) throw new Error('nothing is done yet');
     if (this.#shown !== null) return tellStory(writeScript(done)).text;
@@ -350,7 +360,7 @@ export class StorySession {
     return writeScript(done, printed);
   }
 
-  /** At the end of which turn this event happened; null: there is no such event. */
+  /** Returns the end of the turn that contains the event with this index, or null. */
   placeOf(event: number): Place | null {
     const item = this.known.findLastIndex(({ firstEvent }) => firstEvent <= event) + 1;
     const moment = this.known[item - 1]?.moments.findIndex(({ events }) => events > event) ?? -1;
@@ -361,12 +371,12 @@ export class StorySession {
     return this.#item === this.known.length && this.#shown === null;
   }
 
-  /** A run that is where this session is, by these items, and can go on. */
+  /** Returns a run that can continue from the current place, to which `items` must lead. */
   #runFromHere(items: readonly Item[]): Run {
     return this.#isAtEnd ? this.#run : this.#runOf(items);
   }
 
-  /** A run of these items: one that was kept, or a new one. What is known is kept. */
+  /** Returns a run of these items: from the cache, or else replayed, reusing the known steps. */
   #runOf(items: readonly Item[]): Run {
     const spare = this.#spare.find((run) => isSame(run.items, items));
     if (spare === undefined) return Run.of(items, this.known);
@@ -374,7 +384,7 @@ export class StorySession {
     return spare;
   }
 
-  /** A run that was kept, and has been where this branch goes to. */
+  /** Returns a cached run that follows the branch's script at least up to the branch's place. */
   #spareOf({ script, place }: Branch): Run | undefined {
     return this.#spare.findLast(
       ({ items }) => items.length >= place.item && sharedBy(items, script) === items.length,
@@ -386,14 +396,14 @@ export class StorySession {
     this.#spare = [...others, run].slice(-MOST_SPARE_RUNS);
   }
 
-  /** Goes where a run has gone. */
+  /** Makes `run`, which has just executed `step`, the current run, and records any fork. */
   #follow(items: readonly Item[], run: Run, step: Step): void {
     const before = { script: this.#script, place: this.place };
     const isGoingOn = run === this.#run && this.#script.length === items.length;
     this.#replace([...items, step.item], run);
     this.goTo({ item: this.#script.length, moment: END });
     const after = { script: this.#script, place: this.place };
-    // After an undo it is this that is done again, and not what was once done from there instead.
+    // After an undo, redo must repeat this command, not an older fork from the same place.
     const from = isGoingOn ? { ...before, script: this.#script } : null;
     const others = this.#turnings.filter(
       (known) => from === null || !isSameBranch(known.before, from),
@@ -410,7 +420,9 @@ export class StorySession {
     return { script: this.#script, place: { item: this.known.length, moment: END } };
   }
 
-  /** What stood here becomes a branch, unless it just goes on. */
+  /**
+   * Installs a new script and run. The old script becomes a branch unless the new one extends it.
+   */
   #replace(script: readonly Item[], run: Run): void {
     const left = this.#asBranch;
     const isGoingOn = sharedBy(left.script, script) === left.script.length;
@@ -430,7 +442,7 @@ export class StorySession {
     try {
       return run.take(item);
     } catch (error) {
-      // A part of it may have happened.
+      // The command may have been partly executed, so rebuild the run without it.
       if (run === this.#run) this.#run = Run.of(items, this.known);
       throw error;
     }
@@ -450,13 +462,13 @@ function lastOf(step: Step | undefined): number {
   return Math.max(0, (step?.moments.length ?? 1) - 1);
 }
 
-/** The last moment of the instant of this one. */
+/** Returns the index of the last moment at the same simulated time as the moment `shown`. */
 function wholeMoment({ moments }: Step, shown: number): number {
   const atMs = Math.ceil((moments[shown]?.stage?.nowMs ?? 0) * 1_000) / 1_000;
   return moments.findLastIndex(({ stage }) => (stage?.nowMs ?? 0) <= atMs);
 }
 
-/** The commands that lead to a moment in the middle of a step. */
+/** Returns the commands that lead from the start of a step to one of its moments. */
 function itemsUntil({ item, moments, parts }: Step, shown: number, beganMs: number): Item[] {
   const moment = moments[shown] as Moment;
   const command = (text: string): Item => ({ kind: 'command', text });
@@ -467,7 +479,7 @@ function itemsUntil({ item, moments, parts }: Step, shown: number, beganMs: numb
   return [command(`wait ${Math.ceil(passedMs * 1_000) / 1_000}`)];
 }
 
-/** Whether a run is where a moment was: what one of its commands has done by then is all it has. */
+/** Returns true if the run has ended at `moment`: with as many events, and the same messages. */
 function isAt({ teller, steps }: Run, moment: Moment): boolean {
   const names = (stage: Stage | null | undefined) =>
     [...(stage?.flights ?? []), ...(stage?.kept ?? [])].map(({ name }) => name).join();
@@ -475,16 +487,16 @@ function isAt({ teller, steps }: Run, moment: Moment): boolean {
   return isOver && names(steps.at(-1)?.moments.at(-1)?.stage) === names(moment.stage);
 }
 
-/** One way through a story, always forwards. */
+/** One execution of a script, which only moves forwards. */
 class Run {
   readonly steps: Step[] = [];
   readonly teller: StoryTeller;
   readonly #standings = new Map<Uid, Standing>();
-  /** How many events the standings have taken in, and how many the steps. */
+  /** The number of events applied to `#standings`. `#told` counts the events assigned to steps. */
   #seen = 0;
   #told = 0;
   #moments: Moment[] = [];
-  /** All that it has done until now was known. */
+  /** True while every item so far had a known step, so that no new snapshots are needed. */
   #isKnown = true;
 
   constructor() {
@@ -493,7 +505,7 @@ class Run {
     });
   }
 
-  /** A run of these items; of those that are known to begin with, the steps are taken over. */
+  /** Executes `items` in a new run. Steps in `known` are reused for the common prefix. */
   static of(items: readonly Item[], known: readonly Step[] = []): Run {
     const run = new Run();
     for (const [index, item] of items.entries()) run.take(item, known[index]);
@@ -504,7 +516,9 @@ class Run {
     return this.steps.map(({ item }) => item);
   }
 
-  /** `known`: what came of it when it was carried out before, if all before it was the same. */
+  /**
+   * Executes an item. `known` is its step from an earlier run, reused if all items so far match.
+   */
   take(item: Item, known?: Step): Step {
     this.#isKnown = this.#isKnown && known?.item === item;
     this.#moments = [];
@@ -555,7 +569,7 @@ class Run {
   }
 }
 
-/** The end of a command is often the end of its last turn, and one of them is enough. */
+/** Merges the last two moments if the end of the command is also the end of its last turn. */
 function distinct(moments: readonly Moment[]): readonly Moment[] {
   const [last, before] = [moments.at(-1), moments.at(-2)];
   const isSame = last !== undefined && before?.events === last.events;

@@ -1,10 +1,10 @@
-/** A run that a reader has made, told as a lesson: one press a move, and what came of it. */
+/** Turns a user's run into a lesson, with one press per move and a heading on the move's effect. */
 import { INVARIANTS } from '../checker/invariants/all.ts';
 import { happened } from './happened.ts';
 import { type Item, writeScript } from './script.ts';
 import type { StorySession } from './story-session.ts';
 
-/** `first`: so many items were given. All others are the moves. */
+/** Returns the lesson as a story. The first `first` items are the setup, and the rest are moves. */
 export function taleOf({ steps, events, violations }: StorySession, first: number): string {
   const heading = (text: string): Item => ({ kind: 'paragraph', text, isHeading: true });
   const moves = steps.slice(first);

@@ -1,9 +1,9 @@
-/** The tape: all moments of a session in a row, and what each server was in them. */
+/** The data of the timeline ("tape"): all moments of a session, and each server's state in them. */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Card } from './stage.ts';
 import type { Place, StorySession } from './story-session.ts';
 
-/** A server is of one kind from one moment up to another. */
+/** A range of moments during which a server stays in the same state. */
 export interface Strip {
   readonly uid: Uid;
   readonly lane: number;
@@ -13,9 +13,9 @@ export interface Strip {
 }
 
 export interface Tape {
-  /** Every moment that is known, those that come later among them. */
+  /** All known moments, including those after the current one. */
   readonly places: readonly Place[];
-  /** Which of them is shown. */
+  /** The index of the current moment in `places`. */
   readonly now: number;
   readonly strips: readonly Strip[];
 }
@@ -42,7 +42,7 @@ export function tapeOf({ known, place }: Pick<StorySession, 'known' | 'place'>):
   return { places, now: nowIn(places, place), strips };
 }
 
-/** Which of these moments is shown. */
+/** Returns the index in `places` of the last moment at or before `place`. */
 export function nowIn(places: readonly Place[], place: Place): number {
   const shown = places.findLastIndex(
     ({ item, moment }) => item < place.item || (item === place.item && moment <= place.moment),

@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** The way from the page to the book: a link, if the page was told where the book is. */
+/** Renders a reference to a section of the book. It is a hyperlink if the book's URL is known. */
 import type { Afterwards } from '../after-lessons.ts';
 import { h } from './dom.ts';
 

@@ -1,8 +1,8 @@
 /// <reference lib="dom" />
-/** What the page begins with: it unpacks the program, and starts it. */
+/** The page's bootstrap script: decompresses the main program and runs it. */
 import { unpackedText } from '../packing.ts';
 
-/** `npm run play` puts it in. */
+/** The compressed program, inserted by `npm run play` when it builds the page. */
 declare const PACKED_PROGRAM: string;
 
 async function start(): Promise<void> {

@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** The card of a server: what it does, its part of the chain, and who has answered it. */
+/** Renders a server's card: its status, its view of the chain, and the votes it has collected. */
 import type { Instance, Scene, ServerOnStage, Votes } from '../scene.ts';
 import type { Places } from '../scene-places.ts';
 import { valueView } from './coloured.ts';
@@ -7,7 +7,7 @@ import { actor, h, type Props, s } from './dom.ts';
 import { huesOf } from './hues.ts';
 import { placed } from './lengths.ts';
 
-/** As many instances as there is room for. */
+/** The number of instances that fit on a card of each size class. */
 const SHOWN = { wide: 2, large: 2, medium: 2, small: 2, narrow: 1 };
 
 export function cardView(
@@ -46,7 +46,7 @@ export function cardView(
   );
 }
 
-/** `#1 ★ pear`, or `#2 plum 2.A`. */
+/** Renders an instance, such as `#1 ★ pear` (chosen) or `#2 plum 2.A` (accepted). */
 function instanceView(scene: Scene, { number, isChosen, value, id }: Instance): HTMLElement {
   const state = isChosen ? 'chosen' : 'open';
   const nothing = isChosen ? '' : 'nothing';

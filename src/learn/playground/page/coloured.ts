@@ -1,15 +1,15 @@
 /// <reference lib="dom" />
-/** Texts in which each value has the hue of the server that was asked for it. */
+/** Renders text in which each value has the colour of the server that it was submitted to. */
 import type { Scene } from '../scene.ts';
 import { h } from './dom.ts';
 import { hueOf } from './hues.ts';
 
-/** What says whose each value is. */
+/** The parts of a scene that decide the colour of a value. */
 type Owned = Pick<Scene, 'owners' | 'servers'>;
 
 const MARKED = /(["“][^"“”]*["”]|\*[^*]+\*)/;
 
-/** `*important*`, and “values” in quotes. */
+/** Renders text, with `*asterisks*` as emphasis and quoted values in colour. */
 export function coloured(scene: Owned, text: string): HTMLElement {
   const parts = text
     .replaceAll("'", '’')

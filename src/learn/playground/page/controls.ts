@@ -1,8 +1,8 @@
 /// <reference lib="dom" />
-/** Buttons, lists and boxes, and what the keys of a page with one big button do. */
+/** Form controls, and the keyboard navigation of pages that have one main button. */
 import { h, type Props } from './dom.ts';
 
-/** A button with words on it. */
+/** Creates a button. `key` becomes its `data-key`, which keeps the focus across renders. */
 export function button(
   label: string,
   key: string,
@@ -12,7 +12,7 @@ export function button(
   return h('button', { type: 'button', 'data-key': key, onclick: act, ...props }, label);
 }
 
-/** A list to choose from. `options`: what each stands for, and its words. */
+/** Creates a drop-down list. Each option is a pair of value and label. */
 export function select(
   props: Props,
   options: readonly (readonly [string, string])[],
@@ -27,7 +27,7 @@ export function select(
   );
 }
 
-/** A box to be ticked, with its words. */
+/** Creates a labelled checkbox. */
 export function checkbox(
   key: string,
   words: string,
@@ -38,7 +38,7 @@ export function checkbox(
   return h('label', h('input', props), words);
 }
 
-/** How many steps are done, and which one is shown, as dots. */
+/** Renders a progress indicator with one dot per step. */
 export function stepsView(shown: number, last: number): HTMLElement {
   const dots = Array.from({ length: last + 1 }, (_, index) =>
     h('i', { class: index === shown ? 'here' : index < shown ? 'done' : '' }),
@@ -48,7 +48,7 @@ export function stepsView(shown: number, last: number): HTMLElement {
 
 const CONTROLS = 'a, button, select, input, [role=button]';
 
-/** Where a key leads; null: nowhere, or the control that has the focus takes it. */
+/** Maps a key to a direction. Returns null for other keys, and for Enter or Space on a control. */
 export function wayOf({ key, target }: KeyboardEvent): 'on' | 'back' | null {
   if (key === 'ArrowRight' || key === 'PageDown') return 'on';
   if (key === 'ArrowLeft' || key === 'PageUp') return 'back';

@@ -1,30 +1,30 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
-/** Making elements. Whatever is shown is put in as text, never as markup. */
+/** Helpers that create DOM elements. Strings are inserted as text, never as HTML. */
 
 import { rem } from './lengths.ts';
 
 type Child = Node | string | null | false;
 type Listener = (event: never) => void;
-/** Attributes; `onclick` and the like are listeners; `false` and `null` leave an attribute out. */
+/** Attributes, and listeners such as `onclick`. `false` and `null` omit an attribute. */
 export type Props = Readonly<Record<string, string | number | boolean | null | Listener>>;
 
-/** A place of the page, by its id. */
+/** Returns the element with this id. Throws if there is none. */
 export function part(id: string): HTMLElement {
   const element = document.getElementById(id);
   if (element === null) throw new Error(`the page has no ${id}`);
   return element;
 }
 
-/** What is in an element. Its attributes come first, if it has any. */
+/** An element's children, optionally preceded by its attributes. */
 type Content = readonly [Props, ...Child[]] | readonly Child[];
 
-/** An element of HTML. `tag` can name its classes: `p.quiet`. */
+/** Creates an HTML element. `tag` may include classes, as in `p.quiet`. */
 export function h(tag: string, ...content: Content): HTMLElement {
   return fill((name) => document.createElement(name), tag, content);
 }
 
-/** A button with these attributes and listeners; without them, only a picture. */
+/** Creates a button with the attributes and listeners in `act`, or a plain `div` without `act`. */
 export function actor(
   act: Props | undefined,
   props: Props,
@@ -34,7 +34,7 @@ export function actor(
   return h('button', { type: 'button', ...props, ...act }, ...children);
 }
 
-/** An element of SVG. */
+/** Creates an SVG element. */
 export function s(tag: string, ...content: Content): SVGElement {
   return fill((name) => document.createElementNS('http://www.w3.org/2000/svg', name), tag, content);
 }
@@ -56,12 +56,12 @@ function fill<T extends Element>(create: (name: string) => T, tag: string, conte
   return element;
 }
 
-/** What is `null` or `false` is left out. */
+/** Drops the children that are `null` or `false`. */
 function shown(children: readonly Child[]): readonly (Node | string)[] {
   return children.filter((child) => child !== null && child !== false);
 }
 
-/** A drawing that our own code has made: its texts are escaped there. */
+/** Creates an SVG element from markup. The caller must have escaped all text in `svg`. */
 export function drawing(id: string, width: number, height: number, svg: string): SVGElement {
   const size = { width: rem(width), height: rem(height), viewBox: `0 0 ${width} ${height}` };
   const element = s('svg', { id, ...size, role: 'presentation' });
@@ -73,7 +73,7 @@ export function drawing(id: string, width: number, height: number, svg: string):
   return element;
 }
 
-/** Puts new content in, and leaves the focus and the scroll positions where they were. */
+/** Replaces an element's children, preserving the focus and the scroll position. */
 export function replace(parent: Element, ...children: readonly Child[]): void {
   const focused = document.activeElement?.getAttribute('data-key') ?? null;
   const isWithin = parent.contains(document.activeElement);
@@ -88,7 +88,10 @@ export function replace(parent: Element, ...children: readonly Child[]): void {
 
 const shownIn = new WeakMap<Element, readonly unknown[]>();
 
-/** Puts new content in if it would differ, which these values tell; `then` follows only then. */
+/**
+ * Replaces an element's children and calls `then`, but only if `values` have changed since the last
+ * call for this element.
+ */
 export function replaceIfNew(
   parent: Element,
   values: readonly unknown[],

@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
-/** A message that is dragged onto its server, with a mouse or a finger, is delivered. */
+/** Drag and drop, by mouse or touch: dropping a message on its receiver delivers it. */
 
-/** A pointer that moves less than this has clicked. */
+/** A pointer movement below this distance is a click, not a drag. */
 const STILL_PX = 6;
 
 interface Drag {
@@ -11,7 +11,7 @@ interface Drag {
   isMoving: boolean;
 }
 
-/** `deliver` hears what was dropped where it belongs; `dropped`: it was dropped elsewhere. */
+/** Enables dragging. Calls `deliver` for a drop on the receiver, and `dropped` for any other. */
 export function makeDraggable(
   stage: HTMLElement,
   deliver: (flight: string) => void,
@@ -35,7 +35,7 @@ export function makeDraggable(
     const ended = drag;
     drag = null;
     if (ended === null || !ended.isMoving) return;
-    // What follows is a click on the message, which would open its menu.
+    // Suppress the click that follows the drag, which would open the message's menu.
     const swallow = (click: Event) => click.stopPropagation();
     stage.addEventListener('click', swallow, { capture: true, once: true });
     setTimeout(() => stage.removeEventListener('click', swallow, { capture: true }));

@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** An exercise, or play without one, on the stage of the lessons. */
+/** The page of an exercise, or of free play without a goal, on the stage of the lessons. */
 
 import { AFTERWARDS, NEXT_RULES } from '../after-lessons.ts';
 import { Exercise } from '../exercise.ts';
@@ -19,7 +19,7 @@ import { drawStage } from './stage-view.ts';
 
 const FLIGHT_MS = 220;
 
-/** After which lesson an exercise comes; -1: after none. */
+/** Returns the index of the lesson that this goal follows, or -1. */
 function lessonOf(goal: string): number {
   return Object.values(AFTERWARDS).findIndex((after) => after.goal === goal);
 }
@@ -27,7 +27,7 @@ function lessonOf(goal: string): number {
 export class ExercisePage {
   readonly lessons: Lessons;
   exercise = new Exercise(null, []);
-  /** An address that plays this run again; empty: nobody has asked for it. */
+  /** A URL that replays this run. Empty until the user asks for it. */
   shared = '';
   readonly #openExpert: () => void;
   readonly #stage = part('lesson-stage');
@@ -39,7 +39,7 @@ export class ExercisePage {
     this.#openExpert = openExpert;
   }
 
-  /** Begins the exercise with this goal. Throws an `Error` with one sentence if there is none. */
+  /** Starts the exercise with this goal. Throws an `Error` for the user if the goal is unknown. */
   openGoal(name: string): void {
     const goal = GOALS.find((known) => known.name === name);
     if (goal === undefined) throw new Error(`there is no exercise by the name of "${name}"`);
@@ -47,12 +47,12 @@ export class ExercisePage {
     this.#show(Exercise.of(goal));
   }
 
-  /** Goes on from some place of a story, without a goal. */
+  /** Starts free play at the end of `script`. */
   openPlay(script: readonly Item[]): void {
     this.#show(new Exercise(null, script));
   }
 
-  /** Goes on with a run that was left here. */
+  /** Restores a saved run, keeping the current goal. */
   resume(story: string): void {
     const { goal, given } = this.exercise;
     this.#show(new Exercise(goal, readScript(story), given));
@@ -75,14 +75,14 @@ export class ExercisePage {
     this.#motion.appear();
   }
 
-  /** Does something, and shows what comes of it. */
+  /** Applies an action to the exercise, and renders the result. */
   act(does: (exercise: Exercise) => void): void {
     this.shared = '';
     does(this.exercise);
     this.render();
   }
 
-  /** What the big button does: the next message moves to its server. */
+  /** Handles the main button: animates the next message, and then delivers it. */
   press(): void {
     if (this.#isMoving) return this.#motion.hurry();
     if (this.exercise.progress === 'reached') return this.goOn();
@@ -95,7 +95,7 @@ export class ExercisePage {
     });
   }
 
-  /** To the next broken rule, or else to the lesson after that of this exercise. */
+  /** Opens the next exercise with a broken rule if there is one, or else the next lesson. */
   goOn(): void {
     const rule = NEXT_RULES[this.exercise.goal?.name ?? ''];
     if (rule !== undefined) {
@@ -106,7 +106,7 @@ export class ExercisePage {
     this.lessons.open(Math.min(stories.length - 1, index + 1));
   }
 
-  /** Makes an address that plays this run again. */
+  /** Creates and shows a URL that replays this run. */
   async share(): Promise<void> {
     const { session, given } = this.exercise;
     const [page] = location.href.split('#');
@@ -114,7 +114,7 @@ export class ExercisePage {
     this.render();
   }
 
-  /** What a key does here; false: nothing. */
+  /** Handles a key press. Returns false if the key has no function here. */
   key(event: KeyboardEvent): boolean {
     const way = wayOf(event);
     if (way === 'on') this.press();
@@ -133,7 +133,7 @@ export class ExercisePage {
     part('lesson-text').scrollTop = 0;
   }
 
-  /** A click on the stage: crash a server, cut a link, choose a message. */
+  /** The stage's click handlers: crash a server, cut a connection, or select a message. */
   get #acts(): NonNullable<Parameters<typeof drawStage>[3]> {
     const acting = (key: string, title: string, does: (exercise: Exercise) => void): Props => ({
       'data-key': key,

@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** The words and the buttons of an exercise. */
+/** Renders the text and the buttons of an exercise. */
 
 import type { Exercise } from '../exercise.ts';
 import type { Goal } from '../goal.ts';
@@ -8,10 +8,10 @@ import { coloured } from './coloured.ts';
 import { button } from './controls.ts';
 import { h } from './dom.ts';
 
-/** What is shown, and what can be done with it. */
+/** The state and the actions that these views need from the page. */
 interface ShownExercise {
   readonly exercise: Exercise;
-  /** An address that plays this run again; empty: nobody has asked for it. */
+  /** A URL that replays this run. Empty until the user asks for it. */
   readonly shared: string;
   readonly act: (does: (exercise: Exercise) => void) => void;
   readonly press: () => void;

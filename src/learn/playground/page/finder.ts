@@ -1,33 +1,40 @@
 /// <reference lib="dom" />
 /**
- * Looking for a violation in a worker, so that the page can be used, and the search be ended,
- * meanwhile.
+ * Searches for an invariant violation in a Web Worker, so that the page stays responsive and the
+ * user can cancel the search.
  */
 import { breakNamed } from '../../simulation/broken/all.ts';
 import { type Found, trySeed } from '../find.ts';
 import { startWorker } from './worker.ts';
 
-/** How a search goes on. `found` null: all seeds up to this one were tried in vain. */
+/**
+ * A progress report from the worker. `seed`: this seed is being tried. `fell`: it has failed, and
+ * its schedule is being minimised. `found`: the search is over; the result is null if no seed
+ * failed.
+ */
 export type News =
   | { readonly kind: 'seed' | 'fell'; readonly seed: number }
   | { readonly kind: 'found'; readonly found: Found | null; readonly seeds: number }
   | { readonly kind: 'failed'; readonly why: string };
 
 const MOST_SEEDS = 5_000;
-/** A violation that no story can tell is passed over, but not more of them than this. */
+/** The search skips violations that no story reproduces, but gives up after this many. */
 const MOST_UNTOLD = 8;
-/** Whether a cluster gets well in time no story says, so the first one is as good as any. */
+/**
+ * The liveness invariant. A story cannot show its violation, so the search stops at the first
+ * failing seed.
+ */
 const HEALING = 10;
-/** So often, in seeds, a search says where it is. */
+/** The number of seeds between two progress reports. */
 const SAID_EVERY = 10;
 
-/** Begins to look; returns what ends it. */
+/** Starts a search with the broken rule `name`. Returns a function that cancels the search. */
 export function lookFor(name: string, hear: (news: News) => void): () => void {
   const fail = (why: string) => hear({ kind: 'failed', why });
   return startWorker(name, (data) => hear(data as News), fail);
 }
 
-/** What the worker does. */
+/** Runs the search inside the worker, and posts its progress to the page. */
 export function findAsWorker(name: string): void {
   const broken = breakNamed(name);
   const say = (news: News) => postMessage(news);

@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** Free play: puts its views together, and knows its keys. */
+/** The page of the expert view: composes its views and handles its keyboard shortcuts. */
 
 import { beliefOf } from '../labels.ts';
 import { sceneOf } from '../scene-of-run.ts';
@@ -24,12 +24,12 @@ import { drawStage } from './stage-view.ts';
 import { TapeView } from './tape-view.ts';
 import { choicesView, paceView, pageView, stopsView, timeView } from './top-view.ts';
 
-/** Free play, in its part of the page. */
+/** Creates the expert view, renders it, and attaches its event listeners. */
 export function freePage(stories: readonly NamedStory[]): FreePage {
   let isDue = false;
   let isPressed = false;
   const render = () => {
-    // A button that is pressed must still be there when it is let go, or it is not clicked.
+    // Do not render while the pointer is down: a button that is replaced then gets no click.
     if (!isDue || isPressed) return;
     isDue = false;
     page.render();
@@ -44,7 +44,7 @@ export function freePage(stories: readonly NamedStory[]): FreePage {
   for (const type of ['pointerup', 'pointercancel'] as const) {
     addEventListener(type, () => {
       isPressed = false;
-      setTimeout(render); // behind the click
+      setTimeout(render); // after the click event
     });
   }
   const page = new FreePage(app);
@@ -53,10 +53,10 @@ export function freePage(stories: readonly NamedStory[]): FreePage {
   return page;
 }
 
-/** Boxes, lists and the tape have no use for letters; lists and the tape have one for arrows. */
+/** Matches text inputs, which need every key. Drop-down lists and sliders need only arrow keys. */
 const TEXTS = 'textarea, input:not([type=checkbox], [type=range])';
 
-/** Whether what has the focus does something of its own with this key. */
+/** Returns true if the focused element handles this key itself. */
 function isTakenBy(target: EventTarget | null, key: string): boolean {
   if (!(target instanceof Element)) return false;
   const isArrow = key === 'ArrowLeft' || key === 'ArrowRight';
@@ -81,7 +81,7 @@ export class FreePage {
   render(): void {
     const app = this.app;
     const { choice, stops, story, goal, isPlaying, speed, linesOf } = app;
-    // What a reader may hold open is left alone as long as it says the same.
+    // Rebuild controls only when their content changes, so that an open drop-down list stays open.
     replaceIfNew(part('time'), [isPlaying], () => timeView(app));
     const step = part('time').querySelector<HTMLElement>('[data-key=step]');
     if (step !== null) step.title = `${app.nextStep.words} (right arrow)`;
@@ -92,7 +92,7 @@ export class FreePage {
     replaceIfNew(part('pick'), [story?.name, goal?.name], () => pickView(app));
     this.#tape.render();
     replace(part('told'), ...sideView(app));
-    this.#renderAsk(); // takes its room from the stage
+    this.#renderAsk(); // first, because its height decides the size of the stage
     this.#renderStage();
     const uids = app.stage?.uids ?? [];
     replaceIfNew(part('options'), [uids.join(), app.hidden], () => optionsView(app));
@@ -131,7 +131,7 @@ export class FreePage {
       if (this.#menuOf !== menu.owner) view.querySelector('button')?.focus();
     }
     this.#menuOf = menu?.owner ?? null;
-    // What had the focus may be gone: a message was delivered, say. Then the next one has it.
+    // The focused element may be gone, such as a delivered message. Focus the next message then.
     if (!hadFocus || stage.contains(document.activeElement)) return;
     (stage.querySelector<HTMLElement>('.chip') ?? stage).focus({ preventScroll: true });
   }

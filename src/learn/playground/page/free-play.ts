@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** What free play knows beside its session, and everything that can be done there. */
+/** The state of the expert view, and all actions that the user can take in it. */
 
 import type { TraceEvent } from '../../../trace/events.ts';
 import type { Hidden } from '../../diagram/hiding.ts';
@@ -26,44 +26,45 @@ import { type Branch, type Place, StorySession } from '../story-session.ts';
 import { Replays } from './replays.ts';
 import { Search } from './search.ts';
 
-/** A story of the project. */
+/** One of the project's stories. */
 export interface NamedStory {
-  /** `02-duel` */
+  /** The file name without its extension, such as `02-duel`. */
   readonly name: string;
   readonly text: string;
 }
 
-/** What is chosen on a menu. */
+/** A menu entry. */
 export interface Entry {
   readonly label: string;
-  /** The key that does the same while the menu, or its message, has the focus. */
+  /** A keyboard shortcut, active while the menu or its owner has the focus. */
   readonly key?: string;
   readonly act: () => void;
 }
 
 export interface Menu {
   readonly title: string;
-  /** The `data-key` of what it belongs to. */
+  /** The `data-key` of the element that the menu belongs to. */
   readonly owner: string;
   readonly entries: readonly Entry[];
-  /** How many are shown at first, before "More …"; undefined: all. */
+  /** The number of entries shown before "More …". If undefined, all are shown. */
   readonly first?: number;
 }
 
 export const SPEEDS = [0.5, 1, 2, 5] as const;
-/** What a millisecond of the world takes on the page at speed 1, and the longest wait for one. */
+/** Real milliseconds per simulated millisecond, at speed 1. */
 const REAL_PER_VIRTUAL = 8;
+/** The longest real pause between two steps, at speed 1. */
 const LONGEST_WAIT_MS = 900;
 const END = Number.POSITIVE_INFINITY;
-/** The value that servers, and stores, are given if nothing is typed. */
+/** The default input for plain servers and for stores. */
 const [A_VALUE, A_COMMAND] = ['hello', 'set color blue'] as const;
-/** What delays are drawn from where the story names no seed. */
+/** The seed for message delays if the story sets none. */
 const A_SEED = 'play';
 
 export class FreePlay {
   readonly stories: readonly NamedStory[];
   session = new StorySession();
-  /** Which story was loaded; null: one of one's own. */
+  /** The project's story that is loaded, or null for a run of the user's own. */
   story: NamedStory | null = null;
   goal: Goal | null = null;
   hintsShown = 0;
@@ -82,14 +83,14 @@ export class FreePlay {
   isPlaying = false;
   speed: number = 1;
   stops = new Set<Stop>(['violation']);
-  /** Whose lines are shown; null: everybody's. */
+  /** The server whose terminal lines are shown, or null for all servers. */
   linesOf: string | null = null;
   value: string = A_VALUE;
   #autopilot = new Autopilot(A_SEED);
-  /** What the diagram does not show. */
+  /** The kinds of message and the servers that the diagram hides. */
   hidden: Hidden = { kinds: new Set(), servers: new Set() };
   readonly search = new Search(this);
-  /** Whether of a long run more is drawn than what is quickly drawn. */
+  /** Whether the user has asked for more rows of a long run's diagram, which is slower to draw. */
   isDrawnFar = false;
   #loads = 0;
   readonly #replays = new Replays({
@@ -112,7 +113,7 @@ export class FreePlay {
     return this.session.stage;
   }
 
-  /** The events that contradict each other in the latest violation; none: all is well. */
+  /** The contradicting events of the latest violation. Empty if there is no violation. */
   get violated(): readonly TraceEvent[] {
     const violation = this.session.violations.at(-1);
     return violation === undefined ? [] : contradictedEvents(violation, this.session.events);
@@ -122,7 +123,7 @@ export class FreePlay {
     return this.goal?.isReached(this.session) ?? false;
   }
 
-  /** A new cluster, and nothing has happened there. */
+  /** Starts a fresh cluster. */
   begin(choice: Choice): void {
     this.#load(
       commandsOf(choice).map((text): Item => ({ kind: 'command', text })),
@@ -131,7 +132,7 @@ export class FreePlay {
     this.changed();
   }
 
-  /** Tells a story from its first paragraph, or from the place after this many items. */
+  /** Opens a story at its first paragraph, or after `item` items. */
   tell(story: NamedStory, item: number | null = null): void {
     this.#attempt(() => {
       this.#load(readScript(story.text), false);
@@ -141,7 +142,10 @@ export class FreePlay {
     });
   }
 
-  /** Plays a text to its end, if all of it can be understood; true: it is. */
+  /**
+   * Plays a story to its end and shows it. Resolves to false if the story is invalid, or if
+   * something else was loaded in the meantime.
+   */
   async paste(text: string): Promise<boolean> {
     const load = ++this.#loads;
     const isCurrent = () => this.#loads === load;
@@ -167,34 +171,34 @@ export class FreePlay {
     this.changed();
   }
 
-  /** The value to ask for, as commands write it: what is typed, or else something. */
+  /** The value to submit, quoted for a story command: the user's input, or a default. */
   get wanted(): string {
     const something = this.stage?.isStore === true ? A_COMMAND : A_VALUE;
     return this.value.trim() === '' ? something : writtenValue(this.value.trim());
   }
 
-  /** Does a command; what cannot be done is said, and changes nothing. */
+  /** Executes a command. If it fails, shows the error and changes nothing. */
   act(command: string, whenDone = () => {}): void {
     this.menu = null;
     this.#replays.whenPrepared(this.session, null, () => {
       const before = this.session.moment.events;
       this.session.do(command);
       whenDone();
-      // Which rules are broken can be said by a command, too.
+      // A command can change the configuration too, for example by breaking a rule.
       const choice = choiceIn(this.session.script);
       if (choice !== null && !isSameCluster(choice, this.choice)) this.choice = choice;
       this.#lookAt(before);
     });
   }
 
-  /** Does what is typed where values are, which may be any command of stories. */
+  /** Executes the text in the value field as a story command. */
   actAsTyped(): void {
     this.act(this.value.trim(), () => {
       this.value = this.choice.store ? A_COMMAND : A_VALUE;
     });
   }
 
-  /** Writes a command into the box, where a reader can change it and then run it. */
+  /** Puts a command into the value field, for the user to edit and run. */
   compose(command: string): void {
     this.menu = null;
     this.value = command;
@@ -203,7 +207,9 @@ export class FreePlay {
     setTimeout(() => document.getElementById('value')?.focus());
   }
 
-  /** One step: the next of the story, or else the oldest message, or else the next timer. */
+  /**
+   * Takes one step: the story's next moment, or else the oldest message, or else the next timer.
+   */
   step(): void {
     this.menu = null;
     this.#attempt(() => {
@@ -213,7 +219,7 @@ export class FreePlay {
     });
   }
 
-  /** What a step does next, in a few words, and the message that it delivers. */
+  /** A short description of the next step, and the message that it delivers. */
   get nextStep(): ReturnType<typeof nextStepOf> {
     return nextStepOf(this.session);
   }
@@ -228,7 +234,7 @@ export class FreePlay {
     this.changed();
   }
 
-  /** Time goes on until a timer has made something happen. */
+  /** Advances time to the next timer that has a visible effect. */
   nextTimer(): void {
     this.#replays.whenPrepared(this.session, null, () => {
       const before = this.session.moment.events;
@@ -263,7 +269,7 @@ export class FreePlay {
     });
   }
 
-  /** Up to the first paragraph, and until the servers run: an empty stage tells nothing. */
+  /** Plays the first paragraph and the cluster's setup, so that the stage does not start empty. */
   #beginStory(): void {
     this.nextParagraph();
     const { session } = this;
@@ -271,7 +277,7 @@ export class FreePlay {
     while (/^(?:cluster|break|start) |^deliver all$/.test(next()?.text ?? '')) session.next();
   }
 
-  /** Back to where the story was left. */
+  /** Returns to the place at which the user diverged from the story. */
   backToStory(): void {
     const { story } = this;
     if (story === null) return;
@@ -280,14 +286,14 @@ export class FreePlay {
     this.switchTo({ script, place: { item: at, moment: END } });
   }
 
-  /** What was left behind comes back. */
+  /** Switches to a branch. */
   switchTo(branch: Branch): void {
     this.menu = null;
     this.pause();
     this.#replays.whenPrepared(this.session, branch, () => {
       this.session.switchTo(branch);
       this.#meetCluster();
-      // Another cluster may have what a goal asks for without any effort.
+      // Drop the goal if the branch has a different cluster, in which it might be trivial.
       const ofGoal = this.goal === null ? null : choiceIn(readScript(this.goal.story));
       if (ofGoal !== null && !isSameCluster(ofGoal, this.choice)) this.goal = null;
     });
@@ -307,14 +313,14 @@ export class FreePlay {
     this.#attempt(() => this.session.goTo(place));
   }
 
-  /** Goes to the next one of these from here; behind the last one comes the first. */
+  /** Jumps to the next landmark of this kind, wrapping around at the end. */
   jump(landmark: Landmark): void {
     const place = landmarkAfter(this.session, landmark);
     if (place !== null) return this.goTo(place);
     this.say(`no ${landmark === 'chosen' ? 'chosen value' : landmark} to go to`);
   }
 
-  /** Goes to the end of a turn, as elements name it. */
+  /** Jumps to the end of a turn, given by its `data-turn` key. */
   goToTurn(turn: string): void {
     const last = this.session.allEvents.findLastIndex((event) => turnOf(event) === turn);
     const place = last < 0 ? null : this.session.placeOf(last);
@@ -336,7 +342,7 @@ export class FreePlay {
     clearTimeout(this.#timer);
   }
 
-  /** Opens what an address asks for. What there is not is said. */
+  /** Opens what a URL fragment asks for. Shows an error if that does not exist. */
   open(wanted: WantedByExperts): void {
     try {
       this.#open(wanted);
@@ -347,7 +353,7 @@ export class FreePlay {
 
   async share(): Promise<void> {
     const story = writeScript(this.session.done());
-    readScript(story); // throws if it could not be opened
+    readScript(story); // throws if the story could not be opened again
     const fragment = await fragmentOf(story);
     this.dialog = 'share';
     this.dialogText = `${location.href.split('#')[0]}#${fragment}`;
@@ -365,7 +371,7 @@ export class FreePlay {
     this.show({ notice: error instanceof Error ? error.message : String(error) });
   }
 
-  /** Changes what the page shows beside the run. */
+  /** Updates the view state, and renders the page. */
   show(values: Partial<FreePlay>): void {
     Object.assign(this, values);
     this.changed();
@@ -398,10 +404,10 @@ export class FreePlay {
     this.#show(session);
   }
 
-  /** Another session than before: of what belonged to that, only runs of one's own are kept. */
+  /** Replaces the session. Of the old one, only the user's own runs are kept, as branches. */
   #show(session: StorySession): void {
     this.#replays.giveUp();
-    this.search.stop(); // what it finds would take the place of this
+    this.search.stop(); // its result would replace the new session
     this.pause();
     session.inherit(this.session);
     this.session = session;
@@ -413,7 +419,7 @@ export class FreePlay {
     this.#meetCluster();
   }
 
-  /** The cluster may be another one than before. */
+  /** Adapts the view state to the session's cluster, which may have changed. */
   #meetCluster(): void {
     const { session } = this;
     this.choice = choiceIn(session.script) ?? this.choice;
@@ -444,7 +450,10 @@ export class FreePlay {
     for (const command of commands) this.session.do(command);
   }
 
-  /** A violation, or an event that the reader has chosen, stops the play when it happens. */
+  /**
+   * Pauses automatic play if an event after the first `before` matches one of `stops`. On a
+   * violation, also goes back to the moment at which it happened.
+   */
   #lookAt(before: number): void {
     const { session } = this;
     const stopped = stopIn(session.events.slice(before), this.stops);

@@ -1,12 +1,14 @@
 /// <reference lib="dom" />
-/** Whose hue is whose: that of the diagram, for as many servers as have one. */
+/** The servers' colours, which are the same as in the space-time diagram. */
 import { MOST_HUES, variablePaints } from '../../diagram/palette.ts';
 
 export const PAINTS = variablePaints();
 
 type Named = readonly { readonly uid: string }[];
 
-/** The first ones have a hue, so that none changes it while a run goes on. */
+/**
+ * Returns the servers that get a colour: the first few, so that colours are stable during a run.
+ */
 export function huedOf(uids: readonly string[]): readonly string[] {
   return uids.slice(0, MOST_HUES);
 }
@@ -20,7 +22,7 @@ export function hueOf(servers: Named, uid: string): string {
   return PAINTS.hue(placeOf(servers, uid));
 }
 
-/** The variables with the hue of a server, its pale form, and what is readable on it. */
+/** Returns CSS variables for a server's colour, its pale variant, and the text colour on it. */
 export function huesOf(servers: Named, uid: string): string {
   const place = placeOf(servers, uid);
   const [hue, pale, onHue] = [PAINTS.hue(place), PAINTS.pale(place), PAINTS.onHue(place)];

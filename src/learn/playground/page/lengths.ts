@@ -1,21 +1,24 @@
 /// <reference lib="dom" />
-/** Lengths on the stage, as in a window whose letters have 16 pixels. In a larger one all grows. */
+/**
+ * Converts between screen pixels and layout pixels. The stage is laid out for a root font size of
+ * 16 px, and scales with the font in larger windows.
+ */
 import type { Box, Size } from '../places.ts';
 
 const LETTER_PX = 16;
 
-/** How much larger everything is than in the small window. */
+/** Returns the number of screen pixels per layout pixel. */
 function scale(): number {
   return Number.parseFloat(getComputedStyle(document.documentElement).fontSize) / LETTER_PX;
 }
 
-/** The size of an element, as it would be in the small window. */
+/** Returns the size of an element in layout pixels. */
 export function sizeOf({ clientWidth, clientHeight }: HTMLElement): Size {
   const by = scale();
   return { width: clientWidth / by, height: clientHeight / by };
 }
 
-/** Where an element is within another one, as it would be in the small window. */
+/** Returns the box of `element` relative to `outer`, in layout pixels. */
 export function boxIn(outer: HTMLElement, element: Element): Box {
   const [{ left, top }, inner, by] = [
     outer.getBoundingClientRect(),
@@ -31,7 +34,7 @@ export function rem(px: number): string {
   return `${px / LETTER_PX}rem`;
 }
 
-/** Where a box is, as a style. */
+/** Returns the CSS declarations that position an element at this box. */
 export function placed({ x, y, width, height }: Box): string {
   const [left, top] = [rem(x - width / 2), rem(y - height / 2)];
   return `left:${left};top:${top};width:${rem(width)};height:${rem(height)}`;

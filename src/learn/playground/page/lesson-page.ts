@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** The page of the lessons: a text, a stage, and one button that says what it will do. */
+/** The page of the lessons: a text, a stage, and a main button that names the next step. */
 
 import { labelOfStep } from '../lesson-words.ts';
 import { button, stepsView, wayOf } from './controls.ts';
@@ -15,11 +15,11 @@ import { drawStage } from './stage-view.ts';
 
 const MOST_LINES = 200;
 
-/** What a lesson can ask the rest of the page for. */
+/** The callbacks from a lesson to the rest of the page. */
 export interface Outside {
   readonly tryGoal: (name: string) => void;
   readonly playFreely: () => void;
-  /** A lesson takes the stage. */
+  /** Called whenever a lesson is rendered on the stage. */
   readonly shown: () => void;
 }
 
@@ -28,9 +28,9 @@ export class LessonPage {
   readonly #outside: Outside;
   readonly #stage: HTMLElement;
   readonly #motion: Motion;
-  /** Which text was shown last. */
+  /** The lesson and step whose text was shown last. */
   #told = '';
-  /** The address of the lesson that was shown last. */
+  /** The URL fragment of the lesson that was shown last. */
   #address = '';
 
   constructor(stories: readonly NamedStory[], outside: Outside) {
@@ -42,7 +42,7 @@ export class LessonPage {
 
   render(): void {
     const { app } = this;
-    // A reader is told nothing new while messages stream across.
+    // Keep the text unchanged while a series of messages is animated.
     if (app.isStreaming) return this.#renderStage();
     const { tryGoal, shown } = this.#outside;
     document.body.dataset['mode'] = 'lessons';
@@ -73,12 +73,12 @@ export class LessonPage {
     this.#motion.appear();
   }
 
-  /** The browser's Back leads to the lesson before, not to each step of this one. */
+  /** Updates the URL. The browser's history gets one entry per lesson, not one per step. */
   #showAddress(): void {
-    if (!this.app.isOwn) return; // the whole run is in the address
+    if (!this.app.isOwn) return; // the URL of a shared run already contains the whole run
     const address = `#lesson=${this.app.address}`;
     const nameOf = (hash: string) => hash.split(':')[0];
-    // What was opened by an address stands for itself: Back must not lead to it again.
+    // Replace a URL that the user opened directly, or the Back button would lead to it again.
     const isFromHere = location.hash === this.#address || /^#(?:exer|lie|play)/.test(location.hash);
     const isOther = isFromHere && nameOf(location.hash) !== nameOf(address);
     this.#address = address;
@@ -87,7 +87,7 @@ export class LessonPage {
     }
   }
 
-  /** What a key does here; false: nothing. */
+  /** Handles a key press. Returns false if the key has no function here. */
   press(event: KeyboardEvent): boolean {
     const { app } = this;
     const way = wayOf(event);
@@ -129,7 +129,7 @@ export class LessonPage {
     place.scrollTop = place.scrollHeight;
   }
 
-  /** A new text is read from its beginning. */
+  /** Scrolls to the top when the text has changed. */
   #scrollToNews(): void {
     const told = this.app.address;
     if (told === this.#told) return;

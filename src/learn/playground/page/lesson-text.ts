@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** The words of a lesson: what is going on, a question, and what comes after. */
+/** Renders the text of a lesson: its paragraphs, its question, and the follow-up exercise. */
 
 import { AFTERWARDS, addressOf } from '../after-lessons.ts';
 import { GOALS } from '../goals.ts';
@@ -11,7 +11,7 @@ import { button } from './controls.ts';
 import { h } from './dom.ts';
 import type { Lessons } from './lessons.ts';
 
-/** A text in which values have their hues. */
+/** Renders text with each value in its colour. */
 function coloured(app: Lessons, text: string): HTMLElement {
   return colouredIn(app.scene ?? EMPTY_SCENE, text);
 }
@@ -57,7 +57,7 @@ function questionView(app: Lessons, { text, answers }: Asked): HTMLElement {
   );
 }
 
-/** Every quorum that a server may ask, side by side: each has a server that knows the value. */
+/** Renders all quorums side by side, to show that each has a server that knows the value. */
 function quorumsView(app: Lessons): HTMLElement | null {
   const quorums = quorumsIn(app.scene ?? EMPTY_SCENE);
   if (quorums.length === 0) return null;
@@ -72,7 +72,7 @@ function quorumsView(app: Lessons): HTMLElement | null {
   );
 }
 
-/** Who was right, and why. */
+/** Renders whether the user's answer was right, with the explanation. */
 function verdictView(app: Lessons, verdict: Verdict | null): HTMLElement | null {
   if (verdict === null) return null;
   const { chosen, right } = verdict;

@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** The sketch beside the stage of a lesson: what has happened so far, from top to bottom. */
+/** Renders the simplified space-time diagram beside the stage of a lesson. Time runs downwards. */
 import { widthOf } from '../../diagram/text.ts';
 import type { Point, Size } from '../places.ts';
 import { type SketchLine, type SketchRow, sketchOf } from '../sketch.ts';
@@ -10,15 +10,15 @@ import { hueOf, PAINTS } from './hues.ts';
 
 const ROW_PX = 30;
 const HEAD_PX = 44;
-/** What is free on the left. */
+/** The left margin. */
 const MARGIN_PX = 16;
-/** A message farther to the right than this has its words on the left. */
+/** Beyond this fraction of the way to the last lane, a message's label goes on its left. */
 const HALF_WAY = 0.6;
-/** How far the next message has gone. */
+/** The fraction of its path over which the next message is drawn. */
 const UNDER_WAY = 0.7;
 const FIRST_PHASE = ['prepare', 'promise', 'nack', 'pre_accept', 'pre_accepted'];
 
-/** As many rows as there is room for, the latest ones. */
+/** Renders as many of the latest rows as fit. */
 export function lessonTimeView(
   { stage, events }: Pick<StorySession, 'stage' | 'events'>,
   next: Flight | null,
@@ -70,11 +70,11 @@ function arrowView(
 ): Node[] {
   const [x1, y1] = [xOf(from), yOf(fromRow)];
   const isNext = toRow === null;
-  // What is still under way ends on no line of a server.
+  // A message that is still in flight ends between the lanes.
   const [x2, y2] = isNext ? [x1 + UNDER_WAY * (xOf(to) - x1), end] : [xOf(to), yOf(toRow)];
   const hue = owner === null ? 'var(--quiet)' : hueOf(stage.cards, owner);
   const kind = FIRST_PHASE.includes(type) ? 'arrow asks' : 'arrow';
-  // Bent, so that what goes on to the next server is not taken for what ends at this one.
+  // Curve an arrow that crosses a lane, so that it does not seem to end there.
   const isFar = Math.abs(stage.uids.indexOf(from) - stage.uids.indexOf(to)) > 1;
   const turn = isFar ? `Q${x1 + (x2 - x1) * 0.7} ${y1 + (y2 - y1) * 0.3} ` : 'L';
   const line = s('path', { d: `M${x1} ${y1}${turn}${x2} ${y2}`, class: kind, stroke: hue });
@@ -88,12 +88,12 @@ function arrowView(
   ];
 }
 
-/** The table of widths has no curly quotes. */
+/** Estimates the width of a text. Replaces curly quotes, which the table of widths lacks. */
 function widthOfWords(words: string, isBold: boolean): number {
   return widthOf(words.replace(/[“”]/g, '"'), { sizePx: 11.5, isBold });
 }
 
-/** Words on a ground of their own, so that no arrow runs through them. */
+/** Renders a label on an opaque background, so that no arrow runs through it. */
 function wordsView(words: string, { x, y }: Point, isBefore: boolean, kind: string): Node[] {
   if (words === '') return [];
   const width = widthOfWords(words, /here|chosen/.test(kind)) + 4;
@@ -124,7 +124,7 @@ function rowView(
           stroke: hue,
         })
       : s('circle', { cx: x, cy: y, r: 4, fill: kind === 'trouble' ? 'var(--trouble)' : hue });
-  // Without room to the right of the line, the words go to its left, if they fit there.
+  // If the label does not fit to the right of the lane, put it on the left if it fits there.
   const taken = widthOfWords(words, kind === 'chosen');
   const isBefore = x + 14 + taken > width && x - 12 - taken >= 0;
   const from = isBefore ? x - 12 : Math.min(x + 14, width - taken - 4);

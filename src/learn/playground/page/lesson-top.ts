@@ -1,10 +1,10 @@
 /// <reference lib="dom" />
-/** The header of lessons and exercises: which lesson is open, and the way to somewhere else. */
+/** Renders the header of lessons and exercises: the lesson selector and the navigation buttons. */
 import { button, toggleTheme } from './controls.ts';
 import { h } from './dom.ts';
 import type { Lessons } from './lessons.ts';
 
-/** A way out of here. */
+/** A button that leads to another view. */
 export interface Exit {
   readonly label: string;
   readonly act: () => void;
@@ -45,7 +45,7 @@ export function topView(app: Lessons, exit: Exit): Node[] {
   ];
 }
 
-/** The first heading of a lesson. */
+/** Returns the first heading of a lesson. */
 function titleOf(story: string): string {
   return /^## (.+)$/m.exec(story)?.[1] ?? 'a story';
 }

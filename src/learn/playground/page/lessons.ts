@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** What the lessons know, and everything that can be done in them. */
+/** The state of the lessons, and all actions that the user can take in them. */
 
 import { addressOf } from '../after-lessons.ts';
 import { type Arrival, Lesson } from '../lesson.ts';
@@ -11,33 +11,33 @@ import type { NamedStory } from './free-play.ts';
 import type { Motion } from './motion.ts';
 import { keep, kept } from './storage.ts';
 
-/** Under these names a browser keeps which lessons are done, and which one is open. */
+/** The `localStorage` keys for the completed lessons and for the open one. */
 const DONE = 'paxos-lessons-done';
 const OPEN = 'paxos-lesson-open';
-/** Messages that arrive in one step take so long together, and each so long at most or at least. */
+/** The target duration of all animations of one step. Each is clamped to the limits below. */
 const ALL_MS = 2_400;
 const MOST_MS = 260;
 const LEAST_MS = 70;
 
-/** The place of a lesson that is not among those of the project. */
+/** The `index` of a lesson that is not one of the project's, such as a shared run. */
 const NONE = -1;
 
 export class Lessons {
   readonly stories: readonly NamedStory[];
   lesson: Lesson;
-  /** Which of the stories is open. */
+  /** The index of the open lesson in `stories`. */
   index = 0;
   areLinesShown = false;
   notice = '';
   readonly #changed: () => void;
   readonly #motion: Motion;
   readonly #done: Set<string>;
-  /** The press whose message moves now; null: none does. */
+  /** A token for the press that is being animated, or null. */
   #moving: symbol | null = null;
-  /** How often it was pressed while a message moved. */
+  /** The number of presses that arrived during the animation. */
   #waiting = 0;
   #hasBegun = false;
-  /** Which message arrives now, within a step that lets several arrive. */
+  /** The delivery that is being animated, or null. */
   #arriving: Arrival | null = null;
   #isStreaming = false;
 
@@ -57,16 +57,16 @@ export class Lessons {
     return this.index < this.stories.length - 1;
   }
 
-  /** The message that arrives next; null: something else happens. */
+  /** The message that arrives next, or null if the next step is not a delivery. */
   get next(): Flight | null {
     const { session, nextCommands } = this.lesson;
     return this.#arriving?.flight ?? nextFlight(nextCommands, session.stage);
   }
 
-  /** What its stage shows; null: there is no cluster yet. */
+  /** The scene on the stage, or null if there is no cluster yet. */
   get scene(): Scene | null {
     const scene = sceneOf(this.lesson.session, this.next);
-    // The first lesson asks how many servers are enough, and then explains the word.
+    // Hide the word "quorum" until the first lesson has introduced it.
     const isUnknown = this.index === 0 && !this.lesson.hasTold('quorum');
     return isUnknown && scene !== null ? { ...scene, enough: '' } : scene;
   }
@@ -75,7 +75,7 @@ export class Lessons {
     return this.#done.has(addressOf(this.stories[index]?.name ?? ''));
   }
 
-  /** Opens a lesson, where it has been pressed so often. */
+  /** Opens a lesson after `pressed` presses. */
   open(index: number, pressed = 0): void {
     const story = this.stories[index];
     if (story === undefined) return;
@@ -86,7 +86,7 @@ export class Lessons {
     this.goTo(pressed);
   }
 
-  /** An exercise belongs to this lesson: a reader who comes back from it is at its end. */
+  /** Selects the lesson that an exercise belongs to, at its end, unless it is already open. */
   finish(index: number): void {
     const story = this.stories[index];
     if (story === undefined || index === this.index) return;
@@ -95,7 +95,7 @@ export class Lessons {
     this.lesson.goTo(this.lesson.presses);
   }
 
-  /** Opens a run that another reader has shared, told as a lesson. */
+  /** Opens a run that another user has shared, as a lesson. */
   openTale(story: string): void {
     this.stay();
     this.lesson = new Lesson(story);
@@ -103,7 +103,7 @@ export class Lessons {
     this.goTo(0);
   }
 
-  /** Opens the lesson of that name in an address; says so if there is none. */
+  /** Opens a lesson by its name in URLs. For an unknown name, opens the first with a notice. */
   openNamed(name: string, pressed: number): void {
     const index = this.stories.findIndex((story) => addressOf(story.name) === name);
     if (index >= 0) return this.open(index, pressed);
@@ -112,7 +112,7 @@ export class Lessons {
     this.#changed();
   }
 
-  /** What the big button does: the next step, or the next lesson. */
+  /** Handles the main button: plays the next step, or opens the next lesson. */
   press(): void {
     if (this.#moving !== null) {
       this.#waiting += 1;
@@ -126,7 +126,7 @@ export class Lessons {
     const go = (index: number) => {
       if (this.#moving !== moving) return;
       const arrival = arrivals[index];
-      // Another press skips what is left of a long stream.
+      // A second press skips the remaining animations.
       if (arrival === undefined || this.#waiting > 0) return this.#arrive(arrivals.length > 1);
       const isShown = this.next?.name === arrival.flight.name && index === 0;
       this.#arriving = arrival;
@@ -139,7 +139,8 @@ export class Lessons {
   }
 
   #arrive(isStream: boolean): void {
-    // A press that skips a stream does only that. One during a single message is the next step.
+    // A press during a series of messages only skips the animation. A press during a single message
+    // also plays the next step.
     const pressed = Math.max(0, this.#waiting - (isStream ? 1 : 0));
     this.stay();
     this.goTo(this.lesson.pressed + 1);
@@ -147,14 +148,14 @@ export class Lessons {
     if (pressed > 0) this.press();
   }
 
-  /** Undoes one press, even while its message still moves. */
+  /** Undoes one press, even while it is still being animated. */
   back(): void {
     if (this.#moving === null) return this.goTo(this.lesson.pressed - 1);
     this.stay();
     this.goTo(this.lesson.pressed);
   }
 
-  /** A message that moves now does not arrive. */
+  /** Cancels the step that is being animated. */
   stay(): void {
     this.#moving = null;
     this.#isStreaming = false;
@@ -182,12 +183,15 @@ export class Lessons {
     this.#changed();
   }
 
-  /** Whether a lesson was ever open in this browser. Earlier releases kept only those done. */
+  /**
+   * Whether a lesson was ever opened in this browser. Earlier releases stored only the completed
+   * lessons, so those count too.
+   */
   get hasBegun(): boolean {
     return this.#hasBegun || kept(OPEN) !== '' || this.#done.size > 0;
   }
 
-  /** Back to the lesson that is open; a reader who returns, to the one that was open then. */
+  /** Returns to the open lesson, or to the one that was open on the user's last visit. */
   resume(): void {
     if (this.#hasBegun && this.isOwn) return this.#changed();
     const [name = '', pressed] = kept(OPEN).split(':');
@@ -198,23 +202,23 @@ export class Lessons {
     else this.#changed();
   }
 
-  /** One of several messages arrives, and what the step tells comes after the last. */
+  /** Whether a series of messages is being animated. The step's text appears after the last one. */
   get isStreaming(): boolean {
     return this.#isStreaming;
   }
 
-  /** Whether it is a lesson of the project. */
+  /** Whether the open lesson is one of the project's, and not a shared run. */
   get isOwn(): boolean {
     return this.index !== NONE;
   }
 
-  /** Where the reader is, as an address; a browser keeps it for the next time. */
+  /** The lesson and step as written in URLs and in `localStorage`, such as `orphan:3`. */
   get address(): string {
     return `${addressOf(this.name)}:${this.lesson.pressed}`;
   }
 
   #keepDone(): void {
-    // Another tab may have done others meanwhile.
+    // Another tab may have completed other lessons in the meantime.
     for (const name of readDone()) this.#done.add(name);
     this.#done.add(addressOf(this.name));
     keep(DONE, [...this.#done].join(' '));

@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** What is drawn behind the cards: groups of servers, links, and which way messages go. */
+/** Renders the SVG layer behind the cards: groups of servers, connections, and message arrows. */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Box, Point, Size } from '../places.ts';
 import { type Group, type MessageOnStage, type Scene, wordsOn } from '../scene.ts';
@@ -9,10 +9,10 @@ import { hueOf } from './hues.ts';
 
 export type LinkState = 'cut' | 'half' | 'whole';
 
-/** What can be done with a link. */
+/** Returns the attributes and listeners that make a connection interactive. */
 export type LinkActs = (a: Uid, b: Uid, state: LinkState) => Props;
 
-/** How far a shape reaches around its cards, and how wide it is between them. */
+/** How far a group's shape extends around its cards. `BETWEEN_PX` is its width between them. */
 const AROUND_PX = 13;
 const BETWEEN_PX = 84;
 
@@ -51,7 +51,7 @@ export function linksView(
   return s('svg.links', { viewBox }, ...shapes, ...links, ...arrow, ...marks);
 }
 
-/** A link is drawn, and no button: it has to learn what one can do. */
+/** Gives an SVG element the role and the keyboard behaviour of a button. */
 function asButton(link: SVGElement): SVGElement {
   link.setAttribute('role', 'button');
   link.setAttribute('tabindex', '0');
@@ -63,9 +63,9 @@ function asButton(link: SVGElement): SVGElement {
   return link;
 }
 
-/** A soft shape around the cards of a group. */
+/** Renders a translucent shape around the cards of a group. */
 function shapeView({ servers }: Scene, { uids, owner, kind }: Group, { cards }: Places) {
-  // Around the stage, so that it never crosses itself.
+  // Visit the cards in clockwise order, so that the outline never crosses itself.
   const boxes = servers.flatMap(({ uid }) => (uids.includes(uid) ? [cards.get(uid)] : []));
   const known = boxes.filter((box) => box !== undefined);
   const path = `M${known.map(({ x, y }) => `${x} ${y}`).join('L')}Z`;
@@ -90,7 +90,7 @@ export function hueOfOwner({ servers }: Scene, { owner }: MessageOnStage): strin
   return `--hue:${owner === null ? 'var(--quiet)' : hueOf(servers, owner)}`;
 }
 
-/** From the sender behind the message to the edge of the receiver. */
+/** Renders an arrow from the sender, behind the message, to the edge of the receiver's card. */
 function arrowView(scene: Scene, letter: NonNullable<Places['letter']>, { cards }: Places) {
   const { message } = letter;
   const [from, to] = [cards.get(message.from ?? ''), cards.get(message.to)];
@@ -108,7 +108,7 @@ function arrowView(scene: Scene, letter: NonNullable<Places['letter']>, { cards 
   ];
 }
 
-/** Where the way from a point to the middle of a box meets its edge. */
+/** Returns the point at which the line from `from` to the centre of `box` crosses its edge. */
 function edgeOf(box: Box, from: Point): Point {
   const [dx, dy] = [from.x - box.x, from.y - box.y];
   const share = Math.min(

@@ -1,4 +1,4 @@
-/** The program of the page. Its own text is also that of the workers: see `worker.ts`. */
+/** The entry point of the page. Its Web Workers run the same script: see `worker.ts`. */
 import { tryLargeWorlds } from '../../invent/page/trying.ts';
 import { findAsWorker } from './finder.ts';
 import { showPage } from './routes.ts';

@@ -1,19 +1,22 @@
 /// <reference lib="dom" />
-/** How messages move on the stage: out of their sender, and onto their receiver. */
+/** Animates messages on the stage: out of their sender, and into their receiver. */
 
 const APPEARANCE_MS = 180;
 
 export class Motion {
   readonly #stage: HTMLElement;
   #flight: Animation | null = null;
-  /** Which message was shown last: another one comes out of its server. */
+  /** The text of the message that was shown last. Only a different message is animated. */
   #shown = '';
 
   constructor(stage: HTMLElement) {
     this.#stage = stage;
   }
 
-  /** The message that arrives next moves onto its server; at once if less motion is preferred. */
+  /**
+   * Animates the next message into its receiver, and then calls `arrived`. Skips the animation if
+   * the user prefers reduced motion.
+   */
   fly(lastsMs: number, arrived: () => void): void {
     const message = this.#next;
     const to = this.#boxOf(message?.dataset['to']);
@@ -26,12 +29,12 @@ export class Motion {
     this.#flight.addEventListener('finish', arrived);
   }
 
-  /** Lets a message that is moving arrive at once. */
+  /** Finishes the running animation immediately. */
   hurry(): void {
     this.#flight?.finish();
   }
 
-  /** A message that was not there before comes out of the server that has sent it. */
+  /** Animates the next message out of its sender, if the message is new. */
   appear(): void {
     const message = this.#next;
     const shown = message?.textContent ?? '';
@@ -59,6 +62,7 @@ export class Motion {
   }
 }
 
+/** Returns true if the user prefers reduced motion. */
 export function isCalm(): boolean {
   return matchMedia('(prefers-reduced-motion: reduce)').matches;
 }

@@ -1,32 +1,35 @@
 /// <reference lib="dom" />
-/** Long runs are played in slices, so that the page can be used, and left, meanwhile. */
+/** Replays long runs in time slices, so that the page stays responsive and the user can cancel. */
 import type { Branch, StorySession } from '../story-session.ts';
 
 const SLICE_MS = 40;
 
 /** What replays need from the page. */
 interface Page {
-  /** Says how far a replay is. */
+  /** Shows the progress of a replay. */
   readonly tell: (notice: string) => void;
-  /** Does something, and says what goes wrong. */
+  /** Runs an action, and shows the error if it throws. */
   readonly attempt: (act: () => void) => void;
 }
 
 export class Replays {
   readonly #page: Page;
-  /** Only the latest one goes on. */
+  /** A token for the latest replay. Any earlier replay stops at its next slice. */
   #latest = Symbol('replay');
 
   constructor(page: Page) {
     this.#page = page;
   }
 
-  /** The reader does something else. */
+  /** Cancels the pending `whenPrepared` call, if any. */
   giveUp(): void {
     this.#latest = Symbol('replay');
   }
 
-  /** Acts as soon as the commands before are carried out again: at once, except in a long story. */
+  /**
+   * Replays the commands that `act` depends on, and then calls it. This happens synchronously
+   * unless the replay takes more than one slice.
+   */
   whenPrepared(session: StorySession, branch: Branch | null, act: () => void): void {
     this.giveUp();
     const [asked, replay] = [this.#latest, session.prepare(branch)];
@@ -44,7 +47,7 @@ export class Replays {
     goOn();
   }
 
-  /** Plays all of a story; it stops where something else is loaded meanwhile. */
+  /** Plays a session to its end. Stops early once `isCurrent` returns false. */
   async play(session: StorySession, isCurrent: () => boolean): Promise<void> {
     while (session.hasNext && isCurrent()) {
       const untilMs = performance.now() + SLICE_MS;

@@ -1,5 +1,8 @@
 /// <reference lib="dom" />
-/** What the page shows: *Invent it*, a lesson, an exercise or free play. Its address says which. */
+/**
+ * The router: uses the URL fragment to choose between "Invent it", a lesson, an exercise and the
+ * expert view.
+ */
 import { InventPage } from '../../invent/page/invent-page.ts';
 import { THREE_SERVERS } from '../goals.ts';
 import { readScript, writeScript } from '../script.ts';
@@ -23,24 +26,24 @@ export async function showPage(): Promise<void> {
   routes.resumeRun();
 }
 
-/** What `npm run play` puts into the page. */
+/** The stories that `npm run play` embeds in the page. */
 export interface StoriesOfPage {
   readonly lessons: readonly NamedStory[];
   readonly stories: readonly NamedStory[];
 }
 
-/** Under this name a browser keeps the run of this tab, behind its address. */
+/** The `sessionStorage` key for this tab's run. The value is the URL fragment, then the story. */
 const RUN = 'paxos-run';
 
 class Routes {
   readonly #stories: readonly NamedStory[];
   readonly #lessons: LessonPage;
   readonly #exercises: ExercisePage;
-  /** Where those begin who have never been here. */
+  /** The start page for first-time visitors. */
   readonly #invent: InventPage;
   /** What is shown on the stage of the lessons. */
   #shown: 'lesson' | 'exercise' = 'lesson';
-  /** Made when it is first needed: the lessons start sooner without it. */
+  /** The expert view. It is created lazily, so that the lessons start faster. */
   #free: FreePage | null = null;
 
   constructor({ lessons, stories }: StoriesOfPage) {
@@ -65,7 +68,7 @@ class Routes {
     });
   }
 
-  /** Opens what the address asks for; says what it cannot mean. */
+  /** Opens what a URL fragment asks for. Shows an error in the expert view if it is invalid. */
   async open(fragment: string): Promise<void> {
     try {
       this.#open(await wantedIn(fragment));
@@ -81,13 +84,13 @@ class Routes {
     if (this.#pressed(event)) event.preventDefault();
   }
 
-  /** Whether the key did something. */
+  /** Passes a key press to the visible page. Returns true if the page handled it. */
   #pressed(event: KeyboardEvent): boolean {
     if (document.body.dataset['mode'] === 'invent') return this.#invent.press(event);
     return this.#shown === 'exercise' ? this.#exercises.key(event) : this.#lessons.press(event);
   }
 
-  /** A reader who loads the page again goes on with the run that was open. */
+  /** Saves the open run, so that it survives a reload of the page. */
   keepRun(): void {
     const isFree = document.body.dataset['mode'] === 'free';
     const session = isFree ? this.#free?.app.session : this.#exercises.exercise.session;
@@ -146,7 +149,8 @@ class Routes {
   }
 
   #showFree(): FreePage {
-    // The focus goes by names, and both stages have servers and messages of the same ones.
+    // Empty the other stage: the focus is restored by `data-key`, and both stages use the same
+    // keys.
     part('lesson-stage').replaceChildren();
     this.#shown = 'lesson';
     this.#lessons.app.stay();
@@ -155,7 +159,7 @@ class Routes {
     return this.#free;
   }
 
-  /** Goes on from where the lesson is, on the same stage. */
+  /** Switches to free play on the same stage, from the lesson's current state. */
   #playFreely(): void {
     const { session } = this.#lessons.app.lesson;
     history.pushState(null, '', '#play');
@@ -163,7 +167,7 @@ class Routes {
     this.#exercises.openPlay(session.script.slice(0, session.place.item));
   }
 
-  /** Goes on from there, with all that can be done. */
+  /** Switches to the expert view, from the exercise's current state. */
   #openExpert(): void {
     const { story, goal } = this.#exercises.exercise;
     history.pushState(null, '', '#free');

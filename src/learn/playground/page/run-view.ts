@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** The run so far: the space-time diagram beside the stage, and the terminal lines below it. */
+/** Renders the run so far: the space-time diagram and the servers' terminal lines. */
 
 import { diagramOf } from '../../diagram/diagram.ts';
 import { ARROW_KINDS, without } from '../../diagram/hiding.ts';
@@ -13,14 +13,14 @@ import { drawing, h, s } from './dom.ts';
 import type { FreePlay } from './free-play.ts';
 import { huedOf, PAINTS } from './hues.ts';
 
-/** Of a long run only the end is shown: the most lines, rows, and events to make them from. */
+/** Only the end of a long run is shown. These are the limits for lines, rows and events. */
 const MOST_LINES = 300;
 const MOST_ROWS = 300;
-/** Drawing takes most of the time of a step: no more rows are drawn until a reader asks. */
+/** The row limit until the user asks for more. Drawing takes most of the time of a step. */
 const FEW_ROWS = 60;
 const MOST_EVENTS = 4_000;
 
-/** What the diagram shows, and what not. */
+/** Renders the checkboxes that filter the diagram. */
 export function optionsView(app: FreePlay): Node[] {
   const { kinds, servers } = app.hidden;
   const toggled = <T>(set: ReadonlySet<T>, one: T): ReadonlySet<T> => {
@@ -43,7 +43,7 @@ export function optionsView(app: FreePlay): Node[] {
   ];
 }
 
-/** The diagram, as wide as there is room. */
+/** Renders the diagram for an available width of `roomPx`. */
 export function diagramView(app: FreePlay, roomPx: number): Node[] {
   const { events: all, stage, violations, beliefs } = app.session;
   if (stage === null || all.length === 0) return [];
@@ -75,12 +75,12 @@ export function diagramView(app: FreePlay, roomPx: number): Node[] {
   ];
 }
 
-/** What is pointed at, and clicked, above the rows of the drawing. */
+/** Renders transparent rectangles over the diagram's rows, as targets for hovering and clicking. */
 function rowsOf(app: FreePlay, { rows }: Layout, width: number): SVGElement {
   const latest = app.session.events.at(-1);
   const wrong = app.violated.map(turnOf);
   const named = rows.map(({ row }) => (row.turn === null ? '' : `${row.uid} ${row.turn}`));
-  // The latest turn may have no row of its own: it shows nothing, or is one of a series.
+  // The latest turn may have no row: it has nothing to show, or is merged into a series.
   const isThere = latest !== undefined && named.includes(turnOf(latest));
   const now = isThere ? turnOf(latest) : named.at(-1);
   const shown = rows.map(({ row, top, bottom }, index) => {
@@ -111,13 +111,13 @@ function rowsOf(app: FreePlay, { rows }: Layout, width: number): SVGElement {
   return list;
 }
 
-/** Brings the row of now into sight. */
+/** Scrolls the current row into view. */
 export function scrollToNow(diagram: HTMLElement): void {
   const now = diagram.querySelector('.row.now');
   if (now !== null) scrollToRow(diagram, now);
 }
 
-/** Scrolls nothing but the diagram. */
+/** Scrolls a row into view. Unlike `scrollIntoView`, this moves only the diagram. */
 function scrollToRow(diagram: Element, element: Element): void {
   const row = element.getBoundingClientRect();
   const { top, bottom } = diagram.getBoundingClientRect();
@@ -129,7 +129,7 @@ function scrollToRow(diagram: Element, element: Element): void {
   else if (above < 0) diagram.scrollTop += above;
 }
 
-/** Whose lines are shown. */
+/** Renders the tabs that filter the terminal lines by server. */
 export function tabsView(app: FreePlay): Node[] {
   const tab = (label: string, uid: string | null) =>
     button(label, `lines ${label}`, () => app.show({ linesOf: uid }), {
@@ -138,7 +138,7 @@ export function tabsView(app: FreePlay): Node[] {
   return [tab('all servers', null), ...(app.stage?.uids ?? []).map((uid) => tab(uid, uid))];
 }
 
-/** The terminal lines, as the servers print them. */
+/** Renders the terminal lines, as the servers print them. */
 export function linesView(app: FreePlay): Node[] {
   const last = app.session.events.at(-1);
   const wrong = app.violated.map(turnOf);
@@ -170,7 +170,7 @@ export function linesView(app: FreePlay): Node[] {
   });
 }
 
-/** The arrow keys choose a line, or a row, and Enter goes there. */
+/** Handles keys in a list: the arrow keys select a line or row, and Enter jumps to its turn. */
 export function moveIn(app: FreePlay, list: Element, event: KeyboardEvent): void {
   const step = { ArrowUp: -1, ArrowDown: 1 }[event.key] ?? 0;
   if (step === 0 && event.key !== 'Enter') return;
@@ -192,7 +192,7 @@ export function moveIn(app: FreePlay, list: Element, event: KeyboardEvent): void
   light(document, item);
 }
 
-/** Pointing at a line, a row, a message or a server shows the others of the same turn. */
+/** Highlights all lines, rows, messages and servers that belong to the same turn as `target`. */
 export function light(root: ParentNode, target: EventTarget | null): void {
   for (const lit of root.querySelectorAll('.lit')) lit.classList.remove('lit');
   const turn =

@@ -1,23 +1,29 @@
 /// <reference lib="dom" />
-/** Looks for a run in which a broken rule shows: how far it is, and what it has found. */
+/**
+ * Controls the search for a run that exposes a broken rule: tracks its progress, and plays the
+ * result.
+ */
 import type { Choice } from '../choice.ts';
 import { firstViolation } from '../steps.ts';
 import type { StorySession } from '../story-session.ts';
 import { lookFor, type News } from './finder.ts';
 
-/** What it needs from the page. */
+/** What the search needs from the page. */
 interface Page {
   readonly choice: Choice;
   readonly session: StorySession;
   readonly say: (error: unknown) => void;
   readonly changed: () => void;
-  /** Plays a story to its end; true: it could be played. */
+  /** Plays a story to its end. Resolves to true on success. */
   readonly paste: (story: string) => Promise<boolean>;
 }
 
 export class Search {
   readonly #app: Page;
-  /** Null: it does not run. `hasFallen`: it has found a run, and cuts it down. */
+  /**
+   * The progress, or null if no search is running. `hasFallen`: this seed has failed, and its
+   * schedule is being minimised.
+   */
   now: { readonly seed: number; readonly hasFallen: boolean } | null = null;
   #end = () => {};
 

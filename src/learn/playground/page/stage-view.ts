@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /**
- * The stage: draws any scene, see `scene.ts`. What can be done with a server, a
- * link or a message is added from outside, as attributes and listeners of its element.
+ * Renders a scene (see `scene.ts`) on the stage. The caller makes servers, connections and messages
+ * interactive by supplying attributes and listeners for their elements.
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Size } from '../places.ts';
@@ -21,16 +21,16 @@ import { hueOf } from './hues.ts';
 import { placed, rem, sizeOf } from './lengths.ts';
 import { hueOfOwner, type LinkActs, linksView } from './links-view.ts';
 
-/** What an element can do; without it, the element is only a picture. */
+/** The attributes and listeners for each kind of element. Without them, it is not interactive. */
 export interface Acts {
   readonly server?: (server: ServerOnStage) => Props;
   readonly message?: (message: MessageOnStage) => Props;
   readonly link?: LinkActs;
-  /** For what counts the messages without room: they are `where`, and `key` is its `data-key`. */
+  /** For the counter of hidden messages. `where` describes their route; `key` is its `data-key`. */
   readonly more?: (messages: readonly MessageOnStage[], where: string, key: string) => Props;
 }
 
-/** Puts a scene into an element, as large as that is. */
+/** Renders a scene into `place`, sized to fill it. */
 export function drawStage(
   place: HTMLElement,
   scene: Scene,
@@ -64,7 +64,7 @@ function stageView(scene: Scene, size: Size, density: Density, acts: Acts): (Nod
   ];
 }
 
-/** The message that arrives next. */
+/** Renders the message that arrives next. */
 function letterView(
   scene: Scene,
   { message, ...box }: NonNullable<Places['letter']>,
@@ -125,7 +125,7 @@ function chipView(scene: Scene, message: MessageOnStage, isBrief: boolean, acts:
   );
 }
 
-/** What has no room beside its link. */
+/** Renders the counter of the messages that do not fit beside their connection. */
 function othersView({ others }: Places, acts: Acts): HTMLElement | null {
   if (others === null) return null;
   const { messages, at } = others;
@@ -133,7 +133,7 @@ function othersView({ others }: Places, acts: Acts): HTMLElement | null {
   return actor(act, { class: 'more apart', style: placed(at) }, `+${messages.length} more`);
 }
 
-/** What the shapes mean, and which server is in both. */
+/** Renders the legend: what each group's shape means, and which servers are in both groups. */
 function legendView(scene: Scene, shared: readonly Uid[], hasMarks: boolean): HTMLElement {
   const { groups, servers, enough } = scene;
   const items = groups.map(({ uids, owner, label, isQuorum, kind }) =>

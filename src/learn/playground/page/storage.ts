@@ -1,12 +1,12 @@
 /// <reference lib="dom" />
-/** What a browser keeps for the page. Nothing of it leaves the browser. */
+/** Reads and writes `localStorage` and `sessionStorage`. The data never leaves the browser. */
 
-/** What was kept under this name; empty: nothing. */
+/** Reads the text stored under `name`. Returns '' if there is none. */
 export function kept(name: string, where: 'localStorage' | 'sessionStorage' = 'localStorage') {
   try {
     return globalThis[where].getItem(name) ?? '';
   } catch {
-    return ''; // a page that may keep nothing remembers nothing
+    return ''; // the browser denies access to storage
   }
 }
 
@@ -18,6 +18,6 @@ export function keep(
   try {
     globalThis[where].setItem(name, text);
   } catch {
-    // A page that may keep nothing, or no more, forgets it.
+    // Storage is denied or full. The page works without it.
   }
 }

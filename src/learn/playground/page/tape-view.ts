@@ -1,5 +1,7 @@
 /// <reference lib="dom" />
-/** The tape on top: all moments from left to right, a strip for each server, and a handle. */
+/**
+ * Renders the timeline ("tape"): all moments from left to right, a lane per server, and a slider.
+ */
 
 import { clockOf } from '../labels.ts';
 import type { Step } from '../story-session.ts';
@@ -8,14 +10,14 @@ import { h, replaceIfNew, s } from './dom.ts';
 import type { FreePlay } from './free-play.ts';
 import { hueOf } from './hues.ts';
 
-/** The handle is made once: a new one would end the drag of the old one. */
+/** The timeline. Its slider is created only once, because replacing it would abort a drag. */
 export class TapeView {
   readonly #app: FreePlay;
   readonly #strips = h('div.strips');
   readonly #handle: HTMLInputElement;
   readonly #said = h('output');
   #tape: Tape = { places: [{ item: 0, moment: 0 }], now: 0, strips: [] };
-  /** What the tape ends with: it is the same tape as long as that is the same. */
+  /** The last step of the cached tape. The tape is rebuilt only when this step changes. */
   #last: Step | undefined;
 
   constructor(app: FreePlay, place: HTMLElement) {

@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** The bar on top: steps, the tape, and which cluster and which rules. */
+/** Renders the expert view's toolbar: the playback controls and the cluster settings. */
 
 import { ALL_BREAKS, breakNamed } from '../../simulation/broken/all.ts';
 import { STOPS, type Stop } from '../autopilot.ts';
@@ -7,7 +7,7 @@ import { button, checkbox, select, toggleTheme } from './controls.ts';
 import { h } from './dom.ts';
 import { type FreePlay, SPEEDS } from './free-play.ts';
 
-/** What is done all the time. */
+/** Renders the main playback buttons. */
 export function timeView(app: FreePlay): Node[] {
   const play = app.isPlaying ? '❚❚ Pause' : '▶ Play';
   return [
@@ -19,7 +19,7 @@ export function timeView(app: FreePlay): Node[] {
   ];
 }
 
-/** What is done now and then, and how fast it plays. */
+/** Renders the less common playback buttons and the speed selector. */
 export function paceView(app: FreePlay): Node[] {
   const speeds = SPEEDS.map((speed) => [`${speed}`, `${speed}×`] as const);
   return [
@@ -31,7 +31,7 @@ export function paceView(app: FreePlay): Node[] {
   ];
 }
 
-/** What concerns the page as a whole. */
+/** Renders the buttons for the page as a whole: lessons, sharing, keys and theme. */
 export function pageView(app: FreePlay): Node[] {
   const backToLessons = () => {
     location.hash = 'lessons';
@@ -44,7 +44,7 @@ export function pageView(app: FreePlay): Node[] {
   ];
 }
 
-/** A list to choose from, in the bar. */
+/** Creates a drop-down list that renders the page again after each change. */
 function choose(
   app: FreePlay,
   key: string,
@@ -59,7 +59,7 @@ function choose(
   });
 }
 
-/** Which cluster, and which rules. */
+/** Renders the cluster settings: size, layers, broken rule and seed. */
 export function choicesView(app: FreePlay): HTMLElement[] {
   const { choice } = app;
   const counts = Array.from(
@@ -99,7 +99,7 @@ export function choicesView(app: FreePlay): HTMLElement[] {
   ];
 }
 
-/** The same seed gives the same run. */
+/** Renders the input for the random seed. The same seed gives the same run. */
 function seedView(app: FreePlay): HTMLElement {
   const { choice } = app;
   const begin = (event: Event) => {
@@ -128,7 +128,7 @@ const STOP_WORDS: Readonly<Record<Stop, string>> = {
   violation: 'a violation',
 };
 
-/** At what a play stops by itself. */
+/** Renders the checkboxes for the events at which automatic play pauses. */
 export function stopsView(app: FreePlay): Node[] {
   const box = (stop: Stop) =>
     checkbox(`stop ${stop}`, STOP_WORDS[stop], app.stops.has(stop), () => {

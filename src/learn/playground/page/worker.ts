@@ -1,7 +1,10 @@
 /// <reference lib="dom" />
-/** Workers of the page. They run the program of this very page, which needs no second file. */
+/** Starts Web Workers. They run the page's own script, so the page needs no second file. */
 
-/** Gives a worker its task, and hears what it finds. Returns what ends it. */
+/**
+ * Starts a worker and sends it `task`. Calls `hear` with each message from the worker, and `fail`
+ * on an error. Returns a function that terminates the worker.
+ */
 export function startWorker(
   task: unknown,
   hear: (data: unknown) => void,
