@@ -1,16 +1,16 @@
 /**
- * Which choice let a fault happen, and at which step. Found by trying: the same schedule is played
- * again with one answer replaced by that of Paxos. If it cannot go on like this, the answer that
- * was replaced is to blame, at the step where the two part.
+ * Finds the decision that caused a failure, and the step at which it did. The failing schedule is
+ * replayed with one answer replaced by that of Paxos. If the replay diverges, the replaced answer
+ * is to blame, at the step where it diverges.
  */
 import { World } from './checker.ts';
 import { answerOf, type Choice, type Decision, PAXOS, protocolOf, QUESTIONS } from './choices.ts';
 import type { Fault } from './trials.ts';
 
 export interface Blame {
-  /** One, or two that only help together. */
+  /** One decision, or several that prevent the failure only if they are changed together. */
   readonly decisions: readonly Decision[];
-  /** The step of the schedule, from 0. Its length: what happens after the last step. */
+  /** The index of the step. The schedule's length stands for what happens after the last step. */
   readonly step: number;
 }
 
@@ -19,7 +19,7 @@ export function blameFor(choice: Choice, fault: Fault): Blame {
     (decision) => choice[decision] !== PAXOS[decision],
   );
   const pairs = wrong.flatMap((one, index) => wrong.slice(index + 1).map((other) => [one, other]));
-  // The question of how many comes first: without it, the others cannot help for long.
+  // Try the quorum size first: while it is wrong, no other change helps for long.
   const single = wrong.toSorted((a, b) => Number(b === 'quorum') - Number(a === 'quorum'));
   for (const decisions of [...single.map((decision) => [decision]), ...pairs, wrong]) {
     const step = partingOf(choice, decisions, fault);
@@ -28,7 +28,10 @@ export function blameFor(choice: Choice, fault: Fault): Blame {
   throw new Error(`Paxos itself would allow this: ${JSON.stringify(choice)}`);
 }
 
-/** The first step that is not the same with these answers of Paxos; null: nothing changes. */
+/**
+ * Replays the schedule with Paxos's answers to `decisions`. Returns the index of the first step
+ * that differs, or null if the failure still occurs.
+ */
 function partingOf(choice: Choice, decisions: readonly Decision[], fault: Fault): number | null {
   const better = Object.fromEntries(decisions.map((decision) => [decision, PAXOS[decision]]));
   const world = new World(protocolOf({ ...choice, ...better }), fault.world.proposers);
@@ -45,7 +48,7 @@ function partingOf(choice: Choice, decisions: readonly Decision[], fault: Fault)
   return isWrong ? null : fault.schedule.length;
 }
 
-/** Why an answer is not good enough. Those of Paxos have nothing to be said against them. */
+/** Why each wrong answer fails. The answers of Paxos have no entry. */
 const OBJECTIONS: Readonly<Record<Decision, Readonly<Record<string, string>>>> = {
   prepare: {
     yes: 'This yes costs nothing: the server goes on to accept what older proposals ask for.',

@@ -1,20 +1,20 @@
 /**
- * A model checker in one page. It plays *every* order of events in a small world and stops at the
- * first state in which something is wrong. So it does not need luck to find a mistake, and what it
- * shows is a shortest way to it.
+ * A model checker in one page. It explores *every* order of events in a small model, and stops at
+ * the first state that violates a property. So it needs no luck to find a bug, and its
+ * counterexample is as short as possible.
  *
  * **What it checks** is a protocol for three servers that must agree on one value. Four decisions
- * make such a protocol: see `Protocol`. Everything else is the same for all of them. A proposer
+ * define such a protocol: see `Protocol`. Everything else is the same for all of them. A proposer
  * asks whether it may propose. When enough servers have said yes, it proposes a value. When enough
  * servers have accepted the value, it is chosen.
  *
  * **What can happen.** A step is one of two things: a proposer asks enough servers and all of them
- * say yes, or one server accepts what was proposed, perhaps much later. A message that is lost is
- * a step that never comes.
+ * say yes, or one server accepts what was proposed, perhaps much later. A lost message is a step
+ * that is never taken.
  *
  * **How it searches.** Breadth first: all states one step away, then all that are two steps away.
- * Most orders of events lead to a state that was seen before, and such a state is not looked at
- * again. Two rounds have some hundred states, and four have some ten thousand.
+ * Most orders of events lead to a state that was seen before, which is not explored again. Two
+ * rounds have hundreds of states, and four rounds have tens of thousands.
  */
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
 
@@ -24,23 +24,23 @@ export interface Accepted {
   readonly value: string;
 }
 
-/** All that a server remembers. */
+/** The state of an acceptor. */
 export interface Memory {
-  /** The id to which it has promised something; 0: none. What that means is up to the protocol. */
+  /** The promised id, or 0 for none. The protocol decides what a promise means. */
   readonly promised: number;
-  /** What it accepted last. */
+  /** The proposal that the server accepted last. */
   readonly accepted: Accepted | null;
 }
 
-/** The four decisions. An answer is what the server remembers from now on, or null for "no". */
+/** The four decisions. `prepare` and `accept` return the server's new state, or null to refuse. */
 export interface Protocol {
-  /** A proposer asks a server: may I propose under this id? */
+  /** Answers a proposer that asks: "may I propose under this id?" */
   prepare(memory: Memory, id: number): Memory | null;
-  /** It asks: please accept this value. */
+  /** Answers a proposer that asks: "please accept this value". */
   accept(memory: Memory, id: number, value: string): Memory | null;
-  /** How many servers must say yes, to either question? */
+  /** Returns how many servers must say yes, in either phase. */
   quorum(servers: number): number;
-  /** Which value does it propose? `accepted`: what those who said yes had accepted, if anything. */
+  /** Picks the value to propose. `accepted` lists what the servers that said yes had accepted. */
   propose(own: string, accepted: readonly Accepted[]): string;
 }
 
@@ -52,25 +52,25 @@ export interface Round {
 
 export interface State {
   readonly memories: Readonly<Record<Uid, Memory>>;
-  /** Null: this round has not begun. */
+  /** Null for a round that has not begun. */
   readonly rounds: readonly (Round | null)[];
 }
 
-/** `asked` have all said yes, and their proposer proposes; or else this server accepts. */
+/** One step: all of `asked` say yes and the proposer proposes, or `acceptor` accepts. */
 export type Step = { readonly round: number } & (
   | { readonly asked: readonly Uid[] }
   | { readonly acceptor: Uid }
 );
 
 export const SERVERS: readonly Uid[] = ['A', 'B', 'C'];
-/** What each server would like to be chosen. */
+/** The value that each server wants to get chosen. */
 export const WISHES: Readonly<Record<Uid, string>> = { A: 'plum', B: 'pear', C: 'fig' };
 const FRESH: Memory = { promised: 0, accepted: null };
 
-/** A small world: three servers that play by one protocol, and the rounds that there may be. */
+/** The model: three servers that follow one protocol, and a fixed list of possible rounds. */
 export class World {
   readonly protocol: Protocol;
-  /** Who runs which round. In `ABA`, A runs 2.A and 4.A, and B runs 3.B. They may overlap. */
+  /** The proposer of each round. In `ABA`, A runs 2.A and 4.A, and B 3.B. Rounds may overlap. */
   readonly proposers: string;
   readonly quorum: number;
   readonly start: State;
@@ -87,7 +87,7 @@ export class World {
     return { number: round + 2, uid: this.proposers.charAt(round) };
   }
 
-  /** Everything that could happen next, if the servers say yes. */
+  /** Returns every step that could come next, provided that the servers say yes. */
   steps({ rounds }: State): Step[] {
     return rounds.flatMap((begun, round): Step[] => {
       if (begun === null) return groupsOf(SERVERS, this.quorum).map((asked) => ({ round, asked }));
@@ -96,7 +96,7 @@ export class World {
     });
   }
 
-  /** The state after this step; null if a server says no. */
+  /** Returns the state after this step, or null if a server refuses. */
   after({ memories, rounds }: State, step: Step): State | null {
     const { number, uid } = this.idOf(step.round);
     const begun = rounds[step.round] ?? null;
@@ -119,15 +119,15 @@ export class World {
     return { memories: later, rounds: rounds.with(step.round, round) };
   }
 
-  /** The values that enough servers have accepted under one id. There must never be two. */
+  /** Returns the values that a quorum has accepted under one id. There must never be two. */
   chosen({ rounds }: State): string[] {
     const won = rounds.filter((round) => round !== null && round.acceptedBy.length >= this.quorum);
     return [...new Set(won.map((round) => (round as Round).value))];
   }
 
   /**
-   * The server without which nothing can be chosen any more; null: there is none. The other two
-   * get every chance: one of them proposes, alone and under the highest id, and no message is lost.
+   * Returns a server whose crash would prevent any value from being chosen, or null. The other two
+   * get every chance: one proposes, alone and under the highest id, and no message is lost.
    */
   missed(state: State): Uid | null {
     if (this.chosen(state).length > 0) return null;
@@ -150,14 +150,14 @@ export class World {
   }
 }
 
-/** What went wrong, and a shortest way to it: each step, and the state after it. */
+/** The result of a search: the number of states seen, and a shortest counterexample. */
 export interface Finding {
   readonly states: number;
-  /** Null: nothing is wrong in any state. */
+  /** Each step and the state after it. Null if no state violates the property. */
   readonly schedule: readonly { readonly step: Step; readonly state: State }[] | null;
 }
 
-/** Looks for a state that is wrong, among all that this world can reach. */
+/** Searches all reachable states, breadth first, for one in which `isWrong` holds. */
 export function search(world: World, isWrong: (state: State) => boolean): Finding {
   type Reached = { state: State; step: Step | null; from: Reached | null };
   const wayTo = ({ state, step, from }: Reached): { step: Step; state: State }[] =>
@@ -178,7 +178,7 @@ export function search(world: World, isWrong: (state: State) => boolean): Findin
   return { states: seen.size, schedule: null };
 }
 
-/** Two states with the same text are the same. */
+/** Serialises a state. Two states are equal if their keys are equal. */
 function keyOf({ memories, rounds }: State): string {
   let key = '';
   for (const uid of SERVERS) {
@@ -189,7 +189,7 @@ function keyOf({ memories, rounds }: State): string {
   return key;
 }
 
-/** All ways to pick this many servers. */
+/** Returns all subsets of `servers` that have `size` elements. */
 function groupsOf(servers: readonly Uid[], size: number): Uid[][] {
   if (size === 0) return [[]];
   return servers.flatMap((first, index) =>

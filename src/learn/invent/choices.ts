@@ -1,6 +1,6 @@
 /**
  * The four questions of "Invent it", and the answers to choose from: 3 × 4 × 3 × 3 = 108 protocols.
- * A protocol is also an address: `yes,always,one,own`.
+ * In a URL, a protocol is written as the keys of its answers: `yes,always,one,own`.
  */
 import { quorumOf } from '../../composable-paxos.ts';
 import type { Accepted, Memory, Protocol } from './checker.ts';
@@ -8,7 +8,7 @@ import type { Accepted, Memory, Protocol } from './checker.ts';
 export type Decision = keyof Protocol;
 
 export interface Answer<Name extends Decision = Decision> {
-  /** What addresses call it. */
+  /** The answer's name in URLs. */
   readonly key: string;
   readonly label: string;
   readonly decide: Protocol[Name];
@@ -104,7 +104,7 @@ const PROPOSE: Question<'propose'> = {
 
 export const QUESTIONS = [PREPARE, ACCEPT, QUORUM, PROPOSE] as readonly Question[];
 
-/** Everybody says yes to everything. */
+/** The starting protocol: every server says yes to everything. */
 export const PLAIN_VOTE: Choice = {
   prepare: 'yes',
   accept: 'always',
@@ -142,7 +142,7 @@ export function formatChoice(choice: Choice): string {
   return QUESTIONS.map(({ decision }) => choice[decision]).join(',');
 }
 
-/** The choice that an address names; null: there is no such one. */
+/** Parses the output of `formatChoice`. Returns null if the text names no protocol. */
 export function parseChoice(text: string): Choice | null {
   return ALL_CHOICES.find((choice) => formatChoice(choice) === text) ?? null;
 }

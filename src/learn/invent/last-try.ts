@@ -1,4 +1,7 @@
-/** One server is down, and the others are stuck: what one of them tries, and who says no. */
+/**
+ * Explains a liveness failure: with one server down, works out the final round that a surviving
+ * server attempts, and which servers refuse it.
+ */
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
 import { type Memory, SERVERS, World } from './checker.ts';
 import type { Fault } from './trials.ts';
@@ -6,10 +9,10 @@ import type { Fault } from './trials.ts';
 export interface LastTry {
   readonly down: Uid;
   readonly up: readonly Uid[];
-  /** The id under which it tries: higher than all before. */
+  /** The proposal id of the attempt, which is higher than all earlier ones. */
   readonly id: ProposalId;
   readonly promisedBy: readonly Uid[];
-  /** What it proposes; null: too few have said yes. */
+  /** The proposed value, or null if too few servers have promised. */
   readonly value: string | null;
   readonly acceptedBy: readonly Uid[];
 }

@@ -1,6 +1,6 @@
 /**
- * A schedule for the stage: one moment after each message, with what a press does next. Here a
- * proposer asks one server after the other, and each is seen when it says yes.
+ * Turns a counterexample into scenes for the stage, one per button press. The checker asks a whole
+ * quorum in one step. Here the proposer asks one server at a time, so that each answer is visible.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/saying.ts';
@@ -18,21 +18,21 @@ import { listOf, whyStuck } from './words.ts';
 
 export interface Moment {
   readonly scene: Scene;
-  /** What has just happened, in a sentence; empty at the beginning. */
+  /** A sentence on what has just happened. Empty at the beginning. */
   readonly told: string;
-  /** What the next press does; null: the schedule is over. */
+  /** The label of the next press, or null at the end of the schedule. */
   readonly next: string | null;
-  /** How many steps of the schedule are done. */
+  /** The number of completed steps of the schedule. */
   readonly steps: number;
 }
 
-/** What one press does: at most one message arrives. */
+/** The effect of one button press, which delivers at most one message. */
 interface Press {
   readonly label: string;
   readonly told: string;
-  /** Null: nobody else has to do with it. */
+  /** The delivered message, or null if the server acts alone. */
   readonly letter: Letter | null;
-  /** Who has said yes to the proposer that is asking now. */
+  /** The servers that have already said yes to the proposer that is now asking. */
   readonly yes: readonly Uid[];
   readonly step: number;
 }
@@ -40,7 +40,7 @@ interface Press {
 type Letter = Pick<MessageOnStage, 'type' | 'to' | 'says'> & { readonly round: number };
 
 const OWNERS = new Map(SERVERS.map((uid) => [WISHES[uid] as string, uid]));
-/** More could not be told apart on the stage. */
+/** More groups would be hard to tell apart on the stage. */
 const MOST_GROUPS = 2;
 
 export function momentsOf(fault: Fault): readonly Moment[] {
@@ -120,7 +120,7 @@ function pressOfAcceptance(
   };
 }
 
-/** The state before a press: some of those that are asked may have said yes already. */
+/** Returns the state before a press, including the promises given so far within its step. */
 function stateAt(states: readonly State[], next: Press | null, steps: number): State {
   const before = states[steps] as State;
   const after = states[steps + 1];
@@ -129,7 +129,7 @@ function stateAt(states: readonly State[], next: Press | null, steps: number): S
   return { ...before, memories: { ...before.memories, ...Object.fromEntries(answered) } };
 }
 
-/** One server goes down, and then the others cannot finish. */
+/** Appends a moment in which `down` has crashed and the other servers are stuck. */
 function withCrash(fault: Fault, moments: readonly Moment[], down: Uid): readonly Moment[] {
   const last = moments.at(-1) as Moment;
   const servers = last.scene.servers.map((server): ServerOnStage => {
@@ -165,7 +165,10 @@ function messageOf(world: World, { round, type, to, says }: Letter): MessageOnSt
   return { name, from: uid, to, type, id, instance: '', says, carries: '', owner: uid };
 }
 
-/** Every proposal that some server has not heard yet. It may be late, and it may be lost. */
+/**
+ * Returns an accept message for each server that has not yet accepted a proposal. Such a message
+ * may be delayed or lost.
+ */
 function messagesUnderWay(world: World, { rounds }: State): MessageOnStage[] {
   return rounds.flatMap((begun, round) => {
     const { uid } = world.idOf(round);
@@ -207,7 +210,10 @@ function serverAt(world: World, state: State, next: Press | null, uid: Uid): Ser
   };
 }
 
-/** The servers that have accepted the same proposal: the last two matter. */
+/**
+ * Groups the servers that have accepted the same proposal. Returns the last two groups, or the last
+ * two quorums if there are that many.
+ */
 function groupsAt(world: World, { rounds }: State): Group[] {
   const groups = rounds.flatMap((begun, round): Group[] => {
     if (begun === null || begun.acceptedBy.length === 0) return [];

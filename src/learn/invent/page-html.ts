@@ -1,4 +1,4 @@
-/** The places of "Invent it" in the page, which its program fills, and how they look. */
+/** The HTML containers of "Invent it", which the script fills, and their CSS. */
 import { growing } from '../playground/growing.ts';
 
 export const INVENT_PLACES = [

@@ -1,7 +1,7 @@
 /**
- * The four decisions as the roles of `composable-paxos.ts`. With them, everything that runs the
- * real roles runs a protocol of your own: the explorer with every message, loss and crash, and
- * three servers over UDP.
+ * Adapts the four decisions to the roles of `composable-paxos.ts`. Anything that runs the real
+ * roles can then run your own protocol: the explorer, which tries every message order, loss and
+ * crash, and real servers over UDP.
  */
 import {
   type AcceptedMessage,
@@ -21,14 +21,14 @@ import {
 } from '../../composable-paxos.ts';
 import type { Accepted, Memory, Protocol } from './checker.ts';
 
-/** Stands for whatever the proposer itself would like: a text that no value has. */
+/** A placeholder for the proposer's own value. It is not JSON, so no real value equals it. */
 const OWN = 'its own value';
-/** Up to nine servers vote. So 21 stands for 2.A, and 32 for 3.B. */
+/** Encodes proposal ids for up to nine servers as numbers: 2.A is 21, and 3.B is 32. */
 const SERVERS_PER_NUMBER = 10;
 
 /**
- * What an acceptor of such a protocol remembers. The disk takes the three fields that every state
- * has. `memory` can differ from them: there a server may have accepted what it never promised.
+ * The acceptor state of an invented protocol. Only the three standard fields are saved to disk.
+ * `memory` can differ from them, because such a protocol may accept an id above the promised one.
  */
 class Remembered<Value> implements AcceptorState<Value> {
   readonly promisedId: ProposalId | null;
@@ -50,13 +50,13 @@ class Remembered<Value> implements AcceptorState<Value> {
     return this.#memory;
   }
 
-  /** The explorer compares states by their text, and must not take two for the same. */
+  /** Includes `memory`, because the explorer compares states by their JSON. */
   toJSON(): object {
     return { ...this, memory: this.#memory };
   }
 }
 
-/** The roles of server `uid`, which play by this protocol. */
+/** Creates the roles of server `uid`, which follow this protocol. */
 export function rolesOf<Value>(
   protocol: Protocol,
   uid: Uid,
@@ -72,7 +72,7 @@ export function rolesOf<Value>(
   );
 }
 
-/** Proposal ids as plain numbers, in the same order, and back. */
+/** Converts proposal ids to plain numbers and back, preserving their order. */
 class Ids {
   readonly #uids: readonly Uid[];
 
@@ -123,7 +123,7 @@ class InventedAcceptor<Value> extends Acceptor<Value> {
     return { type: 'accepted', proposalId, proposalValue };
   }
 
-  /** Such a server may refuse although it has promised nothing. */
+  /** Builds a nack. An invented protocol may refuse although it has promised nothing. */
   protected override nack(proposalId: ProposalId): NackMessage {
     const promisedProposalId = this.state.promisedId ?? proposalId;
     return { type: 'nack', proposalId, promisedProposalId };
@@ -156,7 +156,10 @@ class InventedProposer<Value> extends Proposer<Value> {
     this.#ids = ids;
   }
 
-  /** Asks the protocol after each promise. A new round begins without `heard`. */
+  /**
+   * Asks the protocol for the value after each promise. `heard` collects the accepted values
+   * reported in this round; a new round starts without it.
+   */
   protected override highestAccepted(message: PromiseMessage<Value>) {
     const { heard = [] } = this.state as ProposerState<Value> & { heard?: readonly Accepted[] };
     const named = this.#ids.acceptedIn(message.lastAcceptedId, message.lastAcceptedValue);

@@ -1,15 +1,15 @@
 /**
- * How far a protocol gets: five small worlds, from the smallest to the largest, and the first one
- * in which it fails. None of this is a proof. It says what was explored, and no more.
+ * Checks a protocol in five small models, from the smallest to the largest, until one fails.
+ * Passing them is not a proof: it covers only the states that were explored.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { type Protocol, type State, type Step, search, World } from './checker.ts';
 
 export interface Trial {
   readonly name: string;
-  /** Who runs which round: see `World`. */
+  /** The proposer of each round: see `World`. */
   readonly proposers: string;
-  /** Whether a server may go down, too. */
+  /** Whether to check, too, that a value can still be chosen with any one server down. */
   readonly isOneDown: boolean;
 }
 
@@ -23,17 +23,17 @@ export const TRIALS: readonly Trial[] = [
 
 export interface Fault {
   readonly world: World;
-  /** A shortest way to it, and the state after each step. */
+  /** A shortest counterexample: each step, and the state after it. */
   readonly schedule: readonly { readonly step: Step; readonly state: State }[];
-  /** Two chosen values, in the order in which they were chosen. None: nothing can be chosen. */
+  /** The two chosen values, in the order they were chosen. Empty for a liveness failure. */
   readonly chosen: readonly string[];
-  /** Without this server nothing can be chosen any more. Null: two values are chosen. */
+  /** The server whose crash blocks all progress, or null if two values are chosen. */
   readonly down: Uid | null;
 }
 
 export interface Outcome {
   readonly trial: Trial;
-  /** How many different states were looked at. */
+  /** The number of distinct states that the search has seen. */
   readonly states: number;
   readonly fault: Fault | null;
 }
@@ -52,7 +52,7 @@ export function attempt(protocol: Protocol, trial: Trial): Outcome {
   return { trial, states, fault: { world, schedule, chosen, down } };
 }
 
-/** Tries one world after the other, and stops after the first fault. */
+/** Runs the trials in order, and stops after the first failure. */
 export function* attemptAll(protocol: Protocol): Generator<Outcome> {
   for (const trial of TRIALS) {
     const outcome = attempt(protocol, trial);

@@ -1,14 +1,16 @@
-/** Schedules in words: what each server says in a step, in the columns of the terminal. */
+/**
+ * Formats counterexamples as text: what each server says in each step, as in a server's terminal.
+ */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/saying.ts';
 import { type Memory, SERVERS, type State, type Step, type World } from './checker.ts';
 import { type LastTry, lastTryOf } from './last-try.ts';
 import type { Fault } from './trials.ts';
 
-/** What one server says. */
+/** One line of output from one server. */
 export interface Line {
   readonly uid: Uid;
-  /** `→BC`, `←A`, or `·` for what happens inside. */
+  /** `→BC` for sending, `←A` for receiving, or `·` for a local event. */
   readonly direction: string;
   readonly verb: string;
   readonly id: string;
@@ -22,7 +24,7 @@ export function formatSaid({ uid, direction, verb, id, words }: Line): string {
   return `${uid} ${direction.padEnd(d)}${verb.padEnd(v)}${id.padEnd(i)}${words}`;
 }
 
-/** Each step with its number, and what is said in it. */
+/** Numbers the steps, and indents the lines of each. */
 export function formatSchedule(steps: readonly (readonly string[])[]): string[] {
   return steps.flatMap(([first = '', ...others], index) => [
     `${String(index + 1).padStart(2)}. ${first}`,
@@ -30,20 +32,20 @@ export function formatSchedule(steps: readonly (readonly string[])[]): string[] 
   ]);
 }
 
-/** `A and B` */
+/** Joins names as in `A, B and C`. */
 export function listOf(names: readonly string[]): string {
   if (names.length < 2) return names.join('');
   return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
-/** What goes wrong, in one sentence. */
+/** Describes the failure in one sentence. */
 export function faultText({ chosen, down }: Fault): string {
   if (down !== null) return `${down} is down, and nothing can be chosen any more`;
   const [first, second] = chosen;
   return `"${first}" is chosen, and then "${second}"`;
 }
 
-/** What the servers say in each step, and what the others try when one of them is down. */
+/** Returns the lines of each step. If a server is down, appends the others' failed last attempt. */
 export function linesOf(fault: Fault): Line[][] {
   const { world, schedule, down } = fault;
   let before = world.start;
@@ -93,7 +95,7 @@ function sayYes(world: World, { memories }: State, uid: Uid, proposer: Uid, id: 
   return { uid, direction, verb: 'promise', id, words: `yes: ${what}` };
 }
 
-/** Why the others cannot go on without the server that is down. */
+/** Explains why the other servers cannot finish without the one that is down. */
 export function whyStuck(fault: Fault, down: Uid): string {
   const { up, id, promisedBy, value, acceptedBy } = lastTryOf(fault, down);
   const { quorum } = fault.world;
@@ -136,7 +138,7 @@ function linesOfTry(world: World, state: State, lastTry: LastTry): Line[] {
   return [...begin, { uid, direction: to(without(uid)), verb: 'accept', id, words }, ...votes];
 }
 
-/** Protocols of readers may remember a number that is no id of a proposal. */
+/** Formats a number as a proposal id. A user's protocol may store a number that is not an id. */
 function nameOf(world: World, number: number): string {
   const id = world.idOf(number - 2);
   return id.uid === '' ? `${number}` : formatId(id);

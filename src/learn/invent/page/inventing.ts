@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** What the page of "Invent it" knows, and everything that can be done there. */
+/** The state of the "Invent it" page, and all actions that the user can take on it. */
 import { type Blame, blameFor, objectionTo } from '../blame.ts';
 import {
   type Choice,
@@ -14,14 +14,14 @@ import { type Moment, momentsOf } from '../moments.ts';
 import { type Fault, type Outcome, TRIALS } from '../trials.ts';
 import { tryOut } from './trying.ts';
 
-/** How far the hints have gone: which question, and then which answer. */
+/** The first hint highlights the question to change, and the second names the right answer. */
 const MOST_HINTS = 2;
 
 export class Inventing {
   choice: Choice = PLAIN_VOTE;
-  /** One for each world that was tried, in their order. */
+  /** The outcome of each finished trial, in order. */
   outcomes: readonly Outcome[] = [];
-  /** How many presses of the schedule are done. */
+  /** The number of presses so far in the counterexample. */
   pressed = 0;
   hints = 0;
   notice = '';
@@ -38,7 +38,7 @@ export class Inventing {
     return this.outcomes.at(-1)?.fault ?? null;
   }
 
-  /** Nothing went wrong in any world. */
+  /** Whether the protocol has passed all trials. */
   get holds(): boolean {
     return this.outcomes.length === TRIALS.length && this.fault === null;
   }
@@ -51,19 +51,22 @@ export class Inventing {
     return this.pressed >= this.moments.length - 1;
   }
 
-  /** The answers that let it happen, as soon as the schedule has come so far, or as a hint. */
+  /**
+   * The decisions that caused the failure. Empty until playback passes the faulty step, or the user
+   * asks for a hint.
+   */
   get blamed(): readonly Decision[] {
     if (this.#blame === null || this.moment === null) return [];
     const isSeen = this.moment.steps > this.#blame.step || this.hints > 0;
     return isSeen ? this.#blame.decisions : [];
   }
 
-  /** Why these answers are not good enough. */
+  /** The explanation of why the blamed answers fail. */
   get objection(): string {
     return this.blamed.map((decision) => objectionTo(this.choice, decision)).join(' ');
   }
 
-  /** The answer that would have helped; empty until a reader asks for it. */
+  /** The answer that would have helped. Empty until the user has asked for the last hint. */
   get advice(): string {
     const [decision] = this.blamed;
     if (decision === undefined || this.hints < MOST_HINTS) return '';
@@ -76,7 +79,7 @@ export class Inventing {
     return this.fault !== null && this.hints < MOST_HINTS;
   }
 
-  /** Opens the protocol of an address; says so if there is none. */
+  /** Opens the protocol named in a URL. For an unknown one, opens the plain vote with a notice. */
   open(address: string): void {
     const choice = address === '' ? this.choice : parseChoice(address);
     this.#try(choice ?? PLAIN_VOTE);
@@ -96,7 +99,7 @@ export class Inventing {
   }
 
   hint(): void {
-    // What the schedule has shown already is no hint any more.
+    // Skip the first hint if playback has already highlighted the question.
     this.hints = this.blamed.length > 0 ? MOST_HINTS : 1;
     this.#changed();
   }

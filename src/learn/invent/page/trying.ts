@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /**
- * Tries a protocol on the page. The small worlds take a few milliseconds. The larger ones are tried
- * in a worker, so that the page can be used meanwhile.
+ * Model-checks a protocol in the browser. The small trials take a few milliseconds. The larger ones
+ * run in a Web Worker, so that the page stays responsive.
  */
 import { startWorker } from '../../playground/page/worker.ts';
 import type { State, Step } from '../checker.ts';
@@ -9,15 +9,15 @@ import { World } from '../checker.ts';
 import { type Choice, protocolOf } from '../choices.ts';
 import { attempt, type Fault, type Outcome, TRIALS, type Trial } from '../trials.ts';
 
-/** These are tried at once. */
+/** The number of trials that run synchronously. */
 const SMALL = 2;
 
-/** What a worker is asked for. */
+/** The request to the worker. */
 export interface Task {
   readonly invent: Choice;
 }
 
-/** An outcome without the functions of its protocol, which no worker can send. */
+/** An outcome as the worker sends it: without the protocol, whose functions cannot be cloned. */
 export interface Sent {
   readonly trial: number;
   readonly states: number;
@@ -28,7 +28,10 @@ export interface Sent {
   } | null;
 }
 
-/** Tells the outcome of each trial, up to the first fault. Returns what ends that. */
+/**
+ * Calls `hear` with the outcome of each trial, up to the first failure. Returns a function that
+ * cancels the remaining trials.
+ */
 export function tryOut(choice: Choice, hear: (outcome: Outcome) => void): () => void {
   const protocol = protocolOf(choice);
   for (const trial of TRIALS.slice(0, SMALL)) {
@@ -42,7 +45,7 @@ export function tryOut(choice: Choice, hear: (outcome: Outcome) => void): () => 
     hear({ trial, states, fault: fault === null ? null : { ...fault, world } });
   };
   const task: Task = { invent: choice };
-  // Where a page may have no worker, it does the work itself, and is busy for a second.
+  // If workers are not allowed, run on the main thread, which blocks the page for about a second.
   const tryHere = () => tryLargeWorlds(task, hearSent);
   try {
     return startWorker(task, (data) => hearSent(data as Sent), tryHere);
@@ -52,7 +55,7 @@ export function tryOut(choice: Choice, hear: (outcome: Outcome) => void): () => 
   }
 }
 
-/** What the worker does. */
+/** Runs the larger trials, normally inside the worker, up to the first failure. */
 export function tryLargeWorlds({ invent }: Task, tell: (sent: Sent) => void): void {
   const protocol = protocolOf(invent);
   for (const [index, trial] of TRIALS.entries()) {
