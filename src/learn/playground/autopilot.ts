@@ -7,7 +7,7 @@ import type { TraceEvent } from '../../trace/events.ts';
 import { Random } from '../simulation/random.ts';
 import type { Flight, Stage } from './stage.ts';
 
-const [LEAST_DELAY_MS, MOST_DELAY_MS] = [20, 80];
+const [MIN_DELAY_MS, MAX_DELAY_MS] = [20, 80];
 
 export class Autopilot {
   readonly #seed: string | number;
@@ -24,7 +24,7 @@ export class Autopilot {
    */
   next(stage: Stage): readonly string[] {
     const { flights, nowMs, nextTimerMs } = stage;
-    this.#draw(flights, nowMs);
+    this.#drawDelays(flights, nowMs);
     const dueMs = (flight: Flight) => this.#dueMs.get(keyOf(flight)) ?? nowMs;
     const [first] = flights.toSorted((a, b) => dueMs(a) - dueMs(b));
     const timerMs = nextTimerMs === null ? Number.POSITIVE_INFINITY : Math.ceil(nextTimerMs);
@@ -36,13 +36,13 @@ export class Autopilot {
     return waitMs > 0 ? [`wait ${waitMs}`, deliver] : [deliver];
   }
 
-  #draw(flights: readonly Flight[], nowMs: number): void {
+  #drawDelays(flights: readonly Flight[], nowMs: number): void {
     const dueMs = new Map<string, number>();
     for (const flight of flights) {
       const key = keyOf(flight);
       // The delay depends only on the seed and the message, not on when it is drawn.
       const random = () => new Random(this.#seed, 'autopilot', key);
-      const drawn = () => nowMs + Math.round(random().between(LEAST_DELAY_MS, MOST_DELAY_MS));
+      const drawn = () => nowMs + Math.round(random().between(MIN_DELAY_MS, MAX_DELAY_MS));
       dueMs.set(key, this.#dueMs.get(key) ?? drawn());
     }
     this.#dueMs = dueMs;

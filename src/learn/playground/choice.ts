@@ -36,7 +36,7 @@ export function choiceIn(script: readonly Item[]): Choice | null {
 }
 
 /** The number of spare servers in a cluster whose membership can change. */
-const STANDING_BY = 2;
+const SPARE_SERVERS = 2;
 const NAMES = 'ABCDEFGHI';
 
 /** Returns the commands that create and start a fresh cluster with this configuration. */
@@ -44,7 +44,7 @@ export function commandsOf(choice: Choice): readonly string[] {
   const { broken, seed } = choice;
   const kind = broken ?? choice;
   const founders = [...NAMES].slice(0, kind.servers);
-  const all = [...NAMES].slice(0, kind.servers + (kind.members === true ? STANDING_BY : 0));
+  const all = [...NAMES].slice(0, kind.servers + (kind.members === true ? SPARE_SERVERS : 0));
   const cluster = [
     `cluster ${all.join(' ')}`,
     ...(kind.store === true ? ['of stores'] : []),

@@ -44,7 +44,7 @@ export function trySeed(broken: Break, seed: number, fell = () => {}): Found | n
     const { violation } = run(schedule, broken);
     return violation !== null && invariants.includes(violation.invariant) ? violation : null;
   };
-  const schedule = tellable(whole);
+  const schedule = withoutPermanentFaults(whole);
   const told = violationOf(schedule);
   // The violation may depend on exactly those faults that a story cannot express.
   const isLess = schedule.actions.length < whole.actions.length;
@@ -72,7 +72,7 @@ function upToViolation(story: string, invariants: readonly number[]): string | n
 }
 
 /** Removes the faults that a story cannot express: those that impair a server permanently. */
-function tellable(schedule: Schedule): Schedule {
+function withoutPermanentFaults(schedule: Schedule): Schedule {
   const actions = schedule.actions.filter((action) => action.do !== 'spoil');
   return { ...schedule, actions };
 }
@@ -86,7 +86,7 @@ export function storyOf(schedule: Schedule, variant: Variant, broken: string | n
   return writer.text;
 }
 
-interface Flying {
+interface InFlight {
   readonly from: Uid;
   readonly to: Uid;
   readonly seq: number;
@@ -98,7 +98,7 @@ const SHORTLY_AFTER_MS = 0.001;
 
 type Crash = EventOf<'crash'>;
 
-function sayCrash({ server, where, lost }: Crash): string {
+function formatCrash({ server, where, lost }: Crash): string {
   const at = where === 'now' ? '' : ` at ${where}`;
   if (lost === 'disk') return `lose disk ${server}${at}`;
   return `crash ${server}${at}${lost === null ? '' : ' with power cut'}`;
@@ -110,7 +110,7 @@ class Writer {
   readonly #leases: boolean;
   readonly #broken: string | null;
   readonly #withoutDisk = new Set<Uid>();
-  #flying: Flying[] = [];
+  #inFlight: InFlight[] = [];
   #nowMs = 0;
   readonly #clients = new Map<string, string>();
   /** Commands for scheduled actions that leave no event in the trace, earliest first. */
@@ -164,7 +164,7 @@ class Writer {
       if (event.event === 'send') {
         for (const to of event.to) {
           const { seq, server: from, message } = event;
-          this.#flying.push({ from, to, seq, type: message.type });
+          this.#inFlight.push({ from, to, seq, type: message.type });
           const copies = (arrivals.get(`${from}${to}${seq}`) ?? 0) - 1;
           for (let copy = 0; copy < copies; copy += 1) this.#repeat(from, to, message.type);
         }
@@ -179,10 +179,12 @@ class Writer {
   #repeats: string[] = [];
 
   #repeat(from: Uid, to: Uid, type: string): void {
-    const last = this.#flying.filter((it) => it.from === from && it.to === to && it.type === type);
+    const last = this.#inFlight.filter(
+      (it) => it.from === from && it.to === to && it.type === type,
+    );
     this.#repeats.push(`repeat ${from}->${to} ${type} ${ordinal(last.length)}`);
     const [copied] = last.slice(-1);
-    if (copied !== undefined) this.#flying.push(copied);
+    if (copied !== undefined) this.#inFlight.push(copied);
   }
 
   #beginTurn(event: TraceEvent, dies: Crash | null): void {
@@ -191,7 +193,7 @@ class Writer {
     this.#waitUntil(event.at);
     const crash = event.event === 'crash' ? event : dies;
     if (crash?.lost === 'disk') this.#withoutDisk.add(event.server);
-    if (crash !== null) this.#commands.push(sayCrash(crash));
+    if (crash !== null) this.#commands.push(formatCrash(crash));
     if (event.event === 'start') this.#start(event);
     if (event.event === 'receive') this.#deliver(event);
   }
@@ -210,20 +212,22 @@ class Writer {
 
   #deliver({ server: to, from, seq, message }: EventOf<'receive'>): void {
     if (from === null) {
-      const asked = this.#asked(to, message);
+      const asked = this.#clientCommand(to, message);
       if (asked !== null) this.#commands.push(asked);
       return;
     }
     const { type } = message;
-    const alike = this.#flying.filter((it) => it.from === from && it.to === to && it.type === type);
+    const alike = this.#inFlight.filter(
+      (it) => it.from === from && it.to === to && it.type === type,
+    );
     const place = alike.findIndex((it) => it.seq === seq);
     const flying = alike[place];
     if (flying === undefined) return;
     this.#commands.push(`deliver ${from}->${to} ${type} ${ordinal(place + 1)}`);
-    this.#flying.splice(this.#flying.indexOf(flying), 1);
+    this.#inFlight.splice(this.#inFlight.indexOf(flying), 1);
   }
 
-  #asked(to: Uid, message: EventOf<'receive'>['message']): string | null {
+  #clientCommand(to: Uid, message: EventOf<'receive'>['message']): string | null {
     switch (message.type) {
       case 'propose':
         return `submit ${to} ${writtenValue(message.value)}`;
@@ -238,7 +242,7 @@ class Writer {
       case 'transfer':
         return `transfer ${to} ${this.#client(message.requestId)} to ${message.to}`;
       case 'change':
-        return `change ${to} ${this.#client(message.requestId)} ${wordsOf(message)}`;
+        return `change ${to} ${this.#client(message.requestId)} ${formatChange(message)}`;
       default:
         return null;
     }
@@ -272,7 +276,7 @@ class Writer {
 }
 
 /** Formats a membership change as the arguments of the story command `change`. */
-function wordsOf({ remove, vote, join, follow, isForced }: MembersChange): string {
+function formatChange({ remove, vote, join, follow, isForced }: MembersChange): string {
   const named = { join, vote, follow };
   return [
     ...(remove.length === 0 ? [] : [`remove ${remove.join(' ')}`]),

@@ -11,7 +11,7 @@ const STORES = 'cluster A B C of stores\n\nstart A B C\n\ndeliver all\n';
 const begun = (cluster: string, uids: string, ...more: readonly string[]) =>
   [`cluster ${cluster}`, `start ${uids}`, 'deliver all', ...more].join('\n\n');
 const SPARE = begun('A B C D with members A B C', 'A B C D', 'submit A hello', 'deliver all');
-const TWO_ROOMS = begun('A B C D E F with members A B C', 'A B C D E F');
+const THREE_SPARES = begun('A B C D E F with members A B C', 'A B C D E F');
 const MASTER = begun('A B C with leases with members A B C', 'A B C', 'wait 600', 'deliver all');
 
 function votersIn(members: Roster): readonly Uid[] {
@@ -179,7 +179,7 @@ export const PART_TWO_GOALS: readonly Goal[] = [
     lesson:
       'What was chosen before an instance names its members. So it is always clear who votes, ' +
       'and any change can be made in one step.',
-    story: TWO_ROOMS,
+    story: THREE_SPARES,
     isReached: (played) => {
       const changes = changesIn(played);
       const at = changes.findIndex((voters) => voters.join('') === 'DEF');

@@ -12,7 +12,7 @@ import { curly, shortValue } from './labels.ts';
 import type { Group } from './scene.ts';
 
 /** More groups would be hard to tell apart on the stage. */
-const MOST_GROUPS = 2;
+const MAX_GROUPS = 2;
 
 interface Answer extends Pick<Group, 'kind' | 'owner' | 'label'> {
   readonly instanceNumber: number;
@@ -46,7 +46,7 @@ export function groupsIn(events: readonly TraceEvent[], uids: readonly Uid[]): r
   // If any server has accepted, show only the latest group of promises next to the acceptances.
   // Otherwise compare the last two groups of promises.
   const compared = inTurn.some(isAccepted) ? asked.slice(-1) : asked;
-  return [...inTurn.filter(isAccepted), ...compared].slice(-MOST_GROUPS);
+  return [...inTurn.filter(isAccepted), ...compared].slice(-MAX_GROUPS);
 }
 
 /**

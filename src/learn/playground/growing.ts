@@ -1,7 +1,7 @@
 /** Makes CSS lengths scale with the window, so that the page is readable on a projector. */
 
 /** The root font size at which lengths are exactly as written in the style sheet. */
-const LETTER_PX = 16;
+const ROOT_FONT_PX = 16;
 
 /**
  * Converts all `px` lengths of a style sheet to `rem`, except in the conditions of media queries.
@@ -9,6 +9,6 @@ const LETTER_PX = 16;
  */
 export function growing(style: string): string {
   return style.replaceAll(/@media[^{]*|([\d.]+)px/g, (all, px) =>
-    px === undefined ? all : `${Math.round((10_000 * Number(px)) / LETTER_PX) / 10_000}rem`,
+    px === undefined ? all : `${Math.round((10_000 * Number(px)) / ROOT_FONT_PX) / 10_000}rem`,
   );
 }

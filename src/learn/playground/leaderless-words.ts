@@ -8,7 +8,7 @@ import type { Instance, Votes } from './scene.ts';
 import type { Card } from './stage.ts';
 
 /** The number of commands that fit on the widest card. */
-const MOST_SHOWN = 3;
+const MAX_SHOWN = 3;
 
 /** Returns the latest commands that a server has seen, sorted by instance number. */
 export function chainWithoutLeader(
@@ -23,7 +23,7 @@ export function chainWithoutLeader(
     const words = command === null ? '' : wordsOfLink(command);
     heard.set(number, { number, isChosen: !unfinished.includes(number), value: words, id: '' });
   }
-  return [...heard.values()].sort((a, b) => a.number - b.number).slice(-MOST_SHOWN);
+  return [...heard.values()].sort((a, b) => a.number - b.number).slice(-MAX_SHOWN);
 }
 
 /**

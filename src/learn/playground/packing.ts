@@ -8,10 +8,10 @@ export async function packed(text: string): Promise<string> {
 }
 
 /**
- * Reverses `packed`. Throws a `RangeError` if the text has more than `mostCharacters` characters,
+ * Reverses `packed`. Throws a `RangeError` if the text has more than `maxCharacters` characters,
  * and another error if the input is corrupt.
  */
-export async function unpackedText(base64: string, mostCharacters: number): Promise<string> {
+export async function unpackedText(base64: string, maxCharacters: number): Promise<string> {
   const binary = atob(base64.replaceAll('-', '+').replaceAll('_', '/'));
   const bytes = Uint8Array.from(binary, (character) => character.charCodeAt(0));
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream('deflate-raw'));
@@ -22,8 +22,8 @@ export async function unpackedText(base64: string, mostCharacters: number): Prom
     const { done, value } = await reader.read();
     if (done) return text + decoder.decode();
     text += decoder.decode(value, { stream: true });
-    if (text.length <= mostCharacters) continue;
+    if (text.length <= maxCharacters) continue;
     await reader.cancel();
-    throw new RangeError(`more than ${mostCharacters} characters`);
+    throw new RangeError(`more than ${maxCharacters} characters`);
   }
 }

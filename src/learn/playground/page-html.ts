@@ -33,16 +33,18 @@ export function playgroundPage(
     '<link rel="icon" href="data:,">',
     '<title>Paxos playground</title>',
     ...PREVIEW,
-    ...(picture === null ? [] : [`<meta property="og:image" content="${inAttribute(picture)}">`]),
+    ...(picture === null
+      ? []
+      : [`<meta property="og:image" content="${escapeAttribute(picture)}">`]),
     `<style>${COLOURS}${STYLE}${STAGE_STYLE}${LESSON_STYLE}${INVENT_STYLE}</style>`,
     '</head>',
-    `<body data-mode="invent"${book === null ? '' : ` data-book="${inAttribute(book)}"`}>`,
+    `<body data-mode="invent"${book === null ? '' : ` data-book="${escapeAttribute(book)}"`}>`,
     ...INVENT_PLACES,
-    ...LESSON_PLACES,
-    ...PLACES,
+    ...LESSON_CONTAINERS,
+    ...EXPERT_CONTAINERS,
     '<div id="dialogs"></div>',
     `<script type="text/plain" id="stories">${stories}</script>`,
-    `<script id="program">${inScript(program)}</script>`,
+    `<script id="program">${escapeScript(program)}</script>`,
     '</body>',
     '</html>',
   ].join('\n')}\n`;
@@ -60,12 +62,12 @@ const PREVIEW = [
   '<meta name="twitter:card" content="summary_large_image">',
 ];
 
-function inAttribute(text: string): string {
+function escapeAttribute(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('"', '&quot;').replaceAll('<', '&lt;');
 }
 
 /** The empty containers of the lessons, which the script fills. */
-const LESSON_PLACES = [
+const LESSON_CONTAINERS = [
   '<div id="lessons">',
   '<header id="lesson-top"></header>',
   '<main id="lesson-text" aria-live="polite" tabindex="-1"></main>',
@@ -78,7 +80,7 @@ const LESSON_PLACES = [
 ];
 
 /** The empty containers of the expert view. */
-const PLACES = [
+const EXPERT_CONTAINERS = [
   '<div id="free">',
   '<header id="top">',
   '<h1>Paxos playground</h1>',
@@ -113,7 +115,7 @@ const PLACES = [
 ];
 
 /** Escapes text for a script element, so that it cannot close the element or open a comment. */
-function inScript(text: string): string {
+function escapeScript(text: string): string {
   return text.replaceAll(/<(?=!--|\/?script)/gi, '\\x3c');
 }
 

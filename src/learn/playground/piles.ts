@@ -12,10 +12,10 @@ import { type MessageOnStage, type Scene, wordsOn } from './scene.ts';
 /** The height of a message and the gap below it. */
 export const ROW_PX = 28;
 /** The padding around the text of a message. */
-const AROUND_PX = 28;
+const PADDING_PX = 28;
 /** The width of the counter of hidden messages. */
 const COUNT_PX = 40;
-const MOST_PX = 230;
+const MAX_WIDTH_PX = 230;
 const OTHERS = { width: 104, height: 26 };
 const CUT = { width: 62, height: 18 };
 /** The label of a cut connection is omitted unless it fits this close to the midpoint. */
@@ -28,13 +28,13 @@ interface Detail {
   readonly isBrief: boolean;
 }
 
-const LEAST_DETAIL: Detail = { most: 1, isBrief: true };
+const MIN_DETAIL: Detail = { most: 1, isBrief: true };
 /** The levels of detail, from highest to lowest. */
 const DETAILS: readonly Detail[] = [
   { most: 3, isBrief: false },
   { most: 2, isBrief: false },
   { most: 1, isBrief: false },
-  LEAST_DETAIL,
+  MIN_DETAIL,
 ];
 
 /** A pile that has a size but no position yet. */
@@ -94,7 +94,7 @@ function crowd(
 ): Piles {
   const at = place({ from: '', to: '', ...OTHERS }, obstacles);
   const taken = at === null ? obstacles : [...obstacles, at];
-  const sized = links.map((messages) => sizedPile(messages, LEAST_DETAIL, stage));
+  const sized = links.map((messages) => sizedPile(messages, MIN_DETAIL, stage));
   const piles = placePiles(sized, taken, place);
   const messages = links.slice(piles.length).flat();
   const others = at === null ? null : { messages, at };
@@ -118,8 +118,8 @@ function sizedPile(
 ): Sized {
   const [shown, rest] = [messages.slice(0, most), messages.slice(most)];
   const { from, to } = messages[0] as MessageOnStage;
-  const widths = shown.map((message) => widthOf(wordsOn(message, isBrief), WORDS) + AROUND_PX);
-  const width = Math.min(stage.width - 16, MOST_PX, Math.max(...widths));
+  const widths = shown.map((message) => widthOf(wordsOn(message, isBrief), WORDS) + PADDING_PX);
+  const width = Math.min(stage.width - 16, MAX_WIDTH_PX, Math.max(...widths));
   const counted = rest.length > 0 ? COUNT_PX : 0;
   return {
     from,

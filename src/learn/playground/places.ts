@@ -26,7 +26,7 @@ const GAP_PX = 3;
 /** The minimum distance from the edge of the stage. */
 const EDGE_PX = 4;
 /** The spacing of the grid of candidate positions. */
-const SPOT_PX = 6;
+const GRID_PX = 6;
 
 /** A stage below this height gets a compact layout, as on a phone in landscape orientation. */
 const LOW_PX = 320;
@@ -96,8 +96,8 @@ export function placeBeside(
   let best: Box | null = null;
   let least = Number.POSITIVE_INFINITY;
   const [right, bottom] = [stage.width - width / 2 - EDGE_PX, stage.height - height / 2 - EDGE_PX];
-  for (let x = width / 2 + EDGE_PX; x <= right; x += SPOT_PX) {
-    for (let y = height / 2 + EDGE_PX; y <= bottom; y += SPOT_PX) {
+  for (let x = width / 2 + EDGE_PX; x <= right; x += GRID_PX) {
+    for (let y = height / 2 + EDGE_PX; y <= bottom; y += GRID_PX) {
       const box = { x, y, width, height };
       const near = distance(box, link.anchor);
       if (near >= least) continue;
@@ -123,21 +123,21 @@ export function placeMenu(menu: Size, owner: Box, cards: readonly Box[], stage: 
     { x: owner.x - across, y: owner.y },
   ];
   const boxes = sides.map(({ x, y }) => ({
-    x: within(x, menu.width, stage.width),
-    y: within(y, menu.height, stage.height),
+    x: clampCentre(x, menu.width, stage.width),
+    y: clampCentre(y, menu.height, stage.height),
     ...menu,
   }));
-  const hidden = (box: Box) => [owner, ...cards].reduce((sum, it) => sum + shared(box, it), 0);
+  const hidden = (box: Box) => [owner, ...cards].reduce((sum, it) => sum + overlapArea(box, it), 0);
   return boxes.reduce((best, box) => (hidden(box) < hidden(best) ? box : best));
 }
 
 /** Clamps the centre of a span so that it fits into `room`. A longer span aligns at the start. */
-function within(middle: number, length: number, room: number): number {
+function clampCentre(middle: number, length: number, room: number): number {
   return Math.max(length / 2 + EDGE_PX, Math.min(room - length / 2 - EDGE_PX, middle));
 }
 
 /** Returns the area in which two boxes overlap. */
-function shared(a: Box, b: Box): number {
+function overlapArea(a: Box, b: Box): number {
   const x = (a.width + b.width) / 2 - Math.abs(a.x - b.x);
   const y = (a.height + b.height) / 2 - Math.abs(a.y - b.y);
   return Math.max(0, Math.min(x, a.width, b.width)) * Math.max(0, Math.min(y, a.height, b.height));

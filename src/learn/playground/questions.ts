@@ -61,11 +61,11 @@ export function paragraphOf(lines: readonly string[], lineNumber: number): Parag
   if (FORMAT.test(first)) return null;
   const text = lines.map((line) => line.replace(/^#+ */, '')).join(' ');
   if (first.startsWith('##')) return { kind: 'paragraph', text, isHeading: true };
-  if (first.startsWith('# ? ')) return questionOf(lines, lineNumber);
+  if (first.startsWith('# ? ')) return parseQuestion(lines, lineNumber);
   return { kind: 'paragraph', text };
 }
 
-function questionOf(lines: readonly string[], lineNumber: number): Paragraph {
+function parseQuestion(lines: readonly string[], lineNumber: number): Paragraph {
   const entries: [mark: string, words: string][] = [];
   for (const line of lines) {
     const [, mark = '', words = ''] = ENTRY.exec(line) ?? [];

@@ -19,7 +19,7 @@ import type { MessageOnStage, Scene } from './scene.ts';
 export type Density = 'calm' | 'full';
 
 /** On a calm stage: the maximum area of the cards, and the margins below and above it. */
-const MOST: Size = { width: 700, height: 590 };
+const MAX_AREA: Size = { width: 700, height: 590 };
 const BELOW_PX = 12;
 const ABOVE_PX = 14;
 /** The size class and size of the cards, and the size of the next message. */
@@ -107,8 +107,8 @@ function calmPlaces(scene: Scene, stage: Size): Places {
   const { servers, messages, next, cuts } = scene;
   const isNarrow = isSmall(stage);
   const room = {
-    width: Math.min(MOST.width, stage.width - (isNarrow ? 16 : 32)),
-    height: Math.min(MOST.height, stage.height - BELOW_PX - (isNarrow ? 0 : ABOVE_PX)),
+    width: Math.min(MAX_AREA.width, stage.width - (isNarrow ? 16 : 32)),
+    height: Math.min(MAX_AREA.height, stage.height - BELOW_PX - (isNarrow ? 0 : ABOVE_PX)),
   };
   const { form, card, letter: size } = isNarrow ? narrowSizes(room) : WIDE;
   const left = (stage.width - room.width) / 2;
@@ -171,7 +171,7 @@ function placeLetter(
   if (a === undefined || b === undefined) return null;
   const middle = { x: (a.x + b.x) / 2, y: (a.y + b.y) / 2, ...size };
   const boxes = [...cards.values()];
-  const isFree = !boxes.some((card) => areOver(middle, card));
+  const isFree = !boxes.some((card) => overlap(middle, card));
   const box = isFree ? middle : placeBeside({ from: from ?? '', to, ...size }, cards, boxes, stage);
   return box === null ? null : { ...box, message };
 }
@@ -194,7 +194,7 @@ function placeMark(
   for (let along = MARK_PX; along < length; along += 4) {
     const x = a.x + along * dx - ASIDE_PX * dy;
     const y = a.y + along * dy + ASIDE_PX * dx;
-    if (!taken.some((other) => areOver(boxOfMark({ x, y }), other))) {
+    if (!taken.some((other) => overlap(boxOfMark({ x, y }), other))) {
       return { x, y, degrees, message };
     }
   }
@@ -222,7 +222,7 @@ function placeCuts(
   return places;
 }
 
-function areOver(a: Box, b: Box): boolean {
+function overlap(a: Box, b: Box): boolean {
   const isBeside = Math.abs(a.x - b.x) >= (a.width + b.width) / 2;
   return !isBeside && Math.abs(a.y - b.y) < (a.height + b.height) / 2;
 }

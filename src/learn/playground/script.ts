@@ -41,7 +41,7 @@ export function readNumbered(story: string): readonly NumberedItem[] {
   const items: NumberedItem[] = [];
   const isFirstFormat = formatOf(story) === 1;
   let paragraph: string[] = [];
-  let isTold = false; // true within a command's recorded output, up to an empty line
+  let isInOutput = false; // true within a command's recorded output, up to an empty line
   const endParagraph = (endNumber: number) => {
     const plain = paragraph.map((line) => line.replace(/^#+ ?/, '')).join(' ');
     const lineNumber = endNumber - paragraph.length;
@@ -54,17 +54,17 @@ export function readNumbered(story: string): readonly NumberedItem[] {
   for (const [index, raw] of story.split(/\r?\n/).entries()) {
     const line = raw.startsWith('#') ? writtenComment(raw) : writtenLine(raw);
     if (line === '') {
-      isTold = false;
+      isInOutput = false;
       endParagraph(index + 1);
-    } else if (!isTold && line === '#') {
+    } else if (!isInOutput && line === '#') {
       endParagraph(index + 1);
-    } else if (!isTold && line.startsWith('#')) {
+    } else if (!isInOutput && line.startsWith('#')) {
       paragraph.push(line);
-    } else if (!isTold && line !== '----') {
+    } else if (!isInOutput && line !== '----') {
       endParagraph(index + 1);
       items.push({ item: { kind: 'command', text: line }, lineNumber: index + 1 });
     } else {
-      isTold = true;
+      isInOutput = true;
     }
   }
   endParagraph(story.split(/\r?\n/).length + 1);

@@ -35,7 +35,7 @@ export type Wanted =
   | { readonly kind: 'play' | 'lessons' };
 
 /** The maximum length of a decompressed story. It guards against decompression bombs. */
-const MOST_CHARACTERS = 100 * MOST_COMMANDS;
+const MAX_CHARACTERS = 100 * MOST_COMMANDS;
 
 /** Encodes a story, given without its output, as a URL fragment without the `#`. */
 export async function fragmentOf(text: string): Promise<string> {
@@ -78,7 +78,7 @@ export async function unpacked(base64: string): Promise<string> {
   const broken = new Error('the story in this address is cut off or damaged');
   if (!/^[\w-]+$/.test(base64)) throw broken;
   try {
-    return await unpackedText(base64, MOST_CHARACTERS);
+    return await unpackedText(base64, MAX_CHARACTERS);
   } catch (error) {
     const isLong = error instanceof RangeError;
     throw isLong ? new Error('the story in this address is too long to be played') : broken;

@@ -71,21 +71,21 @@ export interface Place {
 }
 
 /** A fork in the history, for undo and redo: where the user diverged, and where that led. */
-interface Turning {
+interface Fork {
   readonly before: Branch;
   readonly after: Branch;
   /** The length of the script up to and including the command that caused the fork. */
   readonly item: number;
 }
 
-const NOWHERE: Moment = { stage: null, events: 0, violations: 0, parts: 0, lines: 0 };
+const EMPTY_MOMENT: Moment = { stage: null, events: 0, violations: 0, parts: 0, lines: 0 };
 const END = Number.POSITIVE_INFINITY;
 /** The maximum number of abandoned runs that are cached, so that returning needs no replay. */
-const MOST_SPARE_RUNS = 3;
+const MAX_CACHED_RUNS = 3;
 /** The maximum number of forks that `undo` remembers. */
-const MOST_TURNINGS = 100;
+const MAX_FORKS = 100;
 /** The maximum number of snapshots within one command. After that, only its end is recorded. */
-const MOST_MOMENTS = 1_000;
+const MAX_MOMENTS = 1_000;
 
 /** The error message for acting in the middle of a command that cannot be split there. */
 export const UNCUT =
@@ -100,8 +100,8 @@ export class StorySession {
   /** The index of the shown moment within the last of those items, or null for its end. */
   #shown: number | null = null;
   #branches: readonly Branch[] = [];
-  #turnings: readonly Turning[] = [];
-  #spare: readonly Run[] = [];
+  #forks: readonly Fork[] = [];
+  #cachedRuns: readonly Run[] = [];
   readonly #given: readonly Item[];
 
   /**
@@ -161,20 +161,20 @@ export class StorySession {
    * else the end of the command.
    */
   done(): readonly Item[] {
-    const items = this.#leading();
+    const items = this.#itemsToHere();
     const step = this.#step;
     if (this.#shown === null || step === undefined) return items;
     const run = this.#runOf(items);
-    const isSame = isAt(run, step.moments[this.#shown] ?? NOWHERE);
-    this.#keep(run);
+    const isSame = isAt(run, step.moments[this.#shown] ?? EMPTY_MOMENT);
+    this.#cache(run);
     if (isSame) return items;
-    const later = wholeMoment(step, this.#shown);
+    const later = endOfInstant(step, this.#shown);
     this.#shown = later === this.#shown || later >= lastOf(step) ? null : later;
     throw new Error(UNCUT);
   }
 
   /** Returns the items that lead to the shown moment, assuming that the command can be split. */
-  #leading(): readonly Item[] {
+  #itemsToHere(): readonly Item[] {
     const step = this.#step;
     if (this.#shown === null || step === undefined) return this.#script.slice(0, this.#item);
     const beganMs = this.known[this.#item - 2]?.moments.at(-1)?.stage?.nowMs ?? 0;
@@ -187,15 +187,15 @@ export class StorySession {
    * finished, that operation needs no replay.
    */
   *prepare(branch: Branch | null = null): Generator<number> {
-    const items = branch?.script.slice(0, branch.place.item) ?? this.#leading();
-    if (branch === null ? this.#isAtEnd : this.#spareOf(branch) !== undefined) return;
-    if (this.#spare.some((run) => isSame(run.items, items))) return;
+    const items = branch?.script.slice(0, branch.place.item) ?? this.#itemsToHere();
+    if (branch === null ? this.#isAtEnd : this.#cachedRunOf(branch) !== undefined) return;
+    if (this.#cachedRuns.some((run) => isSame(run.items, items))) return;
     const run = new Run();
     for (const [index, item] of items.entries()) {
       run.take(item, this.known[index]);
       yield index + 1;
     }
-    this.#keep(run);
+    this.#cache(run);
   }
 
   get place(): Place {
@@ -204,7 +204,7 @@ export class StorySession {
 
   /** The moment that is shown. */
   get moment(): Moment {
-    return this.#step?.moments[this.place.moment] ?? NOWHERE;
+    return this.#step?.moments[this.place.moment] ?? EMPTY_MOMENT;
   }
 
   get stage(): Stage | null {
@@ -284,7 +284,7 @@ export class StorySession {
 
   /** The branch that `undo` would switch to, or null if it would only step back. */
   get undone(): Branch | null {
-    return this.#turningTo(this.#lastCommand)?.before ?? null;
+    return this.#forkAt(this.#lastCommand)?.before ?? null;
   }
 
   /** Moves to a place, forwards or backwards. Throws if a command on the way fails. */
@@ -303,15 +303,15 @@ export class StorySession {
   undo(): boolean {
     const at = this.#lastCommand;
     if (at < 0) return false;
-    const turning = this.#turningTo(at);
-    if (turning === undefined) {
+    const fork = this.#forkAt(at);
+    if (fork === undefined) {
       this.goTo({ item: at, moment: END });
       return true;
     }
     const after = { script: this.#script, place: { item: at + 1, moment: END } };
-    const now = { ...turning, after };
-    this.#turnings = this.#turnings.map((known) => (known === turning ? now : known));
-    this.switchTo(turning.before);
+    const now = { ...fork, after };
+    this.#forks = this.#forks.map((known) => (known === fork ? now : known));
+    this.switchTo(fork.before);
     return true;
   }
 
@@ -320,8 +320,8 @@ export class StorySession {
   }
 
   /** Returns the fork that the command at index `at` caused, if any. */
-  #turningTo(at: number): Turning | undefined {
-    return this.#turnings.findLast(
+  #forkAt(at: number): Fork | undefined {
+    return this.#forks.findLast(
       ({ item, after: { script } }) =>
         item === at + 1 && sharedBy(script.slice(0, item), this.#script) === item,
     );
@@ -330,9 +330,9 @@ export class StorySession {
   /** Redoes an undone command, or else executes the next item. Returns null if there is neither. */
   redo(): Step | null {
     const here = { script: this.#script, place: this.place };
-    const turning = this.#turnings.findLast(({ before }) => isSameBranch(before, here));
-    if (turning === undefined) return this.hasNext ? this.next() : null;
-    this.switchTo(turning.after);
+    const fork = this.#forks.findLast(({ before }) => isSameBranch(before, here));
+    if (fork === undefined) return this.hasNext ? this.next() : null;
+    this.switchTo(fork.after);
     return this.#step ?? null;
   }
 
@@ -342,7 +342,7 @@ export class StorySession {
    */
   switchTo({ script, place }: Branch): void {
     const run =
-      this.#spareOf({ script, place }) ?? this.#runOf(script.slice(0, Math.max(0, place.item)));
+      this.#cachedRunOf({ script, place }) ?? this.#runOf(script.slice(0, Math.max(0, place.item)));
     this.#replace(script, run);
     this.goTo(place);
   }
@@ -378,22 +378,22 @@ export class StorySession {
 
   /** Returns a run of these items: from the cache, or else replayed, reusing the known steps. */
   #runOf(items: readonly Item[]): Run {
-    const spare = this.#spare.find((run) => isSame(run.items, items));
-    if (spare === undefined) return Run.of(items, this.known);
-    this.#spare = this.#spare.filter((run) => run !== spare);
-    return spare;
+    const cached = this.#cachedRuns.find((run) => isSame(run.items, items));
+    if (cached === undefined) return Run.of(items, this.known);
+    this.#cachedRuns = this.#cachedRuns.filter((run) => run !== cached);
+    return cached;
   }
 
   /** Returns a cached run that follows the branch's script at least up to the branch's place. */
-  #spareOf({ script, place }: Branch): Run | undefined {
-    return this.#spare.findLast(
+  #cachedRunOf({ script, place }: Branch): Run | undefined {
+    return this.#cachedRuns.findLast(
       ({ items }) => items.length >= place.item && sharedBy(items, script) === items.length,
     );
   }
 
-  #keep(run: Run): void {
-    const others = this.#spare.filter((known) => known !== run);
-    this.#spare = [...others, run].slice(-MOST_SPARE_RUNS);
+  #cache(run: Run): void {
+    const others = this.#cachedRuns.filter((known) => known !== run);
+    this.#cachedRuns = [...others, run].slice(-MAX_CACHED_RUNS);
   }
 
   /** Makes `run`, which has just executed `step`, the current run, and records any fork. */
@@ -405,11 +405,11 @@ export class StorySession {
     const after = { script: this.#script, place: this.place };
     // After an undo, redo must repeat this command, not an older fork from the same place.
     const from = isGoingOn ? { ...before, script: this.#script } : null;
-    const others = this.#turnings.filter(
+    const others = this.#forks.filter(
       (known) => from === null || !isSameBranch(known.before, from),
     );
-    const turning = { before, after, item: after.script.length };
-    this.#turnings = isGoingOn ? others : [...others.slice(1 - MOST_TURNINGS), turning];
+    const fork = { before, after, item: after.script.length };
+    this.#forks = isGoingOn ? others : [...others.slice(1 - MAX_FORKS), fork];
   }
 
   get #step(): Step | undefined {
@@ -432,8 +432,8 @@ export class StorySession {
     this.#branches = isGoingOn ? others : [...others, left];
     this.#script = script;
     if (run === this.#run) return;
-    this.#keep(this.#run);
-    this.#spare = this.#spare.filter((known) => known !== run);
+    this.#cache(this.#run);
+    this.#cachedRuns = this.#cachedRuns.filter((known) => known !== run);
     this.#run = run;
   }
 
@@ -463,7 +463,7 @@ function lastOf(step: Step | undefined): number {
 }
 
 /** Returns the index of the last moment at the same simulated time as the moment `shown`. */
-function wholeMoment({ moments }: Step, shown: number): number {
+function endOfInstant({ moments }: Step, shown: number): number {
   const atMs = Math.ceil((moments[shown]?.stage?.nowMs ?? 0) * 1_000) / 1_000;
   return moments.findLastIndex(({ stage }) => (stage?.nowMs ?? 0) <= atMs);
 }
@@ -492,16 +492,19 @@ class Run {
   readonly steps: Step[] = [];
   readonly teller: StoryTeller;
   readonly #standings = new Map<Uid, Standing>();
-  /** The number of events applied to `#standings`. `#told` counts the events assigned to steps. */
-  #seen = 0;
-  #told = 0;
+  /**
+   * The number of events applied to `#standings`. `#eventsInSteps` counts the events assigned to
+   * steps.
+   */
+  #eventsApplied = 0;
+  #eventsInSteps = 0;
   #moments: Moment[] = [];
   /** True while every item so far had a known step, so that no new snapshots are needed. */
   #isKnown = true;
 
   constructor() {
     this.teller = new StoryTeller(undefined, () => {
-      if (!this.#isKnown && this.#moments.length < MOST_MOMENTS) this.#moments.push(this.#moment());
+      if (!this.#isKnown && this.#moments.length < MAX_MOMENTS) this.#moments.push(this.#moment());
     });
   }
 
@@ -523,11 +526,11 @@ class Run {
     this.#isKnown = this.#isKnown && known?.item === item;
     this.#moments = [];
     const lines = item.kind === 'command' ? this.teller.obey(item.text) : [];
-    return this.#isKnown && known !== undefined ? this.#again(known) : this.#stepOf(item, lines);
+    return this.#isKnown && known !== undefined ? this.#reuse(known) : this.#stepOf(item, lines);
   }
 
-  #again(known: Step): Step {
-    this.#told = this.teller.events.length;
+  #reuse(known: Step): Step {
+    this.#eventsInSteps = this.teller.events.length;
     this.steps.push(known);
     return known;
   }
@@ -544,8 +547,8 @@ class Run {
     const parts = item.kind === 'command' ? [...this.teller.parts] : [];
     this.#moments.push(this.#moment());
     const moments = distinct(this.#moments);
-    const firstEvent = this.#told;
-    this.#told = this.teller.events.length;
+    const firstEvent = this.#eventsInSteps;
+    this.#eventsInSteps = this.teller.events.length;
     const step = { item, lines, firstEvent, moments, parts };
     this.steps.push(step);
     return step;
@@ -553,8 +556,8 @@ class Run {
 
   #moment(): Moment {
     const { world, kept, events, violations, parts, lineCount } = this.teller;
-    for (; this.#seen < events.length; this.#seen += 1) {
-      const event = events[this.#seen] as TraceEvent;
+    for (; this.#eventsApplied < events.length; this.#eventsApplied += 1) {
+      const event = events[this.#eventsApplied] as TraceEvent;
       const before = this.#standings.get(event.server) ?? ABSENT;
       this.#standings.set(event.server, standingAfter(before, event));
     }

@@ -2,7 +2,7 @@
 /** Drag and drop, by mouse or touch: dropping a message on its receiver delivers it. */
 
 /** A pointer movement below this distance is a click, not a drag. */
-const STILL_PX = 6;
+const DRAG_THRESHOLD_PX = 6;
 
 interface Drag {
   readonly chip: HTMLElement;
@@ -25,7 +25,7 @@ export function makeDraggable(
   stage.addEventListener('pointermove', ({ clientX, clientY, pointerId }) => {
     if (drag === null) return;
     const [dx, dy] = [clientX - drag.x, clientY - drag.y];
-    if (!drag.isMoving && Math.hypot(dx, dy) < STILL_PX) return;
+    if (!drag.isMoving && Math.hypot(dx, dy) < DRAG_THRESHOLD_PX) return;
     if (!drag.isMoving) drag.chip.setPointerCapture(pointerId);
     drag.isMoving = true;
     drag.chip.classList.add('dragged');

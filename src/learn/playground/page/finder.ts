@@ -17,38 +17,40 @@ export type News =
   | { readonly kind: 'found'; readonly found: Found | null; readonly seeds: number }
   | { readonly kind: 'failed'; readonly why: string };
 
-const MOST_SEEDS = 5_000;
+const MAX_SEEDS = 5_000;
 /** The search skips violations that no story reproduces, but gives up after this many. */
-const MOST_UNTOLD = 8;
+const MAX_WITHOUT_STORY = 8;
 /**
  * The liveness invariant. A story cannot show its violation, so the search stops at the first
  * failing seed.
  */
-const HEALING = 10;
+const LIVENESS_INVARIANT = 10;
 /** The number of seeds between two progress reports. */
-const SAID_EVERY = 10;
+const SEEDS_PER_REPORT = 10;
 
 /** Starts a search with the broken rule `name`. Returns a function that cancels the search. */
-export function lookFor(name: string, hear: (news: News) => void): () => void {
-  const fail = (why: string) => hear({ kind: 'failed', why });
-  return startWorker(name, (data) => hear(data as News), fail);
+export function lookFor(name: string, onProgress: (news: News) => void): () => void {
+  const fail = (why: string) => onProgress({ kind: 'failed', why });
+  return startWorker(name, (data) => onProgress(data as News), fail);
 }
 
 /** Runs the search inside the worker, and posts its progress to the page. */
 export function findAsWorker(name: string): void {
   const broken = breakNamed(name);
-  const say = (news: News) => postMessage(news);
-  if (broken === null) return say({ kind: 'failed', why: 'there is no such rule' });
-  let untold: Found | null = null;
-  let falls = 0;
-  const mostFalls = broken.invariants.every((it) => it === HEALING) ? 1 : MOST_UNTOLD;
-  for (let seed = 1; seed <= MOST_SEEDS && falls < mostFalls; seed += 1) {
-    if (seed % SAID_EVERY === 1) say({ kind: 'seed', seed });
-    const found = trySeed(broken, seed, () => say({ kind: 'fell', seed }));
+  const report = (news: News) => postMessage(news);
+  if (broken === null) return report({ kind: 'failed', why: 'there is no such rule' });
+  let withoutStory: Found | null = null;
+  let failures = 0;
+  const maxFailures = broken.invariants.every((it) => it === LIVENESS_INVARIANT)
+    ? 1
+    : MAX_WITHOUT_STORY;
+  for (let seed = 1; seed <= MAX_SEEDS && failures < maxFailures; seed += 1) {
+    if (seed % SEEDS_PER_REPORT === 1) report({ kind: 'seed', seed });
+    const found = trySeed(broken, seed, () => report({ kind: 'fell', seed }));
     if (found === null) continue;
-    if (found.story !== null) return say({ kind: 'found', found, seeds: seed });
-    untold ??= found;
-    falls += 1;
+    if (found.story !== null) return report({ kind: 'found', found, seeds: seed });
+    withoutStory ??= found;
+    failures += 1;
   }
-  say({ kind: 'found', found: untold, seeds: MOST_SEEDS });
+  report({ kind: 'found', found: withoutStory, seeds: MAX_SEEDS });
 }

@@ -54,12 +54,12 @@ export const SPEEDS = [0.5, 1, 2, 5] as const;
 /** Real milliseconds per simulated millisecond, at speed 1. */
 const REAL_PER_VIRTUAL = 8;
 /** The longest real pause between two steps, at speed 1. */
-const LONGEST_WAIT_MS = 900;
+const MAX_WAIT_MS = 900;
 const END = Number.POSITIVE_INFINITY;
 /** The default input for plain servers and for stores. */
-const [A_VALUE, A_COMMAND] = ['hello', 'set color blue'] as const;
+const [DEFAULT_VALUE, DEFAULT_COMMAND] = ['hello', 'set color blue'] as const;
 /** The seed for message delays if the story sets none. */
-const A_SEED = 'play';
+const DEFAULT_SEED = 'play';
 
 export class FreePlay {
   readonly stories: readonly NamedStory[];
@@ -85,8 +85,8 @@ export class FreePlay {
   stops = new Set<Stop>(['violation']);
   /** The server whose terminal lines are shown, or null for all servers. */
   linesOf: string | null = null;
-  value: string = A_VALUE;
-  #autopilot = new Autopilot(A_SEED);
+  value: string = DEFAULT_VALUE;
+  #autopilot = new Autopilot(DEFAULT_SEED);
   /** The kinds of message and the servers that the diagram hides. */
   hidden: Hidden = { kinds: new Set(), servers: new Set() };
   readonly search = new Search(this);
@@ -173,7 +173,7 @@ export class FreePlay {
 
   /** The value to submit, quoted for a story command: the user's input, or a default. */
   get wanted(): string {
-    const something = this.stage?.isStore === true ? A_COMMAND : A_VALUE;
+    const something = this.stage?.isStore === true ? DEFAULT_COMMAND : DEFAULT_VALUE;
     return this.value.trim() === '' ? something : writtenValue(this.value.trim());
   }
 
@@ -187,14 +187,14 @@ export class FreePlay {
       // A command can change the configuration too, for example by breaking a rule.
       const choice = choiceIn(this.session.script);
       if (choice !== null && !isSameCluster(choice, this.choice)) this.choice = choice;
-      this.#lookAt(before);
+      this.#checkStops(before);
     });
   }
 
   /** Executes the text in the value field as a story command. */
   actAsTyped(): void {
     this.act(this.value.trim(), () => {
-      this.value = this.choice.store ? A_COMMAND : A_VALUE;
+      this.value = this.choice.store ? DEFAULT_COMMAND : DEFAULT_VALUE;
     });
   }
 
@@ -215,7 +215,7 @@ export class FreePlay {
     this.#attempt(() => {
       const before = this.session.moment.events;
       if (!showNextMoment(this.session)) deliverOldest(this.session);
-      this.#lookAt(before);
+      this.#checkStops(before);
     });
   }
 
@@ -239,7 +239,7 @@ export class FreePlay {
     this.#replays.whenPrepared(this.session, null, () => {
       const before = this.session.moment.events;
       waitForTimer(this.session);
-      this.#lookAt(before);
+      this.#checkStops(before);
     });
   }
 
@@ -265,7 +265,7 @@ export class FreePlay {
       const isTold = () => session.script[session.place.item]?.kind === 'paragraph';
       while (session.hasNext && !isTold()) session.next();
       while (session.hasNext && isTold()) session.next();
-      this.#lookAt(before);
+      this.#checkStops(before);
     });
   }
 
@@ -292,7 +292,7 @@ export class FreePlay {
     this.pause();
     this.#replays.whenPrepared(this.session, branch, () => {
       this.session.switchTo(branch);
-      this.#meetCluster();
+      this.#adaptToCluster();
       // Drop the goal if the branch has a different cluster, in which it might be trivial.
       const ofGoal = this.goal === null ? null : choiceIn(readScript(this.goal.story));
       if (ofGoal !== null && !isSameCluster(ofGoal, this.choice)) this.goal = null;
@@ -331,8 +331,8 @@ export class FreePlay {
     if (this.isPlaying) this.pause();
     else {
       this.isPlaying = true;
-      this.#autopilot = new Autopilot(this.choice.seed ?? A_SEED);
-      this.#playOn();
+      this.#autopilot = new Autopilot(this.choice.seed ?? DEFAULT_SEED);
+      this.#playNext();
     }
     this.changed();
   }
@@ -416,35 +416,35 @@ export class FreePlay {
     this.goal = null;
     this.menu = null;
     this.notice = '';
-    this.#meetCluster();
+    this.#adaptToCluster();
   }
 
   /** Adapts the view state to the session's cluster, which may have changed. */
-  #meetCluster(): void {
+  #adaptToCluster(): void {
     const { session } = this;
     this.choice = choiceIn(session.script) ?? this.choice;
-    const isUntouched = this.value === A_VALUE || this.value === A_COMMAND;
-    if (isUntouched) this.value = this.choice.store ? A_COMMAND : A_VALUE;
+    const isUntouched = this.value === DEFAULT_VALUE || this.value === DEFAULT_COMMAND;
+    if (isUntouched) this.value = this.choice.store ? DEFAULT_COMMAND : DEFAULT_VALUE;
     this.hidden = { ...this.hidden, servers: new Set() };
     this.linesOf = null;
   }
 
-  #playOn(): void {
+  #playNext(): void {
     if (!this.isPlaying) return;
     const { stage } = this;
     const before = this.session.moment.events;
     const fromMs = stage?.nowMs ?? 0;
     const isPlayed = this.#attempt(() => {
-      if (!showNextMoment(this.session) && stage !== null) this.#fly(stage);
+      if (!showNextMoment(this.session) && stage !== null) this.#runAutopilot(stage);
     });
     if (!isPlayed) return this.pause();
-    this.#lookAt(before);
+    this.#checkStops(before);
     const passedMs = (this.stage?.nowMs ?? 0) - fromMs;
-    const waitMs = Math.min(LONGEST_WAIT_MS, 120 + passedMs * REAL_PER_VIRTUAL) / this.speed;
-    if (this.isPlaying) this.#timer = setTimeout(() => this.#playOn(), waitMs);
+    const waitMs = Math.min(MAX_WAIT_MS, 120 + passedMs * REAL_PER_VIRTUAL) / this.speed;
+    if (this.isPlaying) this.#timer = setTimeout(() => this.#playNext(), waitMs);
   }
 
-  #fly(stage: Stage): void {
+  #runAutopilot(stage: Stage): void {
     const commands = this.#autopilot.next(stage);
     if (commands.length === 0) this.pause();
     for (const command of commands) this.session.do(command);
@@ -454,7 +454,7 @@ export class FreePlay {
    * Pauses automatic play if an event after the first `before` matches one of `stops`. On a
    * violation, also goes back to the moment at which it happened.
    */
-  #lookAt(before: number): void {
+  #checkStops(before: number): void {
     const { session } = this;
     const stopped = stopIn(session.events.slice(before), this.stops);
     if (stopped !== null && this.isPlaying) {

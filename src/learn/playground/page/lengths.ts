@@ -5,11 +5,11 @@
  */
 import type { Box, Size } from '../places.ts';
 
-const LETTER_PX = 16;
+const ROOT_FONT_PX = 16;
 
 /** Returns the number of screen pixels per layout pixel. */
 function scale(): number {
-  return Number.parseFloat(getComputedStyle(document.documentElement).fontSize) / LETTER_PX;
+  return Number.parseFloat(getComputedStyle(document.documentElement).fontSize) / ROOT_FONT_PX;
 }
 
 /** Returns the size of an element in layout pixels. */
@@ -31,7 +31,7 @@ export function boxIn(outer: HTMLElement, element: Element): Box {
 }
 
 export function rem(px: number): string {
-  return `${px / LETTER_PX}rem`;
+  return `${px / ROOT_FONT_PX}rem`;
 }
 
 /** Returns the CSS declarations that position an element at this box. */

@@ -13,7 +13,7 @@ import { Lessons } from './lessons.ts';
 import { Motion } from './motion.ts';
 import { drawStage } from './stage-view.ts';
 
-const MOST_LINES = 200;
+const MAX_LINES = 200;
 
 /** The callbacks from a lesson to the rest of the page. */
 export interface Outside {
@@ -29,7 +29,7 @@ export class LessonPage {
   readonly #stage: HTMLElement;
   readonly #motion: Motion;
   /** The lesson and step whose text was shown last. */
-  #told = '';
+  #shownStep = '';
   /** The URL fragment of the lesson that was shown last. */
   #address = '';
 
@@ -55,8 +55,8 @@ export class LessonPage {
     replace(part('lesson-steps'), ...this.#stepsView());
     this.#renderLines();
     this.#renderStage();
-    this.#scrollToNews();
-    this.#showAddress();
+    this.#scrollToTopIfNew();
+    this.#updateUrl();
   }
 
   #renderStage(): void {
@@ -74,7 +74,7 @@ export class LessonPage {
   }
 
   /** Updates the URL. The browser's history gets one entry per lesson, not one per step. */
-  #showAddress(): void {
+  #updateUrl(): void {
     if (!this.app.isOwn) return; // the URL of a shared run already contains the whole run
     const address = `#lesson=${this.app.address}`;
     const nameOf = (hash: string) => hash.split(':')[0];
@@ -124,16 +124,16 @@ export class LessonPage {
     const place = part('lesson-lines');
     place.hidden = !areLinesShown;
     if (!areLinesShown) return;
-    const lines = lesson.session.lines.slice(-MOST_LINES);
+    const lines = lesson.session.lines.slice(-MAX_LINES);
     replace(place, ...lines.map(({ text }) => h('div.line', text)));
     place.scrollTop = place.scrollHeight;
   }
 
   /** Scrolls to the top when the text has changed. */
-  #scrollToNews(): void {
+  #scrollToTopIfNew(): void {
     const told = this.app.address;
-    if (told === this.#told) return;
-    this.#told = told;
+    if (told === this.#shownStep) return;
+    this.#shownStep = told;
     part('lesson-text').scrollTop = 0;
     scrollTo({ top: 0 });
   }

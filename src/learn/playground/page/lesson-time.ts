@@ -15,7 +15,7 @@ const MARGIN_PX = 16;
 /** Beyond this fraction of the way to the last lane, a message's label goes on its left. */
 const HALF_WAY = 0.6;
 /** The fraction of its path over which the next message is drawn. */
-const UNDER_WAY = 0.7;
+const IN_FLIGHT_FRACTION = 0.7;
 const FIRST_PHASE = ['prepare', 'promise', 'nack', 'pre_accept', 'pre_accepted'];
 
 /** Renders as many of the latest rows as fit. */
@@ -71,7 +71,7 @@ function arrowView(
   const [x1, y1] = [xOf(from), yOf(fromRow)];
   const isNext = toRow === null;
   // A message that is still in flight ends between the lanes.
-  const [x2, y2] = isNext ? [x1 + UNDER_WAY * (xOf(to) - x1), end] : [xOf(to), yOf(toRow)];
+  const [x2, y2] = isNext ? [x1 + IN_FLIGHT_FRACTION * (xOf(to) - x1), end] : [xOf(to), yOf(toRow)];
   const hue = owner === null ? 'var(--quiet)' : hueOf(stage.cards, owner);
   const kind = FIRST_PHASE.includes(type) ? 'arrow asks' : 'arrow';
   // Curve an arrow that crosses a lane, so that it does not seem to end there.

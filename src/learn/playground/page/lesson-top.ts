@@ -24,7 +24,7 @@ export function topView(app: Lessons, exit: Exit): Node[] {
     if (value === 'invent') location.hash = value;
     else app.open(Number(value));
   };
-  const door = h('option', { value: 'invent' }, 'Invent it');
+  const inventOption = h('option', { value: 'invent' }, 'Invent it');
   return [
     h('h1', 'Paxos playground'),
     h(
@@ -32,7 +32,7 @@ export function topView(app: Lessons, exit: Exit): Node[] {
       h(
         'select',
         { 'data-key': 'lesson', 'aria-label': 'lesson', onchange: choose },
-        door,
+        inventOption,
         ...names,
       ),
       h('span.pips', { 'aria-hidden': 'true' }, ...pips),

@@ -15,9 +15,9 @@ import { keep, kept } from './storage.ts';
 const DONE = 'paxos-lessons-done';
 const OPEN = 'paxos-lesson-open';
 /** The target duration of all animations of one step. Each is clamped to the limits below. */
-const ALL_MS = 2_400;
-const MOST_MS = 260;
-const LEAST_MS = 70;
+const STEP_MS = 2_400;
+const MAX_FLIGHT_MS = 260;
+const MIN_FLIGHT_MS = 70;
 
 /** The `index` of a lesson that is not one of the project's, such as a shared run. */
 const NONE = -1;
@@ -35,7 +35,7 @@ export class Lessons {
   /** A token for the press that is being animated, or null. */
   #moving: symbol | null = null;
   /** The number of presses that arrived during the animation. */
-  #waiting = 0;
+  #queuedPresses = 0;
   #hasBegun = false;
   /** The delivery that is being animated, or null. */
   #arriving: Arrival | null = null;
@@ -115,19 +115,20 @@ export class Lessons {
   /** Handles the main button: plays the next step, or opens the next lesson. */
   press(): void {
     if (this.#moving !== null) {
-      this.#waiting += 1;
+      this.#queuedPresses += 1;
       return this.#motion.hurry();
     }
     if (this.lesson.isOver) return this.open(this.index + 1);
     const moving = Symbol('moving');
     this.#moving = moving;
     const { arrivals } = this.lesson;
-    const lastsMs = Math.max(LEAST_MS, Math.min(MOST_MS, ALL_MS / arrivals.length));
+    const lastsMs = Math.max(MIN_FLIGHT_MS, Math.min(MAX_FLIGHT_MS, STEP_MS / arrivals.length));
     const go = (index: number) => {
       if (this.#moving !== moving) return;
       const arrival = arrivals[index];
       // A second press skips the remaining animations.
-      if (arrival === undefined || this.#waiting > 0) return this.#arrive(arrivals.length > 1);
+      if (arrival === undefined || this.#queuedPresses > 0)
+        return this.#arrive(arrivals.length > 1);
       const isShown = this.next?.name === arrival.flight.name && index === 0;
       this.#arriving = arrival;
       this.lesson.show(arrival);
@@ -141,10 +142,10 @@ export class Lessons {
   #arrive(isStream: boolean): void {
     // A press during a series of messages only skips the animation. A press during a single message
     // also plays the next step.
-    const pressed = Math.max(0, this.#waiting - (isStream ? 1 : 0));
+    const pressed = Math.max(0, this.#queuedPresses - (isStream ? 1 : 0));
     this.stay();
     this.goTo(this.lesson.pressed + 1);
-    this.#waiting = Math.max(0, pressed - 1);
+    this.#queuedPresses = Math.max(0, pressed - 1);
     if (pressed > 0) this.press();
   }
 
@@ -160,14 +161,14 @@ export class Lessons {
     this.#moving = null;
     this.#isStreaming = false;
     this.#arriving = null;
-    this.#waiting = 0;
+    this.#queuedPresses = 0;
   }
 
   goTo(pressed: number): void {
     this.notice = '';
     this.lesson.goTo(pressed);
     if (this.index !== NONE) {
-      if (this.lesson.isOver) this.#keepDone();
+      if (this.lesson.isOver) this.#saveDone();
       keep(OPEN, this.address);
     }
     this.#changed();
@@ -217,7 +218,7 @@ export class Lessons {
     return `${addressOf(this.name)}:${this.lesson.pressed}`;
   }
 
-  #keepDone(): void {
+  #saveDone(): void {
     // Another tab may have completed other lessons in the meantime.
     for (const name of readDone()) this.#done.add(name);
     this.#done.add(addressOf(this.name));

@@ -33,7 +33,7 @@ export class Replays {
   whenPrepared(session: StorySession, branch: Branch | null, act: () => void): void {
     this.giveUp();
     const [asked, replay] = [this.#latest, session.prepare(branch)];
-    const goOn = () => {
+    const runSlice = () => {
       if (this.#latest !== asked) return;
       this.#page.attempt(() => {
         const untilMs = performance.now() + SLICE_MS;
@@ -41,10 +41,10 @@ export class Replays {
         while (done.done !== true && performance.now() < untilMs) done = replay.next();
         if (done.done === true) return act();
         this.#page.tell(`going there: ${done.value} of ${session.script.length}`);
-        setTimeout(goOn);
+        setTimeout(runSlice);
       });
     };
-    goOn();
+    runSlice();
   }
 
   /** Plays a session to its end. Stops early once `isCurrent` returns false. */

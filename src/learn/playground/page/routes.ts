@@ -81,11 +81,11 @@ class Routes {
     const { ctrlKey, altKey, metaKey, defaultPrevented } = event;
     if (document.body.dataset['mode'] === 'free') return this.#free?.press(event);
     if (ctrlKey || altKey || metaKey || defaultPrevented) return;
-    if (this.#pressed(event)) event.preventDefault();
+    if (this.#handleKey(event)) event.preventDefault();
   }
 
   /** Passes a key press to the visible page. Returns true if the page handled it. */
-  #pressed(event: KeyboardEvent): boolean {
+  #handleKey(event: KeyboardEvent): boolean {
     if (document.body.dataset['mode'] === 'invent') return this.#invent.press(event);
     return this.#shown === 'exercise' ? this.#exercises.key(event) : this.#lessons.press(event);
   }

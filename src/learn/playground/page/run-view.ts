@@ -14,11 +14,11 @@ import type { FreePlay } from './free-play.ts';
 import { huedOf, PAINTS } from './hues.ts';
 
 /** Only the end of a long run is shown. These are the limits for lines, rows and events. */
-const MOST_LINES = 300;
-const MOST_ROWS = 300;
+const MAX_LINES = 300;
+const MAX_ROWS = 300;
 /** The row limit until the user asks for more. Drawing takes most of the time of a step. */
 const FEW_ROWS = 60;
-const MOST_EVENTS = 4_000;
+const MAX_EVENTS = 4_000;
 
 /** Renders the checkboxes that filter the diagram. */
 export function optionsView(app: FreePlay): Node[] {
@@ -47,15 +47,15 @@ export function optionsView(app: FreePlay): Node[] {
 export function diagramView(app: FreePlay, roomPx: number): Node[] {
   const { events: all, stage, violations, beliefs } = app.session;
   if (stage === null || all.length === 0) return [];
-  const events = all.slice(-MOST_EVENTS);
+  const events = all.slice(-MAX_EVENTS);
   const known = violations.filter(({ event }) => event !== null && events.includes(event));
   const { uids } = stage;
   const options = { uids, traced: uids, violations: known, beliefs, hued: huedOf(stage.uids) };
   const whole = diagramOf(events, options);
   const diagram = without(whole, app.hidden);
   const to = diagram.rows.length;
-  const most = app.isDrawnFar ? MOST_ROWS : FEW_ROWS;
-  const layout = layOut(diagram, { from: Math.max(1, to - most + 1), to }, roomPx);
+  const maxRows = app.isDrawnFar ? MAX_ROWS : FEW_ROWS;
+  const layout = layOut(diagram, { from: Math.max(1, to - maxRows + 1), to }, roomPx);
   const width = Math.ceil(layout.width);
   const head = drawHead(layout, PAINTS);
   const rows = drawRows(layout, PAINTS);
@@ -144,7 +144,7 @@ export function linesView(app: FreePlay): Node[] {
   const wrong = app.violated.map(turnOf);
   const isShown = (server: string | undefined) =>
     app.linesOf === null || server === undefined || server === app.linesOf;
-  const lines = app.session.lines.filter(({ stamp }) => isShown(stamp?.server)).slice(-MOST_LINES);
+  const lines = app.session.lines.filter(({ stamp }) => isShown(stamp?.server)).slice(-MAX_LINES);
   return lines.map(({ text, stamp }, index) => {
     const turn = stamp === null ? '' : turnOf(stamp);
     const isNow = last !== undefined && turn === turnOf(last);

@@ -25,7 +25,7 @@ export class Search {
    * schedule is being minimised.
    */
   now: { readonly seed: number; readonly hasFallen: boolean } | null = null;
-  #end = () => {};
+  #cancel = () => {};
 
   constructor(app: Page) {
     this.#app = app;
@@ -36,7 +36,7 @@ export class Search {
     if (broken === null) return;
     this.stop();
     try {
-      this.#end = lookFor(broken.name, (news) => this.#hearOf(news));
+      this.#cancel = lookFor(broken.name, (news) => this.#onProgress(news));
       this.now = { seed: 1, hasFallen: false };
     } catch (error) {
       this.#app.say(error);
@@ -45,13 +45,13 @@ export class Search {
   }
 
   stop(): void {
-    this.#end();
-    this.#end = () => {};
+    this.#cancel();
+    this.#cancel = () => {};
     this.now = null;
     this.#app.changed();
   }
 
-  #hearOf(news: News): void {
+  #onProgress(news: News): void {
     if ('seed' in news) {
       this.now = { seed: news.seed, hasFallen: news.kind === 'fell' };
       return this.#app.changed();

@@ -15,7 +15,7 @@ export class TapeView {
   readonly #app: FreePlay;
   readonly #strips = h('div.strips');
   readonly #handle: HTMLInputElement;
-  readonly #said = h('output');
+  readonly #label = h('output');
   #tape: Tape = { places: [{ item: 0, moment: 0 }], now: 0, strips: [] };
   /** The last step of the cached tape. The tape is rebuilt only when this step changes. */
   #last: Step | undefined;
@@ -25,7 +25,7 @@ export class TapeView {
     const oninput = () => this.#goTo(Number(this.#handle.value));
     const props = { type: 'range', min: 0, 'data-key': 'tape', 'aria-label': 'tape', oninput };
     this.#handle = h('input', props) as HTMLInputElement;
-    place.append(this.#strips, this.#handle, this.#said);
+    place.append(this.#strips, this.#handle, this.#label);
   }
 
   render(): void {
@@ -39,7 +39,7 @@ export class TapeView {
     this.#handle.max = String(Math.max(1, places.length - 1));
     this.#handle.value = String(now);
     this.#handle.setAttribute('aria-valuetext', said);
-    this.#said.textContent = said;
+    this.#label.textContent = said;
     replaceIfNew(this.#strips, [places.length, last, stage?.uids.length], () => [this.#draw()]);
   }
 
