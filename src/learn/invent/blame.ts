@@ -22,7 +22,7 @@ export function blameFor(choice: Choice, fault: Fault): Blame {
   // Try the quorum size first: while it is wrong, no other change helps for long.
   const single = wrong.toSorted((a, b) => Number(b === 'quorum') - Number(a === 'quorum'));
   for (const decisions of [...single.map((decision) => [decision]), ...pairs, wrong]) {
-    const step = partingOf(choice, decisions, fault);
+    const step = firstDivergence(choice, decisions, fault);
     if (step !== null) return { decisions, step };
   }
   throw new Error(`Paxos itself would allow this: ${JSON.stringify(choice)}`);
@@ -32,7 +32,11 @@ export function blameFor(choice: Choice, fault: Fault): Blame {
  * Replays the schedule with Paxos's answers to `decisions`. Returns the index of the first step
  * that differs, or null if the failure still occurs.
  */
-function partingOf(choice: Choice, decisions: readonly Decision[], fault: Fault): number | null {
+function firstDivergence(
+  choice: Choice,
+  decisions: readonly Decision[],
+  fault: Fault,
+): number | null {
   const better = Object.fromEntries(decisions.map((decision) => [decision, PAXOS[decision]]));
   const world = new World(protocolOf({ ...choice, ...better }), fault.world.proposers);
   let state = world.start;

@@ -41,7 +41,7 @@ type Letter = Pick<MessageOnStage, 'type' | 'to' | 'says'> & { readonly round: n
 
 const OWNERS = new Map(SERVERS.map((uid) => [WISHES[uid] as string, uid]));
 /** More groups would be hard to tell apart on the stage. */
-const MOST_GROUPS = 2;
+const MAX_GROUPS = 2;
 
 export function momentsOf(fault: Fault): readonly Moment[] {
   const { world, schedule, down } = fault;
@@ -146,7 +146,7 @@ function withCrash(fault: Fault, moments: readonly Moment[], down: Uid): readonl
 function sceneAt(world: World, state: State, next: Press | null): Scene {
   const letter = next?.letter ?? null;
   const arriving = letter === null ? [] : [messageOf(world, letter)];
-  const waiting = messagesUnderWay(world, state).filter(({ name }) => name !== arriving[0]?.name);
+  const waiting = messagesInFlight(world, state).filter(({ name }) => name !== arriving[0]?.name);
   return {
     ...EMPTY_SCENE,
     servers: SERVERS.map((uid) => serverAt(world, state, next, uid)),
@@ -169,7 +169,7 @@ function messageOf(world: World, { round, type, to, says }: Letter): MessageOnSt
  * Returns an accept message for each server that has not yet accepted a proposal. Such a message
  * may be delayed or lost.
  */
-function messagesUnderWay(world: World, { rounds }: State): MessageOnStage[] {
+function messagesInFlight(world: World, { rounds }: State): MessageOnStage[] {
   return rounds.flatMap((begun, round) => {
     const { uid } = world.idOf(round);
     const others = SERVERS.filter((to) => to !== uid && !begun?.acceptedBy.includes(to));
@@ -223,5 +223,5 @@ function groupsAt(world: World, { rounds }: State): Group[] {
     return [{ kind: 'accepted', uids, owner: world.idOf(round).uid, label, isQuorum }];
   });
   const chosen = groups.filter(({ isQuorum }) => isQuorum);
-  return (chosen.length >= MOST_GROUPS ? chosen : groups).slice(-MOST_GROUPS);
+  return (chosen.length >= MAX_GROUPS ? chosen : groups).slice(-MAX_GROUPS);
 }

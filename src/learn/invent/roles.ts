@@ -30,7 +30,7 @@ const SERVERS_PER_NUMBER = 10;
  * The acceptor state of an invented protocol. Only the three standard fields are saved to disk.
  * `memory` can differ from them, because such a protocol may accept an id above the promised one.
  */
-class Remembered<Value> implements AcceptorState<Value> {
+class InventedAcceptorState<Value> implements AcceptorState<Value> {
   readonly promisedId: ProposalId | null;
   readonly acceptedId: ProposalId | null;
   readonly acceptedValue: Value | null;
@@ -131,14 +131,14 @@ class InventedAcceptor<Value> extends Acceptor<Value> {
 
   get #memory(): Memory {
     const { state } = this;
-    if (state instanceof Remembered) return state.memory;
+    if (state instanceof InventedAcceptorState) return state.memory;
     const accepted = this.#ids.acceptedIn(state.acceptedId, state.acceptedValue);
     return { promised: this.#ids.numberOf(state.promisedId), accepted };
   }
 
   #remember(memory: Memory): void {
     if (JSON.stringify(memory) === JSON.stringify(this.#memory)) return;
-    this.state = new Remembered(memory, this.#ids);
+    this.state = new InventedAcceptorState(memory, this.#ids);
   }
 }
 

@@ -15,7 +15,7 @@ import { type Fault, type Outcome, TRIALS } from '../trials.ts';
 import { tryOut } from './trying.ts';
 
 /** The first hint highlights the question to change, and the second names the right answer. */
-const MOST_HINTS = 2;
+const MAX_HINTS = 2;
 
 export class Inventing {
   choice: Choice = PLAIN_VOTE;
@@ -27,7 +27,7 @@ export class Inventing {
   notice = '';
   moments: readonly Moment[] = [];
   #blame: Blame | null = null;
-  #endTrying = () => {};
+  #cancelTrials = () => {};
   readonly #changed: () => void;
 
   constructor(changed: () => void) {
@@ -69,27 +69,27 @@ export class Inventing {
   /** The answer that would have helped. Empty until the user has asked for the last hint. */
   get advice(): string {
     const [decision] = this.blamed;
-    if (decision === undefined || this.hints < MOST_HINTS) return '';
+    if (decision === undefined || this.hints < MAX_HINTS) return '';
     const question = QUESTIONS.find((one) => one.decision === decision);
     const better = question?.answers.find(({ key }) => key === PAXOS[decision]);
     return `Try “${better?.label}”.`;
   }
 
   get hasHint(): boolean {
-    return this.fault !== null && this.hints < MOST_HINTS;
+    return this.fault !== null && this.hints < MAX_HINTS;
   }
 
   /** Opens the protocol named in a URL. For an unknown one, opens the plain vote with a notice. */
   open(address: string): void {
     const choice = address === '' ? this.choice : parseChoice(address);
-    this.#try(choice ?? PLAIN_VOTE);
+    this.#runTrials(choice ?? PLAIN_VOTE);
     if (choice === null) this.notice = 'This address names no protocol. Here is a plain vote.';
     this.#changed();
   }
 
   choose(decision: Decision, key: string): void {
     if (this.choice[decision] === key) return;
-    this.#try({ ...this.choice, [decision]: key });
+    this.#runTrials({ ...this.choice, [decision]: key });
     this.#changed();
   }
 
@@ -100,7 +100,7 @@ export class Inventing {
 
   hint(): void {
     // Skip the first hint if playback has already highlighted the question.
-    this.hints = this.blamed.length > 0 ? MOST_HINTS : 1;
+    this.hints = this.blamed.length > 0 ? MAX_HINTS : 1;
     this.#changed();
   }
 
@@ -113,8 +113,8 @@ export class Inventing {
     return `#invent=${formatChoice(this.choice)}`;
   }
 
-  #try(choice: Choice): void {
-    this.#endTrying();
+  #runTrials(choice: Choice): void {
+    this.#cancelTrials();
     this.choice = choice;
     this.outcomes = [];
     this.moments = [];
@@ -122,16 +122,16 @@ export class Inventing {
     this.pressed = 0;
     this.hints = 0;
     this.notice = '';
-    let isSoon = true;
-    this.#endTrying = tryOut(choice, (outcome) => {
+    let isSynchronous = true;
+    this.#cancelTrials = tryOut(choice, (outcome) => {
       this.outcomes = [...this.outcomes, outcome];
       const { fault } = outcome;
       if (fault !== null) {
         this.moments = momentsOf(fault);
         this.#blame = blameFor(choice, fault);
       }
-      if (!isSoon) this.#changed();
+      if (!isSynchronous) this.#changed();
     });
-    isSoon = false;
+    isSynchronous = false;
   }
 }

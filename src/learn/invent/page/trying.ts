@@ -10,7 +10,7 @@ import { type Choice, protocolOf } from '../choices.ts';
 import { attempt, type Fault, type Outcome, TRIALS, type Trial } from '../trials.ts';
 
 /** The number of trials that run synchronously. */
-const SMALL = 2;
+const SYNCHRONOUS_TRIALS = 2;
 
 /** The request to the worker. */
 export interface Task {
@@ -29,37 +29,37 @@ export interface Sent {
 }
 
 /**
- * Calls `hear` with the outcome of each trial, up to the first failure. Returns a function that
- * cancels the remaining trials.
+ * Calls `onOutcome` with the outcome of each trial, up to the first failure. Returns a function
+ * that cancels the remaining trials.
  */
-export function tryOut(choice: Choice, hear: (outcome: Outcome) => void): () => void {
+export function tryOut(choice: Choice, onOutcome: (outcome: Outcome) => void): () => void {
   const protocol = protocolOf(choice);
-  for (const trial of TRIALS.slice(0, SMALL)) {
+  for (const trial of TRIALS.slice(0, SYNCHRONOUS_TRIALS)) {
     const outcome = attempt(protocol, trial);
-    hear(outcome);
+    onOutcome(outcome);
     if (outcome.fault !== null) return () => {};
   }
-  const hearSent = ({ trial: index, states, fault }: Sent) => {
+  const onWorkerResult = ({ trial: index, states, fault }: Sent) => {
     const trial = TRIALS[index] as Trial;
     const world = new World(protocol, trial.proposers);
-    hear({ trial, states, fault: fault === null ? null : { ...fault, world } });
+    onOutcome({ trial, states, fault: fault === null ? null : { ...fault, world } });
   };
   const task: Task = { invent: choice };
   // If workers are not allowed, run on the main thread, which blocks the page for about a second.
-  const tryHere = () => tryLargeWorlds(task, hearSent);
+  const runOnMainThread = () => tryLargeWorlds(task, onWorkerResult);
   try {
-    return startWorker(task, (data) => hearSent(data as Sent), tryHere);
+    return startWorker(task, (data) => onWorkerResult(data as Sent), runOnMainThread);
   } catch {
-    const timer = setTimeout(tryHere);
+    const timer = setTimeout(runOnMainThread);
     return () => clearTimeout(timer);
   }
 }
 
 /** Runs the larger trials, normally inside the worker, up to the first failure. */
-export function tryLargeWorlds({ invent }: Task, tell: (sent: Sent) => void): void {
+export function tryLargeWorlds({ invent }: Task, onResult: (sent: Sent) => void): void {
   const protocol = protocolOf(invent);
   for (const [index, trial] of TRIALS.entries()) {
-    if (index < SMALL) continue;
+    if (index < SYNCHRONOUS_TRIALS) continue;
     const { states, fault } = attempt(protocol, trial);
     const { schedule = [], chosen = [], down = null } = fault ?? {};
     const sent: Sent = {
@@ -67,7 +67,7 @@ export function tryLargeWorlds({ invent }: Task, tell: (sent: Sent) => void): vo
       states,
       fault: fault === null ? null : { schedule, chosen, down },
     };
-    tell(sent);
+    onResult(sent);
     if (fault !== null) return;
   }
 }
