@@ -11,6 +11,11 @@
  *     makes it finish the value that it finds. Silence means that nothing *new* arrives: a server
  *     that only repeats itself may be reaching no other server.
  *
+ * A round that takes over may find nothing to finish. The others then hear a prepare and a silence,
+ * just as if its proposer had died, and the servers could take over from each other forever. So
+ * after one empty round in an instance, a server takes over only if it has accepted a value. That
+ * is enough: if a value is chosen, every quorum contains a server that has accepted it.
+ *
  * A round trip takes half a millisecond in one machine room, half a second around the world, and
  * two seconds on slow disks. So a server measures its own rounds, and waits for at least one.
  */
@@ -46,6 +51,8 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
     /** When the current question was first sent. */
     #askedAtMs: number | null = null;
     #roundTripMs = 0;
+    /** True once a round of ours has found nothing to finish in the open instance. */
+    #foundNothing = false;
 
     /** The measured time from a question to a quorum's answer, or to a refusal. */
     protected get roundTripMs(): number {
@@ -57,10 +64,14 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       return this.#retransmit !== null || this.#backoff !== null;
     }
 
+    /** True if a silence in the open instance is a reason to take over. */
+    protected get mayBeUnfinished(): boolean {
+      return !this.#foundNothing || this.#hasAccepted;
+    }
+
     override start(): void {
       super.start();
-      // What we have accepted may be chosen, and its proposer may be dead.
-      if (this.acceptorState.acceptedValue !== null) this.#listen();
+      if (this.#hasAccepted) this.#listen();
     }
 
     override stop(): void {
@@ -94,7 +105,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
     /** Another server is working on the open instance. */
     protected override heard(from: Uid): void {
       super.heard(from);
-      if (from !== this.uid && !this.isBusy) this.#listen();
+      if (from !== this.uid && !this.isBusy && this.mayBeUnfinished) this.#listen();
     }
 
     /** Stops asking, and tries again later. Each time the wait may be twice as long. */
@@ -118,14 +129,23 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
     protected override rested(): void {
       super.rested();
       this.#cancelAll();
+      this.#foundNothing = true;
+      // We may have accepted a higher proposal while we were waiting for promises.
+      if (this.#hasAccepted) this.#listen();
     }
 
     /** The same proposers may duel again in the next instance, so the wait shrinks only by half. */
     protected override advanced(link: Link | null): void {
       this.#measure();
       this.#cancelAll();
+      this.#foundNothing = false;
       this.#backoffMs = Math.max(FIRST_BACKOFF_MS, this.#backoffMs / 2);
       super.advanced(link);
+    }
+
+    /** What we have accepted may be chosen, and its proposer may be dead. */
+    get #hasAccepted(): boolean {
+      return this.acceptorState.acceptedValue !== null;
     }
 
     /** Repeats exactly this question: an id must never carry a second value. */

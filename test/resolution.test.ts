@@ -13,6 +13,8 @@ import { UpdateQueue } from '../src/update-queue.ts';
 import { OneReplica } from './one-replica.ts';
 
 const THREE = ['A', 'B', 'C'];
+/** The silence after which a server takes over, if its random number is 0. */
+const SILENCE_MS = 3_000;
 const LINK: Link = { update: 'x', id: 'B-00000001-1' };
 
 function started(replicaClass: ReplicaClass = PlainReplica): OneReplica {
@@ -121,6 +123,52 @@ test('if another layer stops it after a wait, it can still propose later', () =>
   held.submit('there');
   assert.equal(one.sent.length, before + 1);
 });
+
+/** B asks A for a promise and falls silent. Returns the round with which A takes over. */
+function takeOver(one: OneReplica, number = 2) {
+  const { instanceNumber } = one.replica;
+  one.replica.receive('B', { type: 'prepare', instanceNumber, proposalId: { number, uid: 'B' } });
+  return one.wait(SILENCE_MS).find((message) => message.type === 'prepare');
+}
+
+/** C completes the quorum of A's latest round, and has accepted nothing. */
+function promiseNothing(one: OneReplica): void {
+  const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
+  one.replica.receive('C', { ...one.lastSent('prepare'), type: 'promise', ...nothing });
+}
+
+const HIGHER_ACCEPT = {
+  type: 'accept',
+  instanceNumber: 1,
+  proposalId: { number: 9, uid: 'B' },
+  proposalValue: LINK,
+} as const;
+
+test('after an empty round, a prepare causes no takeover until the next instance', () => {
+  const one = started();
+  assert.ok(takeOver(one));
+  promiseNothing(one);
+  assert.equal(takeOver(one, 9), undefined);
+  advance(one);
+  assert.equal(takeOver(one)?.instanceNumber, 2);
+});
+
+for (const when of ['during', 'after']) {
+  test(`a server that accepts a value ${when} its empty round takes over again`, () => {
+    const one = new OneReplica(PlainReplica, [...THREE, 'D']); // two acceptances are no quorum
+    one.replica.start();
+    const prepare = takeOver(one);
+    assert.ok(prepare);
+    if (when === 'during') one.replica.receive('B', HIGHER_ACCEPT);
+    promiseNothing(one);
+    const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
+    one.replica.receive('D', { ...prepare, type: 'promise', ...nothing });
+    assert.equal(one.decisions.at(-1)?.event, 'rest');
+    if (when === 'after') one.replica.receive('B', HIGHER_ACCEPT);
+    one.wait(SILENCE_MS);
+    assert.equal(one.lastSent('prepare').proposalId.number, 10);
+  });
+}
 
 test('a stopped replica has no timers left, even if its disk is full at the end', () => {
   for (const replicaClass of [PlainReplica, MasterReplica]) {
