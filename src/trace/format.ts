@@ -3,13 +3,14 @@
  *
  * The event that begins a run names the version, and not the file: a server goes on in the same
  * file after an upgrade. Version 1 did not name itself. Version 2 does, and knows more events.
+ * Version 3 adds forwarded values.
  */
 import type { Uid } from '../composable-paxos.ts';
 import { isRecord, isWhole } from '../wire/shapes.ts';
 import { beginsEarly, upgraded } from './early-events.ts';
 import { type TraceEvent, wrongInEvent } from './events.ts';
 
-const VERSION = 2;
+const VERSION = 3;
 /** Said of a line, behind the name of its place. */
 export const IS_NEWER = 'is of a newer version of this program: read it with that one';
 

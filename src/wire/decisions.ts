@@ -136,6 +136,17 @@ export const DECISIONS = {
     why: isText,
   },
   /**
+   * What happened to a fired value at a server that is not master. `held`: it waits to be sent.
+   * `sent`: to the master `to`, which is otherwise null. `refused`: by the master. `abandoned`: the
+   * server stops trying, but the value may still be chosen. `lost`: it was never sent.
+   */
+  forward: {
+    what: isOneOf('held', 'sent', 'chosen', 'refused', 'abandoned', 'lost'),
+    value: isValue,
+    to: orNull(isUid),
+    why: isText,
+  },
+  /**
    * `wanted`: it asks for a lease. `ours`: it is master for `lastsMs` from now. `theirs`: another
    * server may be. `unknown`: a server may be, and it cannot tell since when. `over`: none is.
    */

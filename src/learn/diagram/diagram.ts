@@ -390,6 +390,7 @@ function askedIn({ events }: Turn): Words | null {
   switch (message.type) {
     case 'propose':
     case 'request':
+    case 'forward':
       return { before: '', value: message.value, after: '?' };
     case 'query':
     case 'quorum_query':

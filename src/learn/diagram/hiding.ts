@@ -41,6 +41,9 @@ const KINDS: Readonly<Record<PeerMessage['type'], ArrowKind>> = {
   level: 'reads',
   extent_request: 'reads',
   extent: 'reads',
+  // A server that forwards a value acts as a client of the master.
+  forward: 'clients',
+  forward_refused: 'clients',
 };
 const KIND_OF: ReadonlyMap<string, ArrowKind> = new Map(Object.entries(KINDS));
 

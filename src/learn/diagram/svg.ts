@@ -210,8 +210,8 @@ const LOOKS: readonly (readonly [LineStyle, ...Arrow['type'][]])[] = [
   [clients(QUIET, 'full'), 'read', 'query', 'quorum_query', 'value', 'found'],
   [clients(QUIET, 'open'), 'reach', 'reached', 'status', 'status_report'],
   [clients(QUIET, 'open'), 'members', 'members_report'],
-  [clients('', 'open'), 'transfer', 'change'],
-  [clients('', 'bar'), 'refused'],
+  [clients('', 'open'), 'transfer', 'change', 'forward'],
+  [clients('', 'bar'), 'refused', 'forward_refused'],
 ];
 
 export const LINES: Partial<Record<Arrow['type'], LineStyle>> = Object.fromEntries(

@@ -177,6 +177,19 @@ function sayUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): Phras
   }
 }
 
+function sayForward({ what, value, to, server, why }: EventOf<'forward'>): Phrase | null {
+  switch (what) {
+    case 'held':
+      return quiet({ before: 'holds ', value, after: `: ${why}` });
+    case 'sent':
+      return to === server ? null : quiet({ before: 'forwards ', value, after: ` to ${to}` });
+    case 'chosen':
+      return null;
+    default:
+      return trouble({ before: 'gives up ', value, after: `: ${why}` });
+  }
+}
+
 function sayOther(event: TraceEvent, turn: readonly TraceEvent[]): Phrase | null {
   switch (event.event) {
     case 'lead':
@@ -196,6 +209,8 @@ function sayOther(event: TraceEvent, turn: readonly TraceEvent[]): Phrase | null
       return isRefusal(event) ? quiet(`no answer: ${event.why}`) : null;
     case 'timer':
       return sayTimer(event, turn);
+    case 'forward':
+      return sayForward(event);
     case 'lease':
       return sayLease(event);
     case 'rejoin':

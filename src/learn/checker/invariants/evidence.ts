@@ -181,6 +181,7 @@ export class Evidence {
         break;
       case 'receive':
       case 'update':
+      case 'forward':
       case 'lease':
         this.#noteWish(server, event);
         break;
@@ -325,10 +326,18 @@ export class Evidence {
     this.instances.forgetBefore(oldest);
   }
 
-  #noteWish({ wishes }: Server, event: EventOf<'receive' | 'update' | 'lease'>): void {
+  #noteWish({ wishes }: Server, event: EventOf<'receive' | 'update' | 'forward' | 'lease'>): void {
+    if (event.event === 'forward') {
+      // A server that has become master repeats its request to itself, without a datagram.
+      if (event.to === event.server) wishes.ask(event.value);
+      // When forwarding ends, the client's datagram no longer entitles this server to propose.
+      if (event.what !== 'held' && event.what !== 'sent') wishes.refuse(event.value);
+      return;
+    }
     if (event.event === 'receive') {
       const { message } = event;
-      if (message.type === 'propose' || message.type === 'request') wishes.ask(message.value);
+      const { type } = message;
+      if (type === 'propose' || type === 'request' || type === 'forward') wishes.ask(message.value);
       if (message.type === 'change') wishes.askForChange(message.requestId);
       return;
     }

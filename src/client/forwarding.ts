@@ -1,0 +1,153 @@
+/**
+ * `Forwarder`: gets a fired value from a server that is not master to the master.
+ *
+ * A client that waits for an answer is sent on to the master. A client that fires a value has gone,
+ * so the server becomes the master's client in its place. It gives the value a request id and
+ * repeats the request until it sees that id in its own chain. The chain remembers requests, so the
+ * value is chosen at most once, even if datagrams are duplicated or delayed, the master restarts,
+ * or another server becomes master.
+ *
+ * The chain remembers only the latest request of each client, so values go one at a time, in order.
+ * They wait in memory, also while there is no master, and a crash loses them. A server never passes
+ * on a value that was forwarded to it: a value travels one hop at most.
+ */
+import type { LinkId, RequestId, Standing } from '../chain.ts';
+import type { Uid } from '../composable-paxos.ts';
+import type { Environment, Timer } from '../environment.ts';
+import { MAX_WAITING, type Refusal, whyTooLong } from '../update-queue.ts';
+import type { Decisions } from '../wire/decisions.ts';
+
+/** Time between two attempts. A master drops a request that is not repeated for ten seconds. */
+export const FORWARD_AGAIN_AFTER_MS = 2_000;
+/**
+ * Maximum number of attempts at one master, which may be of a release that cannot take forwarded
+ * values. The attempts last longer than two leases, so a dead master is replaced before they end.
+ */
+export const MAX_FORWARD_ATTEMPTS = 15;
+
+/** The reason in the trace for every attempt at a master after the first. */
+export const NOT_CHOSEN_YET = 'not chosen yet';
+
+/** What a `Forwarder` needs from its server. */
+export interface ForwardingServer {
+  readonly environment: Environment;
+  instanceNumber(): number;
+  /** The current master, which may be this server; null if it knows of none. */
+  master(): Uid | null;
+  newLinkId(): LinkId;
+  standingOf(request: RequestId): Standing;
+  /** Passes a request to the master. */
+  send(master: Uid, request: RequestId, value: string): void;
+}
+
+/** The oldest waiting value, once it has been sent. */
+interface InFlight {
+  readonly request: RequestId;
+  readonly master: Uid;
+  readonly attempts: number;
+}
+
+/** The fired values that a server forwards, oldest first. */
+export class Forwarder {
+  readonly #server: ForwardingServer;
+  readonly #values: string[] = [];
+  /** The memory that they take, at two bytes a character. */
+  #bytes = 0;
+  #inFlight: InFlight | null = null;
+  #timer: Timer | null = null;
+
+  constructor(server: ForwardingServer) {
+    this.#server = server;
+  }
+
+  /** The number of values that are not in the chain yet. */
+  get waiting(): number {
+    return this.#values.length;
+  }
+
+  /** Returns why there is no room for another value, or null if there is. */
+  whyFull(): Refusal | null {
+    if (this.waiting >= MAX_WAITING) return { why: `${MAX_WAITING} wait already`, master: null };
+    return whyTooLong(this.#bytes, this.#server.environment);
+  }
+
+  /** Takes a value, and sends it at once if it is next. Call `whyFull` first. */
+  add(value: string): void {
+    this.#values.push(value);
+    this.#bytes += 2 * value.length;
+    if (this.waiting === 1 && this.#server.master() !== null) return this.#send();
+    this.#trace(
+      'held',
+      value,
+      this.waiting > 1 ? `number ${this.waiting} in line` : 'no master yet',
+    );
+  }
+
+  /** Continues after the chain has grown: it may contain the value, or name a new master. */
+  advanced(): void {
+    const sent = this.#inFlight;
+    const standing = sent === null ? 'new' : this.#server.standingOf(sent.request);
+    if (typeof standing === 'number') this.#shift('chosen', 'it is in the chain');
+    else if (standing !== 'new') this.#shift('abandoned', 'the chain has forgotten its request');
+    if (this.waiting === 0) return;
+    const master = this.#server.master();
+    // In a turn of its own: this server may be the master, and is still applying a link.
+    if (master !== null && master !== this.#inFlight?.master) this.#sendIn(0);
+  }
+
+  /** Drops the value of this request, which the master has refused, and goes on to the next. */
+  refused(request: RequestId, why: string): void {
+    if (request !== this.#inFlight?.request) return;
+    this.#shift('refused', why);
+    if (this.waiting > 0) this.#sendIn(0);
+  }
+
+  /** Drops all values. The one in flight may still be chosen. */
+  giveUp(why: string): void {
+    while (this.waiting > 0) this.#shift(this.#inFlight === null ? 'lost' : 'abandoned', why);
+  }
+
+  #send(): void {
+    const [value] = this.#values;
+    const master = this.#server.master();
+    if (value === undefined) return;
+    // The same master may return, which `advanced` does not treat as news.
+    if (master === null) return this.#sendIn(FORWARD_AGAIN_AFTER_MS);
+
+    const before = this.#inFlight;
+    const attempts = before?.master === master ? before.attempts + 1 : 1;
+    if (attempts > MAX_FORWARD_ATTEMPTS) {
+      return this.giveUp(`${master} does not respond and may be an older release: ask ${master}`);
+    }
+    const request = before?.request ?? this.#newRequestId();
+    this.#inFlight = { request, master, attempts };
+    this.#sendIn(FORWARD_AGAIN_AFTER_MS);
+    this.#trace('sent', value, attempts === 1 ? `the master is ${master}` : NOT_CHOSEN_YET);
+    this.#server.send(master, request, value);
+  }
+
+  #sendIn(delayMs: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#server.environment.clock.after(delayMs, () => this.#send());
+  }
+
+  /** Each run of a server is a client of its own, named after the uid and the run in a link id. */
+  #newRequestId(): RequestId {
+    const [uid = '', run, number] = this.#server.newLinkId().split('-');
+    const client = Number.parseInt(uid, 36).toString(16).padStart(8, '0') + run;
+    return `${client}-${this.#server.instanceNumber()}-${number}`;
+  }
+
+  #shift(what: Decisions['forward']['what'], why: string): void {
+    const value = this.#values.shift() ?? '';
+    this.#bytes -= 2 * value.length;
+    this.#inFlight = null;
+    this.#timer?.cancel();
+    this.#trace(what, value, why);
+  }
+
+  #trace(what: Decisions['forward']['what'], value: string, why: string): void {
+    const to = what === 'sent' ? (this.#inFlight?.master ?? null) : null;
+    this.#server.environment.trace({ event: 'forward', what, value, to, why });
+  }
+}

@@ -1,0 +1,129 @@
+/** A value that is fired at a server other than the master is forwarded, and chosen once. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { isUpdate } from '../src/chain.ts';
+import { FORWARD_AGAIN_AFTER_MS, MAX_FORWARD_ATTEMPTS } from '../src/client/forwarding.ts';
+import type { Uid } from '../src/composable-paxos.ts';
+import type { Machine, ReplicaClass } from '../src/learn/simulation/machine.ts';
+import { MasterReplica } from '../src/learn/simulation/replicas.ts';
+import { World } from '../src/learn/simulation/world.ts';
+import type { PeerMessage } from '../src/messages.ts';
+import type { TraceEvent } from '../src/trace/events.ts';
+import { MAX_WAITING } from '../src/update-queue.ts';
+import { NoShouting } from './examples/no-shouting.ts';
+import { OneReplica } from './one-replica.ts';
+
+const UIDS = ['A', 'B', 'C'];
+/** Long enough for a dead master's lease to end, and for an election. */
+const FAILOVER_MS = 25_000;
+
+/** Starts three servers, and runs them until one is master. */
+function cluster(replicaClass: ReplicaClass = MasterReplica) {
+  const events: TraceEvent[] = [];
+  const trace = (event: TraceEvent) => events.push(event);
+  const wrong = (_: number, why: string) => assert.fail(why);
+  const world = new World({ uids: UIDS, seed: 1, replicaClass, trace, wrong });
+  for (const uid of UIDS) world.machine(uid).start();
+  const wait = (ms: number) => world.runUntil(world.nowMs + ms);
+  wait(1_000);
+  const machines = [...world.machines.values()];
+  const master = machines.find(({ replica }) => replica?.isMaster) as Machine;
+  const follower = machines.find((machine) => machine !== master) as Machine;
+  return {
+    world,
+    wait,
+    master,
+    follower,
+    fire: (value: string) => follower.turn(() => follower.replica?.submit(value)),
+    forwards: () => events.filter((it) => it.event === 'send' && it.message.type === 'forward'),
+    outcomes: () => events.filter((it) => it.event === 'forward').filter(({ to }) => to === null),
+    /** The values in the chain, in order. */
+    chosen: () => {
+      const chosen = events.filter((event) => event.event === 'chosen');
+      const links = new Map(chosen.map(({ instanceNumber, value }) => [instanceNumber, value]));
+      return [...links.values()].filter(isUpdate).map(({ update }) => update);
+    },
+  };
+}
+
+test('forwarded values are chosen in order, and equal values once each', () => {
+  const { fire, wait, chosen, follower } = cluster();
+  for (const value of ['x', 'y', 'x', 'x']) fire(value);
+  wait(1_000);
+  assert.deepEqual(chosen(), ['x', 'y', 'x', 'x']);
+  assert.equal(follower.replica?.waiting, 0);
+});
+
+test('a late copy of a forward has no effect at any server, even after all have restarted', () => {
+  const { world, fire, wait, chosen, forwards, follower } = cluster();
+  fire('x');
+  wait(1_000);
+  const [sent] = forwards();
+  assert.ok(sent?.event === 'send');
+  for (const machine of world.machines.values()) {
+    machine.crash('now', true);
+    machine.start();
+  }
+  wait(FAILOVER_MS);
+  for (const machine of world.machines.values()) {
+    machine.turn(() => machine.replica?.receive(follower.uid, sent.message));
+  }
+  fire('y');
+  wait(1_000);
+  assert.deepEqual(chosen(), ['x', 'y']);
+});
+
+test('a value that is forwarded to a dead master is chosen under the next one', () => {
+  const { fire, wait, chosen, master } = cluster();
+  master.crash('now', false);
+  fire('x');
+  wait(FAILOVER_MS);
+  assert.deepEqual(chosen(), ['x']);
+});
+
+test('a server that is not master does not pass a forwarded value on', () => {
+  const { wait, chosen, forwards, follower, master } = cluster();
+  const requestId = '0123456789abcdef-1-1';
+  const message = { type: 'forward', instanceNumber: 2, requestId, value: 'x' } as const;
+  follower.turn(() => follower.replica?.receive(master.uid, message));
+  wait(FAILOVER_MS);
+  assert.deepEqual([chosen(), forwards()], [[], []]);
+});
+
+test('a value that the master refuses is reported, and does not delay the next one', () => {
+  const { fire, wait, chosen, outcomes } = cluster(NoShouting(MasterReplica));
+  fire('HELLO');
+  fire('hello');
+  wait(100);
+  assert.deepEqual(chosen(), ['hello']);
+  const refused = outcomes().find(({ what }) => what === 'refused');
+  assert.deepEqual([refused?.value, refused?.why], ['HELLO', 'no need to shout']);
+});
+
+test('a server gives up on a master that does not know the message, and says so', () => {
+  class OlderReplica extends MasterReplica {
+    override receive(from: Uid, message: PeerMessage): void {
+      if (message.type !== 'forward') super.receive(from, message);
+    }
+  }
+  const { fire, wait, forwards, outcomes, master } = cluster(OlderReplica);
+  fire('x');
+  fire('y');
+  wait(2 * MAX_FORWARD_ATTEMPTS * FORWARD_AGAIN_AFTER_MS);
+  assert.equal(forwards().length, MAX_FORWARD_ATTEMPTS);
+  const [, first, second] = outcomes();
+  assert.deepEqual([first?.what, second?.what], ['abandoned', 'lost']);
+  assert.match(first?.why ?? '', new RegExp(`older release: ask ${master.uid}$`));
+});
+
+test('without a master, a server holds a limited number of values until it stops', () => {
+  const { replica, decisions, timers } = new OneReplica(MasterReplica, UIDS);
+  replica.start();
+  for (let n = 0; n <= MAX_WAITING; n += 1) replica.submit('x');
+  assert.equal(replica.waiting, MAX_WAITING);
+  const last = decisions.at(-1);
+  assert.ok(last?.event === 'update' && last.what === 'refused');
+  replica.stop();
+  const lost = decisions.filter((it) => it.event === 'forward' && it.what === 'lost');
+  assert.deepEqual([lost.length, timers.size], [MAX_WAITING, 0]);
+});
