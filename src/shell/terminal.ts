@@ -8,7 +8,8 @@
  */
 import { isatty } from 'node:tty';
 import type { Uid } from '../composable-paxos.ts';
-import { ConsoleLines, plainPaint, type TimeStyle } from '../trace/console.ts';
+import { plainPaint, type TimeStyle } from '../trace/console.ts';
+import { QuietLines } from '../trace/retransmissions.ts';
 import { chalkPaint } from './chalk-paint.ts';
 import type { Sink } from './turns.ts';
 
@@ -33,7 +34,7 @@ export interface LineStream {
 export function terminal(uids: readonly Uid[], options: TerminalOptions, lines: Lines): Sink {
   const paint = wantsColour(options) ? chalkPaint(uids) : plainPaint;
   const { isVerbose: verbose, time } = options;
-  return new ConsoleLines({ uids, verbose, time, paint, write: (line) => lines.write(line) });
+  return new QuietLines({ uids, verbose, time, paint, write: (line) => lines.write(line) });
 }
 
 /** Lines on a stream that may stop taking them. */

@@ -1,0 +1,144 @@
+/**
+ * A terminal for a server that may have no quorum. Such a server repeats its question every second,
+ * for as long as it takes. Its terminal shows the first retransmission, names the servers that have
+ * not answered, and stays quiet until there is news. Traces and stories show every retransmission.
+ */
+import type { Uid } from '../composable-paxos.ts';
+import type { Message } from '../messages.ts';
+import type { EventOf, TraceEvent } from '../wire/events.ts';
+import type { Mood } from '../wire/words.ts';
+import { ConsoleLines, type ConsoleOptions } from './console.ts';
+import { RecentMap } from './recent.ts';
+import { formatId, saying } from './saying.ts';
+
+/** The messages that a server repeats until a quorum has answered, and their answers. */
+const ANSWERS: Partial<Record<Message['type'], readonly string[]>> = {
+  prepare: ['promise'],
+  accept: ['accepted', 'accepted_id'],
+  pre_accept: ['pre_accepted'],
+  rejoin_request: ['rejoin_answer'],
+};
+const REPEATED = new Set(Object.entries(ANSWERS).flat(2));
+/** A turn that has only these events has changed nothing. */
+const ROUTINE = new Set('timer promise accept count heard ignore refuse lost'.split(' '));
+/** The messages and events of servers that overtake each other, but are too few for a quorum. */
+const DUEL = new Set('prepare promise nack refused backoff save'.split(' '));
+/** A message is shown when it is new, and at its first retransmission. */
+const SHOWN_TIMES = 2;
+/** A question that is repeated sooner than this may only have been asked impatiently. */
+const NO_QUORUM_AFTER_MS = 900;
+const REMEMBERED_MESSAGES = 4_096;
+
+/** How often one message was sent or received. */
+interface Seen {
+  times: number;
+  /** The latest datagram that carried it. A copy that the network made has the same number. */
+  seq: number;
+  readonly firstAtMs: number;
+}
+
+/** Shows the events of one server like `ConsoleLines`, without endless retransmissions. */
+export class QuietLines {
+  readonly #lines: ConsoleLines;
+  readonly #isVerbose: boolean;
+  readonly #seen = new RecentMap<string, Seen>(REMEMBERED_MESSAGES);
+  /** The events of this turn, as long as it may be nothing but a retransmission. */
+  #held: TraceEvent[] | null = [];
+  #hasRepeat = false;
+  /** The latest datagram that was not shown. Its loss may be reported in a later turn. */
+  #hiddenSeq: number | null = null;
+  /** The servers that have not answered; null unless this server lacks a quorum. */
+  #missing: Set<Uid> | null = null;
+
+  constructor(options: ConsoleOptions) {
+    this.#lines = new ConsoleLines(options);
+    this.#isVerbose = options.verbose;
+  }
+
+  /** Shows an event now, at the end of its turn, or not at all. */
+  show(event: TraceEvent): void {
+    const seen = event.event === 'send' || event.event === 'receive' ? this.#count(event) : null;
+    const isRepeat = this.#isFutile(event) || (seen !== null && seen.times > SHOWN_TIMES);
+    this.#hasRepeat ||= isRepeat || (event.event === 'lost' && event.seq === this.#hiddenSeq);
+    if (this.#isVerbose || !(isRepeat || ROUTINE.has(event.event))) this.#release();
+    if (this.#held === null) this.#lines.show(event);
+    else this.#held.push(event);
+
+    if (event.event === 'send' && seen !== null) this.#reportMissing(event, seen);
+    else if (this.#missing !== null) this.#reportQuorum(event);
+  }
+
+  /** Ends the turn. The caller must call this after each one. */
+  endTurn(): void {
+    if (!this.#hasRepeat) this.#release();
+    this.#hiddenSeq = this.#held?.findLast((it) => it.event === 'send')?.seq ?? this.#hiddenSeq;
+    this.#held = [];
+    this.#hasRepeat = false;
+    this.#lines.endTurn();
+  }
+
+  /** Shows the events that were held, and lets the rest of the turn through. */
+  #release(): void {
+    for (const event of this.#held ?? []) this.#lines.show(event);
+    this.#held = null;
+  }
+
+  /** Returns true for a step of a first phase that cannot succeed without the missing servers. */
+  #isFutile(event: TraceEvent): boolean {
+    if (this.#missing === null) return false;
+    // The first message from a missing server is news.
+    if (event.event === 'receive' && this.#missing.delete(event.from ?? '')) return false;
+    return DUEL.has('message' in event ? event.message.type : event.event);
+  }
+
+  /** Counts a message. Returns null if it is not of a type that is retransmitted. */
+  #count(event: EventOf<'send' | 'receive'>): Seen | null {
+    const { message, seq, at } = event;
+    if (!REPEATED.has(message.type)) return null;
+    const key = keyOf(event.event === 'send' ? event.server : event.from, message.type, message);
+    const seen = this.#seen.get(key) ?? { times: 1, seq, firstAtMs: at };
+    if (seen.seq !== seq) seen.times += 1;
+    seen.seq = seq;
+    this.#seen.set(key, seen);
+    return seen;
+  }
+
+  #reportMissing(event: EventOf<'send'>, { firstAtMs }: Seen): void {
+    const { message, to, at } = event;
+    const answers = ANSWERS[message.type];
+    if (answers === undefined || this.#missing !== null) return;
+    if (at - firstAtMs < NO_QUORUM_AFTER_MS) return;
+    const hasAnswered = (uid: Uid) =>
+      answers.some((type) => this.#seen.has(keyOf(uid, type, message)));
+    const missing = to.filter((uid) => !hasAnswered(uid));
+    if (missing.length === 0) return;
+    this.#missing = new Set(missing);
+    const names = missing.join(', ').replace(/, (?=\w+$)/, ' and ');
+    this.#say(event, `none: no answer from ${names}; I keep asking`, 'trouble');
+  }
+
+  #reportQuorum(event: TraceEvent): void {
+    if (provesQuorum(event)) this.#say(event, 'back: enough servers answer again', 'quorum');
+    // After a catch-up the question is obsolete. The next one shows whether there is a quorum.
+    if (provesQuorum(event) || event.event === 'advance') this.#missing = null;
+  }
+
+  #say(event: TraceEvent, before: string, mood: Mood): void {
+    this.#release();
+    this.#lines.say(event, saying('quorum', { words: { before }, mood }));
+  }
+}
+
+/** Returns a key for the message of this sender and type in the same round as `message`. */
+function keyOf(sender: Uid | null, type: string, message: Message): string {
+  if ('question' in message) return `${sender} ${type} ${message.question}`;
+  const instance = 'instanceNumber' in message ? message.instanceNumber : '';
+  const id = 'proposalId' in message ? formatId(message.proposalId) : '';
+  return `${sender} ${type} ${instance} ${id}`;
+}
+
+function provesQuorum(event: TraceEvent): boolean {
+  if (event.event === 'lead') return event.count > 0; // a master leads without asking
+  if (event.event === 'rejoin') return event.what === 'waiting';
+  return event.event === 'chosen';
+}
