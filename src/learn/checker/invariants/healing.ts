@@ -4,7 +4,8 @@ import { NewMembers } from './new-members.ts';
 export const HEALING: Invariant = {
   number: 10,
   name: 'Healing',
-  sentence: 'once faults stop and a quorum is up, all running servers agree within a bounded time',
+  sentence:
+    'once faults stop and a quorum is up, all running servers agree and go quiet in bounded time',
   paper: '"Paxos Made Simple", §2.4: progress',
   watch(evidence) {
     const members = new NewMembers(evidence);

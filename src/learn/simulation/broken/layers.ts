@@ -357,6 +357,25 @@ const LAYER_BREAKS = rulesOf([], {
       }
     },
   },
+  'empty-rounds': {
+    breaks: 'a server that has found nothing to finish takes over again after every silence',
+    invariants: [10],
+    replicaClass: class EmptyRounds extends PlainReplica {
+      protected override get mayBeUnfinished(): boolean {
+        return true;
+      }
+    },
+  },
+  'forwards-without-id': {
+    breaks: 'a master takes every copy of a forwarded value as a new value',
+    invariants: [9],
+    leases: true,
+    replicaClass: class ForwardsWithoutId extends MasterReplica {
+      protected override receiveForward(_from: Uid, _request: RequestId, value: string): void {
+        if (this.isMaster) this.submit(value);
+      }
+    },
+  },
   'forgetful-queue': {
     breaks: 'a value is forgotten when its instance chooses another one',
     invariants: [9],
