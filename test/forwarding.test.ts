@@ -81,6 +81,17 @@ test('a value that is forwarded to a dead master is chosen under the next one', 
   assert.deepEqual(chosen(), ['x']);
 });
 
+test('a server that has missed the choice of its value catches up at its next attempt', () => {
+  const { world, fire, wait, chosen, follower } = cluster();
+  world.network.cut(UIDS.map((uid) => [uid, follower.uid]));
+  fire('x');
+  fire('y');
+  wait(100);
+  world.network.cut([]);
+  wait(FORWARD_AGAIN_AFTER_MS);
+  assert.deepEqual(chosen(), ['x', 'y']);
+});
+
 test('a server that is not master does not pass a forwarded value on', () => {
   const { wait, chosen, forwards, follower, master } = cluster();
   const requestId = '0123456789abcdef-1-1';

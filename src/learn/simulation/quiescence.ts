@@ -26,7 +26,7 @@ export class Quiescence {
   readonly #writes = new Map<Uid, TraceEvent>();
   #lastRound: TraceEvent | null = null;
 
-  /** `isFaulty` is true for a server that never recovers, and so may retransmit forever. */
+  /** `isFaulty` is true for a server that never recovers, and so may keep trying forever. */
   constructor(isFaulty: (uid: Uid) => boolean) {
     this.#isFaulty = isFaulty;
   }
@@ -52,6 +52,7 @@ export class Quiescence {
         if (event.link !== null && !isLease(event.link)) this.#lastRound = event;
         break;
       case 'save':
+        if (this.#isFaulty(event.server)) break;
         if (!this.#isSaveForLease(event)) this.#writes.set(event.server, event);
         this.#lastSaves.set(event.server, event);
         break;
