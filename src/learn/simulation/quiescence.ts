@@ -16,43 +16,38 @@ export const QUIET_WITHIN_MS = 180_000;
 
 /** Tracks the latest round or disk write that was not for a lease. */
 export class Quiescence {
-  readonly #isFaulty: (uid: Uid) => boolean;
-  /** The servers that are asking for a lease. */
+  /** The servers that are asking for a lease, or handing one back. */
   readonly #candidates = new Set<Uid>();
   readonly #lastSaves = new Map<Uid, EventOf<'save'>>();
   /** The instance of each server's latest snapshot. */
   readonly #snapshots = new Map<Uid, number>();
   /** Each server's latest save that counts as work, unless it was part of a snapshot. */
   readonly #writes = new Map<Uid, TraceEvent>();
-  #lastRound: TraceEvent | null = null;
+  /** Each server's latest step in a round that counts as work. */
+  readonly #rounds = new Map<Uid, TraceEvent>();
 
-  /** `isFaulty` is true for a server that never recovers, and so may keep trying forever. */
-  constructor(isFaulty: (uid: Uid) => boolean) {
-    this.#isFaulty = isFaulty;
-  }
-
-  /** The latest event that counts as work, or null if there was none. */
-  get lastWork(): TraceEvent | null {
-    const later = (a: TraceEvent | null, b: TraceEvent) => (a === null || b.at > a.at ? b : a);
-    return [...this.#writes.values()].reduce(later, this.#lastRound);
-  }
-
-  /** The time at which the cluster is quiescent, unless it does more work before then. */
-  get quietAtMs(): number {
-    return (this.lastWork?.at ?? 0) + QUIET_FOR_MS;
+  /**
+   * Returns the latest event of these servers that counts as work, or null if there was none. Leave
+   * out servers that can never reach a quorum again: they may keep trying forever.
+   */
+  lastWorkOf(uids: readonly Uid[]): TraceEvent | null {
+    const events = uids.flatMap((uid) => [
+      this.#rounds.get(uid) ?? [],
+      this.#writes.get(uid) ?? [],
+    ]);
+    return events.flat().sort((a, b) => b.at - a.at)[0] ?? null;
   }
 
   /** Reads the next event of the run. */
   observe(event: TraceEvent): void {
     switch (event.event) {
       case 'send':
-        if (this.#isRound(event) && !this.#isFaulty(event.server)) this.#lastRound = event;
+        if (this.#isRound(event)) this.#rounds.set(event.server, event);
         break;
       case 'advance':
-        if (event.link !== null && !isLease(event.link)) this.#lastRound = event;
+        if (event.link !== null && !isLease(event.link)) this.#rounds.set(event.server, event);
         break;
       case 'save':
-        if (this.#isFaulty(event.server)) break;
         if (!this.#isSaveForLease(event)) this.#writes.set(event.server, event);
         this.#lastSaves.set(event.server, event);
         break;
@@ -75,7 +70,7 @@ export class Quiescence {
   #noteLease({ server, what, holder }: EventOf<'lease'>): void {
     // A master whose lease expires while it asks for the next one keeps asking.
     const hasExpired = what === 'over' && holder === server;
-    if (what === 'wanted') this.#candidates.add(server);
+    if (what === 'wanted' || what === 'handing back') this.#candidates.add(server);
     else if (!hasExpired) this.#candidates.delete(server);
   }
 
