@@ -296,7 +296,7 @@ suite('Traces and histories of other versions', () => {
 
   test('a newer one is reported as newer', (t) => {
     const [event] = new HandMadeRun(['A']).startAll().events;
-    const trace = [{ ...event, version: 3, more: 1 }];
+    const trace = [{ ...event, version: 4, more: 1 }];
     const history = [{ client: 'c1', op: 'append', version: 2 }];
     const message = /:1 is of a newer version of this program: read it with that one$/;
     assert.throws(() => readTraces(writeFiles(t, trace)), { message });

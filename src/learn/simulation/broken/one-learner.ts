@@ -21,7 +21,7 @@ export const LEARNER_BREAKS = rulesOf(['leases', 'store'], {
     invariants: [2],
     servers: 5,
     faults: ['cuts'],
-    firstSeed: 195,
+    firstSeed: 412,
     replicaClass: class ReportsUncounted extends SmallMasterStoreReplica {
       #asked: Accept | null = null;
 
