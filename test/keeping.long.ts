@@ -1,4 +1,4 @@
-/** Each procedure of the page on keeping a cluster, as people carry it out. */
+/** End-to-end tests of the documented procedures for operating a cluster. */
 import assert from 'node:assert/strict';
 import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -33,7 +33,7 @@ async function server(t: TestContext, cluster: Cluster, uid: Uid, ...flags: read
   return program;
 }
 
-/** Starts a server that asks A to let it join. */
+/** Starts a new server that asks the first server, A, to let it join. */
 async function newcomer(t: TestContext, cluster: Cluster, uid: Uid, ...flags: readonly string[]) {
   const port = await freePort();
   const [first] = cluster.servers;
@@ -48,7 +48,7 @@ function writeClusterFile(path: string, ports: Readonly<Record<Uid, number>>): v
   writeFileSync(path, JSON.stringify(Object.fromEntries(places)));
 }
 
-test('no change of members can stop a cluster', async (t) => {
+test('a membership change that would leave no reachable quorum is refused', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members', '--store'] });
   assertPrints(await client(cluster, 'A', 'set k 1', '--wait'), /chosen/);
   await cluster.server('C').kill();
@@ -69,13 +69,13 @@ test('a server that never started can be removed again', async (t) => {
   assertPrints(await client(cluster, 'A', '--remove', 'D'), DONE);
 });
 
-test('a cluster moves: one server alone, or all of them', async (t) => {
+test('one server, or all servers, can move to new addresses', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members', '--store'] });
   const d = await newcomer(t, cluster, 'D', '--store');
   assertPrints(await client(cluster, 'A', '--replace', 'C=D'), DONE);
   await cluster.server('C').program.end();
 
-  // D moves alone: first the other servers learn its new address.
+  // Only D moves: the other servers are told its new address first.
   d.program.signal('SIGINT');
   await d.program.end();
   const port = await freePort();
@@ -85,7 +85,7 @@ test('a cluster moves: one server alone, or all of them', async (t) => {
   await cluster.server('B').kill();
   assertPrints(await client(cluster, 'A', 'set k 1', '--wait'), /chosen/);
 
-  // All servers move: first the cluster file changes, and then the chain.
+  // All servers move: the cluster file is updated first, then the addresses in the chain.
   moved.signal('SIGINT');
   await Promise.all([moved.end(), cluster.server('A').kill()]);
   const [a = 0, b = 0, c = 0] = await freePorts(3);
@@ -99,7 +99,7 @@ test('a cluster moves: one server alone, or all of them', async (t) => {
   assertPrints(await client(cluster, 'D', '--members'), new RegExp(`A .*127\\.0\\.0\\.1:${a} `));
 });
 
-test('all founders leave, and clients and servers go on with a new cluster file', async (t) => {
+test('a cluster keeps working with a new cluster file after all founders left', async (t) => {
   const cluster = await startCluster(t, { master: true, flags: ['--members', '--store'] });
   assertPrints(await client(cluster, 'A', 'set k 1', '--wait'), /chosen/);
   const all = ['--master', '--store'];
@@ -110,7 +110,7 @@ test('all founders leave, and clients and servers go on with a new cluster file'
   writeClusterFile(cluster.clusterFile, { D: d.port, E: e.port });
   assertPrints(await client(cluster, 'D', '--read', 'get k'), /^"1"/);
 
-  // One of them is the preferred master, although no founder knew it.
+  // E can be the preferred master, although it was not in the original cluster.
   for (const { program } of [d, e]) program.signal('SIGINT');
   await Promise.all([d.program.end(), e.program.end()]);
   const flags = [...all, '--members', '--cluster', cluster.clusterFile, '--prefer', 'E'];
@@ -119,7 +119,7 @@ test('all founders leave, and clients and servers go on with a new cluster file'
   assertPrints(await client(cluster, 'D', 'set k 2', '--wait'), /answered by E/);
 });
 
-test('a new disk in the same machine gets a new name at the same address', async (t) => {
+test('a server that lost its disk joins under a new name at the same address', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
   const b = cluster.server('B');
   assertPrints(await client(cluster, 'B', 'hi', '--wait'), /^chosen/);
@@ -138,7 +138,7 @@ test('a new disk in the same machine gets a new name at the same address', async
   await b2.end();
 });
 
-test('a lease is not handed to a server that cannot lead', async (t) => {
+test('--transfer refuses to hand the lease to a non-voting server', async (t) => {
   const cluster = await startCluster(t, { master: true, flags: ['--members'] });
   await newcomer(t, cluster, 'P', '--master', '--passive');
   assertPrints(await client(cluster, 'A', 'hello', '--wait'), /^chosen/);
@@ -146,7 +146,7 @@ test('a lease is not handed to a server that cannot lead', async (t) => {
   assertRefused(await client(cluster, 'A', '--transfer', 'P'), says);
 });
 
-test('if two of three disks are lost, the third one becomes a new cluster', async (t) => {
+test('rescue builds a new cluster from the only surviving disk of three', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
   assertPrints(await client(cluster, 'A', 'set color "dark blue"', '--wait'), /chosen/);
   await cluster.waitFor('C to have it', () => {
@@ -168,7 +168,7 @@ test('if two of three disks are lost, the third one becomes a new cluster', asyn
   assertPrints(await ask('D', '--read', 'get color'), /^"dark blue"/);
   assertPrints(await ask('A2', 'set color red', '--wait'), /chosen/);
 
-  // Alternatively, its keys go to an existing cluster.
+  // Alternatively, its keys can be exported into an existing cluster.
   const keys = await run('src/programs/rescue.ts', directory, '--export');
   assert.equal(keys.stdout, 'set color red\n');
   const other = join(cluster.directory, 'other.json');
@@ -178,7 +178,7 @@ test('if two of three disks are lost, the third one becomes a new cluster', asyn
   assertPrints(set, /chosen/);
 });
 
-test('clients are answered while the shared key changes, server by server', async (t) => {
+test('clients get answers while the shared key is rotated server by server', async (t) => {
   const cluster = await prepareCluster(t);
   const keyFile = (name: string) => {
     const path = join(cluster.directory, name);
@@ -202,7 +202,7 @@ test('clients are answered while the shared key changes, server by server', asyn
   await cluster.waitFor('all to have it', () => cluster.agreesOn('by C'));
 });
 
-test('a copy that was made while the servers ran becomes a new cluster', async (t) => {
+test('rescue builds a new cluster from a backup taken while the servers ran', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
   for (const n of [1, 2, 3]) assertPrints(await client(cluster, 'A', `set k ${n}`, '--wait'), /ch/);
   const backup = join(cluster.directory, 'backup');
@@ -219,7 +219,7 @@ test('a copy that was made while the servers ran becomes a new cluster', async (
   assertPrints(await run('client.ts', 'A2', '--read', 'get k', '--cluster', file), /^"3"/);
 });
 
-/** Ignores the messages about its progress. */
+/** Drops stderr, which holds the progress messages. */
 function quiet(exit: Exit): Exit {
   return { ...exit, stderr: '' };
 }

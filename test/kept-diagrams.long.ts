@@ -1,4 +1,4 @@
-/** Every story has a picture, and it shows what the story says today. */
+/** Checks that the committed SVG diagram of each story matches the story. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -7,7 +7,7 @@ import { THEMES } from '../src/learn/diagram/palette.ts';
 import { svgOf } from '../src/learn/diagram/picture.ts';
 import { eventsOfStory, STORY_NAMES } from './drawn-runs.ts';
 
-test('the picture of every story is up to date', () => {
+test('the committed diagram of every story is up to date', () => {
   const stale = STORY_NAMES.filter((name) => {
     const file = new URL(`diagrams/${name}-light.svg`, import.meta.url);
     return svgOf(diagramOf(eventsOfStory(name)), THEMES.light) !== readFileSync(file, 'utf8');

@@ -1,4 +1,4 @@
-/** Whether a server runs at an address, as far as its machine tells. */
+/** Tests the UDP port probe (`knock`), which detects whether a server listens at an address. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { suite, test } from 'node:test';
@@ -8,8 +8,8 @@ import { freePort } from './processes.ts';
 
 const HOST = '127.0.0.1';
 
-suite('A knock', () => {
-  test('finds nobody at a port that is free', async () => {
+suite('The UDP port probe', () => {
+  test('reports that no server listens on a free port', async () => {
     const port = await freePort();
     await new Promise<void>((nobody) => {
       const one = knock({ host: HOST, port }, () => {
@@ -19,7 +19,7 @@ suite('A knock', () => {
     });
   });
 
-  test('arrives where a server runs, and on Windows a silent one counts as absent', async (t) => {
+  test('reaches an open port; on Windows a silent port counts as unused', async (t) => {
     const socket = await openSocket({ host: HOST, port: 0 });
     t.after(() => socket.close());
     const { port } = socket.address();

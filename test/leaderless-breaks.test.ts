@@ -1,4 +1,4 @@
-/** Runs without a leader go where servers forget, and show when one forgets too much. */
+/** Checks that simulated EPaxos runs exercise compaction and detect broken compaction rules. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FORGETTING_BREAKS } from '../src/learn/simulation/broken/forgetting.ts';
@@ -10,11 +10,11 @@ import {
 import { run } from '../src/learn/simulation/run.ts';
 
 const SECONDS = 20;
-/** The first run goes to every situation. */
+/** The first seed is one whose run reaches every situation. */
 const [FIRST_SEED, LAST_SEED] = [3, 40];
 
 for (const one of FORGETTING_BREAKS) {
-  test(`a few runs without a leader reveal a broken rule: ${one.name}`, () => {
+  test(`a few simulated EPaxos runs detect a broken compaction rule: ${one.name}`, () => {
     for (let seed = FIRST_SEED; seed <= LAST_SEED; seed += 1) {
       const { violation } = run(drawLeaderlessSchedule(seed, 3, SECONDS), one);
       if (violation === null) continue;
@@ -25,7 +25,7 @@ for (const one of FORGETTING_BREAKS) {
   });
 }
 
-test('a few runs without a leader reach every situation of forgetting', () => {
+test('a few simulated EPaxos runs reach every compaction situation', () => {
   const reached = new Set<string>();
   for (let seed = FIRST_SEED; reached.size < LEADERLESS_SITUATIONS.length; seed += 1) {
     assert.ok(seed <= LAST_SEED, `only ${[...reached]}`);

@@ -1,4 +1,4 @@
-/** Servers without a leader that a test asks, and lies to. */
+/** A simulated EPaxos cluster, to which tests send client requests and forged peer messages. */
 import assert from 'node:assert/strict';
 import { decodeDatagram, encodeDatagram } from '../src/beyond/datagrams.ts';
 import { LeaderlessReplica } from '../src/beyond/leaderless/replicas.ts';
@@ -9,7 +9,7 @@ import { World } from '../src/learn/simulation/world.ts';
 import type { ClientMessage, PeerMessage } from '../src/messages.ts';
 import type { TraceEvent } from '../src/trace/events.ts';
 
-/** Servers in fair weather, three unless named, and all that clients were told. */
+/** Servers (three by default) on a fault-free network, with a record of replies to clients. */
 export class Cluster {
   readonly answers: string[] = [];
   readonly ignored: string[] = [];
@@ -35,7 +35,7 @@ export class Cluster {
     for (const uid of uids) this.world.machine(uid).start();
   }
 
-  /** A server does not hear a message that its guards refuse, such as one with too long a list. */
+  /** Drops messages that fail validation (a list that is too long, say), as real servers do. */
   #refuseAsServersDo(): void {
     const deliver = this.world.deliver.bind(this.world);
     this.world.deliver = (datagram) => {
@@ -61,7 +61,7 @@ export class Cluster {
     if (message.type === 'refused') this.answers.push(message.why);
   }
 
-  /** Each question is that of another client. */
+  /** Sends a request or query to server `to`, each time with a new client id. */
   ask(to: Uid, kind: 'request' | 'query', line: string): void {
     this.#asked += 1;
     const requestId = `${this.#asked.toString(16).padStart(16, '0')}-1-1`;
@@ -73,18 +73,18 @@ export class Cluster {
     this.world.machine(to).receive({ from: null, to, seq: this.#asked, message, client: 'c' });
   }
 
-  /** A message that server `from` has never sent. */
+  /** Delivers a message that claims to come from server `from`. */
   forge(from: Uid, to: Uid, message: PeerMessage): void {
     const cluster = this.world.machine(from).replica?.cluster ?? '';
     this.world.machine(to).receive({ from, to, seq: 1_000_000, message, cluster });
   }
 
-  /** What the servers know of the state. The digests of servers with the same state are equal. */
+  /** The distinct state digests of the servers: a single one if all have the same state. */
   get digests(): ReadonlySet<string | undefined> {
     return new Set(this.uids.map((uid) => this.world.machine(uid).replica?.digest));
   }
 
-  /** These servers neither hear others nor are heard, and all the others are. */
+  /** Isolates these servers in both directions, and restores all other connections. */
   cutOff(gone: readonly Uid[]): void {
     const others = (uid: Uid) => this.uids.filter((other) => other !== uid);
     this.world.network.cut(
@@ -99,7 +99,7 @@ export class Cluster {
   }
 }
 
-/** C asks for a command in its first instance, after these. */
+/** Builds a `pre_accept` for C's first instance, with `after` as its dependencies. */
 export const forged = (after: readonly number[]): PeerMessage => {
   const link = { placed: { update: 'set a 1', id: 'C-00000000-1' }, after, id: 'C-00000000-1' };
   return { type: 'pre_accept', instanceNumber: 3, link };

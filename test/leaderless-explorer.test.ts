@@ -1,4 +1,4 @@
-/** Every schedule of two commands without a leader, where there are few. */
+/** Tests the EPaxos model checker on two commands, where the state space is small. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LEADERLESS_RULES } from '../src/learn/simulation/broken/leaderless.ts';
@@ -8,7 +8,7 @@ import { run } from './processes.ts';
 const KEYS = ['a', 'a', null];
 const RECOVERED = { by: ['C'], instances: [1] };
 
-test('neither of two commands misses the other, in whatever order messages arrive', () => {
+test('two conflicting commands are ordered in every message delivery order', () => {
   const { states, isComplete, violation, carriedOut } = exploreLeaderless({ keys: KEYS });
   assert.deepEqual([states, isComplete, violation], [947, true, null]);
   assert.ok(carriedOut > 0);
@@ -18,7 +18,7 @@ for (const [name, why] of [
   ['names-nothing', /^neither of #1 and #2 comes after the other one$/],
   ['proposes-what-it-saw', /^#1 chosen \[null,\[\]\], and it was \[\{"update":"set a A"/],
 ] as const) {
-  test(`the explorer finds a shortest schedule that reveals a broken rule: ${name}`, () => {
+  test(`the explorer finds a short counterexample for a broken rule: ${name}`, () => {
     const breaking = LEADERLESS_RULES.find((rule) => rule.name === name)?.breaking;
     assert.ok(breaking !== undefined);
     const { violation } = exploreLeaderless({ keys: KEYS, recovered: RECOVERED, breaking });
@@ -27,7 +27,7 @@ for (const [name, why] of [
   });
 }
 
-test('the worlds without a leader are fixed, and other options are refused', async () => {
+test('explore --leaderless rejects --servers, since its scenarios are fixed', async () => {
   const { code, stderr } = await run(
     'src/programs/explore/explore.ts',
     ...['--leaderless', '--servers', '5'],

@@ -1,9 +1,9 @@
-/** What clients and peers may ask of servers without a leader, and would rather not. */
+/** Tests EPaxos servers with extreme client requests and implausible peer messages. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cluster, forged } from './leaderless-cluster.ts';
 
-test('a command that touches more keys than can be named comes after a moment', () => {
+test('an EPaxos command with too many dependencies to list still executes', () => {
   const keys = Array.from({ length: 500 }, (_, index) => `k${index}`);
   const cluster = new Cluster();
   for (const key of keys) {
@@ -20,7 +20,7 @@ test('a command that touches more keys than can be named comes after a moment', 
   assert.equal(cluster.answers[2], '2');
 });
 
-test('commands that arrive together share instances', () => {
+test('EPaxos commands that arrive together are batched into few instances', () => {
   const cluster = new Cluster();
   cluster.run(100);
   for (let number = 0; number < 100; number += 1) cluster.ask('A', 'request', `set k${number} 1`);
@@ -29,7 +29,7 @@ test('commands that arrive together share instances', () => {
   assert.ok(cluster.chosen.size < 20, `${cluster.chosen.size} instances`);
 });
 
-test('instances that a peer has invented are closed with nothing, and hold nobody up', () => {
+test('EPaxos fills instances invented by a peer with no-ops and keeps serving', () => {
   const cluster = new Cluster();
   cluster.run(100);
   cluster.forge('C', 'A', forged([1_500]));
@@ -41,7 +41,7 @@ test('instances that a peer has invented are closed with nothing, and hold nobod
   assert.deepEqual(cluster.answers, ['ok', 'ok', '2']);
 });
 
-test('no server believes in instances that nobody can have come to', () => {
+test('an EPaxos server ignores a dependency on an implausibly high instance', () => {
   const cluster = new Cluster();
   cluster.run(100);
   cluster.forge('C', 'A', forged([9_000_000]));
@@ -51,7 +51,7 @@ test('no server believes in instances that nobody can have come to', () => {
   assert.deepEqual(cluster.answers, ['ok']);
 });
 
-test('no server believes in a link that names no instances', () => {
+test('an EPaxos server ignores a proposed link that has no dependency list', () => {
   const cluster = new Cluster();
   const proposalValue = { update: 'set a 1', id: 'C-00000000-1' };
   const round = { instanceNumber: 3, proposalId: { number: 1, uid: 'C' }, proposalValue };

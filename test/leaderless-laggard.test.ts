@@ -1,4 +1,4 @@
-/** Without a leader: a server that was away gets level under load, and the others still forget. */
+/** Tests that a lagging EPaxos server catches up under load without blocking compaction. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { LeaderlessReplica } from '../src/beyond/leaderless/replicas.ts';
@@ -7,7 +7,7 @@ import type { ReplicaClass } from '../src/learn/simulation/machine.ts';
 import { FAIR_WEATHER } from '../src/learn/simulation/network.ts';
 import { World } from '../src/learn/simulation/world.ts';
 
-/** It takes many snapshots, and each has many parts. */
+/** A replica that takes snapshots often and sends them in many small chunks. */
 class Small extends LeaderlessReplica {
   protected override get momentEvery(): number {
     return 50;
@@ -28,14 +28,14 @@ class Impatient extends Small {
   }
 }
 
-/** A and B have some keys. C starts without any, and needs a few seconds to read a snapshot. */
+/** A and B hold some keys. C starts empty, and needs a few seconds to download a snapshot. */
 class Cluster {
   readonly world: World;
-  /** What the servers have done with snapshots since C has started, like "C reading". */
+  /** The snapshot events since C started, such as "C reading". */
   snapshots: string[] = [];
-  /** The server whose snapshot C has begun to read. */
+  /** The server whose snapshot C is downloading. */
   source: Uid | null = null;
-  /** How often C has asked for promises while it read a snapshot. */
+  /** The number of `prepare` messages that C sent during a download. */
   prepared = 0;
   #answers = 0;
 
@@ -62,7 +62,7 @@ class Cluster {
     this.world.machine('C').start();
   }
 
-  /** For some seconds, a new command every 10 ms, at A and B in turn. */
+  /** Submits a command every 10 ms for `seconds`, alternating between A and B. */
   load(seconds: number, command = (number: number) => `add n${number % 9} 1`): void {
     for (let number = 0; number < seconds * 100; number += 1) {
       const up = ['A', 'B'].filter((uid) => this.world.machine(uid).replica !== null);
@@ -71,7 +71,7 @@ class Cluster {
     }
   }
 
-  /** Whether C tells the newest value within a second, under load. */
+  /** Checks whether C answers a linearizable read within a second, under load. */
   isLevel(): boolean {
     const before = this.#answers;
     const requestId = `0123456789abcdef-1-${this.snapshots.length + 1}`;
@@ -84,14 +84,14 @@ class Cluster {
     return this.snapshots.filter((one) => one === what).length;
   }
 
-  /** How many instances a server keeps. */
+  /** Returns the number of instances that a server keeps in memory. */
   instancesAt(uid: Uid): number {
     return (this.world.machine(uid).replica as unknown as Small).instances;
   }
 }
 
-suite('A server without a leader that was away', () => {
-  test('reads one snapshot to its end under load, and is level soon after', () => {
+suite('A lagging EPaxos server', () => {
+  test('downloads one complete snapshot under load, and then catches up', () => {
     const cluster = new Cluster();
     cluster.load(7);
     assert.ok(cluster.isLevel());
@@ -101,7 +101,7 @@ suite('A server without a leader that was away', () => {
     assert.ok(cluster.instancesAt('A') < FEW, 'the others forget again');
   });
 
-  test('reads the snapshot of another server if the first one dies', () => {
+  test('downloads from another server if its snapshot source crashes', () => {
     const cluster = new Cluster();
     cluster.load(3);
     cluster.world.machine(cluster.source ?? '').crash('now', false);
@@ -110,7 +110,7 @@ suite('A server without a leader that was away', () => {
     assert.deepEqual([cluster.count('C reading'), cluster.count('C installed')], [2, 1]);
   });
 
-  test('stops nobody from forgetting for long if it dies again', () => {
+  test('delays compaction on other servers only briefly if it crashes again', () => {
     const cluster = new Cluster();
     cluster.load(3);
     cluster.world.machine('C').crash('now', false);
@@ -120,7 +120,7 @@ suite('A server without a leader that was away', () => {
     assert.ok(cluster.instancesAt('A') < FEW);
   });
 
-  test('is given up if too many instances would have to be kept for it', () => {
+  test('is no longer waited for if too many instances must be kept for it', () => {
     const cluster = new Cluster(Impatient);
     cluster.load(3);
     assert.equal(cluster.count('C reading'), 1);
@@ -131,5 +131,5 @@ suite('A server without a leader that was away', () => {
   });
 });
 
-/** More instances than a server keeps if it waits for nobody. */
+/** An upper bound on the instances that a server keeps when no peer lags behind. */
 const FEW = 250;

@@ -1,11 +1,11 @@
-/** Servers without a leader at two limits: of all locks, and of the instances before a command. */
+/** Tests EPaxos at two limits: the number of locks, and the dependencies of one command. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MAX_AFTER } from '../src/beyond/leaderless/messages.ts';
 import { MOST_LOCKS } from '../src/beyond/store/locks.ts';
 import { Cluster } from './leaderless-cluster.ts';
 
-test('two servers cannot both give away the last free lock', () => {
+test('two EPaxos servers cannot both grant the last lock below the limit', () => {
   const cluster = new Cluster();
   for (let lock = 1; lock < MOST_LOCKS; lock += 1) {
     cluster.ask('A', 'request', `lock l${lock} me 86000000`);
@@ -22,7 +22,7 @@ test('two servers cannot both give away the last free lock', () => {
   assert.equal(cluster.digests.size, 1);
 });
 
-test('a command that would come after too many instances moves behind a moment', () => {
+test('an EPaxos command with too many dependencies is retried after a barrier', () => {
   const cluster = new Cluster();
   cluster.run(100);
   cluster.ask('A', 'request', 'set a 1');
@@ -33,6 +33,6 @@ test('a command that would come after too many instances moves behind a moment',
   }
   cluster.run(100);
   assert.deepEqual(cluster.answers, ['ok']);
-  // Nothing, the moment, and the command: there is no endless loop.
+  // A no-op, the barrier and the command: the retry does not loop.
   assert.deepEqual([...cluster.chosen].sort(), [1, 4, 7]);
 });

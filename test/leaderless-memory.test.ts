@@ -1,4 +1,4 @@
-/** Without a leader: long commands are forgotten before they fill the memory. */
+/** Tests that EPaxos compacts large commands before they exhaust the memory. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LeaderlessReplica } from '../src/beyond/leaderless/replicas.ts';
@@ -15,7 +15,7 @@ class Small extends LeaderlessReplica {
   }
 }
 
-test('a server without a leader keeps few commands if they are long', () => {
+test('an EPaxos server keeps its state below the memory limit with large commands', () => {
   const server = new OneReplica(Small, ['A']);
   server.replica.start();
   let longest = 0;

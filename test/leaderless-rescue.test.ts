@@ -1,4 +1,4 @@
-/** The keys of a cluster without a leader, from the disks that are left. */
+/** Tests recovering the keys of an EPaxos cluster from its surviving disks. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { keysWithoutLeader } from '../src/beyond/leaderless/remains.ts';
@@ -10,7 +10,7 @@ import { Random } from '../src/learn/simulation/random.ts';
 import { SmallLeaderlessReplica } from '../src/learn/simulation/replicas.ts';
 import { World } from '../src/learn/simulation/world.ts';
 
-/** Servers whose clients note which commands were answered. */
+/** A simulated cluster that records which commands were acknowledged to clients. */
 class Cluster {
   readonly answered: string[] = [];
   readonly world: World;
@@ -28,7 +28,7 @@ class Cluster {
     this.world.runUntil(this.world.nowMs + ms);
   }
 
-  /** Each command is that of another client. */
+  /** Sends a command to server `to` from a new client. */
   ask(to: Uid, value: string): void {
     this.#asked += 1;
     const client = `${this.#asked}`;
@@ -39,7 +39,7 @@ class Cluster {
     this.world.ask(client, to, { type: 'request', requestId, value });
   }
 
-  /** The other servers never hear from this one that these instances are chosen. */
+  /** Drops the `commit` messages that server `uid` sends for these instances. */
   loseCommits(uid: Uid, instances: readonly number[]): void {
     const carry = this.world.carry.bind(this.world);
     this.world.carry = (datagram) => {
@@ -49,7 +49,7 @@ class Cluster {
     };
   }
 
-  /** What is left on the disks of these servers. */
+  /** Returns the keys rescued from these servers' disks, and the note on what may be missing. */
   left(...uids: readonly Uid[]) {
     const { commands, doubt } = keysWithoutLeader(
       uids.map((uid) => this.world.machine(uid).disk.synced),
@@ -58,8 +58,10 @@ class Cluster {
   }
 }
 
-suite('Without a leader, answered changes are on the disks', () => {
-  /** C has answered two changes. The others do not know that these instances are chosen. */
+suite('Rescue from EPaxos disks', () => {
+  /**
+   * Returns a cluster in which C acknowledged two writes, but the commits of `unknown` were lost.
+   */
   function afterTwoChanges(unknown: readonly number[]): Cluster {
     const cluster = new Cluster(['A', 'B', 'C'], 'rescue', LeaderlessReplica as ReplicaClass);
     cluster.loseCommits('C', unknown);
@@ -71,7 +73,7 @@ suite('Without a leader, answered changes are on the disks', () => {
     return cluster;
   }
 
-  test('even if an earlier one was never reported as chosen, or none was', () => {
+  test('finds acknowledged writes even if some or all commit messages were lost', () => {
     for (const unknown of [[3], [3, 6]]) {
       const cluster = afterTwoChanges(unknown);
       for (const disks of ['AB', 'BA', 'BC', 'ABC']) {
@@ -82,19 +84,19 @@ suite('Without a leader, answered changes are on the disks', () => {
     }
   });
 
-  test('and one disk alone says what may be missing', () => {
+  test('reports what may be missing if only one disk is left', () => {
     const { keys, doubt } = afterTwoChanges([3, 6]).left('B');
     assert.deepEqual(keys, ['set k two']);
     assert.match(doubt, /^what only A and C knew is missing, .* perhaps never chosen$/);
   });
 
-  test('but a change that no quorum can have chosen is not taken for one', () => {
+  test('leaves out a write that no quorum can have chosen', () => {
     const cluster = new Cluster(['A', 'B', 'C'], 'rescue', LeaderlessReplica as ReplicaClass);
     cluster.ask('B', 'set j one');
     cluster.run(200);
     const carry = cluster.world.carry.bind(cluster.world);
     cluster.world.carry = (datagram) => {
-      if (datagram.from === null) carry(datagram); // servers do not hear each other any more
+      if (datagram.from === null) carry(datagram); // drop all messages between servers
     };
     cluster.ask('A', 'set k one');
     cluster.run(50);
@@ -102,14 +104,14 @@ suite('Without a leader, answered changes are on the disks', () => {
     assert.deepEqual(cluster.left('A').keys, ['set j one', 'set k one']);
   });
 
-  test('of every quorum, whenever the power fails', () => {
+  test('finds every acknowledged write on any quorum, whenever the power fails', () => {
     for (let seed = 1; seed <= SEEDS; seed += 1) checkQuorums(`${seed}`, seed % 2 === 0 ? 3 : 5);
   });
 });
 
 const SEEDS = 3;
 
-/** Datagrams get lost and overtake each other. Now and then every quorum of disks is read. */
+/** Runs writes with lost and reordered datagrams, and periodically checks each quorum of disks. */
 function checkQuorums(seed: string, servers: number): void {
   const uids = ['A', 'B', 'C', 'D', 'E'].slice(0, servers);
   const cluster = new Cluster(uids, seed, SmallLeaderlessReplica as ReplicaClass);

@@ -1,4 +1,4 @@
-/** Without a leader: no snapshot brings anything back, and no server forgets where it has voted. */
+/** Tests that an EPaxos snapshot never rolls state back or lets a server contradict its votes. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { LeaderlessReplica } from '../src/beyond/leaderless/replicas.ts';
@@ -12,14 +12,14 @@ import { OneReplica } from './one-replica.ts';
 
 const id = 'C-00000000-1';
 
-/** It takes a snapshot at every moment. */
+/** A replica that takes a snapshot at every barrier. */
 class Small extends LeaderlessReplica {
   protected override get momentEvery(): number {
     return 1;
   }
 }
 
-/** The first of these servers. */
+/** Starts a replica as the first server of `uids`. */
 function started(uids: readonly Uid[], replicaClass: ReplicaClass = Small) {
   const server = new OneReplica(replicaClass, uids);
   server.replica.start();
@@ -38,12 +38,12 @@ const prepare = (instanceNumber: number, number: number, uid: Uid): PeerMessage 
   ...{ type: 'prepare', instanceNumber, proposalId: { number, uid } },
 });
 
-/** The first moment: a server that carries it out begins to write a snapshot. */
+/** The first barrier: a server that executes it starts writing a snapshot. */
 const MOMENT = commit(3, { read: null, id });
-/** A command, and the next moment. */
+/** A command, and the next barrier. */
 const LATER = [commit(1, { update: 'set a 1', id }), commit(6, { read: null, id }, [1, 3])];
 
-/** B has closed #7 with nothing. Its snapshot is of #6, the second moment. */
+/** Returns B's snapshot at #6, the second barrier. B also knows that #7 is a no-op. */
 function snapshotOfB(): SnapshotChunk {
   const server = started(['B', 'A', 'C']);
   server.replica.receive('C', MOMENT);
@@ -56,7 +56,7 @@ function snapshotOfB(): SnapshotChunk {
   return server.lastSent('snapshot_chunk');
 }
 
-/** Server A has read the first part of this snapshot. */
+/** Returns server A after it has received the first chunk of B's snapshot. */
 function readingFromB() {
   const server = started(['A', 'B', 'C']);
   const snapshot = snapshotOfB();
@@ -64,8 +64,8 @@ function readingFromB() {
   return server;
 }
 
-suite('Without a leader, a server that reads a snapshot', () => {
-  test('still knows its promise in an instance that others may not have finished', () => {
+suite('An EPaxos server that receives a snapshot', () => {
+  test('keeps its promise in an instance that others may not have finished', () => {
     const server = started(['A', 'B', 'C']);
     server.replica.receive('B', prepare(7, 5, 'B'));
     server.replica.receive('B', snapshotOfB());
@@ -73,7 +73,7 @@ suite('Without a leader, a server that reads a snapshot', () => {
     assert.equal(server.sent.at(-1)?.type, 'nack');
   });
 
-  test('never votes again where it has forgotten its votes', () => {
+  test('never votes again in an instance whose votes it has discarded', () => {
     const server = started(['A', 'B', 'C']);
     server.replica.receive('B', prepare(1, 5, 'B'));
     server.replica.receive('B', snapshotOfB());
@@ -83,7 +83,7 @@ suite('Without a leader, a server that reads a snapshot', () => {
     }
   });
 
-  test('stops writing an older one, which knows less of its votes', () => {
+  test('stops writing its own older snapshot, which lacks some of its votes', () => {
     const server = started(['A', 'B', 'C']);
     server.replica.receive('B', prepare(1, 5, 'B'));
     server.replica.receive('C', MOMENT);
@@ -94,7 +94,7 @@ suite('Without a leader, a server that reads a snapshot', () => {
     assert.equal(again.sent.at(-1)?.type, 'snapshot_chunk');
   });
 
-  test('does not go back to a snapshot that it has passed', () => {
+  test('ignores it if its own state is already newer', () => {
     const server = started(['A', 'B', 'C']);
     for (const one of [MOMENT, ...LATER]) server.replica.receive('C', one);
     server.replica.receive('C', commit(9, { update: 'set a 2', id }, [6]));
@@ -103,14 +103,14 @@ suite('Without a leader, a server that reads a snapshot', () => {
     assert.equal(server.replica.digest, digest);
   });
 
-  test('asks the other server to keep what comes after the snapshot', () => {
+  test('asks the third server to keep the instances after the snapshot', () => {
     const server = readingFromB();
     server.wait(300);
     assert.equal(server.sent.at(-1)?.type, 'snapshot_request');
     assert.deepEqual(server.sentTo, ['C']);
   });
 
-  test('reads no further when it has carried out the same commands itself', () => {
+  test('stops downloading once it has executed the same commands itself', () => {
     const server = readingFromB();
     const isAsking = () => server.wait(1_000).some(({ type }) => type === 'snapshot_request');
     assert.ok(isAsking());
@@ -119,7 +119,7 @@ suite('Without a leader, a server that reads a snapshot', () => {
   });
 
   for (const piece of ['["done",null]', '["done",[[1],"x"]]', '["floor",{"number":6}]']) {
-    test(`does not believe ${piece}`, () => {
+    test(`rejects it if it contains the malformed entry ${piece}`, () => {
       const server = started(['A', 'B', 'C']);
       const snapshot = snapshotOfB();
       const [name] = JSON.parse(piece);
@@ -130,7 +130,7 @@ suite('Without a leader, a server that reads a snapshot', () => {
     });
   }
 
-  test('begins no instance of its own a second time', () => {
+  test('does not reuse one of its own instance numbers after a restart', () => {
     const server = started(['C', 'A', 'B']);
     server.replica.receive('B', snapshotOfB());
     const again = startedAgain(server.saved, ['C', 'A', 'B']);
@@ -138,7 +138,7 @@ suite('Without a leader, a server that reads a snapshot', () => {
     assert.equal(again.lastSent('pre_accept').instanceNumber, 9);
   });
 
-  test('hears of no answer in an instance that the snapshot has ended', () => {
+  test('ignores late replies in an instance that the snapshot covers', () => {
     const server = started(['A', 'B', 'C'], Thrifty(Small));
     server.replica.submit('set a 1');
     server.replica.receive('B', snapshotOfB());
@@ -148,7 +148,7 @@ suite('Without a leader, a server that reads a snapshot', () => {
   });
 });
 
-test('a server takes no new snapshot for 5 s after a laggard has asked for later commands', () => {
+test('an EPaxos server postpones snapshots for 5 s after a lagging peer asks for commands', () => {
   const server = started(['A', 'B', 'C']);
   const taken = () => {
     server.wait(100);
@@ -166,7 +166,7 @@ test('a server takes no new snapshot for 5 s after a laggard has asked for later
   assert.equal(taken(), 2);
 });
 
-test('a state with an impossible instance is refused', () => {
+test('an EPaxos server rejects a saved state with a malformed instance', () => {
   const server = started(['A', 'B', 'C']);
   server.replica.receive('B', prepare(1, 5, 'B'));
   const text = JSON.stringify(server.saved);
@@ -182,7 +182,7 @@ test('a state with an impossible instance is refused', () => {
   }
 });
 
-test('a server that knows that its votes are lost does not start without a leader', () => {
+test('an EPaxos server refuses to start from a state marked as lost', () => {
   const uids = ['A', 'B', 'C'];
   assert.throws(() => startedAgain(lostState('A', uids)), /without --leaderless/);
 });

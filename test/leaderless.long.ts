@@ -1,4 +1,4 @@
-/** Without a leader: every schedule of two commands, and ten thousand open instances at once. */
+/** Slow EPaxos tests: exhaustive exploration of two commands, and very many open instances. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MAX_AFTER } from '../src/beyond/leaderless/messages.ts';
@@ -9,7 +9,7 @@ import { worldsOf } from '../src/programs/explore/leaderless.ts';
 import { Cluster, forged } from './leaderless-cluster.ts';
 
 for (const [name, world] of worldsOf(1)) {
-  test(`the exploration is complete and finds no violation: ${name}`, () => {
+  test(`exhaustive EPaxos exploration finds no violation: ${name}`, () => {
     const { isComplete, violation } = exploreLeaderless(world);
     assert.deepEqual([isComplete, violation], [true, null]);
   });
@@ -18,14 +18,14 @@ for (const [name, world] of worldsOf(1)) {
 const DYING = { keys: ['a', 'a', null], mortal: ['A'], recovered: { by: ['B'], instances: [1] } };
 
 for (const name of ['owner-goes-on', 'unsaved-choice', 'unsaved-answers']) {
-  test(`a crash and a recovery reveal a broken rule: ${name}`, () => {
+  test(`exploring a crash and a recovery detects a broken EPaxos rule: ${name}`, () => {
     const breaking = LEADERLESS_RULES.find((rule) => rule.name === name)?.breaking;
     assert.ok(breaking !== undefined);
     assert.notEqual(exploreLeaderless({ ...DYING, breaking }).violation, null);
   });
 }
 
-test('ten thousand open instances are finished while clients are answered', () => {
+test('EPaxos recovers ten thousand open instances while it answers clients', () => {
   const cluster = new Cluster();
   cluster.run(100);
   cluster.forge('C', 'A', forged([29_997]));
@@ -38,10 +38,10 @@ test('ten thousand open instances are finished while clients are answered', () =
   assert.deepEqual(cluster.answers, ['ok', 'ok', '2']);
 });
 
-test('three of five servers finish a command on keys that each has seen change', () => {
+test('three of five EPaxos servers finish a command with too many merged dependencies', () => {
   const cluster = new Cluster(LeaderlessReplica, ['A', 'B', 'C', 'D', 'E']);
   const keys = Array.from({ length: Math.ceil((MAX_AFTER + 1) / 3) }, (_, index) => `k${index}`);
-  // Each of the three names another instance for every key, so all together are too many.
+  // Each of the three reports a different dependency per key, so the union exceeds MAX_AFTER.
   for (const [turn, uid] of ['A', 'B', 'C'].entries()) {
     cluster.cutOff(['A', 'B'].slice(0, turn));
     for (const key of keys) {

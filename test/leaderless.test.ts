@@ -1,4 +1,4 @@
-/** Servers without a leader: the order, the places, and whole runs with every kind of fault. */
+/** Tests EPaxos: execution order, conflict tracking, status and command-line options. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { decodeDatagram, encodeDatagram } from '../src/beyond/datagrams.ts';
@@ -18,7 +18,7 @@ import { skipOnWindows } from './platform.ts';
 const SECONDS = 20;
 const REQUEST_ID = '0123456789abcdef-1-1';
 
-test('the checker accuses no server if the trace of another one is missing', () => {
+test('the checker reports no EPaxos violation if one server is missing from the trace', () => {
   const events: TraceEvent[] = [];
   const schedule = drawLeaderlessSchedule(1, 3, SECONDS);
   run(schedule, { leases: false, leaderless: true }, (event) => events.push(event));
@@ -28,17 +28,17 @@ test('the checker accuses no server if the trace of another one is missing', () 
   assert.notDeepEqual(events, []);
 });
 
-suite('The order', () => {
+suite('The EPaxos execution order', () => {
   const after = (...numbers: number[]) => ({ after: numbers, isMoment: false });
 
-  test('a command waits for the commands before it, however late they are chosen', () => {
+  test('holds a command until its dependencies are chosen', () => {
     const order = new Order(() => false);
     assert.deepEqual(order.add(4, after(2)), []);
     assert.deepEqual(order.add(7, after(4)), []);
     assert.deepEqual(order.add(2, after()), [[2], [4], [7]]);
   });
 
-  test('the links of a circle are carried out by number, and its moments last', () => {
+  test('executes a dependency cycle by instance number, with barriers last', () => {
     const links = [
       [1, { after: [3], isMoment: true }],
       [2, after(1)],
@@ -53,14 +53,14 @@ suite('The order', () => {
   });
 
   for (const [what, afterOf] of [
-    ['for the same one', () => 1],
-    ['each for the one before', (number: number) => number - 1],
+    ['for one dependency', () => 1],
+    ['in a chain', (number: number) => number - 1],
   ] as const) {
     const options = skipOnWindows('Windows counts CPU time in steps of about 16 ms');
-    test(`the time to order commands that wait, ${what}, is linear`, options, () => {
+    test(`takes linear time if commands wait ${what}`, options, () => {
       const worked = (commands: number) => {
         const order = new Order(() => false);
-        const began = process.cpuUsage(); // other processes may take as much time as they like
+        const began = process.cpuUsage(); // CPU time, so that other processes do not matter
         for (let number = 2; number <= commands; number += 1) {
           assert.deepEqual(order.add(number, after(afterOf(number))), []);
         }
@@ -69,16 +69,16 @@ suite('The order', () => {
       };
       const leastOf = (commands: number) =>
         Math.min(...Array.from({ length: 5 }, () => worked(commands)));
-      assert.ok(leastOf(16_000) < 100 * leastOf(1_000)); // 256 times, if each looks at all others
+      assert.ok(leastOf(16_000) < 100 * leastOf(1_000)); // quadratic time would give 256
     });
   }
 
-  test('a command does not wait for one that was carried out before a restart', () => {
+  test('does not wait for a dependency that was executed before a restart', () => {
     const order = new Order((number) => number === 1);
     assert.deepEqual(order.add(2, after(1)), [[2]]);
   });
 
-  test('only gaps among the finished commands are remembered by number', () => {
+  test('stores executed instances as a prefix per server plus exceptions', () => {
     const done = new Done(3);
     for (const number of [1, 4, 10, 3]) done.add(number);
     assert.deepEqual(done.piece, [[4, -1, 3], [10]]);
@@ -91,11 +91,11 @@ suite('The order', () => {
   });
 });
 
-suite('Interference', () => {
+suite('The EPaxos conflict index', () => {
   const set = (key: string, id = 'A-00000000-1') => ({ update: `set ${key} 1`, id });
   const moment = { read: null, id: 'A-00000000-2' };
 
-  test('a command comes after the open ones at its place, and after the last finished one', () => {
+  test('makes a command depend on the open and the last executed ones on its key', () => {
     const places = new Places();
     assert.equal(places.carryOut(1, set('a')), 1);
     assert.equal(places.carryOut(2, set('a')), 2);
@@ -106,7 +106,7 @@ suite('Interference', () => {
     assert.deepEqual(places.before(['key a', 'key b', 'key c']), [2, 3]);
   });
 
-  test('a moment comes before all newer commands, and versions continue after it', () => {
+  test('makes later commands depend on a barrier, and keeps versions increasing', () => {
     const places = new Places();
     places.carryOut(1, set('a'));
     places.open(2, moment);
@@ -118,7 +118,7 @@ suite('Interference', () => {
   });
 });
 
-test('a server without a leader reports how it is, before its first snapshot too', () => {
+test('an EPaxos server reports its status even before its first snapshot', () => {
   const server = new OneReplica(LeaderlessReplica, ['A']);
   server.replica.start();
   server.replica.submit('set color blue');
@@ -133,7 +133,7 @@ test('a server without a leader reports how it is, before its first snapshot too
   assert.doesNotMatch(said, /nothing yet|log/);
 });
 
-test('options that need a leader, or a different kind of state, are refused', () => {
+test('--leaderless rejects options that need a leader or another kind of state', () => {
   const flags = ['--master', '--store', '--members', '--rejoin', '--keep-links=5', '--prefer=B'];
   for (const flag of flags) {
     const [name = ''] = flag.split('=');

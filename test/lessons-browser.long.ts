@@ -1,4 +1,4 @@
-/** The lessons in a browser: with mouse, keyboard and touch, and with axe-core. */
+/** Tests the lessons in a browser: mouse, keyboard, touch, and accessibility (axe-core). */
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
@@ -9,14 +9,14 @@ import { key, openPlayground, storyIn, violationsOfAxe } from './playground-page
 const LESSONS = Object.keys(AFTERWARDS).length;
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
 const LAPTOP = { viewport: { width: 1280, height: 720 } };
-/** The longest time in which a message may move and the next one appear. */
+/** The time limit for animating one message and showing the next. */
 const MOST_MOTION_MS = 500;
 
 async function heading(page: Page): Promise<string> {
   return page.innerText('#lesson-text h2');
 }
 
-/** From now on, `window.moved` has this of every element that moves. */
+/** Records the expression `noted` in `window.moved` for each animation from now on. */
 async function noteMotion(page: Page, noted: string): Promise<void> {
   await page.evaluate(`{
     const { animate } = Element.prototype;
@@ -32,7 +32,7 @@ suite('The lessons in a browser', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
-  test('open at once, and one button leads through all of them', async (t) => {
+  test('open directly, and one button steps through all of them', async (t) => {
     const { page } = await openPlayground(t, { hash: '#lessons', reducedMotion: 'reduce' });
     assert.equal(await heading(page), 'Three servers, one value');
     assert.match(await page.innerText(key('press')), /^Deliver the “prepare”/);
@@ -49,7 +49,7 @@ suite('The lessons in a browser', { skip }, () => {
     assert.equal(await page.locator('.pips .done, .pips .here').count(), LESSONS);
   });
 
-  test('are answered with the keyboard, and the next step shows the right answer', async (t) => {
+  test('accept an answer from the keyboard, and show the solution next', async (t) => {
     const { page } = await openPlayground(t, { hash: '#lesson=orphan:4', reducedMotion: 'reduce' });
     await page.keyboard.press('1');
     assert.equal(await page.getAttribute(key('answer 1'), 'aria-pressed'), 'true');
@@ -73,7 +73,7 @@ suite('The lessons in a browser', { skip }, () => {
     assert.match(await page.innerText('#lesson-stage'), /accepted “hello”: A B, a quorum$/m);
   });
 
-  test('fit on a phone: stage, then text, and the button always in reach', async (t) => {
+  test('fit a phone: stage above the text, with the button in view', async (t) => {
     const { page } = await openPlayground(t, { ...PHONE, hash: '#lesson=orphan:4' });
     const topOf = async (selector: string) => (await page.locator(selector).boundingBox())?.y ?? 0;
     const top = await topOf('#lesson-stage');
@@ -87,7 +87,7 @@ suite('The lessons in a browser', { skip }, () => {
     assert.equal(await topOf('#lesson-stage'), top, 'the picture stays where it is');
   });
 
-  test('move a message in less than half a second, and miss no key press', async (t) => {
+  test('animate a message in under half a second, and miss no key press', async (t) => {
     const { page } = await openPlayground(t, { hash: '#lessons', reducedMotion: 'no-preference' });
     await noteMotion(page, 'options.duration');
     await page.click(key('press'));
@@ -100,7 +100,7 @@ suite('The lessons in a browser', { skip }, () => {
     await page.waitForSelector('text=All three know it');
   });
 
-  test('let a reader do something else while a message moves', async (t) => {
+  test('let the reader navigate away during an animation', async (t) => {
     const hash = '#lesson=orphan:4';
     const elsewhere = {
       '#lesson=orphan:4': `document.querySelector('[data-key=lesson-back]').click()`,
@@ -109,7 +109,7 @@ suite('The lessons in a browser', { skip }, () => {
     };
     for (const [address, act] of Object.entries(elsewhere)) {
       const { page } = await openPlayground(t, { hash, reducedMotion: 'no-preference' });
-      // Both in one turn of the page, and then until the message would have arrived.
+      // Do both in one event-loop turn, then wait until the animation would have ended.
       await page.evaluate(`document.querySelector('[data-key=press]').click(); ${act}`);
       const still = `new Promise((done) => setTimeout(done, ${MOST_MOTION_MS}))`;
       await page.evaluate(still);
@@ -117,14 +117,14 @@ suite('The lessons in a browser', { skip }, () => {
     }
   });
 
-  test('hold still for a reader who prefers less motion', async (t) => {
+  test('show no animation if the reader prefers reduced motion', async (t) => {
     const { page } = await openPlayground(t, { hash: '#lessons', reducedMotion: 'reduce' });
     await page.click(key('press'));
     const running = 'document.getAnimations().filter((it) => it.playState === "running").length';
     assert.equal(await page.evaluate(running), 0);
   });
 
-  test('show no server or message on top of another, on any screen', async (t) => {
+  test('never overlap servers or messages, on a laptop or a phone', async (t) => {
     for (const options of [LAPTOP, PHONE]) {
       const { page } = await openPlayground(t, {
         ...options,
@@ -148,7 +148,7 @@ suite('The lessons in a browser', { skip }, () => {
     }
   });
 
-  test('are accessible: light and dark, with a question and a violation', async (t) => {
+  test('pass the accessibility checks in light and dark mode', async (t) => {
     for (const colorScheme of ['light', 'dark'] as const) {
       for (const hash of ['#lesson=orphan:4', '#lesson=a-forgotten-promise:6']) {
         const { page } = await openPlayground(t, { hash, colorScheme, reducedMotion: 'reduce' });
@@ -157,7 +157,7 @@ suite('The lessons in a browser', { skip }, () => {
     }
   });
 
-  test('lead to free play, and on to the expert view, at the current step', async (t) => {
+  test('switch to free play and the expert view at the current step', async (t) => {
     const { page } = await openPlayground(t, { hash: '#lesson=orphan:4' });
     await page.click(key('free'));
     await page.waitForSelector('.chip.promise.next');
@@ -171,7 +171,7 @@ suite('The lessons in a browser', { skip }, () => {
     assert.equal(await heading(page), 'A is dead. What becomes of its value?');
   });
 
-  test('let the rest stream across, and another press skips that', async (t) => {
+  test('animate the remaining messages; a second press skips that', async (t) => {
     const hash = '#lesson=first-round:4';
     const { page } = await openPlayground(t, { hash, reducedMotion: 'no-preference' });
     await noteMotion(page, 'this.textContent');
@@ -195,7 +195,7 @@ suite('The lessons in a browser', { skip }, () => {
     assert.ok(Number(await page.evaluate('window.moved.length')) < 4);
   });
 
-  test('continue where the reader left, and the browser goes back by lessons', async (t) => {
+  test('resume where the reader left off; Back goes to the last lesson', async (t) => {
     const { page } = await openPlayground(t, { hash: '#lesson=orphan:2', reducedMotion: 'reduce' });
     await page.keyboard.press('PageDown');
     await page.selectOption(key('lesson'), '6');
@@ -207,7 +207,7 @@ suite('The lessons in a browser', { skip }, () => {
     await page.waitForSelector('text=C knows nothing of this');
   });
 
-  test('explain in a sentence that a lesson no longer exists', async (t) => {
+  test('show a notice and the first lesson if the URL names an unknown one', async (t) => {
     for (const name of ['gone:7', 'orphan:x', '<b>']) {
       const { page } = await openPlayground(t, { hash: `#lesson=${name}` });
       assert.match(
@@ -225,7 +225,7 @@ suite('The exercises in a browser', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
-  test('are done with clicks on the stage, and survive a reload', async (t) => {
+  test('can be solved by clicking on the stage, and survive a reload', async (t) => {
     const hash = '#exercise=broken-word';
     const { page } = await openPlayground(t, { hash, reducedMotion: 'reduce' });
     const deliver = async (name: string) => {
@@ -257,7 +257,7 @@ suite('The exercises in a browser', { skip }, () => {
     assert.match(await other.innerText('.alarm'), /^✗ Agreement: .*“apple” and now “pear”/);
   });
 
-  test('keep the run of the expert view as well when the page is loaded again', async (t) => {
+  test('keep the run of the expert view across a reload', async (t) => {
     const { page } = await openPlayground(t, { hash: '#goal=refused' });
     await page.click(key('ask A'));
     const story = await storyIn(page);
@@ -267,7 +267,7 @@ suite('The exercises in a browser', { skip }, () => {
     assert.equal(await page.inputValue(key('goals')), 'refused');
   });
 
-  test('say on a phone what the names of the servers are for, and keep the buttons', async (t) => {
+  test('label the server buttons on a phone, and keep the layout stable', async (t) => {
     const { page } = await openPlayground(t, { ...PHONE, hash: '#exercise=orphan' });
     assert.ok(await page.isVisible('text=a client gives “apple” to'));
     const before = await page.locator(key('press')).boundingBox();
@@ -276,7 +276,7 @@ suite('The exercises in a browser', { skip }, () => {
     assert.deepEqual(await page.locator(key('press')).boundingBox(), before);
   });
 
-  test('can be done with the keyboard, and say what is out of reach', async (t) => {
+  test('work with the keyboard, and report when the goal is unreachable', async (t) => {
     const { page } = await openPlayground(t, { hash: '#exercise=without-one' });
     await page.focus(key('ask A'));
     await page.keyboard.press('Enter');

@@ -1,6 +1,6 @@
 /**
- * Lessons: they print what servers print today, and every question has a proof. `REWRITE=1` writes
- * the files in `stories/lessons/` again.
+ * Tests that the lessons show the servers' current output, and that the output confirms the answer
+ * to every question. `REWRITE=1` regenerates the files in `stories/lessons/`.
  */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -29,7 +29,7 @@ const LESSONS = readdirSync(DIRECTORY).map((file) => {
     story: readFileSync(new URL(file, DIRECTORY), 'utf8'),
   };
 });
-/** Lessons that switch off a rule, and the invariants that are then violated. */
+/** The lessons that disable a rule, and the invariants that they then violate. */
 const VIOLATED: Readonly<Record<string, readonly number[]>> = {
   'a-forgotten-promise': [5, 1, 2, 9],
 };
@@ -45,7 +45,7 @@ function sceneIn({ session, nextCommands }: Lesson): Scene {
   return scene;
 }
 
-/** `#1 ★ bread | #2 milk 2.A` */
+/** Formats a server's chain, for example `#1 ★ bread | #2 milk 2.A`. */
 function chainOn({ chain }: ServerOnStage): string {
   const words = chain.map(({ number, isChosen, value, id }) =>
     [`#${number}`, isChosen ? '★' : '', value, id].filter((word) => word !== '').join(' '),
@@ -55,7 +55,7 @@ function chainOn({ chain }: ServerOnStage): string {
 
 suite('Each lesson', () => {
   for (const { name, story } of LESSONS) {
-    test(`${name} prints what servers print, and has all its steps and answers`, () => {
+    test(`${name} matches the servers' output, and has valid steps and answers`, () => {
       const { text, violations } = tellStory(story);
       if (process.env['REWRITE'] === '1') writeFileSync(new URL(`${name}.txt`, DIRECTORY), text);
       else assert.equal(text, story);
@@ -82,7 +82,7 @@ suite('Each lesson', () => {
       assert.equal(headings.size, lesson.presses + 1);
     });
 
-    test(`${name} leads to a goal of its own, and to a section of the book`, () => {
+    test(`${name} links to its own goal and to a section of the book`, () => {
       const after = AFTERWARDS[addressOf(name)];
       assert.ok(after !== undefined, `add ${addressOf(name)} to after-lessons.ts`);
       assert.ok(GOALS.some(({ name: known }) => known === after.goal));
@@ -95,7 +95,7 @@ suite('Each lesson', () => {
     });
   }
 
-  test('is listed in the book with its address', () => {
+  test('is listed in the book with its URL', () => {
     const chapter = readFileSync(
       new URL('../src/learn/playground/README.adoc', import.meta.url),
       'utf8',
@@ -104,7 +104,7 @@ suite('Each lesson', () => {
     assert.deepEqual(listed, Object.keys(AFTERWARDS));
   });
 
-  test('is in the list, in order', () => {
+  test('has an entry in AFTERWARDS, in the same order', () => {
     assert.deepEqual(
       LESSONS.map(({ name }) => addressOf(name)),
       Object.keys(AFTERWARDS),
@@ -112,8 +112,8 @@ suite('Each lesson', () => {
   });
 });
 
-suite('A reader of the orphan', () => {
-  test('answers before the step, and learns the right answer after it', () => {
+suite('The lesson "orphan"', () => {
+  test('takes an answer before the step, and shows the solution after it', () => {
     const lesson = lessonOf('orphan');
     lesson.goTo(4);
     const { asked } = lesson.page;
@@ -130,7 +130,7 @@ suite('A reader of the orphan', () => {
     assert.deepEqual([lesson.answer, lesson.pressed], [0, 4]);
   });
 
-  test('sees the promises, the disks, and the next message', () => {
+  test('shows the promises, the disks, and the next message', () => {
     const lesson = lessonOf('orphan');
     lesson.goTo(4);
     const { stage, events } = lesson.session;
@@ -156,8 +156,8 @@ suite('A reader of the orphan', () => {
 });
 
 /**
- * What lessons say of a server, and how that looks on the stage at the same step. The first group
- * of a pattern names the server, or both, and the second one a value.
+ * Claims that lesson texts make about a server, each with a check against the stage at that step. A
+ * pattern's first group captures one or two server names, and its second group a value.
  */
 const CLAIMS: readonly (readonly [
   claim: RegExp,
@@ -191,10 +191,10 @@ const CLAIMS: readonly (readonly [
   ],
   [/\b([A-C]) (?:is back|crashes and comes back)/g, ({ condition }) => condition === 'running'],
 ];
-/** So many sentences of the lessons are such claims, at least. */
+/** The minimum number of matches, so that the test fails if the patterns go stale. */
 const LEAST_CLAIMS = 30;
 
-test('What a lesson says of a server is what its stage shows', () => {
+test('every claim that a lesson makes about a server matches the stage', () => {
   let claims = 0;
   for (const { name, story } of LESSONS) {
     const lesson = new Lesson(story);
@@ -217,8 +217,8 @@ test('What a lesson says of a server is what its stage shows', () => {
   assert.ok(claims >= LEAST_CLAIMS, `${claims}`);
 });
 
-suite('The groups on the stage', () => {
-  /** `accepted “hello”: A B`, and who is in both. */
+suite('The groups of servers on a lesson stage', () => {
+  /** Returns the groups, such as `accepted “hello”: A B`, then the servers that they share. */
   function groupsAt(name: string, pressed: number): readonly string[] {
     const lesson = lessonOf(name);
     lesson.goTo(pressed);
@@ -234,7 +234,7 @@ suite('The groups on the stage', () => {
     assert.deepEqual(groupsAt('why-it-stays-chosen', 7), [hello, 'promised 4.B: A B', 'A B']);
   });
 
-  test('leave no quorum in which nobody knows a chosen value', () => {
+  test('show that every quorum has a server that knows the chosen value', () => {
     const lesson = lessonOf('why-it-stays-chosen');
     lesson.goTo(4);
     const quorums = quorumsIn(sceneIn(lesson)).map(({ uids, know, isNow }) => [
@@ -254,20 +254,20 @@ suite('The groups on the stage', () => {
     assert.deepEqual(groupsAt('a-forgotten-promise', 6), groups);
   });
 
-  test('stay until somebody else takes part in the next instance', () => {
+  test('remain until a server takes part in the next instance', () => {
     assert.deepEqual(groupsAt('orphan', 7), ['accepted “orphan”: A B C', '']);
     assert.deepEqual(groupsAt('the-next-value', 1), ['promised 2.B: B', '']);
   });
 });
 
-suite('A reader of the lesson in which nobody leads', () => {
+suite('The lesson "nobody-leads"', () => {
   const lesson = lessonOf('nobody-leads');
   const serversAt = (pressed: number) => {
     lesson.goTo(pressed);
     return sceneIn(lesson).servers;
   };
 
-  test('sees whose command is open, and who has answered', () => {
+  test('shows which commands are open, and which servers have replied', () => {
     const [a, b, c] = serversAt(8);
     assert.ok(a !== undefined && b !== undefined && c !== undefined);
     assert.match(chainOn(a), /\| #4 ★ set lamp on \| #5 set lamp off$/);
@@ -278,18 +278,18 @@ suite('A reader of the lesson in which nobody leads', () => {
     assert.deepEqual(again?.votes, votes);
   });
 
-  test('sees the same order at every server', () => {
+  test('ends with the same command order on every server', () => {
     const order = '#2 ★ set fan 3 | #4 ★ set lamp on | #5 ★ set lamp off';
     assert.deepEqual(serversAt(lesson.presses).map(chainOn), [order, order, order]);
   });
 });
 
-suite('A wrong lesson is refused with its line', () => {
+suite('Lesson validation', () => {
   const question = ['# ? Who?', '# - A => No.', '# + B => Yes.', '# ! with a new state'];
   const storyOf = (...lines: readonly string[]) =>
     ['# story format 2', '', 'cluster A B', '', ...lines, '', 'start A B', ''].join('\n');
 
-  test('and a right one is not', () => checkLesson(storyOf(...question)));
+  test('accepts a valid lesson', () => checkLesson(storyOf(...question)));
 
   const wrong: readonly (readonly [RegExp, readonly string[]])[] = [
     [
@@ -308,17 +308,17 @@ suite('A wrong lesson is refused with its line', () => {
     [/^line 5: there is nothing here for "deliver A->B accept"$/, ['deliver A->B accept']],
   ];
   for (const [message, lines] of wrong) {
-    test(`${message}`, () => {
+    test(`rejects an invalid lesson with ${message}`, () => {
       assert.throws(() => checkLesson(storyOf(...lines)), { message });
     });
   }
 
-  test('and so is a question before there is a cluster', () => {
+  test('rejects a question that comes before the cluster line', () => {
     const story = ['# story format 2', '', ...question, '', 'cluster A B', '', 'start A B', ''];
     assert.throws(() => checkLesson(story.join('\n')), { message: /^line 3: a question comes/ });
   });
 
-  test('and one of a newer format is called newer', () => {
+  test('reports a newer story format as newer', () => {
     const story = '# story format 3\n\ncluster A B\n';
     assert.throws(() => readScript(story), {
       message: /^this story is of format 3, .* a newer one/,
@@ -326,17 +326,17 @@ suite('A wrong lesson is refused with its line', () => {
   });
 });
 
-suite('What b0a1f58 wrote still opens', () => {
+suite('Playground data written by version 1.0', () => {
   const story = readFileSync(new URL('story.txt', EARLIER), 'utf8');
 
-  test('a story, whose text is not taken for a question', () => {
+  test('a story opens, and its prose is not parsed as a question', () => {
     assert.equal(tellStory(story).text, story);
     const [heading, words] = readScript(story);
     assert.deepEqual(heading, { kind: 'paragraph', text: "A heading of somebody's own" });
     assert.ok(words !== undefined && !('question' in words));
   });
 
-  test('an address', async () => {
+  test('a shared URL opens as the same story', async () => {
     const address = readFileSync(new URL('playground-address.txt', EARLIER), 'utf8').trim();
     const wanted = await wantedIn(address.slice(1));
     assert.ok(wanted?.kind === 'story');

@@ -1,4 +1,4 @@
-/** The list of links works like an array, and what was saved of it does not change. */
+/** Tests that `LinkList` behaves like an array, and that its saved form is immutable. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LinkList } from '../src/beyond/store/link-list.ts';
@@ -9,7 +9,7 @@ function link(number: number): Link {
 }
 
 for (const blockLength of [1, 3, 1_000]) {
-  test(`links are added, found, and forgotten in blocks of ${blockLength}`, () => {
+  test(`LinkList adds, finds and drops links with blocks of ${blockLength}`, () => {
     const list = new LinkList(blockLength);
     let model: Link[] = [];
     for (let number = 1; number <= 40; number += 1) {
@@ -32,7 +32,7 @@ for (const blockLength of [1, 3, 1_000]) {
   });
 }
 
-test('it knows its size in bytes, and which of the latest links fit into fewer bytes', () => {
+test('LinkList tracks its size in bytes, and how many recent links fit a budget', () => {
   const list = new LinkList(2);
   for (let number = 1; number <= 5; number += 1) list.push(link(number));
   const each = JSON.stringify(link(1)).length;
@@ -48,7 +48,7 @@ test('it knows its size in bytes, and which of the latest links fit into fewer b
   assert.ok(new LinkList(2, list.kept).bytes >= list.bytes);
 });
 
-test('a saved list does not change, and later ones share its full blocks', () => {
+test('a saved LinkList is immutable, and later saves share its full blocks', () => {
   const list = new LinkList(3);
   for (let number = 1; number <= 7; number += 1) list.push(link(number));
   const { kept } = list;
@@ -62,7 +62,7 @@ test('a saved list does not change, and later ones share its full blocks', () =>
   assert.equal(new LinkList(5, later).length, 12);
 });
 
-test('blocks from the disk are reused if they have the length of new ones', () => {
+test('LinkList reuses loaded blocks if their length matches its block length', () => {
   const list = new LinkList(3);
   for (let number = 1; number <= 8; number += 1) list.push(link(number));
   const { kept } = list;

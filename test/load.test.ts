@@ -1,4 +1,4 @@
-/** Many clients, or slow disks: the servers do what is asked for, and little more. */
+/** Tests the cost of a change in instances, messages and disk writes, also under load. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Operation } from '../src/learn/checker/register-history.ts';
@@ -12,7 +12,7 @@ import type { TraceEvent } from '../src/trace/events.ts';
 interface Load {
   readonly servers: number;
   readonly clients: number;
-  /** How many questions each client asks, one after the other: changes and, if `reads`, reads. */
+  /** The number of sequential requests per client: writes, alternating with reads if `reads`. */
   readonly asked: number;
   readonly reads: boolean;
   readonly seconds: number;
@@ -20,7 +20,7 @@ interface Load {
   readonly maxDelayMs: number;
 }
 
-/** The number of chosen instances, and the answers to the clients. */
+/** Simulates the load. Returns the number of chosen instances and the clients' history. */
 function under(load: Load): { instances: number; history: readonly Operation[] } {
   const uids = [...'ABCDEFGHI'].slice(0, load.servers);
   const instances = new Set<number>();
@@ -55,7 +55,7 @@ function under(load: Load): { instances: number; history: readonly Operation[] }
 
 const BUSY = { servers: 5, clients: 30, asked: 1_000, saveMs: 0, maxDelayMs: 20, seconds: 20 };
 
-test('five servers under load choose every change once, however many of them are asked', () => {
+test('five servers under load use at most one instance per write', () => {
   const { instances, history } = under({ ...BUSY, reads: false });
   const answered = history.filter(({ outcome }) => outcome === 'ok').length;
   assert.ok(answered > 100, `${answered} answers`);
@@ -63,13 +63,13 @@ test('five servers under load choose every change once, however many of them are
   assert.ok(instances <= answered + underWay, `${instances} instances, ${answered} answers`);
 });
 
-test('with reads they need less than one instance for each answer', () => {
+test('five servers use less than one instance per request if half are reads', () => {
   const { instances, history } = under({ ...BUSY, reads: true });
   const answered = history.filter(({ outcome }) => outcome === 'ok').length;
   assert.ok(instances < 0.8 * answered, `${instances} instances, ${answered} answers`);
 });
 
-test('nine slow servers do only once what is asked of several of them', () => {
+test('nine servers with slow disks choose each request only once', () => {
   const load = { servers: 9, asked: 3, saveMs: 500, maxDelayMs: 1, reads: false, seconds: 60 };
   const alone = under({ ...load, clients: 1 });
   assert.deepEqual([alone.instances, alone.history.length], [3, 3]);
@@ -80,7 +80,7 @@ test('nine slow servers do only once what is asked of several of them', () => {
   assert.deepEqual([together.instances, together.history.length], [9, 9]);
 });
 
-/** The cost of one change of the value with three servers, when nothing is lost. */
+/** Measures one change of the value with three servers and no message loss. */
 function costOfAChange(replicaClass: ReplicaClass, saveMs = 0) {
   const events: TraceEvent[] = [];
   const world = new World({
@@ -116,7 +116,7 @@ test('a change costs two round trips, and one with a master', () => {
   assert.deepEqual(led.saves, [1, 1, 1]);
 });
 
-test('a change waits for three durable writes in a row, and for one with a master', () => {
+test('a change waits for three sequential disk writes, and for one with a master', () => {
   const writesInARow = (replicaClass: ReplicaClass) => {
     return Math.round(costOfAChange(replicaClass, 100).tookMs / 100);
   };

@@ -1,4 +1,4 @@
-/** Locks: the effect of each command, how locks end, and which histories are possible. */
+/** Tests the store's locks: commands, expiry, fencing tokens, and linearizability checks. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { KeyValue } from '../src/beyond/store/key-value.ts';
@@ -7,15 +7,15 @@ import { findStoreContradiction, type StoreOperation } from '../src/learn/checke
 import { run } from '../src/learn/simulation/run.ts';
 import { drawSchedule } from '../src/learn/simulation/schedule.ts';
 
-/** Applies each line in the instance before it, and checks the answer. */
+/** Applies each command in the given instance, and checks the answer. */
 function assertAnswers(machine: KeyValue, steps: readonly (readonly [number, string, string])[]) {
   for (const [instanceNumber, command, answer] of steps) {
     assert.equal(machine.apply(command, instanceNumber), answer, command);
   }
 }
 
-suite('the locks of a machine', () => {
-  test('are taken, renewed and given back by clients that know the token', () => {
+suite('Locks in KeyValue', () => {
+  test('can be acquired, and renewed or released only with the right token', () => {
     const machine = new KeyValue();
     const empty = machine.digest;
     assertAnswers(machine, [
@@ -40,7 +40,7 @@ suite('the locks of a machine', () => {
     assert.equal(machine.digest, empty);
   });
 
-  test('end only if they were not renewed or taken again since then', () => {
+  test('expire only if they were not renewed or acquired again in the meantime', () => {
     const machine = new KeyValue();
     assertAnswers(machine, [
       [1, 'lock job alice 5000', 'token 1'],
@@ -57,7 +57,7 @@ suite('the locks of a machine', () => {
     assert.match(`${machine.whyNoCommand('expire job 8')}`, /^it is none of these/);
   });
 
-  test('guard the changes that are sent with their token', () => {
+  test('fence writes: if-token succeeds only with the current token', () => {
     const machine = new KeyValue();
     assertAnswers(machine, [
       [1, 'set page x if-token job 1', 'the lock is not held'],
@@ -74,7 +74,7 @@ suite('the locks of a machine', () => {
     ]);
   });
 
-  test('never use a token twice, even if it is guessed within one instance', () => {
+  test('reject a token that is used in the instance that issued it', () => {
     const machine = new KeyValue();
     assertAnswers(machine, [
       [7, 'lock job alice 5000', 'token 7'],
@@ -85,7 +85,7 @@ suite('the locks of a machine', () => {
     ]);
   });
 
-  test('are part of snapshots, and of the digest', () => {
+  test('are included in snapshots and in the digest', () => {
     const machine = new KeyValue();
     machine.apply('set color blue', 1);
     const before = machine.digest;
@@ -113,7 +113,7 @@ suite('the locks of a machine', () => {
     assert.equal(other.digest, digest);
   });
 
-  test('are refused with one sentence if the command is wrong, and nothing changes', () => {
+  test('reject a malformed command with an explanation, and change nothing', () => {
     const machine = new KeyValue();
     const { digest } = machine;
     const wrong: readonly [string, RegExp][] = [
@@ -141,7 +141,7 @@ suite('the locks of a machine', () => {
     assert.equal(machine.digest, digest);
   });
 
-  test('have a maximum number', () => {
+  test('are limited in number', () => {
     const machine = new KeyValue();
     for (let at = 1; at <= MOST_LOCKS; at += 1) machine.apply(`lock l${at} alice 5000`, at);
     assert.equal(machine.apply('lock more alice 5000', 2_000), '1000 locks are held already');
@@ -151,7 +151,7 @@ suite('the locks of a machine', () => {
 
 type Span = readonly [call: number, end: number | null];
 
-/** If `instance` is given, the answer names it. */
+/** Builds an operation of a history. A nonzero `instance` is the one reported in its answer. */
 function asked(line: string, answer: string | null, [call, end]: Span, instance = 0) {
   const outcome = end === null ? 'unknown' : 'ok';
   const operation: StoreOperation = { client: 'c', line, answer, call, return: end, outcome };
@@ -178,23 +178,23 @@ const RIGHT: readonly (readonly StoreOperation[])[] = [
 ];
 
 const WRONG: readonly (readonly StoreOperation[])[] = [
-  // The lock has not ended.
+  // The lock is treated as free, although it has not expired.
   [TAKEN, asked('lock job b 500', 'token 6', [4, 5], 6)],
   [TAKEN, asked('lock job', null, [4, 5])],
   [TAKEN, asked('renew job 3 9', 'the lock is not held', [4, 5])],
-  // What ended was an earlier state of the lock, since it was renewed.
+  // The expiry refers to the lock before its renewal, so it must have no effect.
   [
     TAKEN,
     asked('renew job 3 9', 'ok', [3, 4], 5),
     { ...ENDED, call: 5 },
     asked('lock job', null, [6, 7]),
   ],
-  // The lock ended only later.
+  // The lock expired only after it was granted again.
   [TAKEN, asked('lock job b 500', 'token 6', [4, 5], 6), { ...ENDED, call: 6 }],
-  // The token is lower than the last one, or belongs to another instance.
+  // The token is lower than the previous one, or differs from its instance number.
   [TAKEN, ENDED, asked('lock job b 500', 'token 2', [4, 5], 2)],
   [TAKEN, ENDED, asked('lock job b 500', 'token 5', [4, 5], 6)],
-  // An old token still works.
+  // A stale token still works.
   [
     TAKEN,
     ENDED,
@@ -210,14 +210,14 @@ const WRONG: readonly (readonly StoreOperation[])[] = [
   [TAKEN, asked('unlock job 3', 'ok', [3, 4]), asked('unlock job 3', 'ok', [5, 6])],
 ];
 
-test('possible histories of locks are accepted, and impossible ones are not', () => {
+test('the history checker accepts linearizable lock histories and rejects others', () => {
   for (const history of RIGHT) assert.equal(findStoreContradiction(history), null);
   for (const history of WRONG) {
     assert.match(`${findStoreContradiction(history)}`, /^of lock "job" .* cannot be: there was/);
   }
 });
 
-test('a history of simulated locks is wrong as soon as one token is changed', () => {
+test('the history checker rejects a simulated lock history with one altered token', () => {
   let mutants = 0;
   for (let seed = 1; seed <= 5; seed += 1) {
     const { violation, storeHistory } = run(drawSchedule(seed, 3, 60, null), {

@@ -1,4 +1,4 @@
-/** Every reader of lines refuses an over-long line at its limit, and does not repeat it. */
+/** Tests that every line reader rejects a line above its limit, without echoing the line. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -54,7 +54,7 @@ test('linesOf counts bytes of UTF-8 without the line end, in any encoding', asyn
   }
 });
 
-test('openLines cuts a long line and reads on, however the input is split', async () => {
+test('openLines truncates a long line and continues, however the input is split', async () => {
   const bytes = Buffer.from(`€€\r\nseven77\n${'€'.repeat(99)}\nlast`);
   for (const chunks of [[bytes], [...bytes].map((byte) => Buffer.of(byte))]) {
     const lines = await allOf(openLines({ input: Readable.from(chunks) }, 6));
@@ -74,7 +74,7 @@ test('openLines in a terminal obeys Ctrl-U after a long paste, and restores the 
   assert.deepEqual(modes, [true, false]);
 });
 
-test('the prompts refuse a long line, and take the next one', async () => {
+test('the prompts reject an over-long line, and accept the next one', async () => {
   const taken: string[] = [];
   const take = async (line: string) => `${taken.push(line)}`;
   const outputs = [
@@ -93,7 +93,7 @@ test('the prompts refuse a long line, and take the next one', async () => {
   }
 });
 
-test('traces, histories and stories with a long line are refused with its number', async (t) => {
+test('a long line in a trace, history or story is reported with its line number', async (t) => {
   const path = join(temporaryDirectory(t), 'long');
   for (const end of ['', '\n']) {
     writeFileSync(path, `\n${LONG}${end}`);

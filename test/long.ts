@@ -1,4 +1,4 @@
-/** `npm run test:long`: all `*.long.ts`. */
+/** Entry point of `npm run test:long`: runs every `*.long.ts` file in this folder. */
 import { readdirSync } from 'node:fs';
 import { runTests } from './lab/run-tests.ts';
 import { transpile } from './lab/transpile.ts';

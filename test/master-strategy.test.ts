@@ -1,4 +1,4 @@
-/** One server with leases, which a test controls: what it does as master, and what it does not. */
+/** Unit tests of master leases on a single server whose messages and clock the test controls. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EMPTY_CHAIN, type Link } from '../src/chain.ts';
@@ -12,20 +12,20 @@ const THREE = ['A', 'B', 'C'];
 const requestId = '0123456789abcdef-1-1';
 const transfer = (to: string) => ({ type: 'transfer', requestId, to }) as const;
 
-/** B accepts the latest proposal of A, so it is chosen. */
+/** Makes B accept A's latest proposal, so that it is chosen. */
 function agree(one: OneReplica): void {
   const { instanceNumber, proposalId, proposalValue } = one.lastSent('accept');
   one.replica.receive('B', { type: 'accepted', instanceNumber, proposalId, proposalValue });
 }
 
-/** B promises the latest request of A. */
+/** Makes B answer A's latest `prepare` with a promise. */
 function promise(one: OneReplica): void {
   const { instanceNumber, proposalId } = one.lastSent('prepare');
   const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
   one.replica.receive('B', { type: 'promise', instanceNumber, proposalId, ...nothing });
 }
 
-/** A has just become master, in instance 2. */
+/** Returns server A just after it became master, in instance 2. */
 function reigning(): OneReplica {
   const one = new OneReplica(MasterReplica, THREE);
   one.replica.start();
@@ -36,7 +36,7 @@ function reigning(): OneReplica {
   return one;
 }
 
-/** A knows that B was master, but not since when. */
+/** Returns a restarted server A, which knows that B has a lease but not how old it is. */
 function bound(luck = 0): OneReplica {
   const lease = { holder: 'B', id: 'B-00000001-1' };
   const state = { uid: 'A', members: THREE, instanceNumber: 2, votesFrom: 1 };
@@ -54,7 +54,7 @@ const wishes = (sent: readonly PeerMessage[]): readonly Link[] =>
   accepts(sent).map(({ proposalValue }) => proposalValue);
 const stands = (sent: readonly PeerMessage[]) => sent.some(({ type }) => type === 'prepare');
 
-test('a master knows that it is master until the last moment', () => {
+test('a master stays master until the exact end of its lease window', () => {
   const one = reigning();
   assert.equal(one.replica.master, 'A');
   one.nowMs += HOLDER_WINDOW_MS - 1;
@@ -67,7 +67,7 @@ test('a master knows that it is master until the last moment', () => {
   assert.equal(one.replica.leaseLeftMs, 0);
 });
 
-test('a server that hands its lease back neither confirms values nor reads from memory', () => {
+test('a master that is releasing its lease refuses writes and reads', () => {
   const one = reigning();
   const request = { type: 'request', requestId, value: 'x' } as const;
   one.replica.receiveFromClient('a client', request);
@@ -84,7 +84,7 @@ test('a server that hands its lease back neither confirms values nor reads from 
   );
 });
 
-test('a master uses the reserved number once in an instance', () => {
+test('a master uses the reserved proposal number at most once per instance', () => {
   const one = reigning();
   one.replica.submit('x');
   const { instanceNumber, proposalId } = one.lastSent('accept');
@@ -96,7 +96,7 @@ test('a master uses the reserved number once in an instance', () => {
   assert.deepEqual(one.lastSent('prepare').proposalId, { number: 3, uid: 'A' });
 });
 
-test('a master whose lease is over proposes none of the waiting values', () => {
+test('a master whose lease has expired proposes none of its queued values', () => {
   const one = reigning();
   one.replica.submit('x');
   one.replica.submit('y');
@@ -110,14 +110,14 @@ test('a master whose lease is over proposes none of the waiting values', () => {
   );
 });
 
-test('a server that is asked to stand waits until the lease of another one is over', () => {
+test('a server asked to become master waits until the current lease has expired', () => {
   const one = bound();
   one.replica.receiveFromClient('a client', transfer('A'));
   assert.equal(stands(one.wait(LEASE_WINDOW_MS - 1)), false);
   assert.equal(stands(one.wait(1)), true);
 });
 
-test('a server that is alone stands at once when asked to, and stays master', () => {
+test('a single server becomes master at once when asked to, and stays master', () => {
   const one = new OneReplica(MasterReplica, ['A']);
   one.luck = 0.9;
   one.replica.start();
@@ -129,7 +129,7 @@ test('a server that is alone stands at once when asked to, and stays master', ()
   }
 });
 
-/** Gives up its lease whatever it is asked, and for no other server. */
+/** A replica that releases its lease on any client message, without naming a successor. */
 class Resigning extends MasterReplica {
   override receiveFromClient(): void {
     this.resign(() => {});
@@ -150,7 +150,7 @@ test('a server that gave up its lease accepts values when it is master again', (
   assert.equal(one.replica.chain.currentValue, 'x');
 });
 
-test('a lease that is chosen too late does not count', () => {
+test('a lease that is chosen after its window has passed makes no master', () => {
   const one = new OneReplica(MasterReplica, THREE);
   one.replica.start();
   one.wait(0);
@@ -162,7 +162,7 @@ test('a lease that is chosen too late does not count', () => {
   assert.equal(lease?.what, 'unknown');
 });
 
-test('a lease that is chosen at the last moment counts', () => {
+test('a lease that is chosen just before its window ends makes a master', () => {
   const one = new OneReplica(MasterReplica, THREE);
   one.replica.start();
   one.wait(0);
@@ -175,7 +175,7 @@ test('a lease that is chosen at the last moment counts', () => {
   assert.equal(Math.min(...set), one.nowMs, 'it asks for the next one now, and not in the past');
 });
 
-test('a server that has only begun to ask for a lease need not hand it back', () => {
+test('a candidate that has only sent a prepare can retire at once', () => {
   const one = new OneReplica(MasterReplica, THREE);
   one.replica.start();
   one.wait(0);
@@ -186,12 +186,12 @@ test('a server that has only begun to ask for a lease need not hand it back', ()
   assert.equal(isDone, true);
 });
 
-test('the clock is not checked when no lease of this server can count any more', () => {
+test('a master stops polling the clock once none of its leases can be valid', () => {
   const one = reigning();
   const looks = () => [...one.timers].some(({ atMs }) => atMs <= one.nowMs + LOOK_EVERY_MS);
   one.wait(LEASE_WINDOW_MS / 2);
   assert.equal(looks(), true);
-  one.wait(HOLDER_WINDOW_MS - 1); // the end of the next lease, for which it has only just asked
+  one.wait(HOLDER_WINDOW_MS - 1); // the end of the renewal that it has just proposed
   assert.equal(looks(), true);
   one.wait(100);
   assert.equal(looks(), false);
@@ -201,7 +201,7 @@ test('a master that stops leaves no timer, even if its disk is full', () => {
   for (const isDiskFull of [false, true]) {
     const one = reigning();
     one.wait(LEASE_WINDOW_MS / 2);
-    agree(one); // to its next lease
+    agree(one); // chooses the renewal
     one.isDiskFull = isDiskFull;
     if (isDiskFull) assert.throws(() => one.replica.stop(), /no space/);
     else one.replica.stop();
@@ -209,9 +209,9 @@ test('a master that stops leaves no timer, even if its disk is full', () => {
   }
 });
 
-test('a server that is asked to stand several times stands once', () => {
+test('a server asked several times to become master runs only once', () => {
   const one = new OneReplica(MasterReplica, THREE);
-  one.luck = 0.9; // it would not stand by itself before 450 ms
+  one.luck = 0.9; // delays its own candidacy until 450 ms
   one.replica.start();
   for (let n = 0; n < 2; n += 1) one.replica.receiveFromClient('a client', transfer('A'));
   one.wait(450);
@@ -226,10 +226,10 @@ test('a server that is asked to stand several times stands once', () => {
   assert.deepEqual(wishes(one.sent.slice(before)), [], 'it asks for nothing more');
 });
 
-test('a server that is asked twice to hand its lease over answers the first client', () => {
+test('a master asked for two lease transfers performs only the first', () => {
   const one = reigning();
-  one.replica.receive('C', { ...one.lastSent('accept'), type: 'accepted' }); // C is there, too
-  one.replica.submit('x'); // it is master until this is chosen
+  one.replica.receive('C', { ...one.lastSent('accept'), type: 'accepted' }); // shows that C is up
+  one.replica.submit('x'); // A stays master until this is chosen
   one.replica.receiveFromClient('a client', transfer('B'));
   one.replica.receiveFromClient('another one', transfer('C'));
   agree(one);
@@ -241,9 +241,9 @@ test('a server that is asked twice to hand its lease over answers the first clie
   assert.deepEqual(others, []);
 });
 
-test('a server that has handed its lease back for good does not stand again', () => {
+test('a retired master does not run for master again', () => {
   const one = reigning();
-  one.wait(LEASE_WINDOW_MS / 2 - 1); // it would soon have asked for the next lease
+  one.wait(LEASE_WINDOW_MS / 2 - 1); // just before it would renew the lease
   one.replica.retire(() => {});
   promise(one);
   one.wait(1_000);

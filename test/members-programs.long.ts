@@ -1,4 +1,4 @@
-/** Changes of members on real processes, in cases that take longer. */
+/** Slow end-to-end tests of membership changes (reconfiguration) with real processes. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -23,7 +23,7 @@ function isIn(cluster: Cluster, { program }: { program: Program }): Promise<unkn
 
 const DONE = /^done in instance [0-9]+, and a quorum/;
 
-test('a lost server is replaced in one step by a server whose name has a number', async (t) => {
+test('--replace swaps a lost server C for a new server C2 in one step', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members', '--store'] });
   assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"1", chosen/);
   await cluster.server('C').kill();
@@ -34,7 +34,7 @@ test('a lost server is replaced in one step by a server whose name has a number'
     await client(cluster, 'A', '--members'),
     /\n {2}C2 {4}voting {3}127\.0\.0\.1:[0-9]+ +#[0-9]+/,
   );
-  // Watching all servers shows exactly the present members.
+  // `--watch` shows exactly the current members.
   const watching = new Program('client.ts', ['--watch', '--cluster', cluster.clusterFile]);
   t.after(() => watching.signal('SIGKILL'));
   await cluster.waitFor('C2 to be watched', () => {
@@ -42,7 +42,7 @@ test('a lost server is replaced in one step by a server whose name has a number'
   });
   watching.signal('SIGINT');
   await watching.end();
-  // C2 votes: without B, A and C2 are a quorum. And the client learns the address of C2.
+  // C2 has a vote, so A and C2 are a quorum without B. The client discovers C2's address.
   await cluster.server('B').kill();
   assertPrints(await client(cluster, 'C2', 'add visits 1', '--wait'), /^"2", chosen/);
   assertPrints(await client(cluster, 'C2', '--status'), /^server C2\n/);
@@ -57,14 +57,14 @@ test('a lost server is replaced in one step by a server whose name has a number'
   await cluster.waitFor('C2 to be there again', () => again.stdout.includes('listens on'));
   assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"3", chosen/);
 
-  // A server that was removed while it was down learns that after its restart, and ends.
+  // A server that was removed while down finds out after its restart, and exits.
   await cluster.server('C').start();
   const { code, stdout } = await cluster.server('C').program.end();
   assert.equal(code, 0);
   assert.match(stdout, /server C is no longer a member, and ends\n/);
 });
 
-test('a permanently passive server follows, and never votes', async (t) => {
+test('a passive server follows the chain, and cannot be given a vote', async (t) => {
   const cluster = await startCluster(t, { uids: ['A'], flags: ['--members'] });
   const p = await newcomer(t, cluster, 'P', '--passive');
   await isIn(cluster, p);
@@ -81,13 +81,13 @@ test('a permanently passive server follows, and never votes', async (t) => {
   assert.equal((await p.program.end()).code, 0);
 });
 
-test('a server that never joined can be forced in, and no name is used twice', async (t) => {
+test('--force adds a server that never joined, and names cannot be reused', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
   const port = await freePort();
   const d = `D=127.0.0.1:${port}`;
   assertRefused(await client(cluster, 'A', '--add', d), /: D has not joined: start it with --join/);
   assertPrints(await client(cluster, 'A', '--add', d, '--force'), DONE);
-  assertPrints(await client(cluster, 'B', '--add', 'D'), DONE); // this is already so
+  assertPrints(await client(cluster, 'B', '--add', 'D'), DONE); // idempotent
   assertPrints(await client(cluster, 'A', '--remove', 'D'), DONE);
   assertRefused(
     await client(cluster, 'A', '--add', d, '--force'),
@@ -96,7 +96,7 @@ test('a server that never joined can be forced in, and no name is used twice', a
   assertPrints(await client(cluster, 'A', 'on', '--wait'), /^chosen in instance [0-9]+/);
 });
 
-test('a server with other options is not let in, and explains why in one sentence', async (t) => {
+test('a server with different options cannot join, and says why', async (t) => {
   const cluster = await startCluster(t, { master: true, flags: ['--members'] });
   const wrong: readonly (readonly [string, string[], RegExp])[] = [
     ['D', [], /that cluster is A B C with leases with members, and this server would be of A B C/],
@@ -114,7 +114,7 @@ test('a server with other options is not let in, and explains why in one sentenc
   assertPrints(await client(cluster, 'A', '--members'), /members\n {2}A .*\n {2}B .*\n {2}C .*\n$/);
 });
 
-test('a server with a wrong key, or with none, is not let in', async (t) => {
+test('a server with a wrong key or no key cannot join', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'keys-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const keyFile = (name: string) => {
@@ -138,7 +138,7 @@ test('a server with a wrong key, or with none, is not let in', async (t) => {
   await last.program.exited;
 });
 
-test('of two changes at the same time, each is made or refused', async (t) => {
+test('two concurrent membership changes each succeed or are refused', async (t) => {
   const cluster = await startCluster(t, { uids: ['A', 'B', 'C', 'D', 'E'], flags: ['--members'] });
   const both = ['D', 'E'].map((uid, index) =>
     client(cluster, index === 0 ? 'A' : 'B', '--remove', uid, '--timeout', '20000'),

@@ -1,4 +1,4 @@
-/** Changes of members as people make them: real processes join, leave, and are killed. */
+/** End-to-end test of reconfiguration: real processes join, leave, and are killed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Invariants } from '../src/learn/checker/invariants/checker.ts';
@@ -6,7 +6,7 @@ import { readTraces } from '../src/programs/common/read-traces.ts';
 import type { TraceEvent } from '../src/trace/events.ts';
 import { assertPrints, client, newcomer, Program, startCluster } from './processes.ts';
 
-test('one joins, the master is removed, another one is killed, and values go on', async (t) => {
+test('a cluster keeps working after a join, the removal of its master, and a crash', async (t) => {
   const flags = ['--store', '--members'];
   const cluster = await startCluster(t, { master: true, flags });
   assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"1", chosen/);
@@ -15,7 +15,7 @@ test('one joins, the master is removed, another one is killed, and values go on'
   assertPrints(await client(cluster, 'B', '--add', 'D'), /^done in instance [0-9]+, and a quorum/);
   assertPrints(await client(cluster, 'B', '--add', 'D'), /^done in instance [0-9]+, and a quorum/);
 
-  // It has its role and the addresses of the others on its disk, so it need not join again.
+  // D has saved its role and its peers' addresses, so it need not join again.
   d.program.signal('SIGKILL');
   await d.program.exited;
   const again = new Program('server.ts', [
@@ -25,7 +25,7 @@ test('one joins, the master is removed, another one is killed, and values go on'
   t.after(() => again.signal('SIGKILL'));
   await cluster.waitFor('D to be there again', () => again.stdout.includes('listens on'));
   assert.match(again.stdout, new RegExp(`server D listens on 127\\.0\\.0\\.1:${d.port} `));
-  // The cluster file does not name it, but the other servers know its address.
+  // D is not in the cluster file, but the other servers know its address.
   assertPrints(await client(cluster, 'D', '--status'), /^server D\n/);
 
   const master = await cluster.waitFor('a master', () => {

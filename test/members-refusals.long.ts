@@ -1,11 +1,11 @@
-/** Changes of members that are impossible, and servers that have lost their disks. */
+/** End-to-end tests of invalid membership changes, and of joining again after a disk loss. */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { assertPrints, client, newcomer, run, startCluster } from './processes.ts';
 
-test('impossible changes are refused with a sentence, and nothing changes', async (t) => {
+test('invalid membership changes are refused with a reason, and change nothing', async (t) => {
   const cluster = await startCluster(t, { uids: ['A', 'B'], flags: ['--members'] });
   const refusals: readonly (readonly [string[], RegExp])[] = [
     [['--remove', 'A,B'], /: the last server that votes cannot be removed\n$/],
@@ -35,7 +35,7 @@ test('impossible changes are refused with a sentence, and nothing changes', asyn
   );
 });
 
-test('a server without its disk may join again if it never had a vote', async (t) => {
+test('a server that lost its disk may join again only if it never had a vote', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
   const first = await newcomer(t, cluster, 'D');
   const listens = ({ program }: typeof first) => program.stdout.includes('listens on');
@@ -54,7 +54,7 @@ test('a server without its disk may join again if it never had a vote', async (t
   const goneAgain = ['--add', 'D2=127.0.0.1:9', '--force'];
   assertPrints(await client(cluster, 'B', ...goneAgain), /^done/);
   assertPrints(await client(cluster, 'B', '--remove', 'D2'), /^done/);
-  assertPrints(await client(cluster, 'D', 'fired'), /^$/); // the others know its address
+  assertPrints(await client(cluster, 'D', 'fired'), /^$/); // the other servers know D's address
   assertPrints(await client(cluster, 'D', '--read'), /^"fired" is the value/);
   second.program.signal('SIGKILL');
   await second.program.exited;
@@ -63,7 +63,7 @@ test('a server without its disk may join again if it never had a vote', async (t
   assert.match(stderr, /the name D is given already, .* join under a new name, like D3\n$/);
 });
 
-test('wrong command lines are refused', async () => {
+test('server and client reject invalid membership options with exit code 2', async () => {
   const none: readonly (readonly [string[], RegExp])[] = [
     [['D', '--join', 'A=127.0.0.1:1'], /--join needs --listen with an address that/],
     [['A', '--join', 'A=127.0.0.1:1', '--listen', '127.0.0.1:2'], /name another server\n$/],

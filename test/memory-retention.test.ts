@@ -16,7 +16,7 @@ const collectGarbage = runInNewContext('gc') as () => void;
 const COUNT = 100;
 const TEXT = 'x'.repeat(30_000);
 const PADDING = ' '.repeat(30_000);
-/** Compiled code, and the like. Each fault that these tests look for retains 3 MB. */
+/** Allowance for compiled code and the like. Each leak that these tests look for retains 3 MB. */
 const TOLERANCE_BYTES = 1_000_000;
 
 /** Asserts that the result of `build` retains no more than its estimate. */
@@ -55,7 +55,7 @@ for (const [name, commandOf] of Object.entries(COMMANDS)) {
   });
 }
 
-test('a remembered answer does not keep its command alive', () => {
+test('an entry of the client table does not keep its command in memory', () => {
   const build = () => {
     const answers = new Answers(COUNT);
     for (let n = 1; n <= COUNT; n += 1) {

@@ -1,4 +1,4 @@
-/** A store whose memory is used up: it refuses what is new, and goes on with everything else. */
+/** Tests a store at its memory limit: it refuses to grow, and keeps serving everything else. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { LeaderlessReplica } from '../src/beyond/leaderless/replicas.ts';
@@ -17,7 +17,7 @@ const VALUE = 'x'.repeat(30_000);
 
 let asked = 0;
 
-/** One server with this memory; it has what an earlier run has saved. */
+/** A started server with a memory limit, optionally restored from a saved state. */
 class Small extends OneReplica {
   constructor(
     memoryBytes: number,
@@ -50,14 +50,14 @@ class Small extends OneReplica {
     return (this.replies.at(-1) as FoundReply).found;
   }
 
-  /** Sets keys until it takes no more, and returns how many it took. */
+  /** Sets keys until the store refuses one, and returns how many it accepted. */
   fill(): number {
     for (let key = 0; ; key += 1) if (this.ask(`set k${key} ${VALUE}`) !== 'ok') return key;
   }
 }
 
-suite('a store whose memory is used up', () => {
-  test('refuses new values, answers reads, and takes deletes and shorter values', () => {
+suite('A store at its memory limit', () => {
+  test('refuses new values, but accepts reads, deletes and shorter values', () => {
     const one = new Small(MEMORY_BYTES);
     const count = one.fill();
     assert.equal(count, Math.ceil(MEMORY_BYTES / 8 / entryBytes('k1', VALUE)));
@@ -72,7 +72,7 @@ suite('a store whose memory is used up', () => {
     assert.equal(one.find('size'), `${count}`);
     assert.equal(one.ask(`lock job alice 60000`).slice(0, 5), 'token');
     assert.equal(one.ask(`set k0 ${VALUE.toUpperCase()}`), 'ok');
-    // In a snapshot each of these takes six characters.
+    // Each of these characters takes six in a snapshot (`\u00e9`).
     assert.match(one.ask(`set k0 ${'é'.repeat(VALUE.length)}`), /full/);
     assert.match(one.ask('swap k9 x longer'), /full/);
     assert.equal(one.ask('swap k9 longer x'), 'it is something else by now');
@@ -94,7 +94,7 @@ suite('a store whose memory is used up', () => {
     }
   });
 
-  test('reports its used and allowed bytes, but not in the form for the oldest clients', () => {
+  test('reports used and allowed bytes in its status, except in the legacy format', () => {
     const one = new Small(MEMORY_BYTES);
     one.ask(`set k ${VALUE}€`);
     one.replica.receiveFromClient('client', { type: 'status', requestId: '00000000000000aa-1-1' });
@@ -116,7 +116,7 @@ suite('a store whose memory is used up', () => {
     assert.equal((one.replies.at(-1) as RefusedReply).isFull, undefined);
     assert.equal(one.replica.waiting, 3);
 
-    // The first one is chosen and then undone. A read takes its place in the queue.
+    // The first command is chosen and then undone. A read takes its place in the queue.
     const [first] = one.decisions.flatMap((it) => (it.event === 'update' ? [it] : []));
     const undo = `all ${Array.from({ length: 1_500 }, (_, n) => `"delete a${n}"`).join(' ')}`;
     const links = [
@@ -134,7 +134,7 @@ suite('a store whose memory is used up', () => {
     assert.equal(one.replica.waiting, 4);
   });
 
-  test('still answers a request that has taken effect', () => {
+  test('still answers the retry of a request that was already applied', () => {
     const one = new Small(MEMORY_BYTES);
     const requestId = '00000000000000aa-1-1';
     const add = { type: 'request', requestId, value: 'add n 1' } as const;
@@ -144,7 +144,7 @@ suite('a store whose memory is used up', () => {
     assert.equal((one.replies.at(-1) as { answer?: string }).answer, '1');
   });
 
-  test('does not refuse a request that it has taken in, if the datagram comes twice', () => {
+  test('does not refuse a duplicate of a request that it has already queued', () => {
     const one = new Small(MEMORY_BYTES, null, ['A', 'B', 'C']);
     const requestId = '00000000000000aa-1-1';
     const set = { type: 'request', requestId, value: 'set n 1' } as const;
@@ -160,7 +160,7 @@ suite('a store whose memory is used up', () => {
     assert.deepEqual([one.replies.length, one.replica.waiting], [replies, 1]);
   });
 
-  test('starts again, with less memory, too, and carries out what the others choose', () => {
+  test('restarts with even less memory, and still applies what others choose', () => {
     const before = new Small(MEMORY_BYTES);
     const count = before.fill();
     const after = new Small(MEMORY_BYTES / 4, before.saved);
@@ -183,8 +183,8 @@ suite('a store whose memory is used up', () => {
 });
 
 for (const Replica of [StoreReplica, LeaderlessReplica]) {
-  test(`a queue of long commands at a ${Replica.name} is bounded by the memory, too`, () => {
-    // The others do not answer, so all that it takes waits.
+  test(`the command queue of a ${Replica.name} is bounded in bytes`, () => {
+    // The peers never answer, so every accepted command stays in the queue.
     const one = new Small(MEMORY_BYTES, null, ['A', 'B', 'C'], Replica);
     const submit = () => {
       one.replica.submit(`set k ${VALUE}`);
@@ -207,7 +207,7 @@ test('a store with --keep-links keeps fewer links if they would fill the heap', 
   assert.ok((one.replica as StoreReplica).firstKept > 1);
 });
 
-test('the changes for watchers count their objects, and two bytes per wide character', () => {
+test('the watch history counts object overhead, and two bytes per wide character', () => {
   const keptOf = (value: string, count: number): number => {
     const Watched = Watch(StoreReplica);
     const one = new Small(MEMORY_BYTES / 8, null, ['A'], Watched);
@@ -219,7 +219,7 @@ test('the changes for watchers count their objects, and two bytes per wide chara
   assert.ok(keptOf('1', 200) < 200);
 });
 
-test('a leaderless server counts every copy of a wide command towards its next snapshot', () => {
+test('an EPaxos server counts each copy of a two-byte string towards its next snapshot', () => {
   const one = new Small(MEMORY_BYTES, null, ['A'], LeaderlessReplica);
   const count = Math.ceil(MEMORY_BYTES / 16 / (3 * 2 * VALUE.length));
   for (let n = 0; n < count; n += 1) {
@@ -229,7 +229,7 @@ test('a leaderless server counts every copy of a wide command towards its next s
   assert.ok(one.decisions.some((it) => it.event === 'snapshot' && it.what === 'taken'));
 });
 
-test('each share follows the memory, up to a limit; without one it is the limit', () => {
+test('bytesFor scales a budget with the memory, up to a maximum that is the default', () => {
   const environment = (memoryBytes?: number) => ({ memoryBytes }) as Environment;
   assert.equal(bytesFor(SHARES.links, environment()), 4_000_000);
   assert.equal(bytesFor(SHARES.links, environment(16_000_000)), 1_000_000);

@@ -1,4 +1,4 @@
-/** A run as text in the language of Mermaid. */
+/** Tests the export of a run as a Mermaid sequence diagram. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { diagramOf } from '../src/learn/diagram/diagram.ts';
@@ -6,7 +6,7 @@ import { mermaidOf } from '../src/learn/diagram/mermaid.ts';
 import { eventsOfStory } from './drawn-runs.ts';
 import { HandMadeRun, id, update } from './hand-made-run.ts';
 
-test('a story as a sequence diagram has every message where it arrives', () => {
+test('mermaidOf draws each message of a story at the point where it arrives', () => {
   const diagram = diagramOf(eventsOfStory('01-first-round'));
   const text = mermaidOf(diagram, { from: 1, to: diagram.rows.length });
   const expected = `
@@ -28,7 +28,7 @@ test('a story as a sequence diagram has every message where it arrives', () => {
   assert.ok(text.endsWith('\n  C-->>B: accepted\n```\n'), 'late ones are dashed');
 });
 
-test('a value stays text, and ends neither its line nor the diagram', () => {
+test('mermaidOf escapes a value, so that it cannot end its line or the diagram', () => {
   const value = update('%%{init}%%\n```;#9829;<b>', 'A');
   const made = new HandMadeRun().startAll().ask('A', value).round(id(2, 'A'), value);
   const diagram = diagramOf(made.events);
@@ -40,7 +40,7 @@ test('a value stays text, and ends neither its line nor the diagram', () => {
   assert.ok(text.includes('#60;b#62;'), text);
 });
 
-test('no value makes a line that Mermaid takes for CSS', () => {
+test('mermaidOf escapes values that Mermaid would parse as CSS', () => {
   for (const word of ['style', 'classDef']) {
     const value = update(`${word}:#fff`, 'A');
     const made = new HandMadeRun().startAll().ask('A', value).round(id(2, 'A'), value);

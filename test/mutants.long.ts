@@ -1,6 +1,6 @@
 /**
- * A sample of small changes of the protocol, each of which a test must notice. The sample is always
- * the same, so this test does not fail by surprise. `npm run mutate` tries other samples.
+ * Mutation testing on a sample of the protocol code. The sample is fixed, so that this test is
+ * deterministic. `npm run mutate` tries other samples.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,7 +8,7 @@ import { LONG_PATIENCE_MS, Program } from './processes.ts';
 
 const SAMPLE = ['--sample', '12', '--seed', '1'];
 
-test('every change is noticed, or explained', async (t) => {
+test('every sampled mutant is killed, or listed with a reason', async (t) => {
   const mutate = 'test/lab/mutate/mutate.ts';
   const program = new Program(mutate, SAMPLE);
   const { code, stdout, stderr } = await program.end(LONG_PATIENCE_MS);

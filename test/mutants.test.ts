@@ -1,4 +1,4 @@
-/** Mutants: how they are made, and the list of those that no test notices. */
+/** Tests the generation of mutants, and the list of surviving ones in `mutants.txt`. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,22 +11,22 @@ const PROJECT = join(import.meta.dirname, '..');
 const LIST = readFileSync(join(PROJECT, 'test', 'mutants.txt'), 'utf8');
 const SURVIVORS = parseSurvivors(LIST);
 
-test('each mutant that no test notices has a reason', () => {
+test('each surviving mutant in mutants.txt has a reason', () => {
   for (const { reason, before } of SURVIVORS) {
     assert.ok(reason.length > 10, `${before.join(' ')}: why may that be so?`);
   }
 });
 
-test('the list has the format that `npm run mutate -- --write` writes', () => {
+test('mutants.txt has the format that `npm run mutate -- --write` writes', () => {
   assert.equal(formatSurvivors(SURVIVORS), LIST);
 });
 
-test('every check that runs by itself exists', () => {
+test('every file in the list of slow mutation checks exists', () => {
   const gone = SLOW.filter((name) => !existsSync(join(PROJECT, name)));
   assert.deepEqual(gone, []);
 });
 
-/** The changed lines of each mutant of a source. */
+/** Returns the changed lines of each mutant of this source text. */
 function changesOf(text: string): readonly string[] {
   return mutantsOf('a.ts', text).map(({ before, after }) => {
     const isNew = (line: string, index: number) => line !== before[index];
@@ -34,7 +34,7 @@ function changesOf(text: string): readonly string[] {
   });
 }
 
-test('a mutant is found again if its lines have moved, and is reported if they are gone', () => {
+test('placed finds a mutant whose lines have moved, and reports one whose lines are gone', () => {
   const mutantOf = (file: string, line: string) => ({ file, before: [line], after: [''] });
   const mutants = [mutantOf('a.ts', 'f();'), mutantOf('a.ts', 'g();'), mutantOf('b.ts', 'h();')];
   const sources = new Map([
@@ -46,7 +46,7 @@ test('a mutant is found again if its lines have moved, and is reported if they a
   assert.deepEqual(lost, [mutants[2]]);
 });
 
-test('a condition becomes always true, always false, shorter, or its opposite', () => {
+test('mutantsOf forces, shortens and inverts conditions', () => {
   const text = 'function f(a: number, b: boolean) {\n  if (a < 5 && !b) return a;\n  g();\n}\n';
   assert.deepEqual(changesOf(text).toSorted(), [
     '',
@@ -61,7 +61,7 @@ test('a condition becomes always true, always false, shorter, or its opposite', 
   ]);
 });
 
-test('a choice always goes one way, and a function returns at once', () => {
+test('mutantsOf forces a ternary either way, and makes a function return early', () => {
   assert.deepEqual(changesOf('export const f = (a: boolean) => (a ? g() : h());\n'), [
     'export const f = (a: boolean) => ( true ? g() : h());',
     'export const f = (a: boolean) => ( false ? g() : h());',
@@ -70,14 +70,14 @@ test('a choice always goes one way, and a function returns at once', () => {
   assert.ok(bodies.includes('export function f(): boolean { return true;'));
 });
 
-test('a check of a field accepts everything', () => {
+test('mutantsOf replaces a field validator with one that accepts everything', () => {
   assert.deepEqual(changesOf('export const f = { a: isUid, b: orNull(isLink) };\n'), [
     'export const f = { a: () => true, b: orNull(isLink) };',
     'export const f = { a: isUid, b: orNull(() => true) };',
   ]);
 });
 
-test('texts and types do not change', () => {
+test('mutantsOf leaves comments, strings and types alone', () => {
   const text = [
     '// a < b',
     "type A = 'x < y' | 0;",
@@ -90,7 +90,7 @@ test('texts and types do not change', () => {
   assert.deepEqual(mutantsOf('a.ts', text.join('\n')), []);
 });
 
-test('a line that occurs several times is named together with its neighbours', () => {
+test('a mutant of a repeated line is identified by its neighbouring lines', () => {
   const text = 'function f() {\n  g();\n  h();\n  g();\n}\n';
   const mutants = mutantsOf('a.ts', text);
   assert.deepEqual(

@@ -1,4 +1,4 @@
-/** Searches for seeds with a violation: new seeds, a while for each kind of cluster. */
+/** Simulates fresh random seeds for a fixed time per kind of cluster, looking for violations. */
 import assert from 'node:assert/strict';
 import { performance } from 'node:perf_hooks';
 import { test } from 'node:test';
@@ -18,7 +18,7 @@ for (const leases of [false, true]) {
     [{ members: true, store: true }, [1, 2, 3, 4, 5], MOST_MS / 2],
   ] as const) {
     const variant = { leases, ...kind };
-    test(`no violation: ${describeKind(variant)}, ${sizes} of them`, (t) => {
+    test(`random seeds find no violation: ${describeKind(variant)}, size ${sizes}`, (t) => {
       const firstSeed = Math.floor(Math.random() * 1e9);
       const startedMs = performance.now();
       let seed = firstSeed;

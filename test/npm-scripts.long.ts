@@ -1,4 +1,4 @@
-/** The programs as the real npm starts them, in a copy of the project with ports of its own. */
+/** Tests the programs under the real npm, in a copy of the project that uses free ports. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -36,7 +36,7 @@ async function projectCopy(t: TestContext): Promise<string> {
   return directory;
 }
 
-/** Runs npm in a process group of its own, as a terminal does. */
+/** Runs npm in its own process group, as a terminal does. */
 function npm(t: TestContext, cwd: string, ...args: string[]) {
   const child = spawn('npm', ['--loglevel=error', `--script-shell=${SHELL}`, ...args], {
     cwd,
@@ -85,7 +85,7 @@ test('one Ctrl-C stops npm run server cleanly', { skip }, async (t) => {
   assert.equal(code, 0);
 });
 
-test('a flag without -- is refused, and nothing is sent', { skip }, async (t) => {
+test('npm run client fails if a flag is given without --', { skip }, async (t) => {
   const client = npm(t, await projectCopy(t), 'run', 'client', 'A', 'hello', '--wait');
   const { code, output } = await client.ended;
   assert.notEqual(code, 0);
@@ -103,7 +103,7 @@ test('the help of every program has a description and an example', async () => {
   }
 });
 
-test('multi-paxos prints its version, and corrects a mistyped program', async () => {
+test('multi-paxos prints its version, and suggests a fix for a mistyped program', async () => {
   const command = 'src/programs/multi-paxos.ts';
   assert.match((await run(command, '--version')).stdout, /^\d+\.\d+\.\d+\n$/);
   const { code, stderr } = await run(command, 'sever', 'A');

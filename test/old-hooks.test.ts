@@ -1,4 +1,4 @@
-/** Programs, layers above all, that were written for earlier versions can still call everything. */
+/** Tests that layers and programs written for earlier versions can still use the old names. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -33,7 +33,7 @@ import { temporaryDirectory } from './processes.ts';
 
 const Driven = BackoffResolution(CatchUp(ReplicatedValue));
 
-/** Everything that a layer could call or override at b0a1f58, and before that at 627b37e. */
+/** Every member that a layer could call or override in version 1.0 or the preview release. */
 const NAMES = `
   acceptorState advanced ask assumeLeadership bind binding chain close cluster createInstance digest
   done drive dropped enqueue environment everybody founders giveUp hasLeases heard ignore inChain
@@ -88,7 +88,7 @@ test('a layer that calls a hook by its old name reaches all layers around it', (
   });
 });
 
-/** A proposes, and C refuses that. */
+/** Makes A propose, and C reply with a nack. */
 function refuseA(one: OneReplica): void {
   one.replica.start();
   one.replica.submit('hello');
@@ -97,7 +97,7 @@ function refuseA(one: OneReplica): void {
   one.replica.receive('C', { type: 'nack', instanceNumber, proposalId, promisedProposalId });
 }
 
-test('a layer that overrides a hook under its old name keeps its place between the others', () => {
+test('an override under an old hook name is called in the order of the layers', () => {
   const heard: unknown[] = [];
   const Above = <TBase extends Constructor<ReplicatedValue>>(Base: TBase) =>
     class Above extends Base {
@@ -127,7 +127,7 @@ test('a layer that overrides a hook under its old name keeps its place between t
   assert.equal(one.decisions.filter(({ event }) => event === 'backoff').length, 1);
 });
 
-test('… and can stop what it does not pass on', () => {
+test('an override under an old hook name that skips super stops the lower layers', () => {
   class Replica extends UpdateQueue(Driven) {
     protected override refused(): void {}
   }
@@ -137,7 +137,7 @@ test('… and can stop what it does not pass on', () => {
   assert.ok(!one.decisions.some(({ event }) => event === 'backoff'));
 });
 
-test('the template of b0a1f58 changes nothing', () => {
+test('the layer template of version 1.0 still works and changes nothing', () => {
   class Replica extends MyLayer(UpdateQueue(MyLayer(Driven))) {}
   const one = new OneReplica(Replica, ['A']);
   one.replica.start();
@@ -158,7 +158,7 @@ test('an environment from an earlier version still works', () => {
   assert.equal(replica.chain.currentValue, 'hello');
 });
 
-test('a getter that is overridden under its old name still counts', () => {
+test('a getter that is overridden under its old name still takes effect', () => {
   class Replica extends UpdateQueue(Driven) {
     override get everybody(): readonly string[] {
       return [...super.everybody, 'Z'];
@@ -176,10 +176,10 @@ test('a getter that is overridden under its old name still counts', () => {
   );
 });
 
-test('a layer may have a field of its own under a name that a hook had long ago', () => {
+test('a layer may define its own getter under the former name of a hook', () => {
   class Counting extends UpdateQueue(Driven) {
     #times = 0;
-    // @ts-expect-error: 627b37e had a method of this name
+    // @ts-expect-error: the preview release had a method of this name
     get refused(): number {
       return this.#times;
     }
@@ -197,7 +197,7 @@ test('a layer may have a field of its own under a name that a hook had long ago'
   assert.equal((one.replica as unknown as Counting).refused, 1);
 });
 
-test('a field under an old name is not hidden by a layer above that has the hook', () => {
+test('a getter under an old hook name is not hidden by a layer that overrides the hook', () => {
   class Counting extends UpdateQueue(Driven) {
     // @ts-expect-error: the package declares a method of this name
     get refused(): number {
@@ -254,7 +254,7 @@ test('a layer above Leaderless can answer a peer with `reply`', () => {
   assert.deepEqual([one.sentTo, one.sent], [['B'], [progress]]);
 });
 
-test('a layer hears by `close` only of links that others have told', () => {
+test('the `close` hook is not called for a link that the server saw chosen itself', () => {
   const told: unknown[] = [];
   class Listening extends UpdateQueue(Driven) {
     protected override close(links: Parameters<ReplicatedValue['close']>[0]): void {
@@ -269,7 +269,7 @@ test('a layer hears by `close` only of links that others have told', () => {
   assert.deepEqual(told, []);
 });
 
-test('a layer above a store learns from `nextLink` what is proposed, and can hold it back', () => {
+test('a layer above a store can inspect and withhold proposals through `nextLink`', () => {
   let wanted: Link | null = null;
   let isHeldBack = true;
   class Replica extends StoreReplica {
@@ -293,7 +293,7 @@ test('a layer above a store learns from `nextLink` what is proposed, and can hol
   assert.equal(wanted, proposalValue);
 });
 
-test('a layer around any replica can use old names, and no class is another one for that', () => {
+test('old hook names work above a store, and ReplicatedValue stays the same class', () => {
   const refused: string[] = [];
   class Replica extends (StoreReplica as unknown as Constructor<UpdateQueue>) {
     protected override refuse(value: string, why: string): void {
@@ -308,7 +308,7 @@ test('a layer around any replica can use old names, and no class is another one 
   assert.equal(ReplicatedValue, Today);
 });
 
-test('a server without a leader can be woven as before, and still helps others to catch up', () => {
+test('the old composition of EPaxos layers still serves clients and handles progress', () => {
   const Answering = Status(Commands(Reads(Forgetting(Pursuit(Leaderless)))));
   const Batching = Batches(Answering as unknown as Constructor<UpdateQueue>);
   class Replica extends LockExpiry(Batching as unknown as Constructor<Store>) {}
@@ -328,7 +328,7 @@ test('a server without a leader can be woven as before, and still helps others t
   assert.match(JSON.stringify(another.decisions.at(-1)), /I know how far it is/);
 });
 
-test('a client can ask under the first name of `inquire`', () => {
+test('ClientSession.ask still works as an alias of `inquire`', () => {
   const sent: string[] = [];
   const send = (to: string, { type }: { readonly type: string }) => sent.push(`${to} ${type}`);
   const after = () => ({ cancel: () => {} });
@@ -337,7 +337,7 @@ test('a client can ask under the first name of `inquire`', () => {
   assert.deepEqual(sent, ['B status']);
 });
 
-test('classes of 80536e9 that a program can use alone still do the same', async (t) => {
+test('the standalone classes of version 1.1 behave as before', async (t) => {
   t.after(register());
   const { resolve } = createRequire(import.meta.url);
   const load = (path: string) => {

@@ -1,6 +1,6 @@
 /**
- * Layers that a reader has added to `server.ts`. These tests run in a process of their own, because
- * importing the package makes every method under an old name a hook.
+ * Tests layers that a reader has added to `server.ts`. These tests run in a separate process,
+ * because importing the package turns every method with an old hook name into a hook.
  */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** The source files of each released package still resolve, by the paths that they had there. */
+/** Tests that the source paths of each released package still resolve. */
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { relative, sep } from 'node:path';
@@ -8,7 +8,7 @@ import { PROJECT, textOf } from './sources.ts';
 const { resolve } = createRequire(`${PROJECT}/package.json`);
 const PACKED: readonly string[] = JSON.parse(textOf('package.json')).files;
 
-/** Checks that a path of the package leads to a file which `npm pack` includes. */
+/** Checks that a package path resolves to a file that `npm pack` includes. */
 function isPacked(path: string): boolean {
   try {
     const file = relative(PROJECT, resolve(`multi-paxos-example/${path}`)).replaceAll(sep, '/');

@@ -1,4 +1,4 @@
-/** `client.ts --on-change`: real commands, and fake stores. */
+/** Tests `client.ts --on-change` with real commands and a fake store. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,10 @@ import { temporaryDirectory } from './processes.ts';
 
 const refusal: Outcome = { outcome: 'refused', lastWord: 'A says: not so' };
 
-/** A fake store that applies one of these lines after each question. After the last one it ends. */
+/**
+ * Returns a fake store that applies the next line at each query; a `null` line makes that query
+ * time out. The returned signal aborts after the last line.
+ */
 function played(lines: readonly (string | null)[], way: 'quorum_query' | 'query') {
   const machine = new KeyValue();
   const end = new AbortController();
@@ -35,11 +38,11 @@ function played(lines: readonly (string | null)[], way: 'quorum_query' | 'query'
   return { ask, signal: end.signal };
 }
 
-suite('A watched key', () => {
+suite('A key watched with --on-change', () => {
   const lines = ['set other x', 'set "a b" "dark blue"', 'set other y', 'delete "a b"'];
 
   for (const way of ['quorum_query', 'query'] as const) {
-    test(`is shown at the start, and after each change, by ${way}`, async () => {
+    test(`is printed at the start and after each change, using ${way}`, async () => {
       const shown: Held[] = [];
       const { ask, signal } = played(lines, way);
       await onChange(ask, { key: 'a b', command: [] }, (held) => shown.push(held), signal);
@@ -75,7 +78,7 @@ suite('A watched key', () => {
   });
 });
 
-test('right and wrong options of --on-change', () => {
+test('--on-change parses valid options and rejects invalid ones', () => {
   const read = (...args: string[]) => readClientOptions(args, 'keys').task;
   assert.deepEqual(read('A', '--on-change', 'k'), { kind: 'on change', key: 'k', command: [] });
   assert.deepEqual(read('--any', '--on-change=k', '--', 'ls', '-la'), {

@@ -1,4 +1,4 @@
-/** The master counts for all: who tells whom what, and in how many words. */
+/** Tests the distinguished learner: only the master counts votes, and messages carry ids. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { MasterStoreReplica } from '../src/beyond/store/replicas.ts';
@@ -21,7 +21,7 @@ class Scene extends OneReplica {
     this.replica.start();
   }
 
-  /** What C sends, and to whom, when it hears this from A. */
+  /** Delivers a message to C. Returns the types and the recipients of what C sends in reply. */
   hear(message: PeerMessage, from: Uid = 'A'): string {
     const before = this.sent.length;
     this.replica.receive(from, message);
@@ -39,8 +39,8 @@ class Scene extends OneReplica {
   }
 }
 
-suite('A server whose master counts', () => {
-  test('answers the others too, until the master has shown that it counts, in each lease', () => {
+suite('A follower of a master that counts the votes', () => {
+  test('broadcasts its votes until the master sends chosen_id in the current lease', () => {
     const scene = new Scene();
     assert.equal(scene.accept(1, LEASE_OF_A), 'accepted to A B');
     assert.equal(scene.chosen(1), '');
@@ -55,7 +55,7 @@ suite('A server whose master counts', () => {
     assert.equal(scene.accept(4, update(2)), 'accepted to A B');
   });
 
-  test('asks for the link if it accepted another one, or nothing', () => {
+  test('requests the chosen link if it accepted a different proposal, or none', () => {
     const scene = new Scene();
     assert.equal(scene.chosen(1), 'sync_request to A');
     scene.accept(1, LEASE_OF_A);
@@ -65,7 +65,7 @@ suite('A server whose master counts', () => {
   });
 });
 
-suite('A master', () => {
+suite('A master that counts the votes', () => {
   function master(): Scene {
     const scene = new Scene();
     scene.wait(1_000);
@@ -75,7 +75,7 @@ suite('A master', () => {
     return scene;
   }
 
-  test('tells in a word what is chosen, and the link to those who may not know the word', () => {
+  test('announces a choice by id, and in full to peers that may not support ids', () => {
     const scene = master();
     const answer = () => {
       const { instanceNumber, proposalId } = scene.lastSent('accept');
@@ -92,7 +92,7 @@ suite('A master', () => {
     assert.equal(scene.replica.instanceNumber, 4);
   });
 
-  test('counts no answer to another proposal than it has accepted itself', () => {
+  test('ignores accepted_id for a proposal other than the one it accepted', () => {
     const scene = master();
     const { instanceNumber, proposalId } = scene.lastSent('accept');
     const other = { ...proposalId, number: proposalId.number + 1 };

@@ -1,4 +1,4 @@
-/** A replica in a test's hands. It keeps what it sends, and time passes only when told to. */
+/** A test harness for one replica: it records all output, and the test advances its clock. */
 import type { Link } from '../src/chain.ts';
 import type { Uid } from '../src/composable-paxos.ts';
 import type { ClientAddress, Environment } from '../src/environment.ts';
@@ -10,13 +10,13 @@ import type { Decision } from '../src/trace/events.ts';
 
 export class OneReplica {
   readonly sent: PeerMessage[] = [];
-  /** The servers that the latest of these messages went to. */
+  /** The recipients of the latest message in `sent`. */
   sentTo: readonly Uid[] = [];
   readonly replies: Reply[] = [];
-  /** The clients that got them. */
+  /** The recipient of each entry in `replies`. */
   readonly repliedTo: ClientAddress[] = [];
   readonly decisions: Decision[] = [];
-  /** The timers that it has set and not cancelled. */
+  /** The replica's pending timers. */
   readonly timers = new Set<Entry>();
   readonly replica: InstanceType<ReplicaClass>;
   saved: ServerState | null;
@@ -25,7 +25,7 @@ export class OneReplica {
   /** Called with every saved state. */
   onSave = (_state: ServerState): void => {};
   saveTakesMs = 0;
-  /** The next random number that it gets. */
+  /** The value that `environment.random()` returns. */
   luck = 0;
   canCarry = (_link: Link): boolean => true;
   readonly environment: Environment;
@@ -66,7 +66,7 @@ export class OneReplica {
     this.replica = new replicaClass(uids[0] ?? 'A', uids, this.environment);
   }
 
-  /** Lets this much time pass, and returns the messages that were sent in it. */
+  /** Advances the clock by `ms`, firing due timers. Returns the messages sent meanwhile. */
   wait(ms: number): readonly PeerMessage[] {
     const before = this.sent.length;
     const untilMs = this.nowMs + ms;
@@ -80,7 +80,7 @@ export class OneReplica {
     return this.sent.slice(before);
   }
 
-  /** The latest message of this type that it sent. */
+  /** Returns the latest sent message of this type. Throws if there is none. */
   lastSent<Type extends PeerMessage['type']>(type: Type): PeerMessage & { type: Type } {
     const found = this.sent.filter((message) => message.type === type).at(-1);
     if (found === undefined) throw new Error(`no ${type} was sent`);

@@ -1,8 +1,8 @@
-/** Protocols of a reader of "Invent it": the vote of the template, and changes of it. */
+/** Sample protocols for the "Invent it" exercises, derived from the template. */
 import assert from 'node:assert/strict';
 import { TEMPLATE } from '../src/programs/invent/template.ts';
 
-/** The vote of the template, with other functions in place of its own. */
+/** Returns the template with each key of `changes` replaced by its value. */
 export function changed(changes: Readonly<Record<string, string>>): string {
   return Object.entries(changes).reduce((text, [before, after]) => {
     assert.ok(text.includes(before), before);

@@ -1,6 +1,6 @@
 /**
- * The package outside of the checkout, installed from the file that `npm pack` makes. Other
- * programs import it, whatever compiles them, and its command runs the programs.
+ * Tests the package as installed from the `npm pack` tarball, outside the checkout: other projects
+ * can import it with various compiler settings, and its command runs the programs.
  */
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
@@ -24,7 +24,7 @@ const [TSC = '', TSX = ''] = ['tsc', 'tsx'].map((name) =>
   join(PROJECT, 'node_modules', '.bin', name),
 );
 const NAME = 'multi-paxos-example';
-/** Settings that other projects use. */
+/** TypeScript compiler options that consuming projects might use. */
 const SETTINGS = {
   'no settings': {},
   'strict settings': { strict: true, module: 'nodenext' },
@@ -39,7 +39,7 @@ async function run(command: string, ...args: readonly string[]): Promise<string>
   return stdout;
 }
 
-/** The error message of a command that must fail. */
+/** Runs a command that must fail, and returns its output. */
 async function complaintOf(command: string, ...args: readonly string[]): Promise<string> {
   return run(command, ...args).then(
     () => assert.fail('it did not fail'),
@@ -47,7 +47,7 @@ async function complaintOf(command: string, ...args: readonly string[]): Promise
   );
 }
 
-/** A program that prints which of these names their modules lack. */
+/** Generates a program that prints the listed names that each module fails to export. */
 function lookFor(modules: readonly (readonly string[])[]): string {
   return `for (const [path, ...names] of ${JSON.stringify(modules)}) {
   const found = await import('${NAME}/' + path);
@@ -63,7 +63,7 @@ suite('The package', () => {
     const pack = ['pack', '--silent', '--pack-destination', app];
     const { stdout } = await promisify(execFile)('npm', pack, { cwd: PROJECT });
     const file = stdout.trim().split('\n').at(-1) ?? '';
-    // Each package can import only what its package.json names, as with other package managers.
+    // As with other package managers, a package can import only its declared dependencies.
     const apart = '--install-strategy=linked';
     await run('npm', 'install', apart, '--prefer-offline', '--no-audit', '--no-fund', `./${file}`);
   });
@@ -96,7 +96,7 @@ suite('The package', () => {
     ]);
   });
 
-  test('has every name that b0a1f58 exported, types and values, by its path', async () => {
+  test('still exports every type and value of version 1.0 from the same path', async () => {
     const names = readFileSync(
       join(import.meta.dirname, 'earlier', 'b0a1f58', 'exports.ts'),
       'utf8',
@@ -110,7 +110,7 @@ suite('The package', () => {
   });
 
   for (const release of ['627b37e', '80536e9']) {
-    test(`has the sources of ${release} by their paths`, async () => {
+    test(`still exports the values of ${release} from their source paths`, async () => {
       const imports = join(import.meta.dirname, 'earlier', release, 'imports.txt');
       const lines = readFileSync(imports, 'utf8').trim().split('\n');
       writeFileSync(join(app, 'values.ts'), lookFor(lines.map((line) => line.split(' '))));
@@ -118,7 +118,7 @@ suite('The package', () => {
     });
   }
 
-  test('has a command for its programs, which keep their state where it is called', async (t) => {
+  test('has a command that runs the programs, with state in the current directory', async (t) => {
     const [port] = await freePorts(1);
     writeFileSync(join(app, 'one.json'), JSON.stringify({ A: `${LOOPBACK}:${port}` }));
     const command = join(app, 'node_modules', '.bin', 'multi-paxos');

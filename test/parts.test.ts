@@ -1,20 +1,20 @@
-/** Long messages on networks that drop long datagrams, and on networks that do not. */
+/** Tests fragmentation of long messages, on networks with and without a small MTU. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Parts, SHORT_BYTES } from '../src/shell/parts.ts';
 
 const message = (length: number, byte = 120) => new Uint8Array(length).fill(byte);
 
-/** Two servers, and a network between them that loses datagrams above a certain length. */
+/** Two servers, joined by a network that drops datagrams longer than `carries` bytes. */
 class Pair {
   nowMs = 0;
   carries = 65_507;
   readonly a = new Parts(() => this.nowMs);
   b: Parts | null = new Parts(() => this.nowMs);
-  /** The number of datagrams that the last message took, without a probe. */
+  /** The number of datagrams that the last message took, not counting a probe. */
   took = 0;
 
-  /** Sends a message from A to B. Returns the message that B puts together. */
+  /** Sends a message from A to B, dropping datagram number `lose`. Returns what B reassembles. */
   send(sent: Uint8Array, lose = -1): Uint8Array | null {
     const { datagrams, probe } = this.a.cut('B', sent);
     this.took = datagrams.length;
@@ -36,7 +36,7 @@ class Pair {
   }
 }
 
-test('where long datagrams are lost, a long message arrives from its second time on', () => {
+test('Parts fragments long messages from the second one on if the MTU is small', () => {
   const pair = new Pair();
   pair.carries = 1_232;
   assert.equal(pair.send(message(40_000)), null);
@@ -48,7 +48,7 @@ test('where long datagrams are lost, a long message arrives from its second time
   assert.deepEqual(pair.send(message(40_000)), message(40_000));
 });
 
-test('where they arrive, long messages are soon sent whole, until one is lost', () => {
+test('Parts sends long messages whole while its probes show that they arrive', () => {
   const pair = new Pair();
   const takes = [1, 2, 3, 4].map(() => {
     pair.nowMs += 1_000;
@@ -63,7 +63,7 @@ test('where they arrive, long messages are soon sent whole, until one is lost', 
   assert.deepEqual(pair.send(message(10_000)), message(10_000));
 });
 
-test('a server that does not know parts gets whole messages, and few probes', () => {
+test('Parts sends whole messages to a peer that does not support fragments', () => {
   const pair = new Pair();
   pair.b = null;
   for (let second = 0; second < 60; second += 1) {
@@ -73,7 +73,7 @@ test('a server that does not know parts gets whole messages, and few probes', ()
   }
 });
 
-test('parts that do not make a message are forgotten', () => {
+test('Parts discards old incomplete messages and malformed fragments', () => {
   const parts = new Parts(() => 0);
   const nothing = { whole: null, answer: null };
   const part = (number: number, index: number, count: number) =>
@@ -87,7 +87,7 @@ test('parts that do not make a message are forgotten', () => {
   assert.equal(parts.join('B', part(19, 1, 2)).whole?.length, 2);
 });
 
-test('only so many senders are remembered, and no part is longer than it needs to be', () => {
+test('Parts tracks a limited number of senders, and rejects oversized fragments', () => {
   const parts = new Parts(() => 0, 3);
   const [first = message(0), second = message(0)] = new Parts(() => 0).partsOf(message(2_000));
   for (const client of ['a', 'b', 'c', 'd']) parts.join(client, first);
@@ -101,7 +101,7 @@ test('only so many senders are remembered, and no part is longer than it needs t
   assert.deepEqual(parts.join('b', second).whole, Buffer.from(message(2_000)));
 });
 
-test('parts of two runs of a server never make one message', () => {
+test('Parts never combines fragments from before and after a restart of the sender', () => {
   const receiver = new Parts(() => 0);
   const messages = [new Uint8Array(2_500).fill(1), new Uint8Array(2_500).fill(2)];
   const [before = [], after = []] = messages.map((message) => new Parts(() => 0).partsOf(message));

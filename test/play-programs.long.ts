@@ -1,4 +1,4 @@
-/** The rarer uses of `npm run play` and `npm run story`. */
+/** Slow tests of `npm run play` and `npm run story`: error cases, and serving the page. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ const STORY = 'src/programs/story/story.ts';
 const PLAY = 'src/programs/play/play.ts';
 
 suite('npm run story', { concurrency: true }, () => {
-  test('refuses a text that is no story with one sentence', async (t: TestContext) => {
+  test('reports an invalid or missing story file with exit code 1', async (t: TestContext) => {
     const directory = temporaryDirectory(t);
     const bad = { 'words.txt': '# only words\n', 'dance.txt': 'cluster A\n\ndance\n' };
     const said = { 'words.txt': /has no command/, 'dance.txt': /^error: line 3: "dance" is not/ };
@@ -45,7 +45,7 @@ suite('npm run play', { concurrency: true }, () => {
     assert.equal(page.status, 200);
     assert.match(await page.text(), /<title>Paxos playground<\/title>/);
     assert.equal((await fetch(`${address}package.json`)).status, 404);
-    // A chat that rewrites links sends readers here.
+    // Some chat programs percent-encode the `#` of a shared URL.
     const rewritten = await fetch(`${address}%23lesson%3Dorphan`, { redirect: 'manual' });
     assert.deepEqual(
       [rewritten.status, rewritten.headers.get('location')],

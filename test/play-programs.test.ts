@@ -1,4 +1,4 @@
-/** `npm run play` and `npm run story`, as people run them. */
+/** End-to-end tests of `npm run play` and `npm run story`. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ const STORY = 'src/programs/story/story.ts';
 const PLAY = 'src/programs/play/play.ts';
 const DUEL = 'test/stories/02-duel.txt';
 
-/** The output of the prompt after these lines. */
+/** Types these lines at the story prompt, and returns its output. */
 async function prompted(...lines: readonly string[]): Promise<string> {
   const output = new PassThrough();
   const said = textOf(output);
@@ -24,14 +24,14 @@ async function prompted(...lines: readonly string[]): Promise<string> {
 }
 
 suite('npm run story', { concurrency: true }, () => {
-  test('plays a story again, and draws it', async (t: TestContext) => {
+  test('replays a story, and draws its diagram', async (t: TestContext) => {
     const picture = join(temporaryDirectory(t), 'duel.svg');
     const { code, stdout } = await run(STORY, DUEL, '--diagram', picture);
     assert.deepEqual([code, stdout], [0, readFileSync(DUEL, 'utf8')]);
     assert.match(readFileSync(picture, 'utf8'), /^<svg /);
   });
 
-  test('asks for commands, undoes them, and saves them', async (t: TestContext) => {
+  test('reads commands at a prompt, with undo, redo and save', async (t: TestContext) => {
     const file = join(temporaryDirectory(t), 'mine.txt');
     const lines = ['cluster A B', 'start A B', 'dance', 'submit A x', 'undo', 'redo', 'help'];
     const more = [`save ${file}/below`, 'save', 'save takes 5 at A', 'undo'];
@@ -69,7 +69,7 @@ suite('a lesson in a terminal', () => {
     );
   });
 
-  test('accepts no other number, and continues without an answer', async () => {
+  test('rejects a number that is no answer, and continues at the end of input', async () => {
     assert.match(await told('7\n1\n'), /Type the number of an answer[\s\S]*Not quite\. Then/);
     assert.match(
       await told(''),
@@ -79,7 +79,7 @@ suite('a lesson in a terminal', () => {
 });
 
 suite('npm run play', { concurrency: true }, () => {
-  test('writes one page', async (t: TestContext) => {
+  test('writes the playground as a single HTML file', async (t: TestContext) => {
     const file = join(temporaryDirectory(t), 'playground.html');
     const { code, stdout } = await run(PLAY, '--output', file);
     assert.equal(code, 0);
@@ -109,7 +109,7 @@ suite('npm run play', { concurrency: true }, () => {
     assert.match(failed.stderr, /^error: the playground .* cannot be written: /);
   });
 
-  test('replaces no file but an earlier playground', async (t: TestContext) => {
+  test('overwrites no file except an earlier playground', async (t: TestContext) => {
     const file = join(temporaryDirectory(t), 'index.html');
     writeFileSync(file, '<!doctype html>\n<title>My own page</title>\n');
     const { code, stderr } = await run(PLAY, '--output', file);

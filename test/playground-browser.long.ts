@@ -1,6 +1,6 @@
 /**
- * The playground in a real browser: every control with mouse, keyboard and touch, its addresses,
- * and that text which is typed into it is never taken for markup.
+ * Tests the playground in a real browser: every control with mouse, keyboard and touch, its URLs,
+ * and that user input is never interpreted as markup.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -18,15 +18,15 @@ import {
   violationsOfAxe,
 } from './playground-page.ts';
 
-/** The longest page. It is sent and stored in this form. */
+/** The size limit of the page, which is served and saved as a single file. */
 const MOST_CHARACTERS = 400_000;
-/** Ten times as long as a laptop takes, since other tests run at the same time. */
+/** Ten times the startup time on a laptop, since other tests run in parallel. */
 const MOST_START_MS = 5_000;
-/** In these fields, letters are text instead of keys. */
+/** The text fields, in which letters are typed instead of acting as shortcuts. */
 const TEXTS = ['seed', 'value'];
 const PHONE = { width: 390, height: 844 };
 
-/** Delivers all messages of this type, in waves, to get the first value chosen. */
+/** Delivers as many messages of this type as are in flight now, using the keyboard. */
 async function deliverWave(page: Page, type: string): Promise<void> {
   const chips = page.locator(`.chip.${type}`);
   for (let left = await chips.count(); left > 0; left -= 1) {
@@ -35,7 +35,7 @@ async function deliverWave(page: Page, type: string): Promise<void> {
   }
 }
 
-/** Messages and counters on the stage that cover each other, or a server. */
+/** Returns the messages and counters on the stage that overlap each other or a server. */
 function coveredOn(page: Page): Promise<readonly string[]> {
   return page.evaluate(`(() => {
     const boxesOf = (selector) => [...document.querySelectorAll(selector)].map((it) => {
@@ -56,7 +56,7 @@ suite('The playground in a browser', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
-  test('is small, starts soon, and loads nothing else', async (t) => {
+  test('is small, starts quickly, and makes no network requests', async (t) => {
     const requests: string[] = [];
     const { page, text } = await openPlayground(t, {
       prepare: (fresh) => fresh.on('request', (request) => requests.push(request.url())),
@@ -84,7 +84,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await storyIn(page), /deliver A->B prepare 1st[\s\S]*CHOSEN/);
   });
 
-  test('reaches all its controls with Tab', async (t) => {
+  test('lets Tab reach every control', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:6' });
     const reached = new Set<string>();
     for (let step = 0; step < 120; step += 1) {
@@ -101,7 +101,7 @@ suite('The playground in a browser', { skip }, () => {
     );
   });
 
-  test('has keys that do the same as its buttons', async (t) => {
+  test('has keyboard shortcuts that do the same as its buttons', async (t) => {
     const { page } = await openPlayground(t);
     const events = () => page.locator('#log .line').count();
     const before = await events();
@@ -126,7 +126,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(await count(page, 'dialog[open]'), 0);
   });
 
-  test('opens menus with the mouse: of messages, links and servers', async (t) => {
+  test('opens the menus of messages, connections and servers with the mouse', async (t) => {
     const { page } = await openPlayground(t);
     const choose = async (owner: string, entry: string) => {
       await page.click(key(owner), { force: owner.startsWith('link') });
@@ -186,7 +186,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(await count(page, '.menu'), 0);
   });
 
-  test('can be played with a finger on a phone, and fits its width', async (t) => {
+  test('works by touch on a phone, and fits its width', async (t) => {
     const { page } = await openPlayground(t, { viewport: PHONE, hasTouch: true });
     await page.tap(key('ask A'));
     await page.tap(key('flight A->B prepare 1st'));
@@ -195,7 +195,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.ok(Number(await page.evaluate('document.documentElement.scrollWidth')) <= PHONE.width);
   });
 
-  test('highlights line, row and server of one turn together', async (t) => {
+  test('highlights the log line, diagram row and server of a turn on hover', async (t) => {
     const { page } = await openPlayground(t);
     await page.click(key('ask A'));
     await page.hover('.line.now >> nth=-1');
@@ -210,7 +210,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.notEqual(await page.innerText('output'), place);
   });
 
-  test('highlights row, line and server of one turn by keyboard, and jumps there', async (t) => {
+  test('highlights a turn selected with the keyboard, and jumps to it on Enter', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
     await page.focus(key('rows'));
     const place = await page.innerText('output');
@@ -224,12 +224,12 @@ suite('The playground in a browser', { skip }, () => {
     await page.keyboard.press('Enter');
     assert.notEqual(await page.innerText('output'), place);
     assert.equal(await page.locator('.row.now').getAttribute('data-turn'), turn);
-    await page.keyboard.press('ArrowUp'); // it has kept the focus
+    await page.keyboard.press('ArrowUp'); // the diagram still has the focus
     await page.keyboard.press('ArrowUp');
     assert.equal(await count(page, '.row.lit'), 1);
   });
 
-  test('accepts its letter keys wherever the focus is, except in a text field', async (t) => {
+  test('handles letter shortcuts wherever the focus is, except in a text field', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
     const names =
       (await page.evaluate(`[...document.querySelectorAll('input, select, .line, button')]
@@ -257,7 +257,7 @@ suite('The playground in a browser', { skip }, () => {
     }
   });
 
-  test('leaves the arrow keys to the tape and to lists', async (t) => {
+  test('leaves the arrow keys to a focused timeline slider or drop-down list', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
     await page.focus(key('tape'));
     const place = await page.innerText('output');
@@ -270,7 +270,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(await storyIn(page), story);
   });
 
-  test('shows no server or message on top of another, on any screen', async (t) => {
+  test('never overlaps servers or messages, at any screen size', async (t) => {
     const sizes = [
       [1280, 720],
       [1440, 900],
@@ -293,7 +293,7 @@ suite('The playground in a browser', { skip }, () => {
     }
   });
 
-  test('can open what it only counts: other messages of a link, and of all links', async (t) => {
+  test('lists the messages behind a "+N more" counter in a menu', async (t) => {
     const { page } = await openPlayground(t, { viewport: { width: 1_280, height: 720 } });
     await page.selectOption(key('servers'), '9');
     for (const uid of 'ABCDEFGHI') await page.click(key(`ask ${uid}`));
@@ -308,7 +308,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await storyIn(page), /\ndeliver [A-I]->[A-I] prepare 1st\n/);
   });
 
-  test('distinguishes servers with a vote from others, and changes the members', async (t) => {
+  test('shows which servers vote, and can change the membership', async (t) => {
     const { page } = await openPlayground(t);
     await tell(page, 'cluster A B C D with members A B C\n\nstart A B C D\n\ndeliver all\n');
     await page.waitForSelector(key('server D'));
@@ -329,7 +329,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.deepEqual(await violationsOfAxe(page), []);
   });
 
-  test('jumps anywhere on its tape, and hides parts of its diagram', async (t) => {
+  test('seeks with the timeline slider, and filters the diagram', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
     const tape = page.locator(key('tape'));
     await tape.fill('4');
@@ -343,7 +343,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(await count(page, '#heads > rect'), 2);
   });
 
-  test('plays stories with their text, and a reader may leave them and come back', async (t) => {
+  test('narrates a story, and lets the reader branch off and return', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=03-orphan' });
     const story = readFileSync(new URL('stories/03-orphan.txt', import.meta.url), 'utf8');
     assert.match(await page.innerText('.narration'), /paragraph 1 of 4/);
@@ -358,7 +358,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.deepEqual(words(await storyIn(page)), words(story));
   });
 
-  test('keeps the run that a reader has made when something else is chosen', async (t) => {
+  test('keeps the current run as a branch when another scenario is selected', async (t) => {
     const { page } = await openPlayground(t);
     await page.click(key('ask B'));
     await page.click(key('deliver-all'));
@@ -373,7 +373,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(await page.inputValue(key('goals')), '');
   });
 
-  test('shares a story, and plays shared or pasted ones', async (t) => {
+  test('shares a story as a URL, and plays shared or pasted stories', async (t) => {
     const { page } = await openPlayground(t);
     await page.click(key('ask B'));
     await page.click(key('deliver-all'));
@@ -387,7 +387,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(await count(other, '.server'), 2);
   });
 
-  test('explains in a sentence what it cannot play, and loses nothing', async (t) => {
+  test('reports an invalid URL or story, and keeps the current run', async (t) => {
     const { page } = await openPlayground(t, { hash: '#story=eJwBAAD' });
     assert.match(await page.innerText('#notice'), /cut off or damaged/);
     await page.evaluate("location.hash = '#at=99-nothing'");
@@ -405,9 +405,9 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(await storyIn(page), story);
   });
 
-  test('plays a very long story in steps', async (t) => {
+  test('plays a very long story incrementally, and shows its progress', async (t) => {
     const { page } = await openPlayground(t);
-    // A message during the work may be gone before the test looks.
+    // Record the progress messages, which may disappear before the test can read them.
     await page.evaluate(() => {
       const said: string[] = [];
       Reflect.set(globalThis, 'said', said);
@@ -426,7 +426,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.ok((await count(page, '#rows .row')) <= 300);
   });
 
-  test('takes everything in a value as text', async (t) => {
+  test('renders HTML in a value as plain text', async (t) => {
     const { page } = await openPlayground(t);
     const hostile = '<img src=x onerror="document.title=1"><script>document.title=2</script>&amp;';
     await page.fill('#value', hostile);
@@ -465,7 +465,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await page.innerText('#told'), /✗ 1\. Agreement: violated/);
   });
 
-  test('finds a violation by itself, and can be stopped', async (t) => {
+  test('searches for a violation, and the search can be stopped', async (t) => {
     const { page } = await openPlayground(t, { hash: '#break=forgotten-promise' });
     await page.click(key('find'));
     await page.waitForSelector('.violation');
@@ -483,7 +483,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(await count(page, key('stop-finding')), 0);
   });
 
-  test('is accessible: light, dark, with a menu, a dialog, a violation, a master', async (t) => {
+  test('passes the accessibility checks in both themes and several views', async (t) => {
     for (const colorScheme of ['light', 'dark'] as const) {
       const { page } = await openPlayground(t, { colorScheme, hash: '#break=quorum-of-one' });
       await page.click(key('ask A'));
@@ -509,7 +509,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.notEqual(await background(), 'rgb(255, 255, 255)');
   });
 
-  test('plays by itself, and stops at the chosen events', async (t) => {
+  test('autoplays, and stops at the selected events', async (t) => {
     const { page } = await openPlayground(t);
     await page.selectOption(key('speed'), '5');
     await page.check(key('stop chosen'));
@@ -519,7 +519,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await page.innerText(key('play')), /Play/);
   });
 
-  test('plays messages moment by moment, and stops at the exact one', async (t) => {
+  test('replays recorded messages one at a time, and stops exactly at the event', async (t) => {
     const { page } = await openPlayground(t);
     const commands = ['cluster A B C', 'start A B C', 'submit A v', 'deliver all', 'submit B w'];
     await tell(page, commands.join('\n\n'));
@@ -532,7 +532,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await page.innerText('.line >> nth=-1'), /CHOSEN$/);
   });
 
-  test('cannot copy a run in the middle of some commands, and says so', async (t) => {
+  test('refuses to copy a story in the middle of a command, and says why', async (t) => {
     const { page } = await openPlayground(t);
     const begin = 'cluster A B C\n\nstart A B C\n\npause A\n\nsubmit B v\n\nsubmit C w\n\n';
     await tell(page, `${begin}deliver all\n\nwait 3000\n\nresume A\n`);
@@ -544,7 +544,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await storyIn(page), /^resume A$/m);
   });
 
-  test('shows which rule a command has broken, and accepts a word as seed', async (t) => {
+  test('shows the rule that a command broke, and rejects a non-numeric seed', async (t) => {
     const { page } = await openPlayground(t);
     await page.fill('#value', 'break quorum-of-one');
     await page.click(key('command'));

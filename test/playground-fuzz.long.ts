@@ -1,4 +1,4 @@
-/** A reader clicks on anything in the playground: nothing fails, and a story contains all of it. */
+/** Fuzzes the playground with random clicks: nothing may fail, and the story must replay. */
 import assert from 'node:assert/strict';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
@@ -8,7 +8,7 @@ import { closeBrowser, openBrowser, skip } from './browser.ts';
 import { count, key, openPlayground, storyIn, tell } from './playground-page.ts';
 
 const CLICKS = 150;
-/** Controls that start again, cover the page, or play by themselves are not clicked. */
+/** Controls that are not clicked, because they restart the run, cover the page or autoplay. */
 const LEFT_ALONE =
   /^(?:copy|paste|share|keys|play|speed|servers|leases|rules|stories|goals|text|lessons)$/;
 
@@ -44,7 +44,7 @@ async function playAround(t: TestContext, servers: string, kind: string, seed: n
   assert.deepEqual(await lineTextsOf(page), lines);
 }
 
-suite('A reader who clicks on anything in the playground', { skip }, () => {
+suite('Random clicks in the playground cause no error, and can be replayed', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 

@@ -1,4 +1,4 @@
-/** The playground page for tests in a browser. It is built only once. */
+/** Helpers that open and operate the playground page in browser tests. The page is built once. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ export interface PageOptions extends NonNullable<Parameters<typeof openPage>[1]>
   readonly prepare?: (page: Page) => void;
 }
 
-/** Opens the page from the disk, like a saved copy. If it reports an error, the test fails. */
+/** Opens the page from a file, like a saved copy. Any error or console output fails the test. */
 export async function openPlayground(
   t: TestContext,
   { hash = '#free', prepare = () => {}, ...options }: PageOptions = {},
@@ -35,12 +35,12 @@ export async function openPlayground(
   writeFileSync(file, text);
   await page.goto(`${pathToFileURL(file)}${hash}`);
   await page.waitForSelector('.invariants, #lesson-text h2, #invent-verdict h3');
-  // Unfold everything, so that the tests see it as well.
+  // Expand all `<details>` elements, so that tests can reach their contents.
   await page.evaluate('for (const fold of document.querySelectorAll("details")) fold.open = true');
   return { page, text };
 }
 
-/** The accessible name of a control on the page. */
+/** Returns the CSS selector of the control with this `data-key`. */
 export function key(name: string): string {
   return `[data-key="${name}"]`;
 }
@@ -49,7 +49,7 @@ export function count(page: Page, selector: string): Promise<number> {
   return page.locator(selector).count();
 }
 
-/** The run as the page writes it down, as a story. */
+/** Returns the current run as story text, from the page's copy dialog. */
 export async function storyIn(page: Page): Promise<string> {
   await page.click(key('copy'));
   const story = await page.inputValue('dialog textarea');
@@ -57,7 +57,7 @@ export async function storyIn(page: Page): Promise<string> {
   return story;
 }
 
-/** Sets the whole text at once, like a paste. Typing a long text would take long. */
+/** Sets the dialog's text at once, like a paste. Typing a long text would be slow. */
 export async function fill(page: Page, story: string): Promise<void> {
   const text = page.locator('dialog textarea');
   await text.evaluate((element, value) => {
@@ -73,7 +73,7 @@ export async function tell(page: Page, story: string): Promise<void> {
   await page.click(key('play-it'));
 }
 
-/** The problems that axe-core finds for readers who cannot see the page, or not well. */
+/** Returns the accessibility violations that axe-core finds on the page. */
 export async function violationsOfAxe(page: Page): Promise<readonly string[]> {
   await page.evaluate(axe.source);
   const script = `axe.run().then(({ violations }) => violations.flatMap(({ id, nodes }) =>

@@ -1,4 +1,4 @@
-/** The playground finds runs that break rules, and tells each of them as a story. */
+/** Tests the playground's search, which finds a violating run and converts it into a story. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { trySeed } from '../src/learn/playground/find.ts';
@@ -8,7 +8,7 @@ import { tellStory } from '../src/learn/simulation/story.ts';
 
 const MOST_SEEDS = 400;
 
-/** The first run from this seed on that breaks a rule and can be told as a story. */
+/** Returns the story of the first violating seed from `from` on, or '' if none is found. */
 function firstStory(rule: Break, from: number): string {
   for (let seed = from; seed < from + MOST_SEEDS; seed += 1) {
     const story = trySeed(rule, seed)?.story ?? null;
@@ -17,8 +17,8 @@ function firstStory(rule: Break, from: number): string {
   return '';
 }
 
-// Each with a seed that fails now, which saves a long search, and with text that the story must
-// contain.
+// Each row has a broken rule, a seed known to fail (to avoid a long search), and a pattern that the
+// story must match.
 const told = [
   ['quorum-of-one', 1, /^cluster A B C seed [0-9]+$/m],
   ['promises-to-anybody', 180, /^cluster A B C with leases clocks [A-C] [0-9.]+/m],
@@ -34,7 +34,7 @@ const told = [
   ['owner-goes-on', 1, /^cluster A B C without a leader seed [0-9]+$/m],
 ] as const;
 for (const [name, seed, begins] of told) {
-  test(`turns a run that breaks ${name} into a story with the same violation`, () => {
+  test(`the search turns a violation of ${name} into a story that reproduces it`, () => {
     const rule = breakNamed(name);
     assert.ok(rule !== null);
     const story = firstStory(rule, seed);

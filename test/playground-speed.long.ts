@@ -1,6 +1,6 @@
 /**
- * How long the playground takes: to start, to go a step back in a long run, and to act there.
- * Measured as processor time of the page, and for long runs against the time to play all of them.
+ * Performance tests of the playground: startup, stepping back in a long run, and responsiveness.
+ * Startup is measured in CPU time; the others are compared with the time to play the whole run.
  */
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
@@ -12,7 +12,7 @@ import { key, openPlayground, tell } from './playground-page.ts';
 
 const MOST_START_MS = 500;
 
-/** A run of this many commands: deliveries, and new values. */
+/** Generates a story with this many commands, which deliver messages and submit values. */
 function longStory(commands: number): string {
   const teller = new StoryTeller();
   const script = ['cluster A B C', 'start A B C', 'deliver all'];
@@ -30,7 +30,7 @@ function longStory(commands: number): string {
   return script.join('\n\n');
 }
 
-/** The processor time that the page needs for this, in milliseconds. */
+/** Measures the CPU time that the page spends on `act`, in milliseconds. */
 async function costOf(page: Page, act: () => Promise<unknown>): Promise<number> {
   const client = await page.context().newCDPSession(page);
   await client.send('Performance.enable', { timeDomain: 'threadTicks' });
@@ -46,11 +46,11 @@ async function costOf(page: Page, act: () => Promise<unknown>): Promise<number> 
   return costMs;
 }
 
-suite('The time that the playground takes', { skip }, () => {
+suite('Playground performance', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
-  test('the page starts in half a second, at its door, in a lesson and in free play', async (t) => {
+  test('the page starts within 500 ms in "Invent it", the lessons and free play', async (t) => {
     for (const hash of ['#invent', '#lessons', '#free']) {
       const { page } = await openPlayground(t, { hash });
       const startMs = await costOf(page, async () => {
@@ -72,11 +72,11 @@ suite('The time that the playground takes', { skip }, () => {
       steps.push(await costOf(page, () => page.keyboard.press('ArrowLeft')));
     }
     const typical = steps.toSorted((a, b) => a - b)[3] ?? 0;
-    // If the whole diagram is drawn again, it is two fifths or more.
+    // Redrawing the whole diagram would cost two fifths or more.
     assert.ok(typical < playMs / 3, `${steps.map(Math.round)} ms; to play it ${playMs} ms`);
   });
 
-  /** The longest time during which the page does not react while it does this. */
+  /** Measures the longest time for which the page's event loop is blocked during `act`. */
   async function deafMs(page: Page, act: () => Promise<unknown>): Promise<number> {
     await page.evaluate(`{
       window.deafMs = 0;
@@ -93,7 +93,7 @@ suite('The time that the playground takes', { skip }, () => {
     return Number(await page.evaluate('clearTimeout(window.looking), window.deafMs'));
   }
 
-  test('in a story of thousands the page still reacts to an action after an undo', async (t) => {
+  test('the page stays responsive after an undo in a story of 4,000 commands', async (t) => {
     const { page } = await openPlayground(t);
     const begin = performance.now();
     await tell(page, longStory(4_000));

@@ -1,4 +1,4 @@
-/** The playground without a browser: playing by itself, addresses, and goals. */
+/** Tests the playground without a browser: autoplay, command completion, URLs and goals. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
@@ -17,7 +17,7 @@ import { COMMANDS } from '../src/learn/simulation/story.ts';
 import { begun, doAll, playAll } from './replayed-story.ts';
 import { SOLUTIONS, TOO_CHEAP } from './solutions.ts';
 
-/** A seed with a violation that happens only because servers stay bad permanently. */
+/** A seed whose violation needs a permanent fault, so it cannot be turned into a story. */
 const UNTOLD_SEED = 33;
 const DIRECTORY = new URL('stories/', import.meta.url);
 const STORIES = readdirSync(DIRECTORY).filter((name) => name.endsWith('.txt'));
@@ -28,7 +28,7 @@ function playBy(autopilot: Autopilot, session: StorySession, steps: number): voi
   }
 }
 
-test('a server without a leader shows which instances it knows to be open', () => {
+test('the card of an EPaxos server lists the instances that it knows to be open', () => {
   const session = begun('cluster A B C without a leader', 'start A B C', 'request A c1 set a 1');
   const open = () => session.stage?.cards.map(({ unfinished }) => unfinished);
   assert.deepEqual(open(), [[1], [], []]);
@@ -36,8 +36,8 @@ test('a server without a leader shows which instances it knows to be open', () =
   assert.deepEqual(open(), [[], [], []]);
 });
 
-suite('Playing by itself', () => {
-  test('one seed always gives one run, and its commands are a story', () => {
+suite('Playground autoplay', () => {
+  test('is deterministic for a seed, and its commands replay as a story', () => {
     const play = (seed: number) => {
       const session = begun('cluster A B C with leases', 'start A B C', 'submit A hello');
       playBy(new Autopilot(seed), session, 120);
@@ -50,7 +50,7 @@ suite('Playing by itself', () => {
     assert.deepEqual(playAll(StorySession.ofStory(one.story())).events, one.events);
   });
 
-  test('every message arrives within its delay', () => {
+  test('delivers every message within the maximum delay', () => {
     const session = begun('cluster A B C', 'start A B C');
     const autopilot = new Autopilot('delays');
     const sentMs = new Map<string, number>();
@@ -65,7 +65,7 @@ suite('Playing by itself', () => {
     assert.ok(sentMs.size > 10);
   });
 
-  test('one seed gives the same run again, even after a step back', () => {
+  test('repeats the same run for a seed after an undo', () => {
     const session = begun('cluster A B C seed 7', 'start A B C', 'deliver all', 'submit A hello');
     const place = session.place;
     const play = () => {
@@ -80,7 +80,7 @@ suite('Playing by itself', () => {
     assert.deepEqual(again, first);
   });
 
-  test('the story contains the seed, as well as the other choices', () => {
+  test('keeps the seed and the cluster settings in the story', () => {
     const plain = { servers: 3, store: false, leases: false, members: false };
     const choices = [
       { ...plain, seed: null, broken: null },
@@ -104,11 +104,11 @@ suite('Playing by itself', () => {
     assert.match(commandsOf(choices[1] as (typeof choices)[0])[0] ?? '', / seed 7$/);
   });
 
-  test('it does nothing if there is nothing to do', () => {
+  test('issues no command if there is nothing to do', () => {
     assert.deepEqual(new Autopilot(1).next(begun('cluster A B C').stage as never), []);
   });
 
-  test('it can be stopped at an event that a reader waits for', () => {
+  test('can stop at a selected kind of event', () => {
     const session = begun('cluster A B C with leases', 'start A B C');
     playBy(new Autopilot(3), session, 100);
     assert.equal(stopIn(session.events, new Set(['master']))?.stop, 'master');
@@ -117,20 +117,20 @@ suite('Playing by itself', () => {
   });
 });
 
-suite('Commands that complete a typed line', () => {
+suite('Command completion', () => {
   const KINDS = ['of stores with leases', 'with members A B C', 'with journals', 'with leases'];
   const STATES = [['submit A hello', 'keep A->C prepare'], ['crash A'], ['pause B'], ['sleep C']];
-  // What a server can do in a state does not depend on the kind of its cluster.
+  // The commands for a server's condition do not depend on the kind of cluster.
   const sessions = KINDS.flatMap((kind, index) =>
     STATES.slice(0, index === 0 ? STATES.length : 1).map((commands) =>
       begun(`cluster A B C ${kind}`, 'start A B C', 'cut A->B', ...commands),
     ),
   );
 
-  test('can be carried out', () => {
+  test('offers only commands that can be executed', () => {
     for (const session of sessions) {
       const { place, stage } = session;
-      // Servers in the same condition are alike, so one of them is enough.
+      // Servers in the same condition are equivalent, so trying one of them is enough.
       const stateOf = (uid: string) => stage?.cards.find((it) => it.uid === uid)?.condition ?? uid;
       const alike = (command: string) => command.replace(/\b[A-C]\b/g, stateOf);
       const commands = new Map(commandsNow(stage).map((command) => [alike(command), command]));
@@ -141,7 +141,7 @@ suite('Commands that complete a typed line', () => {
     }
   });
 
-  test('include every command of stories', () => {
+  test('covers every story command', () => {
     const known = [null, ...sessions.map(({ stage }) => stage)].flatMap(commandsNow);
     const usages = COMMANDS.flatMap(([usage]) => usage.replace(' / plain', '').split(' / '));
     const verbs = usages
@@ -153,9 +153,9 @@ suite('Commands that complete a typed line', () => {
   });
 });
 
-suite('A story in an address', () => {
+suite('A playground URL', () => {
   for (const name of STORIES) {
-    test(`${name} is read back unchanged`, async () => {
+    test(`round-trips the story ${name}`, async () => {
       const text = writeScript(readScript(readFileSync(new URL(name, DIRECTORY), 'utf8')));
       const fragment = await fragmentOf(text);
       assert.deepEqual(await wantedIn(fragment), { kind: 'story', text });
@@ -163,7 +163,7 @@ suite('A story in an address', () => {
     });
   }
 
-  test('two hundred commands fit into 8,000 characters', async () => {
+  test('holds two hundred commands in 8,000 characters', async () => {
     const random = new Random('commands');
     const commands = Array.from({ length: 200 }, () => {
       const [from, to] = [random.pick([...'ABCDE']), random.pick([...'ABCDE'])];
@@ -174,7 +174,7 @@ suite('A story in an address', () => {
     assert.ok((await fragmentOf(commands.join('\n\n'))).length < 8_000);
   });
 
-  test('exercises and goals have short addresses', async () => {
+  test('can name an exercise, a goal, a lesson or a position in a story', async () => {
     assert.deepEqual(await wantedIn('break=quorum-of-one'), {
       kind: 'break',
       name: 'quorum-of-one',
@@ -186,7 +186,7 @@ suite('A story in an address', () => {
     assert.deepEqual(await wantedIn('play'), { kind: 'play' });
     assert.deepEqual(await wantedIn('free'), { kind: 'free' });
     assert.equal(await wantedIn(''), null);
-    // Chats and mail filters rewrite links.
+    // Chat programs and mail filters percent-encode URLs, sometimes repeatedly.
     const lesson = { kind: 'lesson', name: 'orphan', pressed: 3 };
     for (const fragment of [
       'lesson=orphan:3',
@@ -197,7 +197,7 @@ suite('A story in an address', () => {
     }
   });
 
-  test('an address that is cut, damaged, hostile or huge is refused with a sentence', async () => {
+  test('is rejected with a message if it is truncated, corrupt, hostile or huge', async () => {
     const good = await fragmentOf('cluster A B C\n\nstart A B C\n');
     for (let length = 7; length < good.length; length += 1) {
       await assert.rejects(wantedIn(good.slice(0, length)), /cut off or damaged/);
@@ -229,14 +229,14 @@ suite('A story in an address', () => {
 });
 
 suite('The search for a violation', () => {
-  test('also returns a run that no story can tell', () => {
+  test('also reports a violation that cannot be turned into a story', () => {
     const rule = breakNamed('repetition-is-news');
     assert.ok(rule !== null);
     const found = trySeed(rule, UNTOLD_SEED);
     assert.deepEqual([found?.invariant, found?.story], [10, null]);
   });
 
-  test('ignores a seed that keeps all invariants', () => {
+  test('returns nothing for a seed that violates no invariant', () => {
     const rule = breakNamed('promises-to-anybody');
     assert.ok(rule !== null);
     assert.ok([1, 2, 3, 4, 5].some((seed) => trySeed(rule, seed) === null));
@@ -244,16 +244,16 @@ suite('The search for a violation', () => {
 });
 
 suite('The cluster of a story', () => {
-  test('may have wrong clocks, and stale answers because of them are no violation', () => {
+  test('may have clocks that run at wrong rates, without causing a violation', () => {
     const clocks = 'clocks A 0.25 C 2';
     const commands = ['start A B C', 'deliver all', 'wait 1500', 'deliver all'];
     const session = begun(`cluster A B C with leases ${clocks}`, ...commands);
     const timers = session.events.filter(({ event }) => event === 'timer');
-    assert.equal(timers[0]?.server, 'C'); // the server with the fastest clock stands first
+    assert.equal(timers[0]?.server, 'C'); // the fastest clock fires first
     assert.deepEqual(session.violations, []);
   });
 
-  test('explains in a sentence which clocks and broken rules are impossible', () => {
+  test('rejects invalid clock rates, and broken rules that do not fit it', () => {
     const wrong: [readonly string[], RegExp][] = [
       [['cluster A B clocks C 2'], /^there is no server C$/],
       [['cluster A B clocks A 0'], /^a clock runs at 0\.1 to 10 times the true rate, not 0$/],
@@ -273,7 +273,7 @@ suite('Goals', () => {
     return { goal, session: playAll(StorySession.ofStory(goal.story)) };
   };
 
-  test('are twelve or more, from easy to hard, each with hints', () => {
+  test('number at least twelve, are sorted by difficulty, and have hints', () => {
     assert.ok(GOALS.length >= 12);
     assert.equal(new Set(GOALS.map(({ name }) => name)).size, GOALS.length);
     const levels = GOALS.map(({ level }) => level);
@@ -286,7 +286,7 @@ suite('Goals', () => {
   });
 
   for (const { goal: name, commands } of SOLUTIONS) {
-    test(`${name} can be reached, but not before its last command`, () => {
+    test(`${name} is reached by the last command of its solution, and not before`, () => {
       const { goal, session } = begunGoal(name);
       for (const command of commands) {
         assert.equal(goal.isReached(session), false, `before ${command}`);

@@ -1,4 +1,4 @@
-/** Preferred masters in the simulator, with more seeds. */
+/** Simulates clusters with a preferred master, on more seeds than `preference.test.ts`. */
 import { test } from 'node:test';
 import { assertPreferenceIsSafe } from './preferred-master.ts';
 

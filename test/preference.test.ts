@@ -1,4 +1,4 @@
-/** A preferred master leads whenever it can. When it cannot, no other server waits for it. */
+/** Tests that a preferred master leads whenever it can, and blocks no other server otherwise. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { preferring } from '../src/beyond/store/preference.ts';
@@ -13,10 +13,10 @@ const UIDS = ['A', 'B', 'C'];
 const MINUTE_MS = 60_000;
 const SHORT_WHILE_MS = 50;
 
-/** Three servers that prefer B. Also returns the masters, one after the other. */
+/** Starts three servers that prefer B, and records the sequence of masters. */
 function begin(seed: number, handsOver = () => {}) {
   const masters: Uid[] = [];
-  /** The servers that stood for master. */
+  /** The servers that ran for master, in order. */
   const wishes: Uid[] = [];
   const invariants = new Invariants(UIDS);
   const world: World = new World({
@@ -39,8 +39,8 @@ function begin(seed: number, handsOver = () => {}) {
 
 const SEEDS = [1, 2, 3];
 
-suite('The preferred server', () => {
-  test('is master within half a minute, and remains it', () => {
+suite('The preferred master', () => {
+  test('becomes master within 30 s, and stays master', () => {
     let otherFirst = 0;
     for (const seed of SEEDS) {
       const { world, masters } = begin(seed);
@@ -70,13 +70,13 @@ suite('The preferred server', () => {
     }
   });
 
-  test('gets no lease after it is gone, even if it was heard a moment ago', () => {
+  test('is not handed the lease after a crash, even if it was heard recently', () => {
     let handedOver = 0;
     for (const seed of SEEDS) {
       const random = new Random(seed, 'lives of the preferred');
       const { world } = begin(seed, () => {
         handedOver += 1;
-        // Its last message may be under way for some milliseconds.
+        // Its last message may still be in flight for a few milliseconds.
         assert.ok(world.nowMs - goneAtMs <= SHORT_WHILE_MS);
       });
       let goneAtMs = Number.POSITIVE_INFINITY;
@@ -92,7 +92,7 @@ suite('The preferred server', () => {
     assert.ok(handedOver > 20, `${handedOver}`);
   });
 
-  test('hands its lease back when it stops, and does not stand again', () => {
+  test('releases its lease when it stops, and does not run for master again', () => {
     for (const seed of SEEDS) {
       const { world, masters, wishes } = begin(seed);
       world.runUntil(MINUTE_MS / 2);

@@ -1,4 +1,4 @@
-/** Runs in the simulator, with all faults, in which all servers prefer B as their master. */
+/** Simulator runs with all faults enabled, in which every server prefers B as master. */
 import assert from 'node:assert/strict';
 import { preferring } from '../src/beyond/store/preference.ts';
 import { type MasterReplica, replicaOf } from '../src/learn/simulation/replicas.ts';
@@ -7,7 +7,7 @@ import { drawSchedule } from '../src/learn/simulation/schedule.ts';
 
 export const PREFERRED = 'B';
 
-/** The first `seeds` seeds violate no invariant. */
+/** Asserts that the seeds from 1 to `seeds` violate no invariant. */
 export function assertPreferenceIsSafe(isStore: boolean, seeds: number): void {
   for (let seed = 1; seed <= seeds; seed += 1) {
     const variant = {

@@ -1,4 +1,4 @@
-/** Servers and clients with bad input, bad disks and bad starts, and how they end. */
+/** End-to-end tests of server and client: bad input, failing disks, startup and shutdown. */
 
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ import {
 } from './processes.ts';
 
 suite('The client', () => {
-  test('carries every value that fits, with any characters, to the chain and back', async (t) => {
+  test('sends values with any characters, up to the size limit, intact', async (t) => {
     const cluster = await startCluster(t);
     const nasty = '\u001b[2J\u0007\n\u202e "quoted" \\ 🦉 __proto__';
     await client(cluster, 'A', nasty);
@@ -53,7 +53,7 @@ suite('The client', () => {
 });
 
 suite('A server', () => {
-  test('creates its directory and its file only for its owner', async (t) => {
+  test('creates its state directory with mode 0700 and its file with mode 0600', async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });
     await cluster.propose('A', 'hello');
     await cluster.waitFor('agreement', () => cluster.agreesOn('hello'));
@@ -76,7 +76,7 @@ suite('A server', () => {
     await cluster.waitFor('agreement', () => cluster.agreesOn('hello'));
   });
 
-  test('listens only on an address of its own machine', async (t) => {
+  test('refuses to listen on an address that is not local', async (t) => {
     const cluster = await prepareCluster(t, { uids: ['A'] });
     const elsewhere = `192.0.2.1:${cluster.server('A').port}`; // reserved for examples
     writeFileSync(cluster.clusterFile, JSON.stringify({ A: elsewhere }));
@@ -85,7 +85,7 @@ suite('A server', () => {
   });
 });
 
-suite('A wrong state file stops the server, and is not changed:', () => {
+suite('A server exits and leaves its state file unchanged if the file is:', () => {
   const good = {
     uid: 'A',
     instanceNumber: 5,
@@ -100,27 +100,31 @@ suite('A wrong state file stops the server, and is not changed:', () => {
   };
   const bad: [string, string, RegExp][] = [
     ['empty', '', /it is empty/],
-    ['cut', JSON.stringify(good).slice(0, -20), /it is not JSON/],
+    ['truncated', JSON.stringify(good).slice(0, -20), /it is not JSON/],
     ['not JSON', 'hello', /it is not JSON/],
     ['null', 'null', /does not hold a JSON object/],
-    ['of another server', JSON.stringify({ ...good, uid: 'B' }), /belongs to server "B"/],
+    ['from another server', JSON.stringify({ ...good, uid: 'B' }), /belongs to server "B"/],
     [
-      'promise below accepted',
+      'inconsistent: promise below accepted id',
       JSON.stringify({ ...good, promisedId: { number: 6, uid: 'C' } }),
       /its promise is below what it has accepted/,
     ],
     [
-      'of another cluster',
+      'from another cluster',
       JSON.stringify({ ...good, members: ['A', 'B', 'C', 'D', 'E'] }),
       /its state is of cluster A B C D E, not A B C: start it with/,
     ],
     [
-      'with a wrong checksum',
+      'corrupt: wrong checksum',
       JSON.stringify({ checksum: '0123456789abcdef', ...good, members: ['A', 'B', 'C'] }),
       /its checksum is wrong: what it holds is not what was saved/,
     ],
-    ['accepted id alone', JSON.stringify({ ...good, acceptedValue: null }), /without its value/],
-    ['a field missing', JSON.stringify({ ...good, lease: undefined }), /lease is missing/],
+    [
+      'missing its accepted value',
+      JSON.stringify({ ...good, acceptedValue: null }),
+      /without its value/,
+    ],
+    ['missing a field', JSON.stringify({ ...good, lease: undefined }), /lease is missing/],
   ];
   for (const [what, text, says] of bad) {
     test(what, async (t) => {
@@ -143,20 +147,20 @@ suite('A wrong state file stops the server, and is not changed:', () => {
     assert.equal(readFileSync(target, 'utf8'), JSON.stringify(good));
   });
 
-  test('(but the file from which all these are made is right)', async (t) => {
+  test('(control: the valid file that these cases are derived from is accepted)', async (t) => {
     const cluster = await prepareCluster(t);
     mkdirSync(cluster.stateDirectory);
     writeFileSync(cluster.server('A').stateFile, JSON.stringify(good));
     const server = cluster.server('A');
     await server.start();
-    // The file is from an early version, without members and checksum. Now it gets both.
+    // The file is from an early version, without members or checksum. The server adds both.
     await cluster.waitFor('its members', () => String(server.state?.members) === 'A,B,C');
     assert.match(readFileSync(server.stateFile, 'utf8'), /^\{"checksum":"[0-9a-f]{16}"/);
   });
 });
 
 suite('Servers that were started with different cluster files', () => {
-  test('ignore each other, say so, and cannot be brought together afterwards', async (t) => {
+  test('reject each other, say why, and cannot be merged afterwards', async (t) => {
     const cluster = await prepareCluster(t);
     const [a, b, c] = cluster.servers;
     assert.ok(a && b && c);
@@ -178,7 +182,7 @@ suite('Servers that were started with different cluster files', () => {
   });
 });
 
-suite('A disk that fails stops the server:', () => {
+suite('A server exits with an error on a disk failure:', () => {
   test('a state directory that cannot be created', async (t) => {
     const cluster = await prepareCluster(t);
     writeFileSync(cluster.stateDirectory, 'a file, not a directory');
@@ -217,8 +221,8 @@ suite('A disk that fails stops the server:', () => {
   });
 });
 
-suite('The end of a server', () => {
-  test('comes at once after the second Ctrl-C', async (t) => {
+suite('Server shutdown', () => {
+  test('is immediate after a second Ctrl-C', async (t) => {
     const cluster = await prepareCluster(t);
     const server = cluster.server('A');
     await server.start();
@@ -240,7 +244,7 @@ suite('The end of a server', () => {
     assert.ok(server.events.some((event) => event.event === 'update' && event.what === 'lost'));
   });
 
-  test('hands the lease back, so that another server can stand at once', async (t) => {
+  test('releases the lease, so that another server can take over at once', async (t) => {
     const cluster = await startCluster(t, { master: true });
     const first = await cluster.waitFor('a master', () => cluster.servers.find(isMaster));
     await first.interrupt();
@@ -252,7 +256,7 @@ suite('The end of a server', () => {
     assert.ok(links.some((link) => isLease(link) && link.lease === null));
   });
 
-  test('does not come when the reader of its output goes away', async (t) => {
+  test('is not triggered when the reader of stdout goes away', async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });
     const server = cluster.server('A');
     server.program.closeStdout();
@@ -265,7 +269,7 @@ suite('The end of a server', () => {
   });
 });
 
-test('a flood of messages that a server rejects does not fill its disk', async (t) => {
+test('a flood of rejected datagrams is rate-limited in the trace', async (t) => {
   const cluster = await startCluster(t, { uids: ['A'] });
   const server = cluster.server('A');
   for (let sent = 0; sent < 500; sent += 1) await sendBytes(server.port, 'noise');
@@ -276,7 +280,7 @@ test('a flood of messages that a server rejects does not fill its disk', async (
   assert.ok(rejects.length < 100, `${rejects.length} lines for 500 datagrams`);
 });
 
-test('a broken rule that the simulator does not notice is reported as a failure', async () => {
+test('simulate --break exits with 1 if no violation is found', async () => {
   const { code, stdout } = await run(
     'src/programs/simulate.ts',
     '--break',
@@ -289,12 +293,12 @@ test('a broken rule that the simulator does not notice is reported as a failure'
   assert.match(stdout, /^the broken rule was not noticed: try more seeds/m);
 });
 
-test('a rule that the simulator cannot break is named, and not all that it can', async () => {
+test('simulate --break suggests the closest name for an unknown rule', async () => {
   const exit = await run('src/programs/simulate.ts', '--break', 'amnesa');
   assertEnds(exit, 2, /^error: --break knows no "amnesa" \(did you mean amnesia\?\); see --help$/m);
 });
 
-test('the simulator does not begin if the trace of a violation would replace notes', async (t) => {
+test('simulate refuses to start if its trace would overwrite an unrelated file', async (t) => {
   const cwd = temporaryDirectory(t);
   writeFileSync(join(cwd, 'violation.ndjson'), 'my notes\n');
   const exit = await new Program('src/programs/simulate.ts', ['--seed', '1'], { cwd }).end();
@@ -302,7 +306,7 @@ test('the simulator does not begin if the trace of a violation would replace not
   assert.equal(exit.stdout, '');
 });
 
-test('a program ends as after Ctrl-C when the reader of its output goes away', async () => {
+test('a program exits by SIGINT when the reader of its stdout goes away', async () => {
   const program = new Program('src/programs/simulate.ts', ['--seeds', '1-5']);
   program.closeStdout();
   const { signal, stderr } = await program.end();

@@ -50,7 +50,7 @@ const SEED = Number(process.env['PROPERTY_SEED'] ?? 1);
 const SCALE = Number(process.env['PROPERTY_SCALE'] ?? 1);
 const UIDS = ['A', 'B', 'C'];
 
-/** Asserts that `check` does not throw for so many generated inputs. */
+/** Asserts that `check` does not throw for `runs` generated inputs. */
 function forAll<T>(runs: number, inputs: Arbitrary<T>, check: (input: T) => unknown) {
   const property = fc.asyncProperty(inputs, async (input) => void (await check(input)));
   return fc.assert(property, { seed: SEED, numRuns: runs * SCALE });
@@ -70,7 +70,7 @@ async function failsCleanly<T>(runs: number, inputs: Arbitrary<T>, parse: (input
   assert.ok(refusals > 0, 'no input was damaged enough to be refused');
 }
 
-/** Tells an error that was thrown on purpose from one of the runtime, even a wrapped one. */
+/** Checks that an error was thrown on purpose, and does not wrap a runtime error. */
 function isOwnError(error: unknown): boolean {
   const foreign = [TypeError, RangeError, SyntaxError, ReferenceError, URIError];
   if (!(error instanceof Error) || error instanceof assert.AssertionError) return false;
@@ -79,7 +79,7 @@ function isOwnError(error: unknown): boolean {
 }
 
 suite('Datagrams', () => {
-  /** One message of each shape that occurs in some stories of each part. */
+  /** Returns one message of each shape found in a story from each part of the book. */
   const samples = (): Message[] => {
     const stories = ['02-duel', '52-a-server-joins', '72-the-owner-dies-with-the-news'];
     const messages = stories.flatMap(eventsOfStory).flatMap((event) => {
@@ -196,8 +196,8 @@ function storeAfter(lines: readonly string[]): KeyValue {
   return store;
 }
 
-suite('Commands of a store', () => {
-  test('wordsOf returns the words that were spelled', () =>
+suite('Store commands', () => {
+  test('wordsOf parses quoted words back to the originals', () =>
     forAll(200, fc.array(text), (words) => {
       assert.deepEqual(wordsOf(words.map(spelled).join(' ')), words);
     }));
@@ -296,7 +296,7 @@ suite('Cluster files', () => {
   });
 });
 
-/** The first commands of some stories, without their output. */
+/** Returns the first commands of a few stories, without their output. */
 function scripts(): string[] {
   return ['05-laggard', '26-cuts', '50-power-cut', '55-two-changes-at-once'].map((name) => {
     const story = readFileSync(join(import.meta.dirname, 'stories', `${name}.txt`), 'utf8');

@@ -1,4 +1,4 @@
-/** A copy of only the files that `server.ts` loads when it starts runs without the rest. */
+/** Tests that `server.ts` runs from a copy of only the files that it loads at startup. */
 import assert from 'node:assert/strict';
 import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,8 +6,8 @@ import { suite, type TestContext, test } from 'node:test';
 import { freePort, Program, sendBytes, temporaryDirectory } from './processes.ts';
 import { loadedWith, PROJECT } from './sources.ts';
 
-suite('A copy of what server.ts loads', () => {
-  /** Server A, alone in its cluster. */
+suite('A server with only the files that server.ts loads at startup', () => {
+  /** Copies those files, and configures a cluster of the single server A. */
   async function copy(t: TestContext) {
     const directory = temporaryDirectory(t);
     for (const path of ['package.json', ...loadedWith('server.ts')]) {
@@ -21,7 +21,7 @@ suite('A copy of what server.ts loads', () => {
     return { directory, port, start: () => new Program(join(directory, 'server.ts'), ['A']) };
   }
 
-  test('goes on when it gets what only other parts understand', async (t) => {
+  test('keeps running after a message that only parts II and III understand', async (t) => {
     const { port, start } = await copy(t);
     const server = start();
     await server.says(/with a new state/);
@@ -33,7 +33,7 @@ suite('A copy of what server.ts loads', () => {
     await server.exited;
   });
 
-  test('says what is wrong with its state', async (t) => {
+  test('still explains why it cannot start if its state file is missing', async (t) => {
     const { directory, start } = await copy(t);
     writeFileSync(join(directory, 'A.mark'), 'A state.\n');
     const { code, stderr } = await start().exited;

@@ -1,4 +1,4 @@
-/** The terminal lines in the book are lines that servers print. */
+/** Checks that the terminal lines shown in the book are lines that servers really print. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PlainReplica } from '../src/learn/simulation/replicas.ts';
@@ -14,7 +14,7 @@ import { Tally } from './examples/tally.ts';
 
 const TERMINAL_LINE = /^[0-9]{2}:[0-9]{2}\.[0-9]{3} [A-Z] /;
 
-/** A terminal line without the parts that differ from run to run and from server to server. */
+/** Normalizes a terminal line by masking times, values, server names and numbers. */
 function wordingOf(line: string): string {
   return line
     .replace(/^[0-9:.]+ /, '')
@@ -24,7 +24,7 @@ function wordingOf(line: string): string {
     .replaceAll(/ +/g, ' ');
 }
 
-/** The lines that a terminal shows for the events of `run`. */
+/** Returns the lines that a terminal would show for the events of `run`. */
 function saidIn(run: (trace: (event: TraceEvent) => void) => void): string[] {
   const lines: string[] = [];
   const write = (line: string) => lines.push(line);
@@ -35,7 +35,7 @@ function saidIn(run: (trace: (event: TraceEvent) => void) => void): string[] {
   return lines;
 }
 
-/** A server with the layers from the book. */
+/** Simulates a server with the example layers of the book. */
 function runOwnLayers(trace: (event: TraceEvent) => void): void {
   const wrong = (_: number, why: string) => assert.fail(why);
   const replicaClass = Tally(NoShouting(PlainReplica));
@@ -45,7 +45,7 @@ function runOwnLayers(trace: (event: TraceEvent) => void): void {
   world.runUntil(6_000);
 }
 
-test('servers print such lines', () => {
+test('every terminal line in the book matches one that servers print', () => {
   const stories = STORY_NAMES.flatMap((name) => textOf(`test/stories/${name}.txt`).split('\n'));
   const wordings = new Set([...stories, ...saidIn(runOwnLayers)].map(wordingOf));
   for (let seed = 1; seed <= 20; seed += 1) {
@@ -54,7 +54,7 @@ test('servers print such lines', () => {
       for (const line of run) wordings.add(wordingOf(line));
     }
   }
-  // After a change to the source, servers may say other things: `broken-by-hand.test.ts`.
+  // Output after a deliberate source change is checked by `broken-by-hand.test.ts` instead.
   const unchanged = LISTINGS.filter((listing) => !CHANGED.includes(listing));
   const shown = unchanged.flatMap(({ text }) => text.split('\n'));
   const unknown = shown.filter((line) => {

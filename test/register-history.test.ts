@@ -1,4 +1,4 @@
-/** Histories of one register: right ones pass, and each kind of wrong one is recognized. */
+/** Tests the linearizability checker for histories of a single register. */
 import assert from 'node:assert/strict';
 import { performance } from 'node:perf_hooks';
 import { suite, test } from 'node:test';
@@ -11,7 +11,7 @@ import {
 import { Random } from '../src/learn/simulation/random.ts';
 import { askedIn, canBeOrdered, drawTimes } from './hand-made-history.ts';
 
-/** `c1 1..2 write x; c2 3..4 read x`; `read -` finds nothing. */
+/** Parses a history such as `c1 1..2 write x; c2 3..4 read x`. `read -` finds no value. */
 function historyIn(text: string): Operation[] {
   return askedIn(text).map(({ words, ...asked }) => {
     const [op, value = '-'] = words.split(' ');
@@ -112,22 +112,22 @@ const SMALL: readonly [string, number, (random: Random) => Operation[]][] = [
   ['three values, of which most answers are right', 2_500, drawAlmostReal],
 ];
 
-suite('A history of a register', () => {
+suite('A register history', () => {
   for (const [what, text] of Object.entries(RIGHT)) {
-    test(`is right with ${what}`, () => {
+    test(`is linearizable with ${what}`, () => {
       assert.equal(findContradiction(historyIn(text)), null);
       assert.ok(isOfOneRegister(historyIn(text)));
     });
   }
 
   for (const [what, text, explanation] of WRONG) {
-    test(`is wrong with ${what}`, () => {
+    test(`is not linearizable with ${what}`, () => {
       assert.equal(findContradiction(historyIn(text)), explanation);
       assert.ok(!isOfOneRegister(historyIn(text)));
     });
   }
 
-  test('may be listed in any order', () => {
+  test('gets the same verdict if its operations are shuffled', () => {
     const random = new Random('shuffled histories');
     for (const text of [...Object.values(RIGHT), ...WRONG.map(([, wrong]) => wrong)]) {
       const history = historyIn(text);
@@ -137,9 +137,9 @@ suite('A history of a register', () => {
   });
 });
 
-suite('The checker of histories', () => {
+suite('The linearizability checker for registers', () => {
   for (const [what, count, draw] of SMALL) {
-    test(`agrees with a search through all orders, ${what}`, () => {
+    test(`agrees with a brute-force search: ${what}`, () => {
       const random = new Random('small histories', what);
       const seen = { right: 0, wrong: 0 };
       for (let n = 0; n < count; n += 1) {
@@ -152,7 +152,7 @@ suite('The checker of histories', () => {
     });
   }
 
-  test('accepts the history of one register, however many clients it had', () => {
+  test('accepts histories of a correct register with up to 40 clients', () => {
     for (let seed = 1; seed <= 100; seed += 1) {
       const history = drawReal(new Random('real', seed), 300, 1 + (seed % 40));
       assert.equal(findContradiction(history), null, `seed ${seed}`);
@@ -169,7 +169,7 @@ suite('The checker of histories', () => {
     }
   });
 
-  test('is quick with many operations at once, and with repeated values', () => {
+  test('is fast with many concurrent operations, and with repeated values', () => {
     const random = new Random('quick');
     const many = drawReal(random, 5_000, 50);
     const again = drawReal(random, 200, 6).map((operation) => ({
@@ -187,7 +187,7 @@ suite('The checker of histories', () => {
     [1_500, 15],
     [1_500, 1_500],
   ] as const) {
-    test(`is quick if ${readers} of ${written} values with two unknown writes are read`, () => {
+    test(`is fast if ${readers} of ${written} values with two unknown writes are read`, () => {
       const writes = times(written, (n) => `w 0..? write v${n}; w 0..? write v${n}`);
       const one = times(readers, (n) => `r ${10 + n}..${10.5 + n} read v${n}`);
       const atOnce = times(readers, (n) => `r 10..${10 + n} read v${n}`);
@@ -205,12 +205,12 @@ suite('The checker of histories', () => {
     });
   }
 
-  test('finds an order, or that there is none, if few enough orders must be tried', () => {
+  test('reaches a verdict if the search space is small enough', () => {
     assert.equal(findContradiction(scarce(6, 5)), null);
     assert.match(findContradiction(scarce(4, 4)) ?? '', /^the read of "[ab]\d" by r /);
   });
 
-  test('soon gives up, and says so, if there are too many orders to try', () => {
+  test('throws Undecided promptly if the search space is too large', () => {
     quickly(() => assert.throws(() => findContradiction(scarce(8, 4)), Undecided));
   });
 });
@@ -235,7 +235,7 @@ suite('An operation read from a file', () => {
     });
   }
 
-  test('is accepted if it is right', () => {
+  test('is accepted if it is valid', () => {
     assert.equal(wrongInOperation(sound), null);
     assert.equal(wrongInOperation({ ...sound, outcome: 'unknown', return: null }), null);
   });
@@ -248,7 +248,7 @@ function isOfOneRegister(history: readonly Operation[]): boolean {
   });
 }
 
-/** The properties of a small history. */
+/** The parameters of a small random history. */
 interface Small {
   readonly most: number;
   /** The number of different values. Without it, each write has its own value. */
@@ -257,7 +257,7 @@ interface Small {
   readonly unknown: number;
 }
 
-/** Random operations, which may be right or wrong. */
+/** Generates a few random operations, which may or may not be linearizable. */
 function drawSmall(random: Random, { most, values, unknown }: Small): Operation[] {
   let written = 0;
   const drawn = times(2 + random.below(most - 1), (index) => {
@@ -273,7 +273,7 @@ function drawSmall(random: Random, { most, values, unknown }: Small): Operation[
   return historyIn(drawn.join('; '));
 }
 
-/** What clients of a real register saw, with three values. Half the time one read is changed. */
+/** Generates a correct history with three values, and alters one read in up to half the cases. */
 function drawAlmostReal(random: Random): Operation[] {
   const isSpoilt = random.chance(0.5);
   const history = drawReal(random, 12 + random.below(6), 2 + random.below(6), 0.25);
@@ -287,9 +287,10 @@ function drawAlmostReal(random: Random): Operation[] {
 }
 
 /**
- * For each pair of values, both are read at the same time, and then both again. So one of the two
- * must exist twice. This happens three times, which is too often if there are only four unknown
- * writes of each value; but nothing tells which of the two to save.
+ * Builds a history that forces a search. Both values of each pair are read concurrently, and then
+ * both again, so one of the two must be written twice. This is repeated three times, which is
+ * impossible with only four unknown writes of each value, but no shortcut shows which of the two to
+ * use.
  */
 function scarce(pairs: number, firstWrites: number): Operation[] {
   const writes = times(pairs, (n) => [
@@ -313,7 +314,7 @@ function quickly(act: () => void): void {
   assert.ok(performance.now() - startedMs < 60_000); // without the shortcuts it would take years
 }
 
-/** What clients of a real register saw. All values are different. */
+/** Generates the history of a correct register. All written values are distinct. */
 function drawReal(random: Random, count: number, clients: number, unknown = 0.1): Operation[] {
   let held: string | null = null;
   return drawTimes(random, count, clients, unknown).map((asked, at): Operation => {
@@ -325,8 +326,8 @@ function drawReal(random: Random, count: number, clients: number, unknown = 0.1)
 }
 
 /**
- * Reads with a value that was certainly overwritten before the read was called, or that no client
- * had written before it returned.
+ * Returns pairs of a read and a value that it cannot have seen: one that was overwritten before the
+ * read began, or whose write began after the read returned.
  */
 function impossibleIn(history: readonly Operation[]) {
   const writes = history.filter(({ op }) => op === 'write');

@@ -1,4 +1,4 @@
-/** What a server says about datagrams that people write by hand. */
+/** Tests the error messages for malformed datagrams, such as people write by hand. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeDatagram } from '../src/beyond/datagrams.ts';
@@ -18,7 +18,7 @@ function decode(sent: string | object) {
   return decodeDatagram(sent instanceof Uint8Array ? sent : Buffer.from(text), UIDS, 'A B C');
 }
 
-test('decodeDatagram takes a missing seq for 0', () => {
+test('decodeDatagram defaults a missing seq to 0', () => {
   assert.deepEqual(decode('{"type":"propose","value":"hello"}\n'), {
     seq: 0,
     message: { type: 'propose', value: 'hello' },
@@ -93,7 +93,7 @@ const REASONS: readonly (readonly [sent: string | object, reason: string])[] = [
   ],
 ];
 
-test('decodeDatagram names the wrong field, what was expected, and what came', () => {
+test('decodeDatagram names the invalid field, the expected and the actual value', () => {
   for (const [sent, rejected] of REASONS) assert.deepEqual(decode(sent), { rejected });
 });
 

@@ -1,4 +1,4 @@
-/** Everything that can happen to lost disks, with more losses or more servers. */
+/** Model-checks rejoining after disk loss, with more losses or more servers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { exploreRejoin, type RejoinWorld } from './lab/rejoin-explorer.ts';
@@ -9,7 +9,7 @@ for (const world of [
   { servers: 4, instances: 2, losses: 1 },
 ]) {
   const { servers, instances, losses } = world;
-  test(`${servers} servers, ${instances} instances, ${losses} lost disks: no vote twice`, () => {
+  test(`rejoin is safe: ${servers} servers, ${instances} instances, ${losses} lost disks`, () => {
     const { returns, violation } = exploreRejoin(world);
     assert.equal(violation, null);
     assert.ok(returns > 10_000);
@@ -17,11 +17,11 @@ for (const world of [
 }
 
 const broken: readonly [string, Partial<RejoinWorld>, number][] = [
-  ['counts answers to an earlier life', { oldAnswersCount: true }, 15],
+  ['counts answers from before its disk loss', { oldAnswersCount: true }, 15],
   ['also accepts answers from a server without a vote', { allAnswer: true }, 12],
 ];
 for (const [what, change, steps] of broken) {
-  test(`a server votes twice if it ${what}, after ${steps} steps`, () => {
+  test(`a rejoining server votes twice if it ${what}, after ${steps} steps`, () => {
     const { violation } = exploreRejoin({ servers: 3, instances: 3, losses: 2, ...change });
     assert.equal(violation?.length, steps);
   });

@@ -1,4 +1,4 @@
-/** A story that a session plays forwards, backwards and forwards again. */
+/** Helpers that play a story in a `StorySession` forwards, backwards and forwards again. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { StorySession } from '../src/learn/playground/story-session.ts';
@@ -21,17 +21,17 @@ export function doAll(session: StorySession, ...commands: readonly string[]): St
   return session;
 }
 
-/** A new session that has done these. */
+/** Returns a new session that has executed these commands. */
 export function begun(...commands: readonly string[]): StorySession {
   return doAll(new StorySession(), ...commands);
 }
 
-/** Everything that a session shows. */
+/** Returns a deep copy of a session's visible state. */
 export function seen({ place, moment, script, steps, events, violations }: StorySession) {
   return structuredClone({ place, moment, script, steps, events, violations });
 }
 
-/** The story is the same when it is written down, and its end is the same after all that. */
+/** Asserts that a story is written back unchanged, and ends the same after seeking around. */
 export function assertReplayed(name: string): void {
   const story = storyOf(name);
   const session = playAll(StorySession.ofStory(story));

@@ -1,4 +1,4 @@
-/** A new cluster from the disks that are left: what is kept, what is missing, what is refused. */
+/** Tests disaster recovery (`npm run rescue`): building a new cluster from surviving disks. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ function link(number: number, update: string): Link {
   return { update, id: `A-0123abcd-${number}` };
 }
 
-/** The disk of a store that has closed instances with these commands. */
+/** Returns the saved state of a store that chose `commands`, and perhaps accepted one more. */
 function diskOf(uid: Uid, commands: readonly string[], accepted?: readonly [string, number]) {
   const one = new OneReplica(StoreReplica, [uid, ...UIDS.filter((other) => other !== uid)]);
   one.replica.start();
@@ -42,7 +42,7 @@ function diskOf(uid: Uid, commands: readonly string[], accepted?: readonly [stri
   return one.saved as ServerState;
 }
 
-/** A server of the new cluster, started from its state. */
+/** Starts a server of the new cluster from its rescued state. */
 function started(state: ServerState, replicaClass: ReplicaClass = StoreReplica): OneReplica {
   const others = state.members.filter((uid) => uid !== state.uid);
   const one = new OneReplica(replicaClass, [state.uid, ...others], state);
@@ -50,7 +50,7 @@ function started(state: ServerState, replicaClass: ReplicaClass = StoreReplica):
   return one;
 }
 
-/** The answer of a store to a query. */
+/** Returns a store's local answer to a query. */
 function read(one: OneReplica, query: string): string | null {
   const requestId = '0123456789abcdef-1-1';
   one.replica.receiveFromClient('c', { type: 'query', requestId, query, isLocal: true });
@@ -59,10 +59,10 @@ function read(one: OneReplica, query: string): string | null {
   return reply.found;
 }
 
-suite('From the disks that are left', () => {
+suite('Rescue from surviving disks', () => {
   const NEW = ['A2', 'D'];
 
-  test('the newest one is used, and later values of the lost servers are missing', () => {
+  test('uses the newest state, and reports what may be missing without a quorum', () => {
     const old = diskOf('A', ['set a 1']);
     const remains = new Remains([old, diskOf('C', ['set a 1', 'set a 2'])]);
     assert.deepEqual([remains.newest, remains.instanceNumber], ['C', 3]);
@@ -76,7 +76,7 @@ suite('From the disks that are left', () => {
     assert.equal(other.replica.digest, one.replica.digest);
   });
 
-  test('a value that may have been chosen is kept: the one with the highest id', () => {
+  test('keeps the accepted value with the highest id, which may have been chosen', () => {
     const disks = [
       diskOf('A', ['set a 1'], ['set a 2', 5]),
       diskOf('B', ['set a 1'], ['set a 3', 7]),
@@ -88,7 +88,7 @@ suite('From the disks that are left', () => {
     }
   });
 
-  test('two copies of one disk are one, and a disk that was lost before is none', () => {
+  test('counts two copies of a disk once, and a disk that lost its votes not at all', () => {
     const a = diskOf('A', ['set a 1', 'set a 2']);
     const old = diskOf('A', ['set a 1']);
     const relearned = { ...diskOf('C', ['set a 1']), votesFrom: 9 };
@@ -101,7 +101,7 @@ suite('From the disks that are left', () => {
     }
   });
 
-  test('states that do not belong together are refused, or doubted', () => {
+  test('warns about conflicting states, and rejects states of different clusters', () => {
     const a = diskOf('A', ['set a 1']);
     const other = diskOf('B', ['set a 2']);
     assert.match(new Remains([a, other]).doubts.join(), /states of the same instance differ/);
@@ -109,13 +109,13 @@ suite('From the disks that are left', () => {
     assert.throws(() => new Remains([a, stranger]), /of different clusters, A B C and D$/);
   });
 
-  test('a new server with the name of an old one is refused', () => {
+  test('rejects a new server that has the name of an old one', () => {
     const remains = new Remains([diskOf('A', ['set a 1'])]);
     const begin = () => remains.stateFor('D', ['B', 'D']);
     assert.throws(begin, /^Error: the old cluster had a server B, .* a new name, like B2$/);
   });
 
-  test('a single value is kept, too, and the disk of a server without votes is refused', () => {
+  test('keeps the value of a plain server, and rejects a disk that lost its votes', () => {
     const one = new OneReplica(PlainReplica, UIDS);
     one.replica.start();
     one.replica.receive('B', {
@@ -130,7 +130,7 @@ suite('From the disks that are left', () => {
   });
 });
 
-test('keys are left without a leader, too, and each disk adds what it knows', () => {
+test('rescue merges the keys from several EPaxos disks', () => {
   const world = new World({
     ...{ uids: UIDS, replicaClass: LeaderlessReplica, seed: 'rescue', hasJournals: true },
     ...{ trace: () => {}, wrong: (_: number, why: string) => assert.fail(why) },
@@ -179,7 +179,7 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
   assert.equal(again.code, 1);
 });
 
-test('npm run rescue continues a backup of JSON files, and refuses a damaged one', async (t) => {
+test('npm run rescue restores a backup of JSON files, and refuses a damaged one', async (t) => {
   const directory = temporaryDirectory(t);
   const backup = join(directory, 'backup');
   const one = new OneReplica(PlainReplica, ['A', 'B', 'C']);

@@ -1,4 +1,4 @@
-/** Seeds in the simulator, for clusters of every kind. */
+/** Helpers that run simulator seeds for any kind of cluster. */
 import assert from 'node:assert/strict';
 import { decodeDatagram, encodeDatagram } from '../src/beyond/datagrams.ts';
 import type { Uid } from '../src/composable-paxos.ts';
@@ -9,17 +9,17 @@ import type { TraceEvent } from '../src/trace/events.ts';
 import { ANY_UID } from '../src/wire/shapes.ts';
 
 interface Seeds {
-  /** How many seeds, from 1 on. */
+  /** The number of seeds to run, starting at 1. */
   readonly seeds: number;
   readonly seconds?: number;
-  /** Null: each seed has its own mix. */
+  /** The faults to inject. With null, each seed draws its own mix. */
   readonly faults?: readonly Fault[] | null;
 }
 
-/** How many servers there are, the same for all seeds or not. */
+/** The number of servers: fixed, or a function of the seed. */
 type Servers = number | ((seed: number) => number);
 
-/** Runs these seeds, in which nothing may be violated. `begin` returns who hears of all events. */
+/** Runs the seeds and asserts no violation. `begin` returns the event listener for each run. */
 export function runSeeds(
   variant: Variant,
   servers: Servers,
@@ -36,9 +36,7 @@ export function runSeeds(
   });
 }
 
-/**
- * Asserts of each message that it is read back as it was sent. Returns the types that there were.
- */
+/** Asserts that each sent message survives encoding and validation. Returns the types seen. */
 export function passGuards(events: readonly TraceEvent[]): Set<string> {
   const types = new Set<string>();
   for (const event of events) {
@@ -56,7 +54,7 @@ interface Counter {
   observe(event: TraceEvent): void;
 }
 
-/** The situations that these runs reach. `end` tells a counter what only clients know. */
+/** Returns the situations that these runs reach. `end` passes each outcome to its counter. */
 export function situationsIn<It extends Counter>(
   variant: Variant,
   servers: Servers,

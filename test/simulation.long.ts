@@ -1,4 +1,4 @@
-/** The simulator violates nothing, and reaches every situation, with clusters of every kind. */
+/** Checks that long simulations of every kind of cluster are safe and cover every situation. */
 import { test } from 'node:test';
 import type { Fault } from '../src/learn/simulation/schedule.ts';
 import {
@@ -20,7 +20,7 @@ import {
 } from './lab/members-situations.ts';
 import { assertReached, situationsIn } from './simulated.ts';
 
-/** These are rare with and without leases. */
+/** Situations that are too rare to require, with or without leases. */
 const RARE: readonly Situation[] = [
   'a backoff of more than 100 ms',
   'a nack to the reserved number',
@@ -28,7 +28,7 @@ const RARE: readonly Situation[] = [
   'nobody running',
   'a request let go of, of which nobody knows any more',
 ];
-/** With leases there is hardly ever a duel; without them number 1 is never used. */
+/** Situations that are too rare to require with leases, where proposers hardly ever compete. */
 const RARE_WITH_LEASES: readonly Situation[] = [
   ...RARE,
   'a duel of three',
@@ -42,18 +42,18 @@ const RARE_WITH_LEASES: readonly Situation[] = [
   'a request let go of, for which nobody asks any more',
 ];
 
-/** Faults that make many clients wait at once, and let other servers finish what was begun. */
+/** Faults that make many clients wait at once, and make servers finish each other's proposals. */
 const CROWDED: readonly Fault[] = [
   ...(['rushes', 'crowds', 'loss', 'lateness', 'crashes', 'cuts'] as const),
   ...(['transfers', 'switches'] as const),
 ];
-/** This is rare in stores, so it is enough if it happens in some of all these runs. */
+/** A situation so rare that it only has to occur in one of all the store runs. */
 const RARE_IN_STORES: StoreSituation = 'the reading of a snapshot started again';
 const ofStores = new Set<string>();
 
 for (const leases of [false, true]) {
   for (const servers of [3, 5]) {
-    test(`it reaches every situation: ${servers} servers, leases: ${leases}`, () => {
+    test(`simulations reach every situation: ${servers} servers, leases: ${leases}`, () => {
       const reached = situationsIn(
         { leases },
         servers,
@@ -83,7 +83,7 @@ for (const leases of [false, true]) {
   }
 
   for (const store of [false, true]) {
-    test(`members change in every way: stores: ${store}, leases: ${leases}`, () => {
+    test(`simulations cover every membership change: stores: ${store}, leases: ${leases}`, () => {
       const variant = { leases, store, members: true };
       const servers = (seed: number) => 1 + (seed % 4);
       const reached = situationsIn(variant, servers, { seeds: 60 }, () => new MembersSituations());

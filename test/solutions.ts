@@ -1,13 +1,13 @@
-/** Runs for the goals of the playground: each command as a person would give it. */
+/** Solutions and near misses for the playground's goals, as the commands a player would give. */
 
 export interface PlayedGoal {
   readonly goal: string;
-  /** Why the run does not reach it; empty: it does. */
+  /** Why the run does not reach the goal. Empty for a solution. */
   readonly why: string;
   readonly commands: readonly string[];
 }
 
-/** Below the name of a goal is the run. */
+/** Parses runs: a line `goal` or `goal: why`, then indented commands separated by `; `. */
 function runsIn(text: string): readonly PlayedGoal[] {
   return text
     .trim()

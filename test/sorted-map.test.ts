@@ -1,4 +1,4 @@
-/** The map behind the keys. It works like an object, is in order, and never changes. */
+/** Tests the persistent (immutable) balanced search tree that holds the store's keys. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -12,7 +12,7 @@ import {
 } from '../src/beyond/store/sorted-map.ts';
 import { Random } from '../src/learn/simulation/random.ts';
 
-/** The longest path from the root to a key. Also asserts that every tree knows its size. */
+/** Returns the height of a tree, and asserts that the cached size of every node is correct. */
 function depthOf(tree: Tree<unknown>): number {
   if (tree === null) return 0;
   assert.equal(tree.size, sizeOf(tree.left) + 1 + sizeOf(tree.right));
@@ -25,7 +25,7 @@ function mapOfAll(keys: Iterable<string>): Tree<string> {
   return tree;
 }
 
-test('it contains what was put in and not removed', () => {
+test('the sorted map matches a Map under random inserts and deletes', () => {
   const random = new Random('sorted-map', 'fuzz');
   const model = new Map<string, number>();
   let tree: Tree<number> = null;
@@ -53,7 +53,7 @@ test('it contains what was put in and not removed', () => {
   }
 });
 
-test('keys that are added or removed in order do not turn it into a list', () => {
+test('the sorted map stays balanced if keys are added or removed in order', () => {
   const keys = Array.from({ length: 20_000 }, (_, index) => String(index).padStart(5, '0'));
   let tree = mapOfAll(keys);
   assert.ok(depthOf(tree) < 36, `${depthOf(tree)}`);
@@ -65,7 +65,7 @@ test('keys that are added or removed in order do not turn it into a list', () =>
   );
 });
 
-test('a map that is still in use does not change', () => {
+test('an old version of the sorted map is unaffected by later updates', () => {
   const before = mapOfAll(['b', 'a', 'd', 'c', '__proto__']);
   const entries = [...entriesFrom(before)];
   const reading = entriesFrom(before);

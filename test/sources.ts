@@ -1,4 +1,4 @@
-/** The sources of the project, as text, and which of them a program loads. */
+/** Helpers that read the project's source files, and find those that a program loads. */
 import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 
@@ -8,14 +8,14 @@ export function textOf(path: string): string {
   return readFileSync(join(PROJECT, path), 'utf8');
 }
 
-/** The code without its comments, which may mention anything. */
+/** Returns a file's source without its comments. */
 export function codeOf(path: string): string {
   return textOf(path)
     .replaceAll(/\/\*[\s\S]*?\*\//g, '')
     .replaceAll(/(^|\s)\/\/.*$/gm, '');
 }
 
-/** The files that a program loads when it starts. */
+/** Returns the files that a program imports statically, directly or indirectly. */
 export function loadedWith(program: string): readonly string[] {
   const seen = new Set<string>();
   const visit = (path: string): void => {

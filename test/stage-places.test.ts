@@ -1,4 +1,4 @@
-/** The places on the stage of the playground: nothing ever covers anything else. */
+/** Tests the layout of the playground's stage: no element overlaps another. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -24,7 +24,7 @@ import { Random } from '../src/learn/simulation/random.ts';
 import type { Message } from '../src/messages.ts';
 import { begun, doAll } from './replayed-story.ts';
 
-/** The stages in windows of 1280×720 and 1440×900, on a phone of 360×640, and a smaller one. */
+/** Stage sizes for windows of 1280×720 and 1440×900, a phone of 360×640, and a smaller one. */
 const STAGES: readonly Size[] = [
   { width: 515, height: 455 },
   { width: 590, height: 610 },
@@ -37,7 +37,7 @@ function uidsOf(servers: number): readonly string[] {
   return [...'ABCDEFGHI'].slice(0, servers);
 }
 
-/** A message with an id, and with text as long as a value can have. */
+/** Builds a message with a proposal id. An `accept` carries a long value. */
 function sent(type: 'prepare' | 'nack' | 'accept', uid: string): Message {
   const of = { seq: 1, instanceNumber: 12, proposalId: { number: 12, uid } };
   if (type === 'prepare') return { type, ...of } as Message;
@@ -46,7 +46,7 @@ function sent(type: 'prepare' | 'nack' | 'accept', uid: string): Message {
   return { type, ...of, proposalValue } as Message;
 }
 
-/** Many messages under way, and links that are cut. */
+/** Generates random in-flight messages and cut connections. */
 function busyLinks(servers: number, flights: number, seed: number) {
   const random = new Random('stage', servers, seed);
   const uids = uidsOf(servers);
@@ -62,7 +62,7 @@ function busyLinks(servers: number, flights: number, seed: number) {
   return { uids, flights: some, cuts: links.filter(() => random.chance(0.2)) };
 }
 
-/** Everything on the stage, by name. */
+/** Lays out a random stage, and returns its named boxes. */
 function placedOn(stage: Size, servers: number, flights: number, seed: number) {
   const { uids, flights: some, cuts } = busyLinks(servers, flights, seed);
   const { width, height } = cardSize(servers, stage);
@@ -80,7 +80,7 @@ function labelsOf({ piles, others, cuts }: Piles): readonly (Box & { readonly na
   ];
 }
 
-/** All are on the stage, and none is upon another. */
+/** Asserts that all boxes are inside the stage, and that no two overlap. */
 function assertApart(boxes: readonly (Box & { readonly name: string })[], stage: Size, where = '') {
   for (const [index, box] of boxes.entries()) {
     const [across, down] = [box.width / 2, box.height / 2];
@@ -99,14 +99,14 @@ function assertApart(boxes: readonly (Box & { readonly name: string })[], stage:
   }
 }
 
-suite('The stage', () => {
+suite('The stage layout', () => {
   for (const servers of SERVERS) {
-    test(`${servers} servers: nothing covers anything, and no message is lost`, () => {
+    test(`has no overlaps and omits no message with ${servers} servers`, () => {
       for (const stage of STAGES) {
         for (const many of [3, 20, 100]) {
           const { cards, piles, labels, flights } = placedOn(stage, servers, many, many);
           assertApart([...cards, ...labels], stage);
-          // Each is shown, or counted in its pile, or among the others.
+          // Each message is shown, counted in its pile, or counted among the others.
           const inPiles = piles.piles.flatMap(({ shown, rest }) => [...shown, ...rest]);
           const all = [...inPiles, ...(piles.others?.messages ?? [])].map(({ name }) => name);
           assert.deepEqual(all.toSorted(), flights.map(({ name }) => name).toSorted());
@@ -115,13 +115,13 @@ suite('The stage', () => {
     });
   }
 
-  test('if there is room, all messages of a link are shown with their contents', () => {
+  test('shows every message with its contents if there is room', () => {
     const { piles } = placedOn(STAGES[0] as Size, 3, 4, 1);
     assert.deepEqual([piles.isBrief, piles.others], [false, null]);
     assert.ok(piles.piles.every(({ rest }) => rest.length === 0));
   });
 
-  test('the oldest message of a link is shown, and with three servers every link shows one', () => {
+  test('shows the oldest message of every connection with three servers', () => {
     for (const stage of STAGES.slice(0, 3)) {
       const { piles, flights } = placedOn(stage, 3, 60, 2);
       assert.equal(piles.others, null);
@@ -132,7 +132,7 @@ suite('The stage', () => {
     }
   });
 
-  test('a message is near its link if nothing is in its way', () => {
+  test('puts a message near its connection if nothing is in the way', () => {
     const { cards, piles } = placedOn(STAGES[1] as Size, 3, 1, 3);
     const [pile] = piles.piles;
     const [from, to] = [pile?.from, pile?.to].map((uid) => cards.find(({ name }) => name === uid));
@@ -141,7 +141,7 @@ suite('The stage', () => {
     assert.ok(Math.hypot(pile.x - middle.x, pile.y - middle.y) < 120);
   });
 
-  test('a menu is on the stage, and hides no server if that is possible', () => {
+  test('keeps a menu inside the stage, and clear of servers if possible', () => {
     const menu = { width: 246, height: 122 };
     for (const stage of STAGES) {
       const { cards, piles } = placedOn(stage, 5, 6, 4);
@@ -167,7 +167,7 @@ suite('The stage', () => {
     assert.deepEqual(sideOf([below, above, right]), [-1, 0]);
   });
 
-  test('a message names both its ends, since it may not be on its link', () => {
+  test('labels a message with its sender and its receiver', () => {
     const flight = { from: 'A', to: 'B', seq: 1, message: sent('accept', 'A'), name: '' };
     const message = messageOf(flight);
     assert.equal(wordsOn(message), 'A → B accept 12.A #12 "a rather long…"');
@@ -175,7 +175,7 @@ suite('The stage', () => {
   });
 });
 
-/** The stage of a lesson within a window of this size. */
+/** The size of a lesson's stage, by window size. */
 const LESSON_STAGES = {
   '1440×900': { width: 756, height: 760 },
   '1920×1080': { width: 775, height: 680 },
@@ -188,7 +188,7 @@ const LESSON_STAGES = {
 
 suite('The stage of each lesson', () => {
   const directory = new URL('stories/lessons/', import.meta.url);
-  /** What it shows after each press. */
+  /** The scene after each step of each lesson. */
   const scenes = readdirSync(directory).flatMap((file) => {
     const lesson = new Lesson(readFileSync(new URL(file, directory), 'utf8'));
     return Array.from({ length: lesson.presses + 1 }, (_, pressed) => {
@@ -201,7 +201,7 @@ suite('The stage of each lesson', () => {
   });
 
   for (const [screen, stage] of Object.entries(LESSON_STAGES)) {
-    test(`has a place for everything on ${screen}`, () => {
+    test(`fits without overlaps on ${screen}`, () => {
       for (const { where, scene } of scenes) {
         const room = roomOf(scene, stage, 'calm');
         const { cards, letter } = placesOf(scene, room, 'calm');
@@ -214,7 +214,7 @@ suite('The stage of each lesson', () => {
   }
 });
 
-suite('The members on the stage', () => {
+suite('Membership on the stage', () => {
   function played(): StorySession {
     return begun('cluster A B C D with members A B C', 'start A B C D', 'deliver all');
   }
@@ -236,7 +236,7 @@ suite('The members on the stage', () => {
     assert.equal(said('unknown', 'absent'), 'not started, no member');
   });
 
-  test('the master is asked for changes, if there is one', () => {
+  test('membership changes are sent to the master, if there is one', () => {
     const session = begun('cluster A B C D with leases with members A B C', 'start A B C D');
     doAll(session, 'deliver all', 'wait 600', 'deliver all');
     assert.ok(session.stage !== null);
@@ -247,7 +247,7 @@ suite('The members on the stage', () => {
     assert.match(severalChanges(session.stage), new RegExp(`^change ${master} c4 `));
   });
 
-  test('several changes at once apply to the servers that are there', () => {
+  test('the suggested multi-server change fits the servers of the cluster', () => {
     const several = (cluster: string) => {
       const uids = cluster.split(' with')[0] ?? '';
       const session = begun(`cluster ${cluster}`, `start ${uids}`);
@@ -261,7 +261,7 @@ suite('The members on the stage', () => {
     assert.equal(several('A B C with members A B C'), 'change A c4 remove C');
   });
 
-  test('the changes in its menu let a server in, give it a vote, and remove it', () => {
+  test('the menu of a server can let it join, give it a vote, and remove it', () => {
     const session = played();
     const change = (label: RegExp) => {
       assert.ok(session.stage !== null);

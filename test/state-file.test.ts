@@ -1,5 +1,5 @@
 /**
- * What a state file accepts, and what it leaves alone. What survives a failing disk is tested in
+ * Tests loading and saving the JSON state file. Crash safety with a failing disk is tested in
  * `journal-crashes.test.ts`.
  */
 import assert from 'node:assert/strict';
@@ -18,7 +18,7 @@ import { temporaryDirectory } from './processes.ts';
 const STATE = { ...lostState('A', ['A']), instanceNumber: 7, votesFrom: 1 };
 
 suite('A state file', () => {
-  test('that was never written is null, and opening it changes nothing', (t) => {
+  test('that was never written loads as null, and loading creates no file', (t) => {
     const directory = temporaryDirectory(t);
     assert.equal(new JsonStateFile(directory, 'A').load(), null);
     assert.deepEqual(fs.readdirSync(directory), []);
@@ -34,7 +34,7 @@ suite('A state file', () => {
       flipped.writeUInt8((bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7)), bit >> 3);
       writeFileSync(file.path, flipped);
       try {
-        // If the name of the checksum has changed, it is a field that no state has.
+        // A flip in the key `checksum` yields an unknown field, which validation rejects later.
         assert.notDeepEqual(Object.keys(file.load() as object), Object.keys(STATE));
       } catch (error) {
         const { message } = error as Error;
@@ -48,7 +48,7 @@ suite('A state file', () => {
     assert.deepEqual([...says.keys()].sort(), reasons);
   });
 
-  test('may be edited on purpose: without its checksum, and in any layout', (t) => {
+  test('may be reformatted, or edited once its checksum is removed', (t) => {
     const file = new JsonStateFile(temporaryDirectory(t), 'A');
     file.save({ ...STATE, currentValue: 'hello' });
     const { checksum, ...edited } = JSON.parse(readFileSync(file.path, 'utf8'));
@@ -61,7 +61,7 @@ suite('A state file', () => {
     assert.deepEqual(file.load(), { ...edited, currentValue: 'hallo' });
   });
 
-  test('is only for its owner, and so are its directories', NEEDS_FILE_MODES, (t) => {
+  test('has mode 0600, and its new directories mode 0700', NEEDS_FILE_MODES, (t) => {
     const directory = join(temporaryDirectory(t), 'one', 'two');
     new JsonStateFile(directory, 'A').save(STATE);
     assert.equal(modeOf(join(directory, '..')), 0o700);
@@ -69,7 +69,7 @@ suite('A state file', () => {
     assert.equal(modeOf(join(directory, 'A.json')), 0o600);
   });
 
-  test('is never written through a link at its temporary path', NEEDS_SYMLINKS, (t) => {
+  test('is never written through a symlink at its temporary path', NEEDS_SYMLINKS, (t) => {
     const directory = temporaryDirectory(t);
     const victim = join(directory, 'victim');
     writeFileSync(victim, 'precious');
@@ -78,7 +78,7 @@ suite('A state file', () => {
     assert.equal(readFileSync(victim, 'utf8'), 'precious');
   });
 
-  test('that is missing differs from one that never was', (t) => {
+  test('that was deleted is an error, unlike one that was never written', (t) => {
     const directory = temporaryDirectory(t);
     const file = new JsonStateFile(directory, 'A');
     file.save(STATE);
@@ -88,7 +88,7 @@ suite('A state file', () => {
     assert.equal(new JsonStateFile(directory, 'B').load(), null);
   });
 
-  test('without a checksum and a marker is read, and gets the marker at once', (t) => {
+  test('from an old version without checksum or marker is read, and gets a marker', (t) => {
     const directory = temporaryDirectory(t);
     writeFileSync(join(directory, 'A.json'), JSON.stringify(STATE, null, 2));
     const calls: string[] = [];
@@ -109,7 +109,7 @@ suite('A state file', () => {
     assert.throws(() => file.load(), { message: STATE_IS_MISSING });
   });
 
-  test('of a server that has lost it says so, with a marker or without', (t) => {
+  test('can be saved as lost for --rejoin, with or without a marker', (t) => {
     const directory = temporaryDirectory(t);
     const file = new JsonStateFile(directory, 'A');
     for (const lose of [() => {}, () => fs.rmSync(file.path)]) {
@@ -119,7 +119,7 @@ suite('A state file', () => {
     }
   });
 
-  test('that exists is not lost, whatever it contains', (t) => {
+  test('that exists is never overwritten as lost, even if it is empty', (t) => {
     const file = new JsonStateFile(temporaryDirectory(t), 'A');
     writeFileSync(file.path, '');
     assert.throws(() => file.saveAsLost(['A']), /A\.json is there, and --rejoin is for .*without$/);
@@ -131,7 +131,7 @@ suite('A state file', () => {
     ['EIO', 'i/o error'],
   ] as const) {
     const [errno] = [...getSystemErrorMap()].find(([, [name]]) => name === code) ?? [];
-    test(`that cannot be opened or read differs from a missing one: ${code}`, (t) => {
+    test(`that cannot be opened or read is not treated as missing: ${code}`, (t) => {
       const directory = temporaryDirectory(t);
       const fail = () => {
         throw Object.assign(new Error(code), { code, errno });
@@ -148,7 +148,7 @@ suite('A state file', () => {
     });
   }
 
-  test('is replaced as soon as no other program holds it, on Windows', (t) => {
+  test('is saved with retries on Windows while another program holds it', (t) => {
     const directory = temporaryDirectory(t);
     const open = (platform: NodeJS.Platform) => {
       let tries = 0;
@@ -168,7 +168,7 @@ suite('A state file', () => {
     assert.throws(() => open('linux').save(STATE), Failure);
   });
 
-  test('does without a sync of the directory only where Windows refuses it', (t) => {
+  test('tolerates a failed directory fsync only for EPERM on Windows', (t) => {
     const directory = join(temporaryDirectory(t), 'new');
     const refused = (code: string) => Object.assign(new Error(code), { code });
     const open = (platform: NodeJS.Platform, isOf: (file: number) => boolean, code: string) => {
@@ -194,7 +194,7 @@ suite('A state file', () => {
   });
 
   const NEEDS_DIRECTORY_SYNC = skipOnWindows('Windows cannot fsync a directory');
-  test('in a new directory also syncs every new directory above it', NEEDS_DIRECTORY_SYNC, (t) => {
+  test('in a new directory fsyncs the parent of each new directory', NEEDS_DIRECTORY_SYNC, (t) => {
     const directory = temporaryDirectory(t);
     const opened = new Map<number, string>();
     const synced: (string | undefined)[] = [];
@@ -210,7 +210,7 @@ suite('A state file', () => {
     assert.deepEqual(synced, [join(directory, 'one'), directory]);
   });
 
-  test('is complete even if the system writes it in small pieces', (t) => {
+  test('is complete even if the system performs short writes', (t) => {
     const writeSync: FileSystem['writeSync'] = (file, bytes, from) =>
       fs.writeSync(file, bytes, from, Math.min(10, bytes.length - from));
     const file = new JsonStateFile(temporaryDirectory(t), 'A', { ...fs, writeSync });
@@ -220,9 +220,9 @@ suite('A state file', () => {
 
   const bad: [string, (path: string) => void, RegExp][] = [
     ['is empty', (path) => writeFileSync(path, ''), /^it is empty$/],
-    ['is cut', (path) => writeFileSync(path, '{"uid":"A"'), /^it is not JSON/],
+    ['is truncated', (path) => writeFileSync(path, '{"uid":"A"'), /^it is not JSON/],
     ['is not UTF-8', (path) => writeFileSync(path, Buffer.from([0x22, 0xff, 0x22])), /UTF-8$/],
-    ['says null', (path) => writeFileSync(path, 'null'), /^it does not hold a JSON object$/],
+    ['contains null', (path) => writeFileSync(path, 'null'), /^it does not hold a JSON object$/],
     ['is a symbolic link', (path) => symlinkSync('/dev/null', path), /^it is a symbolic link$/],
     ['is a directory', (path) => mkdirSync(path), /^it is not a regular file$/],
   ];

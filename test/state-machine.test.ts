@@ -1,4 +1,4 @@
-/** The state machines: the effect of each command, and that nothing else has any. */
+/** Tests the state machines `KeyValue` and `Bank`: commands, queries, snapshots and digests. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { Bank } from '../src/beyond/store/bank.ts';
@@ -15,7 +15,7 @@ import {
 } from '../src/beyond/store/state-machine.ts';
 import { isValue, MAX_VALUE_BYTES } from '../src/wire/fields.ts';
 
-test('a line consists of words, and a word with spaces is a JSON string', () => {
+test('wordsOf splits a line into words, reading quoted words as JSON strings', () => {
   const lines: [string, readonly string[] | null][] = [
     ['set color blue', ['set', 'color', 'blue']],
     ['  set\tcolor   blue ', ['set', 'color', 'blue']],
@@ -35,7 +35,7 @@ test('a line consists of words, and a word with spaces is a JSON string', () => 
   for (const [line, words] of lines) assert.deepEqual(wordsOf(line), words, line);
 });
 
-test('a written word is read back unchanged', () => {
+test('a word quoted by spelled is parsed back unchanged', () => {
   for (const word of ['blue', 'dark blue', '', '"', 'a"b', '\\', '\n', 'é☃', '"x"', '\u2028']) {
     assert.deepEqual(wordsOf(`get ${spelled(word)}`), ['get', word]);
   }
@@ -69,7 +69,7 @@ function assertNone(machine: StateMachine, lines: readonly string[]) {
   }
 }
 
-/** The same object. Notes the first argument of each call: in a store that is a key, or a lock. */
+/** Wraps `object` to record the first argument (a key or lock name) of each method call. */
 function noting<T extends object>(of: string, object: T, places: Set<string>): T {
   return new Proxy(object, {
     get(target, name) {
@@ -83,7 +83,7 @@ function noting<T extends object>(of: string, object: T, places: Set<string>): T
   });
 }
 
-test('the form of a command names every key and lock that the command touches', () => {
+test('placesOf lists every key and lock that a command touches', () => {
   for (const { form, whyNot, carryOut } of Object.values(COMMANDS)) {
     if (form.startsWith('all ')) continue; // it consists of such commands
     const words = form.split(' ').map((word, index) => (index === 0 ? word : `${index}`));
@@ -104,7 +104,7 @@ test('the form of a command names every key and lock that the command touches', 
   }
 });
 
-test('no command makes a value that is too long to be read', () => {
+test('no command creates a value that is too long to be read', () => {
   const half = 'x'.repeat(MAX_VALUE_BYTES / 2);
   for (const { form } of Object.values(COMMANDS)) {
     const machine = new KeyValue();
@@ -114,8 +114,8 @@ test('no command makes a value that is too long to be read', () => {
   }
 });
 
-suite('keys and values', () => {
-  test('each command', () => {
+suite('KeyValue', () => {
+  test('answers each command and query correctly', () => {
     const machine = new KeyValue();
     assertAnswers(machine, [
       ['set color blue', 'ok'],
@@ -147,7 +147,7 @@ suite('keys and values', () => {
     });
   });
 
-  test('a change under a condition', () => {
+  test('applies a conditional write only if the version matches', () => {
     const machine = new KeyValue();
     assertAnswers(machine, [
       ['set color blue if 1', 'there is no such key'],
@@ -174,7 +174,7 @@ suite('keys and values', () => {
     assertFound(machine, { size: '0' });
   });
 
-  test('two changes of a key never have the same version, not even in one instance', () => {
+  test('gives each change of a key a distinct version, even within one instance', () => {
     const machine = new KeyValue();
     const answers = ['set a 1', 'set b 1', 'set a 1', 'delete a', 'set a 1', 'add a 1', 'set c x'];
     assert.deepEqual(
@@ -189,7 +189,7 @@ suite('keys and values', () => {
     assert.equal(versionAfter('there is no such key', 17), null);
   });
 
-  test('several commands at once are all carried out, or none of them is', () => {
+  test('applies a transaction (`all`) completely or not at all', () => {
     const machine = new KeyValue();
     const answers = [
       'set a 1',
@@ -229,7 +229,7 @@ suite('keys and values', () => {
     }
   });
 
-  test('a machine reports what each command has changed', () => {
+  test('reports the changes that each command has made', () => {
     const machine = new KeyValue();
     const steps: [string, readonly unknown[]][] = [
       ['set a 1', [{ key: 'a', value: '1', version: '1', isNew: true }]],
@@ -246,7 +246,7 @@ suite('keys and values', () => {
     }
   });
 
-  test('entries are listed in order, page by page', () => {
+  test('lists entries in key order, with pagination', () => {
     const machine = new KeyValue();
     const keys = ['b', 'a b', 'c', 'ba', '…', 'bb'];
     for (const [index, key] of keys.entries()) {
@@ -271,7 +271,7 @@ suite('keys and values', () => {
     assert.match(machine.query('entries k 1000') ?? '', /^k0 6000 x{9000} …$/);
   });
 
-  test('a line that is no command changes nothing', () => {
+  test('rejects an invalid command or query, and changes nothing', () => {
     const machine = new KeyValue();
     machine.apply('set a b', 1);
     assertNone(machine, [
@@ -296,7 +296,7 @@ suite('keys and values', () => {
     }
   });
 
-  test('a list of keys ends before it is too long', () => {
+  test('truncates a long list of keys', () => {
     const machine = new KeyValue();
     for (let key = 0; key < 1_000; key += 1) machine.apply(`set ${'k'.repeat(100)}${key} x`, key);
     const listed = machine.query('keys') ?? '';
@@ -304,8 +304,8 @@ suite('keys and values', () => {
   });
 });
 
-suite('a bank', () => {
-  test('each command', () => {
+suite('Bank', () => {
+  test('answers each command and query correctly', () => {
     const machine = new Bank();
     assertAnswers(machine, [
       ['open ann', 'ok'],
@@ -323,7 +323,7 @@ suite('a bank', () => {
     assertFound(machine, { total: '10' });
   });
 
-  test('a line that is no command changes nothing', () => {
+  test('rejects an invalid command, and changes nothing', () => {
     const machine = new Bank();
     machine.apply('open ann');
     const amounts = ['0', '-1', '1.5', 'x', ''].map((amount) => `deposit ann "${amount}"`);
@@ -331,7 +331,7 @@ suite('a bank', () => {
   });
 });
 
-test('a snapshot does not change when its machine does', () => {
+test('a snapshot is unaffected by later commands to its state machine', () => {
   for (const [machine, first, second] of [
     [new KeyValue(), 'set a 1', 'set a 2'],
     [new Bank(), 'open a', 'deposit a 1'],
@@ -344,7 +344,7 @@ test('a snapshot does not change when its machine does', () => {
   }
 });
 
-test('an invalid piece of a snapshot is refused, and nothing changes', () => {
+test('a state machine rejects an invalid snapshot entry, and stays unchanged', () => {
   for (const machine of [new KeyValue(), new Bank()]) {
     const { digest } = machine;
     const wrong = [null, {}, 'x', [], ['a'], ['a', null], ['a', '1'], [1, '2', '3'], ['a', -1]];
@@ -363,7 +363,7 @@ test('an invalid piece of a snapshot is refused, and nothing changes', () => {
   }
 });
 
-test('the digest depends on the state, and not on the way to it', () => {
+test('the digest depends on the state, not on the commands that led to it', () => {
   const [one, other] = [new KeyValue(), new KeyValue()];
   const first = ['set a 1', 'set b 2', 'delete a'];
   for (const [index, command] of first.entries()) one.apply(command, index + 1);
@@ -376,5 +376,5 @@ test('the digest depends on the state, and not on the way to it', () => {
   }
   assert.equal(seen.size, 5); // after b2 is deleted, the state is an earlier one again
   other.apply('set b 2', 9);
-  assert.notEqual(other.digest, one.digest); // the same value, set at a different time
+  assert.notEqual(other.digest, one.digest); // the same value, but a different version
 });

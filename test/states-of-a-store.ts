@@ -1,9 +1,9 @@
-/** The states that a store with few links saves while it carries out commands. */
+/** Generates the sequence of states that a small store saves while it applies commands. */
 import { SmallStoreReplica } from '../src/learn/simulation/replicas.ts';
 import type { ServerState } from '../src/state.ts';
 import { OneReplica } from './one-replica.ts';
 
-/** The state after each command. Each state shares unchanged parts with the one before. */
+/** Returns the state after each command. Each shares its unchanged parts with the previous one. */
 export function statesOfAStore(commands: number): ServerState[] {
   const one = new OneReplica(SmallStoreReplica, ['A']);
   one.replica.start();

@@ -1,12 +1,12 @@
-/** The times that a server prints follow the wall clock, and never go back. */
+/** Tests that the timestamps a server prints follow the wall clock, but never go back. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { SteadyWallClock } from '../src/time/steady-wall-clock.ts';
 
 const HOUR_MS = 3_600_000;
 
-suite('The time of day of an event', () => {
-  /** Two clocks of a machine, at 1970 and a bit. */
+suite('SteadyWallClock', () => {
+  /** Builds the clock on a fake monotonic clock and a fake wall clock with 1 ms resolution. */
   function machine() {
     const time = { monotonicMs: 100, wallMs: 5_000_000 };
     const clock = new SteadyWallClock({
@@ -21,7 +21,7 @@ suite('The time of day of an event', () => {
     return { time, pass };
   }
 
-  test('is finer than the ticks of the wall clock, and never a tick away from it', () => {
+  test('has a finer resolution than the wall clock, and stays within 1 ms of it', () => {
     const { time, pass } = machine();
     const seen = Array.from({ length: 1_000 }, () => {
       const atMs = pass(0.3);
@@ -35,14 +35,14 @@ suite('The time of day of an event', () => {
     );
   });
 
-  test('is right after the machine has slept, or its clock was set forwards', () => {
+  test('follows at once after a suspend, or if the wall clock is set forward', () => {
     const { time, pass } = machine();
     pass(1);
     time.wallMs += HOUR_MS;
     assert.ok(Math.abs(pass(1) - time.wallMs) <= 1);
   });
 
-  test('goes on more slowly after the clock was set back, until it is right again', () => {
+  test('slows down if the wall clock is set back, until the two agree again', () => {
     const { time, pass } = machine();
     let lastMs = pass(1);
     time.wallMs -= 1_000;

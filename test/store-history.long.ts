@@ -1,10 +1,10 @@
-/** A history of a store that would take too long to check. */
+/** Tests the store's linearizability checker on a history that would take too long. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Undecided } from '../src/learn/checker/linearizability.ts';
 import { findStoreContradiction, type StoreOperation } from '../src/learn/checker/store-history.ts';
 
-test('the checker gives up after some seconds, and says that there is too much to try', () => {
+test('the store history checker throws Undecided if the search space is too large', () => {
   const many = Array.from({ length: 40 }, (_, n): StoreOperation => {
     const line = `add n ${2 ** n}`;
     return { client: `c${n}`, line, outcome: 'unknown', answer: null, call: 0, return: null };

@@ -1,4 +1,4 @@
-/** Histories of a store: those of a single store pass, and all impossible ones are recognized. */
+/** Tests the linearizability checker for histories of a key-value store. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { KeyValue } from '../src/beyond/store/key-value.ts';
@@ -10,7 +10,7 @@ import {
 import { Random } from '../src/learn/simulation/random.ts';
 import { askedIn, canBeOrdered, drawTimes } from './hand-made-history.ts';
 
-/** `c 1..2 add n 3 = 3`: what was asked, and the answer if there was one. */
+/** Parses a history such as `c 1..2 add n 3 = 3`: client, times, command, optional answer. */
 function historyIn(text: string): StoreOperation[] {
   return askedIn(text).map(({ words, ...asked }) => {
     const [line = '', answer = null] = words.split(' = ');
@@ -78,22 +78,22 @@ const WRONG: readonly (readonly [what: string, history: string, explanation: str
   ],
 ];
 
-suite('A history of a store', () => {
+suite('A store history', () => {
   for (const [what, text] of Object.entries(RIGHT)) {
-    test(`is right with ${what}`, () => {
+    test(`is linearizable with ${what}`, () => {
       assert.equal(findStoreContradiction(historyIn(text)), null);
       assert.ok(isOfOneStore(historyIn(text)));
     });
   }
 
   for (const [what, text, explanation] of WRONG) {
-    test(`is wrong with ${what}`, () => {
+    test(`is not linearizable with ${what}`, () => {
       assert.equal(findStoreContradiction(historyIn(text)), explanation);
       assert.ok(!isOfOneStore(historyIn(text)));
     });
   }
 
-  test('is judged like a search through all orders, whether its answers are changed or not', () => {
+  test('gets the same verdict as from a brute-force search, even if it is mutated', () => {
     const random = new Random('small histories of a store');
     const seen = { right: 0, wrong: 0 };
     for (let n = 0; n < 1_000; n += 1) {
@@ -106,7 +106,7 @@ suite('A history of a store', () => {
     assert.ok(Math.min(seen.right, seen.wrong) > 200, JSON.stringify(seen));
   });
 
-  test('passes if one store gave the answers, however many clients it had', () => {
+  test('passes if it comes from a correct store, with up to 12 clients', () => {
     for (let seed = 1; seed <= 60; seed += 1) {
       const random = new Random('real store', seed);
       const history = drawReal(random, 400, 1 + (seed % 12), ['k', 'l', 'm', 'n'], 0.04);
@@ -114,7 +114,7 @@ suite('A history of a store', () => {
     }
   });
 
-  test('fails if one answer is changed to a client that was alone at its time', () => {
+  test('fails if one answer to a single sequential client is altered', () => {
     for (let seed = 1; seed <= 200; seed += 1) {
       const random = new Random('mutated store', seed);
       const history = drawReal(random, 60, 1, ['k', 'l'], 0);
@@ -147,13 +147,13 @@ suite('An operation of a store read from a file', () => {
     });
   }
 
-  test('is accepted if it is right', () => {
+  test('is accepted if it is valid', () => {
     assert.equal(wrongInStoreOperation(sound), null);
     assert.equal(wrongInStoreOperation(historyIn('c 1..? get "a key"')[0]), null);
   });
 });
 
-/** Tries all orders with a store that answers. */
+/** Checks linearizability by brute force, trying every order on a real `KeyValue`. */
 function isOfOneStore(history: readonly StoreOperation[]): boolean {
   return canBeOrdered(history, (state, { line, answer, outcome }) => {
     const store = new KeyValue();
@@ -168,7 +168,7 @@ function answerOf(store: KeyValue, line: string, instanceNumber: number): string
   return line.startsWith('get') ? store.query(line) : store.apply(line, instanceNumber);
 }
 
-/** What clients of a real store were told. */
+/** Generates the history of a correct store. */
 function drawReal(
   random: Random,
   count: number,
@@ -202,7 +202,7 @@ function drawLine(random: Random, key: string): string {
   }
 }
 
-/** Gives one client the answer of another, or swaps the times of two questions. */
+/** Copies one operation's answer to another, or swaps the times of two operations. */
 function mutate(random: Random, history: readonly StoreOperation[]): StoreOperation[] {
   const mutated = [...history];
   const [one, other] = [random.below(history.length), random.below(history.length)];

@@ -1,16 +1,16 @@
-/** Stores without a master, servers that were away, and servers that are no stores. */
+/** Slow end-to-end tests of stores: quorum reads, catch-up, and servers without a store. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assertPrints, client, startCluster } from './processes.ts';
 
-test('a read by a quorum needs no master', async (t) => {
+test('a quorum read returns the latest value in a store without a master', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
   assertPrints(await client(cluster, 'A', 'set color "dark blue"', '--wait'), /^"ok", chosen in /);
   const byQuorum = await client(cluster, 'C', '--read', '--quorum', 'get color');
   assertPrints(byQuorum, /^"dark blue", answered by C/);
 });
 
-test('a server that was killed catches up with what it has missed', async (t) => {
+test('a store server that was killed catches up on the commands it missed', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
   await cluster.server('C').kill();
   for (const command of ['set color blue', 'add visits 1', 'add visits 1']) {
@@ -23,7 +23,7 @@ test('a server that was killed catches up with what it has missed', async (t) =>
   assertPrints(await client(cluster, 'C', '--read', 'get visits', '--local'), /^"2" at C/);
 });
 
-test('a server that has missed too much reads a snapshot, and its status shows that', async (t) => {
+test('a store server that is far behind installs a snapshot, as --status shows', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store', '--keep-links', '3'] });
   await cluster.server('C').kill();
   for (let number = 1; number <= 7; number += 1) {
@@ -49,7 +49,7 @@ test('a server that has missed too much reads a snapshot, and its status shows t
   assert.match((await client(cluster, 'A', '--status', '--json')).stdout, /"log":\{"firstKept":/);
 });
 
-test('a server that is no store says so', async (t) => {
+test('a server without a store refuses a query, and suggests --store', async (t) => {
   const cluster = await startCluster(t);
   const exit = await client(cluster, 'A', '--read', 'get color');
   assert.equal(exit.code, 1);

@@ -1,9 +1,9 @@
-/** A store as people use it: real processes, commands and queries, and a server that was away. */
+/** End-to-end test of the store's commands and queries with real processes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assertPrints, client, startCluster } from './processes.ts';
 
-test('commands, queries, and lines that are neither', async (t) => {
+test('a store answers commands and queries, and explains invalid ones', async (t) => {
   const cluster = await startCluster(t, { master: true, flags: ['--store'] });
   const blue = await client(cluster, 'A', 'set color "dark blue"', '--wait');
   assertPrints(blue, /^"ok", chosen in instance [0-9]+, answered by [ABC]\n$/);

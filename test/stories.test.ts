@@ -1,6 +1,6 @@
 /**
- * Stories: the lines of the servers in `stories/*.txt` are those that they print today. `REWRITE=1`
- * writes the files again; read the difference before you trust it.
+ * Golden-file tests: the output recorded in `stories/*.txt` must match what servers print now.
+ * `REWRITE=1` regenerates the files; review the diff before you commit it.
  */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ const DIRECTORY = new URL('stories/', import.meta.url);
 const STORIES = readdirSync(DIRECTORY).filter((name) => name.endsWith('.txt'));
 
 for (const name of STORIES) {
-  test(`story ${name}`, () => {
+  test(`story ${name} matches its recorded output`, () => {
     const file = new URL(name, DIRECTORY);
     const story = readFileSync(file, 'utf8');
     const { text, violations } = tellStory(story);
@@ -21,14 +21,14 @@ for (const name of STORIES) {
   });
 }
 
-test('commands need no empty line between them', () => {
+test('story commands need no empty line between them', () => {
   const apart = 'cluster A B\n\nstart A B\n\n# B hears A.\ndeliver all\n';
   const together = apart.replaceAll('\n\n', '\n');
   assert.equal(tellStory(together).text, tellStory(apart).text);
   assert.equal(tellStory(tellStory(together).text).text, tellStory(apart).text);
 });
 
-/** A cluster with two messages in flight. */
+/** Returns a story teller whose cluster has two messages in flight. */
 function tellerWith(kind = ''): StoryTeller {
   const teller = new StoryTeller();
   for (const command of [`cluster A B C${kind}`, 'start A B C', 'deliver all', 'submit A x']) {
@@ -37,7 +37,7 @@ function tellerWith(kind = ''): StoryTeller {
   return teller;
 }
 
-test('a command takes an hour at most, or is refused with a reason', () => {
+test('a story refuses a wait or a save time of more than an hour', () => {
   const told = () => tellStory('cluster A B C\n\nstart A B C\n\nwait 9999999999999\n');
   assert.throws(told, /^Error: line 5: a `wait` is an hour at most, 3600000 milliseconds$/);
   const teller = tellerWith();
@@ -51,7 +51,7 @@ test('a command takes an hour at most, or is refused with a reason', () => {
   assert.equal(teller.world?.nowMs, nowMs + 3_600_000);
 });
 
-test('no time passes while thousands of datagrams are in flight, and the story says so', () => {
+test('a story stops its clock while thousands of datagrams are in flight, and says so', () => {
   const teller = tellerWith(' with leases');
   const [line] = teller.obey('wait 3600000').slice(-1);
   assert.match(line?.text ?? '', /^\(20[0-9]{2} datagrams are in flight: no time passes until/);
@@ -65,7 +65,7 @@ test('no time passes while thousands of datagrams are in flight, and the story s
   assert.equal(teller.world?.nowMs, (nowMs ?? 0) + 1_000);
 });
 
-test('a timer that fires after an hour or two is waited for in steps of an hour', () => {
+test('waitForTimer waits for a distant timer in steps of at most an hour', () => {
   const teller = tellerWith(' with leases');
   for (const uid of 'ABC') teller.obey(`save takes 3600000 at ${uid}`);
   for (let time = 0; time < 5; time += 1) {
@@ -75,7 +75,7 @@ test('a timer that fires after an hour or two is waited for in steps of an hour'
   }
 });
 
-test('there are at most a thousand copies of copies, in flight and held back', () => {
+test('a story limits copied datagrams to a thousand, in flight or held back', () => {
   for (const command of ['repeat all', 'keep all']) {
     const teller = tellerWith();
     const all = () => teller.world?.inFlight.length ?? 0;

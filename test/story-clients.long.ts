@@ -1,4 +1,4 @@
-/** Violations that take many seeds to find become stories. */
+/** Tests that violations that take many seeds to find can be turned into stories. */
 import { test } from 'node:test';
 import { assertTold } from './found-story.ts';
 

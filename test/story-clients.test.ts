@@ -1,4 +1,4 @@
-/** The clients of stories: all answers to them must fit one register. */
+/** Tests that the answers to the clients of a story are checked for linearizability. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { contradictedEvents } from '../src/learn/playground/contradiction.ts';
@@ -33,7 +33,7 @@ function told(broken: string | null, ...commands: readonly string[]) {
 }
 
 suite('The clients of a story', () => {
-  test('notice an old value that is reported as the present one', () => {
+  test('detect a stale value that is reported as current', () => {
     const { violations, text, events } = told('stale-reads', 'read C c2');
     assert.equal(violations[0]?.invariant, 9);
     assert.match(text, /✗ violates 9\. .* the read of nothing by c2 .* cannot come after/);
@@ -44,18 +44,18 @@ suite('The clients of a story', () => {
     );
   });
 
-  test('accept a read from memory, and a read of the present value', () => {
+  test('accept a stale local read, and a read of the current value', () => {
     assert.deepEqual(told('stale-reads', 'read C c2 locally').violations, []);
     assert.deepEqual(told('stale-reads', 'read A c2').violations, []);
     assert.deepEqual(told(null, 'read C c2', 'deliver all').violations, []);
   });
 
-  test('accept a fired value at any later time', () => {
+  test('accept that a submitted value takes effect at any later time', () => {
     const { violations } = told('stale-reads', 'submit C fired', 'deliver all', 'read A c2');
     assert.deepEqual(violations, []);
   });
 });
 
-test('A violation that a seed finds is told as a story', () => {
+test('a violation found by the simulator can be turned into a story', () => {
   assertTold('forgotten-promise');
 });

@@ -1,4 +1,4 @@
-/** Sessions with every story, and with a long one. */
+/** Slow tests of `StorySession`: replaying every story, and seeking in a long one. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { StorySession } from '../src/learn/playground/story-session.ts';
@@ -6,7 +6,7 @@ import { Random } from '../src/learn/simulation/random.ts';
 import { assertReplayed, END, playAll, STORIES } from './replayed-story.ts';
 
 suite('A long session', () => {
-  test('goes back over five hundred commands at once, and continues in 50 ms', () => {
+  test('seeks and branches in five hundred commands without a slow replay', () => {
     const session = playAll(StorySession.ofStory('cluster A B C\n\nstart A B C\n\ndeliver all\n'));
     const random = new Random('long');
     while (session.script.length < 500) {
@@ -18,7 +18,7 @@ suite('A long session', () => {
           : `deliver ${flight.name}`,
       );
     }
-    /** The fastest of several attempts, since other tests run, too. */
+    /** Returns the fastest of five timings, since other tests run in parallel. */
     const timeOf = (act: () => void) => {
       const times = Array.from({ length: 5 }, () => {
         const begin = performance.now();
@@ -43,6 +43,6 @@ suite('A long session', () => {
   });
 });
 
-test('a session plays every story like its test: forwards, backwards and forwards', () => {
+test('a session replays every story, and seeks backwards and forwards', () => {
   for (const name of STORIES) assertReplayed(name);
 });

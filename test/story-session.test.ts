@@ -1,4 +1,4 @@
-/** Sessions: stories that are played forwards and backwards, left, and written down again. */
+/** Tests `StorySession`: replaying, seeking, branching, undo, and writing the story back. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { landmarkAfter } from '../src/learn/playground/landmarks.ts';
@@ -25,7 +25,7 @@ import {
   storyOf,
 } from './replayed-story.ts';
 
-/** A running cluster without messages under way. */
+/** Returns a session with a running cluster and no messages in flight. */
 function quietCluster(uids = 'A B C', leases = ''): StorySession {
   return begun(`cluster ${uids}${leases}`, `start ${uids}`, 'deliver all');
 }
@@ -84,22 +84,22 @@ suite('A value in a story', () => {
   });
 });
 
-suite('A script', () => {
-  test('of each story is unchanged after it is written and read again', () => {
+suite('A story script', () => {
+  test('round-trips through writeScript and readScript, for every story', () => {
     for (const name of STORIES) {
       const script = readScript(storyOf(name));
       assert.deepEqual(readScript(writeScript(script)), script, name);
     }
   });
 
-  test('wraps paragraphs like stories', () => {
+  test('wraps long paragraphs into comment lines', () => {
     const long = Array.from({ length: 60 }, (_, index) => `word${index}`).join(' ');
     const lines = commentOf(long).split('\n');
     assert.ok(lines.length > 1 && lines.every((line) => /^# .{1,97}$/.test(line)));
     assert.equal(lines.map((line) => line.slice(2)).join(' '), long);
   });
 
-  test('is refused with a sentence if it is no story, or a very long one', () => {
+  test('is rejected if it has no command, or too many', () => {
     assert.throws(
       () => readScript('# only words\n'),
       /^Error: this text has no command of a story$/,
@@ -110,14 +110,14 @@ suite('A script', () => {
   });
 });
 
-suite('A session', () => {
+suite('StorySession', () => {
   for (const name of STORIES.filter((_, index) => index % 6 === 0)) {
-    test(`plays ${name} like its test: forwards, backwards and forwards`, () => {
+    test(`replays ${name}, and seeks backwards and forwards`, () => {
       assertReplayed(name);
     });
   }
 
-  test('turns commands into a story; undo takes them back, and next does them again', () => {
+  test('records commands as a story, with undo and next', () => {
     const session = quietCluster();
     session.do('submit A hello');
     assert.equal(session.stage?.flights.length, 2);
@@ -136,7 +136,7 @@ suite('A session', () => {
     assert.match(session.story(), /deliver A->B prepare 1st\n----\n.*B ←A {2}prepare/);
   });
 
-  test('does not change, not even in part, if a command is impossible', () => {
+  test('is left unchanged by a command that fails', () => {
     const session = quietCluster();
     const before = seen(session);
     for (const command of ['start B Z', 'dance', 'deliver !', 'crash A at noon', 'break nothing']) {
@@ -146,7 +146,7 @@ suite('A session', () => {
     assert.throws(() => new StorySession().do('start A'), /^Error: a story begins with `cluster`$/);
   });
 
-  test('keeps the old end of a script that is left in the middle', () => {
+  test('keeps the old script as a branch if a command is given in the middle', () => {
     const session = playAll(StorySession.ofStory(storyOf('02-duel.txt')));
     const { script } = session;
     const end = seen(session);
@@ -166,7 +166,7 @@ suite('A session', () => {
     assert.deepEqual(seen(session), mine);
   });
 
-  test('keeps every branch, and the story, even if the script is left earlier later on', () => {
+  test('keeps all branches when the script is forked again at an earlier point', () => {
     const story = readScript(storyOf('03-orphan.txt'));
     const session = playAll(new StorySession(story));
     const end = seen(session);
@@ -192,7 +192,7 @@ suite('A session', () => {
     assert.deepEqual(seen(playAll(session)), end);
   });
 
-  test('passes branches that a reader has made on to the next session, but no given story', () => {
+  test('passes branches made by the reader to the next session, but not given stories', () => {
     const given = readScript(storyOf('02-duel.txt'));
     const first = new StorySession(given, true);
     first.goTo({ item: 8, moment: END });
@@ -224,7 +224,7 @@ suite('A session', () => {
     assert.deepEqual(scripts(fifth), [third.script]);
   });
 
-  test('does not change if a branch cannot be carried out', () => {
+  test('is left unchanged if the branch to switch to cannot be executed', () => {
     const session = quietCluster();
     const before = seen(session);
     const script = readScript('cluster A B\n\ndance\n');
@@ -252,7 +252,7 @@ suite('A session', () => {
     assert.ok(flights.length > 0 && session.script.length === item + 3);
   });
 
-  test('shows stage, lines, events and story of the same moment within a command', () => {
+  test('keeps stage, lines, events and story consistent in the middle of a command', () => {
     const session = doAll(quietCluster(), 'submit A hello', 'deliver all');
     const { item } = session.place;
     const all = session.lines;
@@ -270,7 +270,7 @@ suite('A session', () => {
     assert.ok(new Set(counts).size > 6 && counts.at(-1) === all.length, counts.join());
   });
 
-  test('undoes to the middle of a command that was left there, and redoes from it', () => {
+  test('can undo back into the middle of a command, and redo from there', () => {
     for (const between of [[], ['wait 5', 'submit B later']]) {
       const session = doAll(quietCluster(), 'submit A hello', 'deliver all');
       session.goTo({ item: session.place.item, moment: 2 });
@@ -287,7 +287,7 @@ suite('A session', () => {
     }
   });
 
-  test('redoes what was just undone, not what was once done there instead', () => {
+  test('redoes the command that was just undone, not an older one at the same place', () => {
     const session = quietCluster();
     const { place } = session;
     session.do('submit A hello');
@@ -308,7 +308,7 @@ suite('A session', () => {
     assert.throws(() => session.story(), { message: 'nothing is done yet' });
   });
 
-  test('plays a command that cannot be cut to its end before the next one', () => {
+  test('finishes a command that cannot be split before it runs the next one', () => {
     const commands = ['submit A hello', 'pause B', 'deliver all', 'submit B mine'];
     const session = doAll(quietCluster(), ...commands, 'resume B');
     const [end, { item }] = [seen(session), session.place];
@@ -325,7 +325,7 @@ suite('A session', () => {
     assert.deepEqual({ ...seen(session), script: [] }, { ...end, script: [] });
   });
 
-  test('waits until a timer has caused something, and writes down how long that took', () => {
+  test('waits until a timer has an effect, and records that as a wait command', () => {
     const session = quietCluster('A B C', ' with leases');
     const events = session.moment.events;
     const step = session.waitForTimer();
@@ -336,7 +336,7 @@ suite('A session', () => {
     assert.equal(quietCluster('A', '').waitForTimer(), null);
   });
 
-  test('keeps a thousand moments of a command that never ends, and its last one', () => {
+  test('keeps only the first thousand moments of a very long command, and its last', () => {
     const session = quietCluster('A B C', ' with leases');
     const step = session.do('wait 3600000');
     assert.equal(step.moments.length, 1_001);
@@ -359,7 +359,7 @@ suite('A session', () => {
     assert.deepEqual(session.place, { item, moment });
   });
 
-  test('can prepare an action in small steps', () => {
+  test('can replay up to the current place incrementally before an action', () => {
     const session = playAll(StorySession.ofStory(storyOf('02-duel.txt')));
     assert.deepEqual([...session.prepare()], []);
     session.goTo({ item: 8, moment: END });
@@ -368,12 +368,12 @@ suite('A session', () => {
     session.do('submit C mine');
     const branch = session.undone;
     assert.equal(branch?.place.item, 8);
-    assert.deepEqual([...session.prepare(branch)], []); // it is kept as it was left
+    assert.deepEqual([...session.prepare(branch)], []); // that branch needs no replay
     const copy = playAll(StorySession.ofStory(session.story()));
     assert.deepEqual(copy.events, session.events);
   });
 
-  test('jumps to the next chosen value, instance and violation, and around', () => {
+  test('jumps to the next chosen value or instance, wrapping around at the end', () => {
     const session = playAll(StorySession.ofStory(storyOf('14-retransmission.txt')));
     session.goTo({ item: 0, moment: 0 });
     const visited = ['chosen', 'chosen', 'chosen', 'instance', 'instance'] as const;
@@ -408,7 +408,7 @@ suite('A session', () => {
     assert.equal(playAll(StorySession.ofStory(session.story())).story(), session.story());
   });
 
-  test('shows a disk that is behind', () => {
+  test('shows when the state of a server is not yet durable', () => {
     const session = begun('cluster A B C', 'break no-directory-sync', 'start A B C', 'deliver all');
     session.do('submit A x');
     const card = session.stage?.cards[0];
@@ -417,7 +417,7 @@ suite('A session', () => {
     assert.ok(quietCluster().stage?.cards.every(({ isDurable }) => isDurable));
   });
 
-  test('shows the role of each server among the members, as that server knows it', () => {
+  test('shows the membership role of each server, as that server knows it', () => {
     const membersIn = ({ stage }: StorySession) =>
       stage?.cards.map(({ uid, membership }) => `${uid} ${membership}`).join(', ');
     const session = quietCluster('A B C D', ' with members A B C');
@@ -433,7 +433,7 @@ suite('A session', () => {
     assert.equal(quietCluster().stage?.hasMembers, false);
   });
 
-  test('delivers, holds back, repeats and loses one of two equal messages', () => {
+  test('can hold back, drop and bring back one of two identical messages', () => {
     const session = doAll(quietCluster(), 'submit A x', 'repeat A->B prepare');
     const names = () => session.stage?.flights.map(({ name }) => name);
     assert.deepEqual(names(), ['A->B prepare 1st', 'A->C prepare 1st', 'A->B prepare 2nd']);

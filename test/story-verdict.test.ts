@@ -1,4 +1,4 @@
-/** The verdict with which `npm run story` ends if something is wrong. */
+/** Tests the verdict that `npm run story` prints if a run is wrong. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** The clocks of a real server, and its memory. */
+/** Tests the clocks and the memory budget of a real server. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { suite, test } from 'node:test';
@@ -10,7 +10,7 @@ import { Turns } from '../src/shell/turns.ts';
 const HOUR_MS = 3_600_000;
 
 suite('The clocks of a real server', () => {
-  test('are two: when the wall clock is set, the other one goes on', (t) => {
+  test('are separate: setting the wall clock does not move the monotonic one', (t) => {
     const turns = new Turns('A', [], (error) => assert.fail(String(error)));
     const messenger = { send: () => {}, reply: () => {}, canCarry: () => true };
     const { clock } = new SystemEnvironment(turns, messenger, new JsonStateFile('nowhere', 'A'));

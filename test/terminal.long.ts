@@ -1,4 +1,4 @@
-/** Real terminals and pipes without a reader, and terminals that are closed. */
+/** Tests servers on real terminals and pipes that are not read, or that are closed. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -10,8 +10,8 @@ import { LOOPBACK } from '../src/programs/common/free-port.ts';
 import { prepareCluster, type Server, startProgram } from './processes.ts';
 
 /**
- * Runs a command on a terminal or a pipe of its own, prints the id of its process, and follows
- * instructions: READ its output, or HANGUP. At the end it prints the exit code of the command.
+ * A Python script that runs a command on its own terminal or pipe, and prints its pid. It then
+ * obeys instructions on stdin: READ the output, or HANGUP. Finally it prints the exit code.
  */
 const PLACED = `
 import os, pty, sys, threading
@@ -36,7 +36,7 @@ os._exit(0)
 const { status } = spawnSync('python3', ['-c', 'import pty, os; os.waitstatus_to_exitcode']);
 const skip = status === 0 ? false : 'there is no python3 to make terminals';
 
-/** Server A, whose output nobody reads yet, and the id of its process. */
+/** Starts server A on a terminal or pipe that is not read yet. Also returns its pid. */
 async function startOn(
   t: TestContext,
   place: 'terminal' | 'pipe',
@@ -54,7 +54,7 @@ async function startOn(
   return { cluster, server, program, pid: Number(pid) };
 }
 
-/** Asks a server for its status this many times, each time after the last answer. */
+/** Sends a server this many status requests, one after the other. */
 async function askStatus({ port }: Server, times: number): Promise<void> {
   const socket = createSocket('udp4');
   try {
@@ -68,12 +68,12 @@ async function askStatus({ port }: Server, times: number): Promise<void> {
   }
 }
 
-/** More lines than pipes, terminals and the server itself can hold. */
+/** Enough requests to overflow the output buffers of the pipe or terminal, and of the server. */
 const MANY = 4_000;
 
-suite('A server without a reader', { skip }, () => {
+suite('A server whose output is not read', { skip }, () => {
   for (const place of ['pipe', 'terminal'] as const) {
-    test(`goes on, says what was not shown, and ends cleanly: on a ${place}`, async (t) => {
+    test(`keeps serving, reports dropped lines, and exits cleanly: ${place}`, async (t) => {
       const { server, program, pid } = await startOn(t, place);
       await askStatus(server, MANY);
       program.type('READ\n');
@@ -86,15 +86,15 @@ suite('A server without a reader', { skip }, () => {
   }
 });
 
-suite('A terminal that is closed', { skip }, () => {
-  test('ends its server cleanly', async (t) => {
+suite('Closing the terminal', { skip }, () => {
+  test('shuts its server down cleanly', async (t) => {
     const { server, program } = await startOn(t, 'terminal');
     program.type('HANGUP\n');
-    await program.says(/^ended with -1$/m); // by the signal, but not before all is in order
+    await program.says(/^ended with -1$/m); // exits by SIGHUP, after a clean shutdown
     assert.equal(server.events.at(-1)?.event, 'stop');
   });
 
-  test('may send its signal twice, like its shell', async (t) => {
+  test('shuts down cleanly even if SIGHUP arrives twice', async (t) => {
     const { cluster, server, program, pid } = await startOn(t, 'terminal', ['A', 'B', 'C']);
     await cluster.propose('A', 'waits for a quorum that is not there');
     await server.waitForEvent('it has been taken', ({ event }) => event === 'update');
@@ -109,14 +109,14 @@ suite('A terminal that is closed', { skip }, () => {
   test('does not affect a server that `nohup` has started', async (t) => {
     const { server, program, pid } = await startOn(t, 'terminal', ['A'], 'nohup');
     program.type('HANGUP\n');
-    process.kill(pid, 'SIGHUP'); // like a shell that ends
+    process.kill(pid, 'SIGHUP'); // as a shell does when it exits
     await askStatus(server, 1);
     process.kill(pid, 'SIGTERM');
     await program.says(/^ended with 0$/m);
   });
 });
 
-test('a server survives SIGHUP only without a terminal', async (t) => {
+test('a server without a terminal ignores SIGHUP', async (t) => {
   const cluster = await prepareCluster(t, { uids: ['A'] });
   const server = cluster.server('A');
   await server.start();

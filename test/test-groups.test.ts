@@ -1,4 +1,4 @@
-/** How `npm test` divides the test files among processes. */
+/** Tests how `npm test` divides the test files among processes. */
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Text files as people save them: with marks, in UTF-16, with other line ends, or half written. */
+/** Tests reading text files with byte order marks, UTF-16, CRLF, or a truncated last line. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,10 +15,10 @@ import { temporaryDirectory } from './processes.ts';
 const bigEndian = (text: string) => Buffer.from(text, 'utf16le').swap16();
 /** The same text, as different editors and shells save it. */
 const SAVED: Readonly<Record<string, (text: string) => Buffer>> = {
-  plain: (text) => Buffer.from(text),
+  'in plain UTF-8': (text) => Buffer.from(text),
   'with a byte order mark': (text) => Buffer.from(`\ufeff${text}`),
   'in UTF-16': (text) => Buffer.from(`\ufeff${text}`, 'utf16le'),
-  'in UTF-16, big end first': (text) => bigEndian(`\ufeff${text}`),
+  'in big-endian UTF-16': (text) => bigEndian(`\ufeff${text}`),
   'with CRLF': (text) => Buffer.from(text.replaceAll('\n', '\r\n')),
   'with empty lines at the end': (text) => Buffer.from(`${text}\n \r\n\n`),
 };
@@ -33,9 +33,9 @@ async function allOf<T>(values: AsyncIterable<T>): Promise<T[]> {
   return all;
 }
 
-suite('A file', () => {
+suite('A text file', () => {
   for (const [how, save] of Object.entries(SAVED)) {
-    test(`${how} has the same meaning`, async (t) => {
+    test(`is parsed the same if it is saved ${how}`, async (t) => {
       const file = join(temporaryDirectory(t), 'file');
       writeFileSync(file, save('{"A": "10.0.0.1:1",\n"B": "b.example:2"}\n'));
       assert.deepEqual([...readClusterFile(file).keys()], ['A', 'B']);
@@ -59,7 +59,7 @@ suite('A file', () => {
     });
   }
 
-  test('is read line by line, however it is cut into pieces', async () => {
+  test('is read line by line, however it is split into chunks', async () => {
     for (const save of Object.values(SAVED)) {
       for (const length of [1, 2, 3, 5, 100]) {
         const lines = await allOf(linesOf(piecesOf(save('größer\n\nb 𝒳\nc'), length)));
@@ -71,7 +71,7 @@ suite('A file', () => {
     assert.deepEqual(await allOf(linesOf(piecesOf(classic, 2))), ['a', 'b']);
   });
 
-  test('that is no text is refused with the number of the line', async () => {
+  test('with an invalid encoding is rejected with the line number', async () => {
     assert.throws(() => textIn(Buffer.from('a\nbä', 'latin1')), /^Error: line 2 is not UTF-8/);
     assert.throws(() => textIn(Buffer.from('a\nb', 'utf16le')), /^Error: line 1 has a zero byte/);
     for (const length of [4, 100]) {
@@ -86,7 +86,7 @@ suite('A file', () => {
   });
 });
 
-test('a history may be a list with comments; a half line is reported', (t) => {
+test('a history may be a JSON list with comments; a truncated line is reported', (t) => {
   const file = join(temporaryDirectory(t), 'history.json');
   const line = '{"client":"c1","op":"write","value":"x","call":1,"return":2,"outcome":"ok"}';
   writeFileSync(file, `[\n  // by hand\n  ${line},\n${line}\n]\n${line.slice(0, 20)}`);
@@ -132,7 +132,7 @@ test('JSON that lacks any one quote, colon or comma is reported in the line that
   }
 });
 
-test('a file is looked for where `npm run` was typed, and then in the root', (t) => {
+test('a relative path is resolved from where `npm run` was typed, then from the root', (t) => {
   const before = { ...process.env };
   t.after(() => {
     process.env = before;
@@ -156,7 +156,7 @@ test('a file is looked for where `npm run` was typed, and then in the root', (t)
   assert.deepEqual(parse('02-duel.txt'), ['02-duel.txt', 'x.svg'], 'npm has not moved it');
 });
 
-test('invisible characters in a key count, and there is a warning', (t) => {
+test('invisible characters are part of a shared key, and cause a warning', (t) => {
   const said: string[] = [];
   t.mock.method(console, 'error', (line: string) => said.push(line));
   const key = '0123456789abcdef';

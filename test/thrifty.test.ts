@@ -1,11 +1,11 @@
-/** Owners without a leader that ask only as many servers as a quorum needs. */
+/** Tests thrifty EPaxos, in which a command's owner contacts only as many servers as it needs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LeaderlessReplica, ThriftyReplica } from '../src/beyond/leaderless/replicas.ts';
 import { readServerOptions } from '../src/beyond/shell/server-options.ts';
 import { Cluster } from './leaderless-cluster.ts';
 
-test('one question and one answer are enough for three servers, and all hear the news', () => {
+test('thrifty EPaxos sends one pre_accept instead of two, and commits to all servers', () => {
   const datagrams = [LeaderlessReplica, ThriftyReplica].map((replicaClass) => {
     const cluster = new Cluster(replicaClass);
     cluster.ask('A', 'request', 'set a 1');
@@ -24,7 +24,7 @@ for (const [what, spoil] of [
   ['has died', ({ world }: Cluster) => world.machine('B').crash('now', false)],
   ['has become slow', ({ world }: Cluster) => world.network.slowUids.add('B')],
 ] as const) {
-  test(`an owner waits once for a server that ${what}, and then asks another one`, () => {
+  test(`a thrifty owner waits once for a server that ${what}, then asks another`, () => {
     const cluster = new Cluster(ThriftyReplica);
     const answersWithin = (ms: number) => {
       cluster.answers.length = 0;
@@ -41,14 +41,14 @@ for (const [what, spoil] of [
   });
 }
 
-test('an owner that is told of another command does not wait for servers it never asked', () => {
+test('a thrifty owner with a conflict does not wait for servers it never asked', () => {
   const cluster = new Cluster(ThriftyReplica);
   for (const uid of ['A', 'B', 'C']) cluster.ask(uid, 'request', 'set a 1');
   cluster.run(10);
   assert.deepEqual(cluster.answers, ['ok', 'ok', 'ok']);
 });
 
-test('--thrifty is refused where a server leads', () => {
+test('--thrifty is rejected without --leaderless', () => {
   const message = '--thrifty is of use only with --leaderless';
   for (const flags of [[], ['--store'], ['--master']]) {
     assert.throws(() => readServerOptions(['A', '--thrifty', ...flags]), { message });

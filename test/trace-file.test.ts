@@ -1,4 +1,4 @@
-/** Traces are appended to. If their writer is killed at any byte, they can still be read. */
+/** Tests trace files: appending, rotation, and staying readable if the writer is killed. */
 import assert from 'node:assert/strict';
 import {
   existsSync,
@@ -32,7 +32,7 @@ function fileIn(t: TestContext): string {
   return join(temporaryDirectory(t), 'a.ndjson');
 }
 
-test('events are appended, and a half line of a killed server is kept apart', (t) => {
+test('TraceFile appends events, and starts a new line after a truncated one', (t) => {
   const path = fileIn(t);
   for (const [before, after] of [
     ['', LINE],
@@ -45,7 +45,7 @@ test('events are appended, and a half line of a killed server is kept apart', (t
   }
 });
 
-test('another program adds the crash of a killed server, once', (t) => {
+test('noteKill appends one crash event to the trace of a killed server', (t) => {
   const path = fileIn(t);
   noteKill(path, 'A', 5);
   assert.ok(!existsSync(path));
@@ -68,7 +68,7 @@ test('another program adds the crash of a killed server, once', (t) => {
   }
 });
 
-test('even if a writer is killed at any byte, twice, all readers read the same', (t) => {
+test('all trace readers agree even if the writer is killed twice, at any byte', (t) => {
   const path = fileIn(t);
   const state = lostState('A', ['A']);
   const begun = { uids: ['A'], layers: ['Base'], restored: false, state };
@@ -87,8 +87,8 @@ test('even if a writer is killed at any byte, twice, all readers read the same',
   for (let killed = 0; killed <= bytes.length; killed += 1) {
     writeFileSync(path, bytes.subarray(0, killed));
     const isEnded = killed > 0 && bytes[killed - 1] !== 10;
-    const before = wholeLines(isEnded ? killed + 1 : killed); // a line may lack only its end
-    // The next run is killed as well: before its first line, and in the middle of it.
+    const before = wholeLines(isEnded ? killed + 1 : killed); // may lack only its newline
+    // The next run is killed too: before its first line, or in the middle of it.
     const ended = readFileSync(path).length + (isEnded ? 1 : 0);
     for (const more of [0, 1, 40]) {
       writeFileSync(path, bytes.subarray(0, killed));
@@ -102,7 +102,7 @@ test('even if a writer is killed at any byte, twice, all readers read the same',
   }
 });
 
-test('a reader that follows a trace continues after the half line of a killed server', (t) => {
+test('TraceReader continues after the truncated line of a killed server', (t) => {
   const path = fileIn(t);
   new TraceFile(path).show({ ...EVENT, event: 'fail', why: 'first' });
   const reader = new TraceReader(path);
@@ -113,7 +113,7 @@ test('a reader that follows a trace continues after the half line of a killed se
   assert.equal(reader.read().length, 2);
 });
 
-test('a trace at its limit is moved away, and the new one can be checked alone', (t) => {
+test('a trace is rotated at its size limit, and the result can still be checked', (t) => {
   const directory = temporaryDirectory(t);
   const paths = UIDS.map((uid) => join(directory, `${uid}.ndjson`));
   const mostBytes = 20_000;
@@ -139,13 +139,13 @@ test('a trace at its limit is moved away, and the new one can be checked alone',
     assert.ok(statSync(path).size < 2 * mostBytes);
     assert.equal(JSON.parse(readFileSync(path, 'utf8').split('\n')[0] ?? '').event, 'resume');
   }
-  // The old part is read first. Without it, the file is read from its own beginning.
+  // The rotated file is read first. If it is empty, reading starts with the current file.
   const longer = readTraces([paths[0] ?? '']).events.length;
   writeFileSync(`${paths[0]}.1`, '');
   assert.ok(readTraces([paths[0] ?? '']).events.length < longer);
 });
 
-/** Writes the traces of a story, and calls `disturb` with that of A before each of its turns. */
+/** Writes the traces of a story, calling `disturb` with A's file before each of A's turns. */
 function traceStory(directory: string, disturb: (path: string, turn: number) => void) {
   const paths = UIDS.map((uid) => join(directory, `${uid}.ndjson`));
   const warnings: string[] = [];

@@ -1,4 +1,4 @@
-/** Events as files, for tests of what reads traces. */
+/** Helpers that write events to files, for tests of trace readers. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -6,17 +6,17 @@ import type { TraceEvent } from '../src/trace/events.ts';
 import { UIDS } from './hand-made-run.ts';
 import { temporaryDirectory } from './processes.ts';
 
-/** Events, or anything else, as a file has them: one in each line. */
+/** Formats values as NDJSON: one JSON value per line. */
 export function asLines(values: readonly unknown[]): string {
   return values.map((value) => `${JSON.stringify(value)}\n`).join('');
 }
 
-/** The events that A, B and C have traced. */
+/** Splits events into the traces of A, B and C. */
 export function tracesOf(events: readonly TraceEvent[]): TraceEvent[][] {
   return UIDS.map((uid) => events.filter(({ server }) => server === uid));
 }
 
-/** Writes files with these texts, or with these lines. Returns their paths. */
+/** Writes a temporary file for each text or list of values. Returns their paths. */
 export function writeFiles(
   t: TestContext,
   ...contents: readonly (string | readonly unknown[])[]

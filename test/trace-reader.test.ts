@@ -1,4 +1,4 @@
-/** Watching a directory of traces for changes. */
+/** Tests watching a directory of traces for changes. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';

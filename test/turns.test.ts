@@ -1,4 +1,4 @@
-/** Each event contains the number of its turn, and the first exception ends the server. */
+/** Tests `Turns`, which numbers each handled event and stops the server on an exception. */
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { performance } from 'node:perf_hooks';
@@ -7,7 +7,7 @@ import { Turns } from '../src/shell/turns.ts';
 import type { TraceEvent } from '../src/trace/events.ts';
 
 suite('Turns', () => {
-  test('add their number, the server and the time to their events', () => {
+  test('stamp each event with the turn number, the server and the time', () => {
     const { turns, events } = recorded();
     const before = Date.now();
     turns.run(() => {
@@ -29,7 +29,7 @@ suite('Turns', () => {
     }
   });
 
-  test('have the right time even after the machine has slept', (t) => {
+  test('use the correct time even after a suspend', (t) => {
     const { turns, events } = recorded();
     turns.run(() => turns.trace({ event: 'stop' }));
     const wallNow = Date.now;
@@ -40,7 +40,7 @@ suite('Turns', () => {
     assert.ok((after ?? 0) - (before ?? 0) > sleptMs - 2, `${after} after ${before}`);
   });
 
-  test('end with the first exception, even in a timer, which is reported once', async () => {
+  test('stop at the first exception, even in a timer, and report it once', async () => {
     const { turns, events, failure } = recorded();
     turns.after(1, () => {
       throw new Error('a bug');
@@ -56,7 +56,7 @@ suite('Turns', () => {
     );
   });
 
-  test('also end if the trace fails', async () => {
+  test('stop if writing the trace fails', async () => {
     const failed: unknown[] = [];
     const show = () => {
       throw new Error('the disk is full');
@@ -67,7 +67,7 @@ suite('Turns', () => {
     assert.deepEqual(failed.map(String), ['Error: the disk is full']);
   });
 
-  test('without a delay come before all timers, unless they are cancelled', async () => {
+  test('scheduled without a delay run before all timers, unless cancelled', async () => {
     const { turns } = recorded();
     const seen: string[] = [];
     const done = new Promise<void>((resolve) => turns.after(1, resolve));
@@ -78,7 +78,7 @@ suite('Turns', () => {
     assert.deepEqual(seen, ['soon']);
   });
 
-  test('with a delay never come too early', async () => {
+  test('scheduled with a delay never run early', async () => {
     const { turns } = recorded();
     const delays = Array.from({ length: 50 }, (_, index) => 1 + index / 7);
     const wakeUps = delays.map((delayMs) => {
@@ -90,7 +90,7 @@ suite('Turns', () => {
     for (const lateMs of await Promise.all(wakeUps)) assert.ok(lateMs >= 0);
   });
 
-  test('with a delay come in time even if the timers of the system are early', async (t) => {
+  test('scheduled with a delay do not run early even if system timers do', async (t) => {
     const real = globalThis.setTimeout;
     const early = (act: () => void, delayMs: number) => real(act, delayMs / 2);
     t.mock.method(globalThis, 'setTimeout', early as typeof setTimeout);
@@ -102,7 +102,7 @@ suite('Turns', () => {
     assert.ok(lateMs >= 0, `${lateMs}`);
   });
 
-  test('that are cancelled do not come', async () => {
+  test('that are cancelled do not run', async () => {
     const { turns } = recorded();
     const cancelled = turns.after(1, () => assert.fail('it was cancelled'));
     cancelled.cancel();

@@ -1,6 +1,7 @@
 /**
- * Types the commands of a page as a reader would: into a shell, in a directory with the programs,
- * one after the other. Servers go on running. Only their ports and addresses are those of a test.
+ * Runs the commands of a book page as a reader would: one after the other, in a shell, in a
+ * directory with the programs. Servers keep running. Ports and addresses are replaced by local
+ * ones.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -13,7 +14,7 @@ import { PROJECT, textOf } from './book.ts';
 import { freeTcpPort } from './http-cluster.ts';
 import { LONG_PATIENCE_MS, temporaryDirectory } from './processes.ts';
 
-/** What goes on until somebody presses Ctrl-C. */
+/** Matches commands that run until they are stopped with Ctrl-C. */
 const ENDLESS = new RegExp(
   [
     'server\\.ts|--(?:watch|on-change|hold)\\b|curl -N',
@@ -21,7 +22,7 @@ const ENDLESS = new RegExp(
   ].join('|'),
 );
 const SERVER = /server\.ts (\w+)/;
-/** Machines, and addresses on each. */
+/** The number of UDP ports that stand in for the book's addresses: ten on each of two networks. */
 const UDP_PORTS = 20;
 
 export class Desk {
@@ -36,7 +37,7 @@ export class Desk {
     this.#tcp = tcp;
   }
 
-  /** A desk in front of a new directory. */
+  /** Creates a `Desk` in a new temporary directory that contains the programs. */
   static async in(t: TestContext): Promise<Desk> {
     const directory = temporaryDirectory(t);
     const tcp = [await freeTcpPort(), await freeTcpPort(), await freeTcpPort()];
@@ -49,7 +50,7 @@ export class Desk {
       const text = readFileSync(scriptOf(program), 'utf8');
       writeFileSync(join(directory, program), desk.#here(text));
     }
-    // What `npm run` starts is JavaScript, too: that is sooner there.
+    // Point the npm scripts at the prebuilt JavaScript, which starts faster.
     const scripts = textOf('package.json').replaceAll(/--import tsx (src\/\S+\.ts)/g, (_, file) => {
       return scriptOf(file);
     });
@@ -69,7 +70,7 @@ export class Desk {
     await server?.ended;
   }
 
-  /** Types a command, and returns once it has printed what is `shown` below it in the page. */
+  /** Runs a command, and asserts that it prints `shown`, the output that the page shows for it. */
   async type(line: string, shown = ''): Promise<void> {
     const [, killed] = /^pkill -9 -xf "(.*)"$/.exec(line) ?? [];
     if (killed !== undefined) {
@@ -96,7 +97,7 @@ export class Desk {
     if (!mayFail) assert.equal(code !== 0, isRefused, said);
   }
 
-  /** The same text with the ports of this test, and all machines on this one. */
+  /** Replaces the book's addresses and paths in `text` by the local ones of this test. */
   #here(text: string): string {
     const udp = (index: number) => `127.0.0.1:${this.#udp[index]}`;
     return text
@@ -111,7 +112,7 @@ export class Desk {
   }
 }
 
-/** The first part of a listing that a program has not printed; null if all are there. */
+/** Returns the first part of `shown` that is not in the output `text`, or null if none. */
 function missing(text: string, shown: string): string | null {
   const said = withoutFigures(text);
   let from = 0;
@@ -123,7 +124,7 @@ function missing(text: string, shown: string): string | null {
   return null;
 }
 
-/** The text without line ends, and without what differs from run to run. */
+/** Normalizes white space, and masks the numbers and names that differ from run to run. */
 function withoutFigures(text: string): string {
   return text
     .replaceAll(/^ +[0-9]+ seeds, .*\n/gm, '') // slow machines also print the progress
@@ -136,13 +137,13 @@ function withoutFigures(text: string): string {
     .trim();
 }
 
-/** What must not outlive the tests. */
+/** The commands that must not outlive the tests. */
 const running = new Set<Typed>();
 process.once('exit', () => {
   for (const typed of running) typed.signal('SIGKILL');
 });
 
-/** A command that was typed, and what it has printed. */
+/** A running shell command, and its output so far. */
 class Typed {
   text = '';
   hasEnded = false;
@@ -160,7 +161,7 @@ class Typed {
       cwd,
       env: { ...env, PATH, HOME: cwd, npm_config_update_notifier: 'false' },
       stdio: ['ignore', 'pipe', 'pipe'],
-      detached: true, // it leads a process group, which hears Ctrl-C
+      detached: true, // its own process group, so that a signal reaches its children
     });
     this.#pid = child.pid;
     running.add(this);
@@ -187,11 +188,11 @@ class Typed {
     try {
       process.kill(-this.#pid, signal);
     } catch {
-      // It has ended by itself, as a removed server does.
+      // It has already exited, as a removed server does.
     }
   }
 
-  /** Waits until it has printed something, or has ended. */
+  /** Waits until `isThere` returns true, or the command has exited. */
   async until(isThere: () => boolean): Promise<void> {
     await new Promise<void>((done) => {
       this.#look = () => (this.hasEnded || isThere()) && done();

@@ -1,4 +1,4 @@
-/** Clusters of every kind, upgraded from each earlier release one server at a time. */
+/** Tests rolling upgrades from earlier releases, for several kinds of cluster. */
 import { test } from 'node:test';
 import { upgradeUnderLoad } from './upgrading.ts';
 

@@ -1,4 +1,4 @@
-/** An upgrade as people do it: each server in turn is stopped and started with the new version. */
+/** Runs a rolling upgrade: each server in turn is stopped, and restarted with the new version. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Outcome } from '../src/client/session.ts';
@@ -15,8 +15,8 @@ export const EARLIER_SERVER = serverOf('b0a1f58');
 const VALUES_EACH = 3;
 
 /**
- * Starts a cluster of an earlier release, upgrades its servers, takes the first one back, and
- * upgrades it again. Between any two steps a client sets some values, and all of them must be
+ * Starts a cluster of an earlier release, upgrades its servers, downgrades the first one, and
+ * upgrades it again. Between any two steps a client writes some values, all of which must be
  * chosen.
  */
 export async function upgradeUnderLoad(
@@ -39,7 +39,7 @@ export async function upgradeUnderLoad(
     round += 1;
     for (const server of uids) {
       for (let n = 1; n <= VALUES_EACH; n += 1) {
-        // Some values are long, since new servers send each other long ones in a different way.
+        // Some values are long, because new servers fragment long messages and old ones do not.
         const value = `${isStore ? 'set key ' : ''}${round}-${server}-${'x'.repeat(n * 1_000)}`;
         const question = { server, timeoutMs: PATIENCE_MS, mayMove: true };
         const ended: Outcome = await asker.ask({ type: 'request', value }, question);
@@ -47,7 +47,7 @@ export async function upgradeUnderLoad(
       }
     }
   };
-  /** Old servers would not carry out this command, and their states would then differ. */
+  /** Asserts that a command unknown to old servers is refused: the states would diverge. */
   const tryNewCommand = async (server: Uid) => {
     const question = { server, timeoutMs: PATIENCE_MS, mayMove: false };
     const asked = { type: 'request', value: 'all "set a 1" "set b 2"' } as const;

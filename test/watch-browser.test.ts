@@ -1,4 +1,4 @@
-/** The live page in a real browser. `watch-browser.long.ts` tests everything that it can do. */
+/** A smoke test of the live diagram page. `watch-browser.long.ts` has the full tests. */
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
@@ -12,7 +12,7 @@ suite('The live page in a browser', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
-  test('shows the same as the diagram of the run', async (t) => {
+  test('shows the same as the static diagram of the run', async (t) => {
     const events = eventsOfStory('02-duel');
     const show = await Show.open(t);
     for (let from = 0; from < events.length; from += 20) {

@@ -1,4 +1,4 @@
-/** Compares what watchers were told with the log, and finds every difference. */
+/** Tests the checker that compares the notifications of watchers with the log. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import type { Link, RequestId } from '../src/chain.ts';
@@ -44,13 +44,13 @@ function told(changes: readonly (LoggedChange | undefined)[]): WatchNote[] {
 
 const ALL = told(CHANGES);
 
-/** The difference between these notes and the log. */
+/** Returns how these notes contradict the log, or 'nothing'. */
 function wrongIn(notes: readonly WatchNote[], prefix?: string): string {
   return findWatchContradiction(watched(notes, prefix), CHANGES) ?? 'nothing';
 }
 
-suite('The changes of a log', () => {
-  test('are those that took effect, each request once, with the ids of their events', () => {
+suite('changesOf', () => {
+  test('lists the changes that took effect, each request once, with their event ids', () => {
     assert.deepEqual(
       CHANGES.map(({ id, key, value, version }) => `${id} ${key} ${value} ${version}`),
       [
@@ -65,15 +65,15 @@ suite('The changes of a log', () => {
     );
   });
 
-  test('are unknown if a link is missing', () => {
+  test('throws if a link of the log is missing', () => {
     const holed = new Map(LINKS.map((link, index) => [index + 1, link]));
     holed.delete(3);
     assert.throws(() => changesOf(holed), { message: /link of instance 3/ });
   });
 });
 
-suite('What a watcher was told', () => {
-  test('is right if it is every change in order, or the beginning of that', () => {
+suite('The history of a watcher', () => {
+  test('is valid if it is a prefix of the changes in the log', () => {
     for (let count = 0; count <= ALL.length; count += 1) {
       const notes = ALL.slice(0, count);
       assert.equal(wrongIn(notes), 'nothing');
@@ -85,7 +85,7 @@ suite('What a watcher was told', () => {
     assert.equal(wrongIn([...told(some), allTold(100)], 'r'), 'nothing');
   });
 
-  test('has the id of an instance at the last change of it that the watcher wants', () => {
+  test('has the plain instance id on the last matching change of an instance', () => {
     const [first, second, third] = CHANGES.filter(({ key }) => key === 'n');
     assert.deepEqual([first?.id, second?.id, third?.id], ['2:1', '2:2', '4']);
     const right = told([first, { ...second, id: '2' } as LoggedChange, third]);
@@ -93,7 +93,7 @@ suite('What a watcher was told', () => {
     assert.match(wrongIn(told([first, second, third]), 'n'), /that is not in the log$/);
   });
 
-  test('is wrong if any change is missing, repeated, out of order, or different', () => {
+  test('is invalid if any change is missing, repeated, out of order, or different', () => {
     for (let at = 0; at < ALL.length; at += 1) {
       const one = ALL.slice(at, at + 1);
       const [before, after] = [ALL.slice(0, at), ALL.slice(at + 1)];
@@ -113,7 +113,7 @@ suite('What a watcher was told', () => {
     }
   });
 
-  test('may continue from keys that were read, if those were right', () => {
+  test('may resume from a read of all keys, if that read matches the log', () => {
     const keys = [
       { key: 'color', value: 'blue', version: '1' },
       { key: 'n', value: '7', version: '4' },

@@ -1,4 +1,4 @@
-/** The deprecated start-up poll still works for programs that import it. */
+/** Tests that the deprecated bootstrap check (`Witness`) still works for programs using it. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,8 +10,8 @@ import { freePort, temporaryDirectory } from './processes.ts';
 
 const HOST = '127.0.0.1';
 
-suite('Witnesses', () => {
-  /** Servers that hear each other after a while. At the addresses of those in `down` is nobody. */
+suite('The bootstrap check (Witness)', () => {
+  /** Builds servers that exchange datagrams asynchronously. Those in `down` have a closed port. */
   async function clusterOf(
     t: TestContext,
     uids: readonly Uid[],
@@ -38,12 +38,12 @@ suite('Witnesses', () => {
       const others = uids.filter((other) => other !== uid);
       return witnesses.get(uid)?.ask(others, say(uid), reach);
     };
-    /** This server has a marker, which shows that it has kept a state. */
+    /** Writes the marker file that shows that this server has saved a state. */
     const mark = (uid: Uid) => writeFileSync(join(directory, `${uid}.mark`), 'A state.\n');
     return { directory, witnesses, ask, mark };
   }
 
-  test('tell a server that it has had a state, even after a restart', async (t) => {
+  test('tells a server that it once had a state, even after a peer restarts', async (t) => {
     const { directory, witnesses, ask, mark } = await clusterOf(t, ['A', 'B', 'C']);
     assert.equal(witnesses.get('A')?.hasState, false);
     assert.equal(await ask('B'), null);
@@ -57,7 +57,7 @@ suite('Witnesses', () => {
     assert.equal(marker, 'A state.\n\nB has voted\n');
   });
 
-  test('let a server start soon if all have answered, or if none runs', async (t) => {
+  test('lets a server start promptly if every peer has answered or is down', async (t) => {
     const uids = ['A', 'B', 'C'];
     const beganMs = performance.now();
     for (const down of [[], ['B'], ['B', 'C']]) {
@@ -68,13 +68,13 @@ suite('Witnesses', () => {
     assert.ok(performance.now() - beganMs < 5_000, 'a machine says that no server runs there');
   });
 
-  test('are asked as soon as their names are found', async (t) => {
+  test('asks the peers as soon as their host names resolve', async (t) => {
     const { witnesses, ask } = await clusterOf(t, ['A', 'B', 'C'], { soughtForMs: 700 });
     witnesses.get('A')?.see('B');
     assert.equal(await ask('B'), 'A');
   });
 
-  test('note others when there is a marker, and can read notes that a crash has torn', (t) => {
+  test('records voters in the marker file, and tolerates a torn last line', (t) => {
     const directory = temporaryDirectory(t);
     const knows = (witness: Witness, uid: Uid) =>
       witness.take(uid, Uint8Array.of(4))?.answer?.[1] === 1;

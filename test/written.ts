@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 
-/** All that was written into this stream. From Node 26 on, `read` returns only one piece. */
+/** Returns all text written to this stream. Since Node 26, `read` returns only one chunk. */
 export function writtenTo(stream: Readable): string {
   let text = '';
   for (let piece = stream.read(); piece !== null; piece = stream.read()) text += piece;
