@@ -72,7 +72,7 @@ class Cluster {
   }
 
   /** Checks whether C answers a linearizable read within a second, under load. */
-  isLevel(): boolean {
+  isCaughtUp(): boolean {
     const before = this.#answers;
     const requestId = `0123456789abcdef-1-${this.snapshots.length + 1}`;
     this.world.ask('c', 'C', { type: 'query', requestId, query: 'get n1', isLocal: false });
@@ -94,7 +94,7 @@ suite('A lagging EPaxos server', () => {
   test('downloads one complete snapshot under load, and then catches up', () => {
     const cluster = new Cluster();
     cluster.load(7);
-    assert.ok(cluster.isLevel());
+    assert.ok(cluster.isCaughtUp());
     assert.deepEqual([cluster.count('C reading'), cluster.count('C installed')], [1, 1]);
     assert.ok(cluster.prepared < 50, `it leaves open instances to the others: ${cluster.prepared}`);
     cluster.load(4);
@@ -106,7 +106,7 @@ suite('A lagging EPaxos server', () => {
     cluster.load(3);
     cluster.world.machine(cluster.source ?? '').crash('now', false);
     cluster.load(12);
-    assert.ok(cluster.isLevel());
+    assert.ok(cluster.isCaughtUp());
     assert.deepEqual([cluster.count('C reading'), cluster.count('C installed')], [2, 1]);
   });
 

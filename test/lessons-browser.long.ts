@@ -10,14 +10,14 @@ const LESSONS = Object.keys(AFTERWARDS).length;
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
 const LAPTOP = { viewport: { width: 1280, height: 720 } };
 /** The time limit for animating one message and showing the next. */
-const MOST_MOTION_MS = 500;
+const MAX_MOTION_MS = 500;
 
 async function heading(page: Page): Promise<string> {
   return page.innerText('#lesson-text h2');
 }
 
 /** Records the expression `noted` in `window.moved` for each animation from now on. */
-async function noteMotion(page: Page, noted: string): Promise<void> {
+async function recordAnimations(page: Page, noted: string): Promise<void> {
   await page.evaluate(`{
     const { animate } = Element.prototype;
     window.moved = [];
@@ -89,13 +89,13 @@ suite('The lessons in a browser', { skip }, () => {
 
   test('animate a message in under half a second, and miss no key press', async (t) => {
     const { page } = await openPlayground(t, { hash: '#lessons', reducedMotion: 'no-preference' });
-    await noteMotion(page, 'options.duration');
+    await recordAnimations(page, 'options.duration');
     await page.click(key('press'));
     await page.waitForSelector('text=B makes a promise');
     const moved = (await page.evaluate('window.moved')) as number[];
     assert.equal(moved.length, 2);
     assert.ok(moved[0] !== undefined && moved[1] !== undefined);
-    assert.ok(moved[0] + moved[1] < MOST_MOTION_MS, `${moved}`);
+    assert.ok(moved[0] + moved[1] < MAX_MOTION_MS, `${moved}`);
     for (let press = 0; press < 4; press += 1) await page.keyboard.press('ArrowRight');
     await page.waitForSelector('text=All three know it');
   });
@@ -111,7 +111,7 @@ suite('The lessons in a browser', { skip }, () => {
       const { page } = await openPlayground(t, { hash, reducedMotion: 'no-preference' });
       // Do both in one event-loop turn, then wait until the animation would have ended.
       await page.evaluate(`document.querySelector('[data-key=press]').click(); ${act}`);
-      const still = `new Promise((done) => setTimeout(done, ${MOST_MOTION_MS}))`;
+      const still = `new Promise((done) => setTimeout(done, ${MAX_MOTION_MS}))`;
       await page.evaluate(still);
       assert.equal(await page.evaluate('location.hash'), address);
     }
@@ -174,7 +174,7 @@ suite('The lessons in a browser', { skip }, () => {
   test('animate the remaining messages; a second press skips that', async (t) => {
     const hash = '#lesson=first-round:4';
     const { page } = await openPlayground(t, { hash, reducedMotion: 'no-preference' });
-    await noteMotion(page, 'this.textContent');
+    await recordAnimations(page, 'this.textContent');
     await page.click(key('press'));
     await page.waitForSelector('text=All three know it');
     const moved = (await page.evaluate('window.moved')) as string[];

@@ -192,7 +192,7 @@ const CLAIMS: readonly (readonly [
   [/\b([A-C]) (?:is back|crashes and comes back)/g, ({ condition }) => condition === 'running'],
 ];
 /** The minimum number of matches, so that the test fails if the patterns go stale. */
-const LEAST_CLAIMS = 30;
+const MIN_CLAIMS = 30;
 
 test('every claim that a lesson makes about a server matches the stage', () => {
   let claims = 0;
@@ -214,7 +214,7 @@ test('every claim that a lesson makes about a server matches the stage', () => {
       }
     }
   }
-  assert.ok(claims >= LEAST_CLAIMS, `${claims}`);
+  assert.ok(claims >= MIN_CLAIMS, `${claims}`);
 });
 
 suite('The groups of servers on a lesson stage', () => {

@@ -21,7 +21,7 @@ interface Load {
 }
 
 /** Simulates the load. Returns the number of chosen instances and the clients' history. */
-function under(load: Load): { instances: number; history: readonly Operation[] } {
+function simulateLoad(load: Load): { instances: number; history: readonly Operation[] } {
   const uids = [...'ABCDEFGHI'].slice(0, load.servers);
   const instances = new Set<number>();
   const wrong = (_: number, why: string) => assert.fail(why);
@@ -56,27 +56,27 @@ function under(load: Load): { instances: number; history: readonly Operation[] }
 const BUSY = { servers: 5, clients: 30, asked: 1_000, saveMs: 0, maxDelayMs: 20, seconds: 20 };
 
 test('five servers under load use at most one instance per write', () => {
-  const { instances, history } = under({ ...BUSY, reads: false });
+  const { instances, history } = simulateLoad({ ...BUSY, reads: false });
   const answered = history.filter(({ outcome }) => outcome === 'ok').length;
   assert.ok(answered > 100, `${answered} answers`);
-  const underWay = BUSY.clients;
-  assert.ok(instances <= answered + underWay, `${instances} instances, ${answered} answers`);
+  const inFlight = BUSY.clients;
+  assert.ok(instances <= answered + inFlight, `${instances} instances, ${answered} answers`);
 });
 
 test('five servers use less than one instance per request if half are reads', () => {
-  const { instances, history } = under({ ...BUSY, reads: true });
+  const { instances, history } = simulateLoad({ ...BUSY, reads: true });
   const answered = history.filter(({ outcome }) => outcome === 'ok').length;
   assert.ok(instances < 0.8 * answered, `${instances} instances, ${answered} answers`);
 });
 
 test('nine servers with slow disks choose each request only once', () => {
   const load = { servers: 9, asked: 3, saveMs: 500, maxDelayMs: 1, reads: false, seconds: 60 };
-  const alone = under({ ...load, clients: 1 });
+  const alone = simulateLoad({ ...load, clients: 1 });
   assert.deepEqual([alone.instances, alone.history.length], [3, 3]);
   for (const { call, return: end } of alone.history) {
     assert.ok(end !== null && end - call < 4_000, `answered after ${(end ?? 0) - call} ms`);
   }
-  const together = under({ ...load, clients: 3 });
+  const together = simulateLoad({ ...load, clients: 3 });
   assert.deepEqual([together.instances, together.history.length], [9, 9]);
 });
 

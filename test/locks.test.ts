@@ -162,7 +162,7 @@ const TAKEN = asked('lock job a 500', 'token 3', [1, 2], 3);
 const ENDED = asked('expire job 3', null, [3, null]);
 const HELD = 'held by a, token 3';
 
-const RIGHT: readonly (readonly StoreOperation[])[] = [
+const LINEARIZABLE: readonly (readonly StoreOperation[])[] = [
   [TAKEN, ENDED, asked('lock job b 500', 'token 6', [4, 5], 6)],
   [TAKEN, asked('lock job b 500', HELD, [4, 5], 6), ENDED],
   [TAKEN, asked('unlock job 3', 'ok', [3, 4]), asked('lock job b 500', 'token 6', [5, 6], 6)],
@@ -177,7 +177,7 @@ const RIGHT: readonly (readonly StoreOperation[])[] = [
   [TAKEN, asked('lock other b 500', 'token 4', [3, 4], 4)],
 ];
 
-const WRONG: readonly (readonly StoreOperation[])[] = [
+const NOT_LINEARIZABLE: readonly (readonly StoreOperation[])[] = [
   // The lock is treated as free, although it has not expired.
   [TAKEN, asked('lock job b 500', 'token 6', [4, 5], 6)],
   [TAKEN, asked('lock job', null, [4, 5])],
@@ -211,8 +211,8 @@ const WRONG: readonly (readonly StoreOperation[])[] = [
 ];
 
 test('the history checker accepts linearizable lock histories and rejects others', () => {
-  for (const history of RIGHT) assert.equal(findStoreContradiction(history), null);
-  for (const history of WRONG) {
+  for (const history of LINEARIZABLE) assert.equal(findStoreContradiction(history), null);
+  for (const history of NOT_LINEARIZABLE) {
     assert.match(`${findStoreContradiction(history)}`, /^of lock "job" .* cannot be: there was/);
   }
 });

@@ -26,7 +26,7 @@ function promise(one: OneReplica): void {
 }
 
 /** Returns server A just after it became master, in instance 2. */
-function reigning(): OneReplica {
+function startAsMaster(): OneReplica {
   const one = new OneReplica(MasterReplica, THREE);
   one.replica.start();
   one.wait(0);
@@ -37,7 +37,7 @@ function reigning(): OneReplica {
 }
 
 /** Returns a restarted server A, which knows that B has a lease but not how old it is. */
-function bound(luck = 0): OneReplica {
+function startUnderLeaseOfB(luck = 0): OneReplica {
   const lease = { holder: 'B', id: 'B-00000001-1' };
   const state = { uid: 'A', members: THREE, instanceNumber: 2, votesFrom: 1 };
   const one = new OneReplica(MasterReplica, THREE, {
@@ -50,12 +50,12 @@ function bound(luck = 0): OneReplica {
 
 const accepts = (sent: readonly PeerMessage[]) =>
   sent.filter((message): message is Accept => message.type === 'accept');
-const wishes = (sent: readonly PeerMessage[]): readonly Link[] =>
+const proposedLinks = (sent: readonly PeerMessage[]): readonly Link[] =>
   accepts(sent).map(({ proposalValue }) => proposalValue);
-const stands = (sent: readonly PeerMessage[]) => sent.some(({ type }) => type === 'prepare');
+const hasPrepare = (sent: readonly PeerMessage[]) => sent.some(({ type }) => type === 'prepare');
 
 test('a master stays master until the exact end of its lease window', () => {
-  const one = reigning();
+  const one = startAsMaster();
   assert.equal(one.replica.master, 'A');
   one.nowMs += HOLDER_WINDOW_MS - 1;
   assert.equal(one.replica.leaseLeftMs, 1);
@@ -68,7 +68,7 @@ test('a master stays master until the exact end of its lease window', () => {
 });
 
 test('a master that is releasing its lease refuses writes and reads', () => {
-  const one = reigning();
+  const one = startAsMaster();
   const request = { type: 'request', requestId, value: 'x' } as const;
   one.replica.receiveFromClient('a client', request);
   agree(one);
@@ -85,7 +85,7 @@ test('a master that is releasing its lease refuses writes and reads', () => {
 });
 
 test('a master uses the reserved proposal number at most once per instance', () => {
-  const one = reigning();
+  const one = startAsMaster();
   one.replica.submit('x');
   const { instanceNumber, proposalId } = one.lastSent('accept');
   assert.deepEqual(proposalId, { number: 1, uid: 'A' });
@@ -97,7 +97,7 @@ test('a master uses the reserved proposal number at most once per instance', () 
 });
 
 test('a master whose lease has expired proposes none of its queued values', () => {
-  const one = reigning();
+  const one = startAsMaster();
   one.replica.submit('x');
   one.replica.submit('y');
   one.nowMs += HOLDER_WINDOW_MS;
@@ -111,10 +111,10 @@ test('a master whose lease has expired proposes none of its queued values', () =
 });
 
 test('a server asked to become master waits until the current lease has expired', () => {
-  const one = bound();
+  const one = startUnderLeaseOfB();
   one.replica.receiveFromClient('a client', transfer('A'));
-  assert.equal(stands(one.wait(LEASE_WINDOW_MS - 1)), false);
-  assert.equal(stands(one.wait(1)), true);
+  assert.equal(hasPrepare(one.wait(LEASE_WINDOW_MS - 1)), false);
+  assert.equal(hasPrepare(one.wait(1)), true);
 });
 
 test('a single server becomes master at once when asked to, and stays master', () => {
@@ -187,7 +187,7 @@ test('a candidate that has only sent a prepare can retire at once', () => {
 });
 
 test('a master stops polling the clock once none of its leases can be valid', () => {
-  const one = reigning();
+  const one = startAsMaster();
   const looks = () => [...one.timers].some(({ atMs }) => atMs <= one.nowMs + LOOK_EVERY_MS);
   one.wait(LEASE_WINDOW_MS / 2);
   assert.equal(looks(), true);
@@ -199,7 +199,7 @@ test('a master stops polling the clock once none of its leases can be valid', ()
 
 test('a master that stops leaves no timer, even if its disk is full', () => {
   for (const isDiskFull of [false, true]) {
-    const one = reigning();
+    const one = startAsMaster();
     one.wait(LEASE_WINDOW_MS / 2);
     agree(one); // chooses the renewal
     one.isDiskFull = isDiskFull;
@@ -223,11 +223,11 @@ test('a server asked several times to become master runs only once', () => {
   const before = one.sent.length;
   agree(one);
   assert.equal(one.replica.isMaster, true);
-  assert.deepEqual(wishes(one.sent.slice(before)), [], 'it asks for nothing more');
+  assert.deepEqual(proposedLinks(one.sent.slice(before)), [], 'it asks for nothing more');
 });
 
 test('a master asked for two lease transfers performs only the first', () => {
-  const one = reigning();
+  const one = startAsMaster();
   one.replica.receive('C', { ...one.lastSent('accept'), type: 'accepted' }); // shows that C is up
   one.replica.submit('x'); // A stays master until this is chosen
   one.replica.receiveFromClient('a client', transfer('B'));
@@ -242,7 +242,7 @@ test('a master asked for two lease transfers performs only the first', () => {
 });
 
 test('a retired master does not run for master again', () => {
-  const one = reigning();
+  const one = startAsMaster();
   one.wait(LEASE_WINDOW_MS / 2 - 1); // just before it would renew the lease
   one.replica.retire(() => {});
   promise(one);

@@ -8,14 +8,14 @@ import { drawFor } from '../src/learn/simulation/draw.ts';
 import { run } from '../src/learn/simulation/run.ts';
 
 const SECONDS = 60;
-const MOST_MS = 30_000;
+const MAX_MS = 30_000;
 
 for (const leases of [false, true]) {
   for (const [kind, sizes, sliceMs] of [
-    [{}, [3], MOST_MS],
-    [{}, [5], MOST_MS],
-    [{ members: true }, [1, 2, 3, 4, 5], MOST_MS / 2],
-    [{ members: true, store: true }, [1, 2, 3, 4, 5], MOST_MS / 2],
+    [{}, [3], MAX_MS],
+    [{}, [5], MAX_MS],
+    [{ members: true }, [1, 2, 3, 4, 5], MAX_MS / 2],
+    [{ members: true, store: true }, [1, 2, 3, 4, 5], MAX_MS / 2],
   ] as const) {
     const variant = { leases, ...kind };
     test(`random seeds find no violation: ${describeKind(variant)}, size ${sizes}`, (t) => {

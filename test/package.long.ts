@@ -40,7 +40,7 @@ async function run(command: string, ...args: readonly string[]): Promise<string>
 }
 
 /** Runs a command that must fail, and returns its output. */
-async function complaintOf(command: string, ...args: readonly string[]): Promise<string> {
+async function runAndExpectFailure(command: string, ...args: readonly string[]): Promise<string> {
   return run(command, ...args).then(
     () => assert.fail('it did not fail'),
     ({ stdout, stderr }) => `${stdout}${stderr}`,
@@ -80,7 +80,10 @@ suite('The package', () => {
         'value: 5',
       );
       writeFileSync(join(app, 'three.ts'), wrong);
-      assert.match(await complaintOf(TSC), /^three\.ts.*error TS2322: Type 'number' is not assign/);
+      assert.match(
+        await runAndExpectFailure(TSC),
+        /^three\.ts.*error TS2322: Type 'number' is not assign/,
+      );
     });
   }
 
@@ -142,6 +145,9 @@ suite('The package', () => {
     assert.match(await run('npx', 'multi-paxos', 'play', '--output', 'page.html'), /page\.html: /);
     assert.match(await run('npx', 'multi-paxos', 'demo'), /\nAll three servers agree: .*\n$/);
     assert.match(await run('npx', 'multi-paxos'), /^Usage: multi-paxos PROGRAM .*\n +server, cl/);
-    assert.match(await complaintOf('npx', 'multi-paxos', 'x'), /^error: there is no program "x"/);
+    assert.match(
+      await runAndExpectFailure('npx', 'multi-paxos', 'x'),
+      /^error: there is no program "x"/,
+    );
   });
 });

@@ -19,9 +19,9 @@ import {
 } from './playground-page.ts';
 
 /** The size limit of the page, which is served and saved as a single file. */
-const MOST_CHARACTERS = 400_000;
+const MAX_CHARACTERS = 400_000;
 /** Ten times the startup time on a laptop, since other tests run in parallel. */
-const MOST_START_MS = 5_000;
+const MAX_START_MS = 5_000;
 /** The text fields, in which letters are typed instead of acting as shortcuts. */
 const TEXTS = ['seed', 'value'];
 const PHONE = { width: 390, height: 844 };
@@ -36,7 +36,7 @@ async function deliverWave(page: Page, type: string): Promise<void> {
 }
 
 /** Returns the messages and counters on the stage that overlap each other or a server. */
-function coveredOn(page: Page): Promise<readonly string[]> {
+function findOverlaps(page: Page): Promise<readonly string[]> {
   return page.evaluate(`(() => {
     const boxesOf = (selector) => [...document.querySelectorAll(selector)].map((it) => {
       const { left, right, top, bottom } = it.getBoundingClientRect();
@@ -61,9 +61,9 @@ suite('The playground in a browser', { skip }, () => {
     const { page, text } = await openPlayground(t, {
       prepare: (fresh) => fresh.on('request', (request) => requests.push(request.url())),
     });
-    assert.ok(text.length < MOST_CHARACTERS, `${text.length} characters`);
+    assert.ok(text.length < MAX_CHARACTERS, `${text.length} characters`);
     const startMs = Number(await page.evaluate('performance.now()'));
-    assert.ok(startMs < MOST_START_MS, `${startMs} ms`);
+    assert.ok(startMs < MAX_START_MS, `${startMs} ms`);
     await page.click(key('deliver-all'));
     await page.click(key('play'));
     await page.click(key('play'));
@@ -285,7 +285,7 @@ suite('The playground in a browser', { skip }, () => {
           await page.keyboard.press('ArrowRight');
           if (step % 3 > 0) continue;
           const where = `${servers} servers at ${width}×${height}, step ${step}`;
-          assert.deepEqual(await coveredOn(page), [], where);
+          assert.deepEqual(await findOverlaps(page), [], where);
         }
       }
       const across = Number(await page.evaluate('document.documentElement.scrollWidth'));
@@ -298,7 +298,7 @@ suite('The playground in a browser', { skip }, () => {
     await page.selectOption(key('servers'), '9');
     for (const uid of 'ABCDEFGHI') await page.click(key(`ask ${uid}`));
     assert.match(await page.innerText(key('more')), /^\+[0-9]+ more$/);
-    assert.deepEqual(await coveredOn(page), []);
+    assert.deepEqual(await findOverlaps(page), []);
     await page.click(key('more'));
     const entries = await count(page, '.menu button');
     await page.click('.menu button >> nth=0');

@@ -6,11 +6,11 @@ import { breakNamed } from '../src/learn/simulation/broken/all.ts';
 import type { Break } from '../src/learn/simulation/broken/layers.ts';
 import { tellStory } from '../src/learn/simulation/story.ts';
 
-const MOST_SEEDS = 400;
+const MAX_SEEDS = 400;
 
 /** Returns the story of the first violating seed from `from` on, or '' if none is found. */
 function firstStory(rule: Break, from: number): string {
-  for (let seed = from; seed < from + MOST_SEEDS; seed += 1) {
+  for (let seed = from; seed < from + MAX_SEEDS; seed += 1) {
     const story = trySeed(rule, seed)?.story ?? null;
     if (story !== null) return story;
   }

@@ -10,7 +10,7 @@ import { StoryTeller } from '../src/learn/simulation/story.ts';
 import { closeBrowser, openBrowser, skip } from './browser.ts';
 import { key, openPlayground, tell } from './playground-page.ts';
 
-const MOST_START_MS = 500;
+const MAX_START_MS = 500;
 
 /** Generates a story with this many commands, which deliver messages and submit values. */
 function longStory(commands: number): string {
@@ -57,7 +57,7 @@ suite('Playground performance', { skip }, () => {
         await page.reload();
         await page.waitForSelector('.invariants, #lesson-text h2, #invent-verdict h3');
       });
-      assert.ok(startMs > 20 && startMs < MOST_START_MS, `${startMs} ms`);
+      assert.ok(startMs > 20 && startMs < MAX_START_MS, `${startMs} ms`);
     }
   });
 
@@ -77,20 +77,20 @@ suite('Playground performance', { skip }, () => {
   });
 
   /** Measures the longest time for which the page's event loop is blocked during `act`. */
-  async function deafMs(page: Page, act: () => Promise<unknown>): Promise<number> {
+  async function blockedMs(page: Page, act: () => Promise<unknown>): Promise<number> {
     await page.evaluate(`{
-      window.deafMs = 0;
+      window.blockedMs = 0;
       let last = performance.now();
       const look = () => {
         const now = performance.now();
-        window.deafMs = Math.max(window.deafMs, now - last);
+        window.blockedMs = Math.max(window.blockedMs, now - last);
         last = now;
         window.looking = setTimeout(look);
       };
       look();
     }`);
     await act();
-    return Number(await page.evaluate('clearTimeout(window.looking), window.deafMs'));
+    return Number(await page.evaluate('clearTimeout(window.looking), window.blockedMs'));
   }
 
   test('the page stays responsive after an undo in a story of 4,000 commands', async (t) => {
@@ -100,16 +100,16 @@ suite('Playground performance', { skip }, () => {
     await page.waitForSelector('dialog[open]', { state: 'detached' });
     const playMs = performance.now() - begin;
     await page.keyboard.press('u');
-    const actMs = await deafMs(page, async () => {
+    const actMs = await blockedMs(page, async () => {
       await page.click(key('ask B'));
       await page.waitForSelector('.branch');
     });
     const before = await page.innerText('output');
-    const undoMs = await deafMs(page, async () => {
+    const undoMs = await blockedMs(page, async () => {
       await page.keyboard.press('u');
       await page.locator('output', { hasNotText: before }).waitFor();
     });
-    const waitMs = await deafMs(page, async () => {
+    const waitMs = await blockedMs(page, async () => {
       await tell(page, 'cluster A B C with leases\n\nstart A B C\n\ndeliver all\n\nwait 3600000');
       await page.waitForSelector('dialog[open]', { state: 'detached' });
     });

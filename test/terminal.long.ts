@@ -13,7 +13,7 @@ import { prepareCluster, type Server, startProgram } from './processes.ts';
  * A Python script that runs a command on its own terminal or pipe, and prints its pid. It then
  * obeys instructions on stdin: READ the output, or HANGUP. Finally it prints the exit code.
  */
-const PLACED = `
+const TERMINAL_SCRIPT = `
 import os, pty, sys, threading
 if sys.argv[1] == 'terminal': pid, output = pty.fork()
 else:
@@ -45,7 +45,7 @@ async function startOn(
 ) {
   const cluster = await prepareCluster(t, { uids });
   const server = cluster.server('A');
-  const node = ['python3', '-c', PLACED, place, ...command, process.execPath];
+  const node = ['python3', '-c', TERMINAL_SCRIPT, place, ...command, process.execPath];
   const options = { node, cwd: cluster.directory, hasInput: true };
   const program = startProgram(t, 'server.ts', server.commandLine('--verbose'), options);
   const [, pid] = await program.says(/^runs as (\d+)$/m);
