@@ -8,7 +8,7 @@ import { UpdateQueue } from 'multi-paxos-example/update-queue';
 class Replica extends UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue))) {}
 
 const UIDS = ['A', 'B', 'C'];
-/** The messages under way. None of them is lost in an array, so no timer has to fire. */
+/** The messages in flight. An array loses none of them, so no timer has to fire. */
 const network: { from: string; to: string; message: PeerMessage }[] = [];
 
 function worldOf(uid: string): Environment {
