@@ -1,20 +1,20 @@
 /**
- * Which requests have taken effect in a store, and what were their answers?
+ * The client table: deduplicates requests by remembering each client's latest request and answer.
  *
- * The chain remembers only a hundred clients, because every `catchup` contains them all and must
- * fit into one datagram. A store never sends its state in one message, so it can remember many more
- * clients, and their answers. This table decides which requests are new, and it is part of every
- * snapshot.
+ * The chain remembers only a hundred clients, because every `catchup` message contains them all and
+ * must fit into one datagram. A store never sends its state in one message, so it can remember many
+ * more clients, and their answers. This table decides which requests are new, and it is part of
+ * every snapshot.
  *
- * The table is also limited in bytes: an answer has at most `MAX_ANSWER_LENGTH` characters, so all
- * answers together take at most four million bytes. `chain.ts` explains which client is forgotten
- * when a new one arrives, and why no request can take effect twice because of that.
+ * The table is also bounded in size: an answer has at most `MAX_ANSWER_LENGTH` characters, so all
+ * answers together take at most four million bytes. `chain.ts` explains which client is evicted
+ * when a new one arrives, and why eviction cannot make a request take effect twice.
  */
 import { partsOf, type RequestId, type Standing, standingBeside } from '../../chain.ts';
 import { compactCopy } from './memory.ts';
 import { MAX_ANSWER_LENGTH, PairsDigest } from './state-machine.ts';
 
-/** Maximum number of clients to remember. */
+/** The maximum number of clients in the table. */
 export const MAX_ANSWERED_CLIENTS = 10_000;
 
 /** A client's latest request that took effect, the instance that chose it, and its answer. */
@@ -24,7 +24,7 @@ interface Answered {
   readonly answer: string;
 }
 
-/** The same, as a piece of a snapshot. */
+/** A table entry as it appears in a snapshot. */
 type AnsweredPiece = readonly [
   client: string,
   number: number,
@@ -33,14 +33,14 @@ type AnsweredPiece = readonly [
 ];
 
 /**
- * The latest request of each client and its answer. It is part of the state of a store: servers
- * that have applied the same links remember and forget the same requests.
+ * The latest request of each client, and its answer. The table is replicated state: servers that
+ * have applied the same links hold the same entries.
  */
 export class Answers {
   readonly #mostClients: number;
-  /** By client, longest quiet first. */
+  /** The entries by client, least recently active first. */
   readonly #known = new Map<string, Answered>();
-  /** The last instance with a forgotten request; 0: there is none. */
+  /** The highest instance number of any evicted request; 0 if none was evicted. */
   #forgottenUpTo = 0;
   readonly #digest = new PairsDigest();
 
@@ -48,17 +48,19 @@ export class Answers {
     this.#mostClients = mostClients;
   }
 
-  /** The standing of this request. Only a new one can take effect. */
+  /** Classifies a request against the table. Only a request that is `'new'` may take effect. */
   standingOf(request: RequestId): Standing {
     return standingBeside(this.#known.get(partsOf(request).client), this.#forgottenUpTo, request);
   }
 
-  /** The answer to this client's latest request. */
+  /** Returns the answer to the latest request of the client that sent `request`, if known. */
   answerTo(request: RequestId): string | undefined {
     return this.#known.get(partsOf(request).client)?.answer;
   }
 
-  /** Notes that the request took effect in this instance. */
+  /**
+   * Records that a request took effect. Evicts the least recently active client if over the limit.
+   */
   remember(request: RequestId, instanceNumber: number, answer: string): void {
     const { client, number } = partsOf(request);
     this.#forget(client);
@@ -70,7 +72,7 @@ export class Answers {
     }
   }
 
-  /** Forgets the clients that have been quiet for longest, until it knows no more than these. */
+  /** Evicts the least recently active clients until at most `most` remain. */
   forgetAllBut(most: number): void {
     const count = this.#known.size - most;
     if (count <= 0) return;
@@ -83,7 +85,7 @@ export class Answers {
     }
   }
 
-  /** The table in pieces of JSON data, as it is now. */
+  /** Returns a copy of the table as snapshot pieces (JSON data). */
   snapshot(): Iterable<unknown> {
     const known = [...this.#known].map(
       ([client, { number, instanceNumber, answer }]): AnsweredPiece => {
@@ -93,7 +95,7 @@ export class Answers {
     return [this.#forgottenUpTo, ...known];
   }
 
-  /** Adds a piece of a snapshot. Throws, and changes nothing, if the piece is wrong. */
+  /** Adds one snapshot piece. Throws, and changes nothing, if the piece is invalid. */
   restore(piece: unknown): void {
     if (isWhole(piece)) return this.#forgetUpTo(piece);
     if (!isAnswered(piece)) throw new Error('it holds what is no answer');
@@ -102,7 +104,7 @@ export class Answers {
     this.#put(client, { number, instanceNumber, answer });
   }
 
-  /** Eight hexadecimal digits, as of a state machine. */
+  /** A checksum of the table, as eight hexadecimal digits. */
   get digest(): string {
     return this.#digest.toString();
   }

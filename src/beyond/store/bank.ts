@@ -1,4 +1,4 @@
-/** A small bank: a second state machine, to show what all of them have in common. */
+/** A small bank: a second example of the `StateMachine` interface, besides the key-value store. */
 import {
   type Form,
   matchForm,
@@ -17,9 +17,9 @@ const QUERIES: readonly Form[] = ['balance ACCOUNT', 'total'];
 const MAX_NAME_LENGTH = 60;
 
 /**
- * Accounts with whole amounts. A transfer that would overdraw an account does not happen, even if
- * several arrive at the same time, at different servers. All servers apply them one after the
- * other, in the same order, so each transfer finds the balance that the previous ones have left.
+ * Accounts with integer balances. No transfer can overdraw an account, even if several arrive at
+ * different servers at the same time. All servers apply them one by one in the same order, so each
+ * transfer sees the balance that the previous ones left.
  */
 export class Bank implements StateMachine {
   readonly #balances = new Map<string, number>();
@@ -69,7 +69,7 @@ export class Bank implements StateMachine {
     return balance === undefined ? null : String(balance);
   }
 
-  /** A bank is small, so this is simply a copy. */
+  /** Copies all balances, which is cheap because a bank is small. */
   snapshot(): Iterable<unknown> {
     return [...this.#balances];
   }
@@ -89,7 +89,7 @@ export class Bank implements StateMachine {
     return this.#digest.toString();
   }
 
-  /** The only place that changes a balance, so the digest and the sum stay right. */
+  /** Sets a balance. All changes go through here, so that the digest and the total stay correct. */
   #set(account: string, balance: number): void {
     const before = this.#balances.get(account);
     if (before !== undefined) this.#digest.remove(account, `${before}`);

@@ -1,18 +1,19 @@
 /**
- * Suggestions for lines that a store refuses: the usual slips, and what was probably meant.
+ * "Did you mean" suggestions for invalid commands and queries, based on common typing mistakes.
  *
- * A correction is only shown, never executed. It is used only when a server admits a line: the
- * answer to a malformed line that was chosen anyway is replicated state, and must never change.
+ * A correction is only shown, never executed. It is computed only when a server validates a
+ * client's input. The answer to a malformed line that was chosen anyway is replicated state, and
+ * must never change.
  */
 import { COMMANDS, whyNoCommand } from './commands.ts';
 import { QUERIES, whyNoQuery } from './queries.ts';
 import { MAX_ANSWER_LENGTH, spelled, wordsOf } from './state-machine.ts';
 
-/** A usual slip. */
+/** A common mistake, and how to correct it. */
 interface Slip {
-  /** What was wrong. If missing, the parser's own message says it. */
+  /** The explanation for the user. If missing, the parser's own message is used. */
   readonly reason?: string;
-  /** Returns the line without this slip. */
+  /** Returns the line with this mistake corrected. */
   readonly correct: (line: string) => string;
 }
 
@@ -32,7 +33,9 @@ const SLIPS: readonly Slip[] = [
   { reason: 'each part of a transaction is one quoted command', correct: withQuotedParts },
 ];
 
-/** Returns the remedy for a line that is not a command, or `why` if it knows none. */
+/**
+ * Returns an error message with a suggested fix for an invalid command, or `why` if it has none.
+ */
 export function explainCommand(line: string, why: string): string {
   const verb = verbOf(line);
   if (!Object.hasOwn(QUERIES, verb) || Object.hasOwn(COMMANDS, verb)) {
@@ -43,12 +46,12 @@ export function explainCommand(line: string, why: string): string {
   return withExample(reason, `--read ${forShell(query)}`);
 }
 
-/** Returns the remedy for a line that is not a query, or `why` if it knows none. */
+/** Returns an error message with a suggested fix for an invalid query, or `why` if it has none. */
 export function explainQuery(line: string, why: string): string {
   const verb = verbOf(line);
   const command = correctionOf(line, whyNoCommand)?.line;
   const row = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
-  // `lock` is a verb of both kinds.
+  // `lock` is both a command and a query.
   const isCommand = command !== undefined || !Object.hasOwn(QUERIES, verb);
   if (row === undefined || row.isOfServers || !isCommand) {
     return withCorrection(why, line, whyNoQuery);
@@ -64,13 +67,16 @@ function withCorrection(why: string, line: string, whyInvalid: WhyInvalid): stri
   return correction === null ? why : withExample(correction.reason ?? why, correction.line);
 }
 
-/** Leaves the example out if it does not fit into an answer: a shortened one would be wrong. */
+/** Appends the example to the reason, unless it does not fit: a truncated one would be wrong. */
 function withExample(reason: string, example: string): string {
   const both = `${reason}; try: ${example}`;
   return both.length <= MAX_ANSWER_LENGTH ? both : reason;
 }
 
-/** Returns the first valid correction of a line, with the last slip that it needed; or null. */
+/**
+ * Applies corrections until the line is valid. Returns it with the reason for the last correction,
+ * or null if it stays invalid.
+ */
 function correctionOf(
   wrong: string,
   whyInvalid: WhyInvalid,
@@ -115,7 +121,9 @@ function withClosingQuote(line: string): string {
   return wordsOf(line) === null && wordsOf(`${line}"`) !== null ? `${line}"` : line;
 }
 
-/** Makes one word of the last key or value, up to a condition. */
+/**
+ * Quotes a trailing key or value that contains spaces, leaving any condition outside the quotes.
+ */
 function withQuotedText(line: string): string {
   const start = /^(?:set\s+(?:"[^"]*"|\S+)|get|entry|keys|delete)\s+/.exec(line)?.[0];
   if (start === undefined) return line;

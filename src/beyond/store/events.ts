@@ -1,4 +1,4 @@
-/** The events of part II: a table as in `../wire/decisions.ts`. */
+/** The trace events of part II. `../../wire/decisions.ts` explains the table format. */
 import { type EventsOf, isText } from '../../wire/decisions.ts';
 import { isRequestId, isStoredNumber } from '../../wire/fields.ts';
 import { isLike, isListOf, isOneOf, isUid, orNull } from '../../wire/shapes.ts';
@@ -9,8 +9,8 @@ const isDigest = isLike(/^[0-9a-f]+$/);
 
 export const DECISIONS = {
   /**
-   * Commands took effect in this instance, in this order: one, or those of a batch. `requests` has
-   * the request of each, or null if its client does not wait.
+   * Commands were applied in this instance, in this order: a single command, or a batch. `requests`
+   * has the request id of each, or null if its client does not wait for an answer.
    */
   apply: {
     ...inInstance,
@@ -19,8 +19,9 @@ export const DECISIONS = {
     digest: isDigest,
   },
   /**
-   * The state before this instance was `taken` as a snapshot, `restored` from the server's own
-   * disk, or `installed` from another server. `reading`: the server begins to read one of `from`.
+   * A snapshot of the state before this instance was `taken`, `restored` from the server's own
+   * disk, or `installed` from another server. `reading`: the download from the server `from` has
+   * started.
    */
   snapshot: {
     ...inInstance,
@@ -29,9 +30,13 @@ export const DECISIONS = {
     digest: orNull(isDigest),
   },
   /**
-   * `changed`: these are the members from this instance on. `overtaken`: another change was chosen
-   * before the one that a client wanted here. `past`: a quorum of the new members knows the change.
-   * `removed`: this server is no longer a member. `left`: the others no longer need it.
+   * A step of a reconfiguration.
+   *
+   * - `changed`: these are the members from this instance on.
+   * - `overtaken`: another change was chosen before the one that a client requested here.
+   * - `past`: a quorum of the new members has saved the change.
+   * - `removed`: this server is no longer a member.
+   * - `left`: this server was removed, and may now shut down.
    */
   members: {
     ...inInstance,

@@ -1,9 +1,9 @@
 /**
- * A snapshot that is arriving from another server: its parts, and the state that they describe.
+ * Reassembles a snapshot that another server sends in chunks ("parts").
  *
- * Parts may get lost, arrive twice, or in the wrong order. Each part is read when all earlier ones
- * have arrived, into a new state beside the present one. So if a snapshot turns out to be wrong in
- * its last line, nothing has changed.
+ * Parts may be lost, duplicated or reordered. Each part is parsed once all earlier ones have
+ * arrived, into a new state that is separate from the live one. So a snapshot that turns out to be
+ * invalid, even in its last line, changes nothing. Offsets and lengths are in characters.
  */
 
 import type { Uid } from '../../composable-paxos.ts';
@@ -21,16 +21,16 @@ export class IncomingSnapshot<State extends NewState = NewState> {
   readonly total: number;
   readonly #partLength: number;
   readonly #reader: SnapshotReader;
-  /** The parts that were read, in order and without a gap. */
+  /** The parts that have been parsed, in order and without a gap. */
   readonly #parts: string[] = [];
-  /** Parts that arrived too early, by their offsets. */
+  /** Parts that arrived out of order, by offset. */
   readonly #early = new Map<number, string>();
-  /** All parts before this character have been requested. */
+  /** All parts before this offset have been requested. */
   #asked: number;
-  /** The number of parts that the last save has put on disk. */
+  /** The number of parts included in the last save. */
   #saved = 0;
 
-  /** `first` gives the length of all parts. It is not read yet. */
+  /** Takes the part length and the total from `first`. The caller must still pass it to `add`. */
   constructor(from: Uid, first: SnapshotChunk, state: State, names: KnownServers) {
     this.from = from;
     this.instanceNumber = first.instanceNumber;
@@ -40,12 +40,12 @@ export class IncomingSnapshot<State extends NewState = NewState> {
     this.#reader = new SnapshotReader(names, state);
   }
 
-  /** The character up to which the snapshot is read. */
+  /** The number of characters parsed so far. */
   get read(): number {
     return Math.min(this.total, this.#parts.length * this.#partLength);
   }
 
-  /** Whether this part was requested and has not arrived yet. */
+  /** Returns whether this part was requested and has not arrived yet. */
   awaits({ instanceNumber, total, offset, text }: SnapshotChunk): boolean {
     return (
       instanceNumber === this.instanceNumber &&
@@ -59,8 +59,8 @@ export class IncomingSnapshot<State extends NewState = NewState> {
   }
 
   /**
-   * Takes an awaited part, and reads up to the first missing one. Returns null if parts are still
-   * missing. Throws an error that says what is wrong with the snapshot.
+   * Adds a part for which `awaits` is true, and parses up to the first missing part. Returns the
+   * snapshot's head once it is complete, and null before. Throws if the snapshot is invalid.
    */
   add({ offset, text }: SnapshotChunk): SnapshotHead | null {
     this.#early.set(offset, text);
@@ -77,7 +77,7 @@ export class IncomingSnapshot<State extends NewState = NewState> {
     throw new Error(OF_ANOTHER_INSTANCE);
   }
 
-  /** The offsets of the parts to request now, if this many may be under way. */
+  /** Returns the offsets to request now, keeping at most `window` parts in flight. */
   askForMore(window: number): readonly number[] {
     const offsets: number[] = [];
     const until = Math.min(this.total, this.read + window * this.#partLength);
@@ -94,18 +94,19 @@ export class IncomingSnapshot<State extends NewState = NewState> {
     return offsets;
   }
 
-  /** The part of the snapshot that is read so far. */
+  /** The prefix of the snapshot that has been parsed so far. */
   get soFar(): Snapshot {
     return { instanceNumber: this.instanceNumber, parts: [...this.#parts] };
   }
 
-  /** Whether some of it is on disk already. */
+  /** Whether any part has been saved. */
   get isPartlySaved(): boolean {
     return this.#saved > 0;
   }
 
   /**
-   * The same, if at least this many characters have arrived since the last save; otherwise null.
+   * Returns `soFar` and marks it as saved, if at least `characters` have been parsed since the last
+   * save. Otherwise returns null.
    */
   toSave(characters: number): Snapshot | null {
     if ((this.#parts.length - this.#saved) * this.#partLength < characters) return null;

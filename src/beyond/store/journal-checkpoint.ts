@@ -1,19 +1,19 @@
 /**
- * A checkpoint: the whole state with which a journal begins, split into short lines.
+ * Writes a checkpoint: the full state at the start of a journal, split into short lines.
  *
- * One line for a large state would block the server while it is encoded, and could be longer than
- * V8's longest string. So the first line holds the state with its large lists and records emptied,
- * and the following lines fill them, as ordinary changes.
+ * A large state in one line would block the server while it is encoded, and could exceed V8's
+ * maximum string length. So the first line holds the state with its large lists and records
+ * emptied, and the following lines fill them in, as ordinary changes.
  */
 import { isRecord } from '../../wire/shapes.ts';
 
-/** A line is this many times shorter than a piece of a new journal. */
+/** The target number of lines per piece. A piece is what one save writes of a new journal. */
 const LINES_PER_PIECE = 4;
-/** A list gets its own lines if it has an entry for every this many bytes of a piece. */
+/** The assumed size of a list entry, for deciding whether a list needs lines of its own. */
 const BYTES_PER_ENTRY = 2_000;
-/** A list or record that is longer than this is never written in one line. */
+/** A list or record with more characters of JSON than this is never written in one line. */
 const MAX_UNSPLIT_LENGTH = 16_000;
-/** The estimate for a number, a boolean or null. */
+/** The estimated JSON length of a number, a boolean or null. */
 const SCALAR_LENGTH = 6;
 
 /** A list or record that the first line leaves empty, and the keys that lead to it. */
@@ -56,7 +56,7 @@ function headOf(
   return value.length + entriesInside(value) <= maxEntries ? value : defer(value);
 }
 
-/** The number of entries in all lists within a list. */
+/** Counts the entries of all lists that are direct elements of `list`. */
 export function entriesInside(list: readonly unknown[]): number {
   return list.reduce((sum: number, one) => sum + (Array.isArray(one) ? one.length : 0), 0);
 }

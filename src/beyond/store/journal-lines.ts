@@ -1,17 +1,17 @@
 /**
- * The lines of a journal: their format, and what a reader makes of a bad one.
+ * The line format of the journal (the write-ahead log), and the detection of damaged lines.
  *
- * The checksum of a line covers the line *and all lines before it*. So a missing line is noticed,
- * and so is a line of another journal. A bad line is of one of three kinds:
+ * The checksum of a line covers the line *and all lines before it*. So a reader detects a missing
+ * line, and a line from another journal. A bad line is one of three kinds:
  *
  *   1. *A torn write.* The power failed, or the disk was full, while the last line was written. The
- *      server never told others anything that depends on this line, so the line is cut off. A torn
- *      line has no end, or it contains zeros, which a whole line never does.
- *   2. *A gap:* the line contains zeros, and more data follows. A copy of a running server's
+ *      server has sent nothing that depends on this line, so the line is truncated. A torn line
+ *      lacks its newline or contains zero bytes, which a complete line never does.
+ *   2. *A gap:* the line contains zero bytes, and more data follows. A copy of a running server's
  *      journal looks like this if the server appended between two reads. But so does a disk that
- *      has lost a sector, so a server must not continue from it.
- *   3. *Corruption:* the line is whole, but its checksum is wrong. The server may have told others
- *      what the line contained, so it must not continue.
+ *      has lost a sector, so a server must not start from it.
+ *   3. *Corruption:* the line is complete, but its checksum is wrong. The server may have sent
+ *      messages that depend on the line, so it must not start.
  *
  * A journal can be larger than the largest buffer, so it is read in chunks.
  */
@@ -20,7 +20,7 @@ import { checkVersion } from '../../wire/version.ts';
 
 /** The changes of a record. A field that is not named here is unchanged. */
 export interface RecordChange {
-  /** Fields whose value was in another field before, and the name of that field. */
+  /** Values that moved between fields: maps the new field name to the old one. */
   readonly move?: Record<string, string>;
   readonly set?: Record<string, unknown>;
   readonly unset?: readonly string[];
@@ -28,8 +28,8 @@ export interface RecordChange {
 }
 
 /**
- * The changes of a list: the removed entries by their places, and the new ones at the end. Only the
- * lines of a first state add entries to a list within a list.
+ * The changes of a list: `cut` has the removed ranges, and `add` the appended entries. Only
+ * checkpoint lines use `in`, to fill a nested list or record.
  */
 export interface ListChange {
   readonly cut?: readonly (readonly [index: number, count: number])[];
@@ -39,18 +39,18 @@ export interface ListChange {
 
 export type StateChange = RecordChange | ListChange;
 
-/** A line with the right checksum. */
+/** A parsed line whose checksum is valid. */
 export interface Entry {
-  /** Counts from 1. The first line contains a state, the others contain changes. */
+  /** The line number, from 1. The first line contains a state; the others contain changes. */
   readonly entry: number;
   readonly state?: unknown;
   readonly change: RecordChange;
-  /** The first state continues in the next line. */
+  /** Whether the checkpoint (the initial state) continues in the next line. */
   readonly isPart: boolean;
   readonly checksum: number;
   /** The line as it is in the file, with its newline. */
   readonly bytes: Uint8Array;
-  /** Where the next line begins. */
+  /** The byte offset of the next line. */
   readonly endsAt: number;
 }
 
@@ -82,14 +82,14 @@ const decoder = new TextDecoder('utf-8', { fatal: true });
 export const NEWLINE = 10;
 const CHECKSUM = '{"checksum":"';
 const CHECKSUM_DIGITS = 8;
-/** The checksum covers what comes after this. */
+/** The length of a line's prefix, which the checksum does not cover. */
 const HEAD_BYTES = `${CHECKSUM}01234567",`.length;
 /** The length of V8's longest string, rounded up. No server writes a longer line. */
 const MAX_LINE_LENGTH = 2 ** 29;
-/** In UTF-8, a unit of a string takes up to three bytes. */
+/** A UTF-16 code unit takes up to three bytes in UTF-8. */
 const MAX_LINE_BYTES = 3 * MAX_LINE_LENGTH;
 
-/** Makes the lines of one journal. Each checksum continues the one before it. */
+/** Encodes the lines of one journal. Each checksum continues from the previous line's. */
 export class Lines {
   entry = 0;
   checksum = 0;
@@ -103,7 +103,7 @@ export class Lines {
 
   write(body: object): Uint8Array {
     this.entry += 1;
-    const rest = JSON.stringify(body).slice(1); // an empty one leaves only its end
+    const rest = JSON.stringify(body).slice(1); // drop the `{`; an empty body leaves only `}`
     const comma = rest.length > 1 ? ',' : '';
     const bytes = encoder.encode(`${CHECKSUM}01234567","entry":${this.entry}${comma}${rest}\n`);
     this.checksum = crc32(bytes.subarray(HEAD_BYTES, -1), this.checksum);
@@ -117,8 +117,8 @@ export class Lines {
 }
 
 /**
- * Yields the sound lines of a journal, without a torn one at its end. A server may append
- * meanwhile. Throws a `JournalGap` at a gap, and an error of one sentence at a corrupt line.
+ * Yields the valid lines of a journal, ignoring a torn last line. A server may append to the
+ * journal meanwhile. Throws a `JournalGap` at a gap, and an `Error` at a corrupt line.
  */
 export function* entriesOf(source: JournalSource): Generator<Entry> {
   const read = typeof source === 'function' ? source : (at: number) => source.subarray(at);
@@ -131,7 +131,7 @@ export function* entriesOf(source: JournalSource): Generator<Entry> {
     if (entry === 1) checkVersion(versionIn(bytes));
     const sound = wholeLine(bytes, entry, checksum);
     if (sound === null) {
-      // The first state was complete before the file got its name, so it cannot be torn.
+      // The checkpoint was complete before the file was renamed into place, so it cannot be torn.
       if (isPart) throw new Error(badLine(entry));
       if (isTorn(bytes, lines, entry, checksum)) return;
       // A running server may have written the line since it was read.
@@ -154,8 +154,8 @@ function badLine(entry: number): string {
 }
 
 /**
- * Yields the lines from this offset on, each with its newline. The last one may have none, and
- * neither do the parts of a line that is too long to be sound.
+ * Yields the lines from this byte offset on, each with its newline. The last line may lack one. A
+ * line longer than `MAX_LINE_BYTES` is yielded in fragments.
  */
 function* linesFrom(read: ReadChunk, offset: number): Generator<Uint8Array> {
   let parts: Uint8Array[] = [];
@@ -189,7 +189,10 @@ export function joined(parts: readonly Uint8Array[]): Uint8Array {
   return all;
 }
 
-/** How a first line begins if its version is not 1. The rest of it may be new. */
+/**
+ * Returns the format version at the start of the first line; undefined for version 1, which has
+ * none. Looks only at the prefix, because a newer version may change everything after it.
+ */
 function versionIn(line: Uint8Array): unknown {
   const head = String.fromCharCode(...line.subarray(0, 24));
   const [, version] = /^\{"version":([0-9]+),/.exec(head) ?? [];
@@ -205,7 +208,7 @@ function isTorn(
 ): boolean {
   for (const bytes of later) if (lengthWithoutPadding(bytes) > 0) return false;
   if (line.at(-1) === NEWLINE) return hasHole(line);
-  // The line is whole, but something other than a newline follows: no write leaves that.
+  // No interrupted write leaves a complete line followed by a byte other than a newline.
   return (
     soundLine(line.subarray(0, lengthWithoutPadding(line)).subarray(0, -1), entry, checksum) ===
     null
@@ -224,12 +227,12 @@ function wholeLine(line: Uint8Array, entry: number, before: number): Sound | nul
   return line.at(-1) === NEWLINE ? soundLine(line.subarray(0, -1), entry, before) : null;
 }
 
-/** A single zero inside of it may be a bit that has flipped. */
+/** Detects unwritten space in a line. A single zero in the middle may be a bit flip instead. */
 function hasHole(line: Uint8Array): boolean {
   return line[0] === 0 || line.some((byte, index) => byte === 0 && line[index + 1] === 0);
 }
 
-/** The contents of the line, or null if it is damaged. */
+/** Parses a line without its newline. `before` is the previous checksum. Null if it is damaged. */
 function soundLine(line: Uint8Array, entry: number, before: number): Sound | null {
   const rest = line.subarray(HEAD_BYTES);
   const checksum = crc32(rest, before);
@@ -245,7 +248,7 @@ function soundLine(line: Uint8Array, entry: number, before: number): Sound | nul
 
 // Checksums.
 
-/** CRC-32, as in a zip file. Continues the checksum of the bytes before. */
+/** Computes CRC-32, as in zip files, continuing from the checksum `before`. */
 function crc32(bytes: Uint8Array, before: number): number {
   let crc = ~before;
   for (let index = 0; index < bytes.length; index += 1) {

@@ -1,9 +1,9 @@
 /**
- * `Levels`: how far are the other servers?
+ * `Levels`: tracks the progress of peers. The *level* of a server is its open instance number.
  *
- * Before a change of members, the server needs to know which servers answer, and how many links
- * they lack. After the change, it needs to know whether a quorum of the new members has it on disk.
- * So it asks them, and relies on an answer for two seconds.
+ * Before a reconfiguration, a server needs to know which peers are reachable, and how many links
+ * they lack. Afterwards, it needs to know whether a quorum of the new members has the change on
+ * disk. So it polls them, and treats an answer as current for two seconds.
  */
 
 import type { LinkId } from '../../chain.ts';
@@ -16,19 +16,16 @@ import type { Level, LevelRequest } from './messages.ts';
 
 const FRESH_MS = 2_000;
 
-/** The latest answer of another server, and when it came. */
+/** The latest answer of a peer, and when it arrived. */
 interface Known {
   atMs: number;
   readonly instanceNumber: number;
 }
 
-/**
- * Asks other servers which instance is open there, and answers them. Brings the messages
- * `level_request` and `level`.
- */
+/** Polls peers for their open instance (`level_request`), and answers such polls (`level`). */
 export function Levels<TBase extends Constructor<ClientAnswers & CatchUp>>(Base: TBase) {
   return class Levels extends Base {
-    /** The id of this server's questions in this run. */
+    /** The id that matches answers to this server's polls. It is never reused after a restart. */
     #question: LinkId | null = null;
     readonly #known = new Map<Uid, Known>();
 
@@ -63,7 +60,7 @@ export function Levels<TBase extends Constructor<ClientAnswers & CatchUp>>(Base:
       this.levelHeard();
     }
 
-    /** Asks these servers, but not this one. */
+    /** Polls these servers, skipping this one. */
     protected askLevels(uids: readonly Uid[]): void {
       const others = uids.filter((uid) => uid !== this.uid);
       if (others.length === 0) return;
@@ -74,25 +71,25 @@ export function Levels<TBase extends Constructor<ClientAnswers & CatchUp>>(Base:
     }
 
     /**
-     * From here on only answers to new questions count. An older one may have waited for long, if
-     * this process stood still.
+     * Marks all answers as stale, and ignores late answers to earlier polls. Those may have been
+     * queued for a long time if this process was paused.
      */
     protected forgetLevels(): void {
       this.#question = null;
       for (const known of this.#known.values()) known.atMs = Number.NEGATIVE_INFINITY;
     }
 
-    /** A server has answered. */
+    /** Hook: called after a peer has answered a poll. */
     protected levelHeard(): void {}
 
-    /** The open instance of this server; null: it has not answered since `sinceMs`. */
+    /** Returns the open instance of `uid`, or null if it has not answered since `sinceMs`. */
     protected levelOf(uid: Uid, sinceMs = this.environment.clock.now() - FRESH_MS): number | null {
       if (uid === this.uid) return this.instanceNumber;
       const known = this.#known.get(uid);
       return known !== undefined && known.atMs >= sinceMs ? known.instanceNumber : null;
     }
 
-    /** Whether this server has ever said that it is past that instance. */
+    /** Returns whether `uid` last reported an open instance above `since`. True for this server. */
     protected isPast(uid: Uid, since: number): boolean {
       return uid === this.uid || (this.#known.get(uid)?.instanceNumber ?? 0) > since;
     }

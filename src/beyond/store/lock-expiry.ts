@@ -1,24 +1,24 @@
 /**
- * `LockExpiry`: when does a lock end, if its holder is gone?
+ * `LockExpiry`: releases a lock whose holder has not renewed it in time.
  *
- * All servers must end it at the same place in the chain, and no two clocks agree. So it ends by a
- * link, `expire NAME SINCE`, and clocks only decide when to *propose* that link. Each server
- * measures the time of each lock on its own monotonic clock, starting when it applies the command
- * that took or renewed the lock. When the time is over, the master proposes the link. Without
- * masters any server does, and each waits a little longer at random, so that one is first and the
- * others hear of it.
+ * All servers must release the lock at the same position in the chain, but their clocks differ. So
+ * a lock expires through a link, `expire NAME SINCE`, and clocks only decide when to *propose* that
+ * link. Each server times each lock on its own monotonic clock, starting when it applies the
+ * command that acquired or renewed the lock. When the time is up, the master proposes the link.
+ * Without masters any server does, after a random extra delay, so that usually only one of them
+ * proposes.
  *
- * Two things follow:
+ * This gives two guarantees:
  *
- *   1. *A lock lives for at least as long as it was asked for.* A server counts from when it
- *      applies the command, and the holder from when it sent it, which is earlier. The lock lives
- *      longer if no server can propose its end, or if those that can have restarted or jumped: they
- *      do not know since when it was held, and count from that moment.
- *   2. *A link that comes late does no harm.* It names the instance since which the lock was held.
- *      If the lock was renewed since, or another client has it, the link changes nothing.
+ *   1. *A lock lasts at least as long as requested.* A server counts from when it applies the
+ *      command, and the holder from when it sent it, which is earlier. The lock lasts longer if no
+ *      server can propose the expiry, or if those that can have restarted or installed a snapshot:
+ *      they do not know how long the lock has been held, and start counting again.
+ *   2. *A late `expire` link is harmless.* It names the instance in which the lock was acquired or
+ *      last renewed. If the lock was renewed since, or has a new holder, the link changes nothing.
  *
- * Exact clocks matter only for the first point. If a clock is wrong by 5 %, so is the time. That is
- * one more reason for a holder to send its token along: see `locks.ts`.
+ * Only the first guarantee depends on clocks: if a clock is off by 5 %, so is the duration. That is
+ * one more reason for a holder to send its fencing token with each request: see `locks.ts`.
  */
 import type { Link } from '../../chain.ts';
 import type { Timer } from '../../environment.ts';
@@ -28,24 +28,24 @@ import { entriesFrom, type Tree } from './sorted-map.ts';
 import type { Lock } from './state-machine.ts';
 import type { Store } from './store.ts';
 
-/** Each server waits longer by a random part of this, so usually one is first. */
+/** The maximum random delay added to a deadline, so that servers rarely propose simultaneously. */
 const STAGGER_MS = 500;
-/** The time until the next look at an expired lock whose end is not chosen yet. */
+/** The retry interval for an expired lock whose `expire` link has not been chosen yet. */
 const AGAIN_AFTER_MS = 1_000;
-/** A timer may fire early by a rounding error. This avoids a second one at once. */
+/** The minimum timer delay. A timer may fire slightly early, and must not be re-armed in a spin. */
 const A_MOMENT_MS = 1;
 
-/** When the time of a lock ends. */
+/** The deadline of a lock, on this server's clock. */
 interface Due extends Expiry {
   readonly atMs: number;
 }
 
-/** Proposes the end of expired locks. Sits above the store, which has the locks. */
+/** Proposes `expire` commands for expired locks. Must be applied above `Store`. */
 export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
   return class LockExpiry extends Base {
-    /** The locks at the last look … */
+    /** The locks for which the deadlines were last computed. */
     #known: Tree<Lock> = null;
-    /** … and when each of them ends, by name. */
+    /** The deadline of each lock, by name. */
     #due = new Map<string, Due>();
     #timer: Timer | null = null;
 
@@ -64,13 +64,15 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
       if (this.isRunning) this.#review();
     }
 
-    /** After a jump there may be other locks. */
+    /** Updates the deadlines after a jump (`link` is null), which may have replaced the locks. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       if (link === null) this.#review();
     }
 
-    /** Starts the time of locks that were taken or renewed. */
+    /**
+     * Sets deadlines for locks that were acquired or renewed, and drops those of released locks.
+     */
     #review(): void {
       const { locks } = this;
       if (locks === this.#known) return;
@@ -105,7 +107,7 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
       for (const due of over) this.endLock(due);
     }
 
-    /** The time of this lock is over. Proposes its end, or leaves that to the master. */
+    /** Queues the `expire` command, unless it is already queued or this server may not propose. */
     protected endLock(expiry: Expiry): void {
       const update = expiryLine(expiry);
       const isWaiting = this.line.some((link) => 'update' in link && link.update === update);

@@ -1,54 +1,57 @@
 /**
- * Locks of clients: one at a time may do something, and the others wait.
+ * Distributed locks for clients: leases with fencing tokens.
  *
- * A client that has a lock may die with it, so a lock is a *lease*: it is held for a time, and the
- * holder renews it. When the time is over it ends. But no clock may decide that here: all servers
- * must do the same, and no two clocks say the same. So the end of a lock is a command
- * in the chain like everything else. `lock-expiry.ts` proposes it.
+ * A client may crash while it holds a lock, so a lock is a *lease*: it is granted for a limited
+ * time, and the holder renews it. The state machine cannot read a clock, because all servers must
+ * reach the same state and their clocks differ. So expiry is a command in the chain like any other.
+ * `lock-expiry.ts` proposes it.
  *
- * A holder that was paused for a minute does not know that its time is over, and continues. So a
- * lock has a *token*: the number of the instance in which it was taken, which grows from holder to
- * holder. The holder sends its token along with every request, and the receiver refuses an older
- * one than it has seen. `set KEY VALUE if-token NAME TOKEN` does so here. Without tokens a lock is
- * only a hint.
+ * A holder that was paused for a minute does not know that its lease has expired, and carries on.
+ * So each lock has a *fencing token*: the number of the instance in which it was acquired, which
+ * increases from holder to holder. The holder sends the token with every request, and the receiver
+ * rejects a token older than one it has seen. In this store, `set KEY VALUE if-token NAME TOKEN`
+ * makes that check. Without tokens, a lock is only advisory.
  */
 import { compactCopy } from './memory.ts';
 import { result, resultIn } from './results.ts';
 import { entriesFrom, sizeOf, type Tree, valueIn, withKey, withoutKey } from './sorted-map.ts';
 import { type Lock, type PairsDigest, wholeNumberOf, wordsOf } from './state-machine.ts';
 
-/** Names of locks and owners. Answers and environment variables contain them. */
+/**
+ * Valid lock and owner names. They are restricted because they appear in answers and environment
+ * variables.
+ */
 const NAME = /^[!#-~]{1,64}$/;
 export const WHY_NO_NAME =
   'the name of a lock, or an owner, has 1 to 64 printable ASCII characters';
-/** A shorter time would be over before the holder gets its answer. */
+/** The minimum lock duration. A shorter lock would expire before its holder gets the answer. */
 export const LEAST_LOCK_MS = 100;
-/** The longest time that other clients wait for a holder that has died. */
+/** The maximum lock duration, which limits how long others wait for a crashed holder. */
 export const MOST_LOCK_MS = 86_400_000;
-/** Maximum number of locks, because every server has a timer for each. */
+/** The maximum number of locks held at once. Every server tracks a deadline for each. */
 export const MOST_LOCKS = 1_000;
 
 /** The answer if a command needs a lock that no client holds. */
 export const NOT_HELD = result('notHeld');
 
-/** The locks of one state machine, and what each command does to them. */
+/** The locks of one state machine. Methods for commands return a result: see `results.ts`. */
 export class Locks {
   #held: Tree<Lock> = null;
   readonly #digest: PairsDigest;
 
-  /** `digest` is that of the state machine, which includes the locks. */
+  /** `digest` belongs to the state machine; this class keeps the locks' share of it up to date. */
   constructor(digest: PairsDigest) {
     this.#digest = digest;
   }
 
-  /** All locks that are held now, by their names. The tree itself never changes. */
+  /** The locks that are currently held, by name. The tree is immutable. */
   get held(): Tree<Lock> {
     return this.#held;
   }
 
   /**
-   * Gives the lock to this owner, for `forMs` from when the owner sent the command. One that holds
-   * it already gets the same token again.
+   * Acquires the lock for `owner`, for at least `forMs` from when the owner sent the command. An
+   * owner that already holds the lock gets the same token again.
    */
   take(name: string, owner: string, forMs: number, instanceNumber: number): string {
     const held = valueIn(this.#held, name);
@@ -61,7 +64,7 @@ export class Locks {
     return result('token', { token });
   }
 
-  /** Starts its time again, for the same owner. */
+  /** Restarts the duration of a lock, keeping its owner and token. */
   renew(name: string, forMs: number, instanceNumber: number): string {
     const held = valueIn(this.#held, name);
     if (held === undefined) return NOT_HELD;
@@ -75,9 +78,9 @@ export class Locks {
   }
 
   /**
-   * Why this token does not hold the lock; null if it does. In the instance that takes a lock, no
-   * client can know the token yet, so a guessed one does not count. Otherwise that instance could
-   * release the lock and take it again with the same token.
+   * Returns null if the lock is held with this token, and otherwise the failure result. A token is
+   * not valid in the instance that acquires the lock, where a client can only have guessed it.
+   * Otherwise one batch could release the lock and acquire it again with the same token.
    */
   whyNotHeld(name: string, token: number, instanceNumber: number): string | null {
     const held = valueIn(this.#held, name);
@@ -85,14 +88,14 @@ export class Locks {
     return held.token === token && token < instanceNumber ? null : heldBy(held);
   }
 
-  /** Why the end of a lock since then is not due: it may have been renewed or taken meanwhile. */
+  /** Returns null if the lock was last acquired or renewed in `since`; else the failure result. */
   whyNotOver(name: string, since: number): string | null {
     const held = valueIn(this.#held, name);
     if (held === undefined) return NOT_HELD;
     return held.since === since ? null : result('renewed');
   }
 
-  /** The holder, in words; null if there is none. */
+  /** Answers the `lock` query: returns a description of the holder, or null if there is none. */
   find(name: string): string | null {
     const held = valueIn(this.#held, name);
     if (held === undefined) return null;
@@ -100,12 +103,12 @@ export class Locks {
     return result('heldFor', { owner, token, ms, since });
   }
 
-  /** The present locks, in pieces. They describe the same state even if they are read later. */
+  /** Returns the current locks as snapshot pieces. Later changes do not affect the result. */
   snapshot(): Iterable<LockPiece> {
     return piecesOf(this.#held);
   }
 
-  /** Adds a lock from a snapshot. Throws, and changes nothing, if the lock is here already. */
+  /** Adds a lock from a snapshot. Throws, and changes nothing, if it is a duplicate. */
   restore({ lock, ...held }: LockPiece): void {
     if (valueIn(this.#held, lock) !== undefined) throw new Error('it holds a lock twice');
     this.#put(lock, held);
@@ -128,7 +131,7 @@ export class Locks {
   }
 }
 
-/** What is wrong with the words of a lock command, in one sentence; null if nothing. */
+/** Validates the words of a lock command. Returns an error message or null. */
 export function whyNoLockCommand(words: readonly string[]): string | null {
   const [verb, name = '', second = '', ms = ''] = words;
   if (!isLockName(name) || (verb === 'lock' && !isLockName(second))) return WHY_NO_NAME;
@@ -144,13 +147,13 @@ export function whyNoDuration(word: string): string | null {
 
 export const WHY_NO_TOKEN = 'a token is the number that the answer to lock has told, like 17';
 
-/** Why these cannot be a lock and its token, in one sentence; null if they can. */
+/** Validates a lock name and a fencing token. Returns an error message or null. */
 export function whyNoFence(name: string, token: string): string | null {
   if (!isLockName(name)) return WHY_NO_NAME;
   return isToken(token) ? null : WHY_NO_TOKEN;
 }
 
-/** Whether this can be the name of a lock, or of an owner. */
+/** Checks whether a word is a valid lock name or owner name. */
 export function isLockName(word: string): boolean {
   return NAME.test(word);
 }
@@ -159,20 +162,20 @@ export function isToken(word: string): boolean {
   return (wholeNumberOf(word) ?? 0) >= 1;
 }
 
-/** The token in an answer to `lock`; null if another client holds the lock. */
+/** Parses the token from the answer to a `lock` command; null if the lock was not granted. */
 export function tokenIn(answer: string): number | null {
   const found = resultIn(answer);
   return found?.code === 'token' ? Number(found.data.token) : null;
 }
 
-/** The holder in an answer to a command or a query; null if there is none. */
+/** Parses the holder from the answer to a command or query; null if it names none. */
 export function holderIn(answer: string): Pick<Lock, 'owner' | 'token'> | null {
   const { code, data = {} } = resultIn(answer) ?? {};
   if (code !== 'held' && code !== 'heldFor') return null;
   return { owner: data.owner ?? '', token: Number(data.token) };
 }
 
-/** The lock in the answer to a query; null if there is none. */
+/** Parses the answer to a `lock` query; null if it describes no lock. */
 export function heldIn(found: string): Lock | null {
   const holder = holderIn(found);
   const { ms, since } = resultIn(found)?.data ?? {};
@@ -181,18 +184,18 @@ export function heldIn(found: string): Lock | null {
     : { ...holder, forMs: Number(ms), since: Number(since) };
 }
 
-/** The end of the lock `name`, which was taken or renewed in instance `since`. */
+/** The expiry of the lock `name`, which was acquired or last renewed in instance `since`. */
 export interface Expiry {
   readonly name: string;
   readonly since: number;
 }
 
-/** The command that ends this lock. */
+/** Formats an `expire` command. */
 export function expiryLine({ name, since }: Expiry): string {
   return `expire ${name} ${since}`;
 }
 
-/** The end of a lock that such a line describes; null for other lines. */
+/** Parses an `expire` command. Returns null for any other line. */
 export function expiryIn(line: string): Expiry | null {
   if (!line.startsWith('expire ')) return null;
   const [, name = '', since = '', ...others] = wordsOf(line) ?? [];
@@ -211,7 +214,7 @@ function* piecesOf(held: Tree<Lock>): Generator<LockPiece> {
   for (const [lock, is] of entriesFrom(held)) yield { lock, ...is };
 }
 
-/** Whether this piece of a snapshot is a lock. */
+/** Checks whether a snapshot piece is a valid lock. */
 export function isLockPiece(piece: unknown): piece is LockPiece {
   if (typeof piece !== 'object' || piece === null || !('lock' in piece)) return false;
   const { lock, owner, token, since, forMs, ...others } = piece as Record<keyof LockPiece, unknown>;
@@ -220,7 +223,7 @@ export function isLockPiece(piece: unknown): piece is LockPiece {
   return isNamed && isCounted && Object.keys(others).length === 0;
 }
 
-/** The text for the digest. It differs from that of every key, which begins with a version. */
+/** Returns a lock's input to the digest. It cannot equal a key's, which begins with a version. */
 function textOf({ owner, token, since, forMs }: Lock): string {
   return `lock ${owner} ${token} ${since} ${forMs}`;
 }

@@ -1,15 +1,14 @@
 /**
- * `LogReceiver`: how does a server that is behind catch up without jumping?
+ * `LogReceiver`: catches up a lagging server by log replication or snapshot transfer.
  *
- * It closes its instances one by one with the links that another server sends, as if it had been
- * there. Several datagrams with links are under way at a time. They may arrive in any order, but
- * the links are used in the order of their instances. When all have arrived, the server asks for
- * more.
+ * The server closes its missed instances one by one, with the links that a peer sends. Several
+ * datagrams of links are in flight at a time. They may arrive in any order, but the links are
+ * applied in instance order. When all have arrived, the server asks for more.
  *
- * If no server keeps the links that it needs, it reads a snapshot instead. It requests several
- * parts at once, and one more for each that arrives. It repeats unanswered questions, and after
- * some attempts it asks another server and starts over: the first one may have died, taken another
- * snapshot, or sent an impossible part.
+ * If the peer no longer has the links, the server downloads a snapshot instead, with a sliding
+ * window: it requests several parts at once, and more as they arrive. It retransmits unanswered
+ * requests. After a few attempts it starts over with another peer, because the first may have
+ * crashed, taken a newer snapshot, or sent an invalid part.
  */
 
 import type { ChainState, Link } from '../../chain.ts';
@@ -24,23 +23,23 @@ import type { LogSender } from './log-sender.ts';
 import type { LinksMessage, SnapshotChunk } from './messages.ts';
 import { SnapshotReading } from './snapshot-reading.ts';
 
-/** The links of this many messages are saved together: half a window. */
+/** The number of `links` messages after which the state is saved: half a window. */
 const SAVED_AT_ONCE = 8;
-/** A silent server is asked again after this time, and after some attempts another one. */
+/** The retransmission timeout, and the number of attempts before the next peer is tried. */
 const ASK_AGAIN_AFTER_MS = 300;
 const ASKED_BEFORE_NEXT = 3;
 
-/** How the others, which are ahead, help this server. */
+/** The progress of catching up. */
 interface Help {
-  /** The open instance of the server that sent something last. `highest` may be wrong. */
+  /** The open instance of the most recent sender. It is more reliable than `highest`. */
   readonly senderIsAt: number;
-  /** When it last sent something useful. */
+  /** When the last useful message arrived. */
   readonly atMs: number;
-  /** The links before this instance have arrived or are under way. */
+  /** All links before this instance have arrived or are in flight. */
   readonly until: number;
   /** The highest instance that any server has reported as open. */
   readonly highest: number;
-  /** Another server was ahead, but was not asked because one was sending links already. */
+  /** Whether a request to a peer was suppressed because a transfer was already in progress. */
   readonly hasMissedNews: boolean;
 }
 const NO_HELP: Help = {
@@ -52,20 +51,20 @@ const NO_HELP: Help = {
 };
 
 /**
- * Closes instances with the links of other servers, or installs a snapshot. Sits above the sender,
- * and receives `links` and `snapshot_chunk`.
+ * Closes instances with links from peers, or installs a peer's snapshot. Must be applied above
+ * `LogSender`. Handles `links` and `snapshot_chunk`.
  */
 export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
   return class LogReceiver extends Base {
     readonly #reading = new SnapshotReading();
-    /** Links that arrived too early, by the instance of the first one. */
+    /** Messages that arrived out of order, by the instance of their first link. */
     readonly #early = new Map<number, LinksMessage>();
     /** The number of messages with links since the last save. */
     #unsaved = 0;
     #help = NO_HELP;
     #askAgain: Timer | null = null;
 
-    /** Whether a snapshot of this instance is ahead of this server: rule 1 of the log. */
+    /** Returns whether an instance is ahead of this server's. See rule 1 in `log.ts`. */
     protected isNews(instanceNumber: number): boolean {
       return instanceNumber > this.instanceNumber;
     }
@@ -101,7 +100,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const { instanceNumber = 0 } = this.#reading.incoming ?? {};
-      if (!this.isNews(instanceNumber)) this.#reading.end(); // we have got there by links
+      if (!this.isNews(instanceNumber)) this.#reading.end(); // links made the snapshot obsolete
     }
 
     // Links.
@@ -122,13 +121,13 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       this.#goOn(from);
     }
 
-    /** Keeps at most as many messages as two servers send at a time. */
+    /** Buffers an out-of-order message. The buffer is bounded by what two peers send at a time. */
     #keepEarly(message: LinksMessage): void {
       this.ignore('there is a gap before these links');
       if (this.#early.size < 4 * this.window) this.#early.set(message.first, message);
     }
 
-    /** Closes instances with these links, and with early ones that follow them. */
+    /** Closes instances with these links, and with any buffered links that follow without a gap. */
     #close(message: LinksMessage): void {
       const links: Link[] = [];
       for (let next: LinksMessage | undefined = message; next !== undefined; ) {
@@ -141,15 +140,15 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       for (const early of this.#early.values()) {
         if (!this.#isOfUse(early)) this.#early.delete(early.first);
       }
-      if (this.#unsaved >= SAVED_AT_ONCE) this.save(); // otherwise the turn would be long
+      if (this.#unsaved >= SAVED_AT_ONCE) this.save(); // keeps each save short
     }
 
-    /** Whether the message contains links that this server lacks. */
+    /** Returns whether the message contains links that this server lacks. */
     #isOfUse({ first, links }: LinksMessage): boolean {
       return first + links.length > this.instanceNumber;
     }
 
-    // A snapshot.
+    // Snapshot transfer.
 
     #receiveSnapshotChunk(from: Uid, chunk: SnapshotChunk): void {
       if (this.isImplausible(chunk)) return;
@@ -165,7 +164,9 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       this.#askOn(incoming);
     }
 
-    /** Begins to read a snapshot, unless another server is sending one already. */
+    /**
+     * Starts a download, unless this snapshot, or one from another peer, is already downloading.
+     */
     #begin(from: Uid, chunk: SnapshotChunk): void {
       const { instanceNumber, total, text } = chunk;
       const now = this.#reading.incoming;
@@ -193,18 +194,18 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #install(incoming: IncomingSnapshot, chain: ChainState): void {
       const { from, instanceNumber, state } = incoming;
       if (incoming.isPartlySaved && this.#reading.isToSave(0)) this.save();
-      // If it is on disk already, the same object tells the journal so: the next save is short.
+      // Reuse the saved object: the journal diffs by identity, so it will not write the text again.
       const snapshot = this.#reading.onDisk ?? incoming.soFar;
       this.#reading.end();
       this.install(snapshot, state, chain);
       this.traceSnapshot('installed', instanceNumber, from, this.stateDigest);
       this.#goOn(from);
-      this.requestFrom(from); // a snapshot is older than its sender: there may be links after it
+      this.requestFrom(from); // the sender may have links after its snapshot
     }
 
-    /** Stops reading from a server that has sent an impossible part. Another one is asked later. */
+    /** Handles an invalid snapshot part: reports it, and tries the next peer after a delay. */
     #refuse(from: Uid, why: string): void {
-      this.#help = { ...this.#help, atMs: Number.NEGATIVE_INFINITY }; // it has not helped
+      this.#help = { ...this.#help, atMs: Number.NEGATIVE_INFINITY }; // no longer catching up
       this.ignore(`${NOT_BELIEVED}: ${why}`);
       this.#askAgain?.cancel();
       this.#askAgain = this.environment.clock.after(ASK_AGAIN_AFTER_MS, () => {
@@ -215,29 +216,29 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     // Asking for more.
 
-    /** Some links have arrived. If there are more, the same server is asked for them. */
+    /** Decides what follows received data: finish, ask the same peer for more, or keep waiting. */
     #goOn(from: Uid): void {
-      if (this.#reading.incoming !== null) return; // its sender is asked already
+      if (this.#reading.incoming !== null) return; // a snapshot download has its own retry timer
       this.#askAgain?.cancel();
       if (!this.isNews(this.#help.highest)) return this.#askOnceMore(from);
       if (this.instanceNumber >= this.#help.until) return this.#askForMore(from);
-      this.#awaitAnswer(from, [this.#question]); // the rest is on its way
+      this.#awaitAnswer(from, [this.#question]); // more links are in flight
     }
 
-    /** False a while after the last useful message: the sending server may be gone. */
+    /** Whether a peer that is ahead has sent useful data recently. If not, it may have crashed. */
     protected override get isCatchingUp(): boolean {
       const { atMs, senderIsAt } = this.#help;
       const isRecent = this.environment.clock.now() < atMs + ASK_AGAIN_AFTER_MS;
       return isRecent && this.isNews(senderIsAt);
     }
 
-    /** While one server sends links, no other one is asked for the same … */
+    /** Suppresses the request while a transfer is in progress, to avoid fetching links twice. */
     protected override requestFrom(peer: Uid): void {
       if (!this.isCatchingUp) return super.requestFrom(peer);
       this.#help = { ...this.#help, hasMissedNews: true };
     }
 
-    /** … but when these links have arrived, that one is asked whether there are more. */
+    /** Makes up for suppressed requests after a transfer, by asking its sender for newer links. */
     #askOnceMore(peer: Uid): void {
       if (this.#help.hasMissedNews) this.requestFrom(peer);
       this.#help = { ...this.#help, hasMissedNews: false };
@@ -253,7 +254,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       return { type: 'sync_request', instanceNumber, digest };
     }
 
-    /** Repeats the questions, and then asks another server, unless something arrives. */
+    /** Starts the retry timer, which resends the requests and eventually moves to the next peer. */
     #awaitAnswer(peer: Uid, questions: readonly PeerMessage[], times = 1): void {
       this.#askAgain?.cancel();
       this.#askAgain = this.environment.clock.after(ASK_AGAIN_AFTER_MS, () => {
@@ -262,10 +263,10 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
           for (const question of questions) this.environment.messenger.send([peer], question);
           this.#awaitAnswer(peer, questions, times + 1);
         } else {
-          this.#reading.end(); // its sender may be gone: the next one begins from the start
+          this.#reading.end(); // the sender may be down: start over with the next peer
           this.#askForMore(this.#after(peer));
         }
-        this.pursue(); // what waits here has waited for that server long enough
+        this.pursue(); // resume proposals that were held back during catch-up
       });
     }
 
@@ -278,7 +279,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
 export type LogReceiver = InstanceType<ReturnType<typeof LogReceiver<Constructor<LogSender>>>>;
 
-/** Whether the message contains the link of this instance. */
+/** Returns whether the message contains the link of instance `open`. */
 function goesOnFrom(open: number, { first, links }: LinksMessage): boolean {
   return first <= open && open < first + links.length;
 }

@@ -1,29 +1,28 @@
 /**
- * `Log`: what if a server must not jump?
+ * `Log`: the replicated log, with snapshots and log compaction.
  *
- * In part I only the latest value counts, so a server that is behind may jump to where the others
- * are. Where every link counts, it needs those that it has missed. So every server keeps the latest
- * links: `log-sender.ts` sends them to a laggard, and `log-receiver.ts` closes instances with them.
+ * In part I only the latest value matters, so a lagging server may jump to the current instance. A
+ * state machine needs every link. So each server keeps the latest links: `log-sender.ts` sends them
+ * to a lagging server, and `log-receiver.ts` closes instances with them.
  *
- * A log that is never cut grows for ever. But what all links up to some instance have made is a
- * state, and that does not grow with the number of links. A *snapshot* is that state, together with
- * what the chain remembers there: the lease, and which requests have had their effect. A server
- * that has a snapshot needs no link before it. So from time to time it takes one, and forgets the
- * oldest links. "From time to time" is a number of links, or of bytes, whichever comes first: a
- * few large values fill a memory as well as many small ones.
+ * Without compaction the log would grow forever, while the state that the links produce does not
+ * grow with their number. A *snapshot* is that state at some instance, together with the chain's
+ * own state there: the lease, and which requests have taken effect. A snapshot replaces all links
+ * before it. So a server periodically takes one and drops its oldest links. The trigger is a number
+ * of links or of bytes, whichever is reached first, because a few large values use as much memory
+ * as many small ones.
  *
- * Taking a snapshot takes no time: the data of the state never changes, so a reference to it is
- * enough. Writing it takes time. The server writes a few lines in each turn, and does its other
- * work in between (see `snapshot.ts`). So no turn is long, however large the state is.
+ * Taking a snapshot is instant: the state's data is immutable, so a reference is enough.
+ * Serializing it takes time, so the server writes a few lines per turn of the event loop and does
+ * its other work in between (see `snapshot.ts`). No turn is long, however large the state is.
  *
  * Two rules:
  *
- *   1. *An older snapshot is never installed.* A server has told clients what it has applied.
- *   2. *Nothing is cut before the snapshot is durable.* Snapshot and links are one state on disk,
- *      and one save replaces both. After a crash the disk has the old snapshot with all links
- *      since, or the new one with the rest. A large snapshot would make that save long. So its text
- *      is saved next to the old one while it is written, and the last save only says which of them
- *      counts.
+ *   1. *An older snapshot is never installed.* Clients have already seen what the server applied.
+ *   2. *No link is dropped before the snapshot is durable.* Snapshot and links are one state on
+ *      disk, and one save replaces both. After a crash the disk has the old snapshot with all links
+ *      since, or the new one with the rest. A large snapshot would make that save slow. So its text
+ *      is saved incrementally next to the old one, and the last save only switches between the two.
  */
 
 import { type ChainState, EMPTY_CHAIN, type Link, type RequestId } from '../../chain.ts';
@@ -50,52 +49,50 @@ import {
 } from './snapshot.ts';
 
 /**
- * The number of latest links to keep. When there are twice as many, a snapshot is taken, or when
- * they take twice their share of the memory.
+ * The number of recent links that compaction keeps. A snapshot is taken when the log has twice as
+ * many links, or uses twice its share of the memory.
  */
 export const KEEP_LINKS = 10_000;
 
 /**
- * The number of blocks of links: see `link-list.ts`. A full block is written a second time, as a
- * whole, so blocks are short.
+ * The number of blocks that the kept links are divided into: see `link-list.ts`. The journal writes
+ * a block again when it becomes full, so blocks should be short.
  */
 const BLOCKS = 400;
 
 /** How many characters of a snapshot are written in one turn: about a millisecond's work. */
 const STEP_LENGTH = 64_000;
-/** Between two steps the server handles the messages that have arrived. */
+/** The pause between two steps of writing a snapshot, in which the server handles messages. */
 const WRITE_ON_AFTER_MS = 1;
 
-/** On disk: a snapshot, and all links from there, or from earlier, up to the open instance. */
+/** The saved log: a snapshot, and all links from it (or from earlier) up to the open instance. */
 export interface LogOnDisk extends LinkBlocks {
   readonly snapshot: Snapshot;
-  /** Parts of the next snapshot, and of one that is being read from another server: see rule 2. */
+  /** Incomplete snapshots: one being written, and one being downloaded. See rule 2. */
   readonly written?: Snapshot;
   readonly read?: Snapshot;
   /** The instance of the first link; it may be before that of the snapshot. */
   readonly first: number;
 }
 
-/** Keeps the links since a snapshot, and takes a new one when they have become too many. */
+/** Keeps the links since the last snapshot, and compacts the log when it gets too long. */
 export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class Log extends Base {
-    #snapshot!: Snapshot; // from `start` on
+    #snapshot!: Snapshot; // set during `start`
     /** The links before the open instance, without a gap. */
-    #links!: LinkList; // the same
-    /** Runs while a new snapshot is being written. */
+    #links!: LinkList; // set during `start`
+    /** The timer for the next step of writing a snapshot; null if none is being written. */
     #writing: Timer | null = null;
-    /**
-     * The part of the new snapshot that is on disk, next to the valid one; null if there is none.
-     */
+    /** The saved prefix of the snapshot that is being written; null if there is none. */
     #written: Snapshot | null = null;
     #isRunning = false;
 
-    /** The number of latest links to keep, if they are short. */
+    /** The number of recent links that compaction keeps, unless they exceed `keepBytes`. */
     protected get keepLinks(): number {
       return KEEP_LINKS;
     }
 
-    /** The number of bytes of links to keep, if that is less. */
+    /** The size limit for the links that compaction keeps. */
     protected get keepBytes(): number {
       return bytesFor(SHARES.links, this.environment);
     }
@@ -115,38 +112,38 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return this.instanceNumber - this.#links.length;
     }
 
-    /** At most this many links from this instance on; null: the first of them is no longer kept. */
+    /** Returns up to `most` links from this instance on; null if the first was compacted away. */
     linksFrom(instanceNumber: number, most: number): readonly Link[] | null {
       const start = instanceNumber - this.firstKept;
       return start < 0 ? null : this.#links.slice(start, most);
     }
 
-    /** The snapshot that a laggard would get. */
+    /** The latest complete snapshot, which is the one sent to lagging servers. */
     protected get snapshot(): Snapshot {
       return this.#snapshot;
     }
 
-    /** The instance before which it ends. */
+    /** The first instance that the snapshot does not include. */
     get snapshotAt(): number {
       return this.#snapshot.instanceNumber;
     }
 
-    /** Servers with the same open instance must have the same digest. */
+    /** The digest of chain and state. Servers with the same open instance must agree on it. */
     override get digest(): string {
       return mixedDigest(super.digest, this.stateDigest);
     }
 
-    /** False while the state is rebuilt from the links on disk. */
+    /** False during startup, while the saved links are replayed. */
     protected get isRunning(): boolean {
       return this.#isRunning;
     }
 
-    // The state that the layers above build from the links.
+    // Hooks for the layers above, which build a state from the links.
 
-    /** This link is chosen in this instance. */
+    /** Applies the link chosen in this instance. Also called during replay at startup. */
     protected apply(_link: Link, _instanceNumber: number): void {}
 
-    /** Requests have had these answers there; null: their clients do not wait. */
+    /** Traces the answers of an instance. A request is null if its client does not wait. */
     protected applied(
       instanceNumber: number,
       requests: readonly (RequestId | null)[],
@@ -157,22 +154,22 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       this.environment.trace({ event: 'apply', instanceNumber, requests, answers, digest });
     }
 
-    /** The present state, in pieces of JSON data. They describe it even if they are read later. */
+    /** Returns the current state as JSON pieces. Later changes must not affect the result. */
     protected takeState(): Iterable<unknown> {
       return [];
     }
 
-    /** An empty state, to be built from the pieces of `takeState`. */
+    /** Creates an empty state, to be filled with the pieces from `takeState`. */
     protected newState(): NewState {
       return NO_STATE;
     }
 
-    /** The state in eight hexadecimal digits. */
+    /** The digest of the state: eight hexadecimal digits. */
     protected get stateDigest(): string {
       return NO_STATE.digest;
     }
 
-    /** The source of a snapshot of the present state. */
+    /** Captures the current state for a `SnapshotWriter`. */
     protected takeSnapshot(): SnapshotSource {
       const { instanceNumber, chain, digest } = this;
       return { head: { instanceNumber, chain, digest }, pieces: this.takeState() };
@@ -198,7 +195,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       };
     }
 
-    /** Applies all links since the snapshot again. Does not call `super`, which has no log. */
+    /** Loads the snapshot and replays the links after it. Skips `super`, which knows no log. */
     protected override restore(kept: unknown): void {
       if (kept === undefined) {
         if (this.instanceNumber > 1) throw new MustStop(NOT_OF_A_STORE);
@@ -242,15 +239,15 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       this.jump(snapshot.instanceNumber, chain);
     }
 
-    /** Whether a laggard is reading the snapshot. */
+    /** Whether a lagging server is downloading the snapshot. */
     protected get isBeingRead(): boolean {
       return false;
     }
 
     /**
-     * Whether there are enough links for the next snapshot. While a laggard reads the present one,
-     * it is kept longer, because otherwise the laggard could never finish a large one. And a large
-     * state is not written again after only a few large values.
+     * Whether the log is due for compaction. The threshold doubles while a peer downloads the
+     * current snapshot, or it might never finish a large one. The byte threshold grows with the
+     * snapshot, so that a few large values do not cause a large state to be rewritten.
      */
     get #isTooLong(): boolean {
       const times = this.isBeingRead ? 4 : 2;
@@ -277,7 +274,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     #writeOn(writer: SnapshotWriter, digest: string): void {
       const bytesBefore = this.#links.bytes;
       this.#writing = this.environment.clock.after(WRITE_ON_AFTER_MS, () => {
-        // Long links may arrive faster than short steps write, and would fill the memory.
+        // Large links may arrive faster than normal steps write, and would exhaust the memory.
         const newBytes = this.#isFarTooLong ? this.#links.bytes - bytesBefore : 0;
         const snapshot = writer.write(Math.max(this.stepLength, 2 * newBytes));
         if (snapshot === null || this.#written !== null) {
@@ -291,7 +288,9 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       });
     }
 
-    /** Forgets the oldest links, but none since the snapshot. Rule 2 explains why that is safe. */
+    /**
+     * Switches to the new snapshot and drops old links, but none after the snapshot. See rule 2.
+     */
     #cut(snapshot: Snapshot): void {
       this.#snapshot = snapshot;
       const since = this.instanceNumber - snapshot.instanceNumber;
@@ -303,7 +302,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return Math.ceil(this.keepLinks / BLOCKS);
     }
 
-    /** Throws an error of one sentence if this is not a log, or not the log of this chain. */
+    /** Validates a saved log. Throws if it is malformed or does not match the open instance. */
     #checked(kept: unknown): LogOnDisk {
       const { knownServers: uids } = this;
       const { snapshot, first, blocks, links } = isRecord(kept) ? kept : {};
@@ -338,7 +337,7 @@ const NOT_OF_A_STORE =
 
 export const OF_ANOTHER_INSTANCE = 'it is of another instance than it says';
 
-/** The state of a log without a layer above it that builds one. */
+/** The empty state, used when no layer above the log builds one. */
 const NO_STATE: NewState = {
   digest: '00000000',
   add() {

@@ -1,4 +1,6 @@
-/** The link that changes the members, and who they are according to the chain. */
+/**
+ * The membership link, which reconfigures the cluster, and the membership that the chain stores.
+ */
 import { type ChainState, KINDS, type LinkId, PARTS, type RequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { mixNumber, mixText } from '../../wire/digest.ts';
@@ -16,13 +18,13 @@ export interface Member {
 export type Roster = Readonly<Record<Uid, Member>>;
 
 /**
- * "From the next instance on, these are all members." It takes effect only if the previous change
- * is still the one of instance `of` (0: there was none). So if two changes start from the same
- * members, only one takes effect. See `members.ts`.
+ * A reconfiguration: "from the next instance on, these are all the members." It takes effect only
+ * if the latest change is still the one chosen in instance `of` (0 if there was none). So of two
+ * concurrent changes, only one takes effect. See `members.ts`.
  */
 export interface MembersLink {
   readonly members: Roster;
-  /** Every name that was ever given, including those of the members. */
+  /** Every server name ever used in this cluster, including those of the current members. */
   readonly used: readonly Uid[];
   readonly of: number;
   /** The client's request for this change. */
@@ -30,7 +32,7 @@ export interface MembersLink {
   readonly id: LinkId;
 }
 
-/** The members, and the change that made them. */
+/** The members, and the change that established them. */
 export interface Membership {
   readonly members: Roster;
   readonly used: readonly Uid[];
@@ -44,7 +46,7 @@ declare module '../../chain.ts' {
     members: MembersLink;
   }
   interface ChainState {
-    /** The members; missing before the first change, when the cluster file counts. */
+    /** The members. Missing until the first change; until then the cluster file applies. */
     readonly membership?: Membership;
   }
 }
@@ -61,8 +63,8 @@ PARTS.set('membership', (hash: number, { members, used, since, by }: Membership)
 
 function applyChange(chain: ChainState, link: MembersLink, instanceNumber: number): ChainState {
   const { members, used, of, by } = link;
-  if (of !== (chain.membership?.since ?? 0)) return chain; // another change came before it
-  // A name is never given again, so the last proposal of a removed server does not matter.
+  if (of !== (chain.membership?.since ?? 0)) return chain; // another change was chosen first
+  // Names are never reused, so the latest update id of a removed server can be dropped.
   const latest = Object.entries(chain.latestUpdateIds).filter(([uid]) =>
     Object.hasOwn(members, uid),
   );
@@ -70,24 +72,21 @@ function applyChange(chain: ChainState, link: MembersLink, instanceNumber: numbe
   return { ...chain, latestUpdateIds: Object.fromEntries(latest), membership };
 }
 
-/** The members as text, always in the same order. */
+/** Formats the members as text, sorted by name. The text is an input to the chain's digest. */
 export function textOfRoster(members: Roster): string {
   const all = Object.entries(members).sort(([a], [b]) => Number(a > b) - Number(a < b));
   return all.map(([uid, { address, role }]) => `${uid} ${role} ${address}`).join(', ');
 }
 
-/** The members: those that vote, and the others. */
+/** The members, split into voters and non-voters. */
 export interface MembersByVote {
-  /** The part of the chain that it comes from; undefined: the cluster file. */
+  /** The membership that the lists were derived from; undefined for the cluster file. */
   readonly membership: Membership | undefined;
   readonly voters: readonly Uid[];
   readonly others: readonly Uid[];
 }
 
-/**
- * The voting and the other members, according to the chain. Before the first change, the `founders`
- * vote.
- */
+/** Splits the members into voters and non-voters. Until the first change, the `founders` vote. */
 export function membersByVote(
   membership: Membership | undefined,
   founders: readonly Uid[],
@@ -98,7 +97,7 @@ export function membersByVote(
   return { membership, voters, others: others.sort() };
 }
 
-/** The voting members, in the order of their names. */
+/** Returns the names of the voting members, sorted. */
 export function votersOf(members: Roster): readonly Uid[] {
   return Object.keys(members)
     .filter((uid) => members[uid]?.role === 'voting')

@@ -1,4 +1,4 @@
-/** The members after a change: a pure function, with every rule and every refusal. */
+/** The rules for membership changes, as pure functions. */
 
 import type { Uid } from '../../composable-paxos.ts';
 import type { Member, MembersLink, Roster } from './members-link.ts';
@@ -13,7 +13,7 @@ import { newNameFor } from './new-name.ts';
 
 type After = Pick<MembersLink, 'members' | 'used'>;
 
-/** The members after this change, or, in one sentence, why it cannot be. */
+/** Returns the members after a change, or an error message if the change is not allowed. */
 export function changed(before: After, change: ChangeMessage): After | string {
   const members = new Map<Uid, Member>(Object.entries(before.members));
   for (const uid of change.remove) {
@@ -30,8 +30,8 @@ export function changed(before: After, change: ChangeMessage): After | string {
   ]) {
     for (const [uid, address] of Object.entries(places)) {
       const known = members.get(uid);
-      // A server without a state asks to join, a second time if it was cut off. Only the chain
-      // knows that it has had no vote yet, and so the request must be chosen each time.
+      // A server without state may ask to join again if it was interrupted. Only the chain knows
+      // that it has never voted, so the repeated request is allowed, and must be chosen again.
       const isSame = known?.role === role && known.address === address;
       const why = isSame ? null : whyNotNew(uid, address, before.used);
       if (why !== null) return why;
@@ -44,8 +44,8 @@ export function changed(before: After, change: ChangeMessage): After | string {
 }
 
 /**
- * Whether this change was already made, perhaps before later ones. A server that wants to join
- * needs its own change in the chain, even if its name is already a member's.
+ * Returns whether a change is already in effect, perhaps followed by later ones. Always false for a
+ * join or follow, which must be chosen even if the server is already a member.
  */
 export function isAlreadySo(
   { members, used }: After,
@@ -62,7 +62,10 @@ export function isAlreadySo(
   );
 }
 
-/** A server that has joined may vote, another one only if forced; one that votes may move. */
+/**
+ * Returns the member entry for a server that is to vote, or an error message. A joining server is
+ * promoted, a voter may change its address, and an unknown server is added only if forced.
+ */
 function voterOf(
   uid: Uid,
   address: string | null,
@@ -71,7 +74,7 @@ function voterOf(
 ): Member | string {
   const known = members[uid];
   if (known === undefined) {
-    // Where it is matters only if it need not join, because then it says so itself.
+    // An address is required only if forced. Otherwise the server supplies it when it joins.
     const place = isForced ? address : '';
     const why = whyNotNew(uid, place, used);
     if (why !== null) return why;
@@ -87,7 +90,7 @@ function voterOf(
   return { ...known, role: 'voting' };
 }
 
-/** A name is given once. */
+/** Checks that a new member has an unused name and an address. Returns an error message or null. */
 function whyNotNew(uid: Uid, address: string | null, used: readonly Uid[]): string | null {
   if (used.includes(uid))
     return `the name ${uid} was given before: take a new one, like ${newNameFor(uid, used)}`;

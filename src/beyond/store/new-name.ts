@@ -1,7 +1,7 @@
-/** A name is given once: under which one does a server come back that may not have its old one? */
+/** Suggests unused server names. Names are never reused, so a replaced server needs a new one. */
 import type { Uid } from '../../composable-paxos.ts';
 
-/** The next free name with the same letter: D2 after D. */
+/** Returns the first unused name with the same letter, such as D2 for D. */
 export function newNameFor(uid: Uid, used: Iterable<Uid>): Uid {
   const taken = new Set([uid, ...used]);
   for (let number = 2; ; number += 1) {
@@ -10,7 +10,7 @@ export function newNameFor(uid: Uid, used: Iterable<Uid>): Uid {
   }
 }
 
-/** No name with this number, or a higher one, is among these. D counts as D1. */
+/** Returns a number above those of all used names, and at least 2. D counts as D1. */
 export function freeNumber(used: Iterable<Uid>): number {
   return 1 + Math.max(1, ...[...used].map((uid) => Number(uid.slice(1) || 1)));
 }

@@ -1,16 +1,18 @@
 /**
- * `LeaderPreference`: which server should be master, if it can.
+ * `LeaderPreference`: moves the master's lease to a preferred server whenever that is possible.
  *
- * Which server leads makes no difference to what is chosen. But one machine may be faster, or
- * closer to the clients. So all servers know which one is preferred, and two of them act on it. A
- * *master* that is not preferred hands its lease over when it hears from the preferred server, and
- * that one is level. (One that was last heard a while ago may be gone.) A master hears every server
- * that is up each time it renews its lease. The *preferred* server stands at once when a lease is
- * handed back, while the others wait at random, and the one that resigned waits longest.
+ * Which server leads does not affect correctness, but one machine may be faster, or closer to the
+ * clients. All servers know which one is preferred, and two of them act on it:
+ *
+ * - A *master* that is not preferred resigns when it receives a message from the preferred server
+ *   and that server is caught up. (An earlier message would not prove that it is still up.) The
+ *   master hears from every live server each time it renews its lease.
+ * - The *preferred* server runs for master as soon as a lease is given up. The others wait for a
+ *   random time, and the one that resigned waits longest.
  *
  * No server gets a lease that it could not have got without this layer, so safety does not depend
- * on it. It may cost time: a preferred server that is heard, but cannot lead, would be handed the
- * lease over and over. So after each attempt that did not help, the master waits twice as long.
+ * on it. Availability may suffer: a preferred server that is reachable but cannot lead would cause
+ * one handover after another. So the master backs off exponentially after each failed handover.
  */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -21,10 +23,7 @@ import type { Constructor } from '../../replicated-value.ts';
 const FIRST_PAUSE_MS = 10_000;
 export const LONGEST_PAUSE_MS = 600_000;
 
-/**
- * Hands the lease over to the server that is preferred, and has that one stand first. Sits above
- * the leases.
- */
+/** Hands the lease over to the preferred server. Must be applied above `MasterLeases`. */
 export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: TBase) {
   return class LeaderPreference extends Base {
     #resignedAtMs = Number.NEGATIVE_INFINITY;
@@ -39,7 +38,7 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
     override receive(from: Uid, message: PeerMessage): void {
       super.receive(from, message);
       if (from !== this.preferred || from === this.uid) return;
-      // The last server that accepts names an instance that is closed by then.
+      // Allow a lag of one: the slowest acceptor answers for an instance that is already closed.
       const isLevel = message.instanceNumber >= this.instanceNumber - 1;
       if (isLevel) this.#handOver();
     }
@@ -73,7 +72,7 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
   };
 }
 
-/** The same replica, which prefers this server as master. */
+/** Returns a subclass of `Base` that prefers `uid` as master. */
 export function preferring<TBase extends Constructor<MasterLeases>>(Base: TBase, uid: Uid) {
   return class PreferringReplica extends LeaderPreference(Base) {
     protected override get preferred(): Uid {

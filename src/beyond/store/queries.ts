@@ -1,11 +1,11 @@
-/** The queries of a store, one row for each. */
+/** The query table of the key-value store, and the code that parses and answers queries. */
 import { placesIn, type State } from './commands.ts';
 import { type Form, matchForm, spelled, wholeNumberOf } from './state-machine.ts';
 
 interface Row {
-  /** A query that names a KEY, or the NAME of a lock, is about that. Others are about all keys. */
+  /** The syntax. A query with a KEY or a lock's NAME reads only that; others may read all keys. */
   readonly form: Form;
-  /** The answer; null if there is nothing. */
+  /** Returns the answer, or null if the key or lock does not exist. */
   readonly find: (words: readonly string[], state: State) => string | null;
 }
 
@@ -44,7 +44,7 @@ interface Query {
   readonly words: readonly string[];
 }
 
-/** The query in this line, or what is wrong with the line. */
+/** Parses a line into a query, or returns an error message in `why`. */
 function queryIn(line: string): Query | { readonly why: string } {
   const match = matchForm(line, FORMS);
   if ('why' in match) return match;
@@ -67,7 +67,7 @@ export function find(line: string, state: State): string | null {
   return 'why' in query ? query.why : query.row.find(query.words, state);
 }
 
-/** The key or the lock that this query is about; null if it is about more than one. */
+/** Returns the conflict key of the one key or lock that a query reads; null for other queries. */
 export function placeOf(line: string): string | null {
   const query = queryIn(line);
   if ('why' in query) return null;

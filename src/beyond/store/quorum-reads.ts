@@ -1,11 +1,12 @@
 /**
- * `QuorumReads`: how to read what is newest without a master to ask, and without a link.
+ * `QuorumReads`: linearizable reads that need neither a master nor a link in the chain.
  *
- * Part I knows two ways. A master reads from its memory, as long as its clock says that it is one.
- * And a read may be a link of the chain, which costs as much as a change: two phases, and a save at
- * every server. This is a third way, without a clock and without a save: a server asks a quorum how
- * far it has come, and answers the read when it has come as far itself. (The idea is that of
- * "Linearizable Quorum Reads in Paxos", Charapko, Ailijiang and Demirbas, 2019.)
+ * Part I has two kinds of linearizable read. A master reads from memory while its clock says that
+ * its lease is valid. Or the read is a link of the chain, which costs as much as a write: two
+ * phases, and a save at every server. This third kind needs no clock and no save: a server asks a
+ * quorum for its progress, and answers the read once it has caught up to that point. (See
+ * "Linearizable Quorum Reads in Paxos", Charapko, Ailijiang and Demirbas, 2019. Compare ReadIndex
+ * in Raft, which needs a leader.)
  *
  * **Why is nothing missed?** Take a change that any client was told of before the read began.
  *
@@ -15,20 +16,20 @@
  *   3. The server waits until it has reached the highest answer. By then it has applied everything
  *      before that, and `i` is part of it. What other reads returned is found the same way.
  *
- * If a value is accepted but not chosen yet, the read waits for it. If its proposer is gone, a
- * server that has accepted it finishes the round after a silence, as always. A server that has lost
- * its votes does not know what it has accepted, so it does not answer here either.
+ * If a value is accepted but not chosen yet, the read waits for it. If its proposer has crashed, a
+ * server that has accepted it finishes the round after a timeout, as usual. A server that has lost
+ * its disk does not know what it has accepted, so it does not answer until it may vote again.
  *
- * **Not beside masters.** A quorum may have accepted a value that the master does not know to be
- * chosen yet. A client could read it here, then ask the master, which reads from memory, and see it
- * gone again. So servers with leases do without this layer.
+ * **Incompatible with masters.** A quorum may have accepted a value that the master does not yet
+ * know to be chosen. A client could see it in a quorum read, then ask the master, which reads from
+ * memory, and get the older value. So servers with leases do not use this layer.
  *
- * **Members that change** (`members.ts`): the server asks those that vote in its open instance. If
- * others vote by the time that enough have answered, it asks again. If the members were changed
- * before the read began, and this server has not heard of it, a quorum of the servers that it asks
- * had accepted the change, and their answers lead it past the change.
+ * **With reconfiguration** (`members.ts`), the server asks the voters of its open instance, and
+ * starts over if the voters change before the read completes. Suppose the members changed before
+ * the read began, and this server does not know it yet. Then a quorum of the servers that it asks
+ * had accepted the change, so their answers make it catch up past the change.
  *
- * The layer has no timer: a client that waits asks again, and so does the server.
+ * The layer has no timer: each retry of the client makes the server ask its peers again.
  */
 
 import type { LinkId, RequestId } from '../../chain.ts';
@@ -42,27 +43,27 @@ import { MAX_WAITING } from '../../update-queue.ts';
 import type { Extent, ExtentRequest } from './messages.ts';
 import type { Store } from './store.ts';
 
-/** A read that waits for a quorum, or for this server to reach what the quorum has. */
+/** A pending read: it waits for a quorum of answers, and then for this server to catch up. */
 interface QuorumRead {
   readonly client: ClientAddress;
   readonly query: string;
   readonly askedAtMs: number;
   /** The voting members when they were asked. */
   readonly voters: readonly Uid[];
-  /** The id of the question to the peers. No other read has it, not even after a restart. */
+  /** The id that matches answers to this read. It is unique, even across restarts. */
   readonly question: LinkId;
-  /** The answer of each server, including this one. */
+  /** The `extent` reported by each server so far, including this one. */
   readonly extents: ReadonlyMap<Uid, number>;
 }
 
 /**
- * Answers `quorum_query`: as soon as a quorum has said how far it is, and this server is as far, by
- * a local read. Brings the messages `extent_request` and `extent`. Sits above the store.
+ * Answers `quorum_query` from local state, once a quorum has reported its progress and this server
+ * has caught up. Handles `extent_request` and `extent`. Must be applied above `Store`.
  */
 export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TBase) {
   return class QuorumReads extends Base {
     #reads = new Map<RequestId, QuorumRead>();
-    /** The reads, by the id of their question. */
+    /** The request id of each read, by its `question` id. */
     #askers = new Map<LinkId, RequestId>();
 
     override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
@@ -83,7 +84,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       return this.#reads.size >= MAX_WAITING;
     }
 
-    /** The beginning of a read: only this server itself has answered. */
+    /** Creates the initial fields of a read, with a new id and only this server's own answer. */
     get #begun(): Pick<QuorumRead, 'question' | 'voters' | 'extents'> {
       const extents = new Map(this.votes ? [[this.uid, this.extent]] : []);
       return { question: this.newLinkId(), voters: this.uids, extents };
@@ -147,7 +148,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       return extents.size >= this.extentsWanted && farthest <= this.instanceNumber;
     }
 
-    /** Answers if this server has reached what a quorum knows: then a local read is up to date. */
+    /** Answers the read if this server has caught up with a quorum, so its state is up to date. */
     #answerIfReady(requestId: RequestId): void {
       const read = this.#reads.get(requestId);
       if (read === undefined) return;
@@ -155,7 +156,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       else if (this.#isReady(read)) this.#answer(requestId, read);
     }
 
-    /** The voting members have changed, so the read starts over. */
+    /** Restarts a read after the voters have changed. */
     #askAnew(requestId: RequestId, read: QuorumRead): void {
       this.#askers.delete(read.question);
       this.#ask(requestId, { ...read, ...this.#begun });

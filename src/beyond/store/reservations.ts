@@ -24,7 +24,7 @@ export class Reservations {
     if (this.#queue[0]?.line === line) this.keepLatest(this.#queue.length - 1);
   }
 
-  /** Releases all but the latest `count`, since commands may be dropped, or reordered. */
+  /** Releases all but the latest `count`. This covers commands that were dropped or reordered. */
   keepLatest(count: number): void {
     while (this.#queue.length > count) this.#bytes -= this.#queue.shift()?.bytes ?? 0;
   }

@@ -1,18 +1,18 @@
 /**
- * What came of a command: a code, with its data.
+ * The results of commands: each is a code with data, encoded as a readable text.
  *
- * Servers remember the result of each client's latest request. It is part of their state, so they
- * must all have the same text for it, even while they are upgraded one by one. So a line in `KEPT`
- * never changes. New ones may be added, for new commands.
+ * Servers remember the result of each client's latest request. It is replicated state, so all
+ * servers must produce the same text, even during a rolling upgrade. **Never change a template in
+ * `KEPT`.** New templates may be added for new commands.
  *
- * People can read this text as it is. A program reads the code and the data (`resultIn`), and may
- * make another sentence of them.
+ * People can read the text as it is. Programs parse it into code and data with `resultIn`, and may
+ * word it differently.
  */
 
 /** A version of a key, like 17 or 17.2. */
 export const VERSION = '[1-9][0-9]{0,15}(?:\\.[1-9][0-9]{0,15})?';
 
-/** What the data of results look like. */
+/** The regular expression for each placeholder in the templates. */
 const DATA = {
   version: VERSION,
   sum: '-?[0-9]+',
@@ -41,7 +41,7 @@ const KEPT = {
   heldFor: 'held by {owner}, token {token}, for {ms} ms since instance {since}',
   manyLocks: '{count} locks are held already',
   renewed: 'renewed or taken meanwhile',
-  /** Of a transaction: `why` is the result of the part that failed. */
+  /** A failed transaction: `why` is the result of the part that failed. */
   part: 'part {part}: {why}',
 } as const;
 
@@ -51,7 +51,7 @@ type DataIn<Text extends string> = Text extends `${string}{${infer Name}}${infer
   : never;
 type DataOf<Of extends Code> = { readonly [Name in DataIn<(typeof KEPT)[Of]>]: string | number };
 
-/** A result as it was read: all data are texts. */
+/** A parsed result. All data fields are strings. */
 export interface Result {
   readonly code: Code;
   readonly data: Readonly<Partial<Record<keyof typeof DATA, string>>>;
@@ -64,7 +64,7 @@ const PATTERNS = Object.entries(KEPT).map(([code, text]) => {
   return { code: code as Code, pattern: new RegExp(`^${pattern}$`, 's') };
 });
 
-/** The text that is kept and sent. */
+/** Formats a result as the text that is stored and sent. */
 export function result<Of extends Code>(
   code: Of,
   ...[data]: [DataIn<(typeof KEPT)[Of]>] extends [never] ? [] : [DataOf<Of>]
@@ -72,7 +72,7 @@ export function result<Of extends Code>(
   return data === undefined ? KEPT[code] : filled(KEPT[code], data);
 }
 
-/** The result that such a text stands for; null if it is the answer of another state machine. */
+/** Parses a result. Returns null for other texts, such as answers of another state machine. */
 export function resultIn(text: string): Result | null {
   for (const { code, pattern } of PATTERNS) {
     const match = pattern.exec(text);

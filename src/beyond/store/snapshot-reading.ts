@@ -1,8 +1,7 @@
 /**
- * Reading the snapshot of another server, for stores with a leader and without: which snapshot is
- * it, and what follows from each part that arrives?
+ * Tracks the download of a snapshot from a peer. Used in both log-based and leaderless stores.
  *
- * What is read so far is also on disk, so the last save is short: see rule 2 in `log.ts`.
+ * The download is saved incrementally, so that the last save is short: see rule 2 in `log.ts`.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { KnownServers } from '../../wire/shapes.ts';
@@ -10,7 +9,9 @@ import { IncomingSnapshot } from './incoming-snapshot.ts';
 import type { SnapshotChunk } from './messages.ts';
 import type { NewState, Snapshot, SnapshotHead } from './snapshot.ts';
 
-/** What came of a part: the snapshot is whole, or something is wrong with it, or neither. */
+/**
+ * The outcome of a part: `head` if the snapshot is complete, `wrong` if it is invalid, or neither.
+ */
 interface Step {
   readonly head?: SnapshotHead;
   readonly wrong?: string;
@@ -20,17 +21,17 @@ export class SnapshotReading<State extends NewState = NewState> {
   #incoming: IncomingSnapshot<State> | null = null;
   #onDisk: Snapshot | null = null;
 
-  /** The snapshot that is being read; null if there is none. */
+  /** The snapshot that is being downloaded; null if there is none. */
   get incoming(): IncomingSnapshot<State> | null {
     return this.#incoming;
   }
 
-  /** The part of it that belongs on disk; null if there is none. */
+  /** The prefix of the download to include in the saved state; null if there is none. */
   get onDisk(): Snapshot | null {
     return this.#onDisk;
   }
 
-  /** Starts with a snapshot of which this is the first part. The part itself is not read yet. */
+  /** Starts a new download, discarding any other. The caller must still pass `first` to `take`. */
   begin(
     from: Uid,
     first: SnapshotChunk,
@@ -46,7 +47,7 @@ export class SnapshotReading<State extends NewState = NewState> {
     this.#incoming = this.#onDisk = null;
   }
 
-  /** Returns null if this part was not requested from that server, or has arrived already. */
+  /** Adds a part. Returns null if it was not requested from that server, or is a duplicate. */
   take(from: Uid, chunk: SnapshotChunk): Step | null {
     const incoming = this.#incoming;
     if (incoming?.from !== from || !incoming.awaits(chunk)) return null;
@@ -59,7 +60,7 @@ export class SnapshotReading<State extends NewState = NewState> {
     }
   }
 
-  /** Whether to save now, because this many characters have arrived since the last save. */
+  /** Returns whether `characters` have arrived since the last save, and if so updates `onDisk`. */
   isToSave(characters: number): boolean {
     const snapshot = this.#incoming?.toSave(characters) ?? null;
     this.#onDisk = snapshot ?? this.#onDisk;

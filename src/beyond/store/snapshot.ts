@@ -1,11 +1,11 @@
 /**
- * A snapshot as text: what is on disk, and what goes over the wire.
+ * The snapshot format, used both on disk and on the wire.
  *
- * It consists of lines of JSON. The first one, its head, contains the instance, what the chain
- * remembers there, and the digest of the rest. Every other line is a piece of the state. So a busy
- * server can write it a few lines at a time, between its turns, and read it in the same way, into a
- * new state beside the one in use. The text is ASCII and is cut into parts of one length, each for
- * a datagram, so no cut goes through a character.
+ * A snapshot consists of JSON lines. The first line, the *head*, contains the instance number, the
+ * chain's state and a digest. Every other line is a *piece* of the state. So a busy server can
+ * write it a few lines at a time, between other work, and read it in the same way, into a new state
+ * that is separate from the live one. The text is split into *parts* of equal length, one per
+ * datagram. It is ASCII, so no split falls inside a character.
  */
 
 import type { ChainState } from '../../chain.ts';
@@ -37,30 +37,30 @@ export interface SnapshotSource {
   readonly pieces: Iterable<unknown>;
 }
 
-/** A state that is being built, next to the one in use. */
+/** A state that is being restored from a snapshot, separate from the live one. */
 export interface NewState {
-  /** Adds a piece. Throws an error that says what is wrong with it. */
+  /** Adds a piece. Throws if it is invalid. */
   add(piece: unknown): void;
   /** The digest of everything that was added so far. */
   readonly digest: string;
-  /** Replaces the state in use. */
+  /** Makes this the live state. */
   use(): void;
 }
 
-/** Maximum length of a line: a key and a value, with up to six characters for each of theirs. */
+/** The maximum line length: enough for a key and a value with every character escaped. */
 const MAX_LINE = 2 ** 18;
 
-/** The length of the text. */
+/** Returns the length of a snapshot's text, in characters. */
 export function lengthOf({ parts }: Snapshot): number {
   return (parts.length - 1) * (parts[0]?.length ?? 0) + (parts.at(-1)?.length ?? 0);
 }
 
-/** The part that begins at this character; undefined if there is none. */
+/** Returns the part that starts at this character offset; undefined if there is none. */
 export function partAt({ parts }: Snapshot, offset: number): string | undefined {
   return parts[offset / (parts[0]?.length ?? 1)];
 }
 
-/** The message with this part; null if there is none. */
+/** Builds the `snapshot_chunk` message for the part at this offset; null if there is none. */
 export function chunkAt(snapshot: Snapshot, offset: number): SnapshotChunk | null {
   const { instanceNumber } = snapshot;
   const text = partAt(snapshot, offset);
@@ -116,12 +116,12 @@ export class SnapshotWriter {
   }
 }
 
-/** Reads the text of a snapshot, in any parts, into a new state. */
+/** Parses the text of a snapshot incrementally into a new state. */
 export class SnapshotReader {
   readonly #uids: KnownServers;
   readonly #state: NewState;
   #head: SnapshotHead | null = null;
-  /** The beginning of a line. */
+  /** The incomplete last line of the text so far. */
   #rest = '';
 
   constructor(uids: KnownServers, state: NewState) {
@@ -129,7 +129,7 @@ export class SnapshotReader {
     this.#state = state;
   }
 
-  /** Reads more text. Throws an error of one sentence if it is wrong. */
+  /** Parses more text. Throws if it is invalid. */
   add(text: string): void {
     const lines = (this.#rest + text).split('\n');
     this.#rest = lines.pop() ?? '';
@@ -138,8 +138,7 @@ export class SnapshotReader {
   }
 
   /**
-   * Ends the text, and returns its first line. Throws if the text is incomplete or its digest is
-   * wrong.
+   * Finishes parsing and returns the head. Throws if the text is incomplete or the digest is wrong.
    */
   end(): SnapshotHead {
     const head = this.#head;
@@ -163,7 +162,7 @@ export function mixedDigest(a: string, b: string): string {
   return (both >>> 0).toString(16).padStart(8, '0');
 }
 
-/** Whether this has the form of a snapshot. Its text is checked when it is read. */
+/** Checks the shape of a snapshot. Its content is validated when it is parsed. */
 export function isSnapshot(value: unknown): value is Snapshot {
   if (!isRecord(value) || !Number.isSafeInteger(value['instanceNumber'])) return false;
   const { parts } = value;

@@ -1,12 +1,12 @@
 /**
- * A map that never changes: who sets a key in it gets another map, and the first one is still what
- * it was. So a snapshot of the whole state is a reference, and can be written down at leisure while
- * commands go on. Nothing is copied for that but the way from the root to the key, some twenty
- * steps among a hundred thousand keys: all the rest is shared.
+ * A persistent (immutable) sorted map: setting a key returns a new map and leaves the old one
+ * unchanged. So a snapshot of the whole state is just a reference, and can be serialized while
+ * commands continue. An update copies only the path from the root to the key, about twenty nodes
+ * for a hundred thousand keys, and shares the rest.
  *
- * It is a search tree that keeps its balance by weight (Nievergelt and Reingold, 1972): no half of
- * a tree has more than three times as many keys as the other one. The keys are in order, so those
- * with a prefix are found without looking at the others; and every tree knows how many it has.
+ * It is a weight-balanced binary search tree (Nievergelt and Reingold, 1972): no subtree has more
+ * than three times as many keys as its sibling. The keys are sorted, so a prefix scan skips all
+ * other keys, and every node stores the size of its subtree.
  */
 export interface SortedMap<Value> {
   readonly size: number;
@@ -16,29 +16,27 @@ export interface SortedMap<Value> {
   readonly right: Tree<Value>;
 }
 
-/** Null: there are no keys. */
+/** A map that may be empty (null). */
 export type Tree<Value> = SortedMap<Value> | null;
 
-/** One side may be this many times as heavy as the other … */
+/** The maximum size ratio between two sibling subtrees. */
 const HEAVIER = 3;
-/**
- * … and its inner half this many times as heavy as the outer one. Beyond that, it takes two turns.
- */
+/** The size ratio of inner to outer grandchild from which rebalancing needs a double rotation. */
 const INNER = 2;
 
-/** The number of keys. */
+/** Returns the number of keys. */
 export function sizeOf(tree: Tree<unknown>): number {
   return tree?.size ?? 0;
 }
 
-/** The value of the key; undefined if there is no such key. */
+/** Returns the value of a key; undefined if there is no such key. */
 export function valueIn<Value>(tree: Tree<Value>, key: string): Value | undefined {
   let at = tree;
   while (at !== null && at.key !== key) at = key < at.key ? at.left : at.right;
   return at?.value;
 }
 
-/** The same map, but with this value for the key. */
+/** Returns a new map in which `key` has this value. */
 export function withKey<Value>(tree: Tree<Value>, key: string, value: Value): SortedMap<Value> {
   if (tree === null) return mapOf(key, value, null, null);
   const { left, right } = tree;
@@ -47,7 +45,7 @@ export function withKey<Value>(tree: Tree<Value>, key: string, value: Value): So
   return mapOf(key, value, left, right);
 }
 
-/** The same map without this key. */
+/** Returns a new map without `key`. */
 export function withoutKey<Value>(tree: Tree<Value>, key: string): Tree<Value> {
   if (tree === null) return null;
   const { left, right } = tree;
@@ -58,7 +56,7 @@ export function withoutKey<Value>(tree: Tree<Value>, key: string): Tree<Value> {
   return balanced(next, left, withoutKey(right, next.key));
 }
 
-/** Keys and values in order, starting at the first key that is not before `from`. */
+/** Yields keys and values in order, starting at the first key that is not less than `from`. */
 export function* entriesFrom<Value>(tree: Tree<Value>, from = ''): Generator<[string, Value]> {
   const later: SortedMap<Value>[] = [];
   let at = tree;
@@ -74,13 +72,13 @@ export function* entriesFrom<Value>(tree: Tree<Value>, from = ''): Generator<[st
   }
 }
 
-/** The number of keys with this prefix. */
+/** Counts the keys with this prefix. */
 export function countOf(tree: Tree<unknown>, prefix: string): number {
   const before = countWhile(tree, (key) => key < prefix);
   return countWhile(tree, (key) => key < prefix || key.startsWith(prefix)) - before;
 }
 
-/** The number of keys for which `isSo` is true. They must come before all others. */
+/** Counts the keys that satisfy a predicate. They must sort before all other keys. */
 function countWhile(tree: Tree<unknown>, isSo: (key: string) => boolean): number {
   let count = 0;
   let at = tree;
@@ -101,10 +99,7 @@ function mapOf<Value>(
   return { size: sizeOf(left) + 1 + sizeOf(right), key, value, left, right };
 }
 
-/**
- * Joins two sides around a key after one of them has gained or lost a key. Turns the tree if
- * necessary.
- */
+/** Joins two subtrees under a key after one has gained or lost a key. Rotates if necessary. */
 function balanced<Value>(
   { key, value }: SortedMap<Value>,
   left: Tree<Value>,

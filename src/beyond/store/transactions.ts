@@ -13,21 +13,19 @@ import { spelled, wordsOf } from './state-machine.ts';
 
 /** One command of a transaction. */
 export interface Part {
-  /** The part as a single command, with its condition if it only checks. */
+  /** The part as a single command. A check becomes a conditional `set` that is never applied. */
   readonly line: string;
   readonly key: string | null;
   readonly isChange: boolean;
 }
 
-/**
- * The parts of a transaction; a wrong part is null. Returns null if the line is another command.
- */
+/** Parses a transaction into parts (null for an invalid one). Returns null for other commands. */
 export function partsOf(line: string): readonly (Part | null)[] | null {
   if (!line.startsWith('all ')) return null;
   return partsIn((wordsOf(line) ?? ['all', '']).slice(1));
 }
 
-/** The parts in these words of a transaction; a wrong part is null. */
+/** Parses the arguments of `all` into parts (null for an invalid one). */
 export function partsIn(texts: readonly string[]): readonly (Part | null)[] {
   return texts.map(partIn);
 }
@@ -43,7 +41,7 @@ function partIn(text: string): Part | null {
   return { line: check('-', '', 'if-token', key, ...rest), key: null, isChange: false };
 }
 
-/** What is wrong with this transaction, in one sentence; null if nothing. */
+/** Validates the parts of a transaction. Returns an error message or null. */
 export function whyNoTransaction(
   parts: readonly (Part | null)[],
   whyNoCommand: (line: string) => string | null,
@@ -58,12 +56,12 @@ export function whyNoTransaction(
   return parts.length === 0 ? 'there is nothing to do' : null;
 }
 
-/** Says which part is wrong or fails, counted from 1, and why. */
+/** Formats the result for an invalid or failed part. `index` counts from 0, the text from 1. */
 export function inPart(index: number, why: string): string {
   return result('part', { part: index + 1, why });
 }
 
-/** The part and the reason in a sentence of `inPart`; null for other answers. */
+/** Parses a result made by `inPart`. Returns null for other answers. */
 export function partWithin(answer: string): { readonly part: number; readonly why: string } | null {
   const { part, why = '' } = resultIn(answer)?.data ?? {};
   return part === undefined ? null : { part: Number(part), why };

@@ -1,17 +1,16 @@
 /**
- * Watching: how do clients hear of every change?
+ * `Watch`: a change feed, through which clients learn of every change in order.
  *
- * A client that reads a key again and again makes a lot of work, and misses values that last only a
- * moment. The log has them all. A watcher names the last instance that it knows, and any server can
- * send it every later change, in order. So a watcher that loses its server continues at another
- * one.
+ * Polling a key is expensive, and misses short-lived values. Instead, a watcher names the last
+ * instance that it has seen, and any server can send it every later change. So a watcher that loses
+ * its server can resume at another one.
  *
- * A link does not show what it has changed, because a `swap` may fail. That is known only when the
- * command is applied. So each server keeps the latest changes themselves, starting from its
- * snapshot. A watcher that needs older changes must read the keys again.
+ * A link does not show what it changed, because a command like `swap` may fail. That is known only
+ * when the command is applied. So each server buffers the latest changes themselves, starting from
+ * its snapshot. A watcher that needs older changes must read the keys again.
  *
- * A watcher *pulls* changes when it hears that there are new ones, so a slow watcher needs no
- * memory here.
+ * Watchers are only notified, and *pull* the changes at their own pace, so a slow watcher uses no
+ * extra memory here.
  */
 import type { Link, LinkId, UpdateLink } from '../../chain.ts';
 import type { Constructor } from '../../replicated-value.ts';
@@ -20,14 +19,14 @@ import { entriesFrom, type Tree, valueIn } from './sorted-map.ts';
 import type { Change, Lock } from './state-machine.ts';
 import type { Store } from './store.ts';
 
-/** Maximum number of changes to keep, if they are short. */
+/** The maximum number of buffered changes. A byte limit also applies: `SHARES.changes`. */
 const MOST_CHANGES = 100_000;
-/** At most one entry in this many is a forgotten one. */
+/** The buffer is compacted when one slot in this many is an evicted one. */
 const MOST_GONE = 10;
-/** What a change takes besides its key and value: its objects, its version and its link's id. */
+/** The overhead of a change besides its key and value: its objects, version and link id. */
 const CHANGE_BYTES = 400;
 
-/** A client has taken a lock, or no longer holds it. */
+/** The acquisition or release of a lock. */
 export interface LockChange extends Pick<Lock, 'owner' | 'token'> {
   readonly lock: string;
   readonly isHeld: boolean;
@@ -41,18 +40,18 @@ export interface Changed {
   readonly locks: readonly LockChange[];
 }
 
-/** Keeps the latest changes for watchers. Sits above the store, which makes them. */
+/** Buffers the latest changes for watchers. Must be applied above `Store`. */
 export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
   return class Watch extends Base {
     /** The changes by instance, oldest first. Instances without changes are left out. */
     #kept: (Changed | null)[] = [];
-    /** The position of the oldest entry that is not forgotten. */
+    /** The index of the oldest entry that has not been evicted. */
     #first = 0;
     #count = 0;
     #bytes = 0;
     /** All changes since this instance are kept. */
     #since = 0;
-    /** The next instance, unless there is a jump. */
+    /** The instance expected next. Any other one means that the server has jumped. */
     #next = 0;
     #changing: Change[] = [];
     readonly #watchers = new Set<() => void>();
@@ -62,12 +61,12 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       return MOST_CHANGES;
     }
 
-    /** The first instance whose changes are still known here. */
+    /** The first instance whose changes are still buffered. */
     get watchableFrom(): number {
       return this.#since;
     }
 
-    /** The first changes in or after this instance; null if there are none yet. */
+    /** Returns the first changes in or after this instance; null if there are none yet. */
     changesFrom(instanceNumber: number): Changed | null {
       let [low, high] = [this.#first, this.#kept.length];
       while (low < high) {
@@ -80,8 +79,8 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
     }
 
     /**
-     * The id of the link of this instance; null if it is no longer known here. A cluster that was
-     * started over with empty disks has other links, so the id distinguishes the two histories.
+     * Returns the id of this instance's link; null if it is no longer known. A cluster that was
+     * recreated with empty disks has other link ids, so a watcher can detect that.
      */
     linkIdAt(instanceNumber: number): LinkId | null {
       const changed = this.changesFrom(instanceNumber);
@@ -89,7 +88,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       return this.linksFrom(instanceNumber, 1)?.[0]?.id ?? null;
     }
 
-    /** Calls `look` whenever there may be changes, until the function that it returns is called. */
+    /** Calls `look` whenever there may be new changes. Returns a function that unsubscribes. */
     watch(look: () => void): () => void {
       this.#watchers.add(look);
       return () => this.#watchers.delete(look);
@@ -118,7 +117,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       for (const look of this.#watchers) look();
     }
 
-    /** After a jump, earlier changes are unknown. */
+    /** Clears the buffer after a jump (`link` is null), because the skipped changes are unknown. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       if (link !== null) return;
@@ -144,7 +143,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
         this.#measure(oldest, -1);
         this.#since = oldest.instanceNumber + 1;
       }
-      // Removing the first entry of a long list takes as long as copying the list.
+      // Remove evicted slots in bulk: `shift` on a long array costs as much as copying it.
       if (this.#first * MOST_GONE < this.#kept.length) return;
       this.#kept = this.#kept.slice(this.#first);
       this.#first = 0;
@@ -161,10 +160,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
   };
 }
 
-/**
- * The locks with another holder than before. A renewed lock has not changed for the clients that
- * wait.
- */
+/** Returns the locks that were released or acquired. Renewals do not matter to waiting clients. */
 function changedLocks(before: Tree<Lock>, after: Tree<Lock>): readonly LockChange[] {
   if (before === after) return [];
   const changed = (from: Tree<Lock>, to: Tree<Lock>, isHeld: boolean) =>

@@ -1,4 +1,4 @@
-/** The terminal lines about stores and members. */
+/** The terminal text for the messages, events and links of stores and reconfiguration. */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message, PeerMessage, Reply } from '../../messages.ts';
@@ -8,7 +8,7 @@ import { type BatchLink, isBatch } from './links.ts';
 import { isMembers, type MembersLink } from './members-link.ts';
 import type { ChangeMessage, LinksMessage, SnapshotChunk } from './messages.ts';
 
-/** The names of messages that are not called like their type. */
+/** The display names of messages, where they differ from the message type. */
 export const VERBS: Partial<Record<Message['type'], string>> = {
   snapshot_request: 'next part',
   snapshot_chunk: 'snapshot',
@@ -32,7 +32,7 @@ export const CHATTER: readonly Message['type'][] = [
   'members_report',
 ];
 
-/** What a message is about, for sender and receiver; null for messages of other parts. */
+/** Describes a message neutrally, for sender and receiver; null if it has no text here. */
 export function wordsOfMessage(message: Message): Words | null {
   switch (message.type) {
     case 'query':
@@ -53,7 +53,7 @@ export function wordsOfMessage(message: Message): Words | null {
   }
 }
 
-/** What a server says with a message; null for messages of other parts. */
+/** Describes a message in the sender's voice; null if it is not a message of part II. */
 export function wordsWhenSent(message: PeerMessage): Words | null {
   switch (message.type) {
     case 'links':
@@ -79,7 +79,7 @@ export function wordsWhenSent(message: PeerMessage): Words | null {
   }
 }
 
-/** What a server answers to a client; null for replies of other parts. */
+/** Describes a reply to a client; null if it is not a reply of part II. */
 export function wordsOfReply(message: Reply): Words | null {
   switch (message.type) {
     case 'answered':
@@ -108,7 +108,7 @@ export function sayEvent(event: StoreEvent | MembersEvent): Said {
   return event.event === 'snapshot' ? saySnapshot(event) : sayMembers(event);
 }
 
-/** The answer, or all answers to a batch. */
+/** Formats the answer to a command, or all answers to a batch. */
 function answersOf(answers: readonly string[]): Words {
   const [first = '', ...others] = answers;
   if (others.length === 0) return { before: 'the answer is ', value: first };
@@ -146,8 +146,8 @@ function sayMembers({ what, voters, others }: MembersEvent): Said {
 }
 
 /**
- * A link of this part in words; null for other links. For a batch, the number of links and the
- * first one, unless `format` returns nothing for it.
+ * Formats a batch or a membership link; null for other links. A batch shows its size and its first
+ * link, unless `format` returns an empty string for that.
  */
 export function formatLink(link: Link, format: (link: Link) => string): string | null {
   if (isBatch(link)) return formatBatch(link, format);
@@ -169,12 +169,12 @@ function formatMembers({ members }: MembersLink): string {
   );
 }
 
-/** The voting members, and then the others in brackets. */
+/** Formats the voters, followed by the non-voters in parentheses. */
 function nameMembers(voters: readonly Uid[], others: readonly Uid[]): string {
   return others.length === 0 ? voters.join(' ') : `${voters.join(' ')} (${others.join(' ')})`;
 }
 
-/** The change of members that a client wants, in the words of `client.ts`. */
+/** Formats a requested membership change, in the terms of `client.ts`. */
 function changeWords({ remove, vote, join, follow, isForced }: ChangeMessage): string {
   const all: [string, readonly Uid[]][] = [
     ['remove', remove],
