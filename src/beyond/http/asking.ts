@@ -1,20 +1,20 @@
-/** A request on its way through the house, and what comes back. */
+/** The request context and the response type of HTTP routes. */
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
 import type { RequestId } from '../../chain.ts';
 import type { Watch } from '../store/watch.ts';
 import type { InnerClients } from './inner-clients.ts';
 
-/** What the door counts. */
+/** The HTTP server's counters, for `/metrics`. */
 export interface Counts {
-  /** By method, route and status, as the labels of the metric. */
+  /** The number of responses, keyed by their Prometheus labels: method, route and status. */
   readonly answered: ReadonlyMap<string, number>;
   readonly connections: number;
   readonly watchers: number;
-  /** Requests that were no HTTP, or whose client may not ask. */
+  /** The number of malformed, unauthorized or failed requests, and of refused connections. */
   readonly rejected: number;
 }
 
-/** What the routes need of a replica, besides what its clients may ask. */
+/** The members of a replica that the routes use. */
 export type Served = Pick<
   Watch,
   | 'uid'
@@ -31,33 +31,33 @@ export type Served = Pick<
   | 'watch'
   | 'receiveFromClient'
 > & {
-  /** False: there is no leader, and commands that do not interfere have no order. */
+  /** False in leaderless mode, where commands that do not conflict are not ordered. */
   readonly hasOneOrder?: boolean;
-  /** What a request did, where no log says so; undefined: that is forgotten. */
+  /** Returns what a request did, in leaderless mode (no log); undefined if no longer known. */
   effectOf?(requestId: RequestId): Effect | undefined;
-  /** Clients need ask no other server how far all have come. */
+  /** In leaderless mode, the first version at which a new request can take effect. */
   readonly reached?: number;
 };
 
 export interface Effect {
-  /** `mixText` of the command. */
+  /** The hash of the command, computed with `mixText`. */
   readonly command: number;
-  /** It has created a key. */
+  /** Whether the command created a key. */
   readonly isNew: boolean;
 }
 
-/** One request, and all that is needed to answer it. */
+/** The request context: one HTTP request, and everything that a route needs to answer it. */
 export interface Asking {
   readonly replica: Served;
   readonly clients: InnerClients;
   readonly counts: Counts;
-  /** After this time the client is told that there is no answer. */
+  /** How long to wait for the cluster before responding with 503. */
   readonly patienceMs: number;
   readonly heartbeatMs: number;
   readonly key: string;
   readonly query: ReadonlyMap<string, string>;
   readonly headers: IncomingHttpHeaders;
-  /** The text that it carries. May be called once. */
+  /** Reads the request body as text. Call it at most once. */
   body(): Promise<string>;
 }
 
@@ -65,6 +65,6 @@ export interface Answer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string;
-  /** Writes everything after the headers, for as long as that takes. */
+  /** For a streaming response: writes the body, and resolves when the stream has ended. */
   readonly stream?: (response: ServerResponse) => Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** Several changes at once over HTTP, all of them or none: see `store/transactions.ts`. */
+/** `POST /kv`: several changes as one atomic transaction. See `store/transactions.ts`. */
 
 import { isRecord } from '../../wire/shapes.ts';
 import { DONE, isCondition, isKey, MAX_KEY_LENGTH } from '../store/key-value.ts';
@@ -28,7 +28,7 @@ export async function postChanges(asking: Asking): Promise<Answer> {
   throw new Problem(412, failed.why, { more });
 }
 
-/** The changes as commands. */
+/** Parses the JSON body into the parts of a transaction. Throws a `Problem` if it is invalid. */
 function partsIn(text: string): string[] {
   let changes: unknown;
   try {

@@ -1,30 +1,31 @@
 /**
- * Pages of other origins, which `--http-allow-origin` allows to ask. A browser lets a page read an
- * answer only if the answer names the page's origin. Before all but the simplest requests, it asks
- * with OPTIONS whether the page may send them ("preflight", in the Fetch standard). That request
- * never carries a token.
+ * Cross-origin resource sharing (CORS), for the origins given with `--http-allow-origin`.
+ *
+ * A browser lets a page read a response only if the response names the page's origin. Before all
+ * but the simplest requests, it sends an OPTIONS request to ask for permission (a "preflight", in
+ * the Fetch standard). A preflight never carries a token.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 
-/** The headers of an answer that a page may read … */
+/** The response headers that a page may read. */
 const READABLE = 'ETag, Paxos-Instance, Request-Id, Retry-After, Allow, WWW-Authenticate';
-/** … and those that it may send. */
+/** The request headers that a page may send. */
 const SENDABLE =
   'Authorization, Content-Type, If-Match, If-None-Match, Last-Event-ID, Request-Id, Cache-Control';
-/** For how many seconds a browser remembers the answer to a preflight. */
+/** How long a browser may cache a preflight response, in seconds. */
 const REMEMBERED_S = '600';
 
-/** Does this request come from a page that may ask? */
+/** Returns whether the request's `Origin` is one of `origins`. */
 export function isAllowed({ origin }: IncomingHttpHeaders, origins: readonly string[]): boolean {
   return origin !== undefined && origins.includes(origin);
 }
 
-/** Is this the preflight for such a page? */
+/** Returns whether the headers are those of a preflight from an allowed origin. */
 export function isPreflight(headers: IncomingHttpHeaders, origins: readonly string[]): boolean {
   return 'access-control-request-method' in headers && isAllowed(headers, origins);
 }
 
-/** The headers for pages in the answer to this request. Without `origins` there are none. */
+/** Returns the CORS headers for the response; none if no origins are configured. */
 export function pageHeaders(
   headers: IncomingHttpHeaders,
   origins: readonly string[],

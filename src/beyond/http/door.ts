@@ -1,10 +1,10 @@
 /**
- * The door for HTTP: it lets requests in, one after the other on each connection, and gives none
- * more than its share, however slowly it comes. `routes.ts` answers them.
+ * The HTTP server of a store. It manages connections, enforces size and time limits (also against
+ * slow clients), and passes each request to a route of `routes.ts`.
  *
- * A client may send its next request before it has the answer to the last one. Requests must take
- * effect in their order, so the door looks at the next one when the last one is answered. If an
- * answer ends the connection, the requests that still wait there are dropped.
+ * With pipelining, a client may send a request before it has the response to the previous one.
+ * Requests must take effect in order, so those of one connection are handled one at a time. If a
+ * response closes the connection, the requests queued behind it are dropped.
  */
 import { once } from 'node:events';
 import {
@@ -38,26 +38,28 @@ import { type TcpTable, Vanished } from './vanished.ts';
 
 export interface HttpOptions {
   readonly address: Address;
-  /** Every client must have it; null: none is needed. */
+  /** The bearer token that every client must send; null if none is required. */
   readonly token: string | null;
-  /** Pages of these origins, like `https://app.example`, may ask. */
+  /** The origins, like `https://app.example`, whose pages may send requests (CORS). */
   readonly origins?: readonly string[];
 }
 
 export interface Limits {
   readonly bodyBytes: number;
-  /** The request line is one of them here. */
+  /** The size limit for the headers, including the request line. */
   readonly headerBytes: number;
   /** Lowered at start-up if the process has too few file descriptors. */
   readonly connections: number;
-  /** How many requests of a connection may wait behind the one that is being answered. */
+  /** How many requests may be queued on a connection behind the one being answered. */
   readonly pipelined: number;
   readonly watchers: number;
-  /** How long the headers, and a whole request, may take to arrive. */
+  /**
+   * The timeouts for receiving the headers and the whole request, and how often they are checked.
+   */
   readonly headersMs: number;
   readonly requestMs: number;
   readonly lookEveryMs: number;
-  /** A connection on which nothing moves is closed. */
+  /** The time after which a connection without traffic is closed. */
   readonly idleMs: number;
   readonly keepAliveMs: number;
   readonly patienceMs: number;
@@ -79,7 +81,7 @@ export const LIMITS: Limits = {
   heartbeatMs: 15_000,
 };
 
-/** What the door knows of the server in which it is. */
+/** What the HTTP server needs from the Paxos server that hosts it. */
 export interface Inside {
   readonly uid: Uid;
   readonly cluster: Cluster;
@@ -87,16 +89,16 @@ export interface Inside {
   readonly turns: Turns;
 }
 
-/** The address of its clients, for the replica. No address of the network looks like this. */
+/** The client address that the replica sees for HTTP requests. No network address equals it. */
 const HTTP_CLIENT = 'http';
-/** The errors of Node for requests that it cannot read. */
+/** The response for each error code that Node reports for an unreadable request. */
 const UNREADABLE: ReadonlyMap<string | null, readonly [status: number, why: string]> = new Map([
   ['HPE_HEADER_OVERFLOW', [431, 'its headers are too long']],
   ['HPE_CHUNK_EXTENSIONS_OVERFLOW', [413, 'the extensions of its chunks are too long']],
   ['ERR_HTTP_REQUEST_TIMEOUT', [408, 'it did not arrive in time']],
 ] as const);
 
-/** How often the door looks for vanished watchers, in the time that they may be silent. */
+/** The number of checks for dead watcher connections per `idleMs`. */
 const LOOKS_WHILE_IDLE = 12;
 
 /**
@@ -111,18 +113,18 @@ const RESERVED_DESCRIPTORS = 24;
  */
 const MAX_IGNORED_REQUESTS = 5_000;
 
-/** Problems that also appear in the terminal of the server. */
+/** The statuses of responses that are also reported in the server's terminal. */
 const REJECTED: ReadonlySet<number> = new Set([401, 403, 421, 500]);
 
-/** A connection, and the order of the requests on it. */
+/** The state of one connection, with its queue of pipelined requests. */
 interface Line {
-  /** Settled when all requests so far are answered. */
+  /** Settles when all requests so far have been answered. */
   last: Promise<void>;
   waiting: number;
-  /** Later requests are ignored. */
+  /** Whether further requests are ignored. */
   isDeaf: boolean;
   ignoredRequests: number;
-  /** An answer has ended it. */
+  /** Whether a response has closed the connection, so that queued requests are dropped. */
   isOver: boolean;
   /** The body of the latest request. */
   body: Body | null;
@@ -180,7 +182,10 @@ export class HttpDoor {
     this.#look = setInterval(() => this.#dropVanished(), everyMs).unref();
   }
 
-  /** Binds its port. It answers nothing before `serve`. Throws a `Failure` with what to do. */
+  /**
+   * Creates the HTTP server and binds its port. Requests for routes get 503 until `serve` is
+   * called. Throws a `Failure` if the port cannot be bound.
+   */
   static async open(
     options: HttpOptions,
     inside: Inside,
@@ -188,7 +193,7 @@ export class HttpDoor {
     table?: TcpTable,
   ): Promise<HttpDoor> {
     const { cluster, protection } = inside;
-    // Even a server that is alone needs it: others may become members.
+    // Even a single-server cluster needs the client network, since members may be added later.
     const network = await ClientNetwork.open(cluster, sealer(protection.key), () => {});
     const door = new HttpDoor(options, inside, network, limits, table);
     try {
@@ -201,7 +206,7 @@ export class HttpDoor {
     return door;
   }
 
-  /** Takes the answers to clients of this door, and passes all other messages to `messenger`. */
+  /** Wraps `messenger` to intercept the replies to HTTP clients. Other messages pass through. */
   around(messenger: Messenger): Messenger {
     return {
       send: (to, message) => messenger.send(to, message),
@@ -215,7 +220,7 @@ export class HttpDoor {
     };
   }
 
-  /** From now on this replica answers the requests. */
+  /** Starts serving requests from this replica. Throws unless it is a store that can be watched. */
   serve(replica: ReplicatedValue): void {
     if (!isServed(replica)) throw new Error('only a store can be asked over HTTP');
     this.#replica = replica;
@@ -226,13 +231,13 @@ export class HttpDoor {
     return `http://${formatAddress({ host, port })}/`;
   }
 
-  /** Takes no more connections, and ends those of watchers. Open requests are answered. */
+  /** Starts a graceful shutdown: stops listening and ends watch streams. Open requests finish. */
   retire(): void {
     this.#http.close();
     for (const response of this.#watchers) response.end();
   }
 
-  /** Ends every connection at once. */
+  /** Closes all connections immediately. */
   close(): void {
     clearInterval(this.#look);
     this.#http.close();
@@ -249,10 +254,10 @@ export class HttpDoor {
       requestTimeout: requestMs,
       keepAliveTimeout: keepAliveMs,
       connectionsCheckingInterval: lookEveryMs,
-      requireHostHeader: false, // `checkHost` answers with a sentence
+      requireHostHeader: false, // `checkHost` gives a better error message
       insecureHTTPParser: false,
     });
-    server.maxHeadersCount = 0; // their bytes are bounded; Node would drop those beyond a count
+    server.maxHeadersCount = 0; // no limit: Node would silently drop extra headers
     server.timeout = this.#limits.idleMs;
     server.on('request', (request, response) => this.#take(request, response, false));
     server.on('checkExpectation', (request, response) => this.#take(request, response, false));
@@ -273,7 +278,7 @@ export class HttpDoor {
     this.#http.on('error', (error) => this.#reject('http', describe(error)));
   }
 
-  // Between the door and the replica: as between a client and a server, but without a network.
+  // In-process messages between the client sessions and the replica.
 
   #ask(message: ClientMessage): void {
     this.#seq += 1;
@@ -283,7 +288,7 @@ export class HttpDoor {
     });
   }
 
-  /** The turn that answers has to end first. */
+  /** Delivers a reply to its session, after the replica's current turn has ended. */
   #hear(message: Reply): void {
     this.#seq += 1;
     this.#turns.trace({ event: 'reply', to: HTTP_CLIENT, seq: this.#seq, message });
@@ -291,7 +296,7 @@ export class HttpDoor {
     queueMicrotask(() => this.#clients.receive(uid, message));
   }
 
-  // One connection.
+  // Handling the requests of one connection.
 
   #lineOf(socket: Socket): Line {
     const known = this.#lines.get(socket);
@@ -351,7 +356,7 @@ export class HttpDoor {
       answer = problem;
       if (REJECTED.has(problem.status)) this.#reject(addressOf(request.socket), problem.message);
     }
-    // Node loses what it has read after a request for another protocol.
+    // Node discards the data that it has read after a request with `Upgrade`.
     const isLast = body.isUnread || request.headers.upgrade !== undefined;
     const closes = isLast || (answer instanceof Problem && answer.closes);
     if (closes) line.isDeaf = line.isOver = true;
@@ -359,7 +364,7 @@ export class HttpDoor {
     await this.#send(response, answer, closes);
   }
 
-  /** The answer of the route; which one that is goes into `label`. */
+  /** Checks a request and runs its route. Sets `label.route`, for the metrics. */
   async #find(request: IncomingMessage, body: Body, label: { route: string }): Promise<Answer> {
     const { method = '', headers } = request;
     const { token, origins = [] } = this.#options;
@@ -389,7 +394,7 @@ export class HttpDoor {
     return { replica, clients, counts, ...times, key, query, headers, body: () => body.read() };
   }
 
-  /** Returns when the answer has left, or the client is gone. */
+  /** Writes a response. Resolves when it has been sent, or the client has disconnected. */
   async #send(response: ServerResponse, answer: Answer | Problem, closes: boolean): Promise<void> {
     const { status, headers, body } = answer;
     const stream = answer instanceof Problem ? undefined : answer.stream;
@@ -402,7 +407,7 @@ export class HttpDoor {
         closes,
       );
     }
-    if (response.destroyed) return; // the client has not waited
+    if (response.destroyed) return; // the client has disconnected
     const gone = new Promise<void>((ended) => response.once('close', ended));
     const { req: request } = response;
     const hasLength = stream === undefined && status !== 304 && status !== 204;
@@ -424,14 +429,14 @@ export class HttpDoor {
     this.#watchers.delete(response);
   }
 
-  /** Signs of life keep a connection busy, so it never counts as idle. */
+  /** Closes dead watcher connections. Heartbeats keep the idle timeout from doing that. */
   #dropVanished(): void {
     const sockets = [...this.#watchers].flatMap(({ socket }) => socket ?? []);
     const vanished = this.#vanished.among(sockets, performance.now(), this.#limits.idleMs);
     for (const socket of vanished) socket.destroy();
   }
 
-  /** A request is no HTTP, or not whole. Those before it are answered first. */
+  /** Handles a malformed or incomplete request. Earlier requests are answered first. */
   #misread(error: Error, socket: Socket): void {
     if (codeOf(error) === 'ECONNRESET' || !socket.writable) return void socket.destroy();
     const [status, why] = whyUnreadable(error);
@@ -443,7 +448,7 @@ export class HttpDoor {
     this.#endWith(problem, socket, line);
   }
 
-  /** Node hands over the whole connection, and no longer looks after it. */
+  /** Refuses CONNECT. Node hands over the raw socket, without error handling or a timeout. */
   #refuseTunnel(socket: Socket): void {
     socket.on('error', () => socket.destroy());
     socket.setTimeout(this.#limits.idleMs, () => socket.destroy());
@@ -476,7 +481,7 @@ function isServed(replica: ReplicatedValue): replica is ReplicatedValue & Served
   return 'changesFrom' in replica;
 }
 
-/** The answer to a request that Node cannot read. */
+/** Returns the status and message for a request that Node cannot parse. */
 function whyUnreadable(error: Error): readonly [status: number, why: string] {
   const { rawPacket, bytesParsed = 0 } = error as { rawPacket?: Buffer; bytesParsed?: number };
   const rest = `${rawPacket?.subarray(bytesParsed)}`;

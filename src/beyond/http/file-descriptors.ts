@@ -1,4 +1,4 @@
-/** How many more files and sockets this process may open. */
+/** Finds out how many more files and sockets this process may open. */
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { codeOf } from '../../shell/failure.ts';

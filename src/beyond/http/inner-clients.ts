@@ -1,6 +1,7 @@
 /**
- * Clients inside a server: for each client over HTTP a session here asks as `client.ts` would, with
- * the same ids and the same way to the master. Only messages to its own server need no network.
+ * A pool of client sessions inside the server. Each HTTP request is executed by a session that acts
+ * like `client.ts`, with the same request ids and the same redirection to the master. Messages to
+ * the local replica bypass the network.
  */
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
@@ -11,16 +12,16 @@ import type { ClientMessage, Reply } from '../../messages.ts';
 import { Alarm } from '../../shell/alarm.ts';
 import { MAX_ANSWERED_CLIENTS } from '../store/answers.ts';
 
-/** How an inquiry has ended, and the id of the request, if there was one. */
+/** The outcome of an inquiry, with its request id if it was a write. */
 export type Ended = Outcome & { readonly requestId: RequestId | null };
 
 type Hear = (from: Uid, reply: Reply) => boolean;
 
 interface OpenSession {
   readonly session: ClientSession;
-  /** The servers that it asks. */
+  /** The voters that the session was created for. */
   readonly uids: readonly Uid[];
-  /** The ids of its open questions. */
+  /** The ids of its messages that await a reply. */
   readonly ids: Set<RequestId>;
   requestId: RequestId | null;
 }
@@ -30,7 +31,7 @@ export class InnerClients {
   readonly #first: (mayMove: boolean) => Uid;
   readonly #reached: () => number | null;
   readonly #send: (to: Uid, message: ClientMessage) => void;
-  /** Idle sessions, the latest last. The fewer clients, the longer a store remembers each. */
+  /** Idle sessions, reused last in, first out, so that few of them fill the client table. */
   readonly #free: OpenSession[] = [];
   readonly #all = new Set<OpenSession>();
   readonly #hearing = new Map<RequestId, Hear>();
@@ -38,10 +39,13 @@ export class InnerClients {
   readonly #line: (() => void)[] = [];
 
   /**
-   * `uids` returns the servers that vote now, and returns the same list until they change. `first`
-   * returns the server that sessions ask first: this one, or the master if they may go there.
-   * `reached` returns how far the chain is; only a master knows, and others return null.
-   * `send` sends a message to this server or another one.
+   * Creates an empty pool.
+   *
+   * - `uids` returns the current voters, as the same array until they change.
+   * - `first` returns the server to ask first: this one, or the master if `mayMove` is true.
+   * - `reached` returns the instance to put into new request ids, or null if this server cannot
+   *   tell.
+   * - `send` sends a message to this server or another one.
    */
   constructor(
     uids: () => readonly Uid[],
@@ -55,17 +59,17 @@ export class InnerClients {
     this.#send = send;
   }
 
-  /** How many inquiries are under way. */
+  /** The number of inquiries in flight. */
   get busy(): number {
     return this.#all.size - this.#free.length;
   }
 
-  /** Takes the answer of a server. False: no session waits for it. */
+  /** Passes a reply to its session. Returns false if no session is waiting for it. */
   receive(from: Uid, reply: Reply): boolean {
     return this.#hearing.get(reply.requestId)?.(from, reply) ?? false;
   }
 
-  /** Asks until there is an answer, or the time is over; other servers only if `mayMove`. */
+  /** Sends an inquiry and retries until the timeout. Tries other servers only if `mayMove`. */
   async ask(inquiry: Inquiry, timeoutMs: number, mayMove = true): Promise<Ended> {
     if (inquiry.type !== 'request') return this.#askNow(inquiry, timeoutMs, mayMove);
     const { requestId = null } = inquiry;
@@ -89,7 +93,7 @@ export class InnerClients {
     }
   }
 
-  /** The servers that answer in this time; returns as soon as a quorum has. */
+  /** Probes the voters. Resolves with those that answered, at a quorum or at the timeout. */
   reach(withinMs: number): Promise<ReadonlySet<Uid>> {
     const requestId = `${randomBytes(8).toString('hex')}-1-1`;
     const reached = new Set<Uid>();
@@ -111,15 +115,15 @@ export class InnerClients {
     });
   }
 
-  /** Gives up: open questions are never answered. */
+  /** Stops all sessions. The promises of inquiries in flight never settle. */
   stop(): void {
     for (const { session } of this.#all) session.stop();
   }
 
   /**
-   * A store remembers a limited number of clients, and may forget one whose request waits behind
-   * those of many others. So the number of sessions that ask at once is small enough for the store
-   * to remember all of them, even if every server has as many.
+   * Limits concurrent writes. The client table is bounded, and could evict a client whose request
+   * is queued behind many others. With this limit it can hold all sessions, even if every server
+   * runs the maximum.
    */
   async #waitInLine(): Promise<void> {
     const most = Math.max(1, Math.floor(MAX_ANSWERED_CLIENTS / (this.#uids().length + 1)));
@@ -136,8 +140,8 @@ export class InnerClients {
       open.session.inquire(inquiry, options, (outcome) => {
         for (const id of open.ids) this.#hearing.delete(id);
         open.ids.clear();
-        // A session with an unknown outcome is not used again: a later request would replace this
-        // one in the store, and the client may still ask for it by its id.
+        // Do not reuse a session whose write has an unknown outcome: its next request would replace
+        // this one in the client table, and the HTTP client may still retry by its id.
         const isOver = outcome.outcome !== 'unknown' || inquiry.type !== 'request';
         if (isOver) this.#free.push(open);
         else this.#all.delete(open);
@@ -146,7 +150,7 @@ export class InnerClients {
     });
   }
 
-  /** An idle session, or a new one. Sessions that know only former members are dropped. */
+  /** Returns an idle session or a new one. Drops sessions that were created for former members. */
   #freeFor(uids: readonly Uid[]): OpenSession {
     for (let open = this.#free.pop(); open !== undefined; open = this.#free.pop()) {
       if (open.uids === uids) return open;
@@ -159,7 +163,7 @@ export class InnerClients {
     const session = new ClientSession(randomBytes(8).toString('hex'), uids, {
       after: (delayMs, act) => new Alarm(delayMs, act),
       send: (to, message) => {
-        if (message.type === 'propose') return; // it has no answer, and no session sends it
+        if (message.type === 'propose') return; // has no request id; sessions never send it
         open.ids.add(message.requestId);
         this.#hearing.set(message.requestId, (from, reply) => session.receive(from, reply));
         if (message.type === 'request') open.requestId = message.requestId;

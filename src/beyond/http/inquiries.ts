@@ -1,4 +1,4 @@
-/** How a route asks the store, and what it answers if no server knows. */
+/** Helpers with which routes read and write the store, and turn failures into HTTP errors. */
 
 import type { Inquiry } from '../../client/session.ts';
 import { FNV_OFFSET, mixText } from '../../wire/digest.ts';
@@ -9,21 +9,21 @@ import type { Answer, Asking, Served } from './asking.ts';
 import type { Ended } from './inner-clients.ts';
 import { idIn, Problem } from './problem.ts';
 
-/** How long an answer may wait until this server has learned what the master knows. */
+/** How long a response may wait for this server to learn an instance that is already chosen. */
 const LEARN_WITHIN_MS = 1_000;
 const REQUEST_ID = /^[0-9a-f]{16}-[1-9][0-9]{0,13}-[1-9][0-9]{0,13}$/;
 
-/** A change that is in the chain, with its answer. */
+/** A command that was chosen and applied, with its answer. */
 export interface Done {
-  /** The instance that chose it; without a leader, the version. */
+  /** The instance that chose the command; in leaderless mode, its version. */
   readonly instanceNumber: number;
-  /** The same for clients; null without a leader. */
+  /** The instance number to report to clients; null in leaderless mode. */
   readonly instance: number | null;
   readonly answer: string;
   readonly requestId: string;
 }
 
-/** Asks for a change, and waits until its outcome is known. */
+/** Submits a command and waits for its answer. Throws a `Problem` if it is refused or times out. */
 export async function change(asking: Asking, value: string): Promise<Done> {
   const { clients, patienceMs, headers } = asking;
   const { 'request-id': id } = headers;
@@ -48,7 +48,10 @@ export async function change(asking: Asking, value: string): Promise<Done> {
   throw whyUnknown(ended, patienceMs);
 }
 
-/** A store remembers the answer to a request, but not the request. */
+/**
+ * Throws 409 if a `Request-Id` was reused for another command. The store cannot detect that,
+ * because it remembers only the answer to a request.
+ */
 async function checkSame(replica: Served, done: Done, value: string): Promise<void> {
   const { requestId } = done;
   const command = await commandOf(replica, done);
@@ -57,7 +60,7 @@ async function checkSame(replica: Served, done: Done, value: string): Promise<vo
   throw new Problem(409, why, { more: { requestId } });
 }
 
-/** A digest of what a request has asked for in this instance; undefined: no log here says. */
+/** Returns the hash of the command that a request executed; undefined if it is not known here. */
 export async function commandOf(
   replica: Served,
   done: Pick<Done, 'instanceNumber' | 'requestId'>,
@@ -71,7 +74,7 @@ export async function commandOf(
   return asked !== undefined && 'update' in asked ? mixText(FNV_OFFSET, asked.update) : undefined;
 }
 
-/** Did this change create the key? False, too, if this server no longer knows. */
+/** Returns whether a command created the key; false if this server no longer knows. */
 export async function isCreated(
   replica: Served,
   { instanceNumber, requestId }: Done,
@@ -84,7 +87,7 @@ export async function isCreated(
   return changes.some((it) => it.isNew === true && it.key === key && it.version === version);
 }
 
-/** Waits a short time until this server knows what the instance has chosen. */
+/** Waits until this server has applied the instance, for at most `LEARN_WITHIN_MS`. */
 async function learn(replica: Served, instanceNumber: number): Promise<void> {
   if (replica.instanceNumber > instanceNumber) return;
   await new Promise<void>((learned) => {
@@ -119,8 +122,8 @@ function lastWordOf(ended: Ended): string {
 }
 
 /**
- * Asks the store. The answer is the newest that any client has been given, except with `local`. A
- * master knows that, and without one a quorum does, so this adds no link to the chain.
+ * Runs a query, which is linearizable unless the request has `?local`. It uses the master's lease
+ * or a quorum read, so it adds no link to the chain. Throws a `Problem` if it gets no answer.
  */
 export async function find(asking: Asking, line: string): Promise<FoundReply> {
   const { clients, patienceMs, query, replica } = asking;
@@ -136,7 +139,7 @@ export async function find(asking: Asking, line: string): Promise<FoundReply> {
   throw unavailable(`no server could tell within ${patienceMs} ms (${lastWordOf(ended)})`);
 }
 
-/** The open instance, from a server that is not behind; null: none answers. */
+/** Reads the cluster's open instance from an up-to-date server; null if none answers. */
 export async function openInstance(asking: Asking): Promise<number | null> {
   try {
     return (await find(asking, 'size')).instanceNumber;
@@ -146,7 +149,7 @@ export async function openInstance(asking: Asking): Promise<number | null> {
   }
 }
 
-/** Not now: it is worth asking again. */
+/** Creates a 503 error, which tells the client to retry. */
 export function unavailable(why: string, more: Readonly<Record<string, unknown>> = {}): Problem {
   return new Problem(503, why, { more, headers: { 'retry-after': '1' } });
 }

@@ -1,4 +1,4 @@
-/** How a server is, in the text format of Prometheus. */
+/** Formats a server's metrics in the Prometheus text format. */
 
 import { memoryUsage } from 'node:process';
 import type { StatusReply } from '../store/messages.ts';

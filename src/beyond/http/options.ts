@@ -1,4 +1,4 @@
-/** Where a server answers over HTTP, and which clients. */
+/** Parses and validates the `--http` flags: address, token and allowed origins. */
 import { type Address, formatAddress, parseAddress } from '../../shell/cluster-file.ts';
 import { describe, UsageError } from '../../shell/failure.ts';
 import { MIN_KEY_BYTES } from '../../shell/sealed-datagrams.ts';
@@ -14,8 +14,8 @@ export const ALLOW_ORIGIN_HELP =
   'let pages of this origin, like http://localhost:5173, ask; repeat it for others';
 
 /**
- * The options for HTTP; null: there is no `--http`. Throws a `UsageError`, also if other machines
- * could change the store, and there is no token to keep them out.
+ * Returns the HTTP options, or null without `--http`. Throws a `UsageError` for invalid flags,
+ * including a non-loopback address without a token. Reads the token file.
  */
 export function httpOptionsOf(
   where: string | undefined,
@@ -37,7 +37,7 @@ export function httpOptionsOf(
   throw new UsageError(`${who}: give HTTP clients a token with --http-token-file`);
 }
 
-/** A port alone is one of this machine. */
+/** Parses `HOST:PORT`, or a port alone, which means the loopback interface. */
 function httpAddress(where: string): Address {
   try {
     const isPort = /^[0-9]+$/.test(where);
@@ -48,7 +48,7 @@ function httpAddress(where: string): Address {
   }
 }
 
-/** An origin as browsers name it. */
+/** Parses an origin, and normalizes it to the form that browsers send. */
 function originIn(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   const isOrigin = url !== null && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/`;

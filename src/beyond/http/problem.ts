@@ -1,21 +1,21 @@
-/** What went wrong, in one sentence, as `application/problem+json` (RFC 9457). */
+/** HTTP error responses, as `application/problem+json` (RFC 9457). */
 import { STATUS_CODES } from 'node:http';
 import { printable } from '../../trace/printable.ts';
 
 export interface ProblemParts {
   readonly headers?: Readonly<Record<string, string>>;
-  /** Fields for programs, besides the sentence. */
+  /** Extra fields of the JSON body, for programs. */
   readonly more?: Readonly<Record<string, unknown>>;
-  /** The connection ends: what follows on it is unwanted, or cannot be trusted. */
+  /** Whether to close the connection, because the data that follows is unwanted or unreliable. */
   readonly closes?: boolean;
 }
 
-/** An answer that names a request in its body names it in a header, too. */
+/** Returns a `Request-Id` header if the response body has a `requestId`. */
 export function idIn({ requestId }: Readonly<Record<string, unknown>>): Record<string, string> {
   return typeof requestId === 'string' ? { 'request-id': requestId } : {};
 }
 
-/** Thrown instead of an answer. `why` is for people. */
+/** An error that is thrown to produce an HTTP error response. `why` becomes its `detail` field. */
 export class Problem extends Error {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
@@ -35,7 +35,7 @@ export class Problem extends Error {
     return STATUS_CODES[this.status] ?? 'Problem';
   }
 
-  /** The whole answer, where Node does not write it. */
+  /** The complete raw HTTP response, for writing directly to a socket. */
   get bytes(): string {
     const { status, title, headers, body } = this;
     const all = {
@@ -46,7 +46,7 @@ export class Problem extends Error {
     return `HTTP/1.1 ${status} ${title}\r\n${lines.join('')}\r\n${body}`;
   }
 
-  /** The body. Characters that a terminal would obey are escaped. */
+  /** The JSON body. Terminal control characters in the message are escaped. */
   get body(): string {
     const { title, status, message } = this;
     return `${JSON.stringify({ title, status, detail: printable(message), ...this.#more })}\n`;

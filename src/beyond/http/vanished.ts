@@ -1,17 +1,17 @@
 /**
- * Watchers that have vanished without a word, as a phone does that leaves its Wi-Fi.
+ * Detects dead (half-open) TCP connections of watchers, such as a phone that has left its Wi-Fi.
  *
- * A server cannot hear that a watcher is there: it only writes. What it writes to one that has
- * vanished looks sent, and the system sends it again and again, for up to half an hour, before it
- * says that nobody answers. Linux tells in a table which connections are in that state. Other
- * systems do not, and there a place becomes free when the system gives up.
+ * The server only writes to a watcher, and writes to a dead connection appear to succeed. The
+ * kernel retransmits them for up to half an hour before it reports an error. On Linux,
+ * `/proc/net/tcp` shows which connections are retransmitting. On other systems, a dead watcher
+ * keeps its slot until the kernel gives up.
  */
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { endianness } from 'node:os';
 import { canonicalHost } from '../../shell/cluster-file.ts';
 
-/** The TCP connections of this machine, a line each. */
+/** A function that returns this machine's TCP connections in the format of `/proc/net/tcp`. */
 export type TcpTable = () => string;
 
 export const systemTcpTable: TcpTable = () => {
@@ -22,27 +22,27 @@ function textOf(file: string): string {
   try {
     return readFileSync(file, 'latin1');
   } catch {
-    return ''; // another system, or one without IPv6
+    return ''; // not Linux, or no IPv6
   }
 }
 
 /**
- * Local and remote address, state, queues and timer; how often the latest bytes were repeated; the
- * user; and how often the system has asked in vain whether it may send more.
+ * A row of the table. Captures the local port, the remote address and port, the number of
+ * retransmissions, and the number of unanswered window probes.
  */
 const ROW =
   /^ *\d+: [0-9A-F]+:([0-9A-F]{4}) ([0-9A-F]+):([0-9A-F]{4}) .. \S+ \S+ ([0-9A-F]+) +\d+ +(\d+) /gm;
 
 export class Vanished {
   readonly #table: TcpTable;
-  /** Since when the other end of a connection has been silent. */
+  /** When each connection was first seen unresponsive. */
   #silentSinceMs = new Map<string, number>();
 
   constructor(table: TcpTable = systemTcpTable) {
     this.#table = table;
   }
 
-  /** Those whose other end was silent whenever this was called, for `silentMs`. */
+  /** Returns the sockets whose peer was unresponsive at every call for at least `silentMs`. */
   among(sockets: readonly Socket[], nowMs: number, silentMs: number): readonly Socket[] {
     const rows = sockets.length === 0 ? [] : [...this.#table().matchAll(ROW)];
     const isSilent = ([, , , , repeated, asked]: RegExpExecArray) =>
@@ -66,7 +66,7 @@ function nameOfRow([, localPort = '', address = '', remotePort = '']: RegExpExec
   return `${port(localPort)} ${hostIn(address)} ${port(remotePort)}`;
 }
 
-/** The table has addresses as the processor has them: in words of four bytes. */
+/** Decodes an address from the table: hexadecimal 32-bit words in host byte order. */
 function hostIn(digits: string): string {
   const bytes = Buffer.from(digits, 'hex');
   if (endianness() === 'LE') bytes.swap32();
