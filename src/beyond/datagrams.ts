@@ -1,4 +1,4 @@
-/** Datagrams, with the messages of all parts. */
+/** Re-exports the datagram codec, with the message types of all parts registered. */
 import './parts.ts';
 
 export { WORDS } from '../messages.ts';

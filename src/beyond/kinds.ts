@@ -1,24 +1,27 @@
 /**
- * Which kinds of clusters are there? All servers of a cluster have the same traits, and each trait
- * is one row here. What programs read, refuse and print about kinds is made from these rows.
+ * The cluster modes ("kinds"). A kind is a set of traits, such as leases or a journal, that the
+ * servers of a cluster have. Each trait is one row in the table below, from which the programs
+ * derive their flags, validation and descriptions.
  */
 
 interface Trait {
-  /** Its name in the code. */
+  /** The trait's key in a `Kind`. */
   readonly name: string;
-  /** Its flag, without the dashes: for a server, the simulator, and chaos. */
+  /**
+   * The command-line flag without dashes, shared by the server, the simulator and the chaos tool.
+   */
   readonly flag: string;
-  /** Its name in the options of a server. */
+  /** The trait's property in the server options. */
   readonly option: string;
-  /** What `--help` says. Part I says it itself. */
+  /** The text for `--help`. Missing if part I defines the flag. */
   readonly help?: string;
-  /** What is said of servers that have it, after `servers` or `stores`. */
+  /** The phrase that follows `servers` or `stores` in `describeKind`. */
   readonly says?: string;
-  /** The layer that a replica needs for it. Without one, every replica can do it. */
+  /** The name of the layer that the trait requires. Missing if every replica supports it. */
   readonly layer?: string;
-  /** The trait without which it means nothing. */
+  /** Another trait that this one requires. */
   readonly needs?: string;
-  /** The traits that it rules out, and why. */
+  /** The traits that are incompatible with this one, each with the reason. */
   readonly excludes?: Readonly<Record<string, string>>;
 }
 
@@ -79,21 +82,21 @@ export const TRAITS: readonly Row[] = ROWS;
 
 /** The traits that a cluster has. */
 export type Kind = { readonly [name in Name]?: boolean };
-/** The same in the options of a server. */
+/** A kind as it appears in the server options. */
 export type KindOptions = { readonly [option in Option]: boolean };
 
-/** The kind that has the traits for which `has` says so. */
+/** Builds the kind with the traits for which `has` returns true. */
 export function kindWith(has: (trait: Row) => boolean): Kind {
   return Object.fromEntries(TRAITS.filter(has).map(({ name }) => [name, true]));
 }
 
-/** The same kind, as the options of a server have it. */
+/** Converts a kind to server options. */
 export function optionsOf(kind: Kind): KindOptions {
   const options = TRAITS.map(({ name, option }) => [option, kind[name] === true]);
   return Object.fromEntries(options);
 }
 
-/** Why no cluster can be of this kind, in the words of the flags; null: it can. */
+/** Checks that the traits are compatible. Returns an error message that names flags, or null. */
 export function whyNoKind(kind: Kind): string | null {
   const chosen = TRAITS.filter(({ name }) => kind[name] === true);
   const has = (wanted: string) => chosen.some(({ name }) => name === wanted);
@@ -107,7 +110,7 @@ export function whyNoKind(kind: Kind): string | null {
   return null;
 }
 
-/** In words: `stores with leases, whose members change`. */
+/** Describes a kind in words, like `stores with leases, whose members change`. */
 export function describeKind(kind: Kind): string {
   const { store, leases, leaderless } = kind;
   const noun = store === true && leaderless !== true ? 'stores' : 'servers';

@@ -1,4 +1,6 @@
-/** All parts of this house: who imports this knows their messages, events and words. */
+/**
+ * Imported for its side effects: registers the messages, events and terminal texts of all parts.
+ */
 import '../client/messages.ts';
 import './leaderless/words.ts';
 import './store/words.ts';

@@ -1,4 +1,4 @@
-/** What parts II and III add to the command line of `server.ts`, as far as part I must know. */
+/** The flags of parts II and III that part I needs for its short help and its error messages. */
 import { TRAITS } from '../kinds.ts';
 
 type Line = readonly [flags: string, help: string];

@@ -1,4 +1,4 @@
-/** A server with the flags of all parts. Each part hangs itself on to a step of `PlainServer`. */
+/** A server that supports the flags of all parts, by overriding the steps of `PlainServer`. */
 
 import type { ClientAnswers } from '../../client/answers.ts';
 import type { Messenger } from '../../environment.ts';
@@ -23,7 +23,7 @@ export class WholeServer extends PlainServer<ServerOptions> {
   #door: HttpDoor | null = null;
   #messenger: UdpMessenger | null = null;
 
-  /** A server that is not in the cluster file finds its address on its disk, in the chain. */
+  /** This server's address: from the cluster file, or else from the members in its saved state. */
   protected override get place(): Address {
     const { uid, cluster, hasMembers, stateDirectory } = this.options;
     const known = cluster.get(uid);
@@ -39,7 +39,7 @@ export class WholeServer extends PlainServer<ServerOptions> {
     return parseAddress(`the address of ${uid} on its disk`, address);
   }
 
-  /** A server that was removed ends by itself, as soon as no other server needs it. */
+  /** Adds a sink that shuts a removed server down as soon as no other server needs it. */
   protected override async sinks(): Promise<Sink[]> {
     const sinks = await super.sinks();
     if (!this.options.hasMembers) return sinks;
@@ -67,7 +67,7 @@ export class WholeServer extends PlainServer<ServerOptions> {
     return hasJournal ? new JournalFile(stateDirectory, uid) : super.file;
   }
 
-  /** The cluster file names the others until the members change. Then the disk does. */
+  /** Finds the peers: from the cluster file, from the saved state, or by joining a cluster. */
   protected override async whoTheOthersAre(file: StateFile, own: Address): Promise<Joined> {
     const joined = await this.#joined(file, own);
     this.#messenger?.meet(joined.cluster);
