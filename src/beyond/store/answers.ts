@@ -18,14 +18,14 @@ import { MAX_ANSWER_LENGTH, PairsDigest } from './state-machine.ts';
 export const MAX_ANSWERED_CLIENTS = 10_000;
 
 /** A client's latest request that took effect, the instance that chose it, and its answer. */
-interface Answered {
+interface ClientEntry {
   readonly number: number;
   readonly instanceNumber: number;
   readonly answer: string;
 }
 
 /** A table entry as it appears in a snapshot. */
-type AnsweredPiece = readonly [
+type ClientEntryPiece = readonly [
   client: string,
   number: number,
   instanceNumber: number,
@@ -37,15 +37,15 @@ type AnsweredPiece = readonly [
  * have applied the same links hold the same entries.
  */
 export class Answers {
-  readonly #mostClients: number;
+  readonly #maxClients: number;
   /** The entries by client, least recently active first. */
-  readonly #known = new Map<string, Answered>();
+  readonly #known = new Map<string, ClientEntry>();
   /** The highest instance number of any evicted request; 0 if none was evicted. */
   #forgottenUpTo = 0;
   readonly #digest = new PairsDigest();
 
-  constructor(mostClients: number) {
-    this.#mostClients = mostClients;
+  constructor(maxClients: number) {
+    this.#maxClients = maxClients;
   }
 
   /** Classifies a request against the table. Only a request that is `'new'` may take effect. */
@@ -65,7 +65,7 @@ export class Answers {
     const { client, number } = partsOf(request);
     this.#forget(client);
     this.#put(client, { number, instanceNumber, answer: compactCopy(answer) });
-    if (this.#known.size <= this.#mostClients) return;
+    if (this.#known.size <= this.#maxClients) return;
     for (const [oldest, { instanceNumber: forgotten }] of this.#known) {
       this.#forget(oldest);
       return this.#forgetUpTo(forgotten);
@@ -76,10 +76,10 @@ export class Answers {
   forgetAllBut(most: number): void {
     const count = this.#known.size - most;
     if (count <= 0) return;
-    const inTurn = [...this.#known].sort(([a, one], [b, other]) => {
+    const oldestFirst = [...this.#known].sort(([a, one], [b, other]) => {
       return one.instanceNumber - other.instanceNumber || (a < b ? -1 : 1);
     });
-    for (const [client, { instanceNumber }] of inTurn.slice(0, count)) {
+    for (const [client, { instanceNumber }] of oldestFirst.slice(0, count)) {
       this.#forget(client);
       this.#forgetUpTo(instanceNumber);
     }
@@ -88,7 +88,7 @@ export class Answers {
   /** Returns a copy of the table as snapshot pieces (JSON data). */
   snapshot(): Iterable<unknown> {
     const known = [...this.#known].map(
-      ([client, { number, instanceNumber, answer }]): AnsweredPiece => {
+      ([client, { number, instanceNumber, answer }]): ClientEntryPiece => {
         return [client, number, instanceNumber, answer];
       },
     );
@@ -97,8 +97,8 @@ export class Answers {
 
   /** Adds one snapshot piece. Throws, and changes nothing, if the piece is invalid. */
   restore(piece: unknown): void {
-    if (isWhole(piece)) return this.#forgetUpTo(piece);
-    if (!isAnswered(piece)) throw new Error('it holds what is no answer');
+    if (isNonNegativeInteger(piece)) return this.#forgetUpTo(piece);
+    if (!isClientEntryPiece(piece)) throw new Error('it holds what is no answer');
     const [client, number, instanceNumber, answer] = piece;
     if (this.#known.has(client)) throw new Error('it holds two answers to one client');
     this.#put(client, { number, instanceNumber, answer });
@@ -109,14 +109,14 @@ export class Answers {
     return this.#digest.toString();
   }
 
-  #put(client: string, answered: Answered): void {
+  #put(client: string, answered: ClientEntry): void {
     this.#known.set(client, answered);
-    this.#digest.add(client, wordsOf(answered));
+    this.#digest.add(client, digestTextOf(answered));
   }
 
   #forget(client: string): void {
     const known = this.#known.get(client);
-    if (known !== undefined) this.#digest.remove(client, wordsOf(known));
+    if (known !== undefined) this.#digest.remove(client, digestTextOf(known));
     this.#known.delete(client);
   }
 
@@ -127,17 +127,22 @@ export class Answers {
   }
 }
 
-function wordsOf({ number, instanceNumber, answer }: Answered): string {
+function digestTextOf({ number, instanceNumber, answer }: ClientEntry): string {
   return `${number} ${instanceNumber} ${answer}`;
 }
 
-function isWhole(value: unknown): value is number {
+function isNonNegativeInteger(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
-function isAnswered(piece: unknown): piece is AnsweredPiece {
+function isClientEntryPiece(piece: unknown): piece is ClientEntryPiece {
   if (!Array.isArray(piece) || piece.length !== 4) return false;
   const [client, number, instanceNumber, answer] = piece;
   const isAnswer = typeof answer === 'string' && answer.length <= MAX_ANSWER_LENGTH;
-  return typeof client === 'string' && isWhole(number) && isWhole(instanceNumber) && isAnswer;
+  return (
+    typeof client === 'string' &&
+    isNonNegativeInteger(number) &&
+    isNonNegativeInteger(instanceNumber) &&
+    isAnswer
+  );
 }

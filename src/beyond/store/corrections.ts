@@ -10,7 +10,7 @@ import { QUERIES, whyNoQuery } from './queries.ts';
 import { MAX_ANSWER_LENGTH, spelled, wordsOf } from './state-machine.ts';
 
 /** A common mistake, and how to correct it. */
-interface Slip {
+interface Mistake {
   /** The explanation for the user. If missing, the parser's own message is used. */
   readonly reason?: string;
   /** Returns the line with this mistake corrected. */
@@ -22,7 +22,7 @@ const CONDITION_WORDS = /\s(?:if\s+(?:[0-9][0-9.,]*|none|any)$|if-token(?=\s+\S+
 const PART_VERBS = ['set', 'delete', 'check', 'held'];
 
 /** Each correction continues from the result of the previous ones. */
-const SLIPS: readonly Slip[] = [
+const MISTAKES: readonly Mistake[] = [
   { correct: (line) => line.trim().replace(/^"?(all)"?\s+/i, '$1 ') },
   { reason: 'the whole line must not be in quotes', correct: withoutOuterQuotes },
   { reason: 'verbs and conditions are in lower case', correct: withLowerCase },
@@ -82,7 +82,7 @@ function correctionOf(
   whyInvalid: WhyInvalid,
 ): { line: string; reason: string | undefined } | null {
   let line = wrong;
-  for (const { reason, correct } of SLIPS) {
+  for (const { reason, correct } of MISTAKES) {
     line = correct(line);
     if (whyInvalid(line) === null) return { line, reason };
   }

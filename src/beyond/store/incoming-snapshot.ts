@@ -24,11 +24,11 @@ export class IncomingSnapshot<State extends NewState = NewState> {
   /** The parts that have been parsed, in order and without a gap. */
   readonly #parts: string[] = [];
   /** Parts that arrived out of order, by offset. */
-  readonly #early = new Map<number, string>();
+  readonly #outOfOrder = new Map<number, string>();
   /** All parts before this offset have been requested. */
-  #asked: number;
+  #requestedUntil: number;
   /** The number of parts included in the last save. */
-  #saved = 0;
+  #savedParts = 0;
 
   /** Takes the part length and the total from `first`. The caller must still pass it to `add`. */
   constructor(from: Uid, first: SnapshotChunk, state: State, names: KnownServers) {
@@ -36,7 +36,7 @@ export class IncomingSnapshot<State extends NewState = NewState> {
     this.instanceNumber = first.instanceNumber;
     this.state = state;
     this.total = first.total;
-    this.#partLength = this.#asked = first.text.length;
+    this.#partLength = this.#requestedUntil = first.text.length;
     this.#reader = new SnapshotReader(names, state);
   }
 
@@ -51,10 +51,10 @@ export class IncomingSnapshot<State extends NewState = NewState> {
       instanceNumber === this.instanceNumber &&
       total === this.total &&
       offset >= this.read &&
-      offset < this.#asked &&
+      offset < this.#requestedUntil &&
       offset % this.#partLength === 0 &&
       text.length === Math.min(this.#partLength, total - offset) &&
-      !this.#early.has(offset)
+      !this.#outOfOrder.has(offset)
     );
   }
 
@@ -63,11 +63,11 @@ export class IncomingSnapshot<State extends NewState = NewState> {
    * snapshot's head once it is complete, and null before. Throws if the snapshot is invalid.
    */
   add({ offset, text }: SnapshotChunk): SnapshotHead | null {
-    this.#early.set(offset, text);
+    this.#outOfOrder.set(offset, text);
     for (;;) {
-      const next = this.#early.get(this.read);
+      const next = this.#outOfOrder.get(this.read);
       if (next === undefined) break;
-      this.#early.delete(this.read);
+      this.#outOfOrder.delete(this.read);
       this.#reader.add(next);
       this.#parts.push(next);
     }
@@ -81,15 +81,16 @@ export class IncomingSnapshot<State extends NewState = NewState> {
   askForMore(window: number): readonly number[] {
     const offsets: number[] = [];
     const until = Math.min(this.total, this.read + window * this.#partLength);
-    for (; this.#asked < until; this.#asked += this.#partLength) offsets.push(this.#asked);
+    for (; this.#requestedUntil < until; this.#requestedUntil += this.#partLength)
+      offsets.push(this.#requestedUntil);
     return offsets;
   }
 
   /** The offsets of the parts that were requested and have not arrived. */
   get missing(): readonly number[] {
     const offsets: number[] = [];
-    for (let offset = this.read; offset < this.#asked; offset += this.#partLength) {
-      if (!this.#early.has(offset)) offsets.push(offset);
+    for (let offset = this.read; offset < this.#requestedUntil; offset += this.#partLength) {
+      if (!this.#outOfOrder.has(offset)) offsets.push(offset);
     }
     return offsets;
   }
@@ -101,7 +102,7 @@ export class IncomingSnapshot<State extends NewState = NewState> {
 
   /** Whether any part has been saved. */
   get isPartlySaved(): boolean {
-    return this.#saved > 0;
+    return this.#savedParts > 0;
   }
 
   /**
@@ -109,8 +110,8 @@ export class IncomingSnapshot<State extends NewState = NewState> {
    * save. Otherwise returns null.
    */
   toSave(characters: number): Snapshot | null {
-    if ((this.#parts.length - this.#saved) * this.#partLength < characters) return null;
-    this.#saved = this.#parts.length;
+    if ((this.#parts.length - this.#savedParts) * this.#partLength < characters) return null;
+    this.#savedParts = this.#parts.length;
     return this.soFar;
   }
 }

@@ -54,7 +54,7 @@ export interface Entry {
   readonly endsAt: number;
 }
 
-type Sound = Omit<Entry, 'bytes' | 'endsAt'>;
+type ParsedLine = Omit<Entry, 'bytes' | 'endsAt'>;
 
 /**
  * A function that returns the next chunk of a file from this offset on, and an empty chunk at the
@@ -128,15 +128,15 @@ export function* entriesOf(source: JournalSource): Generator<Entry> {
   let isPart = true;
   let entry = 1;
   for (const bytes of lines) {
-    if (entry === 1) checkVersion(versionIn(bytes));
-    const sound = wholeLine(bytes, entry, checksum);
+    if (entry === 1) checkVersion(parseVersion(bytes));
+    const sound = parseTerminatedLine(bytes, entry, checksum);
     if (sound === null) {
       // The checkpoint was complete before the file was renamed into place, so it cannot be torn.
       if (isPart) throw new Error(badLine(entry));
       if (isTorn(bytes, lines, entry, checksum)) return;
       // A running server may have written the line since it was read.
       const [again = bytes] = linesFrom(read, from);
-      if (wholeLine(again, entry, checksum) !== null) return;
+      if (parseTerminatedLine(again, entry, checksum) !== null) return;
       const isGap = hasHole(bytes.subarray(0, lengthWithoutPadding(bytes)));
       throw isGap ? new JournalGap(entry) : new Error(badLine(entry));
     }
@@ -193,7 +193,7 @@ export function joined(parts: readonly Uint8Array[]): Uint8Array {
  * Returns the format version at the start of the first line; undefined for version 1, which has
  * none. Looks only at the prefix, because a newer version may change everything after it.
  */
-function versionIn(line: Uint8Array): unknown {
+function parseVersion(line: Uint8Array): unknown {
   const head = String.fromCharCode(...line.subarray(0, 24));
   const [, version] = /^\{"version":([0-9]+),/.exec(head) ?? [];
   return version === undefined ? undefined : Number(version);
@@ -210,7 +210,7 @@ function isTorn(
   if (line.at(-1) === NEWLINE) return hasHole(line);
   // No interrupted write leaves a complete line followed by a byte other than a newline.
   return (
-    soundLine(line.subarray(0, lengthWithoutPadding(line)).subarray(0, -1), entry, checksum) ===
+    parseLine(line.subarray(0, lengthWithoutPadding(line)).subarray(0, -1), entry, checksum) ===
     null
   );
 }
@@ -223,8 +223,8 @@ export function lengthWithoutPadding(bytes: Uint8Array): number {
 }
 
 /** Parses a line with its newline. Returns null if it has none, or is damaged. */
-function wholeLine(line: Uint8Array, entry: number, before: number): Sound | null {
-  return line.at(-1) === NEWLINE ? soundLine(line.subarray(0, -1), entry, before) : null;
+function parseTerminatedLine(line: Uint8Array, entry: number, before: number): ParsedLine | null {
+  return line.at(-1) === NEWLINE ? parseLine(line.subarray(0, -1), entry, before) : null;
 }
 
 /** Detects unwritten space in a line. A single zero in the middle may be a bit flip instead. */
@@ -233,7 +233,7 @@ function hasHole(line: Uint8Array): boolean {
 }
 
 /** Parses a line without its newline. `before` is the previous checksum. Null if it is damaged. */
-function soundLine(line: Uint8Array, entry: number, before: number): Sound | null {
+function parseLine(line: Uint8Array, entry: number, before: number): ParsedLine | null {
   const rest = line.subarray(HEAD_BYTES);
   const checksum = crc32(rest, before);
   try {

@@ -31,12 +31,12 @@ import type { Store } from './store.ts';
 /** The maximum random delay added to a deadline, so that servers rarely propose simultaneously. */
 const STAGGER_MS = 500;
 /** The retry interval for an expired lock whose `expire` link has not been chosen yet. */
-const AGAIN_AFTER_MS = 1_000;
+const RETRY_MS = 1_000;
 /** The minimum timer delay. A timer may fire slightly early, and must not be re-armed in a spin. */
-const A_MOMENT_MS = 1;
+const MIN_DELAY_MS = 1;
 
 /** The deadline of a lock, on this server's clock. */
-interface Due extends Expiry {
+interface Deadline extends Expiry {
   readonly atMs: number;
 }
 
@@ -46,12 +46,12 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
     /** The locks for which the deadlines were last computed. */
     #known: Tree<Lock> = null;
     /** The deadline of each lock, by name. */
-    #due = new Map<string, Due>();
+    #deadlines = new Map<string, Deadline>();
     #timer: Timer | null = null;
 
     override start(): void {
       super.start();
-      this.#review();
+      this.#updateDeadlines();
     }
 
     override stop(): void {
@@ -61,49 +61,51 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
 
     protected override apply(link: Link, instanceNumber: number): void {
       super.apply(link, instanceNumber);
-      if (this.isRunning) this.#review();
+      if (this.isRunning) this.#updateDeadlines();
     }
 
     /** Updates the deadlines after a jump (`link` is null), which may have replaced the locks. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
-      if (link === null) this.#review();
+      if (link === null) this.#updateDeadlines();
     }
 
     /**
      * Sets deadlines for locks that were acquired or renewed, and drops those of released locks.
      */
-    #review(): void {
+    #updateDeadlines(): void {
       const { locks } = this;
       if (locks === this.#known) return;
       this.#known = locks;
       const nowMs = this.environment.clock.now();
-      const before = this.#due;
-      this.#due = new Map();
+      const before = this.#deadlines;
+      this.#deadlines = new Map();
       for (const [name, { since, forMs }] of entriesFrom(locks)) {
         const known = before.get(name);
         const waitMs = forMs + this.environment.random() * STAGGER_MS;
         const due = known?.since === since ? known : { name, since, atMs: nowMs + waitMs };
-        this.#due.set(name, due);
+        this.#deadlines.set(name, due);
       }
-      this.#wakeLater();
+      this.#scheduleTimer();
     }
 
-    #wakeLater(): void {
+    #scheduleTimer(): void {
       this.#timer?.cancel();
-      if (this.#due.size === 0) return;
+      if (this.#deadlines.size === 0) return;
       const { clock } = this.environment;
-      const first = Math.min(...[...this.#due.values()].map(({ atMs }) => atMs));
-      this.#timer = clock.after(Math.max(A_MOMENT_MS, first - clock.now()), () => this.#wake());
+      const first = Math.min(...[...this.#deadlines.values()].map(({ atMs }) => atMs));
+      this.#timer = clock.after(Math.max(MIN_DELAY_MS, first - clock.now()), () =>
+        this.#expireOverdue(),
+      );
     }
 
-    #wake(): void {
+    #expireOverdue(): void {
       const nowMs = this.environment.clock.now();
-      const over = [...this.#due.values()].filter(({ atMs }) => atMs <= nowMs);
+      const over = [...this.#deadlines.values()].filter(({ atMs }) => atMs <= nowMs);
       for (const due of over) {
-        this.#due.set(due.name, { ...due, atMs: nowMs + AGAIN_AFTER_MS });
+        this.#deadlines.set(due.name, { ...due, atMs: nowMs + RETRY_MS });
       }
-      this.#wakeLater();
+      this.#scheduleTimer();
       for (const due of over) this.endLock(due);
     }
 

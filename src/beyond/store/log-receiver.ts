@@ -24,13 +24,13 @@ import type { LinksMessage, SnapshotChunk } from './messages.ts';
 import { SnapshotReading } from './snapshot-reading.ts';
 
 /** The number of `links` messages after which the state is saved: half a window. */
-const SAVED_AT_ONCE = 8;
+const MESSAGES_PER_SAVE = 8;
 /** The retransmission timeout, and the number of attempts before the next peer is tried. */
-const ASK_AGAIN_AFTER_MS = 300;
-const ASKED_BEFORE_NEXT = 3;
+const RETRY_MS = 300;
+const ATTEMPTS_PER_PEER = 3;
 
 /** The progress of catching up. */
-interface Help {
+interface CatchUpProgress {
   /** The open instance of the most recent sender. It is more reliable than `highest`. */
   readonly senderIsAt: number;
   /** When the last useful message arrived. */
@@ -42,7 +42,7 @@ interface Help {
   /** Whether a request to a peer was suppressed because a transfer was already in progress. */
   readonly hasMissedNews: boolean;
 }
-const NO_HELP: Help = {
+const NO_PROGRESS: CatchUpProgress = {
   senderIsAt: 1,
   atMs: Number.NEGATIVE_INFINITY,
   until: 1,
@@ -58,11 +58,11 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
   return class LogReceiver extends Base {
     readonly #reading = new SnapshotReading();
     /** Messages that arrived out of order, by the instance of their first link. */
-    readonly #early = new Map<number, LinksMessage>();
+    readonly #outOfOrder = new Map<number, LinksMessage>();
     /** The number of messages with links since the last save. */
     #unsaved = 0;
-    #help = NO_HELP;
-    #askAgain: Timer | null = null;
+    #progress = NO_PROGRESS;
+    #retryTimer: Timer | null = null;
 
     /** Returns whether an instance is ahead of this server's. See rule 1 in `log.ts`. */
     protected isNews(instanceNumber: number): boolean {
@@ -70,7 +70,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     }
 
     override stop(): void {
-      this.#askAgain?.cancel();
+      this.#retryTimer?.cancel();
       super.stop();
     }
 
@@ -107,24 +107,24 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     #receiveLinks(from: Uid, message: LinksMessage): void {
       if (this.isImplausible(message)) return;
-      if (!this.#isOfUse(message)) return this.ignore('we have got there already');
+      if (!this.#hasNewLinks(message)) return this.ignore('we have got there already');
       const { instanceNumber: senderIsAt, first, links, until = first + links.length } = message;
-      this.#help = {
-        ...this.#help,
+      this.#progress = {
+        ...this.#progress,
         senderIsAt,
         atMs: this.environment.clock.now(),
-        until: Math.max(this.#help.until, until),
-        highest: Math.max(this.#help.highest, senderIsAt),
+        until: Math.max(this.#progress.until, until),
+        highest: Math.max(this.#progress.highest, senderIsAt),
       };
-      if (first > this.instanceNumber) this.#keepEarly(message);
+      if (first > this.instanceNumber) this.#buffer(message);
       else this.#close(message);
-      this.#goOn(from);
+      this.#continueCatchUp(from);
     }
 
     /** Buffers an out-of-order message. The buffer is bounded by what two peers send at a time. */
-    #keepEarly(message: LinksMessage): void {
+    #buffer(message: LinksMessage): void {
       this.ignore('there is a gap before these links');
-      if (this.#early.size < 4 * this.window) this.#early.set(message.first, message);
+      if (this.#outOfOrder.size < 4 * this.window) this.#outOfOrder.set(message.first, message);
     }
 
     /** Closes instances with these links, and with any buffered links that follow without a gap. */
@@ -134,17 +134,17 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
         links.push(...next.links.slice(this.instanceNumber + links.length - next.first));
         this.#unsaved += 1;
         const open = this.instanceNumber + links.length;
-        next = [...this.#early.values()].find((early) => goesOnFrom(open, early));
+        next = [...this.#outOfOrder.values()].find((early) => containsInstance(open, early));
       }
       this.close(links);
-      for (const early of this.#early.values()) {
-        if (!this.#isOfUse(early)) this.#early.delete(early.first);
+      for (const early of this.#outOfOrder.values()) {
+        if (!this.#hasNewLinks(early)) this.#outOfOrder.delete(early.first);
       }
-      if (this.#unsaved >= SAVED_AT_ONCE) this.save(); // keeps each save short
+      if (this.#unsaved >= MESSAGES_PER_SAVE) this.save(); // keeps each save short
     }
 
     /** Returns whether the message contains links that this server lacks. */
-    #isOfUse({ first, links }: LinksMessage): boolean {
+    #hasNewLinks({ first, links }: LinksMessage): boolean {
       return first + links.length > this.instanceNumber;
     }
 
@@ -153,34 +153,34 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #receiveSnapshotChunk(from: Uid, chunk: SnapshotChunk): void {
       if (this.isImplausible(chunk)) return;
       if (!this.isNews(chunk.instanceNumber)) return this.ignore('we have got there already');
-      if (chunk.offset === 0) this.#begin(from, chunk);
+      if (chunk.offset === 0) this.#startDownload(from, chunk);
       const { incoming } = this.#reading;
       const step = this.#reading.take(from, chunk);
       if (step === null || incoming === null) return this.ignore('I am not waiting for this part');
-      this.#help = { ...this.#help, atMs: this.environment.clock.now() };
+      this.#progress = { ...this.#progress, atMs: this.environment.clock.now() };
       if (step.wrong !== undefined) return this.#refuse(from, step.wrong);
       if (step.head !== undefined) return this.#install(incoming, step.head.chain);
       if (this.#reading.isToSave(this.stepLength)) this.save();
-      this.#askOn(incoming);
+      this.#requestParts(incoming);
     }
 
     /**
      * Starts a download, unless this snapshot, or one from another peer, is already downloading.
      */
-    #begin(from: Uid, chunk: SnapshotChunk): void {
+    #startDownload(from: Uid, chunk: SnapshotChunk): void {
       const { instanceNumber, total, text } = chunk;
       const now = this.#reading.incoming;
       const isReadingIt = now?.from === from && now.instanceNumber === instanceNumber;
       if (isReadingIt || (now !== null && now.from !== from) || text.length > total) return;
       this.#reading.begin(from, chunk, this.newState(), this.knownServers);
-      const senderIsAt = Math.max(this.#help.senderIsAt, instanceNumber);
-      const highest = Math.max(this.#help.highest, instanceNumber);
-      this.#help = { ...this.#help, senderIsAt, highest };
+      const senderIsAt = Math.max(this.#progress.senderIsAt, instanceNumber);
+      const highest = Math.max(this.#progress.highest, instanceNumber);
+      this.#progress = { ...this.#progress, senderIsAt, highest };
       this.traceSnapshot('reading', instanceNumber, from, null);
     }
 
     /** Requests as many parts as the window allows, and repeats requests without an answer. */
-    #askOn(incoming: IncomingSnapshot): void {
+    #requestParts(incoming: IncomingSnapshot): void {
       const { from, instanceNumber: of } = incoming;
       const partAt = (offset: number): PeerMessage => {
         return { type: 'snapshot_request', instanceNumber: this.instanceNumber, of, offset };
@@ -188,7 +188,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       for (const offset of incoming.askForMore(this.window)) {
         this.environment.messenger.send([from], partAt(offset));
       }
-      this.#awaitAnswer(from, incoming.missing.map(partAt));
+      this.#startRetryTimer(from, incoming.missing.map(partAt));
     }
 
     #install(incoming: IncomingSnapshot, chain: ChainState): void {
@@ -199,17 +199,17 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       this.#reading.end();
       this.install(snapshot, state, chain);
       this.traceSnapshot('installed', instanceNumber, from, this.stateDigest);
-      this.#goOn(from);
+      this.#continueCatchUp(from);
       this.requestFrom(from); // the sender may have links after its snapshot
     }
 
     /** Handles an invalid snapshot part: reports it, and tries the next peer after a delay. */
     #refuse(from: Uid, why: string): void {
-      this.#help = { ...this.#help, atMs: Number.NEGATIVE_INFINITY }; // no longer catching up
+      this.#progress = { ...this.#progress, atMs: Number.NEGATIVE_INFINITY }; // ends catch-up
       this.ignore(`${NOT_BELIEVED}: ${why}`);
-      this.#askAgain?.cancel();
-      this.#askAgain = this.environment.clock.after(ASK_AGAIN_AFTER_MS, () => {
-        if (this.isNews(this.#help.highest)) this.#askForMore(this.#after(from));
+      this.#retryTimer?.cancel();
+      this.#retryTimer = this.environment.clock.after(RETRY_MS, () => {
+        if (this.isNews(this.#progress.highest)) this.#requestLinks(this.#peerAfter(from));
       });
       this.pursue();
     }
@@ -217,60 +217,60 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     // Asking for more.
 
     /** Decides what follows received data: finish, ask the same peer for more, or keep waiting. */
-    #goOn(from: Uid): void {
+    #continueCatchUp(from: Uid): void {
       if (this.#reading.incoming !== null) return; // a snapshot download has its own retry timer
-      this.#askAgain?.cancel();
-      if (!this.isNews(this.#help.highest)) return this.#askOnceMore(from);
-      if (this.instanceNumber >= this.#help.until) return this.#askForMore(from);
-      this.#awaitAnswer(from, [this.#question]); // more links are in flight
+      this.#retryTimer?.cancel();
+      if (!this.isNews(this.#progress.highest)) return this.#sendSuppressedRequest(from);
+      if (this.instanceNumber >= this.#progress.until) return this.#requestLinks(from);
+      this.#startRetryTimer(from, [this.#syncRequest]); // more links are in flight
     }
 
     /** Whether a peer that is ahead has sent useful data recently. If not, it may have crashed. */
     protected override get isCatchingUp(): boolean {
-      const { atMs, senderIsAt } = this.#help;
-      const isRecent = this.environment.clock.now() < atMs + ASK_AGAIN_AFTER_MS;
+      const { atMs, senderIsAt } = this.#progress;
+      const isRecent = this.environment.clock.now() < atMs + RETRY_MS;
       return isRecent && this.isNews(senderIsAt);
     }
 
     /** Suppresses the request while a transfer is in progress, to avoid fetching links twice. */
     protected override requestFrom(peer: Uid): void {
       if (!this.isCatchingUp) return super.requestFrom(peer);
-      this.#help = { ...this.#help, hasMissedNews: true };
+      this.#progress = { ...this.#progress, hasMissedNews: true };
     }
 
     /** Makes up for suppressed requests after a transfer, by asking its sender for newer links. */
-    #askOnceMore(peer: Uid): void {
-      if (this.#help.hasMissedNews) this.requestFrom(peer);
-      this.#help = { ...this.#help, hasMissedNews: false };
+    #sendSuppressedRequest(peer: Uid): void {
+      if (this.#progress.hasMissedNews) this.requestFrom(peer);
+      this.#progress = { ...this.#progress, hasMissedNews: false };
     }
 
-    #askForMore(peer: Uid): void {
-      this.environment.messenger.send([peer], this.#question);
-      this.#awaitAnswer(peer, [this.#question]);
+    #requestLinks(peer: Uid): void {
+      this.environment.messenger.send([peer], this.#syncRequest);
+      this.#startRetryTimer(peer, [this.#syncRequest]);
     }
 
-    get #question(): PeerMessage {
+    get #syncRequest(): PeerMessage {
       const { instanceNumber, digest } = this;
       return { type: 'sync_request', instanceNumber, digest };
     }
 
     /** Starts the retry timer, which resends the requests and eventually moves to the next peer. */
-    #awaitAnswer(peer: Uid, questions: readonly PeerMessage[], times = 1): void {
-      this.#askAgain?.cancel();
-      this.#askAgain = this.environment.clock.after(ASK_AGAIN_AFTER_MS, () => {
-        if (!this.isNews(this.#help.highest)) return;
-        if (times < ASKED_BEFORE_NEXT) {
+    #startRetryTimer(peer: Uid, questions: readonly PeerMessage[], times = 1): void {
+      this.#retryTimer?.cancel();
+      this.#retryTimer = this.environment.clock.after(RETRY_MS, () => {
+        if (!this.isNews(this.#progress.highest)) return;
+        if (times < ATTEMPTS_PER_PEER) {
           for (const question of questions) this.environment.messenger.send([peer], question);
-          this.#awaitAnswer(peer, questions, times + 1);
+          this.#startRetryTimer(peer, questions, times + 1);
         } else {
           this.#reading.end(); // the sender may be down: start over with the next peer
-          this.#askForMore(this.#after(peer));
+          this.#requestLinks(this.#peerAfter(peer));
         }
         this.pursue(); // resume proposals that were held back during catch-up
       });
     }
 
-    #after(peer: Uid): Uid {
+    #peerAfter(peer: Uid): Uid {
       const next = (this.peers.indexOf(peer) + 1) % this.peers.length;
       return this.peers[next] ?? peer;
     }
@@ -280,6 +280,6 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 export type LogReceiver = InstanceType<ReturnType<typeof LogReceiver<Constructor<LogSender>>>>;
 
 /** Returns whether the message contains the link of instance `open`. */
-function goesOnFrom(open: number, { first, links }: LinksMessage): boolean {
+function containsInstance(open: number, { first, links }: LinksMessage): boolean {
   return first <= open && open < first + links.length;
 }

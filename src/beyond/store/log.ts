@@ -63,7 +63,7 @@ const BLOCKS = 400;
 /** How many characters of a snapshot are written in one turn: about a millisecond's work. */
 const STEP_LENGTH = 64_000;
 /** The pause between two steps of writing a snapshot, in which the server handles messages. */
-const WRITE_ON_AFTER_MS = 1;
+const STEP_PAUSE_MS = 1;
 
 /** The saved log: a snapshot, and all links from it (or from earlier) up to the open instance. */
 export interface LogOnDisk extends LinkBlocks {
@@ -205,7 +205,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
         this.#snapshot = writer.write(Number.POSITIVE_INFINITY) as Snapshot;
         return;
       }
-      const { snapshot, first, blocks, links } = this.#checked(kept);
+      const { snapshot, first, blocks, links } = this.#validate(kept);
       const state = this.newState();
       const reader = new SnapshotReader(this.knownServers, state);
       for (const part of snapshot.parts) reader.add(part);
@@ -226,7 +226,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       if (link === null) return;
       this.#links.push(link);
       this.apply(link, this.instanceNumber - 1);
-      if (this.#isTooLong) this.#take();
+      if (this.#isTooLong) this.#startSnapshot();
     }
 
     /** Replaces the state and the links with this snapshot. */
@@ -253,27 +253,30 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       const times = this.isBeingRead ? 4 : 2;
       const { length, bytes } = this.#links;
       if (length >= times * this.keepLinks) return true;
-      return bytes >= times * this.#usualBytes;
+      return bytes >= times * this.#targetBytes;
     }
 
     get #isFarTooLong(): boolean {
-      return this.#links.bytes >= 3 * this.#usualBytes;
+      return this.#links.bytes >= 3 * this.#targetBytes;
     }
 
-    get #usualBytes(): number {
+    get #targetBytes(): number {
       return Math.max(this.keepBytes, lengthOf(this.#snapshot) / 2);
     }
 
     /** Takes a snapshot, which is written in later turns. */
-    #take(): void {
+    #startSnapshot(): void {
       if (this.#writing !== null) return;
       const { stateDigest } = this;
-      this.#writeOn(new SnapshotWriter(this.takeSnapshot(), this.partLength), stateDigest);
+      this.#scheduleWriteStep(
+        new SnapshotWriter(this.takeSnapshot(), this.partLength),
+        stateDigest,
+      );
     }
 
-    #writeOn(writer: SnapshotWriter, digest: string): void {
+    #scheduleWriteStep(writer: SnapshotWriter, digest: string): void {
       const bytesBefore = this.#links.bytes;
-      this.#writing = this.environment.clock.after(WRITE_ON_AFTER_MS, () => {
+      this.#writing = this.environment.clock.after(STEP_PAUSE_MS, () => {
         // Large links may arrive faster than normal steps write, and would exhaust the memory.
         const newBytes = this.#isFarTooLong ? this.#links.bytes - bytesBefore : 0;
         const snapshot = writer.write(Math.max(this.stepLength, 2 * newBytes));
@@ -281,9 +284,9 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
           this.#written = snapshot ?? writer.soFar;
           this.save();
         }
-        if (snapshot === null) return this.#writeOn(writer, digest);
+        if (snapshot === null) return this.#scheduleWriteStep(writer, digest);
         this.#writing = this.#written = null;
-        this.#cut(snapshot);
+        this.#compact(snapshot);
         this.traceSnapshot('taken', snapshot.instanceNumber, null, digest);
       });
     }
@@ -291,7 +294,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     /**
      * Switches to the new snapshot and drops old links, but none after the snapshot. See rule 2.
      */
-    #cut(snapshot: Snapshot): void {
+    #compact(snapshot: Snapshot): void {
       this.#snapshot = snapshot;
       const since = this.instanceNumber - snapshot.instanceNumber;
       const few = Math.min(this.keepLinks, this.#links.latestWithin(this.keepBytes));
@@ -303,7 +306,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     /** Validates a saved log. Throws if it is malformed or does not match the open instance. */
-    #checked(kept: unknown): LogOnDisk {
+    #validate(kept: unknown): LogOnDisk {
       const { knownServers: uids } = this;
       const { snapshot, first, blocks, links } = isRecord(kept) ? kept : {};
       const isListOfLinks = (list: unknown) =>

@@ -45,7 +45,7 @@ interface Query {
 }
 
 /** Parses a line into a query, or returns an error message in `why`. */
-function queryIn(line: string): Query | { readonly why: string } {
+function parseQuery(line: string): Query | { readonly why: string } {
   const match = matchForm(line, FORMS);
   if ('why' in match) return match;
   const { words } = match;
@@ -58,18 +58,18 @@ function queryIn(line: string): Query | { readonly why: string } {
 }
 
 export function whyNoQuery(line: string): string | null {
-  const query = queryIn(line);
+  const query = parseQuery(line);
   return 'why' in query ? query.why : null;
 }
 
 export function find(line: string, state: State): string | null {
-  const query = queryIn(line);
+  const query = parseQuery(line);
   return 'why' in query ? query.why : query.row.find(query.words, state);
 }
 
 /** Returns the conflict key of the one key or lock that a query reads; null for other queries. */
 export function placeOf(line: string): string | null {
-  const query = queryIn(line);
+  const query = parseQuery(line);
   if ('why' in query) return null;
   return placesIn(query.row.form, query.words)[0] ?? null;
 }

@@ -64,7 +64,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
   return class QuorumReads extends Base {
     #reads = new Map<RequestId, QuorumRead>();
     /** The request id of each read, by its `question` id. */
-    #askers = new Map<LinkId, RequestId>();
+    #requestIds = new Map<LinkId, RequestId>();
 
     override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
       if (message.type !== 'quorum_query') return super.receiveFromClient(client, message);
@@ -75,17 +75,17 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
         return this.refuseClient(client, requestId, { why, master: null });
       }
       const askedAtMs = this.environment.clock.now();
-      this.#ask(requestId, { ...(known ?? this.#begun), client, query, askedAtMs });
+      this.#ask(requestId, { ...(known ?? this.#newRead), client, query, askedAtMs });
       this.#answerIfReady(requestId);
     }
 
     get #isFull(): boolean {
-      if (this.#reads.size >= MAX_WAITING) this.#forgetUnwanted();
+      if (this.#reads.size >= MAX_WAITING) this.#dropAbandoned();
       return this.#reads.size >= MAX_WAITING;
     }
 
     /** Creates the initial fields of a read, with a new id and only this server's own answer. */
-    get #begun(): Pick<QuorumRead, 'question' | 'voters' | 'extents'> {
+    get #newRead(): Pick<QuorumRead, 'question' | 'voters' | 'extents'> {
       const extents = new Map(this.votes ? [[this.uid, this.extent]] : []);
       return { question: this.newLinkId(), voters: this.uids, extents };
     }
@@ -94,7 +94,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       this.#reads.set(requestId, read);
       const { instanceNumber } = this;
       const { question } = read;
-      this.#askers.set(question, requestId);
+      this.#requestIds.set(question, requestId);
       this.sendToPeers({ type: 'extent_request', instanceNumber, question });
     }
 
@@ -123,7 +123,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     protected receiveExtent(from: Uid, message: Extent): void {
       if (this.isImplausible(message)) return;
       const { question, instanceNumber } = message;
-      const requestId = this.#askers.get(question) ?? '';
+      const requestId = this.#requestIds.get(question) ?? '';
       const read = this.#reads.get(requestId);
       const isWanted = read?.voters.includes(from) === true && !read.extents.has(from);
       if (read === undefined || !isWanted) return this.ignore('nobody waits for that any more');
@@ -152,14 +152,14 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     #answerIfReady(requestId: RequestId): void {
       const read = this.#reads.get(requestId);
       if (read === undefined) return;
-      if (read.voters !== this.uids) this.#askAnew(requestId, read);
+      if (read.voters !== this.uids) this.#restart(requestId, read);
       else if (this.#isReady(read)) this.#answer(requestId, read);
     }
 
     /** Restarts a read after the voters have changed. */
-    #askAnew(requestId: RequestId, read: QuorumRead): void {
-      this.#askers.delete(read.question);
-      this.#ask(requestId, { ...read, ...this.#begun });
+    #restart(requestId: RequestId, read: QuorumRead): void {
+      this.#requestIds.delete(read.question);
+      this.#ask(requestId, { ...read, ...this.#newRead });
     }
 
     #answer(requestId: RequestId, read: QuorumRead): void {
@@ -168,7 +168,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       this.tellNewest(client, requestId, query);
     }
 
-    #forgetUnwanted(): void {
+    #dropAbandoned(): void {
       const sinceMs = this.environment.clock.now() - WANTED_FOR_MS;
       for (const [requestId, read] of this.#reads) {
         if (read.askedAtMs < sinceMs) this.#forget(requestId, read);
@@ -177,7 +177,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
 
     #forget(requestId: RequestId, { question }: QuorumRead): void {
       this.#reads.delete(requestId);
-      this.#askers.delete(question);
+      this.#requestIds.delete(question);
     }
   };
 }

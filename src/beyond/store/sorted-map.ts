@@ -20,9 +20,9 @@ export interface SortedMap<Value> {
 export type Tree<Value> = SortedMap<Value> | null;
 
 /** The maximum size ratio between two sibling subtrees. */
-const HEAVIER = 3;
+const MAX_SIZE_RATIO = 3;
 /** The size ratio of inner to outer grandchild from which rebalancing needs a double rotation. */
-const INNER = 2;
+const DOUBLE_ROTATION_RATIO = 2;
 
 /** Returns the number of keys. */
 export function sizeOf(tree: Tree<unknown>): number {
@@ -79,11 +79,11 @@ export function countOf(tree: Tree<unknown>, prefix: string): number {
 }
 
 /** Counts the keys that satisfy a predicate. They must sort before all other keys. */
-function countWhile(tree: Tree<unknown>, isSo: (key: string) => boolean): number {
+function countWhile(tree: Tree<unknown>, matches: (key: string) => boolean): number {
   let count = 0;
   let at = tree;
   while (at !== null) {
-    const counts = isSo(at.key);
+    const counts = matches(at.key);
     if (counts) count += sizeOf(at.left) + 1;
     at = counts ? at.right : at.left;
   }
@@ -107,16 +107,16 @@ function balanced<Value>(
 ): SortedMap<Value> {
   const [lefts, rights] = [sizeOf(left), sizeOf(right)];
   const isSmall = lefts + rights <= 1;
-  if (!isSmall && right !== null && rights > HEAVIER * lefts) {
-    if (right.left === null || sizeOf(right.left) < INNER * sizeOf(right.right)) {
+  if (!isSmall && right !== null && rights > MAX_SIZE_RATIO * lefts) {
+    if (right.left === null || sizeOf(right.left) < DOUBLE_ROTATION_RATIO * sizeOf(right.right)) {
       return mapOf(right.key, right.value, mapOf(key, value, left, right.left), right.right);
     }
     const { left: inner } = right;
     const outer = mapOf(right.key, right.value, inner.right, right.right);
     return mapOf(inner.key, inner.value, mapOf(key, value, left, inner.left), outer);
   }
-  if (!isSmall && left !== null && lefts > HEAVIER * rights) {
-    if (left.right === null || sizeOf(left.right) < INNER * sizeOf(left.left)) {
+  if (!isSmall && left !== null && lefts > MAX_SIZE_RATIO * rights) {
+    if (left.right === null || sizeOf(left.right) < DOUBLE_ROTATION_RATIO * sizeOf(left.left)) {
       return mapOf(left.key, left.value, left.left, mapOf(key, value, left.right, right));
     }
     const { right: inner } = left;

@@ -27,10 +27,10 @@ export function partsOf(line: string): readonly (Part | null)[] | null {
 
 /** Parses the arguments of `all` into parts (null for an invalid one). */
 export function partsIn(texts: readonly string[]): readonly (Part | null)[] {
-  return texts.map(partIn);
+  return texts.map(parsePart);
 }
 
-function partIn(text: string): Part | null {
+function parsePart(text: string): Part | null {
   const [verb, key = '', ...rest] = wordsOf(text) ?? [];
   if (verb === 'set' || verb === 'delete') return { line: text, key, isChange: true };
   const check = (...words: readonly string[]) => ['set', ...words].map(spelled).join(' ');

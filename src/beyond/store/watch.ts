@@ -20,9 +20,9 @@ import type { Change, Lock } from './state-machine.ts';
 import type { Store } from './store.ts';
 
 /** The maximum number of buffered changes. A byte limit also applies: `SHARES.changes`. */
-const MOST_CHANGES = 100_000;
+const MAX_CHANGES = 100_000;
 /** The buffer is compacted when one slot in this many is an evicted one. */
-const MOST_GONE = 10;
+const COMPACTION_RATIO = 10;
 /** The overhead of a change besides its key and value: its objects, version and link id. */
 const CHANGE_BYTES = 400;
 
@@ -58,7 +58,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
 
     /** Maximum number of changes to keep. */
     protected get keepChanges(): number {
-      return MOST_CHANGES;
+      return MAX_CHANGES;
     }
 
     /** The first instance whose changes are still buffered. */
@@ -144,7 +144,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
         this.#since = oldest.instanceNumber + 1;
       }
       // Remove evicted slots in bulk: `shift` on a long array costs as much as copying it.
-      if (this.#first * MOST_GONE < this.#kept.length) return;
+      if (this.#first * COMPACTION_RATIO < this.#kept.length) return;
       this.#kept = this.#kept.slice(this.#first);
       this.#first = 0;
     }
