@@ -9,14 +9,14 @@ import { change, json } from './inquiries.ts';
 import { fenceIn } from './lock-routes.ts';
 import { Problem } from './problem.ts';
 
-const LIKE = '[{"key": "a", "value": "1", "if": "17"}, {"key": "b", "value": null}]';
+const EXAMPLE = '[{"key": "a", "value": "1", "if": "17"}, {"key": "b", "value": null}]';
 
 export async function postChanges(asking: Asking): Promise<Answer> {
   if ('if-match' in asking.headers || 'if-none-match' in asking.headers) {
     throw new Problem(400, `several keys have no version in common: give each its own, as "if"`);
   }
   const fence = fenceIn(asking.query);
-  const parts = partsIn(await asking.body());
+  const parts = parseChanges(await asking.body());
   if (fence !== null) parts.push(fence.replace(' if-token', 'held'));
   const command = ['all', ...parts.map((part) => JSON.stringify(part))].join(' ');
   const { instance, answer, requestId } = await change(asking, command);
@@ -29,26 +29,26 @@ export async function postChanges(asking: Asking): Promise<Answer> {
 }
 
 /** Parses the JSON body into the parts of a transaction. Throws a `Problem` if it is invalid. */
-function partsIn(text: string): string[] {
+function parseChanges(text: string): string[] {
   let changes: unknown;
   try {
     changes = JSON.parse(text);
   } catch {
-    throw new Problem(400, `it is not JSON, like ${LIKE}`);
+    throw new Problem(400, `it is not JSON, like ${EXAMPLE}`);
   }
   if (!Array.isArray(changes) || changes.length === 0) {
-    throw new Problem(400, `it is a list of changes, like ${LIKE}`);
+    throw new Problem(400, `it is a list of changes, like ${EXAMPLE}`);
   }
-  const parts = changes.map(partOf);
+  const parts = changes.map(parseChange);
   const keys = changes.map(({ key }) => key);
   const twice = keys.find((key, index) => keys.indexOf(key) < index);
   if (twice === undefined) return parts;
   throw new Problem(400, `it changes the key ${JSON.stringify(twice)} twice`);
 }
 
-function partOf(one: unknown, index: number): string {
+function parseChange(one: unknown, index: number): string {
   const fail = (why: string) => new Problem(400, `change ${index + 1}: ${why}`);
-  if (!isRecord(one)) throw fail(`it must be like one of ${LIKE}`);
+  if (!isRecord(one)) throw fail(`it must be like one of ${EXAMPLE}`);
   const { key, value, if: condition, ...others } = one;
   const [other] = Object.keys(others);
   if (other !== undefined)

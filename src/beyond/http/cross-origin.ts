@@ -8,12 +8,12 @@
 import type { IncomingHttpHeaders } from 'node:http';
 
 /** The response headers that a page may read. */
-const READABLE = 'ETag, Paxos-Instance, Request-Id, Retry-After, Allow, WWW-Authenticate';
+const EXPOSED_HEADERS = 'ETag, Paxos-Instance, Request-Id, Retry-After, Allow, WWW-Authenticate';
 /** The request headers that a page may send. */
-const SENDABLE =
+const ALLOWED_HEADERS =
   'Authorization, Content-Type, If-Match, If-None-Match, Last-Event-ID, Request-Id, Cache-Control';
 /** How long a browser may cache a preflight response, in seconds. */
-const REMEMBERED_S = '600';
+const PREFLIGHT_MAX_AGE_S = '600';
 
 /** Returns whether the request's `Origin` is one of `origins`. */
 export function isAllowed({ origin }: IncomingHttpHeaders, origins: readonly string[]): boolean {
@@ -36,12 +36,12 @@ export function pageHeaders(
   if (!isAllowed(headers, origins)) return vary;
   const allowed = { ...vary, 'access-control-allow-origin': `${headers.origin}` };
   if (!isPreflight(headers, origins)) {
-    return { ...allowed, 'access-control-expose-headers': READABLE };
+    return { ...allowed, 'access-control-expose-headers': EXPOSED_HEADERS };
   }
   return {
     ...allowed,
     'access-control-allow-methods': allow ?? '',
-    'access-control-allow-headers': SENDABLE,
-    'access-control-max-age': REMEMBERED_S,
+    'access-control-allow-headers': ALLOWED_HEADERS,
+    'access-control-max-age': PREFLIGHT_MAX_AGE_S,
   };
 }

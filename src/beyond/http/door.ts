@@ -99,7 +99,7 @@ const UNREADABLE: ReadonlyMap<string | null, readonly [status: number, why: stri
 ] as const);
 
 /** The number of checks for dead watcher connections per `idleMs`. */
-const LOOKS_WHILE_IDLE = 12;
+const CHECKS_PER_IDLE_TIMEOUT = 12;
 
 /**
  * File descriptors that clients never get: for the journal, its replacement and its directory, the
@@ -117,12 +117,12 @@ const MAX_IGNORED_REQUESTS = 5_000;
 const REJECTED: ReadonlySet<number> = new Set([401, 403, 421, 500]);
 
 /** The state of one connection, with its queue of pipelined requests. */
-interface Line {
+interface Connection {
   /** Settles when all requests so far have been answered. */
   last: Promise<void>;
   waiting: number;
-  /** Whether further requests are ignored. */
-  isDeaf: boolean;
+  /** Whether the connection is about to close, so that further requests are ignored. */
+  isClosing: boolean;
   ignoredRequests: number;
   /** Whether a response has closed the connection, so that queued requests are dropped. */
   isOver: boolean;
@@ -137,11 +137,11 @@ export class HttpDoor {
   readonly #network: ClientNetwork;
   readonly #clients: InnerClients;
   readonly #http: NodeServer;
-  readonly #lines = new WeakMap<Socket, Line>();
+  readonly #connectionStates = new WeakMap<Socket, Connection>();
   readonly #connections: ConnectionLimit;
   readonly #watchers = new Set<ServerResponse>();
   readonly #vanished: Vanished;
-  readonly #look: NodeJS.Timeout;
+  readonly #deadConnectionTimer: NodeJS.Timeout;
   readonly #answered = new Map<string, number>();
   #rejected = 0;
   #ignoredRequests = 0;
@@ -167,7 +167,7 @@ export class HttpDoor {
       return replica?.reached ?? (replica?.master === uid ? replica.instanceNumber : null);
     };
     this.#clients = new InnerClients(uids, first, reached, (to, message) => {
-      if (to === uid) this.#ask(message);
+      if (to === uid) this.#sendToReplica(message);
       else network.send(to, message);
     });
     network.listen((from, reply) => from !== uid && this.#clients.receive(from, reply));
@@ -178,8 +178,8 @@ export class HttpDoor {
       onRefused: (socket, why) => this.#reject(addressOf(socket), why),
     });
     this.#vanished = new Vanished(table);
-    const everyMs = limits.idleMs / LOOKS_WHILE_IDLE;
-    this.#look = setInterval(() => this.#dropVanished(), everyMs).unref();
+    const everyMs = limits.idleMs / CHECKS_PER_IDLE_TIMEOUT;
+    this.#deadConnectionTimer = setInterval(() => this.#closeDeadWatchers(), everyMs).unref();
   }
 
   /**
@@ -200,7 +200,7 @@ export class HttpDoor {
       await door.#listen();
     } catch (error) {
       network.close();
-      clearInterval(door.#look);
+      clearInterval(door.#deadConnectionTimer);
       throw error;
     }
     return door;
@@ -214,7 +214,7 @@ export class HttpDoor {
       olderThan: (release) => messenger.olderThan?.(release) ?? [],
       unheard: () => messenger.unheard?.() ?? [],
       reply: (to, message) => {
-        if (to === HTTP_CLIENT) this.#hear(message);
+        if (to === HTTP_CLIENT) this.#deliverReply(message);
         else messenger.reply(to, message);
       },
     };
@@ -239,7 +239,7 @@ export class HttpDoor {
 
   /** Closes all connections immediately. */
   close(): void {
-    clearInterval(this.#look);
+    clearInterval(this.#deadConnectionTimer);
     this.#http.close();
     this.#connections.destroyAll();
     this.#clients.stop();
@@ -259,10 +259,10 @@ export class HttpDoor {
     });
     server.maxHeadersCount = 0; // no limit: Node would silently drop extra headers
     server.timeout = this.#limits.idleMs;
-    server.on('request', (request, response) => this.#take(request, response, false));
-    server.on('checkExpectation', (request, response) => this.#take(request, response, false));
-    server.on('checkContinue', (request, response) => this.#take(request, response, true));
-    server.on('clientError', (error, socket) => this.#misread(error, socket as Socket));
+    server.on('request', (request, response) => this.#enqueue(request, response, false));
+    server.on('checkExpectation', (request, response) => this.#enqueue(request, response, false));
+    server.on('checkContinue', (request, response) => this.#enqueue(request, response, true));
+    server.on('clientError', (error, socket) => this.#handleParseError(error, socket as Socket));
     server.on('connect', (_request, socket) => this.#refuseTunnel(socket as Socket));
     return server;
   }
@@ -280,7 +280,7 @@ export class HttpDoor {
 
   // In-process messages between the client sessions and the replica.
 
-  #ask(message: ClientMessage): void {
+  #sendToReplica(message: ClientMessage): void {
     this.#seq += 1;
     this.#turns.run(() => {
       this.#turns.trace({ event: 'receive', from: null, seq: this.#seq, message });
@@ -289,7 +289,7 @@ export class HttpDoor {
   }
 
   /** Delivers a reply to its session, after the replica's current turn has ended. */
-  #hear(message: Reply): void {
+  #deliverReply(message: Reply): void {
     this.#seq += 1;
     this.#turns.trace({ event: 'reply', to: HTTP_CLIENT, seq: this.#seq, message });
     const { uid } = this.#replica as Served;
@@ -298,58 +298,64 @@ export class HttpDoor {
 
   // Handling the requests of one connection.
 
-  #lineOf(socket: Socket): Line {
-    const known = this.#lines.get(socket);
+  #connectionOf(socket: Socket): Connection {
+    const known = this.#connectionStates.get(socket);
     if (known !== undefined) return known;
-    const rest = { waiting: 0, isDeaf: false, ignoredRequests: 0, isOver: false, body: null };
-    const line: Line = { last: Promise.resolve(), ...rest };
-    this.#lines.set(socket, line);
+    const rest = {
+      waiting: 0,
+      isClosing: false,
+      ignoredRequests: 0,
+      isOver: false,
+      body: null,
+    };
+    const connection: Connection = { last: Promise.resolve(), ...rest };
+    this.#connectionStates.set(socket, connection);
     socket.once('close', () => {
-      this.#ignoredRequests -= line.ignoredRequests;
+      this.#ignoredRequests -= connection.ignoredRequests;
     });
-    return line;
+    return connection;
   }
 
-  #take(request: IncomingMessage, response: ServerResponse, wantsContinue: boolean): void {
-    const line = this.#lineOf(request.socket);
-    if (line.isDeaf) return this.#ignoreRequest(request.socket, line);
+  #enqueue(request: IncomingMessage, response: ServerResponse, wantsContinue: boolean): void {
+    const connection = this.#connectionOf(request.socket);
+    if (connection.isClosing) return this.#ignoreRequest(request.socket, connection);
     const { bodyBytes, pipelined } = this.#limits;
-    const isTooMuch = line.waiting > pipelined;
-    if (isTooMuch) {
-      line.isDeaf = true;
+    const isQueueFull = connection.waiting > pipelined;
+    if (isQueueFull) {
+      connection.isClosing = true;
       request.socket.pause();
     }
     const begin = () => wantsContinue && response.writeContinue();
     const body = new Body(request, bodyBytes, begin);
-    line.body = body;
-    line.waiting += 1;
-    line.last = line.last.then(async () => {
-      line.waiting -= 1;
-      if (line.isOver || request.socket.destroyed) return;
-      await this.#answer(request, response, line, body, isTooMuch);
+    connection.body = body;
+    connection.waiting += 1;
+    connection.last = connection.last.then(async () => {
+      connection.waiting -= 1;
+      if (connection.isOver || request.socket.destroyed) return;
+      await this.#answer(request, response, connection, body, isQueueFull);
     });
   }
 
-  #ignoreRequest(socket: Socket, line: Line): void {
+  #ignoreRequest(socket: Socket, connection: Connection): void {
     if (this.#ignoredRequests >= MAX_IGNORED_REQUESTS) return void socket.destroy();
     this.#ignoredRequests += 1;
-    line.ignoredRequests += 1;
+    connection.ignoredRequests += 1;
   }
 
   async #answer(
     request: IncomingMessage,
     response: ServerResponse,
-    line: Line,
+    connection: Connection,
     body: Body,
-    isTooMuch: boolean,
+    isQueueFull: boolean,
   ): Promise<void> {
     const label = { route: 'none' };
     let answer: Answer | Problem;
     try {
-      if (isTooMuch) {
+      if (isQueueFull) {
         throw new Problem(503, 'too many requests wait on this connection', { closes: true });
       }
-      answer = await this.#find(request, body, label);
+      answer = await this.#dispatch(request, body, label);
     } catch (error) {
       const problem =
         error instanceof Problem ? error : new Problem(500, `it failed: ${describe(error)}`);
@@ -359,27 +365,27 @@ export class HttpDoor {
     // Node discards the data that it has read after a request with `Upgrade`.
     const isLast = body.isUnread || request.headers.upgrade !== undefined;
     const closes = isLast || (answer instanceof Problem && answer.closes);
-    if (closes) line.isDeaf = line.isOver = true;
+    if (closes) connection.isClosing = connection.isOver = true;
     this.#count(request.method ?? '', label.route, answer.status);
     await this.#send(response, answer, closes);
   }
 
   /** Checks a request and runs its route. Sets `label.route`, for the metrics. */
-  async #find(request: IncomingMessage, body: Body, label: { route: string }): Promise<Answer> {
+  async #dispatch(request: IncomingMessage, body: Body, label: { route: string }): Promise<Answer> {
     const { method = '', headers } = request;
     const { token, origins = [] } = this.#options;
     const target = parseTarget(request.url ?? '');
-    const isAsking = method === 'OPTIONS' && isPreflight(headers, origins);
-    if (!isAsking) checkAsker(request, target, token, origins);
+    const isCorsPreflight = method === 'OPTIONS' && isPreflight(headers, origins);
+    if (!isCorsPreflight) checkAsker(request, target, token, origins);
     if (method === 'OPTIONS')
       return { status: 204, headers: { allow: allowedAt(target) }, body: '' };
     const route = routeOf(method, target);
     label.route = route.path;
     checkRequest(request, target, route);
-    return route.answer(this.#asking(request, target, body));
+    return route.answer(this.#createContext(request, target, body));
   }
 
-  #asking({ headers }: IncomingMessage, { path, query }: Target, body: Body): Asking {
+  #createContext({ headers }: IncomingMessage, { path, query }: Target, body: Body): Asking {
     const replica = this.#replica;
     if (replica === null) throw unavailable('this server has not started yet');
     const { patienceMs, heartbeatMs } = this.#limits;
@@ -430,38 +436,38 @@ export class HttpDoor {
   }
 
   /** Closes dead watcher connections. Heartbeats keep the idle timeout from doing that. */
-  #dropVanished(): void {
+  #closeDeadWatchers(): void {
     const sockets = [...this.#watchers].flatMap(({ socket }) => socket ?? []);
     const vanished = this.#vanished.among(sockets, performance.now(), this.#limits.idleMs);
     for (const socket of vanished) socket.destroy();
   }
 
   /** Handles a malformed or incomplete request. Earlier requests are answered first. */
-  #misread(error: Error, socket: Socket): void {
+  #handleParseError(error: Error, socket: Socket): void {
     if (codeOf(error) === 'ECONNRESET' || !socket.writable) return void socket.destroy();
     const [status, why] = whyUnreadable(error);
     const problem = new Problem(status, why, { closes: true });
     this.#reject(addressOf(socket), `${why} (${codeOf(error) ?? describe(error)})`);
-    const line = this.#lineOf(socket);
-    line.isDeaf = true;
-    if (line.body?.isWhole === false) return line.body.fail(problem);
-    this.#endWith(problem, socket, line);
+    const connection = this.#connectionOf(socket);
+    connection.isClosing = true;
+    if (connection.body?.isWhole === false) return connection.body.fail(problem);
+    this.#endWith(problem, socket, connection);
   }
 
   /** Refuses CONNECT. Node hands over the raw socket, without error handling or a timeout. */
   #refuseTunnel(socket: Socket): void {
     socket.on('error', () => socket.destroy());
     socket.setTimeout(this.#limits.idleMs, () => socket.destroy());
-    const line = this.#lineOf(socket);
-    line.isDeaf = true;
+    const connection = this.#connectionOf(socket);
+    connection.isClosing = true;
     const parts = { closes: true, headers: { allow: METHODS.join(', ') } };
-    this.#endWith(new Problem(405, 'this server opens no tunnels', parts), socket, line);
+    this.#endWith(new Problem(405, 'this server opens no tunnels', parts), socket, connection);
   }
 
-  #endWith(problem: Problem, socket: Socket, line: Line): void {
-    line.last = line.last.then(() => {
-      if (!line.isOver && socket.writable) socket.write(problem.bytes);
-      line.isOver = true;
+  #endWith(problem: Problem, socket: Socket, connection: Connection): void {
+    connection.last = connection.last.then(() => {
+      if (!connection.isOver && socket.writable) socket.write(problem.bytes);
+      connection.isOver = true;
       socket.destroySoon();
     });
   }

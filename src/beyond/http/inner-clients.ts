@@ -15,7 +15,7 @@ import { MAX_ANSWERED_CLIENTS } from '../store/answers.ts';
 /** The outcome of an inquiry, with its request id if it was a write. */
 export type Ended = Outcome & { readonly requestId: RequestId | null };
 
-type Hear = (from: Uid, reply: Reply) => boolean;
+type ReplyHandler = (from: Uid, reply: Reply) => boolean;
 
 interface OpenSession {
   readonly session: ClientSession;
@@ -34,9 +34,9 @@ export class InnerClients {
   /** Idle sessions, reused last in, first out, so that few of them fill the client table. */
   readonly #free: OpenSession[] = [];
   readonly #all = new Set<OpenSession>();
-  readonly #hearing = new Map<RequestId, Hear>();
-  #changing = 0;
-  readonly #line: (() => void)[] = [];
+  readonly #replyHandlers = new Map<RequestId, ReplyHandler>();
+  #activeWrites = 0;
+  readonly #queuedWrites: (() => void)[] = [];
 
   /**
    * Creates an empty pool.
@@ -66,14 +66,14 @@ export class InnerClients {
 
   /** Passes a reply to its session. Returns false if no session is waiting for it. */
   receive(from: Uid, reply: Reply): boolean {
-    return this.#hearing.get(reply.requestId)?.(from, reply) ?? false;
+    return this.#replyHandlers.get(reply.requestId)?.(from, reply) ?? false;
   }
 
   /** Sends an inquiry and retries until the timeout. Tries other servers only if `mayMove`. */
   async ask(inquiry: Inquiry, timeoutMs: number, mayMove = true): Promise<Ended> {
     if (inquiry.type !== 'request') return this.#askNow(inquiry, timeoutMs, mayMove);
     const { requestId = null } = inquiry;
-    if (requestId !== null && this.#hearing.has(requestId)) {
+    if (requestId !== null && this.#replyHandlers.has(requestId)) {
       return {
         outcome: 'refused',
         lastWord: 'this server is working on this request already',
@@ -81,15 +81,15 @@ export class InnerClients {
       };
     }
     const untilMs = performance.now() + timeoutMs;
-    await this.#waitInLine();
+    await this.#acquireWriteSlot();
     const leftMs = untilMs - performance.now();
     try {
       if (leftMs > 0) return await this.#askNow(inquiry, leftMs, mayMove);
       const lastWord = 'too many changes wait at this server';
       return { outcome: 'not asked', lastWord, requestId };
     } finally {
-      this.#changing -= 1;
-      this.#line.shift()?.();
+      this.#activeWrites -= 1;
+      this.#queuedWrites.shift()?.();
     }
   }
 
@@ -101,11 +101,11 @@ export class InnerClients {
     return new Promise((done) => {
       const end = () => {
         clearTimeout(timeout);
-        this.#hearing.delete(requestId);
+        this.#replyHandlers.delete(requestId);
         done(reached);
       };
       const timeout = setTimeout(end, withinMs);
-      this.#hearing.set(requestId, (from, { type }) => {
+      this.#replyHandlers.set(requestId, (from, { type }) => {
         if (type !== 'reached' || !uids.includes(from)) return false;
         reached.add(from);
         if (reached.size === quorumOf(uids.length)) end();
@@ -125,20 +125,21 @@ export class InnerClients {
    * is queued behind many others. With this limit it can hold all sessions, even if every server
    * runs the maximum.
    */
-  async #waitInLine(): Promise<void> {
+  async #acquireWriteSlot(): Promise<void> {
     const most = Math.max(1, Math.floor(MAX_ANSWERED_CLIENTS / (this.#uids().length + 1)));
-    if (this.#changing >= most) await new Promise<void>((next) => this.#line.push(next));
-    this.#changing += 1;
+    if (this.#activeWrites >= most)
+      await new Promise<void>((next) => this.#queuedWrites.push(next));
+    this.#activeWrites += 1;
   }
 
   #askNow(inquiry: Inquiry, timeoutMs: number, mayMove: boolean): Promise<Ended> {
-    const open = this.#freeFor(this.#uids());
+    const open = this.#takeSession(this.#uids());
     open.requestId = null;
     return new Promise((done) => {
       const server = this.#first(mayMove);
       const options = { server, timeoutMs, mayMove, reached: this.#reached() };
       open.session.inquire(inquiry, options, (outcome) => {
-        for (const id of open.ids) this.#hearing.delete(id);
+        for (const id of open.ids) this.#replyHandlers.delete(id);
         open.ids.clear();
         // Do not reuse a session whose write has an unknown outcome: its next request would replace
         // this one in the client table, and the HTTP client may still retry by its id.
@@ -151,7 +152,7 @@ export class InnerClients {
   }
 
   /** Returns an idle session or a new one. Drops sessions that were created for former members. */
-  #freeFor(uids: readonly Uid[]): OpenSession {
+  #takeSession(uids: readonly Uid[]): OpenSession {
     for (let open = this.#free.pop(); open !== undefined; open = this.#free.pop()) {
       if (open.uids === uids) return open;
       this.#all.delete(open);
@@ -165,7 +166,7 @@ export class InnerClients {
       send: (to, message) => {
         if (message.type === 'propose') return; // has no request id; sessions never send it
         open.ids.add(message.requestId);
-        this.#hearing.set(message.requestId, (from, reply) => session.receive(from, reply));
+        this.#replyHandlers.set(message.requestId, (from, reply) => session.receive(from, reply));
         if (message.type === 'request') open.requestId = message.requestId;
         this.#send(to, message);
       },

@@ -42,17 +42,17 @@ export async function change(asking: Asking, value: string): Promise<Done> {
     const { instanceNumber, answer, requestId, isVersion = false } = ended.reply;
     const instance = isVersion ? null : instanceNumber;
     const done = { instanceNumber, instance, answer, requestId };
-    if (id !== undefined) await checkSame(asking.replica, done, value);
+    if (id !== undefined) await checkSameCommand(asking.replica, done, value);
     return done;
   }
-  throw whyUnknown(ended, patienceMs);
+  throw problemFor(ended, patienceMs);
 }
 
 /**
  * Throws 409 if a `Request-Id` was reused for another command. The store cannot detect that,
  * because it remembers only the answer to a request.
  */
-async function checkSame(replica: Served, done: Done, value: string): Promise<void> {
+async function checkSameCommand(replica: Served, done: Done, value: string): Promise<void> {
   const { requestId } = done;
   const command = await commandOf(replica, done);
   if (command === undefined || command === mixText(FNV_OFFSET, value)) return;
@@ -103,7 +103,7 @@ async function learn(replica: Served, instanceNumber: number): Promise<void> {
   });
 }
 
-function whyUnknown(ended: Ended, patienceMs: number): Problem {
+function problemFor(ended: Ended, patienceMs: number): Problem {
   const { requestId } = ended;
   const lastWord = lastWordOf(ended);
   if (ended.outcome === 'refused') {

@@ -29,16 +29,16 @@ export function httpOptionsOf(
     throw new UsageError(`${flag} goes with --http`);
   }
   if (!isDatabase) throw new UsageError('--http asks for keys, and needs --store');
-  const address = httpAddress(where);
-  const token = tokenFile === undefined ? null : tokenIn(tokenFile);
-  const origins = pages.map(originIn);
+  const address = parseHttpAddress(where);
+  const token = tokenFile === undefined ? null : readTokenFile(tokenFile);
+  const origins = pages.map(parseOrigin);
   if (token !== null || isLoopback(address)) return { address, token, origins };
   const who = `any machine that reaches ${formatAddress(address)} could change the store`;
   throw new UsageError(`${who}: give HTTP clients a token with --http-token-file`);
 }
 
 /** Parses `HOST:PORT`, or a port alone, which means the loopback interface. */
-function httpAddress(where: string): Address {
+function parseHttpAddress(where: string): Address {
   try {
     const isPort = /^[0-9]+$/.test(where);
     const { host, port } = parseAddress('--http', isPort ? `${LOOPBACK}:${where}` : where);
@@ -49,7 +49,7 @@ function httpAddress(where: string): Address {
 }
 
 /** Parses an origin, and normalizes it to the form that browsers send. */
-function originIn(text: string): string {
+function parseOrigin(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   const isOrigin = url !== null && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/`;
   if (isOrigin && url.hostname !== '*') return url.origin;
@@ -57,7 +57,7 @@ function originIn(text: string): string {
   throw new UsageError(`--http-allow-origin must be like ${like}, not ${JSON.stringify(text)}`);
 }
 
-function tokenIn(file: string): string {
+function readTokenFile(file: string): string {
   try {
     const token = secretTextIn(file);
     if (!/^[!-~]*$/.test(token)) throw new Error('it has characters that a header cannot have');

@@ -15,10 +15,10 @@ import { canonicalHost } from '../../shell/cluster-file.ts';
 export type TcpTable = () => string;
 
 export const systemTcpTable: TcpTable = () => {
-  return ['/proc/net/tcp', '/proc/net/tcp6'].map(textOf).join('\n');
+  return ['/proc/net/tcp', '/proc/net/tcp6'].map(readOrEmpty).join('\n');
 };
 
-function textOf(file: string): string {
+function readOrEmpty(file: string): string {
   try {
     return readFileSync(file, 'latin1');
   } catch {
@@ -63,11 +63,11 @@ function nameOf({ localPort, remoteAddress = '', remotePort }: Socket): string {
 
 function nameOfRow([, localPort = '', address = '', remotePort = '']: RegExpExecArray): string {
   const port = (digits: string) => Number.parseInt(digits, 16);
-  return `${port(localPort)} ${hostIn(address)} ${port(remotePort)}`;
+  return `${port(localPort)} ${parseHost(address)} ${port(remotePort)}`;
 }
 
 /** Decodes an address from the table: hexadecimal 32-bit words in host byte order. */
-function hostIn(digits: string): string {
+function parseHost(digits: string): string {
   const bytes = Buffer.from(digits, 'hex');
   if (endianness() === 'LE') bytes.swap32();
   if (bytes.length === 4) return bytes.join('.');
