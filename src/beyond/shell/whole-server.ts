@@ -20,7 +20,7 @@ import { JournalFile } from './journal-file.ts';
 import type { ServerOptions } from './server-options.ts';
 
 export class WholeServer extends PlainServer<ServerOptions> {
-  #door: HttpDoor | null = null;
+  #httpServer: HttpDoor | null = null;
   #messenger: UdpMessenger | null = null;
 
   /** This server's address: from the cluster file, or else from the members in its saved state. */
@@ -59,7 +59,7 @@ export class WholeServer extends PlainServer<ServerOptions> {
     const { http } = this.options;
     if (http === null) return;
     const { HttpDoor } = await import('../http/door.ts');
-    this.#door = await HttpDoor.open(http, { ...this.options, turns });
+    this.#httpServer = await HttpDoor.open(http, { ...this.options, turns });
   }
 
   protected override get file(): StateFile {
@@ -76,7 +76,7 @@ export class WholeServer extends PlainServer<ServerOptions> {
 
   async #joined(file: StateFile, own: Address): Promise<Joined> {
     const { cluster, join: asked, hasMembers } = this.options;
-    const stored = hasMembers ? this.#storedBy(file) : null;
+    const stored = hasMembers ? this.#loadState(file) : null;
     if (stored === null && asked !== null) {
       const { join } = await import('./join.ts');
       return join(this.options, own);
@@ -87,7 +87,7 @@ export class WholeServer extends PlainServer<ServerOptions> {
     return { founders: Array.isArray(members) ? members : [], cluster };
   }
 
-  #storedBy(file: StateFile): Record<string, unknown> | null {
+  #loadState(file: StateFile): Record<string, unknown> | null {
     try {
       const stored = file.load();
       return isRecord(stored) ? stored : null;
@@ -103,29 +103,29 @@ export class WholeServer extends PlainServer<ServerOptions> {
       const { preferring } = await import('../store/preference.ts');
       Replica = preferring(Replica as Constructor<MasterLeases & ClientAnswers>, preferred);
     }
-    if (this.#door === null || isLeaderless) return Replica;
+    if (this.#httpServer === null || isLeaderless) return Replica;
     const { Watch } = await import('../store/watch.ts');
     return Watch(Replica as Constructor<Store>);
   }
 
   protected override around(messenger: Messenger): Messenger {
-    return this.#door?.around(messenger) ?? messenger;
+    return this.#httpServer?.around(messenger) ?? messenger;
   }
 
   protected override starts(): void {
-    if (this.#door === null) return;
-    this.lines.write(`server ${this.options.uid} answers HTTP at ${this.#door.url}`);
+    if (this.#httpServer === null) return;
+    this.lines.write(`server ${this.options.uid} answers HTTP at ${this.#httpServer.url}`);
   }
 
   protected override started(replica: ReplicatedValue): void {
-    this.#door?.serve(replica);
+    this.#httpServer?.serve(replica);
   }
 
   protected override retires(): void {
-    this.#door?.retire();
+    this.#httpServer?.retire();
   }
 
   protected override stops(): void {
-    this.#door?.close();
+    this.#httpServer?.close();
   }
 }
