@@ -1,8 +1,8 @@
 /**
- * Where the servers of a cluster are. The cluster file gives their hosts, and a host may be a name
- * that does not resolve yet, or that leads to another machine tomorrow. So names are looked up
- * again while the program runs: an unknown name after longer and longer waits, and a known one when
- * its server has been silent for long, or when an unknown address speaks like a server.
+ * DNS resolution for the servers of a cluster. A host in the cluster file may be a name that does
+ * not resolve yet, or whose address changes. So names are resolved again while the program runs: an
+ * unresolved name with exponential backoff, and a resolved one when its server has been silent for
+ * a while, or when a server-to-server message arrives from an unknown address.
  */
 import { lookup as lookUpHost } from 'node:dns/promises';
 import { isIP } from 'node:net';
@@ -12,31 +12,31 @@ import { type Address, type Cluster, canonicalHost, formatAddress, isLoopback } 
 import { describe } from './failure.ts';
 import { familyOf } from './udp-socket.ts';
 
-/** All IP addresses of a host, the preferred one first. Throws if there is none. */
+/** Resolves a host to all its IP addresses, the preferred one first. Throws if it has none. */
 export type Lookup = (host: string) => Promise<readonly string[]>;
 
-/** What has become known of a server: where it is, or, with null, why that cannot be told. */
+/** The result of a DNS lookup: the server's new address, or null if the lookup failed. */
 export interface AddressNews {
   readonly peer: Uid;
   readonly address: string | null;
   readonly why: string;
-  /** When it is looked up again; null: not before it has been silent for long. */
+  /** The delay until a failed lookup is retried; null if the lookup succeeded. */
   readonly againMs: number | null;
 }
 
 export interface BookOptions {
   readonly after: (delayMs: number, act: () => void) => Timer;
   readonly now: () => number;
-  /** Hears what a person should know. */
+  /** Called when an address changes or a lookup fails, so that the user can be told. */
   readonly tell: (news: AddressNews) => void;
   readonly lookup?: Lookup;
 }
 
 export const FIRST_WAIT_MS = 1_000;
 export const LONGEST_WAIT_MS = 60_000;
-/** A server that lives is heard more often than this. */
+/** A running server sends messages more often than this. */
 export const SILENT_AFTER_MS = 15_000;
-/** However many strangers speak. */
+/** The minimum interval between lookups that `doubt` triggers. */
 export const DOUBT_AGAIN_AFTER_MS = 5_000;
 
 interface Entry {
@@ -44,7 +44,7 @@ interface Entry {
   readonly host: string;
   readonly port: number;
   addresses: readonly Address[];
-  /** What its latest look-up has found, which another server may keep it from having. */
+  /** The result of the latest lookup, including addresses that belong to another server. */
   found: readonly string[];
   heardAtMs: number;
   waitMs: number;
@@ -60,7 +60,7 @@ export class AddressBook {
   #doubtedAtMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
-  /** A book of these servers. Nothing is looked up before `open`. */
+  /** Creates an entry for each server. Their names are not resolved until `open` is called. */
   constructor(servers: Cluster, options: BookOptions) {
     this.#options = options;
     this.#lookup = options.lookup ?? systemLookup;
@@ -68,7 +68,7 @@ export class AddressBook {
     this.#index();
   }
 
-  /** From now on this server is there. That replaces what was known of it and of that address. */
+  /** Sets a server's address, and takes that address away from any other server that had it. */
   meet(uid: Uid, address: Address): void {
     const known = this.#entries.get(uid);
     if (known?.host === address.host && known.port === address.port) return;
@@ -80,49 +80,49 @@ export class AddressBook {
     if (entry.addresses.length === 0) void this.#lookUp(entry);
   }
 
-  /** Looks all names up, once now, and from then on as often as it takes. Never throws. */
+  /** Resolves all host names now, and keeps them up to date until `close`. Never throws. */
   async open(): Promise<void> {
     const named = [...this.#entries.values()].filter(({ host }) => isIP(host) === 0);
     await Promise.all(named.map((entry) => this.#lookUp(entry)));
   }
 
-  /** Nothing is looked up any more. */
+  /** Stops all further lookups. */
   close(): void {
     this.#isClosed = true;
     for (const { timer } of this.#entries.values()) timer?.cancel();
   }
 
-  /** Where a server may be, the likeliest address first; empty: nobody knows. */
+  /** Returns a server's IP addresses, the preferred one first. Empty if none is known. */
   addressesOf(uid: Uid): readonly Address[] {
     return this.#entries.get(uid)?.addresses ?? [];
   }
 
-  /** Whether its name is being looked up. */
+  /** Whether a lookup of the server's host name is in flight. */
   isSought(uid: Uid): boolean {
     return this.#entries.get(uid)?.isBeingLookedUp === true;
   }
 
-  /** The host and the port of a server, as they were given; null: there is none of this name. */
+  /** Returns a server's configured host and port, unresolved, or null for an unknown server. */
   placeOf(uid: Uid): Address | null {
     return this.#entries.get(uid) ?? null;
   }
 
-  /** Is there a server of this name? */
+  /** Whether there is a server with this name. */
   has(name: string): boolean {
     return this.#entries.has(name);
   }
 
-  /** Everything that is known now. */
+  /** The known IP addresses of all servers. */
   get allAddresses(): readonly Address[] {
     return [...this.#entries.values()].flatMap(({ addresses }) => addresses);
   }
 
-  /** Whose address this is, written as by `formatAddress`; null: of no server. */
+  /** Returns the server at an address (in the form of `formatAddress`), or null. */
   ownerOf(address: string): Uid | null {
     return this.#owners.get(address) ?? null;
   }
 
-  /** A server has spoken: it is where it was thought to be. */
+  /** Records that a message from the server arrived, which confirms its address. */
   heard(uid: Uid): void {
     const entry = this.#entries.get(uid);
     if (entry === undefined) return;
@@ -130,7 +130,10 @@ export class AddressBook {
     entry.waitMs = FIRST_WAIT_MS;
   }
 
-  /** An unknown address speaks like a server. It may be a server that has moved. */
+  /**
+   * Resolves all names again, subject to a rate limit. Call it when a server-to-server message
+   * arrives from an unknown address: the sender may have moved.
+   */
   doubt(): void {
     const now = this.#options.now();
     if (now < this.#doubtedAtMs + DOUBT_AGAIN_AFTER_MS) return;
@@ -185,14 +188,14 @@ export class AddressBook {
     this.#options.tell({ peer: uid, address, why, againMs: null });
   }
 
-  /** What was known before stays the best that is known. */
+  /** Reports a failed lookup. The entry keeps its previous addresses. */
   #missed(entry: Entry, why: string): void {
     const { uid: peer, host } = entry;
     const what = `the host ${host} of server ${peer} is not found: ${why}`;
     this.#options.tell({ peer, address: null, why: what, againMs: waitMsOf(entry) });
   }
 
-  /** Does another server have this address? Not one that its own name leads to elsewhere by now. */
+  /** Whether another server has this address, and that server's latest lookup confirms it. */
   #isTaken(address: string, uid: Uid): boolean {
     return [...this.#entries.values()].some((other) => {
       const isThere = other.addresses.some((one) => formatAddress(one) === address);
@@ -209,8 +212,9 @@ export class AddressBook {
   }
 
   /**
-   * A server at the loopback address of one family speaks to the other family from the loopback
-   * address of that one, with the same port.
+   * Rebuilds the map from addresses to servers. A server on a loopback address is also listed under
+   * the loopback address of the other IP family, with the same port: it sends from there to peers
+   * of that family.
    */
   #index(): void {
     const owners = new Map<string, Uid>();
@@ -236,12 +240,12 @@ function entryOf(uid: Uid, { host, port }: Address): Entry {
   return { uid, host, port, ...rest };
 }
 
-/** A known server gets the time to speak before it is looked up again; others do not need it. */
+/** Returns the delay until the next lookup. A resolved server first gets time to send something. */
 function waitMsOf({ addresses, waitMs }: Entry): number {
   return addresses.length > 0 ? Math.max(SILENT_AFTER_MS, waitMs) : waitMs;
 }
 
-/** Asks the system. */
+/** Resolves a host with the operating system's resolver. */
 export async function systemLookup(host: string): Promise<readonly string[]> {
   const found = await lookUpHost(host, { all: true });
   return [...new Set(found.map(({ address }) => address))];

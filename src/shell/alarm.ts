@@ -1,11 +1,13 @@
-/** Timers of the system, for servers, clients and their connections. */
+/** Real timers for servers, clients and their connections. */
 import { performance } from 'node:perf_hooks';
 import type { Timer } from '../environment.ts';
 
 /**
- * Calls `act` after `delayMs` or later. Node's timers may be early by a fraction of a millisecond,
- * and a lease would not be over yet. It is a class because `tsx` takes long to give a function its
- * name, and a server sets several timers for each message.
+ * A timer that calls `act` after `delayMs`, and never earlier. Node's timers can fire a fraction of
+ * a millisecond early, when a lease would not have expired yet.
+ *
+ * This is a class rather than a closure for speed: `tsx` sets the name of each named function when
+ * it is created, which is slow, and a server sets several timers for each message.
  */
 export class Alarm implements Timer {
   readonly #atMs: number;
@@ -18,7 +20,7 @@ export class Alarm implements Timer {
     this.#timeout = this.#sleep(delayMs);
   }
 
-  /** Does not keep a program alive that has nothing else to do. */
+  /** Lets the process exit while this timer is pending. */
   unref(): this {
     this.#timeout.unref();
     return this;

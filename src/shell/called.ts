@@ -1,4 +1,7 @@
-/** How people call the programs: in a checkout by `npm run` and `node`, elsewhere by a command. */
+/**
+ * How the program was invoked, so that help and errors can suggest commands that work: `npm run`
+ * and `node` in a checkout, `npx multi-paxos` in an installed package.
+ */
 import './needed-node.ts';
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
@@ -8,7 +11,7 @@ const IS_INSTALLED = PACKAGE.split(sep).includes('node_modules');
 /** Longer arguments are left out of a suggested command. */
 const MAX_ECHOED_LENGTH = 200;
 
-/** This text, which is for a checkout, with the commands that work here. */
+/** Rewrites the checkout commands in a text to `npx multi-paxos`, if the package is installed. */
 export function asCalled(text: string): string {
   if (!IS_INSTALLED) return text;
   return text
@@ -17,12 +20,15 @@ export function asCalled(text: string): string {
     .replace(/^Usage: (?!npx)([\w-]+)(?:\.ts)?/, `Usage: ${COMMAND} $1`);
 }
 
-/** The release that this is, as `package.json` has it. */
+/** Reads the version number from `package.json`. */
 export function release(): string {
   return JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8')).version;
 }
 
-/** A file to read: it may have come with the package, like `test/stories/02-duel.txt`. */
+/**
+ * Resolves the path of an input file. If it does not exist, falls back to the file with that path
+ * in the installed package, such as `test/stories/02-duel.txt`.
+ */
 export function orInPackage(path: string): string {
   const packed = join(PACKAGE, path);
   return IS_INSTALLED && !existsSync(path) && existsSync(packed) ? packed : path;

@@ -1,17 +1,15 @@
-/**
- * Colour for the terminal lines. It only decorates: without it every line says the same.
- */
+/** Colours for terminal output. They are only decoration: no information depends on them. */
 import chalk from 'chalk';
 import type { Uid } from '../composable-paxos.ts';
 import type { Paint } from '../trace/console.ts';
 
-/** A hue for each server, bright for text and dark behind the white letter of its mark. */
+/** A server's colour: a bright shade for text, and a dark one as the background of its name. */
 interface Hue {
   readonly text: string;
   readonly mark: string;
 }
 
-/** Blue, orange, magenta, and six more that keep apart. Red is none of them: it means trouble. */
+/** Nine colours that are easy to tell apart. Red is reserved for problems. */
 const HUES: readonly Hue[] = [
   { text: '#0087d7', mark: '#005faf' },
   { text: '#d78700', mark: '#af5f00' },
@@ -24,7 +22,7 @@ const HUES: readonly Hue[] = [
   { text: '#8a8a8a', mark: '#5a5a5a' },
 ];
 
-/** A paint with a hue for each of these servers; chalk finds out how much colour there may be. */
+/** Creates a `Paint` with one colour per server. Chalk detects what the terminal supports. */
 export function chalkPaint(uids: readonly Uid[]): Paint {
   const hues = new Map([...uids].sort().map((uid, index) => [uid, HUES[index % HUES.length]]));
   return {

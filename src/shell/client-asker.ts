@@ -1,4 +1,4 @@
-/** A client session on the real network, with promises. */
+/** An async client: a promise wrapper around `ClientSession`, on the real network. */
 import { randomBytes } from 'node:crypto';
 import { ClientSession, type Inquiry, type Options, type Outcome } from '../client/session.ts';
 import type { Uid } from '../composable-paxos.ts';
@@ -6,11 +6,11 @@ import type { ClientMessage } from '../messages.ts';
 import { Alarm } from './alarm.ts';
 import type { ClientNetwork } from './client-network.ts';
 
-/** Asks one thing at a time. */
+/** Sends one request at a time. */
 export class Asker {
   readonly #session: ClientSession;
 
-  /** `asking` is called with each question, and the server that it goes to. */
+  /** `asking` is called with the target server and the message each time a request is sent. */
   constructor(
     network: ClientNetwork,
     asking: (to: Uid, message: ClientMessage) => void = () => {},
@@ -29,7 +29,7 @@ export class Asker {
     return new Promise((done) => this.#session.inquire(question, options, done));
   }
 
-  /** Gives up: what was asked last is never answered. */
+  /** Abandons the pending request. Its promise never settles. */
   stop(): void {
     this.#session.stop();
   }

@@ -1,7 +1,7 @@
 /**
- * How a client that waits speaks to the servers. An answer counts only if it comes from a server,
- * by its seal or, where there is no key, by its address; is what a server may say, and answers a
- * question. Whatever else arrives is ignored, and counted.
+ * The network layer of a client that waits for replies. A datagram is accepted only if it comes
+ * from a server (judged by its HMAC or, without a key, by its source address), is a valid reply,
+ * and answers a pending request. All other datagrams are ignored and counted.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -21,23 +21,23 @@ import { Post } from './post.ts';
 import type { Envelope } from './sealed-datagrams.ts';
 import { Throttle } from './throttle.ts';
 
-/** Hears an answer of a server. False: it answers no question. */
+/** Handles a server's reply. Returns false if the reply matches no pending request. */
 export type Listener = (from: Uid, reply: Reply) => boolean;
 
 const NOTES_PER_SECOND = 1;
 const ASK_AGAIN_AFTER_MS = 100;
 
 export class ClientNetwork {
-  /** All servers that it knows of: more, once it has learned of them. */
+  /** All known servers. The list grows when a server reports other members. */
   readonly uids: Uid[];
   readonly #post: Post;
-  /** What was sent before. */
+  /** The messages that were already sent, to recognise retransmissions. */
   readonly #sent = new WeakSet<ClientMessage>();
   readonly #notes: Throttle<{ readonly why: string }>;
   readonly #listeners = new Set<Listener>();
-  /** Why the last server that was not found was not. */
+  /** The error text of the latest failed DNS lookup. */
   #missing = '';
-  /** The id of its own questions about the members. */
+  /** The request id of this object's own `members` requests. */
   readonly #requestId = `${randomBytes(8).toString('hex')}-1-1`;
   #seq = 0;
   #ignored = 0;
@@ -64,8 +64,9 @@ export class ClientNetwork {
   }
 
   /**
-   * Looks up the hosts of the servers, those that are not found again and again. `note` hears, in
-   * single lines and not too often, of whatever is ignored. Throws a `Failure` if none is found.
+   * Resolves the servers' host names and opens the sockets. Failed lookups are retried in the
+   * background. `note` is called with one line about each lookup result and, rate-limited, about
+   * ignored datagrams. Throws a `Failure` if no host can be resolved.
    */
   static async open(
     cluster: Cluster,
@@ -81,7 +82,7 @@ export class ClientNetwork {
     throw new Failure(network.#missing);
   }
 
-  /** How many datagrams were ignored so far. */
+  /** The number of datagrams ignored so far. */
   get ignored(): number {
     return this.#ignored;
   }
@@ -90,20 +91,24 @@ export class ClientNetwork {
     this.#listeners.add(listener);
   }
 
-  /** That this returns does not mean that it arrives. */
+  /** Sends a message to a server. Delivery is not guaranteed. */
   send(to: Uid, message: ClientMessage): void {
     if (!this.#post.book.has(to)) return this.#askForMembers();
-    if (this.#post.addressOf(to) === null) return; // told when its host was looked up
+    if (this.#post.addressOf(to) === null) return; // the failed lookup was already reported
     this.#seq += 1;
-    // No answer has come: it may be too long for this network. After a probe it comes in parts.
+    // This is a retransmission, so the reply may have been too long for the network. A probe tells
+    // the server that it may fragment its replies to this client.
     if (this.#sent.has(message)) this.#post.send(to, SHORT_PROBE);
     this.#sent.add(message);
-    // If it is lost, as datagrams may be, the client asks again.
+    // If the datagram is lost, the client retries.
     const bytes = encodeDatagram(this.#seq, message);
     this.#post.send(to, bytes, (why) => this.#notes.report({ why }));
   }
 
-  /** Where this server is, by the cluster file or the servers in it; null: none of them says. */
+  /**
+   * Returns a server's address, asking the known servers if the cluster file does not list it.
+   * Returns null if none of them reports it within the timeout.
+   */
   async find(uid: Uid, timeoutMs: number): Promise<Address | null> {
     const untilMs = performance.now() + timeoutMs;
     while (!this.#post.book.has(uid) && performance.now() < untilMs) {
@@ -113,7 +118,7 @@ export class ClientNetwork {
     return this.#post.book.placeOf(uid);
   }
 
-  /** The cluster file lacks a server that was named: the servers in it may know it. */
+  /** Asks all known servers for the membership, to find a server that the cluster file lacks. */
   #askForMembers(): void {
     for (const uid of this.uids) this.send(uid, { type: 'members', requestId: this.#requestId });
   }
@@ -157,7 +162,7 @@ export class ClientNetwork {
   }
 }
 
-/** A wait does not keep a client alive that has nothing else to do. */
+/** Starts a timer that does not keep the process alive. */
 function after(delayMs: number, act: () => void) {
   return new Alarm(delayMs, act).unref();
 }

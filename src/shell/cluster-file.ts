@@ -1,4 +1,4 @@
-/** The cluster that a user names: in a file, or in `config.ts`. */
+/** Loads the cluster configuration from a JSON file or from `config.ts`. */
 import { basename } from 'node:path';
 import { type Cluster, EntryError, parseCluster, usualCluster, withOrigin } from './cluster.ts';
 import { describe, UsageError } from './failure.ts';
@@ -6,7 +6,7 @@ import { lineOfKey, parseJson, readText } from './text-file.ts';
 
 export * from './cluster.ts';
 
-/** The cluster of a file, or that of `config.ts`. Throws a `UsageError`. */
+/** Reads the given cluster file, or uses `config.ts` if there is none. Throws a `UsageError`. */
 export function chosenCluster(file: string | undefined): Cluster {
   return file === undefined ? usualCluster() : readClusterFile(file);
 }

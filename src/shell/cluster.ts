@@ -1,5 +1,5 @@
 /**
- * The cluster: which servers there are, and at which addresses. It is written as a JSON object,
+ * The cluster configuration: the servers and their addresses. It is written as a JSON object,
  * `{"A": "10.0.0.1:1234", "B": "10.0.0.2:1234", "C": "three.example:1234"}`;
  * an IPv6 address has brackets, `"[fd00::1]:1234"`.
  */
@@ -12,23 +12,23 @@ import { checkVersion } from '../wire/version.ts';
 import { describe, UsageError } from './failure.ts';
 
 export interface Address {
-  /** A name, or an IP address in its shortest form. */
+  /** A host name, or an IP address in canonical form. */
   readonly host: string;
   readonly port: number;
   /** Where the user wrote it, such as `config.ts` or `--listen`. Only for error messages. */
   readonly origin?: string;
 }
 
-/** The servers in the order of their uids. */
+/** The servers' addresses, sorted by uid. */
 export type Cluster = ReadonlyMap<Uid, Address>;
 
 const MAX_SERVERS = 9;
 const MAX_PORT = 65_535;
-/** An IPv6 address may name its zone, the interface behind which it is: `fe80::1%eth0`. */
+/** An IPv6 address may include a zone, which names its network interface: `fe80::1%eth0`. */
 const ADDRESS = /^(?:\[([0-9a-fA-F:.]+(?:%[A-Za-z0-9_.-]+)?)\]|([A-Za-z0-9_.-]+)):([0-9]{1,5})$/;
 const EVERYWHERE = ['0.0.0.0', '::'];
 
-/** The cluster of `config.ts`. Throws a `UsageError`. */
+/** Returns the default cluster, from `config.ts`. Throws a `UsageError` if it is invalid. */
 export function usualCluster(): Cluster {
   try {
     return withOrigin(parseCluster(DEFAULT_CLUSTER), 'config.ts');
@@ -57,7 +57,7 @@ export class EntryError extends Error {
   }
 }
 
-/** Makes a cluster of what a file or `config.ts` says. Throws an `Error` with one sentence. */
+/** Validates the contents of a cluster file or `config.ts`. Throws an `Error` if invalid. */
 export function parseCluster(written: unknown): Cluster {
   if (!isRecord(written)) throw new Error('it is not an object like {"A": "127.0.0.1:1234"}');
   const { version, ...servers } = written;
@@ -109,14 +109,14 @@ export function normalUid(text: string): string {
   return text.trim().toUpperCase();
 }
 
-/** The server that a person names: `a` is A. Throws a `UsageError`. */
+/** Parses a server name that a user typed: `a` is A. Throws a `UsageError` if it is invalid. */
 export function uidNamed(text: string): Uid {
   const uid = normalUid(text);
   if (UID.test(uid)) return uid;
   throw new UsageError(`a server is called like D or D2, not ${JSON.stringify(text.slice(0, 60))}`);
 }
 
-/** The address of one server. Throws a `UsageError` that names those that there are. */
+/** Returns a server's address. Throws a `UsageError` that lists the servers if it is unknown. */
 export function addressOf(cluster: Cluster, uid: Uid): Address {
   const address = cluster.get(uid);
   if (address !== undefined) return address;
@@ -124,12 +124,12 @@ export function addressOf(cluster: Cluster, uid: Uid): Address {
   throw new UsageError(`there is no server ${uid} in ${originOf(cluster)}, only ${known}`);
 }
 
-/** `127.0.0.1:1234` or `[::1]:1234`. */
+/** Formats an address as `127.0.0.1:1234` or `[::1]:1234`. */
 export function formatAddress({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** The address that `formatAddress` wrote. */
+/** Parses the output of `formatAddress`, without validating it. */
 export function splitAddress(formatted: string): Address {
   const colon = formatted.lastIndexOf(':');
   const isBracketed = formatted.startsWith('[');
@@ -137,7 +137,7 @@ export function splitAddress(formatted: string): Address {
   return { host, port: Number(formatted.slice(colon + 1)) };
 }
 
-/** An IP address in the one form that the system itself would give it; a name as it is. */
+/** Returns an IP address in the canonical form that sockets report, or a name in lower case. */
 export function canonicalHost(host: string): string {
   const version = isIP(host);
   if (version === 0) return host.toLowerCase();
@@ -147,12 +147,12 @@ export function canonicalHost(host: string): string {
   return zone === undefined ? shortest : `${shortest}%${zone}`;
 }
 
-/** Does this address stand for all that a machine has? One can listen there, but not send to it. */
+/** Whether this is a wildcard address, which can be bound but is not a valid destination. */
 export function isEverywhere({ host }: Address): boolean {
   return EVERYWHERE.includes(host);
 }
 
-/** Reads an address; `whose` it is, for the `Error` with one sentence that it may throw. */
+/** Parses `host:port`. Throws an `Error` if it is invalid; `whose` is that message's subject. */
 export function parseAddress(whose: string, text: unknown): Address {
   const typed = typeof text === 'string' ? text.trim().replace(/\s?:\s?(?=[0-9]+$)/, ':') : '';
   const [, ipv6, name, digits] = ADDRESS.exec(typed) ?? [];
@@ -167,7 +167,7 @@ export function parseAddress(whose: string, text: unknown): Address {
   return { host: canonicalHost(host), port };
 }
 
-/** Whether this is an IP address that only this machine can reach. `127.1` is a name for one. */
+/** Whether the host is a loopback IP address. Short forms such as `127.1` count as host names. */
 export function isLoopback({ host }: Pick<Address, 'host'>): boolean {
   return host === '::1' || (host.startsWith('127.') && isIP(host) === 4);
 }

@@ -1,35 +1,38 @@
-/** What a datagram travels in. `sealed-datagrams.ts` has the envelope for those with a key. */
+/**
+ * The interface for authenticating datagrams. `sealed-datagrams.ts` implements it with an HMAC;
+ * `UNSEALED` is used when there is no shared key.
+ */
 import { createSecretKey, type KeyObject } from 'node:crypto';
 
-/** Fewer bytes could be guessed. */
+/** A shorter key could be guessed. */
 export const MIN_KEY_BYTES = 16;
 
-/** What one end of a conversation does to its datagrams. */
+/** Wraps outgoing datagrams, and verifies and unwraps incoming ones. */
 export interface Envelope {
-  /** The datagram that carries `body` to the one of this name. */
+  /** Returns the datagram that carries `body` to the receiver named `to`. */
   seal(to: string, body: Uint8Array): Uint8Array;
   /**
-   * What a datagram contains. `mayBe` tells whether a sender of this name can be where the datagram
-   * came from. Never throws.
+   * Verifies and unwraps a datagram. `mayBe` says whether a sender with the given name is allowed
+   * at the datagram's source address. Never throws.
    */
   open(bytes: Uint8Array, mayBe: (name: string) => boolean): Opened;
 }
 
 export type Opened =
-  /** Believe it. `from` is the name of its sender, or null if nothing vouches for one. */
+  /** Accepted. `from` is the authenticated sender, or null if there is no authentication. */
   | { readonly from: string | null; readonly body: Uint8Array }
-  /** Nothing to believe, but datagrams that have to be sent back to where it came from. */
+  /** A handshake step: there is nothing to deliver, but these datagrams must be sent back. */
   | { readonly answers: readonly Uint8Array[] }
-  /** One short sentence about why it is not believed. */
+  /** Rejected, with a short reason. */
   | { readonly rejected: string };
 
-/** No envelope at all, for those who share no key. */
+/** Passes datagrams through unchanged, without authentication. */
 export const UNSEALED: Envelope = {
   seal: (_to, body) => body,
   open: (body) => ({ from: null, body }),
 };
 
-/** A key out of its bytes. Throws an `Error` with one sentence if anybody could guess it. */
+/** Creates a secret key. Throws an `Error` if the bytes are too few or only whitespace. */
 export function keyOf(bytes: Uint8Array): KeyObject {
   if (bytes.length < MIN_KEY_BYTES) {
     throw new Error(`it has ${bytes.length} bytes, and ${MIN_KEY_BYTES} are the least`);
@@ -39,7 +42,7 @@ export function keyOf(bytes: Uint8Array): KeyObject {
   return createSecretKey(bytes);
 }
 
-/** Is this a name that `sealer` gives to a client? */
+/** Whether a name has the form that `sealer` generates for clients. */
 export function isClientName(name: string): boolean {
   return /^[0-9a-f]{16}$/.test(name);
 }

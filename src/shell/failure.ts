@@ -1,14 +1,14 @@
 /**
- * How a program ends when it cannot go on: one plain sentence on stderr and an exit code, 2 for
- * a wrong usage, 1 for everything else.
+ * Fatal errors. A program that cannot continue prints one sentence on stderr, and exits with code 2
+ * for a usage error or 1 for anything else.
  */
 import { getSystemErrorMap } from 'node:util';
 import { printable } from '../trace/printable.ts';
 
-/** The page that says what to do when a disk, a machine or a quorum is lost. */
+/** The documentation page on recovering from a lost disk, machine or quorum. */
 export const BOOK = 'src/beyond/store/keeping-a-cluster.adoc';
 
-/** Something went wrong, and its message is all that a person needs to read about it. */
+/** An expected error, whose message is enough for the user without a stack trace. */
 export class Failure extends Error {
   readonly exitCode: number = 1;
 }
@@ -23,12 +23,12 @@ export class FailureWithAdvice extends Failure {
   }
 }
 
-/** The program was called in a way that cannot be meant. */
+/** An error in the command line or the configuration. */
 export class UsageError extends Failure {
   override readonly exitCode = 2;
 }
 
-/** What an error says, in words: "no space left on device (ENOSPC)". */
+/** Returns an error's message. For a system error: "no space left on device (ENOSPC)". */
 export function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { errno } = error as NodeJS.ErrnoException;
@@ -36,7 +36,7 @@ export function describe(error: unknown): string {
   return code === undefined ? error.message : `${words} (${code})`;
 }
 
-/** The `code` of a system error, `'ENOENT'` for example; null for any other error. */
+/** Returns the `code` of a system error, such as `'ENOENT'`, or null if the error has none. */
 export function codeOf(error: unknown): string | null {
   return error instanceof Error ? ((error as NodeJS.ErrnoException).code ?? null) : null;
 }

@@ -1,4 +1,4 @@
-/** How a client speaks to a server without waiting for an answer. */
+/** Fire and forget: a client sends one message to a server, and does not wait for a reply. */
 
 import type { KeyObject } from 'node:crypto';
 import { createSocket, type Socket } from 'node:dgram';
@@ -13,21 +13,21 @@ import type { Envelope } from './envelope.ts';
 import { codeOf, describe, Failure } from './failure.ts';
 import { wantBuffers } from './udp-socket.ts';
 
-/** How long to listen for a system's word that the port is closed: it comes at once, or never. */
+/** How long to wait for an ICMP "port unreachable" error, which comes promptly or not at all. */
 const LISTEN_MS = 50;
-/** A server that runs greets at once. */
+/** The handshake timeout. A running server responds immediately. */
 const GREETED_WITHIN_MS = 2_000;
-const NO_SEQ = 0; // clients do not count their datagrams
+const NO_SEQ = 0; // this client does not number its datagrams
 
-/** What a client and server `uid` share. */
+/** The target server, and the key that the client shares with it. */
 export interface Sharing {
   readonly uid: Uid;
   readonly key: KeyObject;
 }
 
 /**
- * Sends one message to a server, sealed if they share a key. That this returns does not mean that
- * it has arrived. Throws a `Failure` if it certainly has not.
+ * Sends one message to a server, authenticated if `sharing` is given. Delivery is not guaranteed.
+ * Throws a `Failure` if the message is known not to have been delivered.
  */
 export async function fire(
   address: Address,
@@ -58,14 +58,17 @@ export async function fire(
   }
 }
 
-/** A connected socket hears when the machine at the other end refuses. */
+/** Sends a datagram, and waits briefly for the ECONNREFUSED that a connected socket may report. */
 async function send(socket: Socket, bytes: Uint8Array): Promise<void> {
   const refused = once(socket, 'error').then(([error]) => Promise.reject(error));
   socket.send(bytes);
   await Promise.race([refused, pause(LISTEN_MS)]);
 }
 
-/** A server only believes senders that it has greeted. Then the body is sent a second time. */
+/**
+ * Sends an authenticated message. The first datagram only triggers the server's handshake response;
+ * the body is then sent again with the server's session nonce.
+ */
 async function sendSealed(socket: Socket, body: Uint8Array, { uid, key }: Sharing): Promise<void> {
   const { sealer } = await import('./sealed-datagrams.ts');
   const envelope = sealer(key);
@@ -74,7 +77,7 @@ async function sendSealed(socket: Socket, body: Uint8Array, { uid, key }: Sharin
   for (const bytes of await greeted) await send(socket, bytes);
 }
 
-/** What to send now that the server has greeted us. */
+/** Waits for the server's handshake response, and returns the datagrams to send next. */
 async function waitForGreeting(
   socket: Socket,
   envelope: Envelope,

@@ -1,19 +1,20 @@
 /**
- * What if another program holds a file for a moment? On Windows a virus scanner or an indexer opens
- * each new file, and meanwhile nobody can rename, replace or remove it. Other systems do not mind.
+ * Retries file operations while another program has the file locked. On Windows, virus scanners and
+ * indexers briefly open each new file, and meanwhile it cannot be renamed, replaced or removed.
+ * Other systems do not have this problem.
  */
 import { codeOf } from './failure.ts';
 
-/** How Windows says that another program has the file open, or that rights are missing. */
+/** The error codes that Windows uses for a locked file, and also for missing permissions. */
 const HELD = ['EPERM', 'EACCES', 'EBUSY'];
-/** After this time it is no scanner. */
+/** A failure that lasts longer than this is not caused by a scanner. */
 const PATIENCE_MS = 10_000;
 const [FIRST_WAIT_MS, LONGEST_WAIT_MS] = [1, 100];
 
 /**
- * Renames, replaces or removes a file by `act`, and tries again while another program holds it. The
- * whole process waits, since a server says nothing before its state is on the disk. Throws the last
- * error if that takes too long.
+ * Runs the file operation `act`. On Windows, retries with backoff while the file is locked, and
+ * throws the last error after a timeout. It blocks the whole process, because a server must not
+ * send anything until its state is durable.
  */
 export function onceFree<Result>(
   act: () => Result,

@@ -1,13 +1,14 @@
 /**
- * The disk of a real server: one JSON file, replaced as a whole and durably, see
- * `state-directory.ts`.
+ * Stores a server's state in one JSON file, which each save replaces atomically and durably (see
+ * `state-directory.ts`).
  *
- * The file begins with a checksum of the rest. Disks sometimes return other bytes than they were
- * given, and a server must not go on from a promise or a value that it did not save. To edit the
- * file on purpose, remove the checksum.
+ * The file begins with a checksum of the rest. Disks sometimes corrupt data, and a server must not
+ * continue from a promise or a value that it did not save. To edit the file on purpose, remove the
+ * checksum.
  *
- * Where a journal has taken its place, the file is a *signpost*. Versions before b0a1f58 know no
- * journals. Without a file here they would start with nothing promised, but they refuse this one.
+ * When a server has migrated to a journal, the file becomes a *signpost*: a stub that points to the
+ * journal. Releases before version 1.0 do not know journals. If the file were missing, they would
+ * start with no promises; the signpost makes them refuse to start.
  */
 
 import { createHash } from 'node:crypto';
@@ -28,11 +29,11 @@ export class JsonStateFile implements StateFile {
   isIntact = false;
   readonly #uid: Uid;
   readonly #directory: StateDirectory;
-  /** Where a server keeps its state that has gone over to a journal. */
+  /** Where the state is if the server has migrated to a journal. */
   readonly #journalPath: string;
   readonly #signpost: Buffer;
 
-  /** The file of server `uid` in this directory. Throws a `Failure` if that cannot be had. */
+  /** Opens the state directory for server `uid`. Throws a `Failure` if that fails. */
   constructor(
     directory: string,
     uid: Uid,
@@ -48,9 +49,9 @@ export class JsonStateFile implements StateFile {
   }
 
   /**
-   * What was saved last, or null if nothing ever was; a power cut after this cannot bring an
-   * older state back. Throws an `Error` with one sentence if there is none although there was, or
-   * if it cannot be one, and a `Failure` if the system lets nobody at it.
+   * Returns the last saved state, or null if none was ever saved. After it returns, a power cut
+   * cannot bring back an older state. Throws an `Error` if the file is corrupt, or is missing
+   * although it once existed, and a `Failure` on an I/O error.
    */
   load(): unknown {
     const directory = this.#directory;
@@ -67,7 +68,8 @@ export class JsonStateFile implements StateFile {
     }
     if (this.#signpost.equals(bytes)) throw new Error(STATE_IS_MISSING);
     if (bytes.length === 0) throw new Error('it is empty');
-    // Who saved it may have been killed after the rename and before this, or before the mark.
+    // The previous process may have been killed after its rename, but before it fsynced the
+    // directory or created the marker file.
     attempt(this.path, 'kept', () => {
       directory.sync();
       directory.mark();
@@ -87,7 +89,7 @@ export class JsonStateFile implements StateFile {
     });
   }
 
-  /** A file like this replaces none of the other kind. */
+  /** Does nothing: a JSON file never replaces a journal. */
   settle(): void {}
 
   saveAsLost(members: readonly Uid[]): void {
@@ -96,12 +98,12 @@ export class JsonStateFile implements StateFile {
     this.save(lostState(this.#uid, members));
   }
 
-  /** Whether there is anything but a signpost. */
+  /** Whether the file exists and is not a signpost. */
   get isThere(): boolean {
     return this.#directory.has(this.path) && !this.#hasSignpost();
   }
 
-  /** Durably replaces what is here by a signpost to the journal. */
+  /** Durably replaces the file with a signpost to the journal. */
   giveWay(): void {
     if (!this.#hasSignpost()) this.#directory.replace(this.path, this.#signpost);
   }
@@ -110,14 +112,14 @@ export class JsonStateFile implements StateFile {
     try {
       return this.#directory.read(this.path)?.equals(this.#signpost) ?? false;
     } catch {
-      return false; // it is no plain file
+      return false; // for example, it is not a regular file
     }
   }
 }
 
 /**
- * The state in these bytes of a file, and whether a checksum protects it. Throws an `Error` with
- * one sentence if they are no state, or are damaged.
+ * Parses the contents of a state file. `isIntact` is true if it has a valid checksum, and false if
+ * it has no checksum. Throws an `Error` if the contents are invalid or the checksum is wrong.
  */
 export function storedIn(bytes: Uint8Array): { state: object; isIntact: boolean } {
   const stored = parse(bytes);
@@ -126,7 +128,7 @@ export function storedIn(bytes: Uint8Array): { state: object; isIntact: boolean 
   const { checksum, version, ...state } = stored;
   checkVersion(version);
   const isIntact = checksum === checksumOf(state);
-  // Files from before there were checksums have none; the next save adds it.
+  // Files from older versions have no checksum; the next save adds one.
   if (checksum === undefined || isIntact) return { state, isIntact };
   throw new Error('its checksum is wrong: what it holds is not what was saved');
 }
@@ -136,7 +138,7 @@ export function withChecksum(state: object): Buffer {
   return Buffer.from(`${JSON.stringify({ checksum: checksumOf(state), ...state })}\n`);
 }
 
-/** The JSON text of what was read is that of what was written, its white space aside. */
+/** Hashes the re-serialised state, so whitespace in the file does not affect the checksum. */
 function checksumOf(state: object): string {
   const digest = createHash('sha256').update(JSON.stringify(state)).digest('hex');
   return digest.slice(0, CHECKSUM_DIGITS);

@@ -1,9 +1,10 @@
 /**
- * The messages of a server whose cluster runs on this machine.
+ * The messenger of a server whose whole cluster runs on this machine. It encodes, validates and
+ * traces messages, and uses a transport (`Carrier`) to send and receive the datagrams.
  *
- * The address that a datagram comes from names the peer. Every other sender is a client, and may
- * only send what clients send. A datagram between servers names the sender's cluster, and a server
- * of another cluster is not believed. `udp-messenger.ts` does the same between machines.
+ * A datagram's source address identifies the peer. Any other sender is a client, and may only send
+ * client messages. A datagram between servers names the sender's cluster, and is rejected if that
+ * cluster is a different one. `udp-messenger.ts` extends this class to several machines.
  */
 
 import type { Uid } from '../composable-paxos.ts';
@@ -24,21 +25,21 @@ import type { Parts } from './parts.ts';
 import type { PeerCheck } from './storage-id-exchange.ts';
 import type { Turns } from './turns.ts';
 
-/** How badly the datagrams to the peers fare, on purpose. */
+/** Fault injection for the datagrams that are sent to peers. */
 export interface NetworkFaults {
-  /** The probability that a datagram is lost, and that it is sent twice, from 0 to 1. */
+  /** The probabilities, from 0 to 1, that a datagram is dropped and that it is sent twice. */
   readonly drop: number;
   readonly duplicate: number;
-  /** Every copy waits for a random time between these, in milliseconds. */
+  /** Each copy is delayed by a random time in this range, in milliseconds. */
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
 }
 
-/** What gets the messages: a replica. */
+/** The replica to which messages are delivered. */
 export interface Receiver {
-  /** What it calls its cluster, for good. */
+  /** The name of the replica's cluster. It never changes. */
   readonly cluster: string;
-  /** The servers that a datagram may name, if those are more than the cluster file has. */
+  /** The servers that a message may name. The default is those in the cluster file. */
   readonly knownServers?: KnownServers;
   receive(from: Uid, message: PeerMessage): void;
   receiveFromClient(client: ClientAddress, message: ClientMessage): void;
@@ -56,17 +57,17 @@ export class LocalMessenger implements Messenger {
   protected readonly uid: Uid;
   protected readonly servers: Cluster;
   protected readonly turns: Turns;
-  protected post!: Carrier; // from `open` on
+  protected post!: Carrier; // set by `open`
   protected receiver: Receiver | null = null;
   #peerCheck: PeerCheck | null = null;
   readonly #faults: NetworkFaults;
   /** The messages that arrived before the server started. */
   #early: Arrival[] = [];
-  /** What the receiver calls its cluster: a text that is put together, for every datagram. */
+  /** A cache of `receiver.cluster`, which would otherwise be rebuilt for every datagram. */
   #cluster: string | null = null;
   #seq = 0;
   #isClosed = false;
-  /** Loaded when they are needed: messages in parts, and the words of other parts of the house. */
+  /** Loaded on demand, like the message types of parts II and III. */
   #parts: Parts | null = null;
   #knowsAllWords = false;
 
@@ -78,8 +79,8 @@ export class LocalMessenger implements Messenger {
   }
 
   /**
-   * Binds the port of server `uid`, so that no second server can run under this uid here. Throws a
-   * `Failure` with what to do next.
+   * Binds the port of server `uid`, which also prevents a second server with that uid from starting
+   * on this machine. Throws a `Failure` with advice if binding fails.
    */
   static async open(
     uid: Uid,
@@ -99,7 +100,7 @@ export class LocalMessenger implements Messenger {
     };
   }
 
-  /** From now on every datagram is a turn of `receiver`. */
+  /** Starts delivering messages to `receiver`, one per turn, including those that came early. */
   deliverTo(receiver: Receiver): void {
     this.receiver = receiver;
     this.#cluster = receiver.cluster;
@@ -135,7 +136,10 @@ export class LocalMessenger implements Messenger {
     }
   }
 
-  /** A client believes the form that it knows, today's or that of the first release. */
+  /**
+   * Sends a reply in the current format and, where one exists, also in the legacy format. A
+   * client ignores the one that it does not understand.
+   */
   reply(to: ClientAddress, message: Reply): void {
     if (this.#isClosed) return;
     this.#seq += 1;
@@ -148,24 +152,24 @@ export class LocalMessenger implements Messenger {
     }
   }
 
-  /** Nothing is sent or received any more, not even what was delayed on purpose. */
+  /** Stops sending and receiving. Datagrams that `--delay` still holds back are dropped. */
   close(): void {
     if (!this.#isClosed) this.post.close();
     this.#isClosed = true;
   }
 
-  // What is different between machines.
+  // Hooks for `UdpMessenger`.
 
-  /** Something is about to be sent or read: the servers may be elsewhere by now. */
+  /** Called before each send and receive, so that a subclass can update the peers' addresses. */
   protected moves(): void {}
 
-  /** This server has said that; null: a client has, and only a server may. */
+  /** Called for each server-to-server message. `peer` is null if its sender is not a server. */
   protected heard(_peer: Uid | null, _body: Uint8Array): void {}
 
-  // On one machine a message needs no parts, unless the system sends no datagram of its length. But
-  // an earlier version may send some, or a client.
+  // On one machine, a message is fragmented only if the operating system refuses to send it whole.
+  // But older versions and clients may also send fragments.
 
-  /** Null: this is a copy without them. */
+  /** Loads the fragmenter. Returns null if its module cannot be imported. */
   async #loadParts(): Promise<Parts | null> {
     const loaded = await import('./parts.ts').catch(() => null);
     if (loaded !== null) {
@@ -219,7 +223,7 @@ export class LocalMessenger implements Messenger {
     if (this.receiver === null && this.#peerCheck === null) return;
     if (bytes.length === 1 && bytes[0] === PORT_PROBE) return;
     this.moves();
-    // A forger can leave the port out, and the system refuses to send anything there.
+    // A forged datagram can have source port 0, to which the system refuses to send a reply.
     if (source.port === 0) {
       return this.#reject(formatAddress(source), 'nobody can be answered at port 0');
     }
@@ -270,8 +274,9 @@ export class LocalMessenger implements Messenger {
   }
 
   /**
-   * It may be meant for a server of another kind. The right answer takes the words of that one. In
-   * a copy without other parts it stays unknown.
+   * Loads the message types of parts II and III, and decodes the datagram again. It may be meant
+   * for another kind of server, and a helpful reply requires knowing its type. If those parts are
+   * not installed, the type stays unknown.
    */
   async #learn(arrival: Arrival): Promise<void> {
     await import('../beyond/parts.ts').catch(() => {});
@@ -279,14 +284,14 @@ export class LocalMessenger implements Messenger {
     this.turns.run(() => this.#take(arrival));
   }
 
-  /** Another server may be of the release of this client. */
+  /** Refuses a request, but not finally: another server may run a version that understands it. */
   #refuse(client: ClientAddress, requestId: string, rejected: string): void {
     const why = `${NOT_UNDERSTOOD}: ${rejected}`;
     this.reply(client, { type: 'refused', requestId, why, master: null, isFinal: false });
   }
 
   #reject(from: string, why: string): void {
-    if (this.receiver === null) return; // the trace of a server begins with its start
+    if (this.receiver === null) return; // a server's trace must begin with its start event
     this.turns.report({ event: 'reject', from, why });
   }
 }

@@ -1,6 +1,6 @@
 /**
- * How datagrams get to the servers of a cluster that runs on this machine: by one socket, to
- * addresses that never change. `post.ts` reaches other machines.
+ * The loopback transport, for a cluster that runs on this machine: one UDP socket and fixed
+ * addresses. `post.ts` is the transport that reaches other machines.
  */
 import type { Socket } from 'node:dgram';
 import type { Uid } from '../composable-paxos.ts';
@@ -9,38 +9,44 @@ import { type Address, type Cluster, formatAddress, splitAddress } from './clust
 import { codeOf, describe, Failure } from './failure.ts';
 import { openSocket, whyNotBound } from './udp-socket.ts';
 
-/** What a datagram carries, and where it comes from. */
+/** A received datagram and its sender. */
 export interface Arrival {
   readonly body: Uint8Array;
-  /** The server that sent it; null: a client did. */
+  /** The server that sent it, or null if the sender is a client. */
   readonly peer: Uid | null;
-  /** Where an answer goes. */
+  /** The address for replies. */
   readonly client: ClientAddress;
-  /** The name that a complaint about it uses. */
+  /** The sender's name in error reports: a uid or an address. */
   readonly source: string;
 }
 
-/** Hears later why a datagram certainly does not arrive. */
+/** Called asynchronously if sending fails. `isTooLong` means EMSGSIZE. */
 export type Lose = (why: string, isTooLong: boolean) => void;
 
-/** What a messenger needs of a post. */
+/**
+ * A transport: it sends and receives raw datagrams. The messenger above it encodes and validates
+ * messages.
+ */
 export interface Carrier {
-  /** Sends this to a server. The network has it when this returns. */
+  /** Sends a datagram to a server. It is handed to the operating system before this returns. */
   send(to: Uid, body: Uint8Array, lose?: Lose): void;
-  /** Sends this to where something came from. */
+  /** Sends a datagram to the `client` address of an `Arrival`. */
   answer(client: ClientAddress, body: Uint8Array, lose?: Lose): void;
-  /** What has come from there, or why it is not believed; null: neither. */
+  /**
+   * Unwraps a received datagram and identifies its sender, or returns why it is rejected. Returns
+   * null if there is nothing to deliver, as for a handshake or an incomplete message.
+   */
   open(bytes: Uint8Array, from: Address): Arrival | { source: string; rejected: string } | null;
-  /** Null: there is no way to this server. */
+  /** Returns a server's address, or null if the server cannot be reached. */
   addressOf(uid: Uid): Address | null;
-  /** Nothing is sent or received any more. */
+  /** Stops sending and receiving. */
   close(): void;
 }
 
-/** What a post tells its messenger. */
+/** A transport listener: the callbacks for received datagrams and socket errors. */
 export interface Ears {
   receive(bytes: Uint8Array, source: Address): void;
-  /** An earlier datagram found nobody. */
+  /** Called on a socket error, for example when an earlier datagram went to a closed port. */
   failed(why: string): void;
 }
 
@@ -57,7 +63,7 @@ export class LocalPost implements Carrier {
     socket.on('error', (error) => ears.failed(describe(error)));
   }
 
-  /** Throws a `Failure` with what to do next if nobody can listen there. */
+  /** Binds the address `own`. Throws a `Failure` with advice if that fails. */
   static async open(servers: Cluster, own: Address, ears: Ears): Promise<LocalPost> {
     try {
       return new LocalPost(servers, await openSocket(own), ears);

@@ -1,6 +1,6 @@
 /**
- * Ends the program with one sentence if Node is too old for it. Import this before all that may
- * already need what an old Node lacks.
+ * Exits with a clear error if Node is too old. Import this module first, before any module that may
+ * need a newer Node.
  */
 if (import.meta.dirname === undefined) {
   const why = `this needs Node 20.19 or later, and you run ${process.version}`;

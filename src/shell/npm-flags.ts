@@ -11,7 +11,7 @@ import { commandLine, npmScript } from './called.ts';
 import { UsageError } from './failure.ts';
 import { closestName, findOption } from './typos.ts';
 
-/** The settings that npm makes of flags that it reads as abbreviations of its own. */
+/** Flags that npm takes for abbreviations of its own options, and the settings that result. */
 const ABBREVIATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   '--add': { all: 'true', loglevel: 'info' },
   '--any': { all: 'true', yes: 'true' },
@@ -20,7 +20,7 @@ const ABBREVIATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> 
   '--read': { read_only: 'true' },
   '--verbose': { loglevel: 'verbose' },
 };
-/** The same for flags whose value npm keeps, too. */
+/** npm settings that result from such an abbreviated flag with a value, and that flag. */
 const RENAMED: Readonly<Record<string, string>> = {
   replace_registry_host: '--replace',
   token_description: '--to',

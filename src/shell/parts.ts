@@ -1,83 +1,84 @@
 /**
- * `Parts`: what if a network silently drops long datagrams?
+ * Fragmentation and reassembly of long messages, for networks that silently drop datagrams above
+ * their MTU.
  *
- * IP cuts a datagram that is longer than some 1,500 bytes into fragments, and many firewalls, VPNs
- * and containers drop these. Servers would then send a long value again and again, in vain. So a
- * long message travels in parts that are short enough for every network, until the peer has
- * answered a *probe*, which is as long as the message. A new probe is sent now and then.
+ * IP fragments a datagram that exceeds the MTU (usually 1,500 bytes), and many firewalls, VPNs and
+ * container networks drop IP fragments. A server would then retransmit a long value forever. So
+ * this class splits a long message into *parts* that fit any network, until the peer has
+ * acknowledged a *probe*: a datagram as long as the message. Probes are repeated periodically.
  *
- * Servers of b0a1f58 know no parts. They answer no probe either, and get whole datagrams.
+ * Version 1.0 does not support parts. It does not acknowledge probes, so it gets whole datagrams.
  *
- * Clients that wait do the same. A server does not know which clients understand parts, so it sends
- * them only to those that have sent it a part or a probe.
+ * Clients that wait for replies use the same protocol. A server sends parts to a client only if
+ * that client has sent it a part or a probe.
  */
 import type { Lose } from './local-post.ts';
 
-/** IPv6 carries 1,280 bytes everywhere; the headers of IP and UDP, and a seal, take the rest. */
+/** IPv6 guarantees an MTU of 1,280 bytes. IP and UDP headers and the envelope need the rest. */
 export const SHORT_BYTES = 1_100;
-/** A message that is JSON begins with another byte. */
+/** The first byte gives the kind of datagram. A JSON message never begins with these bytes. */
 const PART = 1;
 const PROBE = 2;
 const ANSWER = 3;
-/** Kind, number of the message, number of the part, how many there are. */
+/** The header: kind (1 byte), message number (4), part index (2), part count (2). */
 const HEAD_BYTES = 9;
-/** A server that has answered no probe for so long may be an older one by now. */
+/** How long a peer is assumed to support parts after it showed so. It may be downgraded later. */
 const UNDERSTANDS_FOR_MS = 30_000;
 const PROBE_AGAIN_AFTER_MS = 1_000;
 const STRANGE_PROBE_AGAIN_AFTER_MS = 10_000;
-/** Whether long datagrams still arrive is asked again after this. */
+/** How long an acknowledged probe counts as proof that datagrams of its length arrive. */
 const ARRIVES_FOR_MS = 60_000;
-/** A server that is heard again after this much silence may have started again, as another one. */
+/** After this much silence a peer may have restarted, possibly with another version. */
 const SILENCE_MS = 1_000;
-/** The longest message needs fewer. */
+/** More than the longest valid message needs. */
 const MOST_PARTS = 64;
-/** How many messages of each sender may be incomplete. */
+/** The maximum number of incomplete messages kept for each sender. */
 const MOST_INCOMPLETE = 8;
 
 interface Peer {
   understoodAtMs: number;
   probedAtMs: number;
   heardAtMs: number;
-  /** Datagrams of this length have arrived there, and when that was known. */
+  /** The length of the longest probe that the peer acknowledged, and when it did. */
   longest: number;
   longestAtMs: number;
   readonly incomplete: Map<number, (Uint8Array | undefined)[]>;
 }
 
-/** The datagrams that carry a message, and one that may be lost without a word. */
+/** The datagrams that carry a message, and an optional probe whose loss is not an error. */
 export interface Cut {
   readonly datagrams: readonly Uint8Array[];
   readonly probe: Uint8Array | null;
 }
 
-/** What has become of a datagram that came. */
+/** The result of handling a received datagram. */
 export interface Joined {
-  /** A whole message; null: it is none, or is not complete yet. */
+  /** The complete message; null if parts are missing, or for a probe or its acknowledgement. */
   readonly whole: Uint8Array | null;
-  /** To be sent back. */
+  /** The acknowledgement of a probe, which the caller must send back. */
   readonly answer: Uint8Array | null;
 }
 
-/** Those at the other end are servers, by their uids, or clients, by their addresses. */
+/** Fragments and reassembles messages. A peer is a server's uid or a client's address. */
 export class Parts {
   readonly #now: () => number;
   readonly #mostPeers: number;
   readonly #peers = new Map<string, Peer>();
-  /** Begins anywhere: parts of an earlier run may still wait at the other end. */
+  /** The message counter. It starts at random: peers may still hold parts from before a restart. */
   #messages = Math.floor(Math.random() * 2 ** 32);
 
-  /** Of more than `mostPeers` it forgets the oldest: then one datagram more may be lost. */
+  /** Beyond `mostPeers` peers, the oldest is evicted, which may lose a message. */
   constructor(now: () => number, mostPeers = Number.POSITIVE_INFINITY) {
     this.#now = now;
     this.#mostPeers = mostPeers;
   }
 
-  /** Has this one sent anything, or got a long message? */
+  /** Whether a datagram from this peer was handled, or a long message was sent to it. */
   knows(peer: string): boolean {
     return this.#peers.has(peer);
   }
 
-  /** Sends a message by `put`, in parts if it is too long for the network, or for this system. */
+  /** Sends a message with `put`, in parts if it is too long for the network or for this system. */
   send(
     to: string,
     message: Uint8Array,
@@ -93,7 +94,7 @@ export class Parts {
     if (probe !== null) put(probe);
   }
 
-  /** The datagrams by which this message gets there. */
+  /** Returns the datagrams to send for a message: the whole message or its parts. */
   cut(to: string, message: Uint8Array): Cut {
     const { length } = message;
     const whole = { datagrams: [message], probe: null };
@@ -107,13 +108,13 @@ export class Parts {
     const againMs = understands ? PROBE_AGAIN_AFTER_MS : STRANGE_PROBE_AGAIN_AFTER_MS;
     if (now < peer.probedAtMs + againMs) return { datagrams, probe: null };
     peer.probedAtMs = now;
-    // A short probe arrives everywhere, and shows that the peer still knows of probes at all.
+    // A short probe fits any network, so it tests only whether the peer still supports probes.
     const isSure = now < peer.understoodAtMs + UNDERSTANDS_FOR_MS / 2;
     const rest = new Uint8Array(isSure ? length - HEAD_BYTES : 0);
     return { datagrams, probe: headed(PROBE, 0, 0, 0, rest) };
   }
 
-  /** Takes a datagram that comes from there. */
+  /** Handles a received datagram: a whole message, a part, a probe or an acknowledgement. */
   join(from: string, datagram: Uint8Array): Joined {
     const peer = this.#peerOf(from);
     const now = this.#now();
@@ -137,7 +138,7 @@ export class Parts {
     return { whole: null, answer: null };
   }
 
-  /** The message in parts, whether its receiver knows them or not. */
+  /** Splits a message into parts, whether or not the receiver supports them. */
   partsOf(message: Uint8Array): readonly Uint8Array[] {
     this.#messages = (this.#messages + 1) % 2 ** 32;
     const room = SHORT_BYTES - HEAD_BYTES;
@@ -162,12 +163,12 @@ export class Parts {
   }
 }
 
-/** Is this a part of a message, a probe or the answer to one? */
+/** Whether a datagram is a part, a probe or the acknowledgement of a probe. */
 export function isOfParts({ 0: kind = 0, length }: Uint8Array): boolean {
   return kind >= PART && kind <= ANSWER && length >= HEAD_BYTES;
 }
 
-/** A probe that arrives on every network. Servers of b0a1f58 do not answer it. */
+/** A probe that fits any network. Version 1.0 does not acknowledge it. */
 export const SHORT_PROBE = headed(PROBE, 0, 0, 0);
 
 function headed(
@@ -187,7 +188,7 @@ function headed(
   return bytes;
 }
 
-/** The message, if this was the last part of it that was missing. */
+/** Stores a part. Returns the reassembled message if it is now complete, and otherwise null. */
 function joined(
   { incomplete }: Peer,
   number: number,

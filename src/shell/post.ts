@@ -1,7 +1,7 @@
 /**
- * How datagrams get to servers and back, for servers and for clients. The post knows where each
- * server is, has a socket for each family of addresses that they have, IPv4 and IPv6, seals what it
- * sends, in parts where long datagrams are lost, and says who has sent what comes.
+ * The UDP transport between machines, for servers and clients. It resolves the servers' addresses,
+ * keeps one socket for each IP family in use, authenticates datagrams with an `Envelope`, fragments
+ * long messages, and identifies the sender of each received datagram.
  */
 import type { Socket } from 'node:dgram';
 import type { Uid } from '../composable-paxos.ts';
@@ -16,9 +16,9 @@ import { type Family, familyOf, openSocket, whyNotBound } from './udp-socket.ts'
 
 export interface PostOptions extends Omit<BookOptions, 'now'>, Ears {
   readonly envelope: Envelope;
-  /** Where a server listens, one address of each family at most. Clients listen anywhere. */
+  /** A server's listen addresses, at most one per IP family. Clients use an ephemeral port. */
   readonly own?: readonly Address[];
-  /** Hears that a server has sent something else than a whole message. Only newer ones do. */
+  /** Called when a server sends a fragment or probe datagram, which version 1.0 never does. */
   readonly heardParts?: (peer: Uid) => void;
 }
 
@@ -30,7 +30,7 @@ export class Post implements Carrier {
   readonly #options: PostOptions;
   /** The socket for each family, or why there is none. */
   readonly #sockets = new Map<Family, Socket | string>();
-  /** Some systems send no longer datagrams than this, though IP would carry them. */
+  /** The smallest send buffer of the sockets. Some systems refuse to send a longer datagram. */
   longestBytes = Number.POSITIVE_INFINITY;
   readonly #parts = new Parts(() => performance.now());
   readonly #partsOfClients = new Parts(() => performance.now(), MOST_CLIENTS);
@@ -46,7 +46,7 @@ export class Post implements Carrier {
     this.book = new AddressBook(servers, { ...options, now, tell });
   }
 
-  /** Opens the sockets that its own addresses and those of all known servers need. */
+  /** Opens a socket for each IP family that a listen address or a known server uses. */
   async openSockets(): Promise<void> {
     const { own = [], failed } = this.#options;
     const hosts = [...own, ...this.book.allAddresses].map(({ host }) => host);
@@ -64,13 +64,13 @@ export class Post implements Carrier {
     }
   }
 
-  /** Why there is no way to an address like this, or from it; null: there is one. */
+  /** Returns why there is no socket for this address's IP family, or null if there is one. */
   whyNot({ host }: Address): string | null {
     const socket = this.#sockets.get(familyOf(host)) ?? `there is no socket to reach ${host} from`;
     return typeof socket === 'string' ? socket : null;
   }
 
-  /** Where to send to a server, in our own family if possible; null: there is no way to it. */
+  /** Returns a server's address, preferably in our own IP family, or null if it is unreachable. */
   addressOf(uid: Uid): Address | null {
     const reachable = this.book.addressesOf(uid).filter((one) => this.whyNot(one) === null);
     const [own] = this.#options.own ?? [];
@@ -78,12 +78,15 @@ export class Post implements Carrier {
     return reachable.find(isOurs) ?? reachable[0] ?? null;
   }
 
-  /** Sends this to a server. The network has it when this returns. */
+  /** Sends a message to a server. It is handed to the operating system before this returns. */
   send(to: Uid, body: Uint8Array, lose: Lose = () => {}): void {
     this.#parts.send(to, body, (datagram, lost) => this.#sendWhole(to, datagram, lost), lose);
   }
 
-  /** Each datagram gets its own seal, and only now: a seal is believed once, and not for long. */
+  /**
+   * Seals and sends one datagram. Sealing happens at the last moment, because replay protection
+   * accepts each counter only once, and only while it is recent.
+   */
   #sendWhole(to: Uid, body: Uint8Array, lose: Lose = () => {}): void {
     const address = this.addressOf(to);
     if (address !== null) return this.#put(address, this.#options.envelope.seal(to, body), lose);
@@ -92,7 +95,7 @@ export class Post implements Carrier {
     setImmediate(lose, why ?? '', false);
   }
 
-  /** Sends this to where something came from. */
+  /** Sends a message to the `client` address of an `Arrival`. */
   answer(client: ClientAddress, body: Uint8Array, lose: Lose = () => {}): void {
     const [address = '', name = ''] = client.split('/');
     const put = (datagram: Uint8Array, lost: Lose = () => {}) =>
@@ -101,7 +104,10 @@ export class Post implements Carrier {
     else put(body, lose);
   }
 
-  /** What has come from there, or why it is not believed; null: neither, or not all of it yet. */
+  /**
+   * Authenticates a received datagram and identifies its sender, or returns why it is rejected.
+   * Returns null if there is nothing to deliver, as for a handshake or an incomplete message.
+   */
   open(bytes: Uint8Array, from: Address): Arrival | { source: string; rejected: string } | null {
     const { book } = this;
     const address = formatAddress(from);
@@ -112,7 +118,7 @@ export class Post implements Carrier {
     });
     if ('rejected' in opened) return { source, ...opened };
     if ('answers' in opened) {
-      // If one gets lost, it comes up again.
+      // Send errors are ignored: the next datagram triggers the handshake again.
       for (const answer of opened.answers) this.#put(from, answer, () => {});
       return null;
     }
@@ -121,7 +127,7 @@ export class Post implements Carrier {
     return this.#join({ body, peer: book.has(name ?? '') ? name : owner, client, source });
   }
 
-  /** The message that this is, or completes; null: neither. */
+  /** Reassembles fragments. Returns the complete message, or null if there is none yet. */
   #join(arrival: Arrival): Arrival | null {
     const { body, peer, client } = arrival;
     const hasClients = this.#options.own !== undefined;
@@ -134,7 +140,7 @@ export class Post implements Carrier {
     return null;
   }
 
-  /** Nothing is sent or received any more. */
+  /** Stops sending and receiving. */
   close(): void {
     this.#isClosed = true;
     this.book.close();
@@ -166,7 +172,10 @@ export class Post implements Carrier {
   }
 }
 
-/** The address of the other family that reaches as far as this one does. */
+/**
+ * Returns the address to bind in the other IP family: loopback if `own` is, and otherwise the
+ * wildcard address. A client, which has no `own`, gets an ephemeral port.
+ */
 function twinOf(own: Address | undefined, family: Family): Address {
   const [loopback, everywhere] = family === 6 ? ['::1', '::'] : ['127.0.0.1', '0.0.0.0'];
   if (own === undefined) return { host: everywhere, port: 0 };

@@ -1,30 +1,32 @@
 /**
- * Sealed datagrams: an envelope for servers and clients that share a key.
+ * Message authentication and replay protection for servers and clients that share a key. Nothing is
+ * encrypted.
  *
- * Without a key a server believes everything that arrives from the right address, and addresses can
- * be forged. With one, every datagram carries a seal (HMAC-SHA256) over its sender, its receiver, a
- * counter and the body. A datagram without the right seal is dropped.
+ * Without a key, a server trusts every datagram from a peer's address, and addresses can be forged.
+ * With a key, every datagram carries a *seal*: an HMAC-SHA256 over its sender, its receiver, a
+ * counter and the body. A datagram with a wrong seal is dropped.
  *
- * **A datagram is believed once.** An eavesdropper can keep a sealed datagram and send it again
- * later. So each side draws a random number when it starts, its *session*, and counts what it
- * sends. A datagram names the sessions of both ends. If it does not name the receiver's present
- * session, it may be an old one. The receiver does not believe it, and answers with a *greeting*,
- * which names the present session and the datagram that it answers. If that datagram named no
- * session at all, its sender seals the body again and sends it once more. So the first contact
- * costs one more round trip, but no clock and no disk.
+ * **Replay protection.** An eavesdropper can record a sealed datagram and send it again later. So
+ * each side draws a random nonce when it starts, its *session*, and numbers the datagrams that it
+ * sends. A datagram names the sessions of both ends. If it does not name the receiver's current
+ * session, it may be a replay. The receiver then drops it and sends a *handshake* datagram, which
+ * names the current session and the counter of the dropped datagram. If the dropped datagram named
+ * no receiver session at all, its sender seals the body again and resends it. So the first contact
+ * costs an extra round trip, but needs no clock and no disk.
  *
- * Nothing is believed twice, even if one end restarts. Datagrams that were on their way to a
- * receiver when it restarted are lost, as datagrams may be. Those that were held back while their
- * *sender* restarted are late, and are believed once. Within a session the receiver remembers the
- * last 256 counters of every sender, since datagrams overtake each other, and drops older ones.
- * With too many senders it begins a new session, forgets them all, and greets them again.
+ * Each datagram is delivered at most once, even if one end restarts. Datagrams in flight when their
+ * receiver restarts are lost, which UDP allows anyway. Datagrams in flight when their *sender*
+ * restarts are just late, and are delivered once. Because datagrams can be reordered, the receiver
+ * keeps a replay window of the last 256 counters for each sender, and drops anything older. If
+ * there are too many senders, it starts a new session, discards all windows, and repeats the
+ * handshakes.
  *
- * **What it protects.** Without the key nobody can make a server or a client believe a message,
- * change one, repeat one, send one back to its sender, or pass it on to another server.
+ * **What it protects.** Without the key, an attacker cannot forge, modify or replay a message,
+ * reflect it to its sender, or redirect it to another server.
  *
- * **What it does not protect.** An eavesdropper can read everything, values included. A network can
- * hold back, drop and delay datagrams. Everyone who has the key can speak for everyone else. A
- * flood costs the receiver one check for each datagram. State files and traces are not protected.
+ * **What it does not protect.** An eavesdropper can read everything, values included. The network
+ * can drop and delay datagrams. Any holder of the key can impersonate any other. A flood costs the
+ * receiver one HMAC check per datagram. State files and traces are not protected.
  */
 import { type Envelope, type Opened, UNSEALED } from './envelope.ts';
 
@@ -33,8 +35,8 @@ export * from './envelope.ts';
 import { createHmac, type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto';
 
 /**
- * The envelope for the holder of `key`; null: there is no key. A server goes by its uid. A client
- * goes by a name that nobody else has ever had, and leaves it out here.
+ * Returns an envelope that authenticates with `key`, or `UNSEALED` if `key` is null. A server
+ * passes its uid as `name`. A client omits it, and gets a unique random name.
  */
 export function sealer(key: KeyObject | null, name = randomHex()): Envelope {
   return key === null ? UNSEALED : new SealedDatagrams(key, name);
@@ -61,7 +63,7 @@ const UNKNOWN_SESSION = '00'.repeat(SESSION_BYTES);
 
 const NOT_OURS = 'it is not sealed with our key';
 const MAX_REMEMBERED_SENDERS = 10_000;
-/** How many bodies of first contacts are kept until a greeting tells how to seal them. */
+/** The maximum number of first-contact bodies kept for resending after the handshake. */
 export const KEPT_BODIES = 16;
 
 interface Head {
@@ -71,7 +73,7 @@ interface Head {
   readonly senderSession: string;
   readonly receiverSession: string;
   readonly counter: number;
-  /** Where the body begins. */
+  /** The offset of the body. */
   readonly end: number;
 }
 
@@ -88,9 +90,9 @@ export class SealedDatagrams implements Envelope {
   #session = randomHex();
   #counter = 0;
   #kept: Kept[] = [];
-  /** The session of every sender that we have heard in ours. */
+  /** The latest session of each sender that has been accepted during our current session. */
   readonly #sessions = new Map<string, string>();
-  /** What was seen, for each sender and each session of it. */
+  /** The replay window for each pair of sender and sender session. */
   readonly #seen = new Map<string, SlidingWindow>();
 
   constructor(key: KeyObject, name: string, maxSenders = MAX_REMEMBERED_SENDERS) {
@@ -125,7 +127,7 @@ export class SealedDatagrams implements Envelope {
     return { answers: this.#sealAgain(from, body.readUIntBE(0, COUNTER_BYTES)) };
   }
 
-  /** Tells the sender of a datagram our session, and which one we could not believe. */
+  /** Builds the handshake datagram, which names our session and the dropped datagram's counter. */
   #greet({ from, senderSession, counter }: Head): Uint8Array {
     if (this.#seen.size >= this.#maxSenders) this.#beginSession();
     const body = Buffer.alloc(COUNTER_BYTES);
@@ -134,8 +136,9 @@ export class SealedDatagrams implements Envelope {
   }
 
   /**
-   * Nobody believes a datagram that names no session, so it is safe to send its body again. One
-   * that names a session may have been believed before a restart of its receiver: it is not kept.
+   * Keeps a body for resending after the handshake. This is safe only if its datagram named no
+   * receiver session, since no receiver accepts such a datagram. One that named a session may have
+   * been delivered before the receiver restarted.
    */
   #keep(one: Kept): void {
     this.#kept.push(one);
@@ -149,14 +152,17 @@ export class SealedDatagrams implements Envelope {
     return [this.seal(to, kept.body)];
   }
 
-  /** Nobody gets into a session without a greeting: so this is where to keep its size in bounds. */
+  /**
+   * Starts a new session and forgets all senders. Every sender needs a handshake to enter a
+   * session, so checking the limit during handshakes is enough to bound memory.
+   */
   #beginSession(): void {
     this.#session = randomHex();
     this.#seen.clear();
     this.#sessions.clear();
   }
 
-  /** What this sender has sent in its session. */
+  /** Returns the replay window for the sender's session, creating it if necessary. */
   #seenOf({ from, senderSession }: Head): SlidingWindow {
     const name = `${from} ${senderSession}`;
     const seen = this.#seen.get(name) ?? new SlidingWindow();
@@ -182,7 +188,7 @@ export class SealedDatagrams implements Envelope {
     return bytes;
   }
 
-  /** Null if the datagram is not sealed with our key. Nothing else of it is looked at before. */
+  /** Verifies the HMAC, and only then parses the header. Returns null if the HMAC is wrong. */
   #readHead(bytes: Buffer): Head | null {
     const sealAt = bytes.length - SEAL_BYTES;
     if (sealAt < NAMES_AT || !bytes.subarray(0, MAGIC.length).equals(MAGIC)) return null;
@@ -210,13 +216,13 @@ export class SealedDatagrams implements Envelope {
 const WINDOW = 256;
 const ALL = (1n << BigInt(WINDOW)) - 1n;
 
-/** Which counters were seen: datagrams overtake each other, but not by much. */
+/** The recent counters that were seen. It tolerates reordering by fewer than `WINDOW` datagrams. */
 class SlidingWindow {
   #highest = 0;
-  /** Bit n: the counter that is n below the highest was seen. */
+  /** Bit n is set if the counter `#highest - n` was seen. */
   #bits = 0n;
 
-  /** False if it was added before, or is too far below others to tell. */
+  /** Records a counter. Returns false if it is a duplicate, or older than the window. */
   add(counter: number): boolean {
     const ahead = counter - this.#highest;
     if (ahead > 0) {

@@ -1,4 +1,4 @@
-/** Finds the key that a program shares with the servers. The key is never printed. */
+/** Loads the secret key that servers and clients share. The key is never printed. */
 import type { KeyObject } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { shellQuote } from './called.ts';
@@ -20,9 +20,9 @@ const OTHERS = 0o077;
 const MOUNTED = 0o440;
 
 /**
- * The key in `file`, without the end of its line, or the one in the environment variable PAXOS_KEY;
- * null if there is neither. Throws a `UsageError` if the key cannot be read, is too short, or can
- * be read by other users. An empty key is an error, not the same as no key.
+ * Loads the key from `file`, without its final line ending, or else from the environment variable
+ * PAXOS_KEY. Returns null if neither is given. Throws a `UsageError` if the key cannot be read, is
+ * too short, or is accessible to other users. An empty key is an error, not the same as no key.
  */
 export function chosenKey(file: string | undefined, env = process.env): KeyObject | null {
   const text = env['PAXOS_KEY'];
@@ -36,9 +36,9 @@ export function chosenKey(file: string | undefined, env = process.env): KeyObjec
 }
 
 /**
- * Invisible characters that are part of this key; null if there are none, or if the key is not
- * text. They have always been part of keys, so they are not removed: other servers may have the
- * same file.
+ * Describes any byte order mark or surrounding whitespace in a key, for a warning. Returns null if
+ * there is none, or if the key is not text. These characters are not stripped: all versions treat
+ * them as part of the key, and other servers may use the same file.
  */
 export function unseenIn(key: Uint8Array): string | null {
   let text: string;
@@ -65,8 +65,8 @@ function readKey(what: string, read: () => Uint8Array): KeyObject {
 }
 
 /**
- * The contents of a file that only its owner may use, without the end of the line that editors and
- * `echo` add. Throws an `Error` with one sentence.
+ * Reads a secret from a file, without the final line ending that editors and `echo` add. Throws an
+ * `Error` unless it is a small regular file that is private to its owner.
  */
 export function secretIn(file: string): Buffer {
   checkFile(file);
@@ -75,20 +75,20 @@ export function secretIn(file: string): Buffer {
   return bytes.subarray(0, end);
 }
 
-/** The text in a file that only its owner may use, without blanks and empty lines around it. */
+/** Like `secretIn`, but decodes the file as text and trims whitespace. */
 export function secretTextIn(file: string): string {
   checkFile(file);
   return readText(file).trim();
 }
 
-/** Throws an `Error` with one sentence if this is not a small private file. */
+/** Throws an `Error` unless this is a small regular file that is private to its owner. */
 function checkFile(file: string): void {
   const stats = statSync(file);
   if (!stats.isFile()) throw new Error('it is not a regular file');
   if (stats.size > MAX_KEY_FILE_BYTES) {
     throw new Error(`it has ${stats.size} bytes, and ${MAX_KEY_FILE_BYTES} are the most`);
   }
-  // Windows keeps its permissions elsewhere.
+  // Windows uses access control lists instead of mode bits.
   const isPrivate = (stats.mode & OTHERS) === 0 || (stats.mode & 0o777) === MOUNTED;
   if (process.platform !== 'win32' && !isPrivate) {
     throw new Error(`others may use it, too: chmod 600 ${shellQuote(file)}`);

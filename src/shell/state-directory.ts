@@ -1,14 +1,14 @@
 /**
- * The directory in which a server keeps its state, in whichever kind of file.
+ * The directory that holds a server's state file or journal, and durable file operations in it.
  *
- * A file that takes the place of another one is written under another name, brought to the disk,
- * and renamed. So there is always one whole file under the name. The directory is brought to the
- * disk, too: a rename that a power cut undoes would bring the old promise back. Windows refuses
- * that for directories; there a power cut, and nothing less, may undo the last save, and with it
- * a promise or an acceptance that others have counted.
+ * A file is replaced atomically: write a temporary file, fsync it, and rename it. The directory is
+ * then fsynced too, because a power cut could otherwise undo the rename and bring back an old
+ * promise. Windows cannot fsync a directory. There a power cut (but not a process crash) may undo
+ * the last save, and with it a promise or an acceptance that other servers have counted.
  *
- * Beside the file lies a *mark*, made once, before the first save returns, and so before anything
- * is said that depends on it. If the file is missing one day, the mark tells that there was one.
+ * A *marker file* is created next to the state before the first save returns, so before any message
+ * depends on the state. If the state file is ever missing, the marker shows that it was lost, and
+ * that the server is not new.
  */
 import type * as nodeFs from 'node:fs';
 import { constants } from 'node:fs';
@@ -19,7 +19,7 @@ import { STATE_IS_MISSING } from '../state.ts';
 import { codeOf, describe, Failure } from './failure.ts';
 import { onceFree } from './held-file.ts';
 
-/** What is needed of `node:fs`; a test puts a disk in its place that is full. */
+/** The subset of `node:fs` that is used. Tests substitute one that fails, like a full disk. */
 export interface FileSystem
   extends Pick<
     typeof nodeFs,
@@ -36,7 +36,7 @@ export interface FileSystem
     | 'rmSync'
     | 'readdirSync'
   > {
-  /** Writes this many of the bytes, or only some, to this place, and returns how many. */
+  /** Writes up to `length` bytes at the file offset `place`, and returns how many it wrote. */
   writeSync(file: number, bytes: Uint8Array, from: number, length: number, place: number): number;
 }
 
@@ -47,29 +47,30 @@ const MARK =
 const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;
 
-/** Where a real server keeps its state. */
+/** A server's state on disk: a JSON file or a journal. */
 export interface StateFile extends Storage {
   readonly path: string;
-  /** A file of the other kind whose state the next save takes over; null: there is none. */
+  /** The path of a file in the other format that the next save migrates from, or null. */
   readonly takesOver: string | null;
-  /** Whether what was loaded is certainly what was saved. */
+  /** Whether the loaded state was verified by a checksum. */
   readonly isIntact: boolean;
   /**
-   * The server goes on from the state that it has loaded, so a file of the other kind, which that
-   * state replaces, is removed. The server answers nothing before this returns. Throws a `Failure`
-   * if the file cannot be removed.
+   * Completes a migration once the server has accepted the loaded state, by removing the file in
+   * the other format. The server must not send anything before this returns. Throws a `Failure` if
+   * the file cannot be removed.
    */
   settle(): void;
   /**
-   * Makes a server that has lost its state begin with knowing so. Throws a `Failure`, and changes
-   * nothing, if it is there.
+   * Saves an initial state which records that the previous state was lost, for `--rejoin`. Throws a
+   * `Failure`, and changes nothing, if a state exists.
    */
   saveAsLost(members: readonly Uid[]): void;
 }
 
 /**
- * All that a state file holds; null: there is none. Throws an `Error` if it is no plain file. To
- * look at a file behind a link is harmless, but a save would replace the link.
+ * Reads a whole file, or returns null if it does not exist. Throws an `Error` if it is not a
+ * regular file. Symbolic links are refused because a save would replace the link itself; callers
+ * that only read can allow them with `mayBeLink`.
  */
 export function contentOf(
   path: string,
@@ -79,7 +80,7 @@ export function contentOf(
   return withOpenFile(path, fs, mayBeLink, (file) => fs.readFileSync(file));
 }
 
-/** Opens a file as `contentOf` does, and returns what `read` makes of it; null: there is none. */
+/** Opens a file as `contentOf` does, and returns the result of `read`, or null if it is missing. */
 export function withOpenFile<Result>(
   path: string,
   fs: Pick<FileSystem, 'openSync' | 'closeSync' | 'fstatSync'>,
@@ -91,7 +92,7 @@ export function withOpenFile<Result>(
     // O_NONBLOCK: opening a named pipe must not wait for a writer.
     file = fs.openSync(path, O_RDONLY | O_NONBLOCK | (mayBeLink ? 0 : O_NOFOLLOW));
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return null; // anything else does not say that there is none
+    if (codeOf(error) === 'ENOENT') return null; // only ENOENT proves that there is no file
     if (codeOf(error) === 'ELOOP') throw new Error('it is a symbolic link');
     throw error;
   }
@@ -108,14 +109,14 @@ export class StateDirectory {
   readonly #markPath: string;
   readonly #fs: FileSystem;
   readonly #platform: NodeJS.Platform;
-  /** Kept open: bringing the directory to the disk is part of many saves. */
+  /** The directory's file descriptor. It stays open because many saves fsync it. */
   readonly #directory: number;
   #isMarked = false;
 
   /**
-   * Opens, and if need be creates, the directory in which server `uid` keeps its state. Nothing
-   * in it is changed. One server at a time may use it; the port that a server binds before it
-   * comes here sees to that. Throws a `Failure` if the directory cannot be had.
+   * Opens the state directory of server `uid`, creating it if necessary, without changing its
+   * contents. No lock is taken: the server has already bound its port, which excludes a second
+   * process with the same uid. Throws a `Failure` if the directory cannot be created or opened.
    */
   constructor(path: string, uid: Uid, fs: FileSystem, platform: NodeJS.Platform) {
     this.path = path;
@@ -140,7 +141,7 @@ export class StateDirectory {
     return this.#fs.readdirSync(dirname(path)).includes(basename(path));
   }
 
-  /** Throws a `Failure` if one of these files is there: a state that is there is not lost. */
+  /** Throws a `Failure` if one of these files exists, because the state is then not lost. */
   checkLost(...paths: readonly string[]): void {
     const path = paths.find((known) => this.has(known));
     if (path === undefined) return;
@@ -148,24 +149,29 @@ export class StateDirectory {
     throw new Failure(`the state file ${path} is there, and ${why}: start it without`);
   }
 
-  /** Throws, with one sentence, if a state was kept here once: its file is missing. */
+  /** Throws an `Error` if the marker file exists. Call it when the state file is missing. */
   checkNeverUsed(): void {
     if (this.has(this.#markPath)) throw new Error(STATE_IS_MISSING);
   }
 
-  /** These bytes take the place of the file, durably; but there must be a mark, too. */
+  /**
+   * Replaces the file atomically: write a temporary file, fsync, rename, fsync the directory. The
+   * caller must also call `mark()`.
+   */
   replace(path: string, bytes: Uint8Array): void {
     this.#writeAndClose(this.createTemporary(path), bytes);
     this.rename(path);
   }
 
-  /** What is in its temporary file takes the place of the file; that must be on the disk. */
+  /**
+   * Renames `path.tmp` to `path`, and fsyncs the directory. The caller must fsync the file first.
+   */
   rename(path: string): void {
     onceFree(() => this.#fs.renameSync(`${path}.tmp`, path), this.#platform);
     this.sync();
   }
 
-  /** Opens a new and empty temporary file that may take the place of this one. */
+  /** Creates the empty file `path.tmp`, and returns its file descriptor. */
   createTemporary(path: string): number {
     const temporaryPath = `${path}.tmp`;
     const flags = O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW;
@@ -174,18 +180,18 @@ export class StateDirectory {
       return create();
     } catch (error) {
       if (codeOf(error) !== 'EEXIST') throw error;
-      // It is left over from a crash. It was never renamed, so nothing was said that is in it.
+      // The file is left over from a crash. It was never renamed, so no message depends on it.
       onceFree(() => this.#fs.rmSync(temporaryPath), this.#platform);
-      return onceFree(create, this.#platform); // Windows removes a file that is held only later
+      return onceFree(create, this.#platform); // Windows delays the removal of a locked file
     }
   }
 
-  /** Opens the file, which is there, to write more into it. */
+  /** Opens an existing file for writing, without truncating it. */
   openToWrite(path: string): number {
     return this.#fs.openSync(path, O_WRONLY | O_NOFOLLOW);
   }
 
-  /** Writes all of the bytes, from this place in the file on. */
+  /** Writes all the bytes, starting at the file offset `place`. */
   write(file: number, bytes: Uint8Array, place: number): void {
     for (let written = 0; written < bytes.length; ) {
       const left = bytes.length - written;
@@ -193,7 +199,7 @@ export class StateDirectory {
     }
   }
 
-  /** Makes its new names survive a power cut, on systems that can promise that. */
+  /** Fsyncs a directory, so that its new entries survive a power cut. Windows cannot do this. */
   sync(directory = this.#directory): void {
     try {
       this.#fs.fsyncSync(directory);
@@ -203,7 +209,7 @@ export class StateDirectory {
     }
   }
 
-  /** Makes the mark, if it is not there. */
+  /** Durably creates the marker file, unless it exists. */
   mark(): void {
     if (this.#isMarked) return;
     if (!this.has(this.#markPath)) {
@@ -214,7 +220,7 @@ export class StateDirectory {
     this.#isMarked = true;
   }
 
-  /** Writes the bytes into a new file, brings them to the disk, and closes it. */
+  /** Writes the bytes to a new file, fsyncs it and closes it. */
   #writeAndClose(file: number, bytes: Uint8Array): void {
     try {
       this.write(file, bytes, 0);
@@ -224,7 +230,9 @@ export class StateDirectory {
     }
   }
 
-  /** Every directory that got a new entry is brought to the disk. */
+  /**
+   * Creates a directory and its missing parents, and fsyncs each directory that gained an entry.
+   */
   #createDirectory(directory: string): void {
     const first = this.#fs.mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE });
     if (first === undefined) return;
@@ -236,7 +244,10 @@ export class StateDirectory {
   }
 }
 
-/** What the system has to say against it becomes a `Failure`; other errors pass. */
+/**
+ * Runs `act`, and converts a system error into a `Failure` that says that the file cannot be `done`
+ * (for example "read"). Other errors are rethrown unchanged.
+ */
 export function attempt<Result>(path: string, done: string, act: () => Result): Result {
   try {
     return act();
@@ -247,7 +258,7 @@ export function attempt<Result>(path: string, done: string, act: () => Result): 
   }
 }
 
-/** What a save does not survive on this system, as a sentence to print at the start; or null. */
+/** Returns a startup warning if saves are not fully durable on this platform, or else null. */
 export function whatMayBeLost(platform: NodeJS.Platform = process.platform): string | null {
   if (platform !== 'win32') return null;
   return 'on Windows a power cut may undo the last save: a promise may be forgotten then';

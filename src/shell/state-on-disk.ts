@@ -10,9 +10,9 @@ import { storedIn } from './json-state-file.ts';
 import { contentOf, withOpenFile } from './state-directory.ts';
 
 /**
- * The state of server `uid` in this directory, from a journal or a JSON file; null if there is
- * none. The server may run meanwhile. Throws an `Error` with one sentence if the file is damaged.
- * What the state contains is not checked.
+ * Reads the state of server `uid` from its journal or JSON file, or returns null if it has none.
+ * The server may be running. Throws an `Error` if the file is corrupt. The state's fields are not
+ * validated.
  */
 export function stateOnDisk(directory: string, uid: Uid): ServerState | null {
   const { state, gap } = stateInBackup(directory, uid);
@@ -39,6 +39,6 @@ function stateInJsonFile(directory: string, uid: Uid): ServerState | null {
   const file = contentOf(join(directory, `${uid}.json`), nodeFs, true);
   if (file === null) return null;
   const { state } = storedIn(file);
-  // A signpost to a journal that is lost is no state, see `json-state-file.ts`.
+  // This is only a stub that points to a journal, which is missing. See `json-state-file.ts`.
   return 'see' in state ? null : (state as ServerState);
 }

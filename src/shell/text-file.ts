@@ -1,6 +1,6 @@
 /**
- * Text files as people save them. Editors and shells add a byte order mark, write UTF-16, and end
- * lines in three ways. All of that can be read. Anything else is an `Error` that names the line.
+ * Tolerant reading of text and JSON files that users write. It accepts byte order marks, UTF-16,
+ * and LF, CRLF or CR line endings. Invalid input causes an `Error` that names the line.
  */
 import { readFileSync } from 'node:fs';
 import { TextDecoder } from 'node:util';
@@ -15,14 +15,14 @@ export class TextDecoding {
   #decoder: TextDecoder | null = null;
   #first: Uint8Array = new Uint8Array();
 
-  /** The text in this piece. Throws a `TypeError` if it is not text. */
+  /** Decodes the next chunk. Throws a `TypeError` if the bytes are invalid in the encoding. */
   decode(bytes: Uint8Array): string {
     if (this.#decoder !== null) return this.#decoder.decode(bytes, { stream: true });
     this.#first = Buffer.concat([this.#first, bytes]);
     return this.#first.length < 2 ? '' : this.#begin().decode(this.#first, { stream: true });
   }
 
-  /** The rest, after the last piece. */
+  /** Returns the remaining text. Call it after the last chunk. */
   end(): string {
     return this.#decoder === null ? this.#begin().decode(this.#first) : this.#decoder.decode();
   }
@@ -37,12 +37,12 @@ export class TextDecoding {
   }
 }
 
-/** Whether this begins like a byte order mark. */
+/** Whether the first byte is that of a byte order mark. */
 export function isMarked([first]: Uint8Array): boolean {
   return first === 0xef || first === 0xfe || first === 0xff;
 }
 
-/** The text in a file, with a `\n` at the end of each line. */
+/** Reads a text file, and converts its line endings to `\n`. */
 export function readText(path: string): string {
   return textIn(readFileSync(path));
 }
@@ -62,8 +62,8 @@ export function textIn(bytes: Uint8Array): string {
 }
 
 /**
- * The lines of a stream, as they arrive. Throws an `Error` that names the first line that is not
- * text, or that has more than `maxBytes` in UTF-8. It does not read such a line to its end.
+ * Yields the lines of a stream as they arrive. Throws an `Error` that names the first line that is
+ * not text, or that exceeds `maxBytes` in UTF-8, without reading the rest of that line.
  */
 export async function* linesOf(
   stream: AsyncIterable<Uint8Array>,
@@ -100,7 +100,7 @@ export async function* linesOf(
   if (line !== '') yield line;
 }
 
-/** In pieces, so that the lines before an invalid one can be read. */
+/** Splits a chunk after each newline, so that the lines before an invalid one are still decoded. */
 function* cutAtLines(bytes: Uint8Array): Generator<Uint8Array> {
   for (let from = 0; from < bytes.length; ) {
     const end = bytes.indexOf(NEWLINE, from) + 1 || bytes.length;
@@ -116,15 +116,15 @@ function lineOfFirst(sign: string, bytes: Uint8Array): string {
 
 const STRING = /"(?:[^"\\\n]|\\.)*"/;
 const COMMENT = /\/\/.*|\/\*[\s\S]*?\*\//;
-/** Web pages indent with these, and they come along with copied text. */
+/** Unicode spaces, which often come with text that was copied from a web page. */
 const ODD_SPACE = /[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/;
 const LAST_COMMA = /,(?=\s*[}\]])/;
 const withFlags = (...parts: readonly RegExp[]) =>
   new RegExp(parts.map(({ source }) => source).join('|'), 'g');
 
 /**
- * The data in a text of JSON, which may have comments, and a comma after the last entry of a list.
- * Throws an `Error` that names the line in which it stops being JSON.
+ * Parses JSON that may contain comments and trailing commas. Throws an `Error` that names the line
+ * of the first mistake.
  */
 export function parseJson(text: string): unknown {
   if (text.trim() === '') throw new Error('it is empty');
@@ -195,7 +195,7 @@ export function lineOfKey(text: string, key: string): number {
 const EXCERPT = /(?: in JSON)? at position.*|, (?:\.\.\.)?".*"(?:\.\.\.)? is not valid JSON$/s;
 const KEYS_AND_BRACES = /("(?:[^"\\]|\\.)*")\s*:|"(?:[^"\\]|\\.)*"|[{}]/g;
 
-/** `JSON.parse` would take the last of two entries with the same name, and drop the other one. */
+/** Throws if an object has a duplicate key. `JSON.parse` would silently keep the last value. */
 function checkNames(text: string): void {
   const open: Set<string>[] = [];
   for (const { 0: sign, 1: name, index } of text.matchAll(KEYS_AND_BRACES)) {
@@ -218,7 +218,7 @@ function whyNotJson(text: string): string | null {
   }
 }
 
-/** Like `whyNotJson`, but accepts a text of which only the rest is missing. */
+/** Like `whyNotJson`, but also accepts a prefix of valid JSON. */
 function whyNotJsonYet(text: string): string | null {
   const why = whyNotJson(text);
   const [, position] = /at position (\d+)/.exec(why ?? '') ?? [];

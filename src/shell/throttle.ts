@@ -1,4 +1,4 @@
-/** Limits the number of reports, so that they do not flood the terminal and the disk. */
+/** A rate limit for reports, so that they do not flood the terminal and the disk. */
 import type { Timer } from '../environment.ts';
 
 const WINDOW_MS = 1_000;

@@ -19,15 +19,15 @@ import { describe, Failure } from './failure.ts';
 import { onceFree } from './held-file.ts';
 import type { Sink } from './turns.ts';
 
-/** What the name of a trace that was moved away ends in. */
+/** The suffix of a rotated trace file. */
 export const OLDER_PIECE = '.1';
 
-/** Longer than the longest line, which may be half: before it there is a whole one. */
+/** More than two lines of maximum length, so the tail has a whole line even if the last is cut. */
 const TAIL_BYTES = 1 << 18;
 
 /**
- * Writes into a server's trace what the server could not write itself: that it was killed. The
- * program that killed it calls this once it has ended. If it had ended before, nothing is written.
+ * Appends a `crash` event to the trace of a killed server, which could not write it itself. Call it
+ * after the process has exited. Does nothing if the trace already records the server's end.
  */
 export function noteKill(path: string, server: Uid, nowMs: number): void {
   if (!existsSync(path)) return;
@@ -39,7 +39,7 @@ export function noteKill(path: string, server: Uid, nowMs: number): void {
   trace.close();
 }
 
-/** Null: there is none. What it wrote half does not count. */
+/** Reads the last complete event of a trace file, or returns null if there is none. */
 function lastEventIn(path: string): TraceEvent | null {
   const file = openSync(path, 'r');
   try {
@@ -70,14 +70,14 @@ export class TraceFile implements Sink {
   /** The file is gone and cannot be created again, and the user was told. */
   #isLost = false;
   #bytes = 0;
-  /** How a new file would begin. */
+  /** Tracks the state for the `resume` event with which a new file must begin. */
   readonly #beginning = new Beginning();
   #latest: TraceEvent | null = null;
 
   /**
-   * Appends to the file at `path`, or begins it. Once it has `mostBytes` it becomes `path.1`, in
-   * place of an older one, and a new one begins. Throws a `Failure` if that is impossible.
-   * `warn` is told if the file is deleted, replaced or truncated while it is open.
+   * Opens the file for appending, creating it if necessary, or throws a `Failure`. When the file
+   * reaches `mostBytes`, it is rotated to `path.1`, which replaces any earlier one. `warn` is
+   * called if the file is deleted, replaced or truncated while it is open.
    */
   constructor(path: string, mostBytes = Number.POSITIVE_INFINITY, warn = warnOnStderr) {
     this.#warn = warn;
@@ -91,7 +91,7 @@ export class TraceFile implements Sink {
     }
   }
 
-  /** Written at once, so that not even a server that is killed leaves events untold. */
+  /** Writes the event synchronously, so that the trace is complete even if the server is killed. */
   show(event: TraceEvent): void {
     try {
       if (event.turn !== this.#latest?.turn) this.#reopenIfGone();
@@ -103,7 +103,7 @@ export class TraceFile implements Sink {
     }
   }
 
-  /** Between two turns a trace can be cut: what the server is then is all that is needed. */
+  /** Rotates the file if it is full. Between turns, the server's state is enough to resume from. */
   endTurn(): void {
     if (this.#bytes < this.#mostBytes || this.#beginning.resume() === null) return;
     try {
@@ -173,7 +173,7 @@ export class TraceFile implements Sink {
     this.#bytes += bytes.length;
   }
 
-  /** A server that was killed may have left half a line: ours must not become its other half. */
+  /** Adds a newline if the file ends in a partial line, which a killed server may have left. */
   #endCutLine(): void {
     const { size } = fstatSync(this.#file);
     const last = Buffer.alloc(1);

@@ -1,7 +1,7 @@
 /**
- * Turns and their trace. Every datagram, timer and call from outside is one turn of the server, and
- * its events carry the number of the turn. After a turn that fails there is no other one
- * (fail-stop).
+ * Runs and traces a server's event handlers. The handling of one datagram, timer or external call
+ * is a *turn*, and each trace event carries the number of its turn. If a turn throws, no further
+ * turn runs (fail-stop).
  */
 import { performance } from 'node:perf_hooks';
 import type { Uid } from '../composable-paxos.ts';
@@ -12,14 +12,14 @@ import { Alarm } from './alarm.ts';
 import { describe } from './failure.ts';
 import { Throttle } from './throttle.ts';
 
-/** Something that shows or keeps events. */
+/** A consumer of trace events, such as the terminal or a trace file. */
 export interface Sink {
   show(event: TraceEvent): void;
-  /** The turn of the latest events is over. */
+  /** Called at the end of each turn. */
   endTurn(): void;
 }
 
-/** Something that went wrong, of which strangers can cause any number. */
+/** A rejected or lost datagram. Outsiders can cause any number of these, so they are throttled. */
 type BadNews = Extract<WorldEvent, { event: 'reject' | 'lost' }>;
 const BAD_NEWS_PER_SECOND = 10;
 
@@ -27,7 +27,7 @@ export class Turns {
   readonly #server: Uid;
   readonly #sinks: readonly Sink[];
   readonly #failed: (error: unknown) => void;
-  /** For each kind of bad news. */
+  /** One rate limiter for each event type. */
   readonly #throttles = new Map<string, Throttle<BadNews>>();
   readonly #clock = new SteadyWallClock(
     { now: () => performance.now(), wallNow: () => Date.now() },
@@ -57,8 +57,8 @@ export class Turns {
   }
 
   /**
-   * Runs `act` as a turn, after `delayMs` milliseconds or later. If the delay is 0, it runs when
-   * the datagrams that have arrived are read.
+   * Runs `act` as a turn after at least `delayMs` milliseconds. With a delay of 0, it runs after
+   * the datagrams that have already arrived are handled.
    */
   after(delayMs: number, act: () => void): Timer {
     if (delayMs === 0) {
@@ -80,7 +80,7 @@ export class Turns {
     for (const sink of this.#sinks) sink.show({ ...stamp, ...event });
   }
 
-  /** Traces bad news, but not every one of a flood. */
+  /** Traces a rejected or lost datagram, subject to a rate limit. */
   report(news: BadNews): void {
     const { event } = news;
     const after = (delayMs: number, act: () => void) =>
@@ -91,7 +91,7 @@ export class Turns {
     throttle.report(news);
   }
 
-  /** No turn runs any more, while the words with which to `fail` are looked for. */
+  /** Stops handling events while the caller prepares the error message for `fail`. */
   halt(): void {
     this.#isHalted = true;
   }

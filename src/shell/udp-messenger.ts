@@ -1,9 +1,8 @@
 /**
- * The messages of a real server, to any machine.
+ * The messenger of a server whose peers may be on other machines.
  *
- * With a shared key, every datagram is sealed, and the seal names the sender. Names of hosts are
- * looked up again and again, long messages travel in parts where a network drops them, and members
- * may move.
+ * It adds to `LocalMessenger`: authentication with a shared key, repeated DNS lookups,
+ * fragmentation of long messages, and addresses that change with the membership.
  */
 
 import type { KeyObject } from 'node:crypto';
@@ -32,14 +31,14 @@ import { familyOf } from './udp-socket.ts';
 
 export type { NetworkFaults, Receiver } from './local-messenger.ts';
 
-/** The members by the chain, where those can change. */
+/** The members as recorded in the chain, in a cluster that supports reconfiguration. */
 type Roster = NonNullable<ChainState['membership']>['members'];
 
-/** What keeps strangers out. */
+/** The settings that keep unauthorised senders out. */
 export interface Protection {
-  /** The key that servers and clients share; null: there is none. */
+  /** The key that servers and clients share, or null if there is none. */
   readonly key: KeyObject | null;
-  /** Without a key: may it listen where other machines can reach it? */
+  /** Whether the server may listen on a non-loopback address without a key. */
   readonly trustsNetwork: boolean;
 }
 
@@ -48,30 +47,30 @@ const NO_PROTECTION: Protection = { key: null, trustsNetwork: false };
 export interface MessengerOptions {
   readonly faults: NetworkFaults;
   readonly protection?: Protection;
-  /** Where to listen, if that is not where the others send to; null: it is. */
+  /** The address to bind; null for the server's address in the cluster configuration. */
   readonly listen?: Address | null;
   readonly lookup?: Lookup;
 }
 
-/** What an accept holds beside the value, and its seal, take less than this. */
+/** An upper bound for the other fields of an accept message plus its envelope. */
 const ROOM_BESIDE_VALUE_BYTES = 512;
 const LOOKUP_PATIENCE_MS = 1_000;
-/** A server that has not answered for this long, although it was asked, does not run. */
+/** A server that has not answered probes for this long is assumed to be down. */
 const ALL_ARE_HEARD_AFTER_MS = 3_000;
-/** The release since which servers know parts and probes. */
+/** The first protocol version that supports fragments and probes. */
 const KNOWS_PARTS = 2;
 
 export class UdpMessenger extends LocalMessenger {
-  /** Where the servers are by the chain, as far as the post knows … */
+  /** The membership whose addresses were last passed to the transport. */
   #met: Roster | null = null;
-  /** … and addresses in the chain that are out of date. */
+  /** Addresses in the chain that are known to be stale, and are ignored. */
   #outdated: ReadonlyMap<Uid, string> = new Map();
-  /** Where it listens, the address at which it must first of all. */
+  /** The listen addresses. Binding the first one must succeed. */
   readonly #own: readonly Address[];
   readonly #post: Post;
-  /** The releases of the servers that were heard. */
+  /** The protocol version of each peer from which a datagram has arrived. */
   readonly #releases = new Map<Uid, number>();
-  /** When the servers that were not heard were first asked; null: they never were. */
+  /** When `unheard` first probed the peers, or null if it never has. */
   #askedAllAtMs: number | null = null;
 
   private constructor(
@@ -101,9 +100,10 @@ export class UdpMessenger extends LocalMessenger {
   }
 
   /**
-   * Binds the port of server `uid`, so that no second server can run under this uid here. Peers
-   * whose names nobody knows yet are looked up again while it runs. Throws a `Failure` with what
-   * to do next; a `UsageError` if strangers could reach it and nothing would keep them out.
+   * Binds the port of server `uid`, which also prevents a second server with that uid from starting
+   * on this machine. Peers whose names do not resolve yet are retried in the background. Throws a
+   * `Failure` with advice if binding fails, and a `UsageError` if other machines could reach the
+   * server although there is neither a key nor `--trust-network`.
    */
   static override async open(
     uid: Uid,
@@ -123,7 +123,7 @@ export class UdpMessenger extends LocalMessenger {
       messenger.close();
       throw new Failure(why);
     }
-    // Names that take longer than this become known while the server runs.
+    // Slower lookups finish in the background while the server runs.
     await Promise.race([post.book.open(), pause(LOOKUP_PATIENCE_MS, null, { ref: false })]);
     await post.openSockets();
     return messenger;
@@ -141,8 +141,8 @@ export class UdpMessenger extends LocalMessenger {
   }
 
   /**
-   * Also probes them: a newer server answers at once. To hear an older one, the caller must send it
-   * a message that it answers.
+   * Returns the peers whose version is still unknown, and probes them; after a timeout, returns
+   * none. Version 1.0 ignores probes, so the caller must also send a message that it answers.
    */
   unheard(): readonly Uid[] {
     const members = this.#members;
@@ -155,7 +155,7 @@ export class UdpMessenger extends LocalMessenger {
     return unheard;
   }
 
-  /** These servers are there, by the word of one that was asked. */
+  /** Adds or updates the addresses of these servers, as learned from a peer or from the chain. */
   meet(cluster: Cluster): void {
     for (const [uid, address] of cluster) {
       if (uid !== this.uid) this.#post.book.meet(uid, address);
@@ -163,7 +163,7 @@ export class UdpMessenger extends LocalMessenger {
     void this.#post.openSockets();
   }
 
-  /** What the chain says of addresses comes before what a file says, unless it is out of date. */
+  /** Applies the addresses in the chain. They override the cluster file, unless they are stale. */
   protected override moves(): void {
     const members = this.#members;
     if (members === null || members === this.#met) return;
@@ -178,8 +178,10 @@ export class UdpMessenger extends LocalMessenger {
   }
 
   /**
-   * A server that is elsewhere than the chain says was moved, and its cluster file was changed for
-   * that. So the file also knows where the others are: the chain cannot change before they meet.
+   * Returns the addresses in the chain that should be ignored. If this server's own address differs
+   * from the chain's, the server was moved and its cluster file was updated. The file is then
+   * trusted for the other servers too, because the chain cannot be corrected until they can reach
+   * each other.
    */
   #outdatedIn(members: Roster): ReadonlyMap<Uid, string> {
     const peer = this.uid;
@@ -194,14 +196,14 @@ export class UdpMessenger extends LocalMessenger {
     return new Map(moved.map(([uid, member]) => [uid, member.address]));
   }
 
-  /** What is missing before the server starts is looked up, and told, again. */
+  /** Traces a lookup result. Before the server starts it is dropped; a failed lookup is retried. */
   #hearNews({ peer, address, why, againMs }: AddressNews): void {
     if (this.receiver === null) return;
     const again = againMs === null ? '' : `; it is looked up again in ${againMs / 1_000} s`;
     this.turns.trace({ event: 'address', peer, address, why: `${why}${again}` });
   }
 
-  /** Where the members are, if they may be elsewhere than the cluster file says. */
+  /** The membership in the chain, or null if the cluster has no reconfiguration. */
   get #members(): Roster | null {
     return (
       (this.receiver as (Receiver & { readonly members?: Roster | null }) | null)?.members ?? null
@@ -215,7 +217,7 @@ export class UdpMessenger extends LocalMessenger {
   }
 }
 
-/** Whether an accept with this link fits into a datagram of this many bytes, with its seal. */
+/** Whether an authenticated accept message with this link fits into `longestBytes`. */
 export function isShortEnough(link: Link, longestBytes: number): boolean {
   const carried = 'batch' in link ? link.batch : isUpdate(link) ? link.update : null;
   return carried === null || encodedBytes(carried) + ROOM_BESIDE_VALUE_BYTES <= longestBytes;
@@ -233,7 +235,7 @@ function checkProtection(address: Address, { key, trustsNetwork }: Protection): 
   throw new UsageError(`${risk}: ${advice}`);
 }
 
-/** Where a server is to listen, at most one address of each family. */
+/** Resolves a server's listen address to at most one IP address of each family. */
 async function ownAddresses(uid: Uid, address: Address, lookup: Lookup): Promise<Address[]> {
   const { host } = address;
   try {

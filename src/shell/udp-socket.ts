@@ -1,13 +1,13 @@
-/** UDP sockets for servers and for clients that wait. */
+/** UDP sockets for servers, and for clients that wait for replies. */
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { type Address, formatAddress } from './cluster.ts';
 import { codeOf, describe } from './failure.ts';
 
-/** IPv4 or IPv6: a socket speaks one of them. */
+/** The IP version of a socket or an address. */
 export type Family = 4 | 6;
 
-/** The size for the largest message. Without it, some systems send at most 9,216 bytes. */
+/** Large enough for any message. With the default size, some systems send at most 9,216 bytes. */
 export const SEND_BUFFER_BYTES = 256 * 1_024;
 /** Room for a few hundred datagrams that arrive while the server waits for its disk. */
 const RECEIVE_BUFFER_BYTES = 4 * 1_024 * 1_024;
@@ -19,17 +19,17 @@ export function familyOf(host: string): Family {
   return host.includes(':') ? 6 : 4;
 }
 
-/** A socket that is bound to this IP address and port, exclusively. Throws the system's error. */
+/** Binds a new socket exclusively to an IP address and port. Throws the system's error. */
 export async function openSocket({ host, port }: Address): Promise<Socket> {
   const family = familyOf(host);
-  // Node's own lookup answers on a later tick, and the fsync that may follow a `send` would
-  // hold the datagram up. All hosts are addresses by now, so ours answers at once.
+  // Node's default lookup calls back on a later tick, so an fsync right after `send` would delay
+  // the datagram. All hosts are IP addresses by now, so this lookup calls back synchronously.
   const socket = createSocket({
     type: family === 6 ? 'udp6' : 'udp4',
-    ipv6Only: family === 6, // the port of the other family is another socket's
+    ipv6Only: family === 6, // a separate socket binds the same port for IPv4
     lookup: (host, _options, answer) => answer(null, host, family),
   });
-  const listening = once(socket, 'listening'); // which may be at once
+  const listening = once(socket, 'listening'); // `bind` may emit this synchronously
   try {
     socket.bind({ address: host, port, exclusive: true });
     await listening;
@@ -51,7 +51,7 @@ export function wantBuffers(socket: Socket): void {
     try {
       want();
     } catch {
-      // The system allows less. Datagrams that cannot leave are reported; others may get lost.
+      // Keep the default size. Failed sends are reported, but incoming datagrams may be dropped.
     }
   }
 }
