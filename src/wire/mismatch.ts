@@ -5,12 +5,12 @@
  */
 import type { Uid } from '../composable-paxos.ts';
 
-/** Which servers may be named: a list of them is such a thing. */
+/** The set of server names that are valid in a message. An array of uids satisfies this. */
 export interface KnownServers {
   includes(uid: Uid): boolean;
 }
 
-/** Takes the value of a field; `uids` are the servers that it may name. */
+/** A validator for a field's value. `uids` are the servers that the value may name. */
 export type Check = (value: unknown, uids: KnownServers) => boolean;
 
 /** The reason why a value failed a check. */
