@@ -1,6 +1,5 @@
 /**
- * Future events in order of time, as a binary heap. It drives the virtual world, and holds the
- * timers of a real server.
+ * A timer queue: a binary min-heap of scheduled actions, ordered by time. It drives the simulator.
  */
 
 export interface Entry {
@@ -15,7 +14,7 @@ export class Agenda {
   #heap: Entry[] = [];
   #order = 0;
 
-  /** The time of the next entry that is not cancelled. */
+  /** The time of the next entry that is not cancelled, or infinity if there is none. */
   get nextAtMs(): number {
     while (this.#heap[0]?.act === null) this.take();
     return this.#heap[0]?.atMs ?? Number.POSITIVE_INFINITY;
@@ -28,7 +27,7 @@ export class Agenda {
     return entry;
   }
 
-  /** Takes out the next entry. */
+  /** Removes and returns the earliest entry, which may be a cancelled one. */
   take(): Entry | undefined {
     const first = this.#heap[0];
     const last = this.#heap.pop();

@@ -2,13 +2,13 @@ import type { Clock } from '../environment.ts';
 
 /** The wall clock ticks in whole milliseconds. */
 const TICK_MS = 1;
-/** If the wall clock was set back, ours runs this much slower until the two agree again. */
+/** After the wall clock is set back, this clock is slowed by this factor until the two agree. */
 const SLOWER = 2;
 
 /**
- * The time of day for what is printed and traced. It follows the wall clock, also after the machine
- * has slept or its clock was corrected. The wall clock alone is too coarse, so the monotonic one
- * divides its milliseconds. And it never goes back: later events have later times.
+ * A time-of-day clock for output and traces that never goes backwards. It follows the wall clock,
+ * even after a suspend or a clock adjustment, and uses the monotonic clock for sub-millisecond
+ * resolution.
  */
 export class SteadyWallClock {
   readonly #clock: Pick<Clock, 'now' | 'wallNow'>;
@@ -17,13 +17,13 @@ export class SteadyWallClock {
   #lastMs = Number.NEGATIVE_INFINITY;
   #lastAtMs = 0;
 
-  /** `originMs`: the time of day when the monotonic clock was 0, if that is known more exactly. */
+  /** `originMs` is the time of day at monotonic time 0. Pass it if a precise value is known. */
   constructor(clock: Pick<Clock, 'now' | 'wallNow'>, originMs = clock.wallNow() - clock.now()) {
     this.#clock = clock;
     this.#aheadMs = originMs;
   }
 
-  /** Milliseconds since 1970. */
+  /** Returns milliseconds since the Unix epoch. */
   now(): number {
     const atMs = this.#clock.now();
     const wallMs = this.#clock.wallNow();
