@@ -1,4 +1,4 @@
-/** All that `chain.ts` gave to other programs before it was divided. */
+/** Compatibility entry point: everything that `chain.ts` exported in earlier releases. */
 
 import type { Link as AnyLink } from '../chain.ts';
 

@@ -1,12 +1,13 @@
-/** All that `client-session.ts` gave to other programs before it was divided. */
-import '../beyond/store/messages.ts'; // a session also knows the questions to a store
+/** Compatibility entry point: everything that `client-session.ts` exported in earlier releases. */
+// registers the store's requests, which a session can also send
+import '../beyond/store/messages.ts';
 import { ClientSession as Today } from '../client/session.ts';
 
 export type { MembersChange as Change } from '../beyond/store/messages.ts';
 export * from '../client/session.ts';
 
 export class ClientSession extends Today {
-  /** The first name of `inquire`. */
+  /** The former name of `inquire`. */
   ask(...given: Parameters<Today['inquire']>): void {
     this.inquire(...given);
   }

@@ -2,9 +2,9 @@
  * Makes renamed hooks available under their old names, for layers written for earlier releases.
  * Importing this file is enough: `server.ts` and the simulator's programs do.
  *
- * Forwarding a call would not do, because each layer may add something and then calls `super`. So
- * every class that has a hook under one name gets it under the other name too, and `super` leads to
- * the next layer by either.
+ * Forwarding calls is not enough, because each layer may override a hook and then call `super`. So
+ * every class that has a hook under one name also gets it under the other, and `super` reaches the
+ * next layer by either name.
  *
  * A newer layer may use an old name for a member of its own. That member is left alone. It counts
  * as a hook only if it calls `super` under the same name, or if `old-hooks.ts` is imported.
@@ -66,7 +66,7 @@ function hasUnrelatedMember(prototype: object, oldName: string, name: string): b
   return !areOldNamesReserved || Object.hasOwn(prototype, name);
 }
 
-/** Gives a class the name that it lacks, if it has the other one. */
+/** Defines the hook's other name on a prototype that has only one of the two. */
 function addAlias(prototype: object, oldName: string, name: string): void {
   const oldHook = Object.getOwnPropertyDescriptor(prototype, oldName);
   const newHook = Object.getOwnPropertyDescriptor(prototype, name);
@@ -79,7 +79,7 @@ function addAlias(prototype: object, oldName: string, name: string): void {
     Object.defineProperty(prototype, alias, { ...hook, value: withAllArguments(hook.value, name) });
 }
 
-/** Defines a getter that gives way if a layer assigns a field of the same name. */
+/** Defines a getter that is replaced if a layer assigns a field of the same name. */
 export function defineGetter(prototype: object, name: string, get: (this: never) => unknown): void {
   function set(this: object, value: unknown): void {
     const field = { value, writable: true, enumerable: true, configurable: true };

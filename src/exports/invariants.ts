@@ -1,4 +1,6 @@
-/** All that `trace/invariants.ts` gave to other programs before it was divided. */
+/**
+ * Compatibility entry point: everything that `trace/invariants.ts` exported in earlier releases.
+ */
 
 export * from '../learn/checker/invariants/all.ts';
 export * from '../learn/checker/invariants/checker.ts';

@@ -1,3 +1,3 @@
-/** All that `master-strategy.ts` gave to other programs before it was divided. */
+/** Compatibility entry point: everything that `master-strategy.ts` exported in earlier releases. */
 export * from '../master-strategy.ts';
 export { SleeplessClock } from '../time/sleepless-clock.ts';

@@ -1,4 +1,4 @@
-/** All that `messages.ts` gave to other programs before it was divided. */
+/** Compatibility entry point: everything that `messages.ts` exported in earlier releases. */
 
 import { WORDS } from '../beyond/datagrams.ts';
 import type { ClientMessages, PeerMessages, Replies } from '../messages.ts';

@@ -1,4 +1,4 @@
-/** Where the chapters of earlier releases are now, by their old paths from the project's root. */
+/** The current path of each chapter that has moved, by its old path from the project's root. */
 export const MOVED_CHAPTERS: Readonly<Record<string, string>> = {
   'src/diagram/README.adoc': 'src/learn/diagram/README.adoc',
   'src/leaderless/README.adoc': 'src/beyond/leaderless/README.adoc',

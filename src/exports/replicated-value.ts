@@ -1,4 +1,4 @@
-/** All that `replicated-value.ts` gave to other programs, with the earlier names of hooks. */
+/** Compatibility entry point: the earlier exports of `replicated-value.ts`, and old hook names. */
 import { ReplicatedValue as Today } from '../replicated-value.ts';
 import type { OldHooks } from './old-hooks.ts';
 import './old-hooks.ts';

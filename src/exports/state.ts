@@ -1,3 +1,3 @@
-/** All that `state.ts` gave to other programs before it was divided. */
+/** Compatibility entry point: everything that `state.ts` exported in earlier releases. */
 export * from '../state.ts';
 export { MustStop } from '../trouble/other-cluster.ts';

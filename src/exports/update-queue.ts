@@ -1,4 +1,4 @@
-/** All that `update-queue.ts` gave to other programs before it renamed hooks. */
+/** Compatibility entry point: `update-queue.ts`, with the old names of its hooks. */
 import { UpdateQueue as Today } from '../update-queue.ts';
 import type { OldHooks } from './old-hooks.ts';
 

@@ -1,2 +1,2 @@
-/** For a server of your own that was written beside an earlier release: this has moved. */
+/** Forwards an old path, which custom servers written for an earlier release import. */
 export * from '../beyond/store/replicas.ts';

@@ -1,4 +1,4 @@
-/** The live page under its old path. */
+/** Compatibility entry point: the live diagram page, under its old path. */
 import { livePageOf, NO_RUN } from '../../learn/diagram/page.ts';
 
 export { LIVE_POLICY } from '../../learn/diagram/page.ts';

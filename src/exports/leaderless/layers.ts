@@ -1,6 +1,7 @@
 /**
- * Three layers of part III as other programs weave them. `Forgetting` also helped servers that are
- * far behind. `Commands` was a store by itself, and `Reads` was below it.
+ * Compatibility entry point: three layers of part III, as programs for earlier releases compose
+ * them. There, `Forgetting` (compaction) also helped lagging servers catch up, `Commands` was a
+ * complete store, and `Reads` was below `Commands`.
  */
 import { Commands as Queue } from '../../beyond/leaderless/commands.ts';
 import { Forgetting as ForgettingAlone } from '../../beyond/leaderless/forgetting.ts';

@@ -1,4 +1,4 @@
-/** Two layers with the hooks that the layers of part III no longer have. */
+/** Two compatibility layers that restore hooks which were removed from part III. */
 import type { Leaderless } from '../../beyond/leaderless/leaderless.ts';
 import type { WritersRequest } from '../../beyond/leaderless/messages.ts';
 import type { Store } from '../../beyond/store/store.ts';
@@ -76,7 +76,7 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
       super.pursue();
     }
 
-    /** Repeats requests that may be lost, and drops the reads that nobody has repeated. */
+    /** Retransmits unanswered requests, and drops reads that their caller has stopped repeating. */
     protected override sayHowFar(): void {
       super.sayHowFar();
       const expiredBeforeMs = this.environment.clock.now() - WANTED_FOR_MS;

@@ -1,3 +1,3 @@
-/** `playground/session.ts` as other programs know it: the class had another name. */
+/** Compatibility entry point: `playground/session.ts`, where `StorySession` was `Session`. */
 export * from '../../learn/playground/story-session.ts';
 export { StorySession as Session } from '../../learn/playground/story-session.ts';

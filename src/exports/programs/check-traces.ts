@@ -1,4 +1,7 @@
-/** `node/check-traces.ts`, whose `checkTraces` returned only the violation. */
+/**
+ * Compatibility entry point: `node/check-traces.ts`, whose `checkTraces` returned only the
+ * violation.
+ */
 import type { Violation } from '../../learn/checker/invariants/checker.ts';
 import { checkTraces as check, type Recorded } from '../../programs/check/traces.ts';
 

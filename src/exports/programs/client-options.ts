@@ -1,4 +1,6 @@
-/** `node/client-options.ts`, whose `readClientOptions` took a boolean. */
+/**
+ * Compatibility entry point: `node/client-options.ts`, whose `readClientOptions` took a boolean.
+ */
 import { type ClientOptions, readClientOptions as read } from '../../programs/client/options.ts';
 
 export * from '../../programs/client/options.ts';

@@ -1,4 +1,4 @@
-/** `node/read-traces.ts`, with two helpers that it no longer needs. */
+/** Compatibility entry point: `node/read-traces.ts`, with two helpers that were removed from it. */
 import { readFileSync } from 'node:fs';
 import { describe, Failure } from '../../shell/failure.ts';
 

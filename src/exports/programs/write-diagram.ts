@@ -1,4 +1,4 @@
-/** `node/write-diagram.ts`, with the name under which it offered `diagramOf`. */
+/** Compatibility entry point: `node/write-diagram.ts`, with the old name of `diagramOf`. */
 export {
   /** @deprecated Use `diagramOf`. */
   diagramOf as diagramOfTraces,

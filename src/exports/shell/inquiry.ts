@@ -1,40 +1,41 @@
 /**
- * `Inquiry`: how long does a server without a state wait for the others?
+ * The bootstrap poll of the deprecated `Witness`: a server without a state asks each peer whether
+ * that peer has seen it vote. This file decides how long to wait for the answers.
  *
- * It asks each of them whether it has voted. One that runs must be heard, however slow the network
- * is. But in a new cluster the others may not run yet, and then the server should start soon. So it
- * waits long only for those of which it hears nothing at all. If a machine says that no server runs
- * there, or a name is not found, a few round trips are enough, in case one is just being started.
+ * A running peer must be heard, even on a slow network. But in a new cluster the peers may not be
+ * running yet, and the server should then start quickly. So the long timeout applies only to peers
+ * from which nothing at all comes back. If a peer's port is closed or its name does not resolve,
+ * the poll waits a few round trips, in case that peer is just starting.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Address } from '../../shell/cluster.ts';
 import { type Knock, knock } from './knock.ts';
 
-/** How the others are reached. */
+/** The network operations that the poll needs. */
 export interface Reach {
   /** Sends the question, which may be lost. */
   ask(uid: Uid): void;
-  /** Null: nobody knows where it is. */
+  /** Returns a peer's address, or null if it is unknown. */
   addressOf(uid: Uid): Address | null;
-  /** Whether its name is being looked up. */
+  /** Whether a lookup of the peer's host name is in flight. */
   isSought(uid: Uid): boolean;
 }
 
 const ASK_AGAIN_AFTER_MS = 100;
 const KNOCK_AGAIN_AFTER_MS = 1_000;
-/** Others get this time to start, too … */
+/** The minimum wait for a peer that is not running, in case it is just starting. */
 const LEAST_MS = 300;
-/** … and this many of the longest round trips so far. */
+/** The wait for such a peer is also at least this many times the slowest round trip so far. */
 const ROUND_TRIPS = 4;
-/** Nothing was heard in this time: the machine is down, or the network drops everything. */
+/** The timeout for a silent peer, whose machine is down or unreachable. */
 const SILENT_FOR_MS = 5_000;
 const SOUGHT_FOR_MS = 10_000;
 
-/** What is known of another server. */
+/** The poll's state for one peer. */
 interface Other {
-  /** When it was first asked; null: it is not known where it is. */
+  /** When the peer was first asked; null while its address is being looked up. */
   askedAtMs: number | null;
-  /** How long the first answer took, from its server or its machine. */
+  /** The time until the first response: an answer, or a report that the port is closed. */
   tookMs: number | null;
   hasDenied: boolean;
   knock: Knock | null;
@@ -49,7 +50,7 @@ export class Inquiry {
   readonly #timers: readonly NodeJS.Timeout[];
   #isOver = false;
 
-  /** Calls `end` once: with a server that has counted a vote of this one, or with null. */
+  /** Starts the poll. Calls `end` once, with a peer that has seen this server vote, or null. */
   constructor(others: readonly Uid[], reach: Reach, end: (witness: Uid | null) => void) {
     this.#reach = reach;
     this.#end = end;
@@ -62,7 +63,7 @@ export class Inquiry {
     this.#askAll();
   }
 
-  /** Another server has answered; null: it asks the same itself, so it has just started. */
+  /** Handles a peer's answer. `hasVoted` is null if the peer sent its own question instead. */
   hear(from: Uid, hasVoted: boolean | null): void {
     const other = this.#others.get(from);
     if (other === undefined) return;
@@ -85,7 +86,7 @@ export class Inquiry {
       if (address === null) this.#time(other);
       else this.#ask(uid, other, address);
     }
-    // If this process was held up, answers may have come that it has not read yet.
+    // If this process was paused, answers may be waiting to be read. Handle those first.
     setImmediate(() => this.#closeInTime());
   }
 

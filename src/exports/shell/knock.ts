@@ -1,20 +1,21 @@
 /**
- * Does any server run at an address? Silence does not tell: the network may be slow. But a machine
- * refuses a datagram for a port that nobody has open, and a connected socket hears of that.
+ * A port probe, which finds out whether a server is running at an address. Silence proves nothing,
+ * since the network may be slow. But a machine answers a datagram to a closed port with an ICMP
+ * error, which a connected socket reports.
  *
- * The datagram is one byte, and servers pass over it. It cannot come from the socket of the server:
- * that one must hear all others meanwhile, and a connected socket hears only one.
+ * The probe is one byte, which servers ignore. It needs its own socket, because a connected socket
+ * receives from only one peer, and the server's socket must keep receiving from all.
  *
- * On Windows, Node does not tell of refusals. There a silence on the same machine has to do.
+ * On Windows, Node does not report these errors, so for a loopback address a timeout is used.
  */
 import { createSocket } from 'node:dgram';
 import { type Address, isLoopback } from '../../shell/cluster.ts';
 import { familyOf } from '../../shell/udp-socket.ts';
 
-/** `witness.ts` uses the numbers below this one. */
+/** The probe's only byte. `witness.ts` uses 4 and 5. */
 const KNOCK = Uint8Array.of(6);
 
-/** Whether this only asks if a server is there. If one is, it need not answer. */
+/** Whether a datagram is a port probe, which needs no answer. */
 export function isKnock(bytes: Uint8Array): boolean {
   return bytes.length === 1 && bytes[0] === KNOCK[0];
 }
@@ -28,7 +29,7 @@ export interface Knock {
 }
 
 /**
- * Calls `nobody` whenever it turns out that no server runs there.
+ * Probes a port, and calls `nobody` each time that it is found closed.
  * @deprecated Only the deprecated `Witness` uses it.
  */
 export function knock(
@@ -43,7 +44,7 @@ export function knock(
     type: family === 6 ? 'udp6' : 'udp4',
     lookup: (_host, _options, answer) => answer(null, host, family),
   });
-  // Node cannot close a socket while it connects it.
+  // Node cannot close a socket while it is connecting.
   let [isSettled, isConnected, isOver] = [false, false, false];
   const again = () => {
     if (isConnected) socket.send(KNOCK, (error) => error !== null && nobody());

@@ -1,11 +1,11 @@
-/** Three parts of a server, for programs that use them as 80536e9 did. */
+/** Compatibility entry point: `Alarm`, `Throttle` and `Witness` with their API of version 1.1. */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { PeerMessage } from '../../messages.ts';
 import { Throttle as ThrottleToday } from '../../shell/throttle.ts';
 import { QUESTION, type Say, Witness as WitnessToday } from './witness.ts';
 
-/** Cancels a timeout that the program has set. */
+/** A `Timer` that wraps a timeout which the caller has already set. */
 export class Alarm implements Timer {
   readonly #timeout: NodeJS.Timeout;
 
@@ -27,7 +27,7 @@ export class Throttle<Report extends { readonly why: string }> extends ThrottleT
     super(limit, (delayMs, act) => (this.#window = after(delayMs, act)), tell);
   }
 
-  /** Tells nothing of what it still holds back. */
+  /** Cancels the pending summary of suppressed reports. */
   stop(): void {
     this.#window?.cancel();
   }
@@ -35,16 +35,16 @@ export class Throttle<Report extends { readonly why: string }> extends ThrottleT
 
 const VOTES: readonly string[] = ['promise', 'nack', 'accepted', 'pre_accepted'];
 const ASK_AGAIN_AFTER_MS = 100;
-/** Nothing is known about the others, so they get only a moment to answer. */
+/** The peers' addresses are unknown, so the poll uses its shortest timeout. */
 const UNKNOWN = { addressOf: () => null, isSought: () => false };
 
 export class Witness extends WitnessToday {
-  /** With a message: notes its sender only if it is a vote. */
+  /** Records that the sender has a state. If a message is given, does so only for a vote. */
   override see(from: Uid, message?: PeerMessage): void {
     if (message === undefined || VOTES.includes(message.type)) super.see(from);
   }
 
-  /** Without `reach`: asks by `say` alone. */
+  /** Polls the peers. Without `reach`, it only sends questions with `say`, and probes no ports. */
   override async ask(
     others: readonly Uid[],
     say: Say,

@@ -1,3 +1,3 @@
-/** All that `node/program.ts` gave to other programs before it was divided. */
+/** Compatibility entry point: everything that `node/program.ts` exported in earlier releases. */
 export { chosenCluster } from '../../shell/cluster-file.ts';
 export * from '../../shell/program.ts';

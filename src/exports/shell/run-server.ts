@@ -1,4 +1,4 @@
-/** How a server of your own starts its replica. Its layers may use hooks under their old names. */
+/** The entry point for running a custom replica. Its layers may use the old names of hooks. */
 import '../old-hooks.ts';
 
 export * from '../../beyond/shell/replica-for.ts';

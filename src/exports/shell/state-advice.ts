@@ -1,3 +1,5 @@
-/** All that `node/state-advice.ts` gave to other programs before it was divided. */
+/**
+ * Compatibility entry point: everything that `node/state-advice.ts` exported in earlier releases.
+ */
 export { whyItStops } from '../../shell/plain-server.ts';
 export * from '../../shell/state-advice.ts';

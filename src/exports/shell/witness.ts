@@ -1,6 +1,7 @@
 /**
- * The start-up poll of versions 1.1 and 1.2. Each server notes in its marker file which peers have
- * had a state. A server without a state asks its peers for such a note before it starts.
+ * The bootstrap check of versions 1.1 and 1.2, which detects a lost state. Each server records in
+ * its marker file which peers have had a state. Before a server without a state starts, it asks its
+ * peers whether they have such a record of it.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -8,11 +9,13 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Joined } from '../../shell/parts.ts';
 import { Inquiry, type Reach } from './inquiry.ts';
 
-/** `parts.ts` uses the numbers below these, and a message that is JSON begins with another one. */
+/** The first byte of a question. `parts.ts` uses 1 to 3, and a JSON message begins with `{`. */
 export const QUESTION = 4;
 const ANSWER = 5;
 
-/** A server has a state from its first vote on, or soon after it has heard of one. */
+/**
+ * A record in the marker file. A server has a state once it votes, or soon after it sees a vote.
+ */
 const NOTE = /^([A-Z][0-9]*) has voted$/gm;
 
 /** Sends a datagram that may be lost. */
@@ -22,14 +25,14 @@ export type Say = (to: Uid, datagram: Uint8Array) => void;
 export class Witness {
   readonly #directory: string;
   readonly #uid: Uid;
-  /** The servers that have had a state, and those of them that are noted on the disk. */
+  /** The peers known to have had a state. `#noted` has those that are recorded on disk. */
   readonly #voters: Set<Uid>;
   readonly #noted: Set<Uid>;
   #hasState = false;
-  /** While this server asks. */
+  /** The running poll, if any. */
   #inquiry: Inquiry | null = null;
 
-  /** For server `uid`, which keeps its state in this directory. */
+  /** Reads the records of server `uid` from its state directory. */
   constructor(directory: string, uid: Uid) {
     this.#directory = directory;
     this.#uid = uid;
@@ -42,23 +45,23 @@ export class Witness {
     return !['json', 'journal', 'mark'].some((end) => this.#has(end));
   }
 
-  /** Whether this server has a state by now, so that it must never start without one again. */
+  /** Whether this server has saved a state. If so, it must never again start without one. */
   get hasState(): boolean {
     this.#hasState ||= this.#has('mark');
     return this.#hasState;
   }
 
-  /** Notes that this server has a state, durably, before anything that it says is believed. */
+  /** Durably records that a peer has a state. Call it before handling that peer's message. */
   see(from: Uid): void {
     this.#voters.add(from);
-    // The notes are next to the marker. Before its first save this server has none.
+    // The records go into the marker file, which does not exist before the first save.
     if (this.#noted.size === this.#voters.size || !this.hasState) return;
     const missing = [...this.#voters].filter((uid) => !this.#noted.has(uid));
     if (!this.#append(missing.map((uid) => `\n${uid} has voted\n`).join(''))) return;
     for (const uid of missing) this.#noted.add(uid);
   }
 
-  /** Takes a datagram from another server; null if it is neither a question nor an answer. */
+  /** Handles a peer's datagram. Returns null if it is neither a question nor an answer. */
   take(from: Uid, datagram: Uint8Array): Joined | null {
     const [kind, hasVoted] = datagram;
     if (kind === ANSWER) this.#inquiry?.hear(from, hasVoted === 1);
@@ -78,7 +81,7 @@ export class Witness {
     return witness;
   }
 
-  /** The text of the marker. One that cannot be read still says that there was a state. */
+  /** The contents of the marker file; empty if it cannot be read. `isNew` needs only its name. */
   get #marker(): string {
     try {
       return fs.readFileSync(this.#path('mark'), 'latin1');
@@ -96,7 +99,8 @@ export class Witness {
   }
 
   /**
-   * Returns false if it failed. The state is on the same disk, so the next save reports the error.
+   * Appends to the marker file and fsyncs it. Returns false on failure. The state is on the same
+   * disk, so the next save reports the error.
    */
   #append(text: string): boolean {
     try {

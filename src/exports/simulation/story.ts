@@ -1,4 +1,4 @@
-/** Stories for programs that have a method for each question of a client, as 80536e9 had. */
+/** Compatibility entry point: the story classes of version 1.1, with a method per request type. */
 import type { Uid } from '../../composable-paxos.ts';
 import { StoryTeller as TellerToday } from '../../learn/simulation/story.ts';
 import { StoryActions as ActionsToday } from '../../learn/simulation/story-actions.ts';

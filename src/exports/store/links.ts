@@ -1,4 +1,4 @@
-/** All that `store/links.ts` gave to other programs before it was divided. */
+/** Compatibility entry point: everything that `store/links.ts` exported in earlier releases. */
 
 export * from '../../beyond/store/links.ts';
 export * from '../../beyond/store/members-link.ts';

@@ -1,4 +1,4 @@
-/** The locks of a state machine, for programs that give them whole commands, as 80536e9 did. */
+/** Compatibility entry point: `Locks` with its API of version 1.1, which takes whole commands. */
 import { type Expiry, Locks as Today } from '../../beyond/store/locks.ts';
 
 export * from '../../beyond/store/locks.ts';
@@ -13,7 +13,7 @@ export const LOCK_COMMANDS: readonly string[] = [
 export const LOCK_QUERIES: readonly string[] = ['lock NAME'];
 
 export class Locks extends Today {
-  /** Carries out `lock NAME OWNER MS`, `renew NAME TOKEN MS` or `unlock NAME TOKEN`. */
+  /** Applies `lock NAME OWNER MS`, `renew NAME TOKEN MS` or `unlock NAME TOKEN`. */
   apply(words: readonly string[], instanceNumber: number): string {
     const [verb, name = '', second = '', third = ''] = words;
     if (verb === 'lock') return this.take(name, second, Number(third), instanceNumber);
@@ -22,7 +22,7 @@ export class Locks extends Today {
     return verb === 'renew' ? this.renew(name, Number(third), instanceNumber) : this.end(name);
   }
 
-  /** Ends a lock whose time is over, unless it was renewed or taken since. */
+  /** Releases an expired lock, unless it has since been renewed or acquired again. */
   expire({ name, since }: Expiry): string {
     return this.whyNotOver(name, since) ?? this.end(name);
   }

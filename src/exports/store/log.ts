@@ -1,4 +1,4 @@
-/** The log, with a constant that it no longer uses. */
+/** Compatibility entry point: the log, with a constant that it no longer uses. */
 export * from '../../beyond/store/log.ts';
 
 /** @deprecated The limit depends on the server's memory: use the hook `keepBytes`. */

@@ -1,4 +1,4 @@
-/** The messages of a store, with a name that one of their types had. */
+/** Compatibility entry point: the store's messages, with the old name of `MembersChange`. */
 
 export type { MembersChange as Change } from '../../beyond/store/messages.ts';
 export * from '../../beyond/store/messages.ts';

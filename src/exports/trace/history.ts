@@ -1,4 +1,4 @@
-/** All that `trace/history.ts` gave to other programs before one class recorded histories. */
+/** Compatibility entry point: everything that `trace/history.ts` exported in earlier releases. */
 import type { Inquiry, Outcome } from '../../client/session.ts';
 import { Recorder } from '../../learn/checker/history.ts';
 import type { Operation } from '../../learn/checker/register-history.ts';
@@ -7,7 +7,7 @@ export * from '../../learn/checker/history.ts';
 
 export type Asked = Extract<Inquiry, { type: 'request' | 'read' }>;
 
-/** A question that was asked at `call`, in milliseconds, and how it ended at `endMs`. */
+/** Builds the history entry for a request that began at `call` and ended at `endMs` (both ms). */
 export function operationOf(
   client: string,
   question: Asked,
@@ -19,7 +19,7 @@ export function operationOf(
   return new Recorder(false).ask(client, asked, call)(endMs, ended) as Operation;
 }
 
-/** A value whose client did not wait for the outcome. */
+/** Builds the history entry for an update whose client did not wait for the outcome. */
 export function firedOf(client: string, value: string, call: number): Operation {
   return new Recorder(false).fire(client, value, call) as Operation;
 }

@@ -1,3 +1,3 @@
-/** All that `trace/linearizability.ts` gave to other programs before it was divided. */
+/** Compatibility entry point: the exports of `trace/linearizability.ts` in earlier releases. */
 export { Undecided } from '../../learn/checker/linearizability.ts';
 export * from '../../learn/checker/register-history.ts';

@@ -1,4 +1,4 @@
-/** All that `trace/words.ts` gave to other programs before it was divided. */
+/** Compatibility entry point: everything that `trace/words.ts` exported in earlier releases. */
 export * from '../../trace/message-words.ts';
 export type { Saying } from '../../trace/saying.ts';
 export * from '../../trace/words.ts';
