@@ -1,13 +1,13 @@
 /**
- * The floor of the benchmark of stores: the least that an update costs, whatever the protocol, if
- * two of three servers must append it to a file and bring it to the disk.
+ * The baseline ("floor") of the store benchmark: the minimum cost of an update under any protocol
+ * in which two of three servers must append it to a file and fsync.
  *
- * The process that gets a `request` leads. What came in while the disk was busy goes out together:
- * as one datagram to each of the others, and as one line that is appended and brought to the disk
- * once. The others append at the same time and confirm it; the first confirmation is enough.
- * Nothing is checked, counted or decided.
+ * The process that receives a `request` acts as leader. It uses group commit: requests that arrive
+ * while the disk is busy are sent to each peer in one datagram, and are appended with one fsync.
+ * The peers append at the same time and acknowledge; the first acknowledgement is enough. There is
+ * no validation and no consensus logic.
  *
- * `append-floor.ts <uid> <cluster file> <directory>`
+ * Usage: `append-floor.ts <uid> <cluster file> <directory>`
  */
 import { createSocket, type Socket } from 'node:dgram';
 import { fdatasyncSync, mkdirSync, openSync, writeSync } from 'node:fs';
@@ -30,10 +30,10 @@ class AppendFloor {
   readonly #peers: readonly Address[];
   readonly #socket: Socket;
   readonly #file: number;
-  /** The client that waits for each answer, and what has come in since the last batch. */
+  /** The client of each pending request. `#waiting` has the requests for the next batch. */
   readonly #clients = new Map<string, Address>();
   #waiting: [string, string][] = [];
-  /** The requests of each batch that no other process has confirmed yet. */
+  /** The requests of each batch that no peer has acknowledged yet. */
   readonly #open = new Map<number, readonly (readonly [string, string])[]>();
   #batches = 0;
 
@@ -46,7 +46,7 @@ class AppendFloor {
       if (said.type === 'request') return this.#lead(said, { host, port });
       if (said.type === 'accept') return this.#accept(bytes, said, { host, port });
       if (said.type === 'accepted') return this.#answer(said);
-      socket.send(bytes, port, host); // shows that this process is running
+      socket.send(bytes, port, host); // echo, to show that this process is running
     });
   }
 
@@ -83,13 +83,13 @@ class AppendFloor {
     fdatasyncSync(this.#file);
   }
 
-  /** The first confirmation makes two of three. */
+  /** Replies to a batch's clients. The leader and one acknowledgement are two of three. */
   #answer({ batch = 0 }: Said): void {
     const requests = this.#open.get(batch) ?? [];
     this.#open.delete(batch);
     for (const [requestId] of requests) {
       const client = this.#clients.get(requestId);
-      if (client === undefined) continue; // the client has asked twice
+      if (client === undefined) continue; // a retransmitted request that was already answered
       this.#clients.delete(requestId);
       const answer = { type: 'answered', requestId, instanceNumber: batch, answer: 'ok' };
       this.#socket.send(JSON.stringify(answer), client.port, client.host);

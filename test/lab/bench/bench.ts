@@ -1,10 +1,10 @@
 /**
- * `npm run bench`: how fast the servers are, in proportion to what this machine can do.
+ * `npm run bench`: measures latency and throughput, relative to what this machine can do.
  *
- * Milliseconds on another machine say little. So everything is measured against a *floor* on the
- * same machine in the same run: processes that exchange and save the same without a protocol (see
- * `floor.ts`), and a bare echo for reads. They take turns, so that other work on the machine slows
- * all of them, and the median of the ratios of all rounds counts.
+ * Absolute times mean little on another machine. So each result is compared with a baseline, or
+ * *floor*, from the same run: processes that send and save the same data without a protocol (see
+ * `floor.ts`), and a UDP echo for reads. The measurements are interleaved, so that background load
+ * slows all of them alike. The result is the median of the ratios of all rounds.
  */
 import { existsSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
@@ -44,11 +44,11 @@ const MEMORY = '/dev/shm';
 /** Reads are much faster, so more of them fit into the same time. */
 const READS_PER_UPDATE = 50;
 const SLICES = 10;
-/** Before anything is measured, this many times as much is asked. */
+/** The warm-up makes this many times as many requests as one measurement. */
 const WARM_UP = 10;
 
 interface Settings {
-  /** If set, only the turns are measured. */
+  /** If set, only the duration of turns (event handlers) is measured. */
   readonly turns: TurnsSettings | null;
   readonly catchUp: TurnsSettings | null;
   readonly rounds: number;
@@ -58,15 +58,15 @@ interface Settings {
   readonly out: string;
   /** If set, only this is measured. */
   readonly only: 'saves' | 'restart' | 'long run' | 'leaderless' | null;
-  /** The length of a long log. */
+  /** The number of links for `--restart` and `--long-run`. */
   readonly links: number;
   /** The delay of datagrams between servers; null: delay is not measured. */
   readonly delayMs: number | null;
-  /** What to measure of stores; null: nothing. */
+  /** The settings of `--store`, or null without that flag. */
   readonly ofStores: StoreSettings | null;
 }
 
-/** What to measure of one subject. */
+/** The requests with which one subject is measured. */
 interface Job {
   readonly clients: BenchClients;
   readonly count: number;
@@ -116,7 +116,7 @@ function readSettings(args: readonly string[]): Settings {
     ofStores,
     turns: options['turns'] === true ? turnsSettings(options) : null,
     stateDirectory: options['stateDir'],
-    // Beside etcd only the disk counts.
+    // The comparison with etcd is made on disk only.
     hasMemory: options['memory'] === true && existsSync(MEMORY) && !ofStores?.etcd,
     out: options['out'],
     only: onlyOf(options),
@@ -201,19 +201,19 @@ async function benchAllStores(settings: Settings, ofStores: StoreSettings): Prom
 
 async function start(processes: BenchProcesses): Promise<Targets> {
   const clusters = new Map<Kind, BenchClients>();
-  // One after the other: a free port is free only until another process takes it.
+  // Start them one at a time, so that two clusters cannot pick the same free port.
   for (const kind of KINDS) clusters.set(kind, await processes.startCluster(kind));
   const echo = await processes.startEcho();
   return { ...Object.fromEntries(clusters), echo } as Targets;
 }
 
-/** Code is slow the first time it runs, until it has been compiled. */
+/** Sends unmeasured requests, so that the JIT compiler has optimised the servers' code. */
 async function warmUp({ floor, master, plain, echo }: Targets, count: number): Promise<void> {
   for (const clients of [floor, master, plain]) await clients.measure(16, count, update);
   for (const clients of [echo, master]) await clients.measure(1, count, read);
 }
 
-/** Updates, by one client and then by whole crowds, and reads. */
+/** Measures one round: updates from one client and from many concurrent ones, and then reads. */
 async function measureRound(
   { floor, master, plain, echo }: Targets,
   count: number,
@@ -236,7 +236,7 @@ async function measureRound(
   return Object.fromEntries(round) as unknown as Round;
 }
 
-/** What a single client measures of each job, in slices that take turns. */
+/** Measures each job with a single client, interleaving the jobs in slices. */
 async function takeTurns(jobs: Jobs): Promise<ReadonlyMap<Subject, Crowds>> {
   const slices = new Map(jobs.map(([subject]) => [subject, [] as Measured[]]));
   for (let slice = 0; slice < SLICES; slice += 1) {
@@ -291,7 +291,7 @@ async function showLeaderless(stateDirectory: string): Promise<void> {
   for await (const line of updatesASecond(stateDirectory)) console.log(line);
 }
 
-/** Measurements that need no cluster. */
+/** Runs a measurement that needs no cluster, and prints its results. */
 function showOnly(what: 'saves' | 'restart' | 'long run', settings: Settings): void {
   const { links, stateDirectory } = settings;
   if (what === 'saves') return showSaves(settings);

@@ -1,10 +1,10 @@
 /**
- * `npm run bench -- --catch-up --delay 20`: how fast a store catches up, by links and by a
- * snapshot, when the servers are far from each other or near.
+ * `npm run bench -- --catch-up --delay 20`: measures how fast a store catches up, from links and
+ * from a snapshot, at a given network delay.
  *
- * A store that asks for the next datagram only when the last one has come waits for a round trip
- * each time, however fast the network is. So each way is measured twice: with one datagram under
- * way at a time, and with as many as a store allows.
+ * A store that requests each datagram only after the previous one has arrived waits a round trip
+ * each time, whatever the bandwidth. So each method is measured twice: with one datagram in flight,
+ * and with the store's default window.
  */
 import { performance } from 'node:perf_hooks';
 import type { Uid } from '../../../src/composable-paxos.ts';
@@ -19,7 +19,7 @@ export interface CatchUpSettings {
   readonly delayMs: number;
 }
 
-/** The lines of a table. */
+/** Runs the benchmark, and yields the lines of its table. */
 export async function* benchCatchUp(settings: CatchUpSettings): AsyncGenerator<string> {
   const { keys, valueLength, delayMs } = settings;
   const number = keys.toLocaleString('en');
@@ -48,7 +48,7 @@ async function measure(
   fill(giver, keys, valueLength);
   await isTaken;
   const startMs = performance.now();
-  const laggard = start('B', keys); // it asks for the links by itself
+  const laggard = start('B', keys); // it requests the links on its own
   await laggard.until((it) => it.event === 'advance' && it.instanceNumber === keys + 1);
   const seconds = (performance.now() - startMs) / 1_000;
   const megabytes = stations.bytesTo('B') / BYTES_IN_MEGABYTE;

@@ -1,4 +1,4 @@
-/** The clients of the benchmark: each asks for one thing at a time, and waits for the answer. */
+/** The benchmark's closed-loop UDP clients: each sends one request and waits for the reply. */
 
 import { randomBytes } from 'node:crypto';
 import { createSocket, type Socket } from 'node:dgram';
@@ -10,7 +10,7 @@ import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
 import { Failure } from '../../../src/shell/failure.ts';
 
 const ASK_AGAIN_MS = 200;
-/** For slow machines: while any answers arrive, the clients do not give up. */
+/** Clients give up only after this long without any reply, which allows for slow machines. */
 const LONGEST_SILENCE_MS = 60_000;
 const LOOK_AGAIN_MS = 1_000;
 
@@ -20,23 +20,23 @@ export interface Measured {
   readonly allMs: number;
 }
 
-/** Makes the message to send, with this id. */
+/** Builds the request with the given id. */
 export type Ask = (requestId: RequestId) => ClientMessage;
 
-/** Tells the clients of this run from those of every other run. */
+/** A random prefix that makes this run's client ids unique. */
 const RUN = randomBytes(6).toString('hex');
-/** Clients of one connection: each connection has its own numbers. */
+/** The number of client ids reserved for each connection. */
 const MOST_CLIENTS = 0x400;
 let connections = 0;
 /** The number of each client's latest request, so that no number is used twice. */
 const numbers = new Map<string, number>();
 
-/** The clients that share one connection to a port of a server. */
+/** A group of clients that share one UDP socket, connected to one server. */
 export class BenchClients {
   readonly #socket: Socket;
   /** The number of the first client. */
   readonly #first = MOST_CLIENTS * connections++;
-  /** What to do with the answer to each request. */
+  /** The callback for the reply to each pending request. */
   readonly #waiting = new Map<RequestId, (reply: Reply) => void>();
   readonly #asking = new Set<NodeJS.Timeout>();
   #heardAtMs = 0;
@@ -48,7 +48,7 @@ export class BenchClients {
       this.#heardAtMs = performance.now();
       this.#waiting.get(reply.requestId)?.(reply);
     });
-    socket.on('error', () => {}); // the server does not listen yet; the client asks again
+    socket.on('error', () => {}); // the server is not listening yet; the client retries
   }
 
   static async connect(port: number): Promise<BenchClients> {
@@ -58,7 +58,7 @@ export class BenchClients {
     return new BenchClients(socket);
   }
 
-  /** Asks until there is any answer. Throws a `Failure` if none comes for too long. */
+  /** Retransmits a request until a reply arrives. Throws a `Failure` on timeout. */
   async answerTo(ask: Ask): Promise<Reply> {
     const requestId = nextId(this.#first);
     const bytes = encodeDatagram(0, ask(requestId));
@@ -72,7 +72,7 @@ export class BenchClients {
     }
   }
 
-  /** `clients` clients ask `count` times in all. Throws a `Failure` if one is refused. */
+  /** Makes `count` requests from `clients` concurrent clients. Throws a `Failure` on a refusal. */
   async measure(clients: number, count: number, ask: Ask): Promise<Measured> {
     const eachMs: number[] = [];
     const startMs = performance.now();
@@ -82,7 +82,7 @@ export class BenchClients {
     return { eachMs, allMs: performance.now() - startMs };
   }
 
-  /** Clients that are still asking stop. */
+  /** Stops all retransmissions and closes the socket. */
   close(): void {
     for (const again of this.#asking) clearInterval(again);
     this.#socket.close();
@@ -125,7 +125,7 @@ export class BenchClients {
     this.#socket.send(bytes, () => {});
   }
 
-  /** Waits for this, but gives up if no answer to anything arrives for too long. */
+  /** Awaits a promise, but throws a `Failure` if no reply of any kind arrives for too long. */
   async #orGiveUp<T>(awaited: Promise<T>): Promise<T> {
     this.#heardAtMs = performance.now();
     let look: NodeJS.Timeout | undefined;
@@ -147,5 +147,6 @@ function nextId(client: number): RequestId {
   const name = `${RUN}${client.toString(16).padStart(4, '0')}`;
   const number = (numbers.get(name) ?? 0) + 1;
   numbers.set(name, number);
-  return `${name}-1-${number}`; // servers remember the requests of so few clients
+  // ids are reused, because servers remember only a limited number of clients
+  return `${name}-1-${number}`;
 }

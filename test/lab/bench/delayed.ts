@@ -1,10 +1,10 @@
 /**
- * `npm run bench -- --store --delay 20`: how much of the speed is left when servers are far from
- * each other, and how much more would be possible with several instances open at once.
+ * `npm run bench -- --store --delay 20`: measures throughput when the servers are far apart, and
+ * how much pipelining (several open instances at once) could add.
  *
- * However many are open, an update takes one datagram from the master to a quorum, and one back.
- * Each client in a crowd waits for its answer before it asks again, so it gets at most one update
- * in that time. This bound holds for every protocol that asks a quorum.
+ * Even with pipelining, an update needs one round trip from the master to a quorum. Each client
+ * waits for its reply before it sends the next request, so it completes at most one update per
+ * round trip. This bound holds for every quorum-based protocol.
  */
 import { BenchProcesses } from './processes.ts';
 import { median, quantile } from './report.ts';
@@ -12,7 +12,7 @@ import { median, quantile } from './report.ts';
 const CROWD = 64;
 const VALUE = 'x'.repeat(64);
 
-/** What the crowd asks for, and in how many turns: each takes some seconds. */
+/** The kind of cluster, its label, and the requests per client. Each takes a few seconds. */
 const SUBJECTS = [
   ['master', 'one update in a link (part I)', 1],
   ['store', 'as many as wait in a link', 20],
@@ -23,7 +23,7 @@ export interface DelaySettings {
   readonly rounds: number;
 }
 
-/** The lines of a table. Links are counted by the number of the open instance. */
+/** Runs the benchmark, and yields the lines of its table. Instance numbers give the link count. */
 export async function* benchDelayed(
   directory: string,
   { delayMs, rounds }: DelaySettings,

@@ -1,7 +1,6 @@
 /**
- * An etcd cluster of three members on this machine, for comparison. It is as durable as the stores,
- * since it also brings its log to the disk before it answers. The clients use the same kind of
- * connections, and ask the leader.
+ * A local three-member etcd cluster, for comparison. It is as durable as the stores, since it also
+ * fsyncs its log before it replies. Its clients use the same HTTP code, and talk to the leader.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
@@ -15,7 +14,7 @@ const NAMES = ['A', 'B', 'C'] as const;
 const LEADER_WITHIN_MS = 60_000;
 const LOOK_AGAIN_MS = 100;
 
-/** The first line of what this program says of its version; null: it is no etcd. */
+/** Returns the first line of `program --version`, or null if that command fails. */
 export function etcdVersion(program: string): string | null {
   const { status, stdout } = spawnSync(program, ['--version']);
   return status === 0 ? (stdout.toString().split('\n')[0] ?? '') : null;
@@ -49,7 +48,7 @@ interface Status {
   readonly header?: { readonly member_id?: string };
 }
 
-/** Asks each member who leads, until one answers that it is the leader. */
+/** Polls the members until one reports that it is the leader, and returns clients for it. */
 async function leaderAt(ports: readonly number[]): Promise<HttpClients> {
   for (let waitedMs = 0; waitedMs < LEADER_WITHIN_MS; waitedMs += LOOK_AGAIN_MS) {
     for (const port of ports) {
@@ -70,7 +69,7 @@ export function etcdPut(key: string, value: string): HttpRequest {
   return { method: 'POST', path: '/v3/kv/put', body };
 }
 
-/** Reads the newest value: etcd makes sure that its leader still leads. */
+/** Builds a linearizable read, for which etcd confirms that its leader is still the leader. */
 export function etcdGet(key: string): HttpRequest {
   return { method: 'POST', path: '/v3/kv/range', body: JSON.stringify({ key: inBase64(key) }) };
 }

@@ -1,12 +1,12 @@
 /**
- * The floor of the benchmark: the least that an update costs, whatever the protocol.
+ * The baseline ("floor") of the benchmark: what an update costs without any protocol logic.
  *
- * Three processes exchange the same datagrams as servers with a master, as the same JSON, and save
- * the same files at the same moments, as durably. But nothing is checked, counted or decided: the
- * process that gets a `request` leads, and the others accept. So the difference to a real server is
- * what the protocol and its code cost.
+ * Three processes exchange the same JSON datagrams as servers with a master, and save the same
+ * files at the same points, just as durably. But there is no validation and no consensus logic: the
+ * process that receives a `request` acts as leader, and the others accept. So the difference from a
+ * real server is the cost of the protocol and its code.
  *
- * `floor.ts <uid> <cluster file> <state directory>`; with only a port, it is a bare echo.
+ * Usage: `floor.ts <uid> <cluster file> <state directory>`, or `floor.ts <port>` for a UDP echo.
  */
 
 import { createSocket, type Socket } from 'node:dgram';
@@ -47,7 +47,7 @@ class FloorServer {
       if (message.type === 'request') return this.#lead({ host, port }, message);
       if (message.type === 'accept') return this.#accept(message);
       if (message.type === 'accepted') return this.#answer(message);
-      socket.send(bytes, port, host); // shows that this process is running
+      socket.send(bytes, port, host); // echo, to show that this process is running
     });
   }
 
@@ -67,7 +67,7 @@ class FloorServer {
     this.#sendToPeers({ ...accept, type: 'accepted' });
   }
 
-  /** The first confirmation makes two of three. */
+  /** Replies to the client. The leader and one acknowledgement are two of three. */
   #answer({ instanceNumber, proposalValue }: Accepted): void {
     const { request: requestId } = proposalValue as RequestedLink;
     const client = this.#clients.get(requestId);
@@ -106,7 +106,9 @@ class FloorServer {
   }
 }
 
-/** As the socket of a server, it looks up no names, and so sends before the next save begins. */
+/**
+ * Opens a socket that, like a server's, skips DNS, so that it sends before the next save starts.
+ */
 function openSocket({ host, port }: Address): Socket {
   const socket = createSocket({
     type: 'udp4',

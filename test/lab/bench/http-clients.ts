@@ -1,4 +1,4 @@
-/** Clients that ask over HTTP. Each has its own connection, which stays open. */
+/** The benchmark's HTTP clients. Each has its own keep-alive connection. */
 import { Agent, request } from 'node:http';
 import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
 import { Failure } from '../../../src/shell/failure.ts';
@@ -21,7 +21,7 @@ export class HttpClients {
     this.#port = port;
   }
 
-  /** Returns the body of the answer. Throws a `Failure` if it is late or reports no success. */
+  /** Sends a request and returns the response body. Throws a `Failure` on timeout or non-2xx. */
   ask({ method, path, headers = {}, body = '' }: HttpRequest): Promise<string> {
     return new Promise((answer, fail) => {
       const asked = request(
@@ -49,7 +49,7 @@ export class HttpClients {
     });
   }
 
-  /** `clients` clients ask, `count` times in all. Throws a `Failure` if one has no success. */
+  /** Makes `count` requests from `clients` concurrent clients. Throws a `Failure` if one fails. */
   async measure(
     clients: number,
     count: number,

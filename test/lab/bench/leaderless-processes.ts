@@ -1,9 +1,9 @@
-/** `npm run bench -- --leaderless` as real processes: how many changes a second? */
+/** The part of `npm run bench -- --leaderless` that measures the throughput of real processes. */
 import type { Ask } from './client.ts';
 import { BenchProcesses } from './processes.ts';
 
 const CLIENTS = 64;
-/** The number of changes by each client. */
+/** The number of updates per client, in the warm-up and in the measurement. */
 const [WARM_UP, CHANGES] = [20, 100];
 
 const KINDS = [
@@ -16,7 +16,7 @@ const change: Ask = (requestId) => {
   return { type: 'request', requestId, value: `set of-${client} ${number}` };
 };
 
-/** The servers write into new directories in `parent`, which are removed at the end. */
+/** Yields the lines of the table. The servers use temporary directories in `parent`. */
 export async function* updatesASecond(parent: string): AsyncGenerator<string> {
   yield `\nThree processes on this machine, ${CLIENTS} clients: changes a second`;
   for (const [name, kind] of KINDS) {

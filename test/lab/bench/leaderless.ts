@@ -1,9 +1,9 @@
 /**
- * `npm run bench -- --leaderless`: what a leader costs, and what it saves. In the simulated world,
- * time passes only between servers and during saves, so the figures are the same on every machine.
+ * `npm run bench -- --leaderless`: compares clusters with and without a leader. It runs in the
+ * simulator, where only messages and saves take time, so the results are the same on every machine.
  *
- * Next to each server is a client, which asks for one change after the other. If a server leads,
- * all clients know it, and those next to another server are further away from it.
+ * Each server has co-located clients, which send one update after another. If there is a master,
+ * all clients send to it, so those at other servers pay the network delay.
  */
 
 import { LeaderlessReplica, ThriftyReplica } from '../../../src/beyond/leaderless/replicas.ts';
@@ -21,32 +21,34 @@ const KINDS: readonly (readonly [name: string, replicaClass: ReplicaClass])[] = 
   ['II, a master', MasterStoreReplica],
   ['III', LeaderlessReplica],
 ];
-/** After this time a master is elected, and knows how far its peers are. */
+/** By this time a master is elected, and knows its peers' progress. */
 const SETTLED_MS = 15_000;
 const FOR_MS = 5_000;
 
 export interface Setting {
   readonly servers: number;
   readonly down: number;
-  /** The time from one server to another, and the time of each save. */
+  /** The one-way delay between servers, and the duration of each save. */
   readonly wayMs: number;
   readonly saveMs: number;
   /** The share of commands that change the same key. */
   readonly hot: number;
   readonly clientsEach: number;
-  /** If true, each client waits until the one before it has its answer. */
+  /** If true, the clients take turns, so that only one request is in flight. */
   readonly isCalm: boolean;
-  /** The first server dies while clients ask, and its own clients go away. */
+  /** If true, server A crashes during the measurement, and its clients stop. */
   readonly dies: boolean;
 }
 
 interface Measured {
-  /** From question to answer, next to the first server and to the others; and changes a second. */
+  /**
+   * The mean latency for clients at the master (or at A), and at the others; updates per second.
+   */
   readonly firstMs: number;
   readonly othersMs: number;
   readonly aSecond: number;
   readonly slowestMs: number;
-  /** Between servers, for each change. */
+  /** The number of datagrams between servers, per update. */
   readonly datagrams: number;
 }
 
@@ -64,10 +66,9 @@ export function measure(replicaClass: ReplicaClass, setting: Setting): Measured 
     wrong: (_, why) => {
       throw new Error(why);
     },
-    // An answer counts when the server gives it, since its client is next to it. Otherwise we add
-    // the way.
+    // A reply to a co-located client arrives at once. For other clients, `next` adds the delay.
     trace: ({ event, at, ...more }) => {
-      // Servers also tell each other how far they are, however many changes there are.
+      // Progress messages are periodic, and do not depend on the number of updates.
       if (event === 'send' && 'to' in more && 'message' in more) {
         if (more.message.type !== 'progress') datagrams += more.to.length;
       }
@@ -157,11 +158,11 @@ export const BASE = {
   ...{ servers: 3, down: 0, saveMs: 0, hot: 0 },
   ...{ clientsEach: 1, isCalm: false, dies: false },
 };
-/** The times between servers in one room, and for a save on their disks. */
+/** Typical LAN values for the one-way delay and for a save. */
 const ROOM = { wayMs: 0.1, saveMs: 1 };
 const CLIENTS = 63;
 
-/** Tables with the milliseconds until the answer. */
+/** Yields the lines of the latency and throughput tables. */
 export function* leaderlessTables(): Generator<string> {
   yield 'Milliseconds until a client has its answer: next to the master, or A / next to the others';
   for (const [servers, wayMs] of [
@@ -202,7 +203,7 @@ function* tableOf(base: Setting): Generator<string> {
   }
 }
 
-/** In an endless duel, a server may not have answered any client. */
+/** Formats a latency. It is NaN if duelling proposers kept a server from answering any client. */
 function format(ms: number, digits: number): string {
   return Number.isNaN(ms) ? '-' : ms.toFixed(digits);
 }

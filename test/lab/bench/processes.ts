@@ -1,4 +1,4 @@
-/** The processes of the benchmark: three kinds of clusters, and an echo. */
+/** Starts and stops the benchmark's processes: clusters of several kinds, and a UDP echo. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,13 +16,13 @@ import type { Restart } from './store-report.ts';
 
 export type Kind = 'floor' | 'master' | 'plain' | 'append' | 'store' | 'leaderless';
 export const KINDS: readonly Kind[] = ['floor', 'master', 'plain'];
-/** The kinds that are no servers, and the file that each runs instead. */
+/** The baseline kinds, and the script that each runs instead of `server.ts`. */
 const FLOORS: Partial<Readonly<Record<Kind, string>>> = {
   floor: 'test/lab/bench/floor.ts',
   append: 'test/lab/bench/append-floor.ts',
 };
 
-/** The flags of those that are. */
+/** The flags of the kinds that run `server.ts`. */
 const MODES: Partial<Readonly<Record<Kind, readonly string[]>>> = {
   master: ['--master'],
   store: ['--store', '--master'],
@@ -36,11 +36,11 @@ const SIGNALS = Object.keys(EXIT_CODES) as (keyof typeof EXIT_CODES)[];
 const MASTER_WITHIN_MS = 120_000;
 const LOOK_AGAIN_MS = 100;
 
-/** Whether this system lets us choose the core of a process. */
+/** Whether processes can be pinned to CPU cores on this system. */
 export const CAN_CHOOSE_CORE =
   cpus().length > 1 && spawnSync('taskset', ['--version']).status === 0;
 
-/** A server, how it was started, and clients that ask it. */
+/** A server's process, its arguments and ports, and the clients connected to it. */
 export interface BenchServer {
   readonly child: ChildProcess;
   readonly args: readonly string[];
@@ -53,27 +53,27 @@ export interface BenchServer {
 export class BenchProcesses {
   readonly #directory: string;
   readonly #children: ChildProcess[] = [];
-  /** The process that each of these groups of clients asks. */
+  /** The process to which each group of clients is connected. */
   readonly #clients = new Map<BenchClients, ChildProcess>();
-  /** Closes whatever else was opened. */
+  /** Cleanup functions for other resources. */
   readonly #closing: (() => void)[] = [];
   /** For the clients of a store, the port at which it answers over HTTP. */
   readonly #httpPorts = new Map<BenchClients, number>();
-  /** A store that does not lead, and how to start it. */
+  /** A store server that is not the master, for the restart measurement. */
   #follower: BenchServer | null = null;
 
   readonly #interrupt = (signal: keyof typeof EXIT_CODES) => {
     this.end().finally(() => process.exit(EXIT_CODES[signal]));
   };
 
-  /** Everything is written into a new directory in `parent`. A signal ends the processes, too. */
+  /** Creates a temporary directory in `parent`. On a signal, kills the processes and exits. */
   constructor(parent: string) {
     mkdirSync(parent, { recursive: true });
     this.#directory = mkdtempSync(join(parent, 'bench-'));
     for (const signal of SIGNALS) process.once(signal, this.#interrupt);
   }
 
-  /** Starts three servers with these extra flags. Returns clients of the one that leads. */
+  /** Starts three servers with the extra flags `more`, and returns the leader's clients. */
   async startCluster(kind: Kind, more: readonly string[] = []): Promise<BenchClients> {
     const servers = await this.startServers(kind, more);
     const clients = servers.map((server) => server.clients);
@@ -112,7 +112,7 @@ export class BenchProcesses {
     );
   }
 
-  /** How much memory the store takes that leads. */
+  /** Returns the resident memory of the store's master, in MB. */
   megabytesOfStore(): number {
     const [store] = this.#httpPorts.keys();
     const pid = store === undefined ? undefined : this.#clients.get(store)?.pid;
@@ -120,14 +120,14 @@ export class BenchProcesses {
     return (Number(stdout) * 1_024) / 1_000_000;
   }
 
-  /** Clients that ask the same store over HTTP. */
+  /** Creates HTTP clients for the same server as the UDP clients `store`. */
   httpOf(store: BenchClients): HttpClients {
     const clients = new HttpClients(this.#httpPorts.get(store) ?? 0);
     this.#closing.push(() => clients.close());
     return clients;
   }
 
-  /** Kills a store that does not lead, starts it again, and waits until it answers. */
+  /** Kills a follower of the store, restarts it, and measures the time until it answers. */
   async restartStore(): Promise<Restart> {
     if (this.#follower === null) throw new Error('there is no store');
     const { child, args, port } = this.#follower;
@@ -154,10 +154,10 @@ export class BenchProcesses {
   }
 
   /**
-   * Puts this process on the first core and the processes of `asked` on the second, as if they were
-   * separate machines. All others are spread over both. Otherwise chance would decide which
-   * processes share a core, and waking up a process on another core can take longer than what is
-   * measured. Does nothing if the system does not support it.
+   * Pins this process to the first core and the servers of `asked` to the second, as if they were
+   * separate machines. The other processes are spread over both. Otherwise the scheduler would
+   * decide which processes share a core, and waking a process on another core can take longer than
+   * the operation being measured. Does nothing if the system cannot pin processes.
    */
   placeOnCores(asked: readonly BenchClients[]): void {
     if (!CAN_CHOOSE_CORE) return;
@@ -184,7 +184,7 @@ export class BenchProcesses {
     const ended = once(child, 'exit').then(() => {
       throw new Failure('a process of the benchmark has ended before it began');
     });
-    ended.catch(() => {}); // they all end when the benchmark does
+    ended.catch(() => {}); // every process exits when the benchmark ends
     await Promise.race([clients.answerTo((requestId) => ({ type: 'status', requestId })), ended]);
     return clients;
   }
@@ -202,7 +202,7 @@ export class BenchProcesses {
 }
 
 function flagsOf(kind: Kind, clusterFile: string, stateDirectory: string): string[] {
-  // Lines for people are off: to print one takes longer than the event that it reports.
+  // `--quiet`, because printing an event takes longer than handling it.
   const flags = ['--quiet', '--cluster', clusterFile, '--state-dir', stateDirectory];
   return [...(MODES[kind] ?? []), ...flags];
 }

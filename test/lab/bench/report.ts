@@ -1,14 +1,14 @@
-/** What a benchmark found: figures made from measurements, and a table for people. */
+/** The results of the benchmark: statistics of the measurements, and their table. */
 import type { Measured } from './client.ts';
 
 /** The subjects, in the order of the table. */
 export const SUBJECTS = ['floor', 'master', 'plain', 'echo', 'read'] as const;
 export type Subject = (typeof SUBJECTS)[number];
 
-/** Numbers of clients that wait at the same time. */
+/** The concurrency levels: the numbers of clients that send requests at the same time. */
 export const CROWDS: readonly number[] = [1, 16, 64];
 
-/** One subject in one round. `perSecond` has a figure for each crowd that was measured. */
+/** The results of one subject in one round. `perSecond` is keyed by the number of clients. */
 export interface Figures {
   readonly p50Ms: number;
   readonly p99Ms: number;
@@ -17,7 +17,7 @@ export interface Figures {
 
 export type Round = Readonly<Record<Subject, Figures>>;
 
-/** The p50 of one subject in proportion to that of another, and the most that is acceptable. */
+/** The ratio of two subjects' p50 latencies, and its target maximum, if any. */
 interface Ratio {
   readonly name: string;
   readonly of: Subject;
@@ -35,7 +35,7 @@ export interface ReachedRatio extends Ratio {
 export interface Report {
   readonly place: string;
   readonly directory: string;
-  /** Whether a reading client and its server had a core each; if not, chance placed them. */
+  /** Whether a reading client and its server were pinned to separate cores. */
   readonly isPinned: boolean;
   readonly subjects: Round;
   readonly ratios: readonly ReachedRatio[];
@@ -57,10 +57,10 @@ const RATIOS: Readonly<Record<Place, readonly Ratio[]>> = {
   ],
 };
 
-/** The measurements, with the size of each crowd. */
+/** Measurements, each with its number of concurrent clients. */
 export type Crowds = readonly (readonly [number, Measured])[];
 
-/** The latency of a single client, and the speed of each crowd that was measured. */
+/** Computes the latency of a single client, and the throughput at each concurrency level. */
 export function figuresOf(crowds: Crowds): Figures {
   const alone = crowds.find(([size]) => size === 1);
   const sorted = (alone?.[1].eachMs ?? []).toSorted((a, b) => a - b);
@@ -101,7 +101,7 @@ const NAMES: Readonly<Record<Subject, string>> = {
   read: 'read at the master',
 };
 
-/** The lines of a table, within 80 columns or little more. */
+/** Formats a report as the lines of a table, about 80 columns wide. */
 export function tableOf({ place, directory, isPinned, subjects, ratios }: Report): string[] {
   const headings = ['p50 ms', 'p99 ms', ...CROWDS.map(String)];
   const rows = SUBJECTS.map((subject) => {
@@ -151,7 +151,7 @@ export function median(values: readonly number[]): number {
   return ((sorted[(sorted.length - 1) >> 1] ?? 0) + (sorted[sorted.length >> 1] ?? 0)) / 2;
 }
 
-/** The smallest value that this share of all values does not exceed. */
+/** Returns a quantile by the nearest-rank method. `part` is from 0 to 1. */
 export function quantile(sorted: readonly number[], part: number): number {
   return sorted[Math.max(0, Math.ceil(part * sorted.length) - 1)] ?? 0;
 }

@@ -11,7 +11,9 @@ import type { Environment } from '../../../src/environment.ts';
 import type { ServerState } from '../../../src/state.ts';
 import { OneStore } from './long-log.ts';
 
-/** Saves only after this many updates: the journal still has many lines, but is made quickly. */
+/**
+ * The journal is written only every this many updates: it gets many lines, but is built quickly.
+ */
 const SAVE_EVERY = 100;
 const BYTES_IN_MEGABYTE = 1_000_000;
 
@@ -23,7 +25,7 @@ interface Kind {
   readonly keepLinks: number | null;
 }
 
-/** The lines of a table, for stores of this size in this directory. */
+/** Yields the lines of the table, for stores with `size` links or keys, in directory `parent`. */
 export function* benchRestarts(parent: string, size: number): Generator<string> {
   const number = size.toLocaleString('en');
   const kinds: readonly Kind[] = [
@@ -57,7 +59,7 @@ function measure(parent: string, size: number, { what, keys, keepLinks }: Kind):
   }
 }
 
-/** Makes the journal of a store. Returns the number of links that the store has seen. */
+/** Writes the journal of a store. Returns the number of links that the store has applied. */
 function fill(directory: string, links: number, keys: number, keepLinks: number | null): number {
   const file = new JournalFile(directory, 'A');
   const server = new OneStore({ keys, keepLinks });

@@ -1,7 +1,7 @@
 /**
- * What a save costs: as a JSON file, which is written as a whole, and as a line of a journal. Both
- * take turns and save the same states: those of a server that accepts one update after the other.
- * The server is a replica of part I, or a store with a long log.
+ * Compares the cost of a save in a JSON file, which is rewritten whole, and in a journal, which
+ * appends a line. The measurements are interleaved, and save the states of a server that accepts
+ * one update after another: either a replica of part I, or a store with a long log.
  */
 
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { JsonStateFile } from '../../../src/shell/json-state-file.ts';
 import type { ServerState } from '../../../src/state.ts';
 
 const SLICES = 10;
-/** A line of the journal is so much faster that more of them are measured. */
+/** Journal saves are much faster, so this many are measured for each save of the JSON file. */
 const LINES_PER_FILE = 10;
 const CLIENTS = 100;
 
@@ -25,7 +25,7 @@ const SUBJECTS = {
 } as const;
 type Subject = keyof typeof SUBJECTS;
 
-/** The states of a server, one after the other, as the server would save them. */
+/** Generates the successive states that a server would save. */
 class States {
   readonly #isStore: boolean;
   #chain: ChainState = EMPTY_CHAIN;
@@ -37,7 +37,7 @@ class States {
     while (this.#instanceNumber <= (this.#isStore ? KEEP_LINKS : CLIENTS)) this.next();
   }
 
-  /** The latest link is chosen, and another one is accepted. */
+  /** Returns the next state, in which the previous link is chosen and a new one is accepted. */
   next(): ServerState {
     const instanceNumber = this.#instanceNumber;
     const client = (instanceNumber % CLIENTS).toString(16).padStart(16, '0');
@@ -72,9 +72,7 @@ class States {
 
 const SNAPSHOT = { instanceNumber: 1, chain: EMPTY_CHAIN, state: null };
 
-/**
- * The lines of a table: saves per second in this directory. `count` is the number of JSON files.
- */
+/** Measures saves per second in `parent`, with `count` JSON saves. Returns a table's lines. */
 export function benchSaves(parent: string, count: number): string[] {
   mkdirSync(parent, { recursive: true });
   const directory = mkdtempSync(join(parent, 'saves-'));
@@ -103,7 +101,7 @@ function measure(directory: string, subject: Subject, count: number) {
   const journal = new JournalFile(join(directory, 'journal'), 'A');
   const took = { file: 0, journal: 0 };
   const saves = Math.ceil(count / SLICES);
-  // Not measured: the first save of each kind, when the code runs for the first time.
+  // Warm up both kinds of file without measuring.
   save(states, file, saves);
   save(states, journal, saves);
   for (let slice = 0; slice < SLICES; slice += 1) {
@@ -117,7 +115,7 @@ function measure(directory: string, subject: Subject, count: number) {
   };
 }
 
-/** How long this many saves take, in milliseconds. The states are made before the clock starts. */
+/** Returns the milliseconds that `count` saves take, without the time to build the states. */
 function save(states: States, file: Pick<JsonStateFile, 'save'>, count: number): number {
   let tookMs = 0;
   for (let n = 0; n < count; n += 1) {

@@ -1,6 +1,6 @@
 /**
- * Stores in this one process. Their datagrams are encoded and checked, and they have the timers of
- * real servers. What the stores do takes its real time; the network takes as long as it is told to.
+ * Runs several stores ("stations") in one process. They encode and validate their datagrams, and
+ * use real timers. Their work takes real time; the network delay is configurable.
  */
 
 import { performance } from 'node:perf_hooks';
@@ -18,7 +18,7 @@ export const UIDS: readonly Uid[] = ['A', 'B', 'C'];
 export const CLUSTER = 'A B C with a store';
 const LINKS_AT_ONCE = 50;
 
-/** How long each turn took, in milliseconds. */
+/** Records the duration of turns: elapsed time or CPU time, whichever is less, in milliseconds. */
 export class Stopwatch {
   readonly #eachMs: number[] = [];
 
@@ -39,7 +39,7 @@ export class Stopwatch {
     return Math.max(0, ...this.#eachMs);
   }
 
-  /** The figures since the last call, as text for people. */
+  /** Formats the count, p50, p99.9 and maximum of the recorded turns, and clears them. */
   take(): string {
     const sorted = this.#eachMs.splice(0).toSorted((a, b) => a - b);
     const at = (part: number) => sorted[Math.ceil(part * sorted.length) - 1] ?? 0;
@@ -97,7 +97,7 @@ export class Station {
     });
   }
 
-  /** Waits until the store makes such a decision. */
+  /** Waits until the store traces a decision that `isIt` accepts. */
   async until(isIt: (decision: Decision) => boolean): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#onDecision = (decision) => isIt(decision) && resolve();
@@ -118,7 +118,8 @@ export class Station {
 }
 
 /**
- * A store that keeps `keepLinks` links. `window` parts may be under way; null: the default number.
+ * Returns a store class that keeps `keepLinks` links, and allows `window` catch-up datagrams in
+ * flight (null for the default).
  */
 function storeOf(keepLinks: number, window: number | null) {
   return class extends keeping(StoreReplica, keepLinks) {
@@ -133,7 +134,7 @@ export class Stations {
   readonly #delayMs: number;
   readonly #stations = new Map<Uid, Station>();
   readonly #bytes = new Map<Uid, number>();
-  /** The directions in which nothing arrives. */
+  /** The directions in which the network is partitioned, such as `A->B`. */
   readonly #cuts = new Set<string>();
 
   constructor(delayMs = 0) {
@@ -149,7 +150,7 @@ export class Stations {
     return station;
   }
 
-  /** The bytes that this store has received since the last call. */
+  /** Returns the bytes that a store has received since the last call. */
   bytesTo(uid: Uid): number {
     const bytes = this.#bytes.get(uid) ?? 0;
     this.#bytes.set(uid, 0);
@@ -191,12 +192,12 @@ export class InMemory implements Storage {
   }
 }
 
-/** The message of a server that has this instance open. */
+/** Builds the sync request of a server that has this instance open. */
 export function syncRequest(instanceNumber: number): PeerMessage {
   return { type: 'sync_request', instanceNumber, digest: '00000000' };
 }
 
-/** Sets this many keys: the store hears the links from B, in order. */
+/** Sets `keys` keys, by delivering the links to the store in order, as if B had sent them. */
 export function fill(station: Station, keys: number, valueLength: number): void {
   const value = 'x'.repeat(valueLength);
   for (let first = 1; first <= keys; first += LINKS_AT_ONCE) {

@@ -1,7 +1,7 @@
 /**
- * `npm run bench -- --store`: stores with a master, compared with what the machine can do
- * (`append-floor.ts`) and, if it is installed, with etcd. All of them run all the time and take
- * turns, crowd by crowd, so that other work on the machine slows all of them alike.
+ * `npm run bench -- --store`: compares a store that has a master with the baseline
+ * (`append-floor.ts`) and, optionally, with etcd. All clusters run throughout, and are measured in
+ * turn at each concurrency level, so that background load slows them alike.
  */
 import { resolve } from 'node:path';
 import type { Measured } from './client.ts';
@@ -40,10 +40,10 @@ export interface StoreSettings {
   readonly links: number;
 }
 
-/** `clients` clients ask at the same time, `count` times in all. */
+/** Makes `count` requests from `clients` concurrent clients. */
 type Measure = (clients: number, count: number) => Promise<Measured>;
 type Subjects = ReadonlyMap<StoreSubject, Measure>;
-/** The same for one slice, which chooses its own count. */
+/** Like `Measure`, but chooses the number of requests itself. */
 type Slice = (clients: number) => Promise<Measured>;
 
 export async function benchStores(
@@ -71,7 +71,7 @@ export async function benchStores(
   }
 }
 
-/** The count of each slice follows from the speed of the one before it. */
+/** Sizes each slice from the previous one's throughput, so that it lasts about `seconds`. */
 function inSlices(measure: Measure, { updates, seconds }: StoreSettings): Slice {
   const counts = new Map<number, number>();
   return async (clients) => {

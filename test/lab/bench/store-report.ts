@@ -1,4 +1,4 @@
-/** What a benchmark of stores found, as figures and as a table. */
+/** The results of the store benchmark: statistics of the measurements, and their table. */
 import { median, type Place, quantile } from './report.ts';
 
 /** The subjects, in the order of the table. */
@@ -8,10 +8,10 @@ export const STORE_SUBJECTS = [
 ];
 export type StoreSubject = (typeof STORE_SUBJECTS)[number];
 
-/** Numbers of clients that wait at the same time. */
+/** The concurrency levels: the numbers of clients that send requests at the same time. */
 export const STORE_CROWDS: readonly number[] = [1, 16, 64, 256];
 
-/** The measurements of one crowd. */
+/** The measurements at one concurrency level. */
 export interface OfCrowd {
   readonly eachMs: readonly number[];
   readonly perSecond: number;
@@ -100,8 +100,7 @@ function quantileOf({ eachMs }: OfCrowd, part: number): number {
 }
 
 /**
- * Within a round both were measured one right after the other, so it takes the median of the
- * ratios.
+ * Computes each ratio per round, where both subjects ran under similar load, and takes the median.
  */
 function ratiosOf(rounds: readonly StoreRound[]): StoreRatio[] {
   const p50 = (of: StoreSubject, to: StoreSubject) =>
@@ -145,7 +144,7 @@ const NAMES: Readonly<Record<StoreSubject, string>> = {
   'etcd read': 'read of etcd, HTTP',
 };
 
-/** The lines of a table, within 100 columns. */
+/** Formats a report as the lines of a table, at most 100 columns wide. */
 export function storeTableOf({
   place,
   directory,

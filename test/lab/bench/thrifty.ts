@@ -1,7 +1,8 @@
 /**
- * Part of `npm run bench -- --leaderless`: what an owner saves if it asks only as many servers as a
- * quorum needs, and what it pays when one of these dies. Next to each server is a client, which
- * changes its own key again and again.
+ * Part of `npm run bench -- --leaderless`: the thrifty optimisation of EPaxos, in which a command's
+ * owner contacts only as many servers as a quorum needs. Measures the datagrams that this saves,
+ * and the latency that it adds when one of those servers crashes. Each server has a co-located
+ * client, which repeatedly updates its own key.
  */
 import { LeaderlessReplica, ThriftyReplica } from '../../../src/beyond/leaderless/replicas.ts';
 import { BASE, measure } from './leaderless.ts';
@@ -9,7 +10,7 @@ import { BASE, measure } from './leaderless.ts';
 const KINDS = [['asks all', LeaderlessReplica] as const, ['thrifty', ThriftyReplica] as const];
 const WAY_MS = 50;
 
-/** Tables with the datagrams that a change needs, and the milliseconds until its answer. */
+/** Yields the lines of tables with the datagrams per update and the latency. */
 export function* thriftyTables(): Generator<string> {
   for (const servers of [3, 5]) {
     yield `\n${servers} servers, ${WAY_MS} ms from one to another: datagrams a change; mean, slowest ms`;

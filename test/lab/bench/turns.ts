@@ -1,18 +1,16 @@
 /**
- * `npm run bench -- --turns`: how long the turns of a store with many keys are.
+ * `npm run bench -- --turns`: measures how long the turns (event handlers) of a large store take.
  *
- * During a long turn all clients wait, and a lease may run out. So a large store must do its work
- * in pieces: taking a snapshot, giving it, reading it, catching up. Here three stores do all of
- * that in one process. Their datagrams are encoded and checked, and they have the timers of real
- * servers. Only the sockets are left out, and the disks, except for the journals of `--journal`.
- * How fast a store catches up is measured by `--catch-up`.
+ * During a long turn all clients wait, and a lease may expire. So a large store must work
+ * incrementally when it takes, sends or loads a snapshot, or catches up. Here three stores do all
+ * of that in one process. They encode and validate their datagrams, and use real timers. There are
+ * no sockets, and no disks except with `--journal`. `--catch-up` measures the speed of catching up.
  *
- * Other work on the machine can interrupt a turn for many milliseconds. So a turn counts as long as
- * the clock says or, if that is less, as long as all threads of this process computed during it.
- * Next to the stores runs a *control*, which only counts: its longest turn shows how much the
- * machine still adds to every turn. The engine also collects the garbage of all stores, sometimes
- * in the middle of a turn. The number and length of these pauses have a row of their own. The
- * smaller steps of the collection between the pauses are not in that row; they count to the turns.
+ * Background load can interrupt a turn for many milliseconds. So a turn's duration is its elapsed
+ * time or the CPU time of the whole process, whichever is less. A *control* task that only counts
+ * runs alongside the stores: its longest turn shows how much noise remains. Garbage collection can
+ * also pause a turn, so the number and length of those pauses get their own row. Incremental
+ * collection steps between the pauses are not in that row; they count as part of the turns.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -62,7 +60,7 @@ class Load {
   }
 }
 
-/** Only counts, so its longest turn shows what the machine adds to a turn. */
+/** A fixed task that only counts, so its longest turn shows the noise from the machine. */
 class Control {
   readonly watch = new Stopwatch();
   readonly #timer: NodeJS.Timeout;
@@ -112,7 +110,7 @@ export interface TurnsSettings {
   readonly hasJournals: boolean;
 }
 
-/** Measures, and reports each result at once. */
+/** Runs the benchmark, and passes each line of output to `say` as soon as it is ready. */
 export async function measureTurns(
   settings: TurnsSettings,
   say: (line: string) => void,
@@ -165,7 +163,7 @@ async function measureWith(
   tell('  collecting garbage', collections.watch);
 
   const asked = load.asked;
-  stations.cut('A', 'C'); // it has all links, and would send them
+  stations.cut('A', 'C'); // A has all links, and would send those instead of a snapshot
   const c = stations.start('C', keepLinks, storageOf('C'));
   say('C reads a snapshot, while A and B serve');
   c.hear('B', encodeDatagram(1, syncRequest(keys + 1), CLUSTER));
