@@ -1,14 +1,14 @@
 /**
- * The clients of a chaos run, and their history: what each asked, what it was told, and when. This
- * history must fit *one* register.
+ * The clients of a chaos run, and their history: each request, its outcome, and the times of both.
+ * The history must be linearizable.
  *
- * Waiting clients ask one thing after the other, as `client.ts` does. They reach every server
- * directly, even one that is cut off from its peers, since such a server might answer with an old
- * value. Their datagrams still have enough trouble: they are lost when a server is killed, and a
- * paused server reads them long after their client has asked another one.
+ * Waiting clients send one request at a time, as `client.ts` does. They reach every server
+ * directly, even one that is partitioned from its peers, since such a server might return a stale
+ * value. Their datagrams still meet faults: they are lost when a server is killed, and a paused
+ * server reads them long after the client has moved on to another server.
  *
- * Firing clients send values and forget them. These change the register as well, so the history
- * notes each of them before it is sent, as a write whose outcome is unknown.
+ * Fire-and-forget clients do not wait for replies. Their values also change the register, so each
+ * is recorded before it is sent, as a write with an unknown outcome.
  */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -29,15 +29,15 @@ const SHORTEST_TIMEOUT_MS = 300;
 const LONGEST_TIMEOUT_MS = 3_000;
 const MEET_WITHIN_MS = 2_000;
 /**
- * The rest between two questions of a client. It keeps the longest run below some 50,000
- * operations. Since no value is ever written twice, these are checked in seconds.
+ * The maximum pause between a client's requests. It keeps the longest run below about 50,000
+ * operations, which can be checked in seconds because no value is written twice.
  */
 const LONGEST_REST_MS = 100;
 
-/** What to add to the history; null: nothing. */
+/** An entry for the history, or null if there is nothing to record. */
 type Told = Operation | StoreOperation | null;
 
-/** Keeps what clients ask and are told, one operation per line, by the clock of this process. */
+/** Writes the history to a file, one operation per line, timed by this process's clock. */
 export class HistoryFile {
   readonly path: string;
   readonly #recorder: Recorder;
@@ -48,17 +48,17 @@ export class HistoryFile {
     writeFileSync(path, '');
   }
 
-  /** Whole microseconds. Events in the same microsecond count as simultaneous, which is safe. */
+  /** The time, rounded to microseconds. Equal times count as concurrent, which is safe. */
   get nowMs(): number {
     return Math.round(performance.now() * 1_000) / 1_000;
   }
 
-  /** Call this before the value or the command is sent. */
+  /** Records a fire-and-forget value or command. Call it before sending. */
   fire(client: string, text: string): void {
     this.add(this.#recorder.fire(client, text, this.nowMs));
   }
 
-  /** Notes that a client asks this now. Call the returned function when the question has ended. */
+  /** Records the start of a request. Call the returned function when the request has ended. */
   ask(client: string, inquiry: Inquiry): (ended: Outcome) => Told {
     const end = this.#recorder.ask(client, inquiry, this.nowMs);
     return (ended) => this.add(end(this.nowMs, ended));
@@ -70,28 +70,28 @@ export class HistoryFile {
   }
 }
 
-/** The client, and where it notes what it was told. */
+/** The settings of a client. */
 interface Newcomer {
   readonly name: string;
   readonly history: HistoryFile;
   readonly random: Random;
   readonly questions: StoreQuestions | null;
-  /** Whether a client may ask the servers to read by a quorum. */
+  /** Whether the client may use quorum reads. */
   readonly mayAskQuorum: boolean;
 }
 
-/** A client that asks one thing at a time. */
+/** A client that sends one request at a time. */
 export class WaitingClient {
   readonly name: string;
-  /** How many of its questions were answered. */
+  /** The number of its requests that were answered. */
   answered = 0;
-  /** The last that it heard before it gave up a question. */
+  /** The last reason that it was given before it abandoned a request. */
   lastWord = '';
   readonly #network: ClientNetwork;
   readonly #asker: Asker;
   readonly #history: HistoryFile;
   readonly #random: Random;
-  /** What it asks a store instead; null: the servers are no stores. */
+  /** The generator of store commands; null if the servers are not stores. */
   readonly #questions: StoreQuestions | null;
   readonly #mayAskQuorum: boolean;
   #written = 0;
@@ -113,7 +113,7 @@ export class WaitingClient {
     return new WaitingClient(network, newcomer);
   }
 
-  /** Asks one thing after the other, each for a few seconds at most, until `isEnough`. */
+  /** Sends random reads and writes, each with a timeout, until `isEnough` returns true. */
   async askUntil(isEnough: () => boolean): Promise<void> {
     const random = this.#random;
     while (!isEnough()) {
@@ -123,12 +123,12 @@ export class WaitingClient {
     }
   }
 
-  /** True if it was answered. */
+  /** Reads once. Returns true if the read was answered. */
   read(timeoutMs: number): Promise<boolean> {
     return this.#ask({ type: 'read', isLocal: false }, timeoutMs);
   }
 
-  /** A server has joined: the client finds its address. */
+  /** Looks up the address of a server that has joined. */
   meet(uid: Uid): void {
     void this.#network.find(uid, MEET_WITHIN_MS);
   }

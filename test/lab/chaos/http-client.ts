@@ -1,10 +1,10 @@
 /**
- * A client of a chaos run that asks stores over HTTP, as any program may. It gets, puts and deletes
- * keys, and makes some changes only if the key has not changed since it was read (`If-Match`).
+ * An HTTP client of a chaos run. It gets, puts and deletes keys, and makes some puts conditional on
+ * the version that it has read (`If-Match`).
  *
- * What it is told goes into the same history. A conditional change that succeeded is a `swap` of
- * the value that was read before. A refusal says only that the version is a different one, and the
- * model knows no versions. So the history notes only that the change had no effect.
+ * Its operations go into the same history as those of the other clients. A successful conditional
+ * put is recorded as a `swap` of the value that was read. A failed one shows only that the version
+ * differs, and the checker's model has no versions, so it is recorded as having had no effect.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { spelled, wordsOf } from '../../../src/beyond/store/state-machine.ts';
@@ -20,7 +20,7 @@ const SHORTEST_TIMEOUT_MS = 300;
 const LONGEST_TIMEOUT_MS = 3_000;
 const LONGEST_REST_MS = 100;
 
-/** The answer, if there was one. */
+/** An HTTP response. `status` is 0 if none arrived. */
 interface Reply {
   readonly status: number;
   readonly etag: string | null;
@@ -56,7 +56,7 @@ export class HttpChaosClient {
     this.#questions = questions;
   }
 
-  /** Asks one thing after the other, each for a few seconds at most, until `isEnough`. */
+  /** Sends random reads and writes, each with a timeout, until `isEnough` returns true. */
   async askUntil(isEnough: () => boolean): Promise<void> {
     const random = this.#random;
     while (!isEnough()) {
@@ -66,7 +66,7 @@ export class HttpChaosClient {
     }
   }
 
-  /** True if it was answered. Asks again, since a server may give up sooner than the client. */
+  /** Reads a key, and returns true on success. Retries, since a server may time out sooner. */
   async read(timeoutMs: number): Promise<boolean> {
     const untilMs = performance.now() + timeoutMs;
     do {
@@ -83,7 +83,7 @@ export class HttpChaosClient {
     this.#asked += 1;
     const value = `${this.name}: ${this.#asked}`;
     const key = this.#keyOf('write');
-    // Keys that are only set and read are checked fast, however many values were fired at them.
+    // Keys that are only set and read are fast to check, even after many fire-and-forget writes.
     const isRegister = key.startsWith('r');
     if (this.#random.chance(0.2) && !isRegister) return void (await this.#delete(key, timeoutMs));
     const isConditional = this.#random.chance(0.4) && !isRegister;
@@ -93,7 +93,7 @@ export class HttpChaosClient {
     await this.#putIf(key, { held: answer, etag }, value, timeoutMs);
   }
 
-  /** A key that the other clients use as well. */
+  /** Picks a key that the other clients also use. */
   #keyOf(what: string): string {
     this.#asked += 1;
     const read = { type: 'read', isLocal: false } as const;
@@ -173,7 +173,7 @@ export class HttpChaosClient {
       const reply = await fetch(url, { method, headers, body, signal });
       return { status: reply.status, etag: reply.headers.get('etag'), text: await reply.text() };
     } catch (error) {
-      return { status: 0, etag: null, text: describe(error) }; // it is down, or has just died
+      return { status: 0, etag: null, text: describe(error) }; // the server is down, or timed out
     }
   }
 }

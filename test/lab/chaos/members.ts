@@ -1,7 +1,7 @@
 /**
- * Members that come and go in a chaos run, one change after the other, while other faults kill and
- * pause servers. So a change may fail, since there may be no server to make it. But every removed
- * server must end by itself, and everything else must go on undisturbed.
+ * Reconfiguration in a chaos run: adds, removes and replaces members, one change at a time, while
+ * other faults kill and pause servers. A change may therefore fail. But every removed server must
+ * exit by itself, and the rest of the cluster must keep working.
  */
 
 import type { Membership } from '../../../src/beyond/store/members-link.ts';
@@ -15,14 +15,14 @@ import { type ChaosCluster, type ChaosServer, waitUntil } from './cluster.ts';
 
 type Kind = 'add' | 'remove' | 'replace';
 
-/** The outcomes that the last lines of a run count. */
+/** The counters that are printed at the end of a run. */
 export type MembersCount =
   | 'servers that joined'
   | 'servers that could not join'
   | 'changes of members'
   | 'changes of members given up';
 
-/** Hears of what happens. */
+/** Callbacks for progress and counters. */
 interface Ears {
   tell(what: string): void;
   count(what: MembersCount): void;
@@ -62,7 +62,7 @@ export class MembersChaos {
     return new MembersChaos(cluster, random, ears, network);
   }
 
-  /** Makes one change after the other, until `isEnough`. */
+  /** Makes random membership changes, one at a time, until `isEnough` returns true. */
   async changeUntil(isEnough: () => boolean): Promise<void> {
     while (!isEnough()) {
       const restMs = this.#random.between(SHORTEST_REST_MS, LONGEST_REST_MS);
@@ -71,18 +71,21 @@ export class MembersChaos {
     }
   }
 
-  /** Waits until all removed servers have ended. Kills those that still run, and returns them. */
+  /**
+   * Waits for removed servers to exit, then kills the rest. Returns those that should have exited.
+   */
   async settle(patienceMs: number): Promise<readonly Uid[]> {
     const late = () => this.#removed.filter((one) => one.isRunning && isToldEnough(one));
     await waitUntil(() => late().length === 0, patienceMs);
     const left = late().map(({ uid }) => uid);
-    // A server that was down for too long is a stranger to all others, so none can tell it.
+    // A server that was down for too long is unknown to the others, so it cannot learn that it was
+    // removed.
     await Promise.all(this.#removed.map((server) => server.kill()));
     this.forgetWhoLeft();
     return left;
   }
 
-  /** A removed server that has ended is gone. A change that was given up may still happen. */
+  /** Marks removed servers that have exited as gone. An abandoned change may still take effect. */
   forgetWhoLeft(): void {
     for (const server of this.#removed) server.isGone ||= !server.isRunning;
   }
@@ -128,7 +131,7 @@ export class MembersChaos {
     await this.#ask(goes, comes);
   }
 
-  /** Starts a new server. Returns null if it was not let in. */
+  /** Starts a new server. Returns null if it was not admitted. */
   async #newcomer(): Promise<ChaosServer | null> {
     const uid = NAMES[this.#named];
     this.#named += 1;
@@ -158,7 +161,7 @@ export class MembersChaos {
   }
 }
 
-/** Whether it knows enough to end: its removal, and that something was chosen after it. */
+/** Whether a server should exit: its state has its removal, and a link chosen after that. */
 function isToldEnough({ uid, state }: ChaosServer): boolean {
   const { membership, instanceNumber = 0 } = state ?? {};
   if (membership === undefined || uid in membership.members) return false;

@@ -1,4 +1,7 @@
-/** The nemesis of a chaos run does to real servers, and to the relay between them, what the plan says. */
+/**
+ * The nemesis (fault injector) of a chaos run. It applies the planned faults to the server
+ * processes, and to the UDP relay between them.
+ */
 import type { Uid } from '../../../src/composable-paxos.ts';
 import { sayLinks } from '../../../src/learn/simulation/nemesis.ts';
 import { LEASE_WINDOW_MS } from '../../../src/master-strategy.ts';
@@ -7,7 +10,7 @@ import type { NetworkFaults } from '../../../src/shell/udp-messenger.ts';
 import { type ChaosCluster, type ChaosServer, waitUntil } from './cluster.ts';
 import type { PlannedFault, SeizureName } from './plan.ts';
 
-/** What it counts. */
+/** The counters of injected faults. */
 export const FAULT_COUNTS = [
   'kills',
   'clean stops',
@@ -24,7 +27,7 @@ export const MASTER_COUNTS = [
 ] as const;
 export type FaultCount = (typeof FAULT_COUNTS | typeof MASTER_COUNTS)[number];
 
-/** What the nemesis must know of its run, and tells it. */
+/** The run's status, and callbacks for progress and counters. */
 interface Ears {
   /** Whether all faults must end now. */
   isCalm(): boolean;
@@ -34,12 +37,12 @@ interface Ears {
   count(what: FaultCount): void;
 }
 
-/** What begins and ends at a server's process, and what is counted. */
+/** A fault of a server process: how it begins and ends, and which counters it increments. */
 interface Seizure {
   readonly begins: (server: ChaosServer) => Promise<void> | void;
   readonly ends: (server: ChaosServer) => Promise<void> | void;
   readonly counts: FaultCount;
-  /** Counted if it happens to a master, and lasts for so long. */
+  /** Also counted if the server is the master, and the fault lasts at least `leastMs`. */
   readonly ofMaster: FaultCount;
   readonly leastMs: number;
 }
@@ -78,7 +81,7 @@ export class ChaosNemesis {
     this.#ears = ears;
   }
 
-  /** Does what is planned, and returns when it is over. */
+  /** Injects a planned fault, and returns when it is over. */
   async do({ action, forMs, orMaster }: PlannedFault): Promise<void> {
     const { servers } = this.#cluster;
     switch (action.do) {
@@ -108,7 +111,7 @@ export class ChaosNemesis {
     return named ?? servers.at(-1) ?? this.#cluster.server(uid);
   }
 
-  /** Does something to the process of a server, unless another fault is already doing so. */
+  /** Crashes, stops or pauses a server for a while, unless another fault is acting on it. */
   async #seize(what: SeizureName, server: ChaosServer, forMs: number): Promise<void> {
     const { uid } = server;
     if (server.isTaken) return this.#ears.detail(`leave ${uid} alone, it has enough trouble`);
@@ -128,7 +131,7 @@ export class ChaosNemesis {
     server.isTaken = false;
   }
 
-  /** The master may take the place of the server that is cut off most. */
+  /** Partitions the network. With `orMaster`, the master replaces the most isolated server. */
   async #cut(planned: readonly Direction[], orMaster: boolean, forMs: number): Promise<void> {
     const { master, relay, servers } = this.#cluster;
     const linksOf = (uid: Uid) => planned.filter((link) => link.includes(uid)).length;

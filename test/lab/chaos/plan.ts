@@ -1,7 +1,6 @@
 /**
- * What a chaos run does to its cluster, drawn from a seed before it begins: what the simulator does
- * to servers, as far as processes can go through it. Most actions come one after the other; some
- * begin before the last one is over.
+ * The fault schedule of a chaos run, drawn from a seed in advance. It uses those of the simulator's
+ * faults that can be applied to real processes. Most faults run one after another; some overlap.
  */
 import type { Uid } from '../../../src/composable-paxos.ts';
 import { Random } from '../../../src/learn/simulation/random.ts';
@@ -9,19 +8,19 @@ import { type Action, drawSchedule, type Fault } from '../../../src/learn/simula
 import { LEASE_WINDOW_MS, STAND_WITHIN_MS } from '../../../src/master-strategy.ts';
 import type { NetworkFaults } from '../../../src/shell/udp-messenger.ts';
 
-/** What happens to the process of one server. */
+/** The kinds of fault that affect one server process. */
 export type SeizureName = 'crash' | 'stop' | 'pause';
 /** `switch` kills all servers at once. */
 type Deed = Action & { readonly do: SeizureName | 'cut' | 'weather' | 'switch' };
 
-/** It begins `afterMs` after the start of the previous one, and lasts for `forMs`. */
+/** A fault that begins `afterMs` after the start of the previous one, and lasts for `forMs`. */
 export interface PlannedFault {
   readonly action: Deed;
   readonly afterMs: number;
   readonly forMs: number;
-  /** The master takes the place of the server that suffers most, if a master is known then … */
+  /** Whether the master, if there is one at that time, replaces the planned victim. */
   readonly orMaster: boolean;
-  /** … and the fault waits for one. */
+  /** Whether the fault waits until there is a master. */
   readonly needsMaster: boolean;
 }
 
@@ -34,7 +33,7 @@ export interface Plan {
 const OF_PROCESSES: readonly Fault[] = ['crashes', 'stops', 'pauses', 'switches'];
 /** These need a relay between the servers, and several servers. */
 const OF_RELAY: readonly Fault[] = ['cuts', 'loss', 'delay'];
-/** The simulator draws so many of each kind, however long it runs. A longer run gets more of them. */
+/** The simulator draws a fixed number of faults per schedule, so long runs use several. */
 const SCHEDULE_S = 60;
 
 const SHORTEST_FAULT_MS = 100;
@@ -43,9 +42,9 @@ const SHORTEST_GAP_MS = 300;
 const LONGEST_GAP_MS = 1_500;
 const HOW_OFTEN_APART = 0.7;
 
-/** A run of this length has time for faults that a master suffers until long after its lease. */
+/** A run at least this long has time for the scripted faults that outlast a master's lease. */
 const SET_PIECES_FROM_MS = 45_000;
-/** The share of the run after which each of them begins. */
+/** The fraction of the run at which each scripted fault begins. */
 const SET_PIECES_AT = [0.08, 0.36, 0.64] as const;
 /** After this time the others have waited out the lease, and one of them is master. */
 const BEYOND_LEASE_MS = LEASE_WINDOW_MS + STAND_WITHIN_MS;
@@ -89,7 +88,7 @@ export function drawPlan(
   return { serverFaults, faults };
 }
 
-/** The actions of one simulated schedule after the other. */
+/** Yields the usable actions of an endless series of simulator schedules. */
 function* drawDeeds(seed: number, servers: number, hasNetwork: boolean): Generator<Deed, never> {
   const random = new Random(seed, 'ways');
   const faults = hasNetwork ? [...OF_PROCESSES, ...OF_RELAY] : OF_PROCESSES;
@@ -100,7 +99,7 @@ function* drawDeeds(seed: number, servers: number, hasNetwork: boolean): Generat
         yield action;
         continue;
       }
-      // A server that hears nothing may still be heard.
+      // Make the partition asymmetric: cut only one direction of each connection.
       const links = action.links.filter(([from, to]) => from < to);
       yield links.length > 0 ? { ...action, links } : action;
     }
@@ -112,7 +111,9 @@ function isDeed(action: Action): action is Deed {
   return ['crash', 'stop', 'pause', 'switch', 'weather'].includes(action.do);
 }
 
-/** Faults that are known to be hard: masters killed, cut off, or paused beyond the lease. */
+/**
+ * Draws the scripted hard cases: the master is killed, or partitioned or paused beyond its lease.
+ */
 function drawSetPieces(random: Random, [uid = '', ...others]: readonly Uid[], hasNetwork: boolean) {
   const longMs = () => BEYOND_LEASE_MS + random.between(0.5, 1.5) * ELECTION_MS;
   const links = others.flatMap((other) => [[uid, other] as const, [other, uid] as const]);

@@ -1,8 +1,8 @@
 /**
- * A watcher of a chaos run: a server tells it of every change over HTTP. When that server dies, is
- * silent, or has been watched for long enough, the watcher goes on at another server, and sends the
- * latest id as its `Last-Event-ID`. If no server still knows what it has missed, it reads all keys
- * again. What it notes must agree with the log.
+ * A watcher of a chaos run, which follows a store's changes as server-sent events. When its server
+ * dies or a random time has passed, it resumes at another server with `Last-Event-ID`. If all
+ * servers have compacted the changes that it missed, it reads all keys again. What it records must
+ * agree with the log.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Uid } from '../../../src/composable-paxos.ts';
@@ -10,11 +10,11 @@ import type { KeptKey, Watched, WatchNote } from '../../../src/learn/checker/wat
 import type { Random } from '../../../src/learn/simulation/random.ts';
 import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
 
-/** How long it watches at one server. Some watches end between two changes of one instance. */
+/** How long it stays at one server. Some watches end between two changes of one instance. */
 const SHORTEST_MS = 200;
 const LONGEST_MS = 4_000;
 const LONGEST_REST_MS = 100;
-/** Sometimes it stays away for longer, so the servers may have forgotten what it missed. */
+/** How often it disconnects for longer, so that the servers may compact what it missed. */
 const ABSENT_SHARE = 0.15;
 const LONGEST_ABSENCE_MS = 8_000;
 const MOST_KEYS = 1_000;
@@ -34,9 +34,9 @@ export class ChaosWatcher implements Watched {
   readonly counts = new Map<(typeof WATCHED)[number], number>();
   readonly #ports: ReadonlyMap<Uid, number>;
   readonly #random: Random;
-  /** It sends this id to the next server: it was told everything up to there. */
+  /** The id of the last event received, from which the next watch resumes. */
   #lastId = '0';
-  /** Servers that no longer know what comes after that id. */
+  /** The servers that have compacted the changes after that id. */
   readonly #forgetful = new Set<Uid>();
   #server: Uid | null = null;
   readonly #leaving = new AbortController();
@@ -48,7 +48,7 @@ export class ChaosWatcher implements Watched {
     this.#random = random;
   }
 
-  /** Watches at one server after the other until it is told to leave. */
+  /** Watches at one server after another, until `leave` is called. */
   async watch(): Promise<void> {
     while (!this.#leaving.signal.aborted) {
       const others = [...this.#ports.keys()].filter((uid) => uid !== this.#server);
@@ -56,7 +56,7 @@ export class ChaosWatcher implements Watched {
       try {
         await this.#watchAt(this.#server);
       } catch {
-        // The server is down, has just died, or was silent for too long: the next one, then.
+        // The server is down, or this watch's time is up. Continue at another server.
       }
       const isAbsent = this.#random.chance(ABSENT_SHARE);
       await this.#rest(this.#random.between(0, isAbsent ? LONGEST_ABSENCE_MS : LONGEST_REST_MS));
@@ -86,7 +86,7 @@ export class ChaosWatcher implements Watched {
     const decoder = new TextDecoder();
     for await (const bytes of response.body) {
       const blocks = (rest + decoder.decode(bytes, { stream: true })).split('\n\n');
-      rest = blocks.pop() ?? ''; // half an event is none: the next server sends it again
+      rest = blocks.pop() ?? ''; // an incomplete event is dropped; the next server resends it
       for (const block of blocks) this.#hear(block);
     }
   }
@@ -94,18 +94,18 @@ export class ChaosWatcher implements Watched {
   #hear(block: string): void {
     const fields = new Map(block.split('\n').map(fieldOf));
     const [id, event] = [fields.get('id'), fields.get('event')];
-    if (id === undefined) return; // a sign of life, or `gone`: the next server may know more
+    if (id === undefined) return; // a heartbeat, or `gone`: another server may have more
     this.#lastId = id;
     this.#forgetful.clear();
     const { key, value = null, instance, version } = JSON.parse(fields.get('data') ?? '');
     if (event === 'progress') return void this.notes.push({ note: 'all told', upTo: instance });
-    const place = id.replace(/:[0-9]{11}$/, ''); // without the part for the link
+    const place = id.replace(/:[0-9]{11}$/, ''); // strip the suffix that identifies the link
     const change = { id: place, instanceNumber: instance, key, value, version };
     this.notes.push({ note: 'change', change });
     this.#count('changes watched');
   }
 
-  /** Another server may still know; if none does, the watcher reads all keys again. */
+  /** Handles 410 Gone. Once every server has answered so, reads all keys again. */
   async #isForgotten(uid: Uid, signal: AbortSignal): Promise<void> {
     this.#count('times a server had forgotten what a watcher lacked');
     this.#forgetful.add(uid);
