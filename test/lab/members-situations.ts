@@ -1,4 +1,6 @@
-/** What has happened in a run whose members change, in addition to the situations of every run. */
+/**
+ * Coverage counters for simulated runs with reconfiguration: which situations a run has reached.
+ */
 
 import { isMembers, type Roster } from '../../src/beyond/store/members-link.ts';
 import type { RefusedReply } from '../../src/client/messages.ts';
@@ -23,7 +25,7 @@ export const MEMBERS_SITUATIONS = [
   'members known by a jump',
 ] as const;
 
-/** A master makes one change after the other, so these hardly ever happen with a master. */
+/** A master serialises membership changes, so these situations are rare with a master. */
 export const MEMBERS_PLAIN_SITUATIONS = ['a change overtaken'] as const;
 
 /** These happen only with leases. */
@@ -39,7 +41,7 @@ export type MembersSituation =
 
 export class MembersSituations {
   readonly counts = new Map<MembersSituation, number>();
-  /** Counts each change once, for the first server that comes past it. */
+  /** The highest instance seen, so that each change is counted only for the first server. */
   #seen = 0;
   #roster: Roster | null = null;
   #holder: Uid | null = null;

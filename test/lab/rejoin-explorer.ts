@@ -1,6 +1,6 @@
 /**
- * Explores everything that can happen to servers that lose their disks: does a server ever get a
- * vote back where it has voted before?
+ * A model checker for the rejoin protocol: can a server that has lost its disk ever vote again in
+ * an instance in which it has voted before?
  *
  * This is a *model*, not the real classes. It keeps only the parts of a server that the argument in
  * `rejoin-strategy.ts` uses: which instance it has open, where it has voted, and which servers have
@@ -23,9 +23,9 @@ export interface RejoinWorld {
   readonly instances: number;
   /** How many disks are lost in all. */
   readonly losses: number;
-  /** The rule to try; the right one unless another is given. */
+  /** The rule to test. The default is the real `safeInstance`. */
   readonly safe?: (opened: readonly number[], quorum: number) => number | null;
-  /** Broken rules: it counts itself; servers without a vote answer; old answers count. */
+  /** Deliberate bugs: a server counts itself; non-voting servers answer; stale answers count. */
   readonly asksItself?: boolean;
   readonly allAnswer?: boolean;
   readonly oldAnswersCount?: boolean;
@@ -35,15 +35,15 @@ interface Server {
   readonly open: number;
   /** As in a state file. */
   readonly votesFrom: number | null;
-  /** What each server has answered to this life; 0: nothing. */
+  /** Each server's answer since this one last lost its disk; 0 if there is none yet. */
   readonly opened: readonly number[];
-  /** Answers to the previous life, which may still arrive. */
+  /** Answers from before the last disk loss, which may still arrive. */
   readonly late: readonly number[];
 }
 
 interface State {
   readonly servers: readonly Server[];
-  /** For each instance, the servers that have voted in it in any life: one bit per server. */
+  /** For each instance, a bit set of the servers that have ever voted in it. */
   readonly votes: readonly number[];
   readonly losses: number;
 }
@@ -58,13 +58,13 @@ interface Step {
 export interface RejoinExploration {
   /** The number of different states, up to the first violation if there is one. */
   readonly states: number;
-  /** How many times a server got its vote back. */
+  /** The number of steps in which a server learned where it may vote again. */
   readonly returns: number;
-  /** A shortest way to a server that may vote where it has voted before; null if there is none. */
+  /** A shortest path to a state in which a server may vote twice; null if there is none. */
   readonly violation: readonly string[] | null;
 }
 
-/** Goes through all states of such a world, breadth first. */
+/** Explores all reachable states, breadth first. */
 export function exploreRejoin(world: RejoinWorld): RejoinExploration {
   const reached = new Reached(firstState(world), keyOf, Number.POSITIVE_INFINITY);
   const stepsOf = (state: State) => stepsFrom(state, world);
@@ -96,7 +96,7 @@ function mayVoteTwice({ servers, votes }: State, index: number): boolean {
   return votes.slice(votesFrom - 1).some((voters) => (voters & (1 << index)) !== 0);
 }
 
-/** A character for each number of a state, since all of them are small. */
+/** Encodes a state as a string, with one character for each of its small numbers. */
 function keyOf({ servers, votes, losses }: State): string {
   const parts = servers.map(({ open, votesFrom, opened, late }) => {
     return [open, votesFrom ?? 0, ...opened, ...late];

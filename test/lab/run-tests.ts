@@ -1,8 +1,10 @@
-/** Runs these tests, and prints what was left out. The programs that they start are JavaScript. */
+/**
+ * Runs test files with Node's test runner and the project's reporter, which lists what was skipped.
+ */
 import { spawnSync } from 'node:child_process';
 
 export function runTests(flags: readonly string[], files: readonly string[]): void {
-  process.once('SIGINT', () => {}); // it ends the tests, and then this process goes on
+  process.once('SIGINT', () => {}); // Ctrl-C ends the tests; this process still cleans up
   const node = [...flags, '--test', '--test-reporter=./test/reporter.mjs'];
   const { status } = spawnSync(process.execPath, [...node, ...files], { stdio: 'inherit' });
   process.exitCode = status ?? 1;

@@ -1,5 +1,5 @@
 /**
- * All programs of this project as JavaScript, and tests if asked for. The tests start programs
+ * Compiles the project's programs, and optionally tests, to JavaScript. The tests start programs
  * hundreds of times, and tsx would take most of that time.
  */
 import { mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
@@ -9,13 +9,13 @@ import { pathToFileURL } from 'node:url';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 
 const PROJECT = join(import.meta.dirname, '..', '..');
-/** What programs load into other processes or threads. */
+/** Modules that programs load into other processes or threads. */
 const LOADED = ['src/programs/common/leash.ts', 'src/programs/invent/worker.ts'];
-/** One of the packages is CommonJS, which asks for its modules by `require`. */
+/** One dependency is CommonJS, so an ESM bundle must provide `require`. */
 const REQUIRE =
   'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);';
 
-/** In a bundle each file still knows its own place among the sources. */
+/** Makes `import.meta` in a bundle refer to each module's original source location. */
 const PLACES: Plugin = {
   name: 'places',
   setup({ onLoad }) {
@@ -37,20 +37,20 @@ const OPTIONS: BuildOptions = {
   define: { 'import.meta.dirname': '$place.dirname', 'import.meta.url': '$place.url' },
   plugins: [PLACES],
 };
-/** A program that is one file starts soonest. */
+/** A program starts fastest as a single file. */
 const ONE_FILE: BuildOptions = {
   ...OPTIONS,
   external: ['esbuild', 'tsx'],
   banner: { js: REQUIRE },
 };
 
-/** Builds a program whose source is this text, in the directory of the project. */
+/** Bundles a program from its source text. Imports are resolved from the project directory. */
 export async function transpileText(contents: string, outfile: string): Promise<void> {
   const stdin = { contents, resolveDir: PROJECT, loader: 'ts' } as const;
   await build({ ...ONE_FILE, stdin, outfile });
 }
 
-/** Builds all programs, and these tests. Returns a directory that goes away with this process. */
+/** Builds all programs and the given tests into a temporary directory, which is removed at exit. */
 export async function transpile(tests: readonly string[] = []): Promise<string> {
   // Source maps use relative paths, which break if the directory is behind a link, as on macOS.
   const outdir = realpathSync.native(mkdtempSync(join(tmpdir(), 'paxos-programs-')));

@@ -1,6 +1,6 @@
 /**
- * Mutants: small changes of the code, each of which some check should notice. The mutants that no
- * check notices are kept in a list for people, with a reason for each above its lines.
+ * Mutants: small changes to the code, each of which should make some check fail. Those that survive
+ * all checks are kept in a text file, each with an explanation.
  */
 import { Failure } from '../../../src/shell/failure.ts';
 
@@ -11,12 +11,12 @@ export interface Mutant {
   readonly after: readonly string[];
 }
 
-/** A mutant that no check notices, and why the checks are right anyway. */
+/** A mutant that no check kills, and why that is acceptable. */
 export interface Survivor extends Mutant {
   readonly reason: string;
 }
 
-/** The text of the file with the mutant in it. Throws unless the file contains its lines once. */
+/** Applies a mutant to a file's text. Throws unless its `before` lines occur exactly once. */
 export function applied({ file, before, after }: Mutant, text: string): string {
   const lines = text.split('\n');
   const [start, ...more] = placesOf(before, lines);
@@ -27,7 +27,7 @@ export function applied({ file, before, after }: Mutant, text: string): string {
   return [...lines.slice(0, start), ...after, ...lines.slice(start + before.length)].join('\n');
 }
 
-/** The indexes at which such lines begin. */
+/** Returns the indexes at which the `wanted` lines occur, ignoring indentation. */
 export function placesOf(wanted: readonly string[], lines: readonly string[]): readonly number[] {
   const trimmed = lines.map((line) => line.trim());
   return trimmed.flatMap((_, start) => {
@@ -56,7 +56,7 @@ export function placed<T extends Mutant>(
   return { found, lost };
 }
 
-/** A name that depends only on the change and its lines. */
+/** Formats a mutant as a small diff, which identifies it independently of line numbers. */
 export function nameOf({ file, before, after }: Mutant): string {
   return [
     `== ${file}`,

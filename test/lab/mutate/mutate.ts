@@ -1,7 +1,7 @@
 /**
- * `npm run mutate`: does any test notice when the protocol is wrong? Makes small changes in the
- * sources of the reading path, one at a time, and runs the checks on each. The changes that no
- * check notices are kept in a list, with a reason.
+ * `npm run mutate`: mutation testing of the protocol of part I. Makes small changes to its sources,
+ * one at a time, and runs the checks on each. The mutants that survive are kept in a list, each
+ * with an explanation.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ import {
 import { mutantsOf } from './operators.ts';
 
 const LIST = 'test/mutants.txt';
-/** Mistakes that people could make but no operator makes, each with its name. */
+/** Named mutants for plausible mistakes that no mutation operator generates. */
 const BY_HAND = 'test/mutants-by-hand.txt';
 /** The folders with the protocol for a single value. */
 const ROOMS = ['src', 'src/client', 'src/time', 'src/trouble', 'src/wire'];
@@ -86,7 +86,7 @@ function textOf(path: string): string {
   return readFileSync(join(PROJECT, path), 'utf8');
 }
 
-/** The mutants of a list, where their lines are now. Prints those whose lines no longer exist. */
+/** Reads a list of mutants, and locates their lines. Prints those whose lines no longer exist. */
 function readList(path: string, advice: string): readonly Survivor[] {
   const texts = new Map(sources().map((file) => [file, textOf(file)]));
   const { found, lost } = placed(parseSurvivors(textOf(path)), texts);
@@ -97,7 +97,7 @@ function readList(path: string, advice: string): readonly Survivor[] {
   return found;
 }
 
-/** Draws a sample that does not depend on lines outside of the mutants. */
+/** Draws a seeded sample. A mutant's rank depends only on its own lines, not on other edits. */
 function draw(mutants: readonly Mutant[], { sample, seed }: Settings): readonly Mutant[] {
   if (sample === null) return mutants;
   const lots = mutants.map((mutant) => {
@@ -107,7 +107,7 @@ function draw(mutants: readonly Mutant[], { sample, seed }: Settings): readonly 
   return drawn.map(({ mutant }) => mutant);
 }
 
-/** Tries all mutants, several at once. Returns those that no check notices, in order. */
+/** Tries all mutants, several at once. Returns the survivors, in their original order. */
 async function survivorsOf(
   mutants: readonly Mutant[],
   checks: Checks,
@@ -127,7 +127,7 @@ async function survivorsOf(
   return mutants.filter((mutant) => survivors.has(mutant));
 }
 
-/** Updates the list: removes the mutants that a check now notices, and adds new survivors. */
+/** Updates the list: removes the mutants that a check now kills, and adds new survivors. */
 function write(
   survivors: readonly Mutant[],
   known: readonly Survivor[],
@@ -149,7 +149,7 @@ function noReason(survivors: readonly Survivor[]): readonly Survivor[] {
   return survivors.filter(({ reason }) => reason === '');
 }
 
-/** Explained mutants take longest to try, and only the list needs their results. */
+/** Selects the mutants to try. Known survivors are slowest, so they are skipped by default. */
 function toTry(
   mutants: readonly Mutant[],
   known: readonly Survivor[],

@@ -1,6 +1,7 @@
 /**
- * Makes the mutants of a source from its text, with the classical operators. Mutants count as
- * different only if their JavaScript differs, so a change of a type or a comment is no mutant.
+ * The mutation operators, which generate the mutants of a source file from its text. Mutants count
+ * as different only if their JavaScript differs, so a change to a type or a comment is not a
+ * mutant.
  */
 import { transformSync } from 'esbuild';
 import { applied, type Mutant, placesOf } from './mutants.ts';
@@ -43,7 +44,7 @@ const SWAPS: readonly (readonly [RegExp, string])[] = [
   [/\bleaseLeftMs > 0/g, 'isMaster'],
 ];
 
-/** All mutants of a source. Each does something different from the source and from the others. */
+/** Generates all mutants of a source. Each compiles to different JavaScript. */
 export function mutantsOf(file: string, text: string): readonly Mutant[] {
   const code = withoutWords(text);
   const edits = [
@@ -66,7 +67,7 @@ export function mutantsOf(file: string, text: string): readonly Mutant[] {
     });
 }
 
-/** What a source does, without its types and its layout; null if the text is no valid source. */
+/** Compiles a source to minified JavaScript. Returns null on a syntax error. */
 function scriptOf(text: string): string | null {
   try {
     const layout = { minifyWhitespace: true, minifySyntax: true };
@@ -76,7 +77,7 @@ function scriptOf(text: string): string | null {
   }
 }
 
-/** The lines that an edit touches, and as many around them as it takes to find the place. */
+/** Converts an edit to a mutant, with enough context lines to make its location unique. */
 function mutantOf(file: string, text: string, { start, end, by }: Edit): Mutant {
   const lines = text.split('\n');
   const lineAt = (index: number) => text.slice(0, index).split('\n').length - 1;
@@ -93,7 +94,7 @@ function mutantOf(file: string, text: string, { start, end, by }: Edit): Mutant 
   return { file, before: trimmed(lines, to), after: trimmed(changed, to + added) };
 }
 
-/** The text, with blanks in place of comments and of strings. */
+/** Replaces comments and string literals with spaces, so that offsets stay the same. */
 function withoutWords(text: string): string {
   const words =
     /\/\*[\s\S]*?\*\/|\/\/.*|'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\[\s\S]|[^`\\])*`/g;
@@ -108,7 +109,7 @@ function swaps(code: string): readonly Edit[] {
   });
 }
 
-/** The beginning of a field of a class. */
+/** Matches the start of a class field declaration. */
 const DECLARES = /^(?:protected )?(?:readonly )?#?\w+!?: /;
 
 /** Leaves out each statement, except for declarations and blocks. */
@@ -155,7 +156,7 @@ function areApart(first: string, second: string): boolean {
 const IS_GUARD = /^if .*\b(?:return|throw)\b/;
 const IS_WORD = /^(?:if \(.*\) )?this\.(?:#say|ignore|environment\.trace)\(/;
 
-/** The index after its semicolon; null if the statement has a block of its own. */
+/** Returns the index after a statement's semicolon, or null if the statement has a block. */
 function endOfStatement(code: string, start: number): number | null {
   let depth = 0;
   for (let at = start; at < code.length; at += 1) {
@@ -169,7 +170,7 @@ function endOfStatement(code: string, start: number): number | null {
   return null;
 }
 
-/** Makes conditions always true or always false, or takes out a part, also of returned values. */
+/** Makes `if` conditions constant, and drops single operands from `&&` and `||` expressions. */
 function conditions(code: string, text: string): readonly Edit[] {
   const ofIfs = [...code.matchAll(/\bif \(/g)].flatMap(({ 0: found, index }) => {
     const start = index + found.length;
@@ -188,7 +189,7 @@ function conditions(code: string, text: string): readonly Edit[] {
   return [...ofIfs, ...ofReturns];
 }
 
-/** The end of an expression: a separator, or a bracket that closes an outer one. */
+/** Returns where an expression ends: at a separator, or at an enclosing closing bracket. */
 function endOfExpression(code: string, start: number): number {
   let depth = 0;
   for (let at = start; at < code.length; at += 1) {
@@ -200,7 +201,7 @@ function endOfExpression(code: string, start: number): number {
   return code.length;
 }
 
-/** The expression without each of the parts that `&&` or `||` joins; none if it is a choice. */
+/** Returns an `&&` or `||` expression without each operand in turn; nothing for a ternary. */
 function withoutParts(code: string, text: string, start: number, end: number): readonly string[] {
   for (const operator of ['||', '&&']) {
     const cuts: number[] = [];
@@ -219,7 +220,7 @@ function withoutParts(code: string, text: string, start: number, end: number): r
   return [];
 }
 
-/** The condition before a question mark is always true or always false. */
+/** Makes the condition of each ternary expression always true or always false. */
 function choices(code: string): readonly Edit[] {
   return [...code.matchAll(/\s\? /g)].flatMap(({ index: end }) => {
     let start = end;
@@ -234,7 +235,7 @@ function choices(code: string): readonly Edit[] {
   });
 }
 
-/** A function returns at once, and a boolean one always returns the same answer. */
+/** Makes each void function return at once, and each boolean function return a constant. */
 function emptyBodies(code: string): readonly Edit[] {
   return [...code.matchAll(/\): (void|boolean) \{(?=\n)/g)].flatMap(
     ({ 0: found, 1: type, index }) => {

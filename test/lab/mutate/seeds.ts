@@ -1,8 +1,8 @@
 /**
- * The checks that take longest: the simulator with this many seeds for each kind of cluster, and
- * all schedules with one surprise. Ends with the first violation, in the words of a failed test.
+ * The slowest mutation check: runs the simulator with many seeds for each kind of cluster, and then
+ * searches the schedules with one deviation. Prints the first violation as a failed TAP test.
  *
- * `seeds.ts <seeds>`
+ * Usage: `seeds.ts <number of seeds>`
  */
 
 import { search } from '../../../src/learn/simulation/explorer/deviations.ts';

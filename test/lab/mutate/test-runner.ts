@@ -1,7 +1,7 @@
 /**
- * Runs tests over and over in one process, which saves the start of a process each time. It is
- * given one script with all tests. It answers with the name of the first test that fails, or null,
- * and with the time that each test took. Before each test it prints a dot.
+ * A worker that runs many test jobs in one process, to avoid a process start per mutant. A job is
+ * one script with all tests. The worker replies with the name of the first failing test, or null,
+ * and with each test's CPU time. It prints a dot before each test.
  */
 import { writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -27,7 +27,7 @@ const CONTEXT = { diagnostic: () => {} };
 
 async function judge({ script, order }: Job): Promise<Verdict> {
   const tests: { readonly name: string; readonly act: Act }[] = [];
-  // Options may stand between the name and the function.
+  // An options argument may come between the name and the function.
   const runner = {
     test: (name: string, ...given: unknown[]) => tests.push({ name, act: given.at(-1) as Act }),
     suite: (_name: string, ...given: unknown[]) => (given.at(-1) as () => void)(),
