@@ -65,7 +65,7 @@ export class AddressBook {
     this.#options = options;
     this.#lookup = options.lookup ?? systemLookup;
     for (const [uid, address] of servers) this.#entries.set(uid, entryOf(uid, address));
-    this.#index();
+    this.#rebuildOwners();
   }
 
   /** Sets a server's address, and takes that address away from any other server that had it. */
@@ -76,7 +76,7 @@ export class AddressBook {
     const entry = entryOf(uid, address);
     this.#entries.set(uid, entry);
     this.#takeFromOthers(entry);
-    this.#index();
+    this.#rebuildOwners();
     if (entry.addresses.length === 0) void this.#lookUp(entry);
   }
 
@@ -146,9 +146,9 @@ export class AddressBook {
     entry.isBeingLookedUp = true;
     try {
       const hosts = await this.#lookup(entry.host);
-      if (!this.#isClosed) this.#learn(entry, hosts);
+      if (!this.#isClosed) this.#applyLookup(entry, hosts);
     } catch (error) {
-      if (!this.#isClosed) this.#missed(entry, describe(error));
+      if (!this.#isClosed) this.#reportFailure(entry, describe(error));
     }
     entry.isBeingLookedUp = false;
     if (!this.#isClosed) this.#lookUpLater(entry);
@@ -166,7 +166,7 @@ export class AddressBook {
     });
   }
 
-  #learn(entry: Entry, hosts: readonly string[]): void {
+  #applyLookup(entry: Entry, hosts: readonly string[]): void {
     const { uid, port } = entry;
     const found = hosts.map((one) => ({ host: canonicalHost(one), port }));
     entry.found = found.map(formatAddress);
@@ -174,12 +174,12 @@ export class AddressBook {
     const [first] = free;
     if (first === undefined) {
       const where = entry.found.join(' ');
-      return this.#missed(entry, `it would be at ${where}, and another server is there`);
+      return this.#reportFailure(entry, `it would be at ${where}, and another server is there`);
     }
     const before = entry.addresses.map(formatAddress);
     entry.addresses = free;
     this.#takeFromOthers(entry);
-    this.#index();
+    this.#rebuildOwners();
     const isNew = !before.includes(formatAddress(first));
     if (!isNew) return;
     const address = formatAddress(first);
@@ -189,7 +189,7 @@ export class AddressBook {
   }
 
   /** Reports a failed lookup. The entry keeps its previous addresses. */
-  #missed(entry: Entry, why: string): void {
+  #reportFailure(entry: Entry, why: string): void {
     const { uid: peer, host } = entry;
     const what = `the host ${host} of server ${peer} is not found: ${why}`;
     this.#options.tell({ peer, address: null, why: what, againMs: waitMsOf(entry) });
@@ -216,7 +216,7 @@ export class AddressBook {
    * the loopback address of the other IP family, with the same port: it sends from there to peers
    * of that family.
    */
-  #index(): void {
+  #rebuildOwners(): void {
     const owners = new Map<string, Uid>();
     const entries = [...this.#entries.values()];
     for (const { uid, addresses } of entries) {

@@ -36,7 +36,7 @@ export class ClientNetwork {
   readonly #notes: Throttle<{ readonly why: string }>;
   readonly #listeners = new Set<Listener>();
   /** The error text of the latest failed DNS lookup. */
-  #missing = '';
+  #lookupError = '';
   /** The request id of this object's own `members` requests. */
   readonly #requestId = `${randomBytes(8).toString('hex')}-1-1`;
   #seq = 0;
@@ -55,7 +55,7 @@ export class ClientNetwork {
       lookup,
       after,
       tell: ({ address, why }) => {
-        if (address === null) this.#missing = why;
+        if (address === null) this.#lookupError = why;
         note(why);
       },
       failed: (why) => this.#ignore(`the network: ${why}`),
@@ -79,7 +79,7 @@ export class ClientNetwork {
     await network.#post.openSockets();
     if (network.#post.book.allAddresses.length > 0) return network;
     network.close();
-    throw new Failure(network.#missing);
+    throw new Failure(network.#lookupError);
   }
 
   /** The number of datagrams ignored so far. */
@@ -123,7 +123,7 @@ export class ClientNetwork {
     for (const uid of this.uids) this.send(uid, { type: 'members', requestId: this.#requestId });
   }
 
-  #learn({ members }: MembersReply): void {
+  #addMembers({ members }: MembersReply): void {
     for (const [uid, { address }] of Object.entries(members)) {
       if (address === null) continue;
       const { host, port } = splitAddress(address);
@@ -150,7 +150,7 @@ export class ClientNetwork {
     if (!isReply(message)) return this.#ignore(`${peer}: a server does not answer ${message.type}`);
 
     this.#post.book.heard(peer);
-    if (message.type === 'members_report') this.#learn(message);
+    if (message.type === 'members_report') this.#addMembers(message);
     if (message.requestId === this.#requestId) return;
     const isWanted = [...this.#listeners].some((listener) => listener(peer, message));
     if (!isWanted) this.#ignore(`${peer}: this ${message.type} answers no question`);

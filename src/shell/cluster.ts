@@ -26,7 +26,7 @@ const MAX_SERVERS = 9;
 const MAX_PORT = 65_535;
 /** An IPv6 address may include a zone, which names its network interface: `fe80::1%eth0`. */
 const ADDRESS = /^(?:\[([0-9a-fA-F:.]+(?:%[A-Za-z0-9_.-]+)?)\]|([A-Za-z0-9_.-]+)):([0-9]{1,5})$/;
-const EVERYWHERE = ['0.0.0.0', '::'];
+const WILDCARD_HOSTS = ['0.0.0.0', '::'];
 
 /** Returns the default cluster, from `config.ts`. Throws a `UsageError` if it is invalid. */
 export function usualCluster(): Cluster {
@@ -149,7 +149,7 @@ export function canonicalHost(host: string): string {
 
 /** Whether this is a wildcard address, which can be bound but is not a valid destination. */
 export function isEverywhere({ host }: Address): boolean {
-  return EVERYWHERE.includes(host);
+  return WILDCARD_HOSTS.includes(host);
 }
 
 /** Parses `host:port`. Throws an `Error` if it is invalid; `whose` is that message's subject. */

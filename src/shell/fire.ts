@@ -16,7 +16,7 @@ import { wantBuffers } from './udp-socket.ts';
 /** How long to wait for an ICMP "port unreachable" error, which comes promptly or not at all. */
 const LISTEN_MS = 50;
 /** The handshake timeout. A running server responds immediately. */
-const GREETED_WITHIN_MS = 2_000;
+const HANDSHAKE_TIMEOUT_MS = 2_000;
 const NO_SEQ = 0; // this client does not number its datagrams
 
 /** The target server, and the key that the client shares with it. */
@@ -72,18 +72,18 @@ async function send(socket: Socket, bytes: Uint8Array): Promise<void> {
 async function sendSealed(socket: Socket, body: Uint8Array, { uid, key }: Sharing): Promise<void> {
   const { sealer } = await import('./sealed-datagrams.ts');
   const envelope = sealer(key);
-  const greeted = waitForGreeting(socket, envelope, uid);
+  const greeted = waitForHandshake(socket, envelope, uid);
   socket.send(envelope.seal(uid, body));
   for (const bytes of await greeted) await send(socket, bytes);
 }
 
 /** Waits for the server's handshake response, and returns the datagrams to send next. */
-async function waitForGreeting(
+async function waitForHandshake(
   socket: Socket,
   envelope: Envelope,
   uid: Uid,
 ): Promise<readonly Uint8Array[]> {
-  const signal = AbortSignal.timeout(GREETED_WITHIN_MS);
+  const signal = AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS);
   try {
     for await (const [bytes] of on(socket, 'message', { signal })) {
       const opened = envelope.open(bytes, (name) => name === uid);
@@ -92,6 +92,6 @@ async function waitForGreeting(
   } catch (error) {
     if (!signal.aborted) throw error;
   }
-  const silence = `server ${uid} has not answered within ${GREETED_WITHIN_MS} ms`;
+  const silence = `server ${uid} has not answered within ${HANDSHAKE_TIMEOUT_MS} ms`;
   throw new Failure(`${silence}, and has taken nothing: is it started, and has it the same key?`);
 }

@@ -6,7 +6,7 @@
 import { codeOf } from './failure.ts';
 
 /** The error codes that Windows uses for a locked file, and also for missing permissions. */
-const HELD = ['EPERM', 'EACCES', 'EBUSY'];
+const LOCK_ERROR_CODES = ['EPERM', 'EACCES', 'EBUSY'];
 /** A failure that lasts longer than this is not caused by a scanner. */
 const PATIENCE_MS = 10_000;
 const [FIRST_WAIT_MS, LONGEST_WAIT_MS] = [1, 100];
@@ -25,7 +25,7 @@ export function onceFree<Result>(
     try {
       return act();
     } catch (error) {
-      const isHeld = platform === 'win32' && HELD.includes(codeOf(error) ?? '');
+      const isHeld = platform === 'win32' && LOCK_ERROR_CODES.includes(codeOf(error) ?? '');
       if (!isHeld || performance.now() >= endMs) throw error;
       sleep(waitMs);
     }

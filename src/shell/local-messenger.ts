@@ -48,7 +48,7 @@ export interface Receiver {
 const NOT_UNDERSTOOD = 'this server does not understand the question';
 /** Maximum number of datagrams that wait until the server has started. */
 const MAX_EARLY = 256;
-const MOST_SENDERS_OF_PARTS = 32;
+const MAX_FRAGMENT_SENDERS = 32;
 const OPENING_BRACE = 0x7b;
 /** Version 1.2 sends this single byte to find out whether a port is open. It needs no answer. */
 const PORT_PROBE = 6;
@@ -69,7 +69,7 @@ export class LocalMessenger implements Messenger {
   #isClosed = false;
   /** Loaded on demand, like the message types of parts II and III. */
   #parts: Parts | null = null;
-  #knowsAllWords = false;
+  #hasAllMessageTypes = false;
 
   protected constructor(uid: Uid, servers: Cluster, turns: Turns, faults: NetworkFaults) {
     this.uid = uid;
@@ -105,7 +105,7 @@ export class LocalMessenger implements Messenger {
     this.receiver = receiver;
     this.#cluster = receiver.cluster;
     for (const arrival of this.#early.splice(0)) {
-      setImmediate(() => this.turns.run(() => this.#read(receiver, arrival)));
+      setImmediate(() => this.turns.run(() => this.#decodeAndDeliver(receiver, arrival)));
     }
   }
 
@@ -147,7 +147,7 @@ export class LocalMessenger implements Messenger {
     this.turns.trace({ event: 'reply', to, seq, message });
     for (const form of [message, firstForm(message) as Reply | null]) {
       if (form === null) continue;
-      const lose = this.#loser([], seq, 'an answer to a client: ');
+      const lose = this.#sendErrorHandler([], seq, 'an answer to a client: ');
       this.post.answer(to, encodeDatagram(seq, form), lose);
     }
   }
@@ -173,7 +173,7 @@ export class LocalMessenger implements Messenger {
   async #loadParts(): Promise<Parts | null> {
     const loaded = await import('./parts.ts').catch(() => null);
     if (loaded !== null) {
-      this.#parts ??= new loaded.Parts(() => performance.now(), MOST_SENDERS_OF_PARTS);
+      this.#parts ??= new loaded.Parts(() => performance.now(), MAX_FRAGMENT_SENDERS);
     }
     return this.#parts;
   }
@@ -191,7 +191,7 @@ export class LocalMessenger implements Messenger {
     const { whole, answer } = joined ?? { whole: body, answer: null };
     if (this.#isClosed) return;
     if (answer !== null) this.post.answer(client, answer);
-    if (whole !== null) this.turns.run(() => this.#take({ ...arrival, body: whole }));
+    if (whole !== null) this.turns.run(() => this.#deliverOrQueue({ ...arrival, body: whole }));
   }
 
   #sendCopies(peer: Uid, bytes: Uint8Array, seq: number): void {
@@ -205,14 +205,14 @@ export class LocalMessenger implements Messenger {
 
   #sendNow(peer: Uid, bytes: Uint8Array, seq: number): void {
     if (this.#isClosed) return;
-    const lose = this.#loser([peer], seq);
+    const lose = this.#sendErrorHandler([peer], seq);
     this.post.send(peer, bytes, (why, isTooLong) => {
       if (isTooLong) void this.#sendParts(peer, bytes, lose);
       else lose(why, false);
     });
   }
 
-  #loser(to: readonly Uid[], seq: number, what = ''): Lose {
+  #sendErrorHandler(to: readonly Uid[], seq: number, what = ''): Lose {
     return (why) =>
       this.turns.run(() => {
         this.turns.report({ event: 'lost', to, seq, why: `${what}${why}` });
@@ -232,23 +232,23 @@ export class LocalMessenger implements Messenger {
     if ('rejected' in arrival) return this.#reject(arrival.source, arrival.rejected);
     const { peer, body } = arrival;
     if (peer !== null && this.#peerCheck?.receiveControl(peer, body)) return;
-    if (body[0] === OPENING_BRACE) this.#take(arrival);
+    if (body[0] === OPENING_BRACE) this.#deliverOrQueue(arrival);
     else void this.#joinParts(arrival);
   }
 
-  #take(arrival: Arrival): void {
-    if (this.receiver !== null) return this.#read(this.receiver, arrival);
+  #deliverOrQueue(arrival: Arrival): void {
+    if (this.receiver !== null) return this.#decodeAndDeliver(this.receiver, arrival);
     if (this.#early.length < MAX_EARLY) this.#early.push(arrival);
   }
 
-  #read(receiver: Receiver, arrival: Arrival): void {
+  #decodeAndDeliver(receiver: Receiver, arrival: Arrival): void {
     const { body, peer, client, source } = arrival;
     const known = receiver.knownServers ?? [...this.servers.keys()];
     const decoded = decodeDatagram(body, known, this.#cluster);
     if ('rejected' in decoded) {
       const { rejected, asked } = decoded;
       const isUnknown = rejected.startsWith(UNKNOWN_TYPE);
-      if (isUnknown && !this.#knowsAllWords) return void this.#learn(arrival);
+      if (isUnknown && !this.#hasAllMessageTypes) return void this.#loadTypesAndRetry(arrival);
       if (peer === null && asked !== undefined) this.#refuse(client, asked, rejected);
       return this.#reject(source, rejected);
     }
@@ -278,10 +278,10 @@ export class LocalMessenger implements Messenger {
    * for another kind of server, and a helpful reply requires knowing its type. If those parts are
    * not installed, the type stays unknown.
    */
-  async #learn(arrival: Arrival): Promise<void> {
+  async #loadTypesAndRetry(arrival: Arrival): Promise<void> {
     await import('../beyond/parts.ts').catch(() => {});
-    this.#knowsAllWords = true;
-    this.turns.run(() => this.#take(arrival));
+    this.#hasAllMessageTypes = true;
+    this.turns.run(() => this.#deliverOrQueue(arrival));
   }
 
   /** Refuses a request, but not finally: another server may run a version that understands it. */

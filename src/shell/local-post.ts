@@ -74,11 +74,11 @@ export class LocalPost implements Carrier {
 
   send(to: Uid, body: Uint8Array, lose: Lose = () => {}): void {
     const address = this.addressOf(to);
-    if (address !== null) this.#put(address, body, lose);
+    if (address !== null) this.#sendTo(address, body, lose);
   }
 
   answer(client: ClientAddress, body: Uint8Array, lose: Lose = () => {}): void {
-    this.#put(splitAddress(client), body, lose);
+    this.#sendTo(splitAddress(client), body, lose);
   }
 
   open(body: Uint8Array, from: Address): Arrival {
@@ -95,7 +95,7 @@ export class LocalPost implements Carrier {
     this.#socket.close();
   }
 
-  #put({ host, port }: Address, bytes: Uint8Array, lose: Lose): void {
+  #sendTo({ host, port }: Address, bytes: Uint8Array, lose: Lose): void {
     this.#socket.send(bytes, port, host, (error) => {
       if (error !== null) lose(describe(error), codeOf(error) === 'EMSGSIZE');
     });

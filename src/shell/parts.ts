@@ -21,19 +21,19 @@ const PART = 1;
 const PROBE = 2;
 const ANSWER = 3;
 /** The header: kind (1 byte), message number (4), part index (2), part count (2). */
-const HEAD_BYTES = 9;
+const HEADER_BYTES = 9;
 /** How long a peer is assumed to support parts after it showed so. It may be downgraded later. */
 const UNDERSTANDS_FOR_MS = 30_000;
 const PROBE_AGAIN_AFTER_MS = 1_000;
-const STRANGE_PROBE_AGAIN_AFTER_MS = 10_000;
+const LEGACY_PROBE_AGAIN_AFTER_MS = 10_000;
 /** How long an acknowledged probe counts as proof that datagrams of its length arrive. */
 const ARRIVES_FOR_MS = 60_000;
 /** After this much silence a peer may have restarted, possibly with another version. */
 const SILENCE_MS = 1_000;
 /** More than the longest valid message needs. */
-const MOST_PARTS = 64;
+const MAX_PARTS = 64;
 /** The maximum number of incomplete messages kept for each sender. */
-const MOST_INCOMPLETE = 8;
+const MAX_INCOMPLETE = 8;
 
 interface Peer {
   understoodAtMs: number;
@@ -62,15 +62,15 @@ export interface Joined {
 /** Fragments and reassembles messages. A peer is a server's uid or a client's address. */
 export class Parts {
   readonly #now: () => number;
-  readonly #mostPeers: number;
+  readonly #maxPeers: number;
   readonly #peers = new Map<string, Peer>();
   /** The message counter. It starts at random: peers may still hold parts from before a restart. */
   #messages = Math.floor(Math.random() * 2 ** 32);
 
-  /** Beyond `mostPeers` peers, the oldest is evicted, which may lose a message. */
-  constructor(now: () => number, mostPeers = Number.POSITIVE_INFINITY) {
+  /** Beyond `maxPeers` peers, the oldest is evicted, which may lose a message. */
+  constructor(now: () => number, maxPeers = Number.POSITIVE_INFINITY) {
     this.#now = now;
-    this.#mostPeers = mostPeers;
+    this.#maxPeers = maxPeers;
   }
 
   /** Whether a datagram from this peer was handled, or a long message was sent to it. */
@@ -105,13 +105,13 @@ export class Parts {
     const arrives = length <= peer.longest && now < peer.longestAtMs + ARRIVES_FOR_MS;
     if (understands && arrives) return whole;
     const datagrams = understands ? this.partsOf(message) : whole.datagrams;
-    const againMs = understands ? PROBE_AGAIN_AFTER_MS : STRANGE_PROBE_AGAIN_AFTER_MS;
+    const againMs = understands ? PROBE_AGAIN_AFTER_MS : LEGACY_PROBE_AGAIN_AFTER_MS;
     if (now < peer.probedAtMs + againMs) return { datagrams, probe: null };
     peer.probedAtMs = now;
     // A short probe fits any network, so it tests only whether the peer still supports probes.
     const isSure = now < peer.understoodAtMs + UNDERSTANDS_FOR_MS / 2;
-    const rest = new Uint8Array(isSure ? length - HEAD_BYTES : 0);
-    return { datagrams, probe: headed(PROBE, 0, 0, 0, rest) };
+    const rest = new Uint8Array(isSure ? length - HEADER_BYTES : 0);
+    return { datagrams, probe: withHeader(PROBE, 0, 0, 0, rest) };
   }
 
   /** Handles a received datagram: a whole message, a part, a probe or an acknowledgement. */
@@ -123,12 +123,12 @@ export class Parts {
     if (!isOfParts(datagram)) return { whole: datagram, answer: null };
     const [kind] = datagram;
     peer.understoodAtMs = now;
-    const view = new DataView(datagram.buffer, datagram.byteOffset, HEAD_BYTES);
+    const view = new DataView(datagram.buffer, datagram.byteOffset, HEADER_BYTES);
     const number = view.getUint32(1);
-    if (kind === PROBE) return { whole: null, answer: headed(ANSWER, datagram.length, 0, 0) };
+    if (kind === PROBE) return { whole: null, answer: withHeader(ANSWER, datagram.length, 0, 0) };
     if (kind === PART) {
-      const part = datagram.subarray(HEAD_BYTES);
-      const whole = joined(peer, number, view.getUint16(5), view.getUint16(7), part);
+      const part = datagram.subarray(HEADER_BYTES);
+      const whole = addPart(peer, number, view.getUint16(5), view.getUint16(7), part);
       return { whole, answer: null };
     }
     if (number >= peer.longest || now >= peer.longestAtMs + ARRIVES_FOR_MS) {
@@ -141,11 +141,11 @@ export class Parts {
   /** Splits a message into parts, whether or not the receiver supports them. */
   partsOf(message: Uint8Array): readonly Uint8Array[] {
     this.#messages = (this.#messages + 1) % 2 ** 32;
-    const room = SHORT_BYTES - HEAD_BYTES;
+    const room = SHORT_BYTES - HEADER_BYTES;
     const count = Math.ceil(message.length / room);
     return Array.from({ length: count }, (_, index) => {
       const part = message.subarray(index * room, (index + 1) * room);
-      return headed(PART, this.#messages, index, count, part);
+      return withHeader(PART, this.#messages, index, count, part);
     });
   }
 
@@ -153,7 +153,7 @@ export class Parts {
     const known = this.#peers.get(name);
     if (known !== undefined) return known;
     const [oldest] = this.#peers.keys();
-    if (this.#peers.size >= this.#mostPeers && oldest !== undefined) this.#peers.delete(oldest);
+    if (this.#peers.size >= this.#maxPeers && oldest !== undefined) this.#peers.delete(oldest);
     const [never, incomplete] = [Number.NEGATIVE_INFINITY, new Map()];
     const seen = { heardAtMs: never, understoodAtMs: never };
     const times = { ...seen, probedAtMs: never, longestAtMs: never };
@@ -165,45 +165,45 @@ export class Parts {
 
 /** Whether a datagram is a part, a probe or the acknowledgement of a probe. */
 export function isOfParts({ 0: kind = 0, length }: Uint8Array): boolean {
-  return kind >= PART && kind <= ANSWER && length >= HEAD_BYTES;
+  return kind >= PART && kind <= ANSWER && length >= HEADER_BYTES;
 }
 
 /** A probe that fits any network. Version 1.0 does not acknowledge it. */
-export const SHORT_PROBE = headed(PROBE, 0, 0, 0);
+export const SHORT_PROBE = withHeader(PROBE, 0, 0, 0);
 
-function headed(
+function withHeader(
   kind: number,
   number: number,
   index: number,
   count: number,
   rest: Uint8Array = new Uint8Array(),
 ): Uint8Array {
-  const bytes = new Uint8Array(HEAD_BYTES + rest.length);
+  const bytes = new Uint8Array(HEADER_BYTES + rest.length);
   const view = new DataView(bytes.buffer);
   view.setUint8(0, kind);
   view.setUint32(1, number);
   view.setUint16(5, index);
   view.setUint16(7, count);
-  bytes.set(rest, HEAD_BYTES);
+  bytes.set(rest, HEADER_BYTES);
   return bytes;
 }
 
 /** Stores a part. Returns the reassembled message if it is now complete, and otherwise null. */
-function joined(
+function addPart(
   { incomplete }: Peer,
   number: number,
   index: number,
   count: number,
   part: Uint8Array,
 ): Uint8Array | null {
-  if (index >= count || count > MOST_PARTS || part.length > SHORT_BYTES) return null;
+  if (index >= count || count > MAX_PARTS || part.length > SHORT_BYTES) return null;
   const parts = incomplete.get(number) ?? new Array(count).fill(undefined);
   if (parts.length !== count) return null;
   parts[index] = part;
   incomplete.set(number, parts);
   if (parts.includes(undefined)) {
     const [oldest] = incomplete.keys();
-    if (incomplete.size > MOST_INCOMPLETE && oldest !== undefined) incomplete.delete(oldest);
+    if (incomplete.size > MAX_INCOMPLETE && oldest !== undefined) incomplete.delete(oldest);
     return null;
   }
   incomplete.delete(number);

@@ -23,7 +23,7 @@ export interface PostOptions extends Omit<BookOptions, 'now'>, Ears {
 }
 
 /** Maximum number of clients whose messages may come in parts. */
-const MOST_CLIENTS = 32;
+const MAX_CLIENTS = 32;
 
 export class Post implements Carrier {
   readonly book: AddressBook;
@@ -33,7 +33,7 @@ export class Post implements Carrier {
   /** The smallest send buffer of the sockets. Some systems refuse to send a longer datagram. */
   longestBytes = Number.POSITIVE_INFINITY;
   readonly #parts = new Parts(() => performance.now());
-  readonly #partsOfClients = new Parts(() => performance.now(), MOST_CLIENTS);
+  readonly #partsOfClients = new Parts(() => performance.now(), MAX_CLIENTS);
   #isClosed = false;
 
   constructor(servers: Cluster, options: PostOptions) {
@@ -53,7 +53,8 @@ export class Post implements Carrier {
     for (const family of new Set(hosts.map(familyOf))) {
       if (this.#sockets.has(family)) continue;
       this.#sockets.set(family, 'its socket is just being opened');
-      const address = own.find(({ host }) => familyOf(host) === family) ?? twinOf(own[0], family);
+      const address =
+        own.find(({ host }) => familyOf(host) === family) ?? bindAddressFor(own[0], family);
       try {
         this.#sockets.set(family, this.#listenTo(await openSocket(address)));
       } catch (error) {
@@ -89,7 +90,7 @@ export class Post implements Carrier {
    */
   #sendWhole(to: Uid, body: Uint8Array, lose: Lose = () => {}): void {
     const address = this.addressOf(to);
-    if (address !== null) return this.#put(address, this.#options.envelope.seal(to, body), lose);
+    if (address !== null) return this.#sendTo(address, this.#options.envelope.seal(to, body), lose);
     const [there] = this.book.addressesOf(to);
     const why = there === undefined ? `the host of server ${to} is not found` : this.whyNot(there);
     setImmediate(lose, why ?? '', false);
@@ -99,7 +100,7 @@ export class Post implements Carrier {
   answer(client: ClientAddress, body: Uint8Array, lose: Lose = () => {}): void {
     const [address = '', name = ''] = client.split('/');
     const put = (datagram: Uint8Array, lost: Lose = () => {}) =>
-      this.#put(splitAddress(address), this.#options.envelope.seal(name, datagram), lost);
+      this.#sendTo(splitAddress(address), this.#options.envelope.seal(name, datagram), lost);
     if (this.#partsOfClients.knows(client)) this.#partsOfClients.send(client, body, put, lose);
     else put(body, lose);
   }
@@ -119,7 +120,7 @@ export class Post implements Carrier {
     if ('rejected' in opened) return { source, ...opened };
     if ('answers' in opened) {
       // Send errors are ignored: the next datagram triggers the handshake again.
-      for (const answer of opened.answers) this.#put(from, answer, () => {});
+      for (const answer of opened.answers) this.#sendTo(from, answer, () => {});
       return null;
     }
     const { from: name, body } = opened;
@@ -148,7 +149,7 @@ export class Post implements Carrier {
     this.#sockets.clear();
   }
 
-  #put(to: Address, bytes: Uint8Array, lose: Lose): void {
+  #sendTo(to: Address, bytes: Uint8Array, lose: Lose): void {
     const socket = this.#sockets.get(familyOf(to.host));
     if (socket === undefined || typeof socket === 'string') {
       setImmediate(lose, this.whyNot(to) ?? '', false);
@@ -176,7 +177,7 @@ export class Post implements Carrier {
  * Returns the address to bind in the other IP family: loopback if `own` is, and otherwise the
  * wildcard address. A client, which has no `own`, gets an ephemeral port.
  */
-function twinOf(own: Address | undefined, family: Family): Address {
+function bindAddressFor(own: Address | undefined, family: Family): Address {
   const [loopback, everywhere] = family === 6 ? ['::1', '::'] : ['127.0.0.1', '0.0.0.0'];
   if (own === undefined) return { host: everywhere, port: 0 };
   return { host: isLoopback(own) ? loopback : everywhere, port: own.port };

@@ -53,12 +53,12 @@ const NAMES_AT = 28;
 const SESSION_BYTES = 8;
 const COUNTER_BYTES = 6;
 const SEAL_BYTES = 32;
-const LONGEST_NAMES = 40;
+const MAX_NAMES_LENGTH = 40;
 /** A datagram is at most this many bytes longer than its body. */
-export const MAX_ENVELOPE_BYTES = NAMES_AT + LONGEST_NAMES + SEAL_BYTES;
+export const MAX_ENVELOPE_BYTES = NAMES_AT + MAX_NAMES_LENGTH + SEAL_BYTES;
 
 const ORDINARY = 0;
-const GREETING = 1;
+const HANDSHAKE = 1;
 const UNKNOWN_SESSION = '00'.repeat(SESSION_BYTES);
 
 const NOT_OURS = 'it is not sealed with our key';
@@ -66,7 +66,7 @@ const MAX_REMEMBERED_SENDERS = 10_000;
 /** The maximum number of first-contact bodies kept for resending after the handshake. */
 export const KEPT_BODIES = 16;
 
-interface Head {
+interface Header {
   readonly kind: number;
   readonly from: string;
   readonly to: string;
@@ -93,7 +93,7 @@ export class SealedDatagrams implements Envelope {
   /** The latest session of each sender that has been accepted during our current session. */
   readonly #sessions = new Map<string, string>();
   /** The replay window for each pair of sender and sender session. */
-  readonly #seen = new Map<string, SlidingWindow>();
+  readonly #seen = new Map<string, ReplayWindow>();
 
   constructor(key: KeyObject, name: string, maxSenders = MAX_REMEMBERED_SENDERS) {
     this.#key = key;
@@ -110,15 +110,15 @@ export class SealedDatagrams implements Envelope {
 
   open(datagram: Uint8Array, mayBe: (name: string) => boolean): Opened {
     const bytes = Buffer.from(datagram.buffer, datagram.byteOffset, datagram.byteLength);
-    const head = this.#readHead(bytes);
+    const head = this.#readHeader(bytes);
     if (head === null) return { rejected: NOT_OURS };
 
     const { from } = head;
     if (head.to !== this.#name) return { rejected: 'it is sealed for another receiver' };
     if (!mayBe(from)) return { rejected: 'who sealed it is not at this address' };
-    if (head.receiverSession !== this.#session) return { answers: [this.#greet(head)] };
+    if (head.receiverSession !== this.#session) return { answers: [this.#buildHandshake(head)] };
 
-    if (!this.#seenOf(head).add(head.counter)) return { rejected: 'it was here before' };
+    if (!this.#windowOf(head).add(head.counter)) return { rejected: 'it was here before' };
 
     this.#sessions.set(from, head.senderSession);
     const body = bytes.subarray(head.end, -SEAL_BYTES);
@@ -128,11 +128,11 @@ export class SealedDatagrams implements Envelope {
   }
 
   /** Builds the handshake datagram, which names our session and the dropped datagram's counter. */
-  #greet({ from, senderSession, counter }: Head): Uint8Array {
+  #buildHandshake({ from, senderSession, counter }: Header): Uint8Array {
     if (this.#seen.size >= this.#maxSenders) this.#beginSession();
     const body = Buffer.alloc(COUNTER_BYTES);
     body.writeUIntBE(counter, 0, COUNTER_BYTES);
-    return this.#write(GREETING, from, senderSession, body);
+    return this.#write(HANDSHAKE, from, senderSession, body);
   }
 
   /**
@@ -163,16 +163,16 @@ export class SealedDatagrams implements Envelope {
   }
 
   /** Returns the replay window for the sender's session, creating it if necessary. */
-  #seenOf({ from, senderSession }: Head): SlidingWindow {
+  #windowOf({ from, senderSession }: Header): ReplayWindow {
     const name = `${from} ${senderSession}`;
-    const seen = this.#seen.get(name) ?? new SlidingWindow();
+    const seen = this.#seen.get(name) ?? new ReplayWindow();
     this.#seen.set(name, seen);
     return seen;
   }
 
   #write(kind: number, to: string, receiverSession: string, body: Uint8Array): Uint8Array {
     const names = `${this.#name} ${to}`;
-    if (names.length > LONGEST_NAMES) throw new Error(`the names ${names} are too long`);
+    if (names.length > MAX_NAMES_LENGTH) throw new Error(`the names ${names} are too long`);
     this.#counter += 1;
     const sealAt = NAMES_AT + names.length + body.length;
     const bytes = Buffer.alloc(sealAt + SEAL_BYTES);
@@ -189,7 +189,7 @@ export class SealedDatagrams implements Envelope {
   }
 
   /** Verifies the HMAC, and only then parses the header. Returns null if the HMAC is wrong. */
-  #readHead(bytes: Buffer): Head | null {
+  #readHeader(bytes: Buffer): Header | null {
     const sealAt = bytes.length - SEAL_BYTES;
     if (sealAt < NAMES_AT || !bytes.subarray(0, MAGIC.length).equals(MAGIC)) return null;
     if (!timingSafeEqual(this.#sealOf(bytes.subarray(0, sealAt)), bytes.subarray(sealAt))) {
@@ -217,7 +217,7 @@ const WINDOW = 256;
 const ALL = (1n << BigInt(WINDOW)) - 1n;
 
 /** The recent counters that were seen. It tolerates reordering by fewer than `WINDOW` datagrams. */
-class SlidingWindow {
+class ReplayWindow {
   #highest = 0;
   /** Bit n is set if the counter `#highest - n` was seen. */
   #bits = 0n;

@@ -131,7 +131,7 @@ export function parseJson(text: string): unknown {
   const plain = strictJson(text);
   const why = whyNotJson(plain);
   if (why === null) {
-    checkNames(plain);
+    checkDuplicateKeys(plain);
     return JSON.parse(plain);
   }
   const at = errorOffset(plain);
@@ -196,7 +196,7 @@ const EXCERPT = /(?: in JSON)? at position.*|, (?:\.\.\.)?".*"(?:\.\.\.)? is not
 const KEYS_AND_BRACES = /("(?:[^"\\]|\\.)*")\s*:|"(?:[^"\\]|\\.)*"|[{}]/g;
 
 /** Throws if an object has a duplicate key. `JSON.parse` would silently keep the last value. */
-function checkNames(text: string): void {
+function checkDuplicateKeys(text: string): void {
   const open: Set<string>[] = [];
   for (const { 0: sign, 1: name, index } of text.matchAll(KEYS_AND_BRACES)) {
     if (sign === '{') open.push(new Set());

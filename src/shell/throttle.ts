@@ -10,7 +10,7 @@ const WINDOW_MS = 1_000;
 export class Throttle<Report extends { readonly why: string }> {
   readonly #limit: number;
   readonly #after: (delayMs: number, act: () => void) => Timer;
-  readonly #tell: (report: Report) => void;
+  readonly #emit: (report: Report) => void;
   #window: Timer | null = null;
   #told = 0;
   #heldBack = 0;
@@ -23,14 +23,14 @@ export class Throttle<Report extends { readonly why: string }> {
   ) {
     this.#limit = limit;
     this.#after = after;
-    this.#tell = tell;
+    this.#emit = tell;
   }
 
   report(report: Report): void {
     this.#window ??= this.#after(WINDOW_MS, () => this.#endWindow());
     if (this.#told < this.#limit) {
       this.#told += 1;
-      return this.#tell(report);
+      return this.#emit(report);
     }
     this.#heldBack += 1;
     this.#last = report;
@@ -43,6 +43,6 @@ export class Throttle<Report extends { readonly why: string }> {
     this.#told = this.#heldBack = 0;
     this.#last = null;
     if (last === null) return;
-    this.#tell(others > 0 ? { ...last, why: `${last.why} (and ${others} more)` } : last);
+    this.#emit(others > 0 ? { ...last, why: `${last.why} (and ${others} more)` } : last);
   }
 }

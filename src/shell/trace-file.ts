@@ -31,7 +31,7 @@ const TAIL_BYTES = 1 << 18;
  */
 export function noteKill(path: string, server: Uid, nowMs: number): void {
   if (!existsSync(path)) return;
-  const last = lastEventIn(path);
+  const last = readLastEvent(path);
   if (last === null || ['stop', 'fail', 'crash'].includes(last.event)) return;
   const trace = new TraceFile(path);
   const at = Math.max(nowMs, last.at);
@@ -40,7 +40,7 @@ export function noteKill(path: string, server: Uid, nowMs: number): void {
 }
 
 /** Reads the last complete event of a trace file, or returns null if there is none. */
-function lastEventIn(path: string): TraceEvent | null {
+function readLastEvent(path: string): TraceEvent | null {
   const file = openSync(path, 'r');
   try {
     const from = Math.max(0, fstatSync(file).size - TAIL_BYTES);
@@ -62,7 +62,7 @@ function warnOnStderr(message: string): void {
 
 export class TraceFile implements Sink {
   readonly #path: string;
-  readonly #mostBytes: number;
+  readonly #maxBytes: number;
   readonly #warn: (message: string) => void;
   #file: number;
   /** The open file as it was when it was opened: its identity, and whether it is a regular file. */
@@ -76,13 +76,13 @@ export class TraceFile implements Sink {
 
   /**
    * Opens the file for appending, creating it if necessary, or throws a `Failure`. When the file
-   * reaches `mostBytes`, it is rotated to `path.1`, which replaces any earlier one. `warn` is
+   * reaches `maxBytes`, it is rotated to `path.1`, which replaces any earlier one. `warn` is
    * called if the file is deleted, replaced or truncated while it is open.
    */
-  constructor(path: string, mostBytes = Number.POSITIVE_INFINITY, warn = warnOnStderr) {
+  constructor(path: string, maxBytes = Number.POSITIVE_INFINITY, warn = warnOnStderr) {
     this.#warn = warn;
     this.#path = path;
-    this.#mostBytes = mostBytes;
+    this.#maxBytes = maxBytes;
     try {
       this.#file = openSync(path, 'a+');
       this.#opened = this.#goToEnd();
@@ -105,10 +105,10 @@ export class TraceFile implements Sink {
 
   /** Rotates the file if it is full. Between turns, the server's state is enough to resume from. */
   endTurn(): void {
-    if (this.#bytes < this.#mostBytes || this.#beginning.resume() === null) return;
+    if (this.#bytes < this.#maxBytes || this.#beginning.resume() === null) return;
     try {
       this.#reopenIfGone();
-      if (this.#bytes < this.#mostBytes) return;
+      if (this.#bytes < this.#maxBytes) return;
       onceFree(() => renameSync(this.#path, this.#path + OLDER_PIECE));
       this.#continueIn(openSync(this.#path, 'a+'));
     } catch (error) {
@@ -158,7 +158,7 @@ export class TraceFile implements Sink {
 
   /** Prepares a newly opened file for appending, and returns its status. */
   #goToEnd(): Stats {
-    this.#endCutLine();
+    this.#terminatePartialLine();
     const stats = fstatSync(this.#file);
     this.#bytes = stats.size;
     return stats;
@@ -174,7 +174,7 @@ export class TraceFile implements Sink {
   }
 
   /** Adds a newline if the file ends in a partial line, which a killed server may have left. */
-  #endCutLine(): void {
+  #terminatePartialLine(): void {
     const { size } = fstatSync(this.#file);
     const last = Buffer.alloc(1);
     if (size === 0 || readSync(this.#file, last, 0, 1, size - 1) === 0) return;

@@ -20,15 +20,15 @@ export interface Sink {
 }
 
 /** A rejected or lost datagram. Outsiders can cause any number of these, so they are throttled. */
-type BadNews = Extract<WorldEvent, { event: 'reject' | 'lost' }>;
-const BAD_NEWS_PER_SECOND = 10;
+type DatagramProblem = Extract<WorldEvent, { event: 'reject' | 'lost' }>;
+const MAX_REPORTS_PER_SECOND = 10;
 
 export class Turns {
   readonly #server: Uid;
   readonly #sinks: readonly Sink[];
   readonly #failed: (error: unknown) => void;
   /** One rate limiter for each event type. */
-  readonly #throttles = new Map<string, Throttle<BadNews>>();
+  readonly #throttles = new Map<string, Throttle<DatagramProblem>>();
   readonly #clock = new SteadyWallClock(
     { now: () => performance.now(), wallNow: () => Date.now() },
     performance.timeOrigin,
@@ -81,14 +81,15 @@ export class Turns {
   }
 
   /** Traces a rejected or lost datagram, subject to a rate limit. */
-  report(news: BadNews): void {
-    const { event } = news;
+  report(problem: DatagramProblem): void {
+    const { event } = problem;
     const after = (delayMs: number, act: () => void) =>
       new Alarm(delayMs, () => this.run(act)).unref();
-    const trace = (one: BadNews) => this.trace(one);
-    const throttle = this.#throttles.get(event) ?? new Throttle(BAD_NEWS_PER_SECOND, after, trace);
+    const trace = (one: DatagramProblem) => this.trace(one);
+    const throttle =
+      this.#throttles.get(event) ?? new Throttle(MAX_REPORTS_PER_SECOND, after, trace);
     this.#throttles.set(event, throttle);
-    throttle.report(news);
+    throttle.report(problem);
   }
 
   /** Stops handling events while the caller prepares the error message for `fail`. */

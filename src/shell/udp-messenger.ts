@@ -54,15 +54,15 @@ export interface MessengerOptions {
 
 /** An upper bound for the other fields of an accept message plus its envelope. */
 const ROOM_BESIDE_VALUE_BYTES = 512;
-const LOOKUP_PATIENCE_MS = 1_000;
+const STARTUP_LOOKUP_TIMEOUT_MS = 1_000;
 /** A server that has not answered probes for this long is assumed to be down. */
-const ALL_ARE_HEARD_AFTER_MS = 3_000;
+const PROBE_TIMEOUT_MS = 3_000;
 /** The first protocol version that supports fragments and probes. */
-const KNOWS_PARTS = 2;
+const FIRST_RELEASE_WITH_PARTS = 2;
 
 export class UdpMessenger extends LocalMessenger {
   /** The membership whose addresses were last passed to the transport. */
-  #met: Roster | null = null;
+  #appliedRoster: Roster | null = null;
   /** Addresses in the chain that are known to be stale, and are ignored. */
   #outdated: ReadonlyMap<Uid, string> = new Map();
   /** The listen addresses. Binding the first one must succeed. */
@@ -91,9 +91,9 @@ export class UdpMessenger extends LocalMessenger {
       lookup,
       envelope,
       after: turns.after.bind(turns),
-      tell: (news) => turns.run(() => this.#hearNews(news)),
+      tell: (news) => turns.run(() => this.#traceLookup(news)),
       heardParts: (peer) => {
-        if (!this.#releases.has(peer)) this.#releases.set(peer, KNOWS_PARTS);
+        if (!this.#releases.has(peer)) this.#releases.set(peer, FIRST_RELEASE_WITH_PARTS);
       },
     });
     this.post = this.#post;
@@ -112,7 +112,7 @@ export class UdpMessenger extends LocalMessenger {
     options: MessengerOptions,
   ): Promise<UdpMessenger> {
     const { protection = NO_PROTECTION, lookup = systemLookup } = options;
-    const own = await ownAddresses(uid, options.listen ?? addressOf(cluster, uid), lookup);
+    const own = await resolveOwnAddresses(uid, options.listen ?? addressOf(cluster, uid), lookup);
     for (const address of own) checkProtection(address, protection);
     const envelope = await envelopeFor(protection, uid);
     const messenger = new UdpMessenger(uid, cluster, own, turns, envelope, options);
@@ -124,7 +124,7 @@ export class UdpMessenger extends LocalMessenger {
       throw new Failure(why);
     }
     // Slower lookups finish in the background while the server runs.
-    await Promise.race([post.book.open(), pause(LOOKUP_PATIENCE_MS, null, { ref: false })]);
+    await Promise.race([post.book.open(), pause(STARTUP_LOOKUP_TIMEOUT_MS, null, { ref: false })]);
     await post.openSockets();
     return messenger;
   }
@@ -150,7 +150,7 @@ export class UdpMessenger extends LocalMessenger {
     const unheard = voters.filter((uid) => uid !== this.uid && !this.#releases.has(uid));
     if (unheard.length === 0) return [];
     this.#askedAllAtMs ??= performance.now();
-    if (performance.now() > this.#askedAllAtMs + ALL_ARE_HEARD_AFTER_MS) return [];
+    if (performance.now() > this.#askedAllAtMs + PROBE_TIMEOUT_MS) return [];
     for (const uid of unheard) this.#post.send(uid, SHORT_PROBE);
     return unheard;
   }
@@ -166,9 +166,9 @@ export class UdpMessenger extends LocalMessenger {
   /** Applies the addresses in the chain. They override the cluster file, unless they are stale. */
   protected override moves(): void {
     const members = this.#members;
-    if (members === null || members === this.#met) return;
-    if (this.#met === null) this.#outdated = this.#outdatedIn(members);
-    this.#met = members;
+    if (members === null || members === this.#appliedRoster) return;
+    if (this.#appliedRoster === null) this.#outdated = this.#outdatedIn(members);
+    this.#appliedRoster = members;
     const places = Object.entries(members).flatMap(([uid, { address }]) => {
       if (this.#outdated.get(uid) === address) return [];
       const { host, port } = splitAddress(address);
@@ -197,7 +197,7 @@ export class UdpMessenger extends LocalMessenger {
   }
 
   /** Traces a lookup result. Before the server starts it is dropped; a failed lookup is retried. */
-  #hearNews({ peer, address, why, againMs }: AddressNews): void {
+  #traceLookup({ peer, address, why, againMs }: AddressNews): void {
     if (this.receiver === null) return;
     const again = againMs === null ? '' : `; it is looked up again in ${againMs / 1_000} s`;
     this.turns.trace({ event: 'address', peer, address, why: `${why}${again}` });
@@ -236,7 +236,7 @@ function checkProtection(address: Address, { key, trustsNetwork }: Protection): 
 }
 
 /** Resolves a server's listen address to at most one IP address of each family. */
-async function ownAddresses(uid: Uid, address: Address, lookup: Lookup): Promise<Address[]> {
+async function resolveOwnAddresses(uid: Uid, address: Address, lookup: Lookup): Promise<Address[]> {
   const { host } = address;
   try {
     const hosts = (await lookup(host)).map(canonicalHost);
