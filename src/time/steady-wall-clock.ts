@@ -3,7 +3,7 @@ import type { Clock } from '../environment.ts';
 /** The wall clock ticks in whole milliseconds. */
 const TICK_MS = 1;
 /** After the wall clock is set back, this clock is slowed by this factor until the two agree. */
-const SLOWER = 2;
+const SLOWDOWN_FACTOR = 2;
 
 /**
  * A time-of-day clock for output and traces that never goes backwards. It follows the wall clock,
@@ -29,7 +29,7 @@ export class SteadyWallClock {
     const wallMs = this.#clock.wallNow();
     const exactMs = Math.min(Math.max(wallMs, atMs + this.#aheadMs), wallMs + TICK_MS);
     this.#aheadMs = exactMs - atMs;
-    const leastMs = this.#lastMs + (atMs - this.#lastAtMs) / SLOWER;
+    const leastMs = this.#lastMs + (atMs - this.#lastAtMs) / SLOWDOWN_FACTOR;
     this.#lastMs = Math.max(exactMs, leastMs);
     this.#lastAtMs = atMs;
     return this.#lastMs;
