@@ -24,12 +24,12 @@ export interface Reach {
 const ASK_AGAIN_AFTER_MS = 100;
 const KNOCK_AGAIN_AFTER_MS = 1_000;
 /** The minimum wait for a peer that is not running, in case it is just starting. */
-const LEAST_MS = 300;
+const MIN_WAIT_MS = 300;
 /** The wait for such a peer is also at least this many times the slowest round trip so far. */
 const ROUND_TRIPS = 4;
 /** The timeout for a silent peer, whose machine is down or unreachable. */
 const SILENT_FOR_MS = 5_000;
-const SOUGHT_FOR_MS = 10_000;
+const LOOKUP_TIMEOUT_MS = 10_000;
 
 /** The poll's state for one peer. */
 interface Other {
@@ -73,8 +73,8 @@ export class Inquiry {
       return;
     }
     other.hasDenied = true;
-    this.#time(other);
-    this.#closeInTime();
+    this.#recordResponseTime(other);
+    this.#closeIfDue();
   }
 
   #askAll(): void {
@@ -83,15 +83,15 @@ export class Inquiry {
       const address = this.#reach.addressOf(uid);
       if (address === null && this.#reach.isSought(uid)) continue;
       other.askedAtMs ??= performance.now();
-      if (address === null) this.#time(other);
+      if (address === null) this.#recordResponseTime(other);
       else this.#ask(uid, other, address);
     }
     // If this process was paused, answers may be waiting to be read. Handle those first.
-    setImmediate(() => this.#closeInTime());
+    setImmediate(() => this.#closeIfDue());
   }
 
   #ask(uid: Uid, other: Other, address: Address): void {
-    other.knock ??= knock(address, () => this.#time(other));
+    other.knock ??= knock(address, () => this.#recordResponseTime(other));
     this.#reach.ask(uid);
   }
 
@@ -99,17 +99,17 @@ export class Inquiry {
     for (const { knock, tookMs } of this.#others.values()) if (tookMs === null) knock?.again();
   }
 
-  #time(other: Other): void {
+  #recordResponseTime(other: Other): void {
     other.tookMs ??= performance.now() - (other.askedAtMs ?? 0);
   }
 
-  #closeInTime(): void {
+  #closeIfDue(): void {
     const others = [...this.#others.values()];
     const slowestMs = Math.max(0, ...others.map(({ tookMs }) => tookMs ?? 0));
-    const fewMs = Math.min(SILENT_FOR_MS, Math.max(LEAST_MS, ROUND_TRIPS * slowestMs));
+    const fewMs = Math.min(SILENT_FOR_MS, Math.max(MIN_WAIT_MS, ROUND_TRIPS * slowestMs));
     const untilMs = ({ hasDenied, askedAtMs, tookMs }: Other) => {
       if (hasDenied) return 0;
-      if (askedAtMs === null) return this.#sinceMs + SOUGHT_FOR_MS;
+      if (askedAtMs === null) return this.#sinceMs + LOOKUP_TIMEOUT_MS;
       return askedAtMs + (tookMs === null ? SILENT_FOR_MS : fewMs);
     };
     if (performance.now() >= Math.max(0, ...others.map(untilMs))) this.#close(null);
