@@ -16,9 +16,9 @@ import { type Address, addressOf, readClusterFile } from '../../../src/shell/clu
 import { runProgram } from '../../../src/shell/program.ts';
 
 /** The size limit of a datagram. */
-const MOST_BYTES = 60_000;
+const MAX_BATCH_BYTES = 60_000;
 
-interface Said {
+interface Datagram {
   readonly type: string;
   readonly requestId?: string;
   readonly value?: string;
@@ -42,7 +42,7 @@ class AppendFloor {
     this.#socket = socket;
     this.#file = openSync(path, 'a', 0o600);
     socket.on('message', (bytes, { address: host, port }) => {
-      const said = JSON.parse(bytes.toString()) as Said;
+      const said = JSON.parse(bytes.toString()) as Datagram;
       if (said.type === 'request') return this.#lead(said, { host, port });
       if (said.type === 'accept') return this.#accept(bytes, said, { host, port });
       if (said.type === 'accepted') return this.#answer(said);
@@ -50,7 +50,7 @@ class AppendFloor {
     });
   }
 
-  #lead({ requestId = '', value = '' }: Said, client: Address): void {
+  #lead({ requestId = '', value = '' }: Datagram, client: Address): void {
     this.#clients.set(requestId, client);
     this.#waiting.push([requestId, value]);
     if (this.#waiting.length === 1) setImmediate(() => this.#sendBatch());
@@ -59,7 +59,7 @@ class AppendFloor {
   #sendBatch(): void {
     const requests: [string, string][] = [];
     let bytes = 0;
-    while (this.#waiting.length > 0 && bytes < MOST_BYTES) {
+    while (this.#waiting.length > 0 && bytes < MAX_BATCH_BYTES) {
       const [first] = this.#waiting.splice(0, 1);
       if (first === undefined) break;
       bytes += 2 * (first[0].length + first[1].length);
@@ -73,7 +73,7 @@ class AppendFloor {
     if (this.#waiting.length > 0) setImmediate(() => this.#sendBatch());
   }
 
-  #accept(bytes: Buffer, { batch }: Said, { host, port }: Address): void {
+  #accept(bytes: Buffer, { batch }: Datagram, { host, port }: Address): void {
     this.#append(bytes);
     this.#socket.send(JSON.stringify({ type: 'accepted', batch }), port, host);
   }
@@ -84,7 +84,7 @@ class AppendFloor {
   }
 
   /** Replies to a batch's clients. The leader and one acknowledgement are two of three. */
-  #answer({ batch = 0 }: Said): void {
+  #answer({ batch = 0 }: Datagram): void {
     const requests = this.#open.get(batch) ?? [];
     this.#open.delete(batch);
     for (const [requestId] of requests) {

@@ -227,27 +227,30 @@ async function measureRound(
     ['echo', { clients: echo, count: count * READS_PER_UPDATE, ask: read }],
     ['read', { clients: master, count: count * READS_PER_UPDATE, ask: read }],
   ];
-  const alone = await takeTurns(updates);
+  const alone = await measureInterleaved(updates);
   const round = new Map<Subject, Figures>();
   for (const [subject, job] of updates) {
-    round.set(subject, figuresOf([...(alone.get(subject) ?? []), ...(await inCrowds(job))]));
+    round.set(
+      subject,
+      figuresOf([...(alone.get(subject) ?? []), ...(await measureConcurrent(job))]),
+    );
   }
-  for (const [subject, one] of await takeTurns(reads)) round.set(subject, figuresOf(one));
+  for (const [subject, one] of await measureInterleaved(reads)) round.set(subject, figuresOf(one));
   return Object.fromEntries(round) as unknown as Round;
 }
 
 /** Measures each job with a single client, interleaving the jobs in slices. */
-async function takeTurns(jobs: Jobs): Promise<ReadonlyMap<Subject, Crowds>> {
+async function measureInterleaved(jobs: Jobs): Promise<ReadonlyMap<Subject, Crowds>> {
   const slices = new Map(jobs.map(([subject]) => [subject, [] as Measured[]]));
   for (let slice = 0; slice < SLICES; slice += 1) {
     for (const [subject, { clients, count, ask }] of jobs) {
       slices.get(subject)?.push(await clients.measure(1, Math.ceil(count / SLICES), ask));
     }
   }
-  return new Map([...slices].map(([subject, each]) => [subject, [[1, together(each)]]]));
+  return new Map([...slices].map(([subject, each]) => [subject, [[1, mergeSlices(each)]]]));
 }
 
-async function inCrowds({ clients, count, ask }: Job): Promise<Crowds> {
+async function measureConcurrent({ clients, count, ask }: Job): Promise<Crowds> {
   const crowds: [number, Measured][] = [];
   for (const crowd of CROWDS.filter((size) => size > 1)) {
     crowds.push([crowd, await clients.measure(crowd, Math.max(count, crowd), ask)]);
@@ -255,7 +258,7 @@ async function inCrowds({ clients, count, ask }: Job): Promise<Crowds> {
   return crowds;
 }
 
-function together(slices: readonly Measured[]): Measured {
+function mergeSlices(slices: readonly Measured[]): Measured {
   const eachMs = slices.flatMap((slice) => slice.eachMs);
   return { eachMs, allMs: slices.reduce((sum, { allMs }) => sum + allMs, 0) };
 }

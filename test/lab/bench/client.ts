@@ -12,7 +12,7 @@ import { Failure } from '../../../src/shell/failure.ts';
 const ASK_AGAIN_MS = 200;
 /** Clients give up only after this long without any reply, which allows for slow machines. */
 const LONGEST_SILENCE_MS = 60_000;
-const LOOK_AGAIN_MS = 1_000;
+const POLL_MS = 1_000;
 
 /** How long each request took, in milliseconds, and how long all took together. */
 export interface Measured {
@@ -26,7 +26,7 @@ export type Ask = (requestId: RequestId) => ClientMessage;
 /** A random prefix that makes this run's client ids unique. */
 const RUN = randomBytes(6).toString('hex');
 /** The number of client ids reserved for each connection. */
-const MOST_CLIENTS = 0x400;
+const MAX_CLIENTS = 0x400;
 let connections = 0;
 /** The number of each client's latest request, so that no number is used twice. */
 const numbers = new Map<string, number>();
@@ -35,7 +35,7 @@ const numbers = new Map<string, number>();
 export class BenchClients {
   readonly #socket: Socket;
   /** The number of the first client. */
-  readonly #first = MOST_CLIENTS * connections++;
+  readonly #first = MAX_CLIENTS * connections++;
   /** The callback for the reply to each pending request. */
   readonly #waiting = new Map<RequestId, (reply: Reply) => void>();
   readonly #asking = new Set<NodeJS.Timeout>();
@@ -133,7 +133,7 @@ export class BenchClients {
       look = setInterval(() => {
         if (performance.now() - this.#heardAtMs < LONGEST_SILENCE_MS) return;
         fail(new Failure(`no answer within ${LONGEST_SILENCE_MS / 1_000} s`));
-      }, LOOK_AGAIN_MS);
+      }, POLL_MS);
     });
     try {
       return await Promise.race([awaited, silence]);

@@ -12,7 +12,7 @@ import { HttpClients, type HttpRequest } from './http-clients.ts';
 
 const NAMES = ['A', 'B', 'C'] as const;
 const LEADER_WITHIN_MS = 60_000;
-const LOOK_AGAIN_MS = 100;
+const POLL_MS = 100;
 
 /** Returns the first line of `program --version`, or null if that command fails. */
 export function etcdVersion(program: string): string | null {
@@ -40,7 +40,7 @@ export async function startEtcd(
     const cluster = ['--initial-cluster', members, '--initial-cluster-state', 'new'];
     started(spawn(program, [...flags, ...urls, ...cluster], { stdio: 'ignore' }));
   }
-  return leaderAt(ports.slice(0, NAMES.length));
+  return findLeader(ports.slice(0, NAMES.length));
 }
 
 interface Status {
@@ -49,8 +49,8 @@ interface Status {
 }
 
 /** Polls the members until one reports that it is the leader, and returns clients for it. */
-async function leaderAt(ports: readonly number[]): Promise<HttpClients> {
-  for (let waitedMs = 0; waitedMs < LEADER_WITHIN_MS; waitedMs += LOOK_AGAIN_MS) {
+async function findLeader(ports: readonly number[]): Promise<HttpClients> {
+  for (let waitedMs = 0; waitedMs < LEADER_WITHIN_MS; waitedMs += POLL_MS) {
     for (const port of ports) {
       const clients = new HttpClients(port);
       const status = { method: 'POST', path: '/v3/maintenance/status', body: '{}' };
@@ -59,7 +59,7 @@ async function leaderAt(ports: readonly number[]): Promise<HttpClients> {
       if (leader !== undefined && leader === header?.member_id) return clients;
       clients.close();
     }
-    await pause(LOOK_AGAIN_MS);
+    await pause(POLL_MS);
   }
   throw new Failure('etcd has no leader');
 }

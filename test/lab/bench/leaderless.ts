@@ -89,13 +89,13 @@ export function measure(replicaClass: ReplicaClass, setting: Setting): Measured 
   const others = uids.filter((uid) => uid !== (master ?? 'A'));
   for (const uid of others.slice(others.length - down)) world.machine(uid).crash('now', false);
   world.runUntil(SETTLED_MS + 1_000);
-  const luck = new Random(1, 'keys');
+  const random = new Random(1, 'keys');
   const ask = (client: string, number: number) => {
     const [uid = ''] = client.split('/');
     const to = master ?? uid;
     const way = to === uid ? 0 : wayMs;
     const requestId = `${idOf(client)}-1-${number}`;
-    const key = luck.chance(hot) ? 'hot' : `of-${client}`;
+    const key = random.chance(hot) ? 'hot' : `of-${client}`;
     askedAtMs.set(requestId, world.nowMs);
     const message = { type: 'request', requestId, value: `set ${key} ${number}` } as const;
     const datagram = { from: null, to, seq: number, message, client };
@@ -159,7 +159,7 @@ export const BASE = {
   ...{ clientsEach: 1, isCalm: false, dies: false },
 };
 /** Typical LAN values for the one-way delay and for a save. */
-const ROOM = { wayMs: 0.1, saveMs: 1 };
+const LAN = { wayMs: 0.1, saveMs: 1 };
 const CLIENTS = 63;
 
 /** Yields the lines of the latency and throughput tables. */
@@ -173,9 +173,9 @@ export function* leaderlessTables(): Generator<string> {
     yield `\n${servers} servers, ${wayMs} ms from one to another`;
     yield* tableOf({ ...BASE, servers, wayMs });
   }
-  const { wayMs, saveMs } = ROOM;
+  const { wayMs, saveMs } = LAN;
   yield `\n3 servers in one room, ${wayMs} ms from one to another, ${saveMs} ms for a save`;
-  yield* tableOf({ ...BASE, ...ROOM });
+  yield* tableOf({ ...BASE, ...LAN });
   yield `\nThe same room with ${CLIENTS} clients: changes a second`;
   const clientsEach = CLIENTS / BASE.servers;
   const kinds = [...KINDS, ['III, thrifty', ThriftyReplica] as const];
@@ -184,7 +184,7 @@ export function* leaderlessTables(): Generator<string> {
     kinds.map(([name]) => name),
   );
   const crowd = kinds.map(([, replicaClass]) => {
-    return measure(replicaClass, { ...BASE, ...ROOM, clientsEach }).aSecond.toFixed(0);
+    return measure(replicaClass, { ...BASE, ...LAN, clientsEach }).aSecond.toFixed(0);
   });
   yield rowOf('', crowd);
 }

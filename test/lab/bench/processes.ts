@@ -34,7 +34,7 @@ const UIDS: readonly Uid[] = ['A', 'B', 'C'];
 const EXIT_CODES = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 const SIGNALS = Object.keys(EXIT_CODES) as (keyof typeof EXIT_CODES)[];
 const MASTER_WITHIN_MS = 120_000;
-const LOOK_AGAIN_MS = 100;
+const POLL_MS = 100;
 
 /** Whether processes can be pinned to CPU cores on this system. */
 export const CAN_CHOOSE_CORE =
@@ -77,7 +77,7 @@ export class BenchProcesses {
   async startCluster(kind: Kind, more: readonly string[] = []): Promise<BenchClients> {
     const servers = await this.startServers(kind, more);
     const clients = servers.map((server) => server.clients);
-    const leader = await leaderOf(clients, kind === 'store' ? 'set first 1' : 'first');
+    const leader = await findLeader(clients, kind === 'store' ? 'set first 1' : 'first');
     if (kind !== 'store') return leader;
     this.#httpPorts.set(leader, servers[clients.indexOf(leader)]?.httpPort ?? 0);
     this.#follower = servers.find((server) => server.clients !== leader) ?? null;
@@ -219,8 +219,8 @@ async function untilEnded(child: ChildProcess): Promise<void> {
  * Finds the server that gets a first value chosen: among servers with a master, only the master
  * does.
  */
-async function leaderOf(servers: readonly BenchClients[], value: string): Promise<BenchClients> {
-  for (let waitedMs = 0; waitedMs < MASTER_WITHIN_MS; waitedMs += LOOK_AGAIN_MS) {
+async function findLeader(servers: readonly BenchClients[], value: string): Promise<BenchClients> {
+  for (let waitedMs = 0; waitedMs < MASTER_WITHIN_MS; waitedMs += POLL_MS) {
     for (const server of servers) {
       const reply = await server.answerTo((requestId) => ({
         type: 'request',
@@ -229,7 +229,7 @@ async function leaderOf(servers: readonly BenchClients[], value: string): Promis
       }));
       if (isChosen(reply)) return server;
     }
-    await pause(LOOK_AGAIN_MS);
+    await pause(POLL_MS);
   }
   throw new Failure('no master was elected');
 }

@@ -113,7 +113,7 @@ export function tableOf({ place, directory, isPinned, subjects, ratios }: Report
     `State on ${place === 'disk' ? 'the disk' : 'a memory file system'} (${directory})`,
     rowOf('one client waiting; how many a second, clients:', headings),
     ...rows,
-    ...ratios.map(sayRatio),
+    ...ratios.map(formatRatio),
     ...(isPinned ? [] : ['without taskset: chance placed the processes on the cores']),
   ];
 }
@@ -128,7 +128,7 @@ function rowOf(name: string, columns: readonly string[]): string {
   );
 }
 
-function sayRatio({ name, ratio, atMost, isReached }: ReachedRatio): string {
+function formatRatio({ name, ratio, atMost, isReached }: ReachedRatio): string {
   const measured = `${name.padEnd(32)}${ratio.toFixed(2)}`;
   if (atMost === null) return measured;
   return `${measured}  to reach: at most ${atMost}${isReached ? '' : ', NOT REACHED'}`;

@@ -143,7 +143,7 @@ export class Stations {
 
   start(uid: Uid, keepLinks: number, storage: Storage, window: number | null = null): Station {
     const send = (to: readonly Uid[], bytes: Uint8Array) => {
-      for (const other of to) this.#later(() => this.#carry(uid, other, bytes));
+      for (const other of to) this.#later(() => this.#deliver(uid, other, bytes));
     };
     const station = new Station(uid, keepLinks, storage, send, window);
     this.#stations.set(uid, station);
@@ -172,7 +172,7 @@ export class Stations {
     else setTimeout(act, this.#delayMs);
   }
 
-  #carry(from: Uid, to: Uid, bytes: Uint8Array): void {
+  #deliver(from: Uid, to: Uid, bytes: Uint8Array): void {
     if (this.#cuts.has(`${from}->${to}`)) return;
     this.#bytes.set(to, (this.#bytes.get(to) ?? 0) + bytes.length);
     this.#stations.get(to)?.hear(from, bytes);

@@ -171,17 +171,17 @@ export function storeTableOf({
       const verdict = isReached ? '' : ', NOT REACHED';
       return `${name.padEnd(32)}${ratio.toFixed(2)}  to reach: ${wanted}${verdict}`;
     }),
-    sayFilled(filled),
-    sayRestart(restart),
+    formatFilled(filled),
+    formatRestart(restart),
   ];
 }
 
-function sayFilled({ updates, megabytes }: Filled): string {
+function formatFilled({ updates, megabytes }: Filled): string {
   const sizes = megabytes.map((size) => size.toFixed(0)).join(', ');
   return `memory of the master while it made ${updates} more updates: ${sizes} MB`;
 }
 
-function sayRestart({ instanceNumber, tookMs }: Restart): string {
+function formatRestart({ instanceNumber, tookMs }: Restart): string {
   const killed = `a store killed at instance ${instanceNumber}`;
   return `${killed} has answered ${tookMs.toFixed(0)} ms after its start`;
 }
