@@ -35,7 +35,7 @@ const MEET_WITHIN_MS = 2_000;
 const LONGEST_REST_MS = 100;
 
 /** An entry for the history, or null if there is nothing to record. */
-type Told = Operation | StoreOperation | null;
+type HistoryEntry = Operation | StoreOperation | null;
 
 /** Writes the history to a file, one operation per line, timed by this process's clock. */
 export class HistoryFile {
@@ -59,19 +59,19 @@ export class HistoryFile {
   }
 
   /** Records the start of a request. Call the returned function when the request has ended. */
-  ask(client: string, inquiry: Inquiry): (ended: Outcome) => Told {
+  ask(client: string, inquiry: Inquiry): (ended: Outcome) => HistoryEntry {
     const end = this.#recorder.ask(client, inquiry, this.nowMs);
     return (ended) => this.add(end(this.nowMs, ended));
   }
 
-  add(told: Told): Told {
+  add(told: HistoryEntry): HistoryEntry {
     if (told !== null) appendFileSync(this.path, `${JSON.stringify(told)}\n`);
     return told;
   }
 }
 
 /** The settings of a client. */
-interface Newcomer {
+interface ClientSettings {
   readonly name: string;
   readonly history: HistoryFile;
   readonly random: Random;
@@ -97,8 +97,8 @@ export class WaitingClient {
   #written = 0;
   #asked = 0;
 
-  private constructor(network: ClientNetwork, newcomer: Newcomer) {
-    const { name, history, random, questions, mayAskQuorum } = newcomer;
+  private constructor(network: ClientNetwork, settings: ClientSettings) {
+    const { name, history, random, questions, mayAskQuorum } = settings;
     this.name = name;
     this.#mayAskQuorum = mayAskQuorum;
     this.#network = network;
@@ -108,9 +108,9 @@ export class WaitingClient {
     this.#questions = questions;
   }
 
-  static async join(cluster: Cluster, newcomer: Newcomer): Promise<WaitingClient> {
+  static async join(cluster: Cluster, settings: ClientSettings): Promise<WaitingClient> {
     const network = await ClientNetwork.open(cluster, UNSEALED, () => {});
-    return new WaitingClient(network, newcomer);
+    return new WaitingClient(network, settings);
   }
 
   /** Sends random reads and writes, each with a timeout, until `isEnough` returns true. */

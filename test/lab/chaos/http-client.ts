@@ -102,7 +102,7 @@ export class HttpChaosClient {
   }
 
   #get(key: string, timeoutMs: number): Promise<Ended> {
-    return this.#note(`get ${key}`, async () => {
+    return this.#record(`get ${key}`, async () => {
       const { status, etag, text } = await this.#fetch('GET', key, {}, null, timeoutMs);
       if (status === 404) return { answer: null, outcome: 'ok' };
       return status === 200 ? { answer: text, outcome: 'ok', etag } : this.#unknown(text);
@@ -110,7 +110,7 @@ export class HttpChaosClient {
   }
 
   #put(key: string, value: string, timeoutMs: number): Promise<Ended> {
-    return this.#note(`set ${key} ${spelled(value)}`, async () => {
+    return this.#record(`set ${key} ${spelled(value)}`, async () => {
       const { status, text } = await this.#fetch('PUT', key, {}, value, timeoutMs);
       return status === 200 || status === 201
         ? { answer: 'ok', outcome: 'ok' }
@@ -124,7 +124,7 @@ export class HttpChaosClient {
     value: string,
     timeoutMs: number,
   ): Promise<Ended> {
-    return this.#note(`swap ${key} ${spelled(held)} ${spelled(value)}`, async () => {
+    return this.#record(`swap ${key} ${spelled(held)} ${spelled(value)}`, async () => {
       const headers = { 'if-match': etag };
       const { status, text } = await this.#fetch('PUT', key, headers, value, timeoutMs);
       if (status === 412) return { answer: null, outcome: 'refused' };
@@ -133,7 +133,7 @@ export class HttpChaosClient {
   }
 
   #delete(key: string, timeoutMs: number): Promise<Ended> {
-    return this.#note(`delete ${key}`, async () => {
+    return this.#record(`delete ${key}`, async () => {
       const { status, text } = await this.#fetch('DELETE', key, {}, null, timeoutMs);
       if (status === 404) return { answer: 'there is no such key', outcome: 'ok' };
       return status === 200 ? { answer: 'ok', outcome: 'ok' } : this.#unknown(text);
@@ -145,7 +145,7 @@ export class HttpChaosClient {
     return UNKNOWN;
   }
 
-  async #note(line: string, act: () => Promise<Ended>): Promise<Ended> {
+  async #record(line: string, act: () => Promise<Ended>): Promise<Ended> {
     const call = this.#history.nowMs;
     const ended = await act();
     const { answer, outcome } = ended;

@@ -23,15 +23,15 @@ export type MembersCount =
   | 'changes of members given up';
 
 /** Callbacks for progress and counters. */
-interface Ears {
+interface Listener {
   tell(what: string): void;
   count(what: MembersCount): void;
   /** This server has joined: clients may ask it, too. */
   joined(uid: Uid): void;
 }
 
-const FEWEST_VOTERS = 2;
-const MOST_VOTERS = 6;
+const MIN_VOTERS = 2;
+const MAX_VOTERS = 6;
 const SHORTEST_REST_MS = 500;
 const LONGEST_REST_MS = 4_000;
 const CHANGE_WITHIN_MS = 15_000;
@@ -42,24 +42,33 @@ export class MembersChaos {
   readonly #cluster: ChaosCluster;
   readonly #founders: readonly Uid[];
   readonly #random: Random;
-  readonly #ears: Ears;
+  readonly #listener: Listener;
   readonly #network: ClientNetwork;
   readonly #asker: Asker;
   #named: number;
 
-  private constructor(cluster: ChaosCluster, random: Random, ears: Ears, network: ClientNetwork) {
+  private constructor(
+    cluster: ChaosCluster,
+    random: Random,
+    listener: Listener,
+    network: ClientNetwork,
+  ) {
     this.#cluster = cluster;
     this.#random = random;
-    this.#ears = ears;
+    this.#listener = listener;
     this.#network = network;
     this.#asker = new Asker(network);
     this.#founders = cluster.servers.map(({ uid }) => uid);
     this.#named = this.#founders.length;
   }
 
-  static async open(cluster: ChaosCluster, random: Random, ears: Ears): Promise<MembersChaos> {
+  static async open(
+    cluster: ChaosCluster,
+    random: Random,
+    listener: Listener,
+  ): Promise<MembersChaos> {
     const network = await ClientNetwork.open(cluster.addresses, UNSEALED, () => {});
-    return new MembersChaos(cluster, random, ears, network);
+    return new MembersChaos(cluster, random, listener, network);
   }
 
   /** Makes random membership changes, one at a time, until `isEnough` returns true. */
@@ -75,7 +84,7 @@ export class MembersChaos {
    * Waits for removed servers to exit, then kills the rest. Returns those that should have exited.
    */
   async settle(patienceMs: number): Promise<readonly Uid[]> {
-    const late = () => this.#removed.filter((one) => one.isRunning && isToldEnough(one));
+    const late = () => this.#removed.filter((one) => one.isRunning && knowsItWasRemoved(one));
     await waitUntil(() => late().length === 0, patienceMs);
     const left = late().map(({ uid }) => uid);
     // A server that was down for too long is unknown to the others, so it cannot learn that it was
@@ -119,15 +128,15 @@ export class MembersChaos {
 
   async #change(voters: readonly Uid[]): Promise<void> {
     const kinds: readonly Kind[] = [
-      ...(voters.length < MOST_VOTERS ? ['add' as const] : []),
-      ...(voters.length > FEWEST_VOTERS ? ['remove' as const] : []),
+      ...(voters.length < MAX_VOTERS ? ['add' as const] : []),
+      ...(voters.length > MIN_VOTERS ? ['remove' as const] : []),
       'replace',
     ];
     const kind = this.#random.pick(kinds);
     const goes = kind === 'add' ? null : this.#random.pick(voters);
     const comes = kind === 'remove' ? null : await this.#newcomer();
     if (kind !== 'remove' && comes === null) return;
-    this.#ears.tell(`${kind} ${[goes, comes?.uid].filter((uid) => uid).join(' by ')}`);
+    this.#listener.tell(`${kind} ${[goes, comes?.uid].filter((uid) => uid).join(' by ')}`);
     await this.#ask(goes, comes);
   }
 
@@ -141,10 +150,10 @@ export class MembersChaos {
     server.isTaken = true;
     const isIn = await server.join();
     server.isTaken = false;
-    this.#ears.count(isIn ? 'servers that joined' : 'servers that could not join');
+    this.#listener.count(isIn ? 'servers that joined' : 'servers that could not join');
     if (!isIn) return null;
     this.#cluster.add(server);
-    this.#ears.joined(uid);
+    this.#listener.joined(uid);
     return server;
   }
 
@@ -156,13 +165,13 @@ export class MembersChaos {
     const server = this.#random.pick(this.#cluster.servers).uid;
     const options = { server, timeoutMs: CHANGE_WITHIN_MS, mayMove: true };
     const ended = await this.#asker.ask({ type: 'change', ...change }, options);
-    if (ended.outcome === 'answered') return this.#ears.count('changes of members');
-    this.#ears.count('changes of members given up');
+    if (ended.outcome === 'answered') return this.#listener.count('changes of members');
+    this.#listener.count('changes of members given up');
   }
 }
 
 /** Whether a server should exit: its state has its removal, and a link chosen after that. */
-function isToldEnough({ uid, state }: ChaosServer): boolean {
+function knowsItWasRemoved({ uid, state }: ChaosServer): boolean {
   const { membership, instanceNumber = 0 } = state ?? {};
   if (membership === undefined || uid in membership.members) return false;
   return instanceNumber > membership.since + 1;

@@ -28,7 +28,7 @@ export const MASTER_COUNTS = [
 export type FaultCount = (typeof FAULT_COUNTS | typeof MASTER_COUNTS)[number];
 
 /** The run's status, and callbacks for progress and counters. */
-interface Ears {
+interface Listener {
   /** Whether all faults must end now. */
   isCalm(): boolean;
   hasFailed(): boolean;
@@ -38,7 +38,7 @@ interface Ears {
 }
 
 /** A fault of a server process: how it begins and ends, and which counters it increments. */
-interface Seizure {
+interface ProcessFault {
   readonly begins: (server: ChaosServer) => Promise<void> | void;
   readonly ends: (server: ChaosServer) => Promise<void> | void;
   readonly counts: FaultCount;
@@ -48,7 +48,7 @@ interface Seizure {
 }
 
 const ends = (server: ChaosServer) => server.start();
-const SEIZURES: Readonly<Record<SeizureName, Seizure>> = {
+const PROCESS_FAULTS: Readonly<Record<SeizureName, ProcessFault>> = {
   crash: {
     begins: (server) => server.kill(),
     ends,
@@ -74,11 +74,11 @@ const SEIZURES: Readonly<Record<SeizureName, Seizure>> = {
 
 export class ChaosNemesis {
   readonly #cluster: ChaosCluster;
-  readonly #ears: Ears;
+  readonly #listener: Listener;
 
-  constructor(cluster: ChaosCluster, ears: Ears) {
+  constructor(cluster: ChaosCluster, listener: Listener) {
     this.#cluster = cluster;
-    this.#ears = ears;
+    this.#listener = listener;
   }
 
   /** Injects a planned fault, and returns when it is over. */
@@ -86,21 +86,21 @@ export class ChaosNemesis {
     const { servers } = this.#cluster;
     switch (action.do) {
       case 'switch':
-        await Promise.all(servers.map((server) => this.#seize('crash', server, forMs)));
+        await Promise.all(servers.map((server) => this.#disruptProcess('crash', server, forMs)));
         return;
       case 'weather':
-        return await this.#worsen({ ...FAIR_WEATHER, ...action.conditions }, forMs);
+        return await this.#degradeNetwork({ ...FAIR_WEATHER, ...action.conditions }, forMs);
       case 'cut':
         return await this.#cut(action.links, orMaster, forMs);
       default:
-        return await this.#seize(action.do, this.#victim(action.uid, orMaster), forMs);
+        return await this.#disruptProcess(action.do, this.#victim(action.uid, orMaster), forMs);
     }
   }
 
   /** Waits, but not beyond the end of the faults. Returns how long it waited, in milliseconds. */
   async rest(forMs: number): Promise<number> {
     const sinceMs = performance.now();
-    await waitUntil(() => this.#ears.isCalm(), forMs);
+    await waitUntil(() => this.#listener.isCalm(), forMs);
     return performance.now() - sinceMs;
   }
 
@@ -112,22 +112,22 @@ export class ChaosNemesis {
   }
 
   /** Crashes, stops or pauses a server for a while, unless another fault is acting on it. */
-  async #seize(what: SeizureName, server: ChaosServer, forMs: number): Promise<void> {
+  async #disruptProcess(what: SeizureName, server: ChaosServer, forMs: number): Promise<void> {
     const { uid } = server;
-    if (server.isTaken) return this.#ears.detail(`leave ${uid} alone, it has enough trouble`);
+    if (server.isTaken) return this.#listener.detail(`leave ${uid} alone, it has enough trouble`);
     server.isTaken = true;
     const isMaster = server === this.#cluster.master;
-    const { begins, ends, counts, ofMaster, leastMs } = SEIZURES[what];
-    this.#ears.tell(`${what} ${uid}${isMaster ? ', the master,' : ''} for ${inSeconds(forMs)}`);
-    this.#ears.count(counts);
+    const { begins, ends, counts, ofMaster, leastMs } = PROCESS_FAULTS[what];
+    this.#listener.tell(`${what} ${uid}${isMaster ? ', the master,' : ''} for ${inSeconds(forMs)}`);
+    this.#listener.count(counts);
     await begins(server);
-    if (what !== 'pause') this.#ears.detail(`${uid} is down`);
+    if (what !== 'pause') this.#listener.detail(`${uid} is down`);
     const lastedMs = await this.rest(forMs);
-    if (isMaster && lastedMs >= leastMs) this.#ears.count(ofMaster);
-    if (this.#ears.hasFailed()) return;
-    if (what !== 'pause') this.#ears.count('restarts');
+    if (isMaster && lastedMs >= leastMs) this.#listener.count(ofMaster);
+    if (this.#listener.hasFailed()) return;
+    if (what !== 'pause') this.#listener.count('restarts');
     await ends(server);
-    this.#ears.detail(`${uid} goes on`);
+    this.#listener.detail(`${uid} goes on`);
     server.isTaken = false;
   }
 
@@ -139,27 +139,27 @@ export class ChaosNemesis {
     const victim = (orMaster && master?.uid) || named;
     const swapped = (uid: Uid) => (uid === named ? victim : uid === victim ? named : uid);
     const links = planned.map(([from, to]) => [swapped(from), swapped(to)] as const);
-    this.#ears.tell(`cut ${sayLinks(links)} for ${inSeconds(forMs)}`);
-    this.#ears.count('cuts');
+    this.#listener.tell(`cut ${sayLinks(links)} for ${inSeconds(forMs)}`);
+    this.#listener.count('cuts');
     relay.cut(links);
     const lastedMs = await this.rest(forMs);
     relay.mend(links);
-    this.#ears.detail('a cut is mended');
+    this.#listener.detail('a cut is mended');
     const isLostMaster = victim === master?.uid && linksOf(named) === 2 * (servers.length - 1);
     if (isLostMaster && lastedMs > LEASE_WINDOW_MS) {
-      this.#ears.count('masters cut off beyond their lease');
+      this.#listener.count('masters cut off beyond their lease');
     }
   }
 
-  async #worsen(weather: NetworkFaults, forMs: number): Promise<void> {
+  async #degradeNetwork(weather: NetworkFaults, forMs: number): Promise<void> {
     const { relay } = this.#cluster;
     const [drop, delayMs] = [Math.round(100 * weather.drop), Math.round(weather.maxDelayMs)];
-    this.#ears.tell(`lose ${drop} %, up to ${delayMs} ms late, for ${inSeconds(forMs)}`);
-    this.#ears.count('spells of bad weather');
+    this.#listener.tell(`lose ${drop} %, up to ${delayMs} ms late, for ${inSeconds(forMs)}`);
+    this.#listener.count('spells of bad weather');
     relay.weather = weather;
     await this.rest(forMs);
     if (relay.weather === weather) relay.weather = FAIR_WEATHER;
-    this.#ears.detail('the weather is fair again');
+    this.#listener.detail('the weather is fair again');
   }
 }
 

@@ -11,11 +11,11 @@ import type { NetworkFaults } from '../../../src/shell/udp-messenger.ts';
 /** The kinds of fault that affect one server process. */
 export type SeizureName = 'crash' | 'stop' | 'pause';
 /** `switch` kills all servers at once. */
-type Deed = Action & { readonly do: SeizureName | 'cut' | 'weather' | 'switch' };
+type FaultAction = Action & { readonly do: SeizureName | 'cut' | 'weather' | 'switch' };
 
 /** A fault that begins `afterMs` after the start of the previous one, and lasts for `forMs`. */
 export interface PlannedFault {
-  readonly action: Deed;
+  readonly action: FaultAction;
   readonly afterMs: number;
   readonly forMs: number;
   /** Whether the master, if there is one at that time, replaces the planned victim. */
@@ -43,9 +43,9 @@ const LONGEST_GAP_MS = 1_500;
 const HOW_OFTEN_APART = 0.7;
 
 /** A run at least this long has time for the scripted faults that outlast a master's lease. */
-const SET_PIECES_FROM_MS = 45_000;
+const SCRIPTED_FROM_MS = 45_000;
 /** The fraction of the run at which each scripted fault begins. */
-const SET_PIECES_AT = [0.08, 0.36, 0.64] as const;
+const SCRIPTED_AT = [0.08, 0.36, 0.64] as const;
 /** After this time the others have waited out the lease, and one of them is master. */
 const BEYOND_LEASE_MS = LEASE_WINDOW_MS + STAND_WITHIN_MS;
 const ELECTION_MS = 1_000;
@@ -67,16 +67,16 @@ export function drawPlan(
   };
   const random = new Random(seed, 'faults');
   const hasNetwork = hasRelay && uids.length > 1;
-  const deeds = drawDeeds(seed, uids.length, hasNetwork);
-  const hasTime = hasLeases && endMs >= SET_PIECES_FROM_MS;
-  const pieces = hasTime ? drawSetPieces(random, uids, hasNetwork) : [];
+  const deeds = drawActions(seed, uids.length, hasNetwork);
+  const hasTime = hasLeases && endMs >= SCRIPTED_FROM_MS;
+  const pieces = hasTime ? drawScriptedFaults(random, uids, hasNetwork) : [];
   const gapMs = () => random.between(SHORTEST_GAP_MS, LONGEST_GAP_MS);
   // Most faults are short, and some are long, but not in a short run.
   const longestMs = Math.min(LONGEST_FAULT_MS, endMs / 4);
   const faults: PlannedFault[] = [];
   let afterMs = gapMs();
   for (let atMs = afterMs; atMs < endMs; atMs += afterMs) {
-    const share = SET_PIECES_AT[SET_PIECES_AT.length - pieces.length] ?? 1;
+    const share = SCRIPTED_AT[SCRIPTED_AT.length - pieces.length] ?? 1;
     const piece = atMs < share * endMs ? undefined : pieces.shift();
     const forMs = SHORTEST_FAULT_MS * (longestMs / SHORTEST_FAULT_MS) ** random.next();
     const drawn = { action: deeds.next().value, forMs, orMaster: random.chance(0.5) };
@@ -89,12 +89,16 @@ export function drawPlan(
 }
 
 /** Yields the usable actions of an endless series of simulator schedules. */
-function* drawDeeds(seed: number, servers: number, hasNetwork: boolean): Generator<Deed, never> {
+function* drawActions(
+  seed: number,
+  servers: number,
+  hasNetwork: boolean,
+): Generator<FaultAction, never> {
   const random = new Random(seed, 'ways');
   const faults = hasNetwork ? [...OF_PROCESSES, ...OF_RELAY] : OF_PROCESSES;
   for (let part = 0; ; part += 1) {
     const { actions } = drawSchedule(seed + part, servers, SCHEDULE_S, faults);
-    for (const action of actions.filter(isDeed)) {
+    for (const action of actions.filter(isFaultAction)) {
       if (action.do !== 'cut' || random.chance(0.5)) {
         yield action;
         continue;
@@ -106,7 +110,7 @@ function* drawDeeds(seed: number, servers: number, hasNetwork: boolean): Generat
   }
 }
 
-function isDeed(action: Action): action is Deed {
+function isFaultAction(action: Action): action is FaultAction {
   if (action.do === 'cut') return action.links.length > 0; // some partitions have one side only
   return ['crash', 'stop', 'pause', 'switch', 'weather'].includes(action.do);
 }
@@ -114,11 +118,15 @@ function isDeed(action: Action): action is Deed {
 /**
  * Draws the scripted hard cases: the master is killed, or partitioned or paused beyond its lease.
  */
-function drawSetPieces(random: Random, [uid = '', ...others]: readonly Uid[], hasNetwork: boolean) {
+function drawScriptedFaults(
+  random: Random,
+  [uid = '', ...others]: readonly Uid[],
+  hasNetwork: boolean,
+) {
   const longMs = () => BEYOND_LEASE_MS + random.between(0.5, 1.5) * ELECTION_MS;
   const links = others.flatMap((other) => [[uid, other] as const, [other, uid] as const]);
   const crash = { do: 'crash', uid, point: 'now', power: false, skip: 0, downMs: 0 } as const;
-  const pieces: readonly (readonly [Deed, number])[] = [
+  const pieces: readonly (readonly [FaultAction, number])[] = [
     [{ ...crash, atMs: 0 }, random.between(ELECTION_MS, 4 * ELECTION_MS)],
     [{ atMs: 0, do: 'pause', uid, forMs: 0 }, longMs()],
     ...(hasNetwork ? [[{ atMs: 0, do: 'cut', links, forMs: 0 }, longMs()] as const] : []),

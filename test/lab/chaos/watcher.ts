@@ -17,7 +17,7 @@ const LONGEST_REST_MS = 100;
 /** How often it disconnects for longer, so that the servers may compact what it missed. */
 const ABSENT_SHARE = 0.15;
 const LONGEST_ABSENCE_MS = 8_000;
-const MOST_KEYS = 1_000;
+const MAX_KEYS = 1_000;
 
 /** The events that a watcher counts. */
 export const WATCHED = [
@@ -37,7 +37,7 @@ export class ChaosWatcher implements Watched {
   /** The id of the last event received, from which the next watch resumes. */
   #lastId = '0';
   /** The servers that have compacted the changes after that id. */
-  readonly #forgetful = new Set<Uid>();
+  readonly #compactedAt = new Set<Uid>();
   #server: Uid | null = null;
   readonly #leaving = new AbortController();
 
@@ -78,7 +78,7 @@ export class ChaosWatcher implements Watched {
     const response = await fetch(this.#urlOf(uid, 'watch'), { headers, signal });
     if (response.status === 410) {
       await response.arrayBuffer();
-      return await this.#isForgotten(uid, signal);
+      return await this.#handleGone(uid, signal);
     }
     if (response.status !== 200 || response.body === null) return void (await response.text());
     this.#count('times a watcher went on at another server');
@@ -87,16 +87,16 @@ export class ChaosWatcher implements Watched {
     for await (const bytes of response.body) {
       const blocks = (rest + decoder.decode(bytes, { stream: true })).split('\n\n');
       rest = blocks.pop() ?? ''; // an incomplete event is dropped; the next server resends it
-      for (const block of blocks) this.#hear(block);
+      for (const block of blocks) this.#handleEvent(block);
     }
   }
 
-  #hear(block: string): void {
+  #handleEvent(block: string): void {
     const fields = new Map(block.split('\n').map(fieldOf));
     const [id, event] = [fields.get('id'), fields.get('event')];
     if (id === undefined) return; // a heartbeat, or `gone`: another server may have more
     this.#lastId = id;
-    this.#forgetful.clear();
+    this.#compactedAt.clear();
     const { key, value = null, instance, version } = JSON.parse(fields.get('data') ?? '');
     if (event === 'progress') return void this.notes.push({ note: 'all told', upTo: instance });
     const place = id.replace(/:[0-9]{11}$/, ''); // strip the suffix that identifies the link
@@ -106,18 +106,18 @@ export class ChaosWatcher implements Watched {
   }
 
   /** Handles 410 Gone. Once every server has answered so, reads all keys again. */
-  async #isForgotten(uid: Uid, signal: AbortSignal): Promise<void> {
+  async #handleGone(uid: Uid, signal: AbortSignal): Promise<void> {
     this.#count('times a server had forgotten what a watcher lacked');
-    this.#forgetful.add(uid);
-    if (this.#forgetful.size < this.#ports.size) return;
-    const response = await fetch(`${this.#urlOf(uid, 'kv')}&limit=${MOST_KEYS}`, { signal });
+    this.#compactedAt.add(uid);
+    if (this.#compactedAt.size < this.#ports.size) return;
+    const response = await fetch(`${this.#urlOf(uid, 'kv')}&limit=${MAX_KEYS}`, { signal });
     if (response.status !== 200) return void (await response.text());
     const { instance, keys, next } = (await response.json()) as KeysRead;
     if (next !== null) throw new Error('there are too many keys for one page');
     this.notes.push({ note: 'read', upTo: instance, keys });
     this.#count('times a watcher read all keys again');
     this.#lastId = `${instance}`;
-    this.#forgetful.clear();
+    this.#compactedAt.clear();
   }
 
   #urlOf(uid: Uid, what: string): string {
