@@ -24,8 +24,8 @@ const LIST = 'test/mutants.txt';
 /** Named mutants for plausible mistakes that no mutation operator generates. */
 const BY_HAND = 'test/mutants-by-hand.txt';
 /** The folders with the protocol for a single value. */
-const ROOMS = ['src', 'src/client', 'src/time', 'src/trouble', 'src/wire'];
-const MOST_AT_ONCE = 64;
+const FOLDERS = ['src', 'src/client', 'src/time', 'src/trouble', 'src/wire'];
+const MAX_AT_ONCE = 64;
 const EXIT_CODES = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 interface Settings {
@@ -65,7 +65,7 @@ function readSettings(args: readonly string[]): Settings {
   return {
     files: named.length === 0 ? all : named,
     seeds: wholeNumber('--seeds', options['seeds'], 0, 1_000_000),
-    atOnce: wholeNumber('--at-once', options['atOnce'], 1, MOST_AT_ONCE),
+    atOnce: wholeNumber('--at-once', options['atOnce'], 1, MAX_AT_ONCE),
     sample: sample === undefined ? null : wholeNumber('--sample', sample, 1, 1_000_000),
     seed: options['seed'],
     isToWrite: options['write'] === true,
@@ -76,9 +76,9 @@ function readSettings(args: readonly string[]): Settings {
 }
 
 function sources(): readonly string[] {
-  return ROOMS.flatMap((room) => {
-    const names = readdirSync(join(PROJECT, room)).filter((name) => name.endsWith('.ts'));
-    return names.toSorted().map((name) => `${room}/${name}`);
+  return FOLDERS.flatMap((folder) => {
+    const names = readdirSync(join(PROJECT, folder)).filter((name) => name.endsWith('.ts'));
+    return names.toSorted().map((name) => `${folder}/${name}`);
   });
 }
 

@@ -46,13 +46,13 @@ const SWAPS: readonly (readonly [RegExp, string])[] = [
 
 /** Generates all mutants of a source. Each compiles to different JavaScript. */
 export function mutantsOf(file: string, text: string): readonly Mutant[] {
-  const code = withoutWords(text);
+  const code = blankCommentsAndStrings(text);
   const edits = [
     ...swaps(code),
     ...withoutStatements(code),
     ...inAnotherOrder(code, text),
     ...conditions(code, text),
-    ...choices(code),
+    ...ternaries(code),
     ...emptyBodies(code),
   ];
   const seen = new Set([scriptOf(text)]);
@@ -95,7 +95,7 @@ function mutantOf(file: string, text: string, { start, end, by }: Edit): Mutant 
 }
 
 /** Replaces comments and string literals with spaces, so that offsets stay the same. */
-function withoutWords(text: string): string {
+function blankCommentsAndStrings(text: string): string {
   const words =
     /\/\*[\s\S]*?\*\/|\/\/.*|'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\[\s\S]|[^`\\])*`/g;
   return text.replaceAll(words, (found) => found.replaceAll(/[^\n]/g, ' '));
@@ -133,7 +133,7 @@ function inAnotherOrder(code: string, text: string): readonly Edit[] {
     const end = text.indexOf('\n', middle) + 1;
     const [first, second] = [text.slice(start, middle), text.slice(middle, end)];
     const lines = [first.trim(), second.trim()] as const;
-    if (areApart(...lines)) return [];
+    if (areIndependent(...lines)) return [];
     const isDeclared = lines.some((line) => {
       return /^(?:const|let|return|throw)\b/.test(line) || DECLARES.test(line);
     });
@@ -145,16 +145,16 @@ function inAnotherOrder(code: string, text: string): readonly Edit[] {
  * Whether the order of two lines does not matter: two assignments that do not use each other's
  * result; two guards; or a line that only reports what happens.
  */
-function areApart(first: string, second: string): boolean {
+function areIndependent(first: string, second: string): boolean {
   if (IS_GUARD.test(first) && IS_GUARD.test(second)) return true;
-  if (IS_WORD.test(first) || IS_WORD.test(second)) return true;
+  if (IS_REPORT.test(first) || IS_REPORT.test(second)) return true;
   const [a, b] = [first, second].map((line) => /^([\w.#]+) = (.*);$/.exec(line));
   if (a?.[1] === undefined || b?.[1] === undefined) return false;
   return !a[2]?.includes(b[1]) && !b[2]?.includes(a[1]) && a[1] !== b[1];
 }
 
 const IS_GUARD = /^if .*\b(?:return|throw)\b/;
-const IS_WORD = /^(?:if \(.*\) )?this\.(?:#say|ignore|environment\.trace)\(/;
+const IS_REPORT = /^(?:if \(.*\) )?this\.(?:#say|ignore|environment\.trace)\(/;
 
 /** Returns the index after a statement's semicolon, or null if the statement has a block. */
 function endOfStatement(code: string, start: number): number | null {
@@ -221,7 +221,7 @@ function withoutParts(code: string, text: string, start: number, end: number): r
 }
 
 /** Makes the condition of each ternary expression always true or always false. */
-function choices(code: string): readonly Edit[] {
+function ternaries(code: string): readonly Edit[] {
   return [...code.matchAll(/\s\? /g)].flatMap(({ index: end }) => {
     let start = end;
     for (let depth = 0; start > 0; start -= 1) {
