@@ -4,7 +4,8 @@
  * The owner repeats its question until enough servers have answered. Another server that knows of
  * the instance but hears nothing more about it asks for promises after a while, and finishes it. So
  * commands that come after those of a dead owner do not wait long. A server whose round is refused
- * waits for a random time.
+ * waits for a random time. `recoveries.ts` limits these rounds, so that they cannot overload a
+ * cluster.
  *
  * An owner waits for a fast quorum for a few round trips, and it measures how long these take. So
  * servers in one room give up a silent one after some milliseconds, and servers on two continents
@@ -12,11 +13,12 @@
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
-import type { PeerMessage, Question } from '../../messages.ts';
+import type { PeerMessage, Prepare, Question } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import type { Leaderless } from './leaderless.ts';
 import type { PlacedLink } from './links.ts';
 import type { PreAccept } from './messages.ts';
+import { Recoveries } from './recoveries.ts';
 
 /** How often a server checks the instances that are open. */
 const LOOK_EVERY_MS = 10;
@@ -43,6 +45,9 @@ interface Watch {
 export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return class Pursuit extends Base {
     readonly #watches = new Map<number, Watch>();
+    readonly #recoveries = new Recoveries();
+    /** The rounds that begin together; null outside of `#recoverAll`. */
+    #prepares: Prepare[] | null = null;
     /** When the owner first asked in each of its open instances. */
     readonly #askedAtMs = new Map<number, number>();
     /** How long a round trip to each server takes, with its save. */
@@ -66,6 +71,10 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     protected override ask(question: Question | PreAccept): void {
+      if (question.type === 'prepare' && this.#prepares !== null) {
+        this.#prepares.push(question);
+        return;
+      }
       const { type, instanceNumber } = question;
       const now = this.environment.clock.now();
       if (type === 'pre_accept') this.#askedAtMs.set(instanceNumber, now);
@@ -76,12 +85,22 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
     protected override heardIn(instanceNumber: number): void {
       super.heardIn(instanceNumber);
       const isOurs = (this.#watches.get(instanceNumber)?.question ?? null) !== null;
-      if (!isOurs) this.#watch(instanceNumber, this.silenceMs);
+      if (!isOurs) this.#awaitSilence(instanceNumber);
+    }
+
+    /** Begins a round if the window has room. Otherwise the instance is due as soon as it has. */
+    protected override recover(instanceNumber: number): void {
+      const isChosen = this.instance(instanceNumber).chosen !== null;
+      if (isChosen || this.#recoveries.has(instanceNumber)) return;
+      if (this.#recoveries.room === 0) return this.#watch(instanceNumber, 0);
+      this.#recoveries.begin(instanceNumber);
+      super.recover(instanceNumber);
     }
 
     protected override preemptedIn(instanceNumber: number): void {
       super.preemptedIn(instanceNumber);
-      this.#watch(instanceNumber, this.silenceMs);
+      this.#recoveries.refused(instanceNumber);
+      this.#awaitSilence(instanceNumber);
     }
 
     protected override closed(instanceNumber: number, link: PlacedLink): void {
@@ -97,6 +116,7 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
     #leave(instanceNumber: number): void {
       this.#watches.delete(instanceNumber);
       this.#askedAtMs.delete(instanceNumber);
+      this.#recoveries.end(instanceNumber);
     }
 
     /** After this much silence, other servers finish an instance. */
@@ -133,6 +153,10 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.#watches.set(instanceNumber, { question, untilMs });
     }
 
+    #awaitSilence(instanceNumber: number): void {
+      this.#watch(instanceNumber, this.silenceMs * this.#recoveries.backoffOf(instanceNumber));
+    }
+
     #lookLater(): void {
       this.#timer = this.environment.clock.after(LOOK_EVERY_MS, () => {
         this.#lookLater();
@@ -145,18 +169,40 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
         this.#toldAtMs = now;
         this.sayHowFar();
       }
+      const silent: number[] = [];
       for (const number of this.unfinished.slice(0, MOST_AT_ONCE)) {
         const watch = this.#watches.get(number);
-        if (watch === undefined) this.#watch(number, this.silenceMs);
-        else if (watch.untilMs <= now) this.#goOn(number, watch.question);
+        if (watch === undefined) this.#awaitSilence(number);
+        else if (watch.untilMs > now) continue;
+        else if (watch.question === null) silent.push(number);
+        else this.#goOn(number, watch.question);
       }
+      if (silent.length === 0) this.#recoveries.rest();
+      this.#recoverAll(silent.slice(0, this.#recoveries.room));
     }
 
-    #goOn(number: number, question: Question | PreAccept | null): void {
-      if (question === null) return this.recover(number);
+    /**
+     * Saves this server's own promises together (group commit), and then asks the others. With a
+     * save for each missed instance, a server whose disk is busy would never catch up.
+     */
+    #recoverAll(numbers: readonly number[]): void {
+      const prepares: Prepare[] = [];
+      this.#prepares = prepares;
+      for (const number of numbers) this.recover(number);
+      this.#prepares = null;
+      for (const prepare of prepares) {
+        this.instance(prepare.instanceNumber).receivePrepare(prepare);
+        this.hasChanged(prepare.instanceNumber);
+      }
+      if (prepares.length > 0) this.save();
+      for (const prepare of prepares) this.ask(prepare);
+    }
+
+    #goOn(number: number, question: Question | PreAccept): void {
       // Another server has overtaken this one: that one finishes the instance, or this one will.
       const isOver = question.type === 'pre_accept' && this.instance(number).hasPromised;
-      if (isOver) return this.#watch(number, this.silenceMs);
+      if (isOver) return this.#awaitSilence(number);
+      this.#recoveries.late(number);
       this.#watch(number, RETRANSMIT_MS, question);
       if (question.type === 'pre_accept') this.hurry(number);
       if (this.#watches.get(number)?.question === question) this.sendToPeers(question);
