@@ -1,0 +1,110 @@
+/** The load of an outage run: a pool of clients, and the operations that wait for one of them. */
+
+import type { ClientSession, Inquiry } from '../../client/session.ts';
+import { sessionIn } from './clients.ts';
+import { Random } from './random.ts';
+import type { World } from './world.ts';
+
+/** What the clients do. */
+export interface Workload {
+  /** The size of the pool. Each client has one operation in flight at most. */
+  readonly clients: number;
+  /** The number of keys in a database; null: the servers keep a single value. */
+  readonly keys: number | null;
+  /** Whether there are reads too, and in a database lists and locks that expire. */
+  readonly isMixed: boolean;
+}
+
+/** Longer than any run: a client that gave up would hide a part of the backlog. */
+const TIMEOUT_MS = 3_600_000;
+/** The shares of a mixed workload. The other operations are writes. */
+const [READ_SHARE, LIST_SHARE, LOCK_SHARE] = [0.1, 0.05, 0.05];
+const LOCK_NAMES = 20;
+const LOCK_MS = 1_000;
+
+/** Sends operations to random servers through real `ClientSession`s, which retry and fail over. */
+export class Load {
+  /** The number of operations that were answered. */
+  answered = 0;
+  /** The highest number of a confirmed write. Operations are numbered from 0, as offered. */
+  latestConfirmed = -1;
+  readonly #world: World;
+  readonly #workload: Workload;
+  readonly #random: Random;
+  readonly #failed: (why: string) => void;
+  readonly #idle: ClientSession[];
+  /** The numbers of the operations in flight, oldest first. */
+  readonly #inFlight = new Set<number>();
+  #offered = 0;
+  #started = 0;
+
+  /** `failed` is called if an operation ends without an answer. */
+  constructor(world: World, workload: Workload, failed: (why: string) => void) {
+    this.#world = world;
+    this.#workload = workload;
+    this.#random = new Random(world.seed, 'load');
+    this.#failed = failed;
+    this.#idle = Array.from({ length: workload.clients }, (_, index) =>
+      sessionIn(world, (index + 1).toString(16)),
+    );
+  }
+
+  /** The number of operations so far. */
+  get offered(): number {
+    return this.#offered;
+  }
+
+  /** The number of operations without an answer, including those that wait for a client. */
+  get backlog(): number {
+    return this.#offered - this.answered;
+  }
+
+  /** Whether an operation from among the first `count` still has no answer. */
+  isWaitingFor(count: number): boolean {
+    const [oldest = this.#started] = this.#inFlight;
+    return oldest < count;
+  }
+
+  /** Adds operations. Each starts as soon as a client is idle. */
+  offer(count: number): void {
+    this.#offered += count;
+    while (this.#started < this.#offered) {
+      const session = this.#idle.pop();
+      if (session === undefined) return;
+      this.#start(session);
+    }
+  }
+
+  #start(session: ClientSession): void {
+    const number = this.#started;
+    this.#started += 1;
+    this.#inFlight.add(number);
+    const inquiry = this.#drawInquiry(number);
+    const server = this.#random.pick(this.#world.uids);
+    // Servers remember more clients than the pool has, so no request can look too old.
+    const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true, reached: 1 };
+    session.inquire(inquiry, options, (outcome) => {
+      if (outcome.outcome !== 'answered') return this.#failed(outcome.lastWord);
+      this.#inFlight.delete(number);
+      this.answered += 1;
+      if (inquiry.type === 'request') this.latestConfirmed = Math.max(this.latestConfirmed, number);
+      this.#idle.push(session);
+      this.offer(0);
+    });
+  }
+
+  #drawInquiry(number: number): Inquiry {
+    const { keys, isMixed } = this.#workload;
+    const random = this.#random;
+    const isDrawn = (share: number) => isMixed && random.chance(share);
+    if (keys === null) {
+      if (isDrawn(READ_SHARE)) return { type: 'read', isLocal: false };
+      return { type: 'request', value: `v${number}` };
+    }
+    const key = `k${random.below(keys)}`;
+    if (isDrawn(READ_SHARE)) return { type: 'query', query: `get ${key}`, isLocal: false };
+    if (isDrawn(LIST_SHARE)) return { type: 'query', query: 'size', isLocal: false };
+    if (!isDrawn(LOCK_SHARE)) return { type: 'request', value: `set ${key} v${number}` };
+    return { type: 'request', value: `lock l${random.below(LOCK_NAMES)} c${number} ${LOCK_MS}` };
+  }
+}

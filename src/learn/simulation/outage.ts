@@ -1,0 +1,236 @@
+/**
+ * Outage runs: does a cluster with slow disks recover from an outage while its load continues?
+ *
+ * Ordinary runs have few clients, and their disks become fast when the faults end. So they cannot
+ * find a *metastable failure*, in which retries keep a cluster overloaded after the cause is gone.
+ * An outage run has four phases:
+ *
+ *   1. All clients are kept busy. The rate of their answers is the *capacity*.
+ *   2. From now on, operations arrive at half that rate, whether or not they are answered.
+ *   3. The outage begins, and ends some seconds later.
+ *   4. The cluster must confirm a write in time, and then work off the backlog.
+ *
+ * The replicas have the limits and timeouts of real servers. All invariants are checked, too.
+ */
+
+import type { Kind } from '../../beyond/kinds.ts';
+import { leaderlessReplica } from '../../beyond/leaderless/replicas.ts';
+import { databaseReplica } from '../../beyond/store/replicas.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import { LEASE_WINDOW_MS } from '../../master-strategy.ts';
+import { Invariants } from '../checker/invariants/checker.ts';
+import { headlineOf } from '../checker/violation.ts';
+import type { ReplicaClass } from './machine.ts';
+import { Load, type Workload } from './outage-load.ts';
+import { Random } from './random.ts';
+import { replicaOf } from './replicas.ts';
+import { World } from './world.ts';
+
+/** The ways to lose the quorum. Clients reach every running server throughout. */
+export const OUTAGE_CAUSES = ['no network', 'a majority cut off', 'a majority down'] as const;
+
+/** One outage run. */
+export interface Outage {
+  readonly seed: number;
+  readonly uids: readonly Uid[];
+  /** The duration of every save, at every server, for the whole run. */
+  readonly saveMs: number;
+  readonly workload: Workload;
+  readonly cause: (typeof OUTAGE_CAUSES)[number];
+  readonly lastsMs: number;
+}
+
+/** What a successful outage run has measured. */
+export interface Recovery {
+  /** Operations per second. */
+  readonly capacity: number;
+  /** The time from the end of the outage to the first confirmed write. */
+  readonly resumedMs: number;
+  /** The time from the end of the outage until the backlog is worked off. */
+  readonly drainedMs: number;
+}
+
+/** The first goal that a run has missed, or the first invariant that it has violated. */
+export interface Failure {
+  readonly failure: string;
+}
+
+/** A write must be confirmed this soon after the outage, plus the lease if there is a master. */
+const RESUME_WITHIN_MS = 5_000;
+/**
+ * At half load, an ideal cluster needs as long for its backlog as it was unavailable. A real one
+ * may take this many times as long, because retries use some of its capacity.
+ */
+const DRAIN_FACTOR = 2;
+/** The time for a cluster to elect a master, or to answer all clients, without any fault. */
+const SETTLE_WITHIN_MS = 60_000;
+const WARM_UP_MS = 2_000;
+const MEASURE_MS = 8_000;
+const HALF_LOAD_MS = 5_000;
+/** As many clients as in the benchmarks, and fewer than a chain remembers. */
+const CLIENTS = 64;
+
+/** Draws the outage run of a seed. */
+export function drawOutage(kind: Kind, seed: number, servers: number): Outage {
+  const random = new Random(seed, 'outage');
+  const isDatabase = kind.store === true || kind.leaderless === true;
+  const keys = random.pick([1, 10, 1_000]);
+  return {
+    seed,
+    uids: [...'ABCDEFGHI'].slice(0, servers),
+    saveMs: 20 + random.below(31),
+    workload: {
+      clients: CLIENTS,
+      keys: isDatabase ? keys : null,
+      isMixed: random.chance(0.5),
+    },
+    cause: random.pick(OUTAGE_CAUSES),
+    lastsMs: 1_000 * (2 + random.below(14)),
+  };
+}
+
+/** Returns the replica that a real server of this kind runs. */
+function realReplicaOf(kind: Kind): ReplicaClass {
+  const { store = false, leases = false, members = false } = kind;
+  const { leaderless: isLeaderless = false, thrifty: isThrifty = false } = kind;
+  return (
+    leaderlessReplica({ isLeaderless, isThrifty }) ??
+    databaseReplica({ isStore: store, isMaster: leases, hasMembers: members, keepLinks: null }) ??
+    replicaOf(false, leases)
+  );
+}
+
+/** Runs an outage until the cluster has recovered, or to the first failure. */
+export function runOutage(
+  outage: Outage,
+  kind: Kind,
+  replicaClass: ReplicaClass = realReplicaOf(kind),
+): Recovery | Failure {
+  return new OutageRun(outage, kind, replicaClass).toTheEnd();
+}
+
+class OutageRun {
+  readonly #outage: Outage;
+  readonly #resumeWithinMs: number;
+  readonly #world: World;
+  readonly #load: Load;
+  #failure: string | null = null;
+
+  constructor(outage: Outage, kind: Kind, replicaClass: ReplicaClass) {
+    const { uids, seed, workload } = outage;
+    const invariants = new Invariants(uids, uids);
+    const violated = (invariant: number, why: string) =>
+      this.#fail(`${headlineOf(invariant)}: ${why}`);
+    this.#outage = outage;
+    this.#resumeWithinMs = RESUME_WITHIN_MS + (kind.leases === true ? LEASE_WINDOW_MS : 0);
+    this.#world = new World({
+      uids,
+      seed,
+      replicaClass,
+      hasJournals: kind.journal === true,
+      trace: (event) => {
+        const violation = invariants.observe(event);
+        if (violation !== null) violated(violation.invariant, violation.why);
+      },
+      wrong: violated,
+    });
+    this.#load = new Load(this.#world, workload, (why) => this.#fail(`a client failed: ${why}`));
+  }
+
+  toTheEnd(): Recovery | Failure {
+    const load = this.#load;
+    for (const machine of this.#world.machines.values()) {
+      machine.saveMs = this.#outage.saveMs;
+      machine.start();
+    }
+    const capacity = this.#measureCapacity();
+    if (this.#failure !== null) return { failure: this.#failure };
+
+    this.#offerAt(capacity / 2);
+    let normalBacklog = 0;
+    this.#runFor(HALF_LOAD_MS, () => {
+      normalBacklog = Math.max(normalBacklog, load.backlog);
+    });
+    const beforeOutage = load.offered;
+    this.#interrupt();
+    const beforeReturn = load.offered;
+
+    // An earlier write may have been chosen before the outage, so its answer would prove nothing.
+    const hasResumed = () => load.latestConfirmed >= beforeOutage;
+    const resumedMs = this.#expect('no write was confirmed', this.#resumeWithinMs, hasResumed);
+    const isDrained = () => load.backlog <= normalBacklog && !load.isWaitingFor(beforeReturn);
+    const withinMs = DRAIN_FACTOR * (this.#outage.lastsMs + this.#resumeWithinMs);
+    const moreMs = this.#expect('the backlog was not worked off', withinMs, isDrained);
+    if (this.#failure !== null) return { failure: this.#failure };
+    return { capacity, resumedMs, drainedMs: resumedMs + moreMs };
+  }
+
+  /** Keeps all clients busy, and returns their answers per second. Leaves the cluster idle. */
+  #measureCapacity(): number {
+    const load = this.#load;
+    const isIdle = () => load.backlog === 0;
+    const saturate = () => load.offer(this.#outage.workload.clients - load.backlog);
+    load.offer(1);
+    this.#expect('the first client had no answer', SETTLE_WITHIN_MS, isIdle);
+    this.#runFor(WARM_UP_MS, saturate);
+    const { answered } = load;
+    this.#runFor(MEASURE_MS, saturate);
+    const capacity = (load.answered - answered) / (MEASURE_MS / 1_000);
+    if (capacity === 0) this.#fail('no client had an answer under full load, before the outage');
+    this.#expect('the clients of the full load were not all answered', SETTLE_WITHIN_MS, isIdle);
+    return capacity;
+  }
+
+  /** Offers operations at random times from now on, `perSecond` on average. */
+  #offerAt(perSecond: number): void {
+    const random = new Random(this.#outage.seed, 'arrivals');
+    const offer = () => {
+      this.#load.offer(1);
+      this.#world.later(random.between(0, 2_000 / perSecond), offer);
+    };
+    offer();
+  }
+
+  /** Runs from the beginning of the outage to its end. */
+  #interrupt(): void {
+    const { seed, uids, cause, lastsMs } = this.#outage;
+    const world = this.#world;
+    const first = new Random(seed, 'survivors').below(uids.length);
+    const rotated = [...uids.slice(first), ...uids.slice(0, first)];
+    const minority = cause === 'no network' ? 0 : Math.floor((uids.length - 1) / 2);
+    const lost = rotated.slice(minority);
+    if (cause === 'a majority down') {
+      for (const uid of lost) world.machine(uid).crash('now', false);
+    } else {
+      const links = uids.flatMap((from) => uids.map((to) => [from, to] as const));
+      world.network.cut(links.filter((link) => link.some((uid) => lost.includes(uid))));
+    }
+    this.#runFor(lastsMs);
+    world.network.cut([]);
+    for (const uid of lost) world.machine(uid).start();
+  }
+
+  /** Runs until `isMet`, and returns how long that took. Fails if it takes too long. */
+  #expect(otherwise: string, withinMs: number, isMet: () => boolean): number {
+    const world = this.#world;
+    const sinceMs = world.nowMs;
+    while (this.#failure === null && !isMet()) {
+      if (world.step(sinceMs + withinMs)) continue;
+      this.#fail(`${otherwise} within ${withinMs / 1_000} s (backlog: ${this.#load.backlog})`);
+    }
+    return world.nowMs - sinceMs;
+  }
+
+  /** Runs for this long, or to the first failure. Calls `beforeStep` before every step. */
+  #runFor(forMs: number, beforeStep: () => void = () => {}): void {
+    const untilMs = this.#world.nowMs + forMs;
+    while (this.#failure === null) {
+      beforeStep();
+      if (!this.#world.step(untilMs)) return this.#world.runUntil(untilMs);
+    }
+  }
+
+  #fail(why: string): void {
+    this.#failure ??= why;
+  }
+}

@@ -1,0 +1,57 @@
+/** `npm run simulate -- --outage`: one outage run for each seed, and how long recovery took. */
+import { performance } from 'node:perf_hooks';
+import { describeKind, type Kind } from '../../beyond/kinds.ts';
+import { flagsOf } from '../../beyond/shell/kind-flags.ts';
+import { drawOutage, type Outage, runOutage } from '../../learn/simulation/outage.ts';
+import { asCalled } from '../../shell/called.ts';
+
+export interface OutageOptions {
+  readonly firstSeed: number;
+  readonly lastSeed: number;
+  /** Real seconds after which no further seed is begun. */
+  readonly forSeconds: number;
+  readonly servers: number;
+  readonly variant: Kind;
+}
+
+/** Runs all seeds and prints their results. Returns false at the first failure. */
+export function simulateOutages(options: OutageOptions): boolean {
+  const { firstSeed, lastSeed, forSeconds, servers, variant } = options;
+  const endMs = performance.now() + forSeconds * 1_000;
+  let [seeds, slowestMs] = [0, 0];
+  console.log(
+    `${servers} ${describeKind(variant)}, an outage at half load, from seed ${firstSeed}`,
+  );
+  for (let seed = firstSeed; seed <= lastSeed && performance.now() < endMs; seed += 1) {
+    const outage = drawOutage(variant, seed, servers);
+    console.log(`seed ${seed}: ${describeOutage(outage)}`);
+    const recovery = runOutage(outage, variant);
+    if ('failure' in recovery) {
+      const command = ['npm run simulate -- --outage', `--seed ${seed} --servers ${servers}`];
+      console.log(`  FAILED: ${recovery.failure}`);
+      console.log(`to repeat this run: ${asCalled([...command, ...flagsOf(variant)].join(' '))}`);
+      return false;
+    }
+    const { capacity, resumedMs, drainedMs } = recovery;
+    console.log(
+      `  capacity ${Math.round(capacity)}/s; first write after ${inSeconds(resumedMs)}, ` +
+        `backlog gone after ${inSeconds(drainedMs)}`,
+    );
+    seeds += 1;
+    slowestMs = Math.max(slowestMs, resumedMs);
+  }
+  const counted = seeds === 1 ? '1 seed' : `${seeds} seeds`;
+  console.log(`${counted}, no failure: the slowest first write took ${inSeconds(slowestMs)}`);
+  return true;
+}
+
+function describeOutage({ saveMs, workload, cause, lastsMs }: Outage): string {
+  const { keys, isMixed } = workload;
+  const operations = isMixed ? 'mixed operations' : 'writes';
+  const where = keys === null ? '' : ` on ${keys === 1 ? '1 key' : `${keys} keys`}`;
+  return `${saveMs} ms a save, ${operations}${where}, ${cause} for ${lastsMs / 1_000} s`;
+}
+
+function inSeconds(ms: number): string {
+  return `${(ms / 1_000).toFixed(1)} s`;
+}

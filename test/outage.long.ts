@@ -1,0 +1,27 @@
+/** Every kind of cluster recovers from an outage while its load continues. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { describeKind, type Kind } from '../src/beyond/kinds.ts';
+import { type Outage, runOutage } from '../src/learn/simulation/outage.ts';
+
+const KINDS: readonly (readonly [Kind, Outage['cause']])[] = [
+  [{}, 'no network'],
+  [{ leases: true }, 'a majority down'],
+  [{ store: true }, 'no network'],
+  [{ store: true, leases: true }, 'a majority cut off'],
+  [{ members: true }, 'a majority down'],
+  [{ leaderless: true }, 'no network'],
+  [{ leaderless: true }, 'a majority down'],
+  [{ leaderless: true, thrifty: true }, 'a majority cut off'],
+];
+
+for (const [kind, cause] of KINDS) {
+  test(`five ${describeKind(kind)} recover at half load from 10 s with ${cause}`, (t) => {
+    const keys = kind.store === true || kind.leaderless === true ? 10 : null;
+    const workload = { clients: 64, keys, isMixed: true };
+    const outage = { seed: 1, uids: [...'ABCDE'], saveMs: 50, workload, cause, lastsMs: 10_000 };
+    const result = runOutage(outage, kind);
+    t.diagnostic(JSON.stringify(result));
+    assert.equal('failure' in result ? result.failure : null, null);
+  });
+}
