@@ -40,15 +40,16 @@ suite('A server without a leader and without a quorum', () => {
     assert.deepEqual([...cluster.chosen], [1, 4]);
   });
 
-  test('begins instances less often if its disk is slow', () => {
-    const server = startedServer();
-    server.saveTakesMs = 50;
-    while (server.nowMs < 1_000) {
-      server.replica.submit('add n 1');
-      server.wait(10);
-    }
-    // Two measure the disk. Then one in 300 ms leaves half of the time free at three servers.
-    assert.deepEqual(instancesIn(server.sent, 'pre_accept'), [1, 4, 7, 10]);
+  test('begins fewer instances the slower its disk is', () => {
+    const begun = [1, 15, 100].map((saveTakesMs) => {
+      const server = Object.assign(startedServer(), { saveTakesMs });
+      while (server.nowMs < 900) {
+        server.replica.submit('add n 1');
+        server.wait(10);
+      }
+      return instancesIn(server.sent, 'pre_accept').length;
+    });
+    assert.deepEqual(begun, [16, 4, 1]);
   });
 
   test('does not begin an instance for each retry of a lock expiry', () => {
@@ -91,7 +92,7 @@ suite('A server without a leader and without a quorum', () => {
       const [refusal] = server.replies;
       assert.equal(refusal?.type === 'refused' && refusal.why, `${MAX_WAITING} wait already`);
       server.wait(WANTED_FOR_MS + 3_000);
-      assert.ok(server.replica.waiting <= 1, 'at most the open moment is left');
+      assert.ok(server.replica.waiting <= 2, 'at most the open moment and its query are left');
     });
   }
 });
