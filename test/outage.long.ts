@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeKind, type Kind } from '../src/beyond/kinds.ts';
 import { type Outage, runOutage } from '../src/learn/simulation/outage.ts';
+import { run } from './processes.ts';
 
 const KINDS: readonly (readonly [Kind, Outage['cause']])[] = [
   [{}, 'no network'],
@@ -25,3 +26,16 @@ for (const [kind, cause] of KINDS) {
     assert.equal('failure' in result ? result.failure : null, null);
   });
 }
+
+test('simulate --outage prints the recovery times of a seed', async () => {
+  const { code, stdout } = await run('src/programs/simulate.ts', '--outage', '--seed', '1');
+  assert.equal(code, 0);
+  assert.match(stdout, /^ {2}capacity \d+\/s; first write after [\d.]+ s, backlog gone after/m);
+  assert.match(stdout, /^1 seed, no failure/m);
+});
+
+test('simulate --outage refuses an option that only random faults have', async () => {
+  const { code, stderr } = await run('src/programs/simulate.ts', '--outage', '--seconds', '5');
+  assert.equal(code, 2);
+  assert.match(stderr, /^error: --outage does not go with --seconds/);
+});
