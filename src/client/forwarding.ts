@@ -1,5 +1,5 @@
 /**
- * `Forwarder`: gets a fired value from a server that is not master to the master.
+ * `Forwarder`: forwards fire-and-forget ("fired") values from a non-master server to the master.
  *
  * A client that waits for an answer is sent on to the master. A client that fires a value has gone,
  * so the server becomes the master's client in its place. It gives the value a request id and
@@ -111,7 +111,7 @@ export class Forwarder {
     const [value] = this.#values;
     const master = this.#server.master();
     if (value === undefined) return;
-    // The same master may return, which `advanced` does not treat as news.
+    // Keep the timer running: if the same master returns, `advanced` does not resend.
     if (master === null) return this.#sendIn(FORWARD_AGAIN_AFTER_MS);
 
     const before = this.#inFlight;

@@ -1,12 +1,12 @@
 /**
- * `LeaderTracking`: who leads, and since when?
+ * `LeaderTracking`: records who is master and since when, for status reports.
  *
- * A lost master has a successor after some seconds, and a person who looks later just sees a
- * master. So every server remembers when the reign of the current master began: the instance, which
- * is the same for all servers, and how long it has known that, by its own monotonic clock. Renewing
- * a lease in time continues the reign. Another holder, or a gap in which any server could have
- * stood, begins a new one. A server that was paused, or has jumped, and finds the same holder as
- * before cannot tell whether there was a gap, and says so. No decision depends on this.
+ * A failed master is replaced within seconds, so a later status report would not show the failover.
+ * Every server therefore records when the current master's term ("reign") began: the instance,
+ * which is the same on all servers, and the local monotonic time at which it learned of it. A
+ * timely lease renewal continues the reign. A new holder, or a gap between two leases, starts a new
+ * one. A server that was paused or has caught up, and finds the same holder, cannot tell whether
+ * there was a gap, and reports the instance as unknown. The protocol does not use any of this.
  */
 
 import { isLease, type Link, type LinkId } from '../chain.ts';
@@ -26,7 +26,7 @@ interface Reign {
   readonly since: number | null;
 }
 
-/** Reports in `status` since when the master leads. Sits above the leases and the answers. */
+/** Adds the master's reign to `status` replies. Sits above `MasterLeases` and `ClientAnswers`. */
 export function LeaderTracking<TBase extends Constructor<MasterLeases & ClientAnswers>>(
   Base: TBase,
 ) {
