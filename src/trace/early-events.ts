@@ -1,6 +1,6 @@
 /**
- * Events as 627b37e wrote them, before the first numbered version of the format: they told all that
- * was, not only what had changed, and did not name the cluster.
+ * Upgrades trace events of the preview release, which predates the first numbered format. Its
+ * events held the whole state instead of the changes, and did not name the cluster.
  */
 
 import { chainOf, digestOf } from '../beyond/store/links.ts';
@@ -11,15 +11,15 @@ import { ANY_UID, isRecord, wrongField } from '../wire/shapes.ts';
 
 type Line = Readonly<Record<string, unknown>>;
 
-/** Servers asked without saying which chain they had. */
+/** A placeholder: sync requests of the preview release had no digest. */
 const NO_DIGEST = '00000000';
 
-/** Whether a run begins here that is told in this way. */
+/** Returns whether this line is a start event in the preview format. */
 export function beginsEarly(line: Line): boolean {
   return line['event'] === 'start' && 'layers' in line && !('uids' in line);
 }
 
-/** The same as it is told now; `uids`: the cluster. What is not right stays as it is. */
+/** Converts a line to the current format. `uids` is the cluster. Invalid lines are left as is. */
 export function upgraded(line: Line, uids: readonly Uid[]): Line {
   const { event, state, chain, message, ...others } = line;
   const whole = stateIn(state, uids);

@@ -1,9 +1,9 @@
 /**
- * Events as lines of a file, in this version of the format and in earlier ones.
+ * Encodes and decodes trace files (JSON Lines), in the current format and in earlier ones.
  *
- * The event that begins a run names the version, and not the file: a server goes on in the same
- * file after an upgrade. Version 1 did not name itself. Version 2 does, and knows more events.
- * Version 3 adds forwarded values.
+ * The version is in the event that begins a run, not in a file header, because a server appends to
+ * the same file after an upgrade. Format 1 has no version field. Format 2 adds it, and more events.
+ * Format 3 adds forwarded values.
  */
 import type { Uid } from '../composable-paxos.ts';
 import { isRecord, isWhole } from '../wire/shapes.ts';
@@ -11,7 +11,7 @@ import { beginsEarly, upgraded } from './early-events.ts';
 import { type TraceEvent, wrongInEvent } from './events.ts';
 
 const VERSION = 3;
-/** Said of a line, behind the name of its place. */
+/** The error text for a newer format. The caller puts the line's location before it. */
 export const IS_NEWER = 'is of a newer version of this program: read it with that one';
 
 export function lineOf(event: TraceEvent): string {
@@ -22,7 +22,7 @@ export function lineOf(event: TraceEvent): string {
 /** Reads the lines of one file, which may be of several versions. */
 export class EventReader {
   readonly #findCluster: () => readonly Uid[];
-  /** Servers whose present run is told as before version 1, and the cluster of these runs. */
+  /** The servers whose current run is in the preview format. `#cluster` is their cluster. */
   readonly #early = new Set<unknown>();
   #cluster: readonly Uid[] = [];
 
@@ -31,7 +31,7 @@ export class EventReader {
     this.#findCluster = findCluster;
   }
 
-  /** The event, or what is wrong with the line, to be said behind the name of its place. */
+  /** Returns the event, or an error text before which the caller puts the line's location. */
   read(line: unknown): TraceEvent | string {
     let told = line;
     if (isRecord(line) && (line['event'] === 'start' || line['event'] === 'resume')) {

@@ -3,15 +3,15 @@
  * or marks that reverse the direction of writing. So everything goes through `printable` first.
  */
 
-/** Controls, DEL and C1; formats, bidi marks among them; lone surrogates; ends of lines. */
+/** Control and format characters (including bidi marks), lone surrogates and line separators. */
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
 
-/** What takes two columns in a terminal: East Asian scripts and forms, and most pictures. */
+/** Characters that are two columns wide: East Asian scripts and forms, and most emoji. */
 const WIDE_SCRIPTS = /[\u1100-\u115f\u2e80-\ua4cf\ua960-\ua97f\uac00-\ud7a3\uf900-\ufaff]/u;
 const WIDE_FORMS = /[\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6]/u;
 const WIDE_PICTURES = /[\u{16fe0}-\u{1b2ff}\u{1f000}-\u{3ffff}]|\p{Emoji_Presentation}/u;
 
-/** The text with everything that a terminal could obey written out, as `\x1b` or `\u202e`. */
+/** Escapes every character that a terminal could interpret, as `\x1b` or `\u202e`. */
 export function printable(text: string): string {
   return text.replace(UNPRINTABLE, (character) => {
     const code = character.codePointAt(0) ?? 0;

@@ -1,8 +1,8 @@
-/** A map of limited size: when it is full, it forgets the entry that was put in first. */
+/** A bounded map with FIFO eviction: when it is full, it drops the oldest entry. */
 export class RecentMap<Key, Value> {
   readonly #most: number;
   readonly #entries = new Map<Key, Value>();
-  /** Something is not known any more: that a key is not here may mean that it is forgotten. */
+  /** Whether any entry was evicted. If so, a missing key may have been present earlier. */
   hasForgotten = false;
 
   constructor(most: number) {

@@ -25,7 +25,7 @@ const ROUTINE = new Set('timer promise accept count heard ignore refuse lost'.sp
 const DUEL = new Set('prepare promise nack refused backoff save'.split(' '));
 /** A message is shown when it is new, and at its first retransmission. */
 const SHOWN_TIMES = 2;
-/** A question that is repeated sooner than this may only have been asked impatiently. */
+/** How long a message must go unanswered before its retransmission reports a missing quorum. */
 const NO_QUORUM_AFTER_MS = 900;
 const REMEMBERED_MESSAGES = 4_096;
 

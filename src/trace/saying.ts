@@ -1,4 +1,4 @@
-/** What a terminal line says, but for its time, server and direction. */
+/** The content of a terminal line, without its time, server and direction. */
 import type { ProposalId } from '../composable-paxos.ts';
 import type { Mood, Words } from '../wire/words.ts';
 
@@ -8,11 +8,11 @@ export interface Saying {
   readonly instanceNumber: number | null;
   readonly words: Words;
   readonly mood: Mood;
-  /** Worth a line only for those who want to see everything. */
+  /** Whether the line is shown only with `--verbose`. */
   readonly isChatter: boolean;
 }
 
-/** `3.A` */
+/** Formats a proposal id, as in `3.A`. */
 export function formatId({ number, uid }: ProposalId): string {
   return `${number}.${uid}`;
 }
@@ -39,7 +39,7 @@ export function about(
   return saying(verb, { instanceNumber, proposalId, words: wordsOf(said), mood });
 }
 
-/** Most of what is said has no value in it. */
+/** Converts a plain string to `Words` without a value. */
 export function wordsOf(said: Words | string): Words {
   return typeof said === 'string' ? { before: said } : said;
 }
