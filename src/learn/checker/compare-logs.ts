@@ -1,28 +1,30 @@
 /**
- * Have all servers the same log, and have they made the same of it? Out of what each of them has
- * told: the links by which it advanced, and the digests of its state on the way.
+ * Checks that all servers have the same log and the same state. It compares what their traces
+ * report: the links by which they advanced, and the digests of their state.
  */
 import type { Link } from '../../chain.ts';
 import type { Decision, TraceEvent } from '../../trace/events.ts';
 import { formatValue } from '../../trace/words.ts';
 
-/** What one server has told of its log. */
+/** One server's log, as its trace reports it. */
 export class ToldLog {
   readonly name: string;
-  /** The links that it has told, by their instances. */
+  /** The reported links, by instance number. */
   readonly links = new Map<number, Link>();
-  /** Digests of its state right before an instance. */
+  /** The digest of the server's state just before each instance. */
   readonly states = new Map<number, string>();
-  /** The instance that it has open. */
+  /** The server's open instance. */
   end = 1;
-  /** What it has told in two ways, in one sentence; null: nothing. */
+  /**
+   * Describes the first instance for which the server reported two links; null if there is none.
+   */
   contradiction: string | null = null;
 
   constructor(name: string) {
     this.name = name;
   }
 
-  /** Takes note of what an event tells of links and states. The events come in their order. */
+  /** Records the links and digests of an event. Pass the events in order. */
   observe(event: Decision | TraceEvent): void {
     if (event.event === 'apply') return this.#state(event.instanceNumber + 1, event.digest);
     if (event.event === 'snapshot') {
@@ -37,8 +39,8 @@ export class ToldLog {
   }
 
   /**
-   * The digest before this instance; null: it has not told, or not enough. Links without commands
-   * change nothing. If a server is killed, what became of its last commands may be missing.
+   * Returns the digest before this instance, or null if it is unknown. Looks back over links
+   * without commands, which change nothing. A killed server may not have traced its last digests.
    */
   stateAt(instanceNumber: number): string | null {
     for (let before = instanceNumber; before > 0; before -= 1) {
@@ -58,7 +60,7 @@ export class ToldLog {
     this.contradiction ??= `${this.name} says that in instance ${instanceNumber} was once ${both}`;
   }
 
-  /** Several commands of one link are told one by one: the last one counts. */
+  /** Records a digest. If an instance has several, the last one counts. */
   #state(instanceNumber: number, digest: string): void {
     this.states.set(instanceNumber, digest);
   }
@@ -66,14 +68,14 @@ export class ToldLog {
 
 /** How the logs of several servers compare. */
 export interface Comparison {
-  /** Nothing that two of them have told is different. */
+  /** Whether no two reports conflict. */
   readonly isSame: boolean;
-  /** … and all have come equally far. */
+  /** Whether the logs agree and all servers are at the same instance. */
   readonly isLevel: boolean;
   readonly sentence: string;
 }
 
-/** Compares them two by two, and says in one sentence what differs first, or how far they are. */
+/** Compares the logs pairwise. Reports the earliest difference, or how far the servers are. */
 export function compareLogs(logs: readonly ToldLog[]): Comparison {
   const wrong = { isSame: false, isLevel: false };
   for (const { contradiction } of logs) {
@@ -131,7 +133,7 @@ function differentState(one: ToldLog, other: ToldLog): Difference | null {
   return null;
 }
 
-/** The same text for any order of its fields. */
+/** Compares two links, ignoring the order of their fields. */
 function isSame(one: Link, other: Link): boolean {
   return keyOf(one) === keyOf(other);
 }

@@ -1,6 +1,6 @@
 /**
- * Records what clients ask and are told: a history, which must be that of *one* register, or of one
- * store. The judges are in `register-history.ts` and `store-history.ts`.
+ * Records the history of client operations (calls and results) for a linearizability check. The
+ * checkers are in `register-history.ts` and `store-history.ts`.
  */
 import type {} from '../../beyond/store/messages.ts'; // declares the messages that it handles
 import type { Inquiry, Outcome } from '../../client/session.ts';
@@ -8,42 +8,42 @@ import { askedOfLock } from './lock-history.ts';
 import { findContradiction, type Operation } from './register-history.ts';
 import { findStoreContradiction, isOfOneKey, type StoreOperation } from './store-history.ts';
 
-/** What clients asked one register, or one store, and what they were told. */
+/** The client operations on one register (`operations`) or one store (`ofStore`). */
 export interface History {
   readonly operations: readonly Operation[];
   readonly ofStore: readonly StoreOperation[];
 }
 
 /**
- * Which answers contradict each other, in one sentence; or null. Throws `Undecided` if there is too
- * much to try.
+ * Returns why the history is not linearizable, or null if it is. Throws `Undecided` if the search
+ * is too large.
  */
 export function contradictionIn({ operations, ofStore }: History): string | null {
   return findContradiction(operations) ?? findStoreContradiction(ofStore);
 }
 
-/** What a client asks, and when. */
+/** A request, and the time of its call in milliseconds. */
 interface Asked {
   readonly client: string;
   readonly inquiry: Inquiry;
   readonly call: number;
 }
 
-/** Tells how an inquiry ended, and when. Returns what is noted; null: nothing. */
+/** Completes a request. Returns the recorded operation, or null if none is recorded. */
 export type End = (endMs: number, ended: Outcome) => Operation | StoreOperation | null;
 
 export class Recorder implements History {
   readonly #isStore: boolean;
   readonly #operations: Operation[] = [];
   readonly #ofStore: StoreOperation[] = [];
-  /** What waits for its answer. */
+  /** The requests in flight. */
   readonly #open = new Set<Asked>();
 
   constructor(isStore: boolean) {
     this.#isStore = isStore;
   }
 
-  /** With what still waits for its answer: its outcome is unknown. */
+  /** The register operations. Those still in flight are included with an unknown outcome. */
   get operations(): readonly Operation[] {
     return this.#isStore ? [] : [...this.#operations, ...this.#openOnes(registerOperationOf)];
   }
@@ -52,13 +52,15 @@ export class Recorder implements History {
     return this.#isStore ? [...this.#ofStore, ...this.#openOnes(storeOperationOf)] : [];
   }
 
-  /** A client does not wait for this value, or command: it may take effect later, or never. */
+  /**
+   * Records a fire-and-forget value or command, which may take effect at any later time, or never.
+   */
   fire(client: string, text: string, call: number): Operation | StoreOperation | null {
     const inquiry = { type: 'request', value: text } as const;
     return this.ask(client, inquiry, call)(call, UNKNOWN);
   }
 
-  /** A client asks this, and waits until the end. */
+  /** Records the call of a request. Call the returned function when the request ends. */
   ask(client: string, inquiry: Inquiry, call: number): End {
     const asked = { client, inquiry, call };
     this.#open.add(asked);
@@ -83,7 +85,7 @@ function noted<T>(all: T[], operation: T | null): T | null {
   return operation;
 }
 
-/** Null: it has nothing to do with the register, or its answer may be of any age. */
+/** Converts a request to a register operation; null for local reads and unrelated requests. */
 function registerOperationOf(asked: Asked, endMs: number, ended: Outcome): Operation | null {
   const { client, inquiry, call } = asked;
   const isWrite = inquiry.type === 'request';
@@ -98,7 +100,7 @@ function registerOperationOf(asked: Asked, endMs: number, ended: Outcome): Opera
   return { ...told, value: isWrite ? written : read, return: endMs, outcome: 'ok' };
 }
 
-/** Null: its answer may be of any age, or depends on more than what one key holds. */
+/** Converts a request to a store operation; null for local reads and unless it is about one key. */
 function storeOperationOf(asked: Asked, endMs: number, ended: Outcome): StoreOperation | null {
   const { client, inquiry, call } = asked;
   const line = lineOf(inquiry);

@@ -1,41 +1,41 @@
 /**
- * What one lock does, written a second time: a model for histories. It shares no code with
- * `locks.ts` except how answers are read.
+ * The model of one lock, for the linearizability checker. It is an independent implementation: it
+ * shares only the parsing of answers with `locks.ts`.
  *
- * Servers propose the end of a lock, not clients. So servers take part in a history as well: each
- * end that a server has proposed is an operation with an unknown outcome. A history is right only
- * if every lost lock was lost to such an end, or to an `unlock`, and if no token goes backwards.
+ * Servers, not clients, propose the expiry of a lock, so they take part in the history: each
+ * proposed expiry is an operation with an unknown outcome. A history is valid only if every lock is
+ * released by such an expiry or by `unlock`, and fencing tokens never decrease.
  */
 
 import { holderIn, tokenIn } from '../../beyond/store/locks.ts';
 import { wholeNumberOf, wordsOf } from '../../beyond/store/state-machine.ts';
 import type { Model, Timed } from './linearizability.ts';
 
-/** A line about one lock: a command, a query, the end of it, or what only its holder may do. */
+/** An operation on one lock: a command, a query, an expiry, or a write fenced by its token. */
 export interface OfLock extends Timed {
   readonly line: string;
   readonly answer: string | null;
-  /** In which instance it took effect, if that was told. */
+  /** The instance in which it took effect, if the reply named one. */
   readonly instanceNumber?: number;
   readonly verb: 'lock' | 'renew' | 'unlock' | 'expire' | 'find' | 'fenced';
   readonly owner: string;
-  /** The token that it names; of `expire`, the instance. */
+  /** The token in the command; for `expire`, an instance number. */
   readonly number: number;
 }
 
 /** What is known of a lock after some operations. */
 interface State {
   readonly owner: string | null;
-  /** Null: the client that took it was not answered. */
+  /** The fencing token; null if the client that took the lock got no answer. */
   readonly token: number | null;
   readonly since: number | null;
-  /** All tokens of the holders before were at most this. */
+  /** An upper bound on the tokens of all earlier holders. */
   readonly last: number;
 }
 
 const FREE: State = { owner: null, token: null, since: null, last: 0 };
 
-/** The parts of a line about a lock, and the name of the lock; null: it is about none. */
+/** Parses a command or query about a lock. Returns null for any other line. */
 export function askedOfLock(line: string) {
   const words = wordsOf(line) ?? [];
   const [verb = '', name = '', word = ''] = words;
@@ -51,7 +51,7 @@ export function askedOfLock(line: string) {
   return { name: words[4] ?? '', verb: 'fenced', owner: '', number: token } as const;
 }
 
-/** What one lock does. */
+/** The model of one lock. */
 export const ONE_LOCK: Model<OfLock> = {
   initial: JSON.stringify(FREE),
 
@@ -80,7 +80,7 @@ export const ONE_LOCK: Model<OfLock> = {
   },
 };
 
-/** What follows from this answer; null: it cannot be, here. */
+/** Returns the state after an answered operation, or null if the answer is impossible. */
 function answered(state: State, operation: OfLock): State | null {
   const { verb, owner, number } = operation;
   const answer = operation.answer ?? '';
@@ -105,7 +105,7 @@ function answered(state: State, operation: OfLock): State | null {
   return isAgain ? { ...state, token, since: instance } : null;
 }
 
-/** The same if nobody knows what was answered. */
+/** Returns the state after an operation with an unknown outcome, if it took effect. */
 function done(state: State, { verb, owner, number }: OfLock): State {
   const isHeld = state.owner !== null;
   if (verb === 'lock' && !isHeld) return { ...FREE, owner, last: state.last };
@@ -123,7 +123,7 @@ function freed(state: State, token: number): State {
   return { ...FREE, last: Math.max(state.last, token) };
 }
 
-/** Whose token is not known may have any that is later than all before. */
+/** Returns whether the lock may be held with this token. An unknown token matches any new one. */
 function isHeldWith({ owner, token, last }: State, number: number): boolean {
   return owner !== null && (token === null ? number > last : token === number);
 }
@@ -132,7 +132,7 @@ function isHeldBy(state: State, holder: { readonly owner: string; readonly token
   return state.owner === holder.owner && isHeldWith(state, holder.token);
 }
 
-/** The client with this name is not told that another one holds the lock. */
+/** Returns whether the caller is the holder, and so cannot be told that the lock is taken. */
 function isMeant({ owner, token }: State, operation: OfLock): boolean {
   if (operation.verb === 'find') return false;
   return operation.verb === 'lock' ? owner === operation.owner : token === operation.number;

@@ -1,38 +1,36 @@
-/**
- * Several traces as one: what the servers of a real run wrote, each by its own clock.
- */
+/** Merges the traces of several servers, each stamped by its own clock, into one causal order. */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import { RecentMap } from '../../trace/recent.ts';
 
-/** How many events of a trace are read ahead, to see whether a datagram is still to be sent. */
+/** The maximum lookahead in a trace, in events, when searching for the send of a datagram. */
 const MOST_READ_AHEAD = 10_000;
 /** How many sent datagrams are remembered. */
 const MOST_SENT = 20_000;
 
 /**
- * The events of all traces in one order. It goes by time (`at`), with two exceptions that tell more
- * than clocks do: the events of one trace keep their order, and nothing is received before it was
- * sent. So clocks that differ by a little do not turn cause and effect round.
+ * Merges traces by timestamp (`at`), with two constraints that take priority: each trace keeps its
+ * order, and no datagram is received before it is sent. So a small clock skew cannot put an effect
+ * before its cause.
  */
 export function mergeTraces(traces: readonly (readonly TraceEvent[])[]): TraceEvent[] {
   return [...mergeStreams(traces.map((trace) => trace.values()))];
 }
 
-/** The same of traces that are read one event after the other, however long they are. */
+/** Merges like `mergeTraces`, but lazily, for traces of any length. */
 export function mergeStreams(traces: readonly Iterator<TraceEvent>[]): Generator<TraceEvent> {
   return new Merge(traces).all();
 }
 
-/** A trace, and what has been read of it and has not had its turn. */
+/** One input trace, with a buffer of events that are read but not yet emitted. */
 class Source {
   readonly #trace: Iterator<TraceEvent>;
   #ahead: TraceEvent[] = [];
   #taken = 0;
-  /** All of it has been read, or all that there is until now. */
+  /** Whether the last read reached the end. A growing trace may continue later. */
   isRead = false;
-  /** The number of the latest datagram that has been read. Each run counts from the beginning. */
+  /** The sequence number of the latest send that was read. It restarts when the server does. */
   latestSeq = 0;
 
   constructor(trace: Iterator<TraceEvent>) {
@@ -47,7 +45,7 @@ class Source {
     return this.#ahead.length - this.#taken;
   }
 
-  /** Reads one more event; undefined: there is none, or none yet. */
+  /** Reads one more event into the buffer. Returns undefined at the current end of the trace. */
   read(): TraceEvent | undefined {
     const { value, done = false } = this.#trace.next();
     this.isRead = done;
@@ -67,20 +65,21 @@ class Source {
 }
 
 /**
- * The same of traces that still grow: a trace that has said that it is done may go on later. An
- * event that another trace could still precede goes out once it `isSettled`; null: none grows.
+ * An incremental merge that also handles growing traces, whose iterators may continue after `done`.
+ * An event that another trace could still precede is held until `isSettled` returns true for it.
+ * Pass null as `isSettled` if the traces are complete.
  */
 export class Merge {
   /**
-   * The first event at which a server receives what another one sent after its trace had ended;
-   * null: there was none yet. That trace was copied, or read, while its server went on. From this
-   * event on, things have causes that are in no trace.
+   * The first receive whose send lies beyond the end of the sender's trace; null if there is none
+   * yet. That trace was copied or read while its server was still running. From this event on, some
+   * causes are missing from the traces.
    */
   cutAt: TraceEvent | null = null;
   readonly #isSettled: ((event: TraceEvent) => boolean) | null;
   readonly #sources: readonly Source[];
   readonly #sourceOf = new Map<Uid, Source>();
-  /** The datagrams whose sending has been read, but has not had its turn. */
+  /** The datagrams whose send event is read but not yet emitted. */
   readonly #unsent = new Set<string>();
   readonly #sent = new RecentMap<string, true>(MOST_SENT);
 
@@ -96,7 +95,7 @@ export class Merge {
     for (let event = this.next(); event !== undefined; event = this.next()) yield event;
   }
 
-  /** Undefined: there is none, or none yet. */
+  /** Returns the next event, or undefined if none is available now. */
   next(): TraceEvent | undefined {
     let isAnyShort = false;
     for (const source of this.#sources) {
@@ -127,7 +126,7 @@ export class Merge {
     this.#sent.set(name, true);
   }
 
-  /** Which trace goes on with the earliest event of this kind; null: none does. */
+  /** Returns the source with the earliest next event among those that match, or null. */
   #earliest(isWanted: (event: TraceEvent) => boolean): Source | null {
     let earliest: Source | null = null;
     let atMs = Number.POSITIVE_INFINITY;
@@ -141,8 +140,8 @@ export class Merge {
   }
 
   /**
-   * Whether it arrives before some trace has come to its sending. Each run of a server counts its
-   * datagrams from the beginning, so the first one that fits is enough.
+   * Returns whether this is a receive that must wait for its send. Sequence numbers restart with
+   * each run of a server, so the first matching send is enough.
    */
   #waits(event: TraceEvent): boolean {
     if (event.event !== 'receive' || event.from === null) return false;
@@ -157,7 +156,7 @@ export class Merge {
     return this.#endedBefore(event)?.next !== undefined;
   }
 
-  /** The trace that ended before its server sent what is received here; null: none did. */
+  /** Returns the sender's trace if it ends before the send of this datagram, or else null. */
   #endedBefore(event: TraceEvent): Source | null {
     if (this.#isSettled !== null || event.event !== 'receive' || event.from === null) return null;
     const name = nameOf(event.from, event.seq, event.message);

@@ -1,10 +1,10 @@
 /**
- * The questions and answers of a register's clients: are they those of *one* register?
+ * A linearizability checker specialized for one read/write register.
  *
- * Each operation takes a while, from its call to its return. A history is right if every operation
- * can be given one moment in between, so that in the order of these moments each read sees what
- * was written last (Herlihy and Wing, 1990). A write with an unknown outcome has its moment at any
- * time after its call, or never; a read without an answer says nothing.
+ * A history is linearizable if every operation can be given one *moment* (its linearization point)
+ * between its call and its return, so that in the order of these moments each read sees the latest
+ * write (Herlihy and Wing, 1990). A write with an unknown outcome has its moment at any time after
+ * its call, or never. A read without an answer is ignored.
  *
  * The check goes through the history by time and puts everything off as long as it can (after
  * Lowe, "Testing for linearizability", 2017). A read of the present value has its moment at its
@@ -28,15 +28,15 @@
  * Shown or hidden? If no read still needs the value, hidden is as good. If no read still needs the
  * value that it would replace, shown is as good. And a way that leaves a read without any write
  * leads nowhere. If no value is written twice one of these always holds, and hundreds of
- * operations with dozens under way at a time take no time. Otherwise both ways are followed, but
+ * operations with dozens in flight at a time take no time. Otherwise both ways are followed, but
  * none to which another one is as good in every respect: it has the same value (unless no read
  * needs that), replaced no earlier; the same writes wait, and no more reads; and it has taken no
  * more of the writes of unknown outcome, or has enough left for all reads to come.
  *
- * Still there are histories with more and more ways: the problem is NP-complete if values may be
- * written twice (Gibbons and Korach, "Testing shared memories", 1997). So only a number of them is
- * followed side by side. One that comes to the end is proof enough. If none does, and some had been
- * left out, the answer is unknown: the check says so, rather than run for years.
+ * The number of possibilities can still explode: the problem is NP-complete if values may be
+ * written twice (Gibbons and Korach, "Testing shared memories", 1997). So only a limited number is
+ * tracked at once. One that reaches the end proves the history linearizable. If none does and some
+ * were dropped, the check throws `Undecided`.
  */
 import { isRecord } from '../../wire/shapes.ts';
 import { eventsOf, type Timed, Undecided, whoAndWhen, wrongInTimes } from './linearizability.ts';
@@ -48,7 +48,7 @@ export interface Operation extends Timed {
   readonly value: string | null;
 }
 
-/** What is wrong with something that should be an operation, in a few words; null: nothing. */
+/** Validates a parsed operation. Returns the problem, or null. */
 export function wrongInOperation(value: unknown): string | null {
   if (!isRecord(value)) return 'it is not an object';
   const { client, op, value: text } = value;
@@ -58,9 +58,9 @@ export function wrongInOperation(value: unknown): string | null {
   return wrongInTimes(value);
 }
 
-/** How many possibilities are followed side by side. */
+/** The maximum number of possibilities that are tracked at once. */
 const MANY = 500;
-/** … and how many, once comparing them has taken some seconds. */
+/** The lower limit that applies once the comparisons have taken a few seconds. */
 const FEW = 20;
 const MOST_COMPARISONS = 10_000_000;
 
@@ -73,24 +73,24 @@ export function findContradiction(history: readonly Operation[]): string | null 
   return new Sweep(history).toTheEnd();
 }
 
-/** The register was forced to a value because `by` had to return; the first one has no reason. */
+/** A change of the register, forced by the return of `by`. `by` is null for the initial value. */
 interface Step {
   readonly value: string | null;
   readonly by: Operation | null;
   readonly before: Step | null;
 }
 
-/** What the register may be like. */
+/** One configuration that the register may be in. */
 interface Possibility {
   readonly value: string | null;
   /** When it was replaced for the last time. */
   readonly replacedMs: number;
-  /** Which operations under way had their moment. */
+  /** The operations in flight that are already linearized. */
   readonly done: Set<Operation>;
   /** How many writes of unknown outcome were taken, for values that are still to be read. */
   readonly taken: Map<string | null, number>;
   readonly latest: Step;
-  /** A read is still to come of a value that nobody can write any more. */
+  /** Whether a later read needs a value that no remaining write can provide. */
   readonly isHopeless: boolean;
 }
 
@@ -105,10 +105,10 @@ interface OfValue {
 
 class Sweep {
   readonly #history: readonly Operation[];
-  /** Only these count: what had, or may have had, an effect, and reads with an answer. */
+  /** The relevant operations: writes that may have had an effect, and answered reads. */
   readonly #operations: readonly Operation[];
   readonly #values = new Map<string | null, OfValue>();
-  /** What was called, and has yet to return. */
+  /** The operations in flight. */
   readonly #underWay = new Set<Operation>();
   #possibilities: readonly Possibility[] = [
     {
@@ -130,7 +130,7 @@ class Sweep {
     const writes = history.filter(
       ({ op, outcome, value }) =>
         op === 'write' &&
-        // What may never have happened and was never seen has not happened.
+        // A write with an unknown outcome that no read has seen can be left out.
         (outcome === 'ok' || (outcome === 'unknown' && valuesRead.has(value))),
     );
     for (const { value } of reads) {
@@ -186,7 +186,7 @@ class Sweep {
     );
     this.#forget(operation, all);
     const hopeful = all.filter(({ isHopeless }) => !isHopeless);
-    // Without hope, one is enough to see which read it is that fails.
+    // If all are bound to fail, keep one to find the read that fails.
     this.#possibilities = hopeful.length > 0 ? this.#bestOf(hopeful) : all.slice(0, 1);
   }
 
@@ -201,7 +201,7 @@ class Sweep {
     for (const { taken } of possibilities) taken.delete(value);
   }
 
-  /** What the register may be like once `by`, which returns now, has had its moment. */
+  /** Returns the possibilities after `by`, which returns now, is linearized. */
   #waysFor(by: Operation, from: Possibility): Possibility[] {
     const hidden = this.#hide(by, from);
     if (hidden !== null && !this.#isWanted(by.value, hidden)) return [hidden];
@@ -210,7 +210,7 @@ class Sweep {
     return [shown, hidden].filter((possibility) => possibility !== null);
   }
 
-  /** `by` had its moment right before the register was replaced for the last time. */
+  /** Linearizes `by` just before the last replacement of the register. Null if impossible. */
   #hide(by: Operation, from: Possibility): Possibility | null {
     if (by.call > from.replacedMs) return null;
     const to = this.#write(by, from, from.replacedMs);
@@ -218,7 +218,7 @@ class Sweep {
     return { ...to, isHopeless: from.isHopeless || this.#isLost(by.value, to) };
   }
 
-  /** `by` has its moment now: the register is replaced, be it by the value that it has. */
+  /** Linearizes `by` now. This counts as a replacement even if the value stays the same. */
   #show(by: Operation, from: Possibility): Possibility | null {
     const atMs = endOf(by);
     const to = this.#write(by, from, atMs);
@@ -229,7 +229,10 @@ class Sweep {
     return { ...to, value, replacedMs: atMs, latest, isHopeless };
   }
 
-  /** Writes the value of `by` at this time, for all who wait to read it then. Null: nobody can. */
+  /**
+   * Linearizes a write of `by.value` at `atMs`, and the reads that wait for it. Null if no write
+   * fits.
+   */
   #write(by: Operation, from: Possibility, atMs: number): Possibility | null {
     const { value } = by;
     const open = this.#open(value, from).filter(({ call }) => call <= atMs);
@@ -245,7 +248,7 @@ class Sweep {
     return { ...from, done: new Set([...from.done, ...seen]), taken };
   }
 
-  /** The operations under way with this value that have not had their moment. */
+  /** Returns the operations in flight with this value that are not linearized yet. */
   #open(value: string | null, { done }: Possibility): Operation[] {
     return [...this.#underWay].filter((one) => one.value === value && !done.has(one));
   }
@@ -264,7 +267,7 @@ class Sweep {
     return this.#isWanted(value, possibility);
   }
 
-  /** Those that no other one equals or betters in every respect. */
+  /** Drops the possibilities that another one dominates, and limits the number of the rest. */
   #bestOf(possibilities: readonly Possibility[]): readonly Possibility[] {
     if (possibilities.length === 1) return possibilities;
     let best: Possibility[] = [];
@@ -287,7 +290,7 @@ class Sweep {
     for (const operation of this.#underWay) {
       const isDone = one.done.has(operation);
       if (isDone === other.done.has(operation)) continue;
-      // A write that waits may be of use, or in the way.
+      // A pending write may help or hinder, so neither possibility dominates.
       if (operation.op === 'write' || !isDone) return false;
     }
     return this.#hasEnoughFor(one, other);
@@ -304,7 +307,9 @@ class Sweep {
     return true;
   }
 
-  /** A write can always have its moment, so it is a read that cannot. */
+  /**
+   * Explains a failure. It is always a read that fails, because a write can always be linearized.
+   */
   #explain(read: Operation, latest: Step | null): string {
     const value = quote(read.value);
     let replaced: Step | null = null;
@@ -334,7 +339,7 @@ class Sweep {
     return `${describe(read)} cannot come after ${later}: ${words}${why}`;
   }
 
-  /** Why the value that came later did not come earlier, if `replaced.by` does not show it. */
+  /** Explains why the later value cannot have come first, unless `replaced.by` already shows it. */
   #whyNotBefore(there: Step, replaced: Step): string {
     const thereMs = there.by?.return ?? Number.NEGATIVE_INFINITY;
     if (replaced.by === null || replaced.by.call > thereMs) return '';
@@ -345,7 +350,7 @@ class Sweep {
   }
 }
 
-/** When one with an answer must have had its moment. */
+/** Returns the latest time at which the operation can be linearized. */
 function endOf({ return: end }: Operation): number {
   return end ?? Number.POSITIVE_INFINITY;
 }
@@ -358,7 +363,7 @@ function byCall(a: Operation, b: Operation): number {
   return a.call - b.call;
 }
 
-/** The read of "v7" by c2 [12..13.5] */
+/** Formats an operation, as in `the read of "v7" by c2 [12..13.5]`. */
 function describe(operation: Operation): string {
   const { op, value } = operation;
   return `the ${op} of ${quote(value)} by ${whoAndWhen(operation)}`;

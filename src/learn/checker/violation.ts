@@ -1,4 +1,4 @@
-/** How a violation is told: its number, name and sentence, and where in the run it happened. */
+/** Formats a violation of an invariant: its number, name and statement, and where it happened. */
 
 import { instanceOf } from '../../trace/fold.ts';
 import { formatTime } from '../../trace/line.ts';
@@ -6,17 +6,17 @@ import { formatId } from '../../trace/words.ts';
 import { INVARIANTS } from './invariants/all.ts';
 import type { Violation } from './invariants/checker.ts';
 
-/** Which invariant is violated, and what it says. */
+/** Formats the number, name and statement of a violated invariant. */
 export function headlineOf(invariant: number): string {
   const { name, sentence } = INVARIANTS[invariant - 1] ?? FAIL_STOP;
   const number = invariant > 0 ? `invariant ${invariant}` : 'what comes before all invariants';
   return `${number} is violated. ${name}: ${sentence}`;
 }
 
-/** The simulator counts it as number 0. */
+/** The rule that the simulator reports as invariant 0. */
 const FAIL_STOP = { name: 'Fail-stop', sentence: 'a server stops only when its disk fails' };
 
-/** "server B, instance 7, at 00:12.345: accept 3.A"; or that it is about the end of the run. */
+/** Formats the location, as in "server B, instance 7, at 00:12.345: accept 3.A". */
 export function placeInRun({ event, instanceNumber }: Violation): string {
   if (event === null) return 'at the end of the run';
   const { server, at } = event;

@@ -1,9 +1,9 @@
 /**
- * What a watcher was told, and whether that is what the log says: every change after the place from
- * which it watched, in order, none left out and none twice, by however many servers it was told.
+ * Checks a watcher's notifications against the log. The watcher must receive every change after its
+ * starting point exactly once and in order, even if it switches servers.
  *
- * The log says it by way of one machine that carries out all links, each request once. No code of
- * those who keep changes and tell them is used here.
+ * The expected changes come from replaying all links on one state machine, each request once. None
+ * of the servers' watch code is used.
  */
 
 import { Answers, MAX_ANSWERED_CLIENTS } from '../../beyond/store/answers.ts';
@@ -14,37 +14,36 @@ import { isUpdate, type Link } from '../../chain.ts';
 
 /** One change of the log, and the id of its event. */
 export interface LoggedChange extends Change {
-  /** `17`: the last one of instance 17; `17:2`: the second one, and there are more. */
+  /**
+   * The event id: `17` for the last change of instance 17, `17:2` for its second if more follow.
+   */
   readonly id: string;
   readonly instanceNumber: number;
 }
 
-/** What a key holds. */
+/** A key with its value and version. */
 export interface KeptKey {
   readonly key: string;
   readonly value: string;
   readonly version: string;
 }
 
-/** What a watcher noted, one after the other. */
+/** One entry in a watcher's record. */
 export type WatchNote =
-  /** It has read all its keys, as they were after this instance, and watches from there. */
+  /** The watcher read all its keys as of instance `upTo`, and watches from there. */
   | { readonly note: 'read'; readonly upTo: number; readonly keys: readonly KeptKey[] }
   | { readonly note: 'change'; readonly change: LoggedChange }
-  /** It was told that all changes of instances up to this one are told. */
+  /** The server reported that all changes up to instance `upTo` are delivered. */
   | { readonly note: 'all told'; readonly upTo: number };
 
-/** A watcher begins with what is there before the first instance: nothing. */
+/** A watcher's record. It starts from the empty store. */
 export interface Watched {
   readonly name: string;
   readonly prefix: string;
   readonly notes: readonly WatchNote[];
 }
 
-/**
- * All changes that these links have made, in order. Throws an `Error` with one sentence if one of
- * them is missing.
- */
+/** Replays the links and returns all changes, in order. Throws if a link is missing. */
 export function changesOf(links: ReadonlyMap<number, Link>): LoggedChange[] {
   const machine = new KeyValue();
   const answers = new Answers(MAX_ANSWERED_CLIENTS);
@@ -71,8 +70,8 @@ export function changesOf(links: ReadonlyMap<number, Link>): LoggedChange[] {
 }
 
 /**
- * The first thing in which this watcher was not told what the log says, in a few words; null: there
- * is none. The watcher need not have come to the end of the log: see `missingIn`.
+ * Describes the first notification that disagrees with the log, or returns null. The watcher need
+ * not have reached the end of the log: see `missingIn`.
  */
 export function findWatchContradiction(
   watched: Watched,
@@ -81,7 +80,9 @@ export function findWatchContradiction(
   return followed(watched, changes).wrong;
 }
 
-/** What comes next in the log, and was not told yet; null: nothing does, or all is wrong by now. */
+/**
+ * Returns the next undelivered change; null if there is none, or the record contradicts the log.
+ */
 export function missingIn(watched: Watched, changes: readonly LoggedChange[]): LoggedChange | null {
   return followed(watched, changes).next;
 }
@@ -93,7 +94,7 @@ interface Followed {
 
 function followed({ name, prefix, notes }: Watched, changes: readonly LoggedChange[]): Followed {
   const its = changesUnder(prefix, changes);
-  let told = 0; // how many of them
+  let told = 0; // the number of changes delivered so far
   for (const note of notes) {
     const wrong = whatIsWrong(note, its, told);
     if (wrong !== null) return { wrong: `${name} ${wrong}`, next: null };

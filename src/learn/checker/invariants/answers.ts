@@ -101,7 +101,7 @@ class Requests {
     this.#evidence = evidence;
   }
 
-  /** Believes what a server knows from before its trace began. */
+  /** Takes over, on trust, the requests that a server applied before its trace began. */
   adopt({ state }: EventOf<'start' | 'resume'>): null {
     // A store remembers requests that its chain does not name.
     if (this.#evidence.areStores && state.instanceNumber > 1) this.#effects.hasForgotten = true;
@@ -143,7 +143,7 @@ class Requests {
     return `request ${requestId} took effect ${truth}`;
   }
 
-  /** Even an old value must be one that the chain had in that instance. */
+  /** Checks a read. Even a stale value must be the one that the chain had at that instance. */
   #value({ value, instanceNumber }: ValueReply): string | null {
     const before = this.#evidence.instances.chainBefore(instanceNumber);
     if (before === null || before.currentValue === value) return null;

@@ -1,4 +1,4 @@
-/** The changes of members: requested, made, and answered. */
+/** Checks membership changes: compares the replies to clients with what the chain did. */
 
 import { isMembers, type MembersLink } from '../../../beyond/store/members-link.ts';
 import { isAlreadySo } from '../../../beyond/store/membership.ts';
@@ -14,7 +14,7 @@ export class Changes {
   /** The requested changes, by request. */
   readonly #wanted = new RecentMap<RequestId, ChangeMessage>(MOST_REMEMBERED);
 
-  /** The latest change that a client was told of, now and when each request arrived. */
+  /** The instance of the latest acknowledged change: now, and when each request arrived. */
   #told = 0;
   readonly #toldBefore = new RecentMap<RequestId, number>(MOST_REMEMBERED);
 
@@ -33,7 +33,7 @@ export class Changes {
     if (link.of === (before.membership?.since ?? 0)) this.#made.set(instanceNumber, link);
   }
 
-  /** What is wrong with the answer that this change was made in this instance; null if nothing. */
+  /** Checks the reply that this change was made in this instance. Returns the problem, or null. */
   answer(request: RequestId, instanceNumber: number): string | null {
     this.#told = Math.max(this.#told, instanceNumber);
     if (this.#wasMade(request, instanceNumber)) return this.left(instanceNumber);
@@ -41,8 +41,8 @@ export class Changes {
   }
 
   /**
-   * What is wrong with refusing this change for good; null if nothing. The server must know all
-   * changes that clients had been told of when a client asked for this one.
+   * Checks a final refusal of this change, and returns the problem or null. The server must know
+   * all changes that were acknowledged before this one was requested.
    */
   refuse(request: RequestId, { uid, instanceNumber }: Server): string | null {
     const told = this.#toldBefore.get(request) ?? 0;

@@ -44,7 +44,7 @@ export class Invariants {
   readonly #uids: readonly Uid[];
   /** Checks servers without a leader, which have no chain; null for all others. */
   #leaderless: LeaderlessInvariants | null = null;
-  /** The questions for each kind of event, causes first. */
+  /** The checks for each kind of event, causes first. */
   readonly #questions: ReadonlyMap<string, readonly Question[]>;
 
   /**
@@ -97,7 +97,8 @@ export class Invariants {
   }
 
   /**
-   * Ends the run. `healed`: all faults ended so long ago that the running servers must be level.
+   * Runs the end-of-run checks if `healed` is true, which means that the last fault is so long ago
+   * that all running servers must have caught up.
    */
   end(healed: boolean, uids?: readonly Uid[]): Violation | null {
     if (!healed || this.#leaderless !== null) return null;
@@ -110,7 +111,7 @@ export class Invariants {
     return null;
   }
 
-  /** Asks all questions, since each remembers what it has seen. Returns the first objection. */
+  /** Runs all checks for an event, since each keeps state. Returns the first violation. */
   #ask(name: string, about: TraceEvent | Choice, server: Server): Finding | null {
     let found: Finding | null = null;
     for (const { of, ask } of this.#questions.get(name) ?? []) {

@@ -1,7 +1,6 @@
 /**
- * What the events of a run prove. This is a second opinion: what is chosen follows from what the
- * acceptors did, and the right chain follows from what was chosen. The servers' own claims count
- * for neither.
+ * The ground truth of a run, derived independently of the servers' claims: what is chosen follows
+ * from what the acceptors did, and the correct chain follows from what was chosen.
  *
  * A simulation checks every event, so an event must cost very little here: no copies, and no text.
  * A trace may have any length: an instance is forgotten when all servers have left it, and what
@@ -34,7 +33,7 @@ export const MOST_REMEMBERED = 20_000;
 export interface Clocks {
   /** Local milliseconds per true millisecond. */
   readonly rates: Readonly<Record<Uid, number>>;
-  /** Servers that may believe in a lease for longer than the others wait. */
+  /** Servers that may rely on a lease for longer than the others wait. */
   readonly overstayers: ReadonlySet<Uid>;
 }
 
@@ -45,7 +44,7 @@ export interface Disk extends AcceptorState<Link> {
   readonly instanceNumber: number;
   /** The server votes from this instance on; null if it does not know yet. */
   readonly votesFrom: number | null;
-  /** Of the chain. */
+  /** The digest of the chain. */
   readonly digest: string;
 }
 
@@ -66,7 +65,7 @@ export class Server {
   began: 'first' | 'start' | 'seamless' | 'gap' | 'not yet' = 'not yet';
   /** Its rounds up to this instance may have begun before its trace. */
   resumedIn = 0;
-  /** The places of its latest start and of its latest event among all events. */
+  /** The positions of its latest start and its latest event in the sequence of all events. */
   startedAt = 0;
   lastSeenAt = 0;
   /** Its disk, now and before the latest start or save. */
@@ -273,7 +272,7 @@ export class Evidence {
     this.hasGap = true;
   }
 
-  /** Believes the state of a server that was not traced from its beginning. */
+  /** Takes over, on trust, the state of a server that was not traced from its beginning. */
   #adopt({ state, layers }: EventOf<'start' | 'resume'>): void {
     this.areStores ||= layers.includes('Store');
     const instance = this.instances.at(state.instanceNumber);
@@ -311,7 +310,8 @@ export class Evidence {
   /** A server has reached this instance, with this digest, and this chain if it is known. */
   #comeTo(instanceNumber: number, digest: string, chain: ChainState | null): void {
     const instance = this.instances.at(instanceNumber);
-    if (instance.before === null && this.isComplete && !instance.isForgotten) return; // a lie
+    // no chosen link leads to this instance, which invariant 2 reports
+    if (instance.before === null && this.isComplete && !instance.isForgotten) return;
     instance.before ??= chain;
     instance.digest ??= instance.before === null ? digest : digestOf(instance.before);
   }
@@ -346,7 +346,7 @@ export class Evidence {
       if (what === 'wanted' || what === 'handing back') wishes.leases.asked += 1;
       return;
     }
-    // No client asks for the end of a lock.
+    // Servers propose the expiry of a lock themselves, so it counts as requested.
     if (what === 'queued' && this.areStores && event.value.startsWith('expire ')) {
       wishes.ask(event.value);
     }
@@ -376,7 +376,7 @@ export class Evidence {
     this.#choose(instance, link);
   }
 
-  /** If traces are missing, the announcement of a server counts. */
+  /** Accepts a server's claim that a link is chosen, but only if events are missing. */
   #announce(instanceNumber: number, link: Link): void {
     const instance = this.instances.at(instanceNumber);
     if (instance.chosen !== null || (this.isComplete && !instance.isForgotten)) return;
@@ -401,7 +401,7 @@ export class Evidence {
   }
 }
 
-/** For an invariant that remembers something about each server. */
+/** Creates one value per server with `make`, and returns a function that looks it up. */
 export function ofEach<T>({ servers }: Evidence, make: () => T): (server: Server) => T {
   const all = new Map([...servers.values()].map((server) => [server, make()]));
   return (server) => all.get(server) as T;

@@ -3,8 +3,8 @@ import type { EventOf, TraceEvent } from '../../../trace/events.ts';
 import type { Choice, Evidence, Server } from './evidence.ts';
 
 /**
- * What to check at each kind of event, after the evidence has noted it. A check returns in one
- * sentence what is wrong, or null.
+ * The checks of an invariant, by kind of event. Each runs after `Evidence` has recorded the event,
+ * and returns a description of the violation, or null.
  */
 export type Questions = {
   readonly [Name in TraceEvent['event']]?: (event: EventOf<Name>, server: Server) => string | null;
@@ -21,6 +21,6 @@ export interface Invariant {
   readonly sentence: string;
   /** The paper that describes it. */
   readonly paper: string;
-  /** Begins to watch a run. */
+  /** Creates the checks for one run. */
   readonly watch: (evidence: Evidence) => Questions;
 }

@@ -11,7 +11,7 @@ export const ONE_STATE: Invariant = {
   paper: '"Paxos Made Simple", §3: the same commands in the same order make the same state',
   watch({ instances }) {
     const states = new StoreStates();
-    /** The chain at an instance must be what all links chosen before it make. */
+    /** Checks that the chain at an instance is the result of all links chosen before it. */
     const check = (instanceNumber: number, digest: string) => {
       const right = instances.at(instanceNumber).digest;
       if (right === null || right === digest) return null;

@@ -11,7 +11,7 @@ export const ONE_VALUE: Invariant = {
   sentence: 'no proposal id carries two values in an instance',
   paper: '"Paxos Made Simple", §2.2: different proposals have different numbers',
   watch(evidence) {
-    /** The latest round that each server has begun, in any of its lives. */
+    /** The latest round that each server has begun, across restarts. */
     const roundOf = ofEach(evidence, () => ({ instanceNumber: 0, id: null as ProposalId | null }));
 
     const check = (instanceNumber: number, id: ProposalId | null, link: Link | null) => {
@@ -29,7 +29,7 @@ export const ONE_VALUE: Invariant = {
           : null,
       accept: ({ instanceNumber, proposalId, value }) => check(instanceNumber, proposalId, value),
       start: ({ state }) => check(state.instanceNumber, state.acceptedId, state.acceptedValue),
-      /** Under an id that is used again, another value would be proposed. */
+      /** Checks that a proposer never reuses an id, which could then carry a second value. */
       promise: ({ to, instanceNumber, proposalId }, server) => {
         if (to !== server.uid) return null;
         const round = roundOf(server);

@@ -10,10 +10,10 @@ export const PROMISES: Invariant = {
   sentence: 'within an instance, across crashes too; accepted ≤ promised on disk',
   paper: '"Paxos Made Simple", §2.2: P1a',
   watch(evidence) {
-    /** The last instance in which each server promised or accepted, in any of its lives. */
+    /** The last instance in which each server promised or accepted, across restarts. */
     const votesOf = ofEach(evidence, () => ({ upTo: 0 }));
 
-    /** A server that has lost its votes gets them back where it has never voted. */
+    /** Checks that a rejoining server votes only in instances in which it has never voted. */
     const regained = (server: Server) => {
       const { votesFrom, instanceNumber, promisedId } = server.disk;
       const votes = votesOf(server);
@@ -40,7 +40,7 @@ export const PROMISES: Invariant = {
   },
 };
 
-/** What the disk held, and what it holds now. */
+/** Checks that the stored ids never decrease, and that accepted is at most promised. */
 function onDisk({ lastDisk, disk }: Server): string | null {
   const { acceptedId, promisedId } = disk;
   if (compareProposalIds(acceptedId, promisedId) > 0) {
@@ -58,7 +58,7 @@ function onDisk({ lastDisk, disk }: Server): string | null {
   return null;
 }
 
-/** Where it has no vote it says nothing. */
+/** Checks that a server promises or accepts only in instances in which it has a vote. */
 function mayVote(evidence: Evidence, { bit, disk }: Server, instanceNumber: number) {
   if ((evidence.votersIn(instanceNumber).bits & bit) === 0) {
     return `it votes in instance ${instanceNumber}, and is no member there`;
@@ -67,7 +67,7 @@ function mayVote(evidence: Evidence, { bit, disk }: Server, instanceNumber: numb
   return `it has lost its votes, and votes in instance ${instanceNumber}`;
 }
 
-/** A name that was given before is that of a disk that may have forgotten what it promised. */
+/** Checks that no server name is reused: the new server would lack the old one's promises. */
 function givenTwice({ founders }: Evidence, { link, before, isAgain }: Choice): string | null {
   if (isAgain || !isMembers(link) || before === null) return null;
   const { since = 0, used = founders, members } = before.membership ?? {};

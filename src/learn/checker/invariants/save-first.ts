@@ -18,7 +18,10 @@ function speaksOfDisk(message: PeerMessage): message is Prepare | Promised | Acc
   return ['prepare', 'promise', 'accepted'].includes(message.type);
 }
 
-/** A prepare speaks of the sender's own promise; a promise also of what was accepted before it. */
+/**
+ * Checks a message against the disk. A prepare needs the sender's own promise saved, and a promise
+ * also needs the acceptance that it reports.
+ */
 function wrongIn(message: Prepare | Promised | Accepted, disk: Disk): string | null {
   const { type, instanceNumber, proposalId } = message;
   if (disk.instanceNumber > instanceNumber) return null;

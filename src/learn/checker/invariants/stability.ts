@@ -19,7 +19,7 @@ export const STABILITY: Invariant = {
       return `in instance ${instanceNumber} ${describe(chosen)} was chosen`;
     };
 
-    /** A server is in an instance that is open only once the one before it is decided. */
+    /** Checks that a server opens an instance only after the previous one is decided. */
     const opened = (instanceNumber: number) => {
       const { before, isForgotten } = instances.at(instanceNumber);
       if (before !== null || !isComplete || isForgotten) return null;

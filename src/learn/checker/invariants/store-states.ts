@@ -1,8 +1,8 @@
-/** The states of stores: all servers that have come equally far must have made the same of it. */
+/** Checks that stores at the same instance have the same state and give the same answers. */
 import type { EventOf } from '../../../trace/events.ts';
 import { RecentMap } from '../../../trace/recent.ts';
 
-/** Of instances, this many are remembered. */
+/** The maximum number of instances to remember. */
 const MOST_INSTANCES = 20_000;
 
 export class StoreStates {
@@ -10,7 +10,7 @@ export class StoreStates {
   readonly #digests = new RecentMap<number, string>(MOST_INSTANCES);
   readonly #answers = new RecentMap<number, string>(MOST_INSTANCES);
 
-  /** What is wrong with the answers of a store or with its state, in one sentence; or null. */
+  /** Compares a store's answers and state with the others'. Returns the difference, or null. */
   apply({ instanceNumber, digest, answers }: EventOf<'apply'>): string | null {
     const said = answers.map((answer) => JSON.stringify(answer)).join(' ');
     const known = this.#answers.get(instanceNumber) ?? said;
@@ -22,7 +22,7 @@ export class StoreStates {
     return this.#compare(instanceNumber + 1, digest);
   }
 
-  /** Links that are no commands change nothing: the state is that of the last command before. */
+  /** Compares a snapshot with the state after the last command. Other links change nothing. */
   snapshot({ instanceNumber, digest, what }: EventOf<'snapshot'>): string | null {
     if (digest === null || what === 'reading') return null;
     for (let before = instanceNumber; before > 1; before -= 1) {

@@ -1,10 +1,10 @@
-/** What a server was asked for, how often, and what came of it. */
+/** Counts how often each value was requested at a server, chosen, and reported as chosen. */
 
 import { isMembers } from '../../../beyond/store/members-link.ts';
 import { isLease, isUpdate, type Link, type RequestId } from '../../../chain.ts';
 import { RecentMap } from '../../../trace/recent.ts';
 
-/** Of values, this many are remembered for each server. */
+/** The maximum number of values to remember per server. */
 const MOST_REMEMBERED = 20_000;
 
 export interface Wish {
@@ -16,16 +16,16 @@ export interface Wish {
 const noWish = (): Wish => ({ asked: 0, chosen: 0, answered: 0 });
 
 export class Wishes {
-  /** Those for a lease: the server's own. */
+  /** The counts for the server's own lease requests. */
   readonly leases = noWish();
   readonly #all = new RecentMap<string, Wish>(MOST_REMEMBERED);
 
-  /** That a wish is not known may mean that it is forgotten. */
+  /** Whether any entry was evicted. If so, an unknown value may have been requested. */
   get haveForgotten(): boolean {
     return this.#all.hasForgotten;
   }
 
-  /** The wish that this value would fulfil; undefined: there is none, or it has been fulfilled. */
+  /** Returns the counts for a value; undefined if it was not requested or is fully answered. */
   ofValue(value: string): Wish | undefined {
     return this.#all.get(value);
   }
@@ -42,7 +42,9 @@ export class Wishes {
     this.ask(nameOfChange(request));
   }
 
-  /** Such a link was proposed by this server once, and may still be chosen. */
+  /**
+   * Counts a link that the server proposed before its trace began, and that may still be chosen.
+   */
   adopt(link: Link): void {
     if (isLease(link)) this.leases.asked += 1;
     else if (isUpdate(link) || isMembers(link)) this.ask(nameOf(link));
@@ -53,7 +55,7 @@ export class Wishes {
     if (wish !== undefined && (wish.asked > 0 || isLease(link))) wish.chosen += 1;
   }
 
-  /** Nothing will come of it: it is as if no client had asked. */
+  /** Cancels one request for this value. */
   refuse(value: string): void {
     const wish = this.#wish(value);
     if (wish.asked > 0) wish.asked -= 1;
