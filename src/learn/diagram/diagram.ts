@@ -1,10 +1,9 @@
 /**
- * The space-time diagram of a run, before anything is drawn: rows from top to bottom, one lane for
- * each server, arrows between the lanes, and what goes on in them. A function of trace events
- * and of nothing else.
+ * Builds the model of a space-time diagram from trace events: rows from top to bottom, one lane per
+ * server, and arrows between the lanes. Layout and drawing happen elsewhere.
  *
- * A row is one turn of one server. Turns that show nothing have no row: neither has the sync
- * chatter of servers that are equally far.
+ * A row is one turn of one server. Turns with nothing to show get no row, and neither do sync
+ * messages between servers that are caught up.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
@@ -28,40 +27,40 @@ import { isRefusal, Narrator, type Phrase } from './words.ts';
 export interface Diagram {
   /** All servers of the cluster, in order. */
   readonly uids: readonly Uid[];
-  /** Those that have a hue of their own: all, or if they are many the busiest owners. */
+  /** The servers that have their own colour: all, or in a large cluster the busiest proposers. */
   readonly hued: readonly Uid[];
-  /** Those whose events are known. */
+  /** The servers whose traces are available. */
   readonly traced: readonly Uid[];
-  /** Clients take part. */
+  /** Whether any arrow starts or ends at a client. */
   readonly hasClients: boolean;
   readonly rows: readonly Row[];
   readonly arrows: readonly Arrow[];
   readonly stretches: readonly Stretch[];
-  /** What a server is and has from a row on, in the order of the rows. */
+  /** The changes of each server's displayed state, in row order. */
   readonly standings: readonly StandingAt[];
   readonly violations: readonly ViolationAt[];
-  /** When the first row happened, as servers tell time; and how long it is to the last one. */
+  /** When the run began, by the servers' clocks. `durationMs` is from the first row to the last. */
   readonly startMs: number;
   readonly durationMs: number;
   /** When the last row happened, in milliseconds since the run began. */
   readonly endMs: number;
-  /** So much the clocks of servers differ at least, if that is worth mentioning; else 0. */
+  /** A lower bound on the clock skew between servers; 0 if it is too small to report. */
   readonly clocksDifferMs: number;
 }
 
 export interface Row {
-  /** From 1 on. */
+  /** The row number, starting at 1. */
   readonly number: number;
   readonly uid: Uid;
-  /** Which turn of its server it is; null: a death, which no server can trace itself. */
+  /** The server's turn number; null for a kill, which the server cannot trace itself. */
   readonly turn: number | null;
-  /** Milliseconds since the first row. */
+  /** Milliseconds since the run began. */
   readonly atMs: number;
   /** How long nothing happened before this row. */
   readonly silenceMs: number;
   /** How often the row before this one was repeated without any effect. */
   readonly repeats: number;
-  /** Which message came too late to count for anything, and why; null: none. */
+  /** A description of the message that came too late to matter; null if there is none. */
   readonly late: string | null;
   readonly phrases: readonly Phrase[];
   /** What a client asked for, if that is what this row is about. */
@@ -87,11 +86,11 @@ export interface Arrow {
   readonly end: ArrowEnd;
 }
 
-/** A server is in some condition from one row to another, the last one exclusive. */
+/** A range of rows in which a server stays in one condition. `toRow` is exclusive. */
 export interface Stretch {
   readonly uid: Uid;
   readonly condition: Condition;
-  /** Whose hue it has. */
+  /** The server whose colour is used. */
   readonly owner: Uid;
   readonly fromRow: number;
   readonly toRow: number;
@@ -109,7 +108,7 @@ export interface ViolationAt {
 }
 
 export interface DiagramOptions {
-  /** All servers of the cluster, those whose events are known, and what is wrong in the run. */
+  /** The servers of the cluster. This and the next two default to what the events show. */
   readonly uids?: readonly Uid[];
   readonly traced?: readonly Uid[];
   readonly violations?: readonly Violation[];
@@ -121,7 +120,7 @@ export interface DiagramOptions {
   readonly past?: EarlierRun;
 }
 
-/** By the last event of a turn. */
+/** Whether a server considered itself master after a turn, keyed by the turn's last event. */
 export type Beliefs = ReadonlyMap<TraceEvent, boolean>;
 
 /** What must be known of the beginning of a run to draw only what comes after it. */
@@ -129,7 +128,7 @@ export interface EarlierRun {
   /** When the run began. */
   readonly startMs: number;
   readonly standings: ReadonlyMap<Uid, Standing>;
-  /** Up to this instance it has been told before what was chosen. */
+  /** The last instance whose chosen value was reported before these events. */
   readonly chosenUpTo: number;
 }
 
@@ -137,9 +136,9 @@ const NO_PAST = { standings: new Map<Uid, Standing>(), chosenUpTo: 0 };
 
 /** A silence of this many milliseconds is folded. */
 const SILENCE_MS = 100;
-/** Whose clock is behind by more than that has not been late, but asleep. */
+/** A timestamp that goes back by more than this is treated as clock skew. */
 const CLOCKS_DIFFER_MS = 1_000;
-/** A row that comes so often, one after the other, is folded. */
+/** The minimum number of identical consecutive rows that are folded into one. */
 const LEAST_SERIES = 3;
 
 /** The diagram of these events, which come in the order in which they happened. */
@@ -181,7 +180,7 @@ function huedOf(uids: readonly Uid[], arrows: readonly Arrow[]): readonly Uid[] 
   return busiest.map(([uid]) => uid).sort();
 }
 
-/** Every server that is spoken of, in order. */
+/** Returns all servers that have an event or are sent a message, sorted. */
 export function serversIn(events: readonly TraceEvent[]): Uid[] {
   const uids = new Set<Uid>();
   for (const event of events) {
@@ -191,7 +190,7 @@ export function serversIn(events: readonly TraceEvent[]): Uid[] {
   return [...uids].sort();
 }
 
-/** What is wrong in a run: of each invariant the first violation. */
+/** Returns the first violation of each invariant in a run. */
 export function violationsIn(
   events: readonly TraceEvent[],
   uids: readonly Uid[],
@@ -212,7 +211,7 @@ interface Candidate {
   readonly turn: Turn;
   readonly phrases: Phrase[];
   isTouched: boolean;
-  /** What it sends and no server receives, in words; null: there is more in it than that. */
+  /** A key for its messages, if none of them arrives; null if one arrives or it receives one. */
   vain: string | null;
 }
 
@@ -262,7 +261,7 @@ class Draft {
   /** The row of a turn, or of the next one that has a row. */
   readonly numberOf = (turn: Turn): number => this.#numbers.get(turn) ?? 1;
 
-  /** A datagram may get lost while turns go on that have no row. */
+  /** Returns this turn's row, or the previous row: a datagram may be lost in a turn without one. */
   #lastRowUntil(turn: Turn): number {
     const number = this.numberOf(turn);
     return this.#withRow.has(turn) ? number : Math.max(1, number - 1);
@@ -288,7 +287,7 @@ class Draft {
         number: rows.length + 1,
         uid: turn.server,
         turn: turn.events[0]?.turn ?? null,
-        // Time does not go back in a picture, whatever a clock says that has been asleep.
+        // Keep the displayed time from jumping back when a server's clock is far behind.
         atMs: (behindMs > CLOCKS_DIFFER_MS ? latestMs : turn.at) - startMs,
         silenceMs: silenceMs >= SILENCE_MS ? silenceMs : 0,
         repeats,
@@ -301,7 +300,7 @@ class Draft {
     return rows;
   }
 
-  /** Answers to clients: no trace says when they arrive. */
+  /** Returns arrows for replies to clients. They end in the same row: clients are not traced. */
   #answersIn(turn: Turn): Arrow[] {
     if (!this.#withRow.has(turn)) return [];
     const row = this.numberOf(turn);
@@ -326,7 +325,7 @@ function isRow({ phrases, isTouched }: Candidate): boolean {
   return phrases.length > 0 || isTouched;
 }
 
-/** Of each series of equal rows, from which nothing arrives anywhere, all but the first. */
+/** Returns the turns to fold: the repeats of an identical row whose messages never arrive. */
 function seriesIn(rows: readonly Candidate[]): ReadonlySet<Turn> {
   const folded = new Set<Turn>();
   const keyOf = ({ turn, phrases, vain }: Candidate) =>
@@ -341,7 +340,7 @@ function seriesIn(rows: readonly Candidate[]): ReadonlySet<Turn> {
   return folded;
 }
 
-/** Null: unknown. */
+/** Returns whether the server considered itself master after this turn, or null if unknown. */
 function beliefOf({ events }: Turn, beliefs: Beliefs): boolean | null {
   const last = events.at(-1);
   return (last && beliefs.get(last)) ?? null;
@@ -352,18 +351,18 @@ function sayViolation({ invariant }: Violation): Phrase {
   return { icon: null, words, mood: 'alarm' };
 }
 
-/** The name of an invariant; 0 is what comes before all of them. */
+/** Returns the name of an invariant. Number 0 stands for a fail-stop. */
 export function nameOf(invariant: number): string {
   return INVARIANTS[invariant - 1]?.name ?? 'fail-stop';
 }
 
-/** Servers that ask each other whether they are level, and are, would hide what happens. */
+/** Filters out sync polls that get no answer, which would clutter the diagram. */
 function isWorthAnArrow({ message, ended, end }: Datagram): boolean {
   if (message.type !== 'sync_request' && message.type !== 'progress') return true;
   return end === 'arrived' && ended.events.some(({ event }) => event === 'send');
 }
 
-/** It came too late to count for anything. */
+/** Returns whether the message of this turn came too late to have any effect. */
 function isLate({ events }: Turn): boolean {
   const [, decision, more] = events;
   if (decision === undefined || more !== undefined) return false;
@@ -373,7 +372,7 @@ function isLate({ events }: Turn): boolean {
   return of === 'promise' ? count >= quorumOf(servers) : count === 0;
 }
 
-/** What came too late, and why, for who points at a row without words. */
+/** Returns the tooltip for a row whose message came too late, or null. */
 function lateIn(turn: Turn): string | null {
   const [received, decision] = turn.events;
   if (received?.event !== 'receive' || decision === undefined || !isLate(turn)) return null;
@@ -404,7 +403,7 @@ function askedIn({ events }: Turn): Words | null {
   }
 }
 
-/** What every server is and has, turn by turn; and the stretches that it stays in one condition. */
+/** Computes each server's state changes, and the row ranges in which its condition is constant. */
 function livesOf(
   turns: readonly Turn[],
   numberOf: (turn: Turn) => number,

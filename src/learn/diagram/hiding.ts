@@ -1,9 +1,9 @@
-/** A diagram without what its reader does not want to see: kinds of arrows, or single servers. */
+/** Filters a diagram: hides kinds of arrows, or single servers. */
 import type { Uid } from '../../composable-paxos.ts';
 import type { PeerMessage } from '../../messages.ts';
 import type { Arrow, Diagram } from './diagram.ts';
 
-/** Kinds of arrows that can be hidden together, by the words for them. */
+/** The groups of arrows that can be hidden, by their labels. */
 export const ARROW_KINDS = [
   'phase 1',
   'phase 2',
@@ -47,7 +47,7 @@ const KINDS: Readonly<Record<PeerMessage['type'], ArrowKind>> = {
 };
 const KIND_OF: ReadonlyMap<string, ArrowKind> = new Map(Object.entries(KINDS));
 
-/** What a message is about; all others are between a client and a server. */
+/** Returns the group of a message type. Types that are not in `KINDS` are client messages. */
 export function kindOf(type: Arrow['type']): ArrowKind {
   return KIND_OF.get(type) ?? 'clients';
 }
@@ -57,7 +57,7 @@ export interface Hidden {
   readonly servers: ReadonlySet<Uid>;
 }
 
-/** The same run; of rows and arrows only what may be seen is left. Rows keep their numbers. */
+/** Returns the diagram without the hidden lanes and arrows. The rows are unchanged. */
 export function without(diagram: Diagram, { kinds, servers }: Hidden): Diagram {
   const isSeen = ({ type, from, to }: Arrow) =>
     !kinds.has(kindOf(type)) && ![from, to].some((uid) => uid !== null && servers.has(uid));

@@ -1,6 +1,6 @@
 /**
- * A laid out diagram as SVG text: lanes and stripes first, then arrows, then what is written. The
- * words have the colour of the background around them, so that arrows pass behind them.
+ * Renders a laid-out diagram as SVG: lanes and stripes first, then arrows, then text. Text is
+ * backed by the background colour, so that arrows pass behind it.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Words } from '../../trace/words.ts';
@@ -26,7 +26,7 @@ export interface Part {
   readonly height: number;
 }
 
-/** A number as short as it may be: a tenth of a pixel is fine enough. */
+/** Formats a coordinate, rounded to a tenth of a pixel. */
 export function px(value: number): string {
   return String(Math.round(value * 10) / 10);
 }
@@ -38,11 +38,11 @@ export interface TextOptions {
   readonly anchor?: 'start' | 'middle' | 'end';
   /** More attributes, already escaped. */
   readonly more?: string;
-  /** Shown when the reader points at it. */
+  /** The tooltip. */
   readonly title?: string | null;
 }
 
-/** Text around the middle line `y`. One whose width is not known is made to be as we think. */
+/** Draws text centred vertically on `y`. Text of unknown width is scaled to the estimated width. */
 export function drawText(text: string, x: number, y: number, options: TextOptions): string {
   const { sizePx, fill, isBold: bold = false, anchor = 'start', more = '', title = null } = options;
   const weight = bold ? ' font-weight="bold"' : '';
@@ -57,7 +57,7 @@ export function drawText(text: string, x: number, y: number, options: TextOption
   return `<text ${attributes}>${tip}${escapeXml(text)}</text>`;
 }
 
-/** What all pictures need: the hatches. */
+/** Defines the hatch patterns that every diagram uses. */
 export function drawPatterns({ uids, hued }: Diagram, paints: Paints): string {
   const places = new Set(uids.map((uid) => hued.indexOf(uid)));
   const hatches = [...places].map((place) =>
@@ -74,7 +74,7 @@ function hatch(id: string, below: string, line: string): string {
   );
 }
 
-/** What a stretch of a lane is filled with; null: it is not a stripe. */
+/** Returns the fill for a stretch of a lane, or null if it is drawn without a stripe. */
 export function fillOf({ condition, owner }: Stretch, { hued }: Diagram, paints: Paints) {
   const index = hued.indexOf(owner);
   switch (condition) {
@@ -91,7 +91,7 @@ export function fillOf({ condition, owner }: Stretch, { hued }: Diagram, paints:
   }
 }
 
-/** The heads of the lanes. */
+/** Draws the lane headers. */
 export function drawHead(
   { lanes, clientX, timesTo, diagram, width }: Layout,
   paints: Paints,
@@ -114,7 +114,7 @@ export function drawHead(
   return { svg: parts.join('\n'), height: 40 };
 }
 
-/** Everything below the heads. */
+/** Draws everything below the lane headers. */
 export function drawRows(layout: Layout, paints: Paints): Part {
   const { violated, lanes, arrows, rows } = drawLayers(layout, paints);
   const svg = [...lanes, ...arrows, ...rows, ...violated].join('\n');
@@ -122,8 +122,9 @@ export function drawRows(layout: Layout, paints: Paints): Part {
 }
 
 /**
- * The same piece by piece, from the back to the front. `rowsBefore` null: it is no part of a page.
- * In a page each row has a time, which a script can replace, and which leads to the row.
+ * Draws the same as `drawRows`, as separate layers. `rowsBefore` is the row offset in an HTML page,
+ * or null for a standalone SVG. In a page, each row has a time label that a script can replace and
+ * that links to the row.
  */
 export function drawLayers(
   layout: Layout,
@@ -193,10 +194,10 @@ interface LineStyle {
 
 const [ASKING, QUIET] = ['5 3', '1.5 3'];
 const clients = (dash: string, head: LineStyle['head']) => ({ width: 1.1, dash, head });
-/** Servers that ask each other how far they are, and whatever is not in the table. */
+/** The style of sync messages, and of any type that is not in `LOOKS`. */
 const OTHER: LineStyle = { width: 1.2, dash: QUIET, head: 'open' };
 
-/** The lines of messages, by their looks. */
+/** The line styles, each with the message types that use it. */
 const LOOKS: readonly (readonly [LineStyle, ...Arrow['type'][]])[] = [
   [{ width: 1.5, dash: ASKING, head: 'open' }, 'prepare', 'promise'],
   [{ width: 1.5, dash: ASKING, head: 'bar' }, 'nack'],
@@ -273,7 +274,7 @@ export function drawCross(x: number, y: number, stroke: string): string {
   return `<path d="${path}" stroke="${stroke}" stroke-width="2"/>`;
 }
 
-/** The head of an arrow, turned into its direction. */
+/** Draws an arrowhead, rotated to the direction of its line. */
 export function drawHeadOf(
   head: LineStyle['head'],
   { x1, y1, x2, y2 }: Pick<PlacedArrow, 'x1' | 'y1' | 'x2' | 'y2'>,
@@ -360,12 +361,12 @@ function formatSilence(ms: number): string {
   return ms < 36_000_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
 }
 
-/** Single words are drawn with a rim, which hides what passes behind them. */
+/** Returns attributes that outline text in the background colour, to hide lines behind it. */
 export function rim({ background }: Paints): string {
   return ` paint-order="stroke" stroke="${background}" stroke-width="4" stroke-linejoin="round"`;
 }
 
-/** Words are of this height, with a little room beside them. */
+/** The height of the background rectangle behind text. */
 const GROUND_PX = 14;
 const BESIDE_WORDS_PX = 3;
 
@@ -388,7 +389,7 @@ function drawWords(line: PlacedLine, placed: PlacedRow, layout: Layout, paints: 
     more: of,
     title: whole,
   });
-  // What passes behind the words does not run through them.
+  // A background rectangle keeps arrows from crossing the text.
   const away = lane.side === 'left' ? -1 : 1;
   const near = (icon === null ? x : iconX) - away * BESIDE_WORDS_PX;
   const far = x + away * (widthOf(text, style) + BESIDE_WORDS_PX);
@@ -403,7 +404,7 @@ function drawWords(line: PlacedLine, placed: PlacedRow, layout: Layout, paints: 
 const STAR = 'M0 -7L1.7 -2.3L6.7 -2.2L2.7 0.9L4.1 5.7L0 2.9L-4.1 5.7L-2.7 0.9L-6.7 -2.2L-1.7 -2.3Z';
 const TICK = 'M-4.5 0.5L-1.5 4L4.5 -4.5';
 
-/** An icon around a point. */
+/** Draws an icon centred on a point. */
 export function drawIcon(
   icon: Icon,
   x: number,

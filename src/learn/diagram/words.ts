@@ -1,7 +1,4 @@
-/**
- * What a diagram says beside a turn: a few short phrases, or nothing. Arrows and stripes show the
- * rest.
- */
+/** The captions of a diagram: a few short phrases beside a turn, or none. */
 
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
 import type { Promised } from '../../messages.ts';
@@ -10,10 +7,13 @@ import { formatId, type Words } from '../../trace/words.ts';
 import { NOT_BELIEVED } from '../../trouble/doubt.ts';
 import type { Turn } from './turns.ts';
 
-/** The number of the instance in a square in the hue of a proposal, a star, or a tick. */
+/** An icon: the instance number in a square of the proposer's colour, a star, or a tick. */
 export type Icon = { readonly accepted: number; readonly owner: Uid } | 'star' | 'tick';
 
-/** `strong`: something is reached. `alarm`: a server is gone. `quiet`: only good to know. */
+/**
+ * The emphasis of a phrase. `strong`: a milestone. `alarm`: a crash or violation. `quiet`: a
+ * detail.
+ */
 export type PhraseMood = 'plain' | 'strong' | 'trouble' | 'alarm' | 'quiet';
 
 export interface Phrase {
@@ -22,7 +22,7 @@ export interface Phrase {
   readonly mood: PhraseMood;
 }
 
-/** Says what turns are about, in order: what was said before decides what is news. */
+/** Writes the captions. Pass the turns in order, because a caption depends on earlier ones. */
 export class Narrator {
   readonly #started: Set<Uid>;
   readonly #chosen = new Set<number>();
@@ -34,7 +34,9 @@ export class Narrator {
     this.#chosenUpTo = chosenUpTo;
   }
 
-  /** `isMaster`: whether its server believes itself master after it; null: unknown. */
+  /**
+   * Returns a turn's captions. `isMaster`: the server's own view after the turn; null if unknown.
+   */
   tell(turn: Turn, isMaster: boolean | null = null): readonly Phrase[] {
     if (turn.events.length === 0) {
       return [alarm('KILLED by now, without a last word')];
@@ -80,7 +82,7 @@ export class Narrator {
     return isAgain ? strong(words) : plain(words);
   }
 
-  /** Who finds out first gets the star; the others learn it. */
+  /** Gives a star to the first server that sees a value chosen, and a tick to the others. */
   #sayChosen({ instanceNumber, value }: EventOf<'chosen'>): Phrase {
     if (instanceNumber <= this.#chosenUpTo || this.#chosen.has(instanceNumber)) {
       return {
@@ -94,7 +96,7 @@ export class Narrator {
   }
 }
 
-/** A broken server may go on as master when its lease is over, and is not told to be none. */
+/** Replaces the "lease over" caption if a broken server still acts as master. */
 function asBelieved(phrase: Phrase, event: TraceEvent, isMaster: boolean | null): Phrase {
   if (event.event !== 'lease' || event.what !== 'over' || isMaster !== true) return phrase;
   return alarm('lease over, and it goes on as MASTER');
@@ -116,7 +118,7 @@ function about(event: { readonly proposalId: ProposalId; readonly instanceNumber
   return `${formatId(event.proposalId)} in #${event.instanceNumber}`;
 }
 
-/** Its own promise is the beginning of a round. */
+/** Captions a promise. A promise to the server itself starts a round. */
 function sayPromise(event: EventOf<'promise'>, turn: readonly TraceEvent[]): Phrase {
   if (event.to === event.server) return plain(`prepares ${about(event)}`);
   const answer = turn.find(isPromise)?.message as Promised | undefined;
@@ -137,14 +139,14 @@ function sayRefuse(event: EventOf<'refuse'>): Phrase {
   return plain(`refuses ${about(event)}, promised ${promised}`);
 }
 
-/** Its own proposal it has announced already, with the square beside it. */
+/** Captions an acceptance, except of the server's own proposal, which `saySend` covers. */
 function sayAccept({ server, from, instanceNumber, proposalId, value }: EventOf<'accept'>) {
   if (from === server) return null;
   const icon = { accepted: instanceNumber, owner: proposalId.uid };
   return { icon, words: { before: `accepts #${instanceNumber} `, value }, mood: 'plain' } as const;
 }
 
-/** A question that is only put again has been explained by its timer. */
+/** Captions a new proposal. A retransmission is covered by the caption of its timer. */
 function saySend({ server, message }: EventOf<'send'>, turn: readonly TraceEvent[]): Phrase | null {
   if (message.type !== 'accept') return null;
   const { instanceNumber, proposalId, proposalValue: value } = message;
@@ -249,7 +251,7 @@ function sayReply({ message }: EventOf<'reply'>, turn: readonly TraceEvent[]): P
     case 'reached':
       return quiet(`answers: the chain is at #${message.instanceNumber}`);
     case 'refused':
-      if (turn.some(({ event }) => event === 'update')) return null; // it has been said
+      if (turn.some(({ event }) => event === 'update')) return null; // the update has a caption
       return trouble(`no, ${message.why}`);
     default:
       return null;
@@ -262,21 +264,21 @@ function sayFound(value: string | null, nothing: string, isCurrent: boolean): Ph
   return quiet({ before: 'answers ', value, after });
 }
 
-/** A question that is put again is not a new one: neither promised nor accepted in this turn. */
+/** Captions a timer. A send without a new promise or acceptance is a retransmission. */
 function sayTimer({ why }: EventOf<'timer'>, turn: readonly TraceEvent[]): Phrase {
   const asked = turn.find((it) => it.event === 'send')?.message.type;
   const isNew = turn.some(({ event }) => event === 'promise' || event === 'accept');
   return quiet(asked === undefined || isNew ? why : `no quorum yet: ${asked} again`);
 }
 
-/** By its lease it need not ask first, and there is nothing to say but what it proposes. */
+/** Captions a won phase 1. A master skips that phase (`count` is 0) and gets no caption. */
 function sayLead({ proposalId, count, servers, bound }: EventOf<'lead'>): Phrase | null {
   if (count === 0) return null;
   const end = bound === null ? '' : ', must finish';
   return strong(`${count} of ${servers}: LEADS ${formatId(proposalId)}${end}`);
 }
 
-/** Moving on by a link has been said when it was chosen. */
+/** Captions a catch-up. An advance by one link is covered by the `chosen` caption. */
 function sayAdvance({ instanceNumber, chain }: EventOf<'advance'>): Phrase | null {
   if (chain === null) return null;
   const { currentValue: value } = chain;
@@ -338,11 +340,11 @@ function saySnapshot({ what, instanceNumber, from }: EventOf<'snapshot'>): Phras
     case 'reading':
       return plain(`reads the snapshot of ${from}`);
     default:
-      return null; // it starts, or jumps, and that is said
+      return null; // the start or the catch-up has its own caption
   }
 }
 
-/** Heard in time, and not answered for a reason; all other reasons are that it came too late. */
+/** Returns whether a message was ignored because of a lease or a lost vote, not for being late. */
 export function isRefusal({ why }: EventOf<'ignore'>): boolean {
   return why.includes('lease') || why.includes('vote');
 }
