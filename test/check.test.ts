@@ -1,4 +1,4 @@
-/** The checker of traces finds faults in files and names them, and reports nothing else. */
+/** Tests the trace checker: it reports the violations in trace files, and no false ones. */
 import assert from 'node:assert/strict';
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -34,7 +34,7 @@ function simulatedTraces(): TraceEvent[][] {
   return tracesOf(events);
 }
 
-test('a run that keeps all rules is right wherever one of its traces ends', () => {
+test('a correct run passes the check wherever one of its traces is cut off', () => {
   const traces = simulatedTraces();
   let cuts = 0;
   for (const [index, trace] of traces.entries()) {
@@ -54,7 +54,7 @@ test('a run that keeps all rules is right wherever one of its traces ends', () =
   assert.ok(cuts > 50, `${cuts}`);
 });
 
-/** What the program says of these files, from its first word to its last, and its exit code. */
+/** Asserts the program's exit code, and that `words` matches its whole output. */
 async function assertSays(args: readonly string[], code: number, words: string): Promise<void> {
   const exit = await run('src/programs/check/check.ts', ...args);
   assert.match(exit.stdout + exit.stderr, new RegExp(`^${words}\n$`));
@@ -67,7 +67,7 @@ function literally(text: string): string {
 }
 
 suite('npm run check', () => {
-  test('finds nothing wrong in a run that keeps all rules', async (t) => {
+  test('reports no violation for a correct run', async (t) => {
     const words = '[0-9]+ events of A, B, C: all invariants hold';
     await assertSays(['--healed', ...writeFiles(t, ...simulatedTraces())], 0, words);
   });
@@ -84,7 +84,7 @@ suite('npm run check', () => {
     await assertSays(writeFiles(t, ...traces), 1, words);
   });
 
-  test('says that running servers are not level if the run ended in peace', async (t) => {
+  test('reports running servers that have not caught up by the end of a healed run', async (t) => {
     const made = new HandMadeRun().startAll().ask('A', X).round(id(2, 'A'), X, ['A', 'B']);
     const paths = writeFiles(t, ...tracesOf(made.events));
     await assertSays(paths, 0, '.*: all invariants but 10 hold');
@@ -92,7 +92,7 @@ suite('npm run check', () => {
     await assertSays(['--healed', ...paths], 1, `invariant 10 is violated.*\n  ${why}`);
   });
 
-  test('says what it skips if a trace is empty', async (t) => {
+  test('reports which checks it skips if a trace is empty', async (t) => {
     const paths = writeFiles(t, ...simulatedTraces().with(1, []));
     const empty = 'note: there is no event in .*b.ndjson';
     const note = 'note: there is no trace of B: 1, 2, 3 and 9 are checked only in part';
@@ -103,7 +103,7 @@ suite('npm run check', () => {
     );
   });
 
-  test('judges nothing that has causes behind the end of a trace, and says so', async (t) => {
+  test('skips events whose causes lie beyond the end of a trace, and reports that', async (t) => {
     const [a = [], b = [], c = []] = simulatedTraces();
     const paths = writeFiles(t, a, b.slice(0, b.length / 2), c);
     const note =
@@ -111,14 +111,14 @@ suite('npm run check', () => {
     await assertSays(['--healed', ...paths], 0, `${note}.*\n.*: all invariants but 10 hold`);
   });
 
-  test('skips the half line of a killed server, and says so', async (t) => {
+  test('skips the truncated last line of a killed server, and reports that', async (t) => {
     const [a = [], b = [], c = []] = tracesOf(afterX().events);
     const paths = writeFiles(t, a, b, `${asLines(c)}{"at":99,"server":"C","tu`);
     const note = 'note: .*c.ndjson:[0-9]+ is not a whole line: its server was killed.*';
     await assertSays(paths, 0, `${note}\n.*: all invariants but 10 hold`);
   });
 
-  test('checks what clients were told', async (t) => {
+  test('checks the client history for linearizability', async (t) => {
     const schedule = drawSchedule(3, UIDS.length, 30, []);
     const { history } = runSchedule(schedule, { leases: false });
     const atLastMs = 1 + Math.max(...history.map((one) => one.return ?? one.call));
@@ -167,7 +167,7 @@ suite('npm run check', () => {
     await assertSays(['--history', path], 1, nothing('operation'));
   });
 
-  test('asks for the traces', async () => {
+  test('exits with a usage error if no trace is given', async () => {
     await assertSays([], 2, "error: missing required argument 'traces'; see --help");
   });
 });
@@ -210,7 +210,7 @@ suite('The reader of traces', () => {
     assert.throws(() => readTraces(paths), /b\.ndjson:1: server A has another trace, too$/);
   });
 
-  test('refuses a file that is not there', (t) => {
+  test('refuses a file that does not exist', (t) => {
     const missing = join(temporaryDirectory(t), 'none.ndjson');
     assert.throws(() => readTraces([missing]), /the trace .*none\.ndjson cannot be read: no such/);
   });
@@ -231,7 +231,7 @@ suite('The reader of traces', () => {
     assert.deepEqual(remarksOn(a, []), []);
   });
 
-  test('skips a half line before the next start', (t) => {
+  test('skips a truncated line before the next start', (t) => {
     const { events, remarks } = readTraces(writeFiles(t, `${start}{"at":\n${start}`));
     assert.equal(events.length, 2);
     assert.equal(remarks.length, 1);
@@ -256,11 +256,11 @@ function earlier(version: string, ...names: readonly string[]): string[] {
 
 suite('Traces and histories of other versions', () => {
   for (const [version, what] of [
-    ['627b37e', 'the version before the first numbered one'],
-    ['b0a1f58', 'version 1'],
-    ['80536e9', 'version 2 without a leader'],
+    ['627b37e', 'the preview release'],
+    ['b0a1f58', 'version 1.0'],
+    ['80536e9', 'version 1.1 in leaderless mode'],
   ] as const) {
-    test(`those of ${what} are read completely`, () => {
+    test(`traces of ${what} are read completely`, () => {
       const traces = readTraces(earlier(version, ...UIDS));
       const { violation, events } = checkTraces(traces, true);
       assert.equal(violation, null);
@@ -269,13 +269,13 @@ suite('Traces and histories of other versions', () => {
     });
   }
 
-  test('a fault in an early trace is still found', () => {
+  test('a violation in a trace of the preview release is still found', () => {
     const { violation } = checkTraces(readTraces(earlier('627b37e', 'forgotten-promise')), false);
     assert.equal(violation?.invariant, 5);
     assert.match(violation.why, /^the disk says promised nothing, and it said 2\.C before$/);
   });
 
-  test('a server may append to its early trace', (t) => {
+  test('a server may append to a trace of the preview release', (t) => {
     const path = join(temporaryDirectory(t), 'A.ndjson');
     const [early = '', ...others] = earlier('627b37e', ...UIDS);
     copyFileSync(early, path);
@@ -294,7 +294,7 @@ suite('Traces and histories of other versions', () => {
     assert.equal(checkTraces(traces, false).violation, null);
   });
 
-  test('a newer one is reported as newer', (t) => {
+  test('a trace in a newer format is reported as newer', (t) => {
     const [event] = new HandMadeRun(['A']).startAll().events;
     const trace = [{ ...event, version: 4, more: 1 }];
     const history = [{ client: 'c1', op: 'append', version: 2 }];
@@ -303,7 +303,7 @@ suite('Traces and histories of other versions', () => {
     assert.throws(() => readHistory(writeFiles(t, history)), { message });
   });
 
-  test('histories of version 1 are read completely', () => {
+  test('histories of version 1.0 are read completely', () => {
     const [history = '', ofStore = ''] = earlier('b0a1f58', 'history', 'store-history');
     const [said] = checkHistory([history]).lines;
     assert.match(said ?? '', /^41 .*: the answers are those of one reg/);
@@ -316,14 +316,14 @@ suite('Merging traces', () => {
   const isWhole = (merged: readonly TraceEvent[], traces: readonly (readonly TraceEvent[])[]) =>
     assert.deepEqual(tracesOf(merged), traces);
 
-  test('follows the time, and keeps the order of each trace', () => {
+  test('orders events by time, and keeps the order of each trace', () => {
     const traces = simulatedTraces();
     const merged = mergeTraces(traces);
     isWhole(merged, traces);
     for (const [index, { at }] of merged.entries()) assert.ok(at >= (merged[index - 1]?.at ?? 0));
   });
 
-  test('puts no message before it was sent, even if a clock is wrong', () => {
+  test('puts no receive before its send, even if a clock is wrong', () => {
     const traces = simulatedTraces().map((trace, index) =>
       trace.map((event) => ({ ...event, at: event.at + 300 * index })),
     );
@@ -333,7 +333,7 @@ suite('Merging traces', () => {
     for (const event of merged) assert.equal(invariants.observe(event), null);
   });
 
-  test('ends even if each trace receives messages before the other has sent them', () => {
+  test('terminates even if each trace receives messages before the other has sent them', () => {
     const [a = [], b = []] = tracesOf(afterX().events);
     const message = { type: 'sync_request', instanceNumber: 2, digest: '01234567' } as const;
     const heard = { event: 'receive', from: 'B', seq: 99, message } as const;

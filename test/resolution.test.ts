@@ -1,4 +1,4 @@
-/** Waiting in slow networks, and the end of all timers. */
+/** Tests `BackoffResolution`: backoff and takeover in slow networks, and timer cleanup. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Link } from '../src/chain.ts';
@@ -41,7 +41,7 @@ function advance(one: OneReplica, proposalValue = LINK): void {
   }
 }
 
-test('each wait after a refusal may be twice as long as the last one, up to two seconds', () => {
+test('the backoff limit doubles with each refusal, up to two seconds', () => {
   const one = started();
   one.luck = 0.999_999;
   one.replica.submit('hello');
@@ -53,7 +53,7 @@ test('each wait after a refusal may be twice as long as the last one, up to two 
   assert.deepEqual(waits, [5, 10, 20, 40, 80, 160, 320, 640, 1280, 2000, 2000]);
 });
 
-test('the estimate of a round trip has a maximum, however long there is no answer', () => {
+test('the round-trip estimate is capped, however long no answer arrives', () => {
   const one = started();
   one.replica.submit('hello');
   const waits = [1, 2, 3, 4].map(() => {
@@ -65,7 +65,7 @@ test('the estimate of a round trip has a maximum, however long there is no answe
   assert.deepEqual(waits, [2_000, 4_000, 5_000, 5_000]);
 });
 
-test('with long round trips the longest wait is longer', () => {
+test('long round trips raise the maximum backoff', () => {
   const one = started();
   one.luck = 0.999_999;
   one.replica.submit('hello');
@@ -78,7 +78,7 @@ test('with long round trips the longest wait is longer', () => {
   assert.deepEqual(waits, [3_800, 5_700, 9_500, 9_500, 9_500]);
 });
 
-test('with long round trips silence takes longer, too', () => {
+test('long round trips lengthen the silence before a takeover', () => {
   const one = started();
   one.replica.submit('hello');
   one.wait(1_900);
@@ -93,7 +93,7 @@ test('with long round trips silence takes longer, too', () => {
   assert.equal(one.lastSent('prepare').instanceNumber, 2);
 });
 
-test('a refusal by its own acceptor tells a server nothing about round trips', () => {
+test("a refusal by a server's own acceptor does not change its round-trip estimate", () => {
   const one = started();
   one.replica.submit('hello');
   const { proposalId } = one.lastSent('prepare');
@@ -106,7 +106,7 @@ test('a refusal by its own acceptor tells a server nothing about round trips', (
   assert.equal(backoff?.delayMs, 400);
 });
 
-test('if another layer stops it after a wait, it can still propose later', () => {
+test('a server whose retry is held back by another layer can still propose later', () => {
   class Held extends UpdateQueue(BackoffResolution(ReplicatedValue)) {
     isHeld = false;
     protected override drive(): void {
