@@ -1,2 +1,2 @@
-/** For a server of your own that was written beside an earlier release: this has moved. */
+/** Forwarder for servers written against an earlier release. The code has moved. */
 export * from './client/answers.ts';

@@ -13,7 +13,7 @@ import type { PeerMessage, Reply } from './messages.ts';
 import type { ServerState } from './state.ts';
 import type { Decision } from './wire/decisions.ts';
 
-/** Something that will happen later, unless it is cancelled. To cancel it twice does no harm. */
+/** A pending timer. Cancelling it twice is harmless. */
 export interface Timer {
   cancel(): void;
 }
@@ -28,10 +28,10 @@ export interface Clock {
   after(delayMs: number, act: () => void): Timer;
 }
 
-/** Where a client's message came from, so that the messenger can bring back the answer. */
+/** The source address of a client's message, to which the reply is sent. */
 export type ClientAddress = string;
 
-/** Sends what leaves a replica. What arrives is passed to the replica by calls. */
+/** Sends a replica's messages. Incoming messages are passed to the replica's `receive` methods. */
 export interface Messenger {
   /** Sends one datagram to each of `to`. Each may be lost, delayed, repeated or reordered. */
   send(to: readonly Uid[], message: PeerMessage): void;
@@ -63,6 +63,6 @@ export interface Environment {
   readonly places?: Readonly<Record<Uid, string>>;
   /** The memory available for data, in bytes. If it is left out, there is no limit. */
   readonly memoryBytes?: number;
-  /** Makes a decision visible. The environment itself traces what is sent, received and saved. */
+  /** Records a decision in the trace. The environment itself traces sends, receives and saves. */
   trace(decision: Decision): void;
 }

@@ -16,7 +16,7 @@
  * after one empty round in an instance, a server takes over only if it has accepted a value. That
  * is enough: if a value is chosen, every quorum contains a server that has accepted it.
  *
- * A round trip takes half a millisecond in one machine room, half a second around the world, and
+ * A round trip takes half a millisecond in one data centre, half a second around the world, and
  * two seconds on slow disks. So a server measures its own rounds, and waits for at least one.
  */
 
@@ -79,7 +79,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       super.stop();
     }
 
-    /** Starts a round if there is something to propose and no round is under way. */
+    /** Starts a round if there is something to propose and no round is in progress. */
     protected override pursue(): void {
       super.pursue();
       if (!this.isBusy && !this.isCatchingUp && this.nextLink() !== null) this.drive();

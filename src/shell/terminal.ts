@@ -1,10 +1,9 @@
 /**
- * Where the lines of a server go: its standard output, in colour if a person looks at it.
+ * Writes a server's log lines to standard output without blocking, in colour on a terminal.
  *
- * A terminal may stop reading: a person presses Ctrl-S or scrolls back, or the shell at its other
- * end hangs. A server must not stop with it, so writing never waits. What the terminal does not
- * take is kept for a while. When that is too much, lines are dropped, and the server prints how
- * many.
+ * A terminal may stop reading: the user presses Ctrl-S or scrolls back, or the remote shell hangs.
+ * That must not stall the server, so output is buffered. When the buffer is full, lines are
+ * dropped, and the server later prints how many.
  */
 import { isatty } from 'node:tty';
 import type { Uid } from '../composable-paxos.ts';
@@ -19,12 +18,12 @@ export interface TerminalOptions {
   readonly time: TimeStyle;
 }
 
-/** So much may wait for a terminal that does not read: some 800 lines. */
+/** The size of the output buffer: about 800 lines. */
 const MAX_WAITING_BYTES = 64 * 1_024;
-/** A server that ends gives its terminal so long to take the last lines. */
+/** How long an exiting server waits for its output to be flushed. */
 const LAST_WORDS_WITHIN_MS = 200;
 
-/** What is needed of a stream to show lines on it. */
+/** The part of a writable stream that `Lines` uses. */
 export interface LineStream {
   write(text: string, written?: () => void): boolean;
   once(event: 'drain', act: () => void): unknown;
@@ -37,7 +36,7 @@ export function terminal(uids: readonly Uid[], options: TerminalOptions, lines: 
   return new QuietLines({ uids, verbose, time, paint, write: (line) => lines.write(line) });
 }
 
-/** Lines on a stream that may stop taking them. */
+/** A non-blocking line writer that drops lines under backpressure. */
 export class Lines {
   readonly #stream: LineStream;
   #dropped = 0;
@@ -46,7 +45,7 @@ export class Lines {
     this.#stream = stream;
   }
 
-  /** Shows a line now, or when the stream takes it, or never; and does not wait. */
+  /** Writes a line, or drops it if the buffer is full. Never blocks. */
   write(line: string): void {
     if (this.#dropped === 0 && this.#stream.writableLength < MAX_WAITING_BYTES) {
       this.#stream.write(`${line}\n`);
@@ -56,7 +55,7 @@ export class Lines {
     this.#dropped += 1;
   }
 
-  /** Calls `done` once all that was written is shown, or will not be soon. */
+  /** Calls `done` once the output is flushed, or after a short timeout. */
   end(done: () => void): void {
     let isOver = false;
     const end = () => {
@@ -76,20 +75,21 @@ export class Lines {
 }
 
 /**
- * From now on neither of these ever waits for its reader, nor ends the program with it. Node makes
- * writing to a terminal wait, on purpose, and has no other way to ask for the opposite.
+ * Makes terminal streams non-blocking, and ignores write errors on all the streams. Node
+ * deliberately blocks on terminal writes and has no public API to change that, hence `_handle`.
  */
 export function neverWaitFor(...streams: readonly NodeJS.WriteStream[]): void {
   for (const stream of streams) {
-    stream.on('error', () => {}); // its reader has gone, and there is nowhere to say so
+    stream.on('error', () => {}); // the reader is gone, so there is nowhere to report it
     const { _handle } = stream as { _handle?: { setBlocking?(isBlocking: boolean): unknown } };
     if (stream.isTTY) _handle?.setBlocking?.(false);
   }
 }
 
 /**
- * Ends this process, which began with these file descriptors as terminals. Node would abort on its
- * way out if one is gone that it wants to restore.
+ * Exits the process. `terminals` are the file descriptors that were terminals at startup. If one
+ * has been closed, Node would abort while restoring its settings, so the process ends by SIGHUP
+ * instead.
  */
 export function exitFrom(terminals: readonly number[]): void {
   if (terminals.every(isatty)) process.exit(0);
@@ -98,8 +98,9 @@ export function exitFrom(terminals: readonly number[]): void {
 }
 
 /**
- * Colour is for terminals, and only where neither `--no-color` nor NO_COLOR forbids it. FORCE_COLOR
- * asks for it everywhere else, too, or with 0 nowhere, and goes before NO_COLOR, as in Node itself.
+ * Returns whether to use colour: by default on a terminal, unless NO_COLOR is set. FORCE_COLOR
+ * overrides both, as in Node itself (0 or false turns colour off). `--no-color` overrides
+ * everything.
  */
 export function wantsColour(
   { isColoured }: Pick<TerminalOptions, 'isColoured'>,

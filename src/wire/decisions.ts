@@ -36,7 +36,7 @@ import {
   wrongField,
 } from './shapes.ts';
 
-// The values of fields.
+// Validators for field values.
 
 export const isText = (value: unknown): value is string => typeof value === 'string';
 /** The latest date that JavaScript can represent. */
@@ -74,7 +74,7 @@ expecting('a prepare or accept message', isQuestion);
 const inInstance = { instanceNumber: isStoredNumber };
 const ofProposal = { ...inInstance, proposalId: isStoredId };
 const counted = { ...ofProposal, count: isCount, servers: isPositive };
-/** A run of a server: its cluster, its classes from the outside in, and what was on its disk. */
+/** The fields of a start event: the cluster, the layers (outermost first) and the stored state. */
 export const BEGUN = { uids: isUids, layers: isListOf<string>(isText), state: isState };
 /** The contents of an acceptor's disk. */
 export const ACCEPTOR = {
@@ -86,7 +86,7 @@ export const ACCEPTOR = {
 export const DECISIONS = {
   /** The server has started. */
   start: { ...BEGUN, restored: isBoolean },
-  /** The server has stopped in good order. */
+  /** The server has shut down cleanly. */
   stop: {},
   /** Its acceptor promised. */
   promise: { ...ofProposal, to: isUid },
