@@ -86,7 +86,8 @@ function answered(state: State, operation: OfLock): State | null {
   const answer = operation.answer ?? '';
   const instance = operation.instanceNumber ?? null;
   const holder = holderIn(answer);
-  if (holder !== null) return isHeldBy(state, holder) && !isMeant(state, operation) ? state : null;
+  if (holder !== null)
+    return isHeldBy(state, holder) && !isFromHolder(state, operation) ? state : null;
   if (verb === 'find' || answer === 'the lock is not held') {
     return state.owner === null && verb !== 'lock' ? state : null;
   }
@@ -133,7 +134,7 @@ function isHeldBy(state: State, holder: { readonly owner: string; readonly token
 }
 
 /** Returns whether the caller is the holder, and so cannot be told that the lock is taken. */
-function isMeant({ owner, token }: State, operation: OfLock): boolean {
+function isFromHolder({ owner, token }: State, operation: OfLock): boolean {
   if (operation.verb === 'find') return false;
   return operation.verb === 'lock' ? owner === operation.owner : token === operation.number;
 }

@@ -5,9 +5,9 @@ import type { TraceEvent } from '../../trace/events.ts';
 import { RecentMap } from '../../trace/recent.ts';
 
 /** The maximum lookahead in a trace, in events, when searching for the send of a datagram. */
-const MOST_READ_AHEAD = 10_000;
+const MAX_READ_AHEAD = 10_000;
 /** How many sent datagrams are remembered. */
-const MOST_SENT = 20_000;
+const MAX_SENT = 20_000;
 
 /**
  * Merges traces by timestamp (`at`), with two constraints that take priority: each trace keeps its
@@ -81,7 +81,7 @@ export class Merge {
   readonly #sourceOf = new Map<Uid, Source>();
   /** The datagrams whose send event is read but not yet emitted. */
   readonly #unsent = new Set<string>();
-  readonly #sent = new RecentMap<string, true>(MOST_SENT);
+  readonly #sent = new RecentMap<string, true>(MAX_SENT);
 
   constructor(
     traces: readonly Iterator<TraceEvent>[],
@@ -109,7 +109,7 @@ export class Merge {
     if (mayWait && this.#isSettled?.(event) === false) return undefined;
     if (this.#endedBefore(event) !== null) this.cutAt ??= event;
     source.take();
-    if (event.event === 'send') this.#leaves(nameOf(event.server, event.seq, event.message));
+    if (event.event === 'send') this.#markSent(nameOf(event.server, event.seq, event.message));
     return event;
   }
 
@@ -121,7 +121,7 @@ export class Merge {
     return true;
   }
 
-  #leaves(name: string): void {
+  #markSent(name: string): void {
     this.#unsent.delete(name);
     this.#sent.set(name, true);
   }
@@ -149,7 +149,7 @@ export class Merge {
     if (this.#unsent.has(name)) return true;
     const source = this.#sourceOf.get(event.from);
     if (source === undefined || this.#sent.has(name)) return false;
-    while (source.readAhead < MOST_READ_AHEAD && this.#read(source)) {
+    while (source.readAhead < MAX_READ_AHEAD && this.#read(source)) {
       if (this.#unsent.has(name)) return true;
     }
     if (this.#isSettled !== null) return !this.#isSettled(event);

@@ -59,10 +59,10 @@ export function wrongInOperation(value: unknown): string | null {
 }
 
 /** The maximum number of possibilities that are tracked at once. */
-const MANY = 500;
+const MAX_POSSIBILITIES = 500;
 /** The lower limit that applies once the comparisons have taken a few seconds. */
-const FEW = 20;
-const MOST_COMPARISONS = 10_000_000;
+const REDUCED_POSSIBILITIES = 20;
+const MAX_COMPARISONS = 10_000_000;
 
 /**
  * Checks the history of one register that held nothing (null) at first. Returns null, or in one
@@ -109,7 +109,7 @@ class Sweep {
   readonly #operations: readonly Operation[];
   readonly #values = new Map<string | null, OfValue>();
   /** The operations in flight. */
-  readonly #underWay = new Set<Operation>();
+  readonly #inFlight = new Set<Operation>();
   #possibilities: readonly Possibility[] = [
     {
       value: null,
@@ -172,7 +172,7 @@ class Sweep {
       ofValue.unknownCalls.push(call);
       return;
     }
-    this.#underWay.add(operation);
+    this.#inFlight.add(operation);
     if (op === 'write') return;
     ofValue.readsToCall -= 1;
     for (const possibility of this.#possibilities) {
@@ -182,7 +182,9 @@ class Sweep {
 
   #return(operation: Operation): void {
     const all = this.#possibilities.flatMap((possibility) =>
-      possibility.done.has(operation) ? [possibility] : this.#waysFor(operation, possibility),
+      possibility.done.has(operation)
+        ? [possibility]
+        : this.#linearizationsOf(operation, possibility),
     );
     this.#forget(operation, all);
     const hopeful = all.filter(({ isHopeless }) => !isHopeless);
@@ -192,7 +194,7 @@ class Sweep {
 
   #forget(operation: Operation, possibilities: readonly Possibility[]): void {
     const { op, value } = operation;
-    this.#underWay.delete(operation);
+    this.#inFlight.delete(operation);
     for (const { done } of possibilities) done.delete(operation);
     if (op === 'write') return;
     const ofValue = this.#of(value);
@@ -202,7 +204,7 @@ class Sweep {
   }
 
   /** Returns the possibilities after `by`, which returns now, is linearized. */
-  #waysFor(by: Operation, from: Possibility): Possibility[] {
+  #linearizationsOf(by: Operation, from: Possibility): Possibility[] {
     const hidden = this.#hide(by, from);
     if (hidden !== null && !this.#isWanted(by.value, hidden)) return [hidden];
     const shown = this.#show(by, from);
@@ -250,7 +252,7 @@ class Sweep {
 
   /** Returns the operations in flight with this value that are not linearized yet. */
   #open(value: string | null, { done }: Possibility): Operation[] {
-    return [...this.#underWay].filter((one) => one.value === value && !done.has(one));
+    return [...this.#inFlight].filter((one) => one.value === value && !done.has(one));
   }
 
   /** Does a read still need this value? */
@@ -276,10 +278,10 @@ class Sweep {
       best = best.filter((other) => !this.#isAsGood(one, other));
       best.push(one);
     }
-    const most = this.#comparisons < MOST_COMPARISONS ? MANY : FEW;
-    if (best.length <= most) return best;
+    const limit = this.#comparisons < MAX_COMPARISONS ? MAX_POSSIBILITIES : REDUCED_POSSIBILITIES;
+    if (best.length <= limit) return best;
     this.#areAllFollowed = false;
-    return best.slice(0, most);
+    return best.slice(0, limit);
   }
 
   /** Does every continuation that fits `other` also fit `one`? */
@@ -287,7 +289,7 @@ class Sweep {
     this.#comparisons += 1;
     const isWanted = this.#of(other.value).readsToCall > 0;
     if (isWanted && (one.value !== other.value || one.replacedMs < other.replacedMs)) return false;
-    for (const operation of this.#underWay) {
+    for (const operation of this.#inFlight) {
       const isDone = one.done.has(operation);
       if (isDone === other.done.has(operation)) continue;
       // A pending write may help or hinder, so neither possibility dominates.

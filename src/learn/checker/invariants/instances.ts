@@ -3,7 +3,7 @@ import { type ChainState, EMPTY_CHAIN, type Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
 
 /** Maximum number of instances to remember, for servers that were away. */
-const MOST_INSTANCES = 5_000;
+const MAX_INSTANCES = 5_000;
 
 /** A link that servers were asked to accept. `acceptedBy` has one bit for each server. */
 export interface Proposal {
@@ -65,7 +65,7 @@ export class Instances {
   /** Forgets instances before `oldest`, since no server returns to them. */
   forgetBefore(oldest: number): void {
     for (const number of this.#all.keys()) {
-      if (number >= oldest && this.#all.size <= MOST_INSTANCES) return;
+      if (number >= oldest && this.#all.size <= MAX_INSTANCES) return;
       this.#all.delete(number);
       this.#knownFrom = Math.max(this.#knownFrom, number + 1);
     }

@@ -3,12 +3,12 @@ import type { EventOf } from '../../../trace/events.ts';
 import { RecentMap } from '../../../trace/recent.ts';
 
 /** The maximum number of instances to remember. */
-const MOST_INSTANCES = 20_000;
+const MAX_INSTANCES = 20_000;
 
 export class StoreStates {
   /** The digest of the state right before an instance, where a command was applied before it. */
-  readonly #digests = new RecentMap<number, string>(MOST_INSTANCES);
-  readonly #answers = new RecentMap<number, string>(MOST_INSTANCES);
+  readonly #digests = new RecentMap<number, string>(MAX_INSTANCES);
+  readonly #answers = new RecentMap<number, string>(MAX_INSTANCES);
 
   /** Compares a store's answers and state with the others'. Returns the difference, or null. */
   apply({ instanceNumber, digest, answers }: EventOf<'apply'>): string | null {

@@ -5,7 +5,7 @@ import { isLease, isUpdate, type Link, type RequestId } from '../../../chain.ts'
 import { RecentMap } from '../../../trace/recent.ts';
 
 /** The maximum number of values to remember per server. */
-const MOST_REMEMBERED = 20_000;
+const MAX_REMEMBERED = 20_000;
 
 export interface Wish {
   asked: number;
@@ -18,7 +18,7 @@ const noWish = (): Wish => ({ asked: 0, chosen: 0, answered: 0 });
 export class Wishes {
   /** The counts for the server's own lease requests. */
   readonly leases = noWish();
-  readonly #all = new RecentMap<string, Wish>(MOST_REMEMBERED);
+  readonly #all = new RecentMap<string, Wish>(MAX_REMEMBERED);
 
   /** Whether any entry was evicted. If so, an unknown value may have been requested. */
   get haveForgotten(): boolean {
