@@ -21,7 +21,7 @@ export interface TerminalOptions {
 /** The size of the output buffer: about 800 lines. */
 const MAX_WAITING_BYTES = 64 * 1_024;
 /** How long an exiting server waits for its output to be flushed. */
-const LAST_WORDS_WITHIN_MS = 200;
+const FLUSH_TIMEOUT_MS = 200;
 
 /** The part of a writable stream that `Lines` uses. */
 export interface LineStream {
@@ -51,7 +51,7 @@ export class Lines {
       this.#stream.write(`${line}\n`);
       return;
     }
-    if (this.#dropped === 0) this.#stream.once('drain', () => this.#tellDropped());
+    if (this.#dropped === 0) this.#stream.once('drain', () => this.#reportDropped());
     this.#dropped += 1;
   }
 
@@ -62,11 +62,11 @@ export class Lines {
       if (!isOver) done();
       isOver = true;
     };
-    setTimeout(end, LAST_WORDS_WITHIN_MS);
+    setTimeout(end, FLUSH_TIMEOUT_MS);
     this.#stream.write('', end);
   }
 
-  #tellDropped(): void {
+  #reportDropped(): void {
     const [lines, were] = this.#dropped === 1 ? ['line', 'was'] : ['lines', 'were'];
     const words = `-- ${this.#dropped} ${lines} ${were} not shown: nobody read them --`;
     this.#dropped = 0;

@@ -1,12 +1,12 @@
 /** A bounded map with FIFO eviction: when it is full, it drops the oldest entry. */
 export class RecentMap<Key, Value> {
-  readonly #most: number;
+  readonly #capacity: number;
   readonly #entries = new Map<Key, Value>();
   /** Whether any entry was evicted. If so, a missing key may have been present earlier. */
   hasForgotten = false;
 
-  constructor(most: number) {
-    this.#most = most;
+  constructor(capacity: number) {
+    this.#capacity = capacity;
   }
 
   has(key: Key): boolean {
@@ -19,7 +19,7 @@ export class RecentMap<Key, Value> {
 
   set(key: Key, value: Value): void {
     this.#entries.set(key, value);
-    if (this.#entries.size <= this.#most) return;
+    if (this.#entries.size <= this.#capacity) return;
     for (const oldest of this.#entries.keys()) {
       this.#entries.delete(oldest);
       this.hasForgotten = true;

@@ -40,9 +40,9 @@ import {
 
 export const isText = (value: unknown): value is string => typeof value === 'string';
 /** The latest date that JavaScript can represent. */
-const MOST_MS = 8.64e15;
+const MAX_MS = 8.64e15;
 export const isMs = (value: unknown): value is number =>
-  typeof value === 'number' && value >= 0 && value <= MOST_MS;
+  typeof value === 'number' && value >= 0 && value <= MAX_MS;
 const isPositive = (value: unknown): value is number => isCount(value) && value > 0;
 
 const isUidList = isListOf(isUid, Number.POSITIVE_INFINITY, (uid) => uid);

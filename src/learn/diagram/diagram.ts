@@ -139,7 +139,7 @@ const SILENCE_MS = 100;
 /** A timestamp that goes back by more than this is treated as clock skew. */
 const CLOCKS_DIFFER_MS = 1_000;
 /** The minimum number of identical consecutive rows that are folded into one. */
-const LEAST_SERIES = 3;
+const MIN_SERIES = 3;
 
 /** The diagram of these events, which come in the order in which they happened. */
 export function diagramOf(events: readonly TraceEvent[], options: DiagramOptions = {}): Diagram {
@@ -334,7 +334,7 @@ function seriesIn(rows: readonly Candidate[]): ReadonlySet<Turn> {
     const key = keyOf(rows[from] as Candidate);
     to = from + 1;
     while (key !== null && to < rows.length && keyOf(rows[to] as Candidate) === key) to += 1;
-    if (to - from < LEAST_SERIES) continue;
+    if (to - from < MIN_SERIES) continue;
     for (const { turn } of rows.slice(from + 1, to)) folded.add(turn);
   }
   return folded;
