@@ -1,4 +1,4 @@
-/** Without a leader: admission control, and the limits on recoveries. */
+/** EPaxos under overload: admission control, and the limits on recoveries. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { Recoveries } from '../src/beyond/leaderless/recoveries.ts';
@@ -68,7 +68,7 @@ suite('A server without a leader and without a quorum', () => {
     assert.match(cluster.answers.at(-1) ?? '', /^token /);
   });
 
-  test('answers any number of lists with two instances when the quorum is back', () => {
+  test('answers all waiting queries of all keys with two instances once a quorum is back', () => {
     const cluster = new Cluster();
     cluster.cutOff(['A']);
     for (let count = 0; count < 100; count += 1) cluster.ask('A', 'query', 'size');
@@ -165,9 +165,9 @@ test('the window of recoveries grows with success, halves once per late round, a
   assert.equal(recoveries.room, 2);
 });
 
-test('a list that arrives while a moment is open sees a write that was confirmed before', () => {
+test('a query of all keys sees a confirmed write even if an older barrier is still open', () => {
   const cluster = new Cluster();
-  // B and C answer A's moment, but A hears nothing. Then B confirms a write after that moment.
+  // B and C answer A's barrier, but A hears nothing. Then B confirms a write after that barrier.
   cluster.ask('A', 'query', 'size');
   cluster.run(0.5);
   cluster.cutOff(['A']);

@@ -1,4 +1,4 @@
-/** Events of servers without a leader: a table as in `../wire/decisions.ts`. */
+/** The trace events of EPaxos, in the table format of `wire/decisions.ts`. */
 import { type EventsOf, isText } from '../../wire/decisions.ts';
 import { isCount, isLink, isRequestId, isStoredNumber } from '../../wire/fields.ts';
 import { isListOf, isUid, orNull, type Shape } from '../../wire/shapes.ts';
@@ -10,14 +10,14 @@ const isPlacedLink = isLink as Shape<never> as Shape<PlacedLink>;
 const isCommand = isLink as Shape<never> as Shape<Command>;
 
 export const DECISIONS = {
-  /** The server has answered the owner: the link comes `after` these instances. */
+  /** The server has answered a pre-accept with the dependencies `after`. */
   seen: { ...inInstance, from: isUid, value: isPlacedLink, after: isListOf(isStoredNumber) },
-  /** The owner has `count` answers from `servers` servers. */
+  /** `count` of the `servers` servers have answered the owner's pre-accept. */
   heard: { ...inInstance, count: isCount, servers: isCount },
-  /** The server has heard that this link is chosen. */
+  /** The server has received a commit message. */
   told: { ...inInstance, from: isUid, value: isPlacedLink },
   /**
-   * The server has carried out a command. The answer to a moment is the digest of the state.
+   * The server has executed a command. The answer to a barrier is the digest of the state.
    * `version` is explained in `interference.ts`, and `requests` are those of the event `apply`.
    */
   done: {

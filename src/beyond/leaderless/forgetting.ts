@@ -1,17 +1,18 @@
 /**
- * `Forgetting`: what may a server forget?
+ * `Forgetting`: compaction for EPaxos. Snapshots replace old instances.
  *
- * Every server must carry out every instance, and one of them may never come back. So now and then
- * a server begins a *moment*, which comes after everything known so far. All servers have carried
- * out exactly the same commands before a moment, so they have the same state there. A snapshot of
- * this state replaces all earlier instances, at any server.
+ * Instances cannot be kept until every server has executed them, because a server may never come
+ * back. So from time to time a server proposes a *barrier* (a *moment* in the code), which depends
+ * on all instances known so far. All servers execute exactly the same commands before a barrier, so
+ * they have the same state there. A snapshot of this state replaces all earlier instances, at any
+ * server.
  *
- * A server that lacks these instances gets the snapshot from another one: see `laggards.ts`. It
- * loses nothing: it has not carried out the moment yet, so all that it did carry out comes before
- * the moment, and is in the snapshot.
+ * A server that lacks these instances fetches the snapshot from a peer: see `laggards.ts`. It loses
+ * nothing: it has not executed the barrier yet, so everything that it did execute comes before the
+ * barrier, and is in the snapshot.
  *
- * A snapshot is written between turns, as in part II, and in the same format. Instances between the
- * last two moments are kept for servers that are only a little behind.
+ * A snapshot is written incrementally, as in part II, and in the same format. The instances between
+ * the last two snapshots are kept for servers that are only a little behind.
  */
 
 import { EMPTY_CHAIN } from '../../chain.ts';
@@ -39,23 +40,23 @@ import type { Leaderless } from './leaderless.ts';
 import type { Command } from './links.ts';
 import { Done } from './order.ts';
 
-/** The number of commands from one moment to the next, if they are short. */
+/** The number of executed instances between two barriers, unless the byte limit comes first. */
 const MOMENT_EVERY = 2_000;
-/** How many characters of a snapshot are written in one turn … */
+/** The minimum number of characters of a snapshot that one step writes. */
 const STEP = 64_000;
-/** … and the pause before the next turn. */
+/** The pause between two such steps. */
 const WRITE_ON_AFTER_MS = 1;
-/** No laggard is waited for if this many instances would be kept: it may be too slow for good … */
+/** Compaction stops waiting for a lagging server at this many instances: it may never catch up. */
 const MOST_KEPT = 100_000;
-/** … nor if the commands since the snapshot take this many times the usual memory. */
+/** It also stops waiting when commands use this many times the byte limit between barriers. */
 const MOST_TIMES = 4;
 /** An instance holds its command up to three times: as seen, as accepted and as chosen. */
 const COPIES = 3;
 
-/** What the disk contains besides the chain, which stays empty. */
+/** The saved state, apart from the chain, which stays empty. */
 export interface KeptInstances {
   readonly snapshot: Snapshot | null;
-  /** The next snapshot, as far as it is written or read. */
+  /** The incomplete snapshot that is being written or received. */
   readonly next: Snapshot | null;
   readonly instances: States;
 }
@@ -69,44 +70,46 @@ export interface MadeState extends NewState {
 export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return class Forgetting extends Base {
     #snapshot: Snapshot | null = null;
-    /** The next snapshot, as far as it is written. */
+    /** The incomplete snapshot that is being written. */
     #next: Snapshot | null = null;
     /**
-     * The instances that every server has finished once it is past the last moment here. One that
-     * was closed with nothing has no order, so others may not know it unless the moment names it.
+     * The instances that every server has executed once it has passed this server's last barrier.
+     * This can be fewer than `finished`: a no-op is not ordered, so peers may not know of it unless
+     * the barrier depends on it.
      */
     readonly #shared = new Done(this.uids.length);
-    /** The same at the moment of the snapshot: what the snapshot replaces. */
+    /** The instances that the current snapshot replaces: `#shared` at the time of its barrier. */
     readonly #replaced = new Done(this.uids.length);
     #sinceMoment = 0;
     #bytesSinceMoment = 0;
-    /** What the commands take that came after the snapshot. */
+    /** The memory used by the commands executed since the snapshot, in bytes. */
     #bytesSinceSnapshot = 0;
-    /** The last moment that was carried out, until its circle is complete. */
+    /** The barrier just executed, until the rest of its strongly connected component is done. */
     #passed: number | null = null;
     #hasBegunMoment = false;
     #writing: Timer | null = null;
 
-    /** How many commands are carried out from one moment to the next. */
+    /** The number of executed instances between two barriers. */
     protected get momentEvery(): number {
       return MOMENT_EVERY;
     }
 
     /**
-     * How many bytes of commands: a large state is not written again after only a few large values.
+     * The byte limit for the commands between two barriers. It grows with the snapshot, so that a
+     * large state is not rewritten after only a few large values.
      */
     get #bytesFromMomentToMoment(): number {
       const written = this.#snapshot === null ? 0 : lengthOf(this.#snapshot);
       return Math.max(bytesFor(SHARES.links, this.environment), written / 2);
     }
 
-    /** How far it is to the next moment: 1 when it is due. */
+    /** The progress towards the next barrier, which is due at 1. */
     get #progress(): number {
       const bytes = this.#bytesSinceMoment / this.#bytesFromMomentToMoment;
       return Math.max(this.#sinceMoment / this.momentEvery, bytes);
     }
 
-    /** Maximum number of instances that are kept for a laggard. */
+    /** Maximum number of instances that are kept for a lagging server. */
     protected get mostKept(): number {
       return MOST_KEPT;
     }
@@ -116,22 +119,22 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       return MAX_PART;
     }
 
-    /** What a laggard would get; null if nothing is forgotten yet. */
+    /** The latest complete snapshot, or null if there is none yet. */
     protected get snapshot(): Snapshot | null {
       return this.#snapshot;
     }
 
-    /** The instance of the moment at which the snapshot was taken; 0: there is no snapshot. */
+    /** The instance number of the snapshot's barrier, or 0 if there is no snapshot. */
     protected get snapshotAt(): number {
       return this.#snapshot?.instanceNumber ?? 0;
     }
 
-    /** What a snapshot replaces if it is taken now: see `#shared`. */
+    /** The instances that a snapshot taken now would replace: see `#shared`. */
     protected get shared(): Done['piece'] {
       return this.#shared.piece;
     }
 
-    /** What the present snapshot replaces. */
+    /** The instances that the current snapshot replaces. */
     protected get replaced(): Done['piece'] {
       return this.#replaced.piece;
     }
@@ -141,7 +144,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       return this.#replaced.has(number);
     }
 
-    /** The pieces of the present state, even if they are read later. */
+    /** Captures the current state as snapshot pieces. Later commands must not change them. */
     protected takeState(): Iterable<unknown> {
       return [];
     }
@@ -150,7 +153,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       return { digest: this.stateDigest, add: () => {}, use: () => {} };
     }
 
-    /** The state in eight hexadecimal digits. */
+    /** A digest of the state, as eight hexadecimal digits. */
     protected get stateDigest(): string {
       return '00000000';
     }
@@ -159,12 +162,12 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       return this.stateDigest;
     }
 
-    /** Begins an instance that comes after all known ones. Returns false if too many are open. */
+    /** Proposes a barrier. Returns false if it would have too many dependencies. */
     protected beginMoment(): boolean {
       return this.begin({ read: null, id: this.newLinkId() }) !== null;
     }
 
-    // The disk.
+    // Persistence.
 
     protected override get kept(): KeptInstances {
       const { states: instances } = this;
@@ -199,7 +202,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       super.stop();
     }
 
-    // Moments.
+    // Barriers and snapshots.
 
     protected override carryOut(number: number, command: Command, version: number): void {
       super.carryOut(number, command, version);
@@ -220,7 +223,10 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       if (this.#isItsTurn) this.#hasBegunMoment = this.beginMoment();
     }
 
-    /** One server begins a moment. If it does not, the others do. */
+    /**
+     * Whether this server should propose a barrier now. The servers' thresholds are staggered, so
+     * normally one proposes it, and the others step in only if it does not.
+     */
     get #isItsTurn(): boolean {
       const servers = this.uids.length;
       const rank = (this.index - (this.places.floor.number % servers) + servers) % servers;
@@ -231,7 +237,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       const isEarly = this.#progress < 1 / 2; // a client has asked for all keys
       if (!isEarly) this.#sinceMoment = this.#bytesSinceMoment = 0;
       this.#hasBegunMoment = false;
-      // If a snapshot is under way, the next moment is soon enough.
+      // Only one snapshot is written or received at a time. A later barrier will take the next.
       if (isEarly || this.#next !== null || this.isReading) return;
       const { digest } = this;
       const head = {
@@ -246,15 +252,16 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.#write(writer, done, this.#bytesSinceSnapshot);
     }
 
-    /** `bytes`: what the commands take that the snapshot replaces. */
+    /** Writes the snapshot in steps. `bytes` is the memory of the commands that it replaces. */
     #write(writer: SnapshotWriter, done: Done['piece'], bytes: number): void {
       const bytesBefore = this.#bytesSinceSnapshot;
       this.#writing = this.environment.clock.after(WRITE_ON_AFTER_MS, () => {
         if (this.#mustStay) {
-          this.#next = null; // the next moment is soon enough
+          this.#next = null; // try again at a later barrier
           return;
         }
-        // Long values may arrive faster than short steps write, and would fill the memory.
+        // The step grows with the load. Otherwise large values could outpace it and fill the
+        // memory.
         const snapshot = writer.write(Math.max(STEP, 2 * (this.#bytesSinceSnapshot - bytesBefore)));
         this.#next = snapshot ?? writer.soFar;
         this.save();
@@ -266,32 +273,32 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /**
-     * A later snapshot is arriving. The one being written must not replace it in the end: it lacks
-     * the latest finished instances, so this server could vote there again.
+     * Abandons the snapshot being written, because a newer one is arriving. If the older one
+     * replaced it, this server would lose track of executed instances and could vote in them again.
      */
     protected stopWriting(): void {
       this.#writing?.cancel();
       this.#next = null;
     }
 
-    /** Whether to keep the present snapshot, and all instances since, for a laggard. */
+    /** Whether to keep the current snapshot, and all instances since, for a lagging server. */
     get #mustStay(): boolean {
       if (this.all.size >= this.mostKept) return false;
       const mostBytes = MOST_TIMES * this.#bytesFromMomentToMoment;
       return this.#bytesSinceSnapshot < mostBytes && this.isBeingRead;
     }
 
-    /** Whether a laggard still needs the present snapshot, or instances before it. */
+    /** Whether a lagging server still needs the current snapshot, or instances before it. */
     protected get isBeingRead(): boolean {
       return false;
     }
 
-    /** Whether this server reads the snapshot of another one. */
+    /** Whether this server is receiving a snapshot from a peer. */
     protected get isReading(): boolean {
       return false;
     }
 
-    /** From now on this snapshot replaces these instances. Those of the last one are forgotten. */
+    /** Makes this the current snapshot, and discards the instances that the previous one covers. */
     #keep(snapshot: Snapshot, done: Done['piece']): void {
       this.#snapshot = snapshot;
       this.#next = null;
@@ -308,7 +315,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       });
     }
 
-    /** Replaces the state, and all instances that the snapshot includes. */
+    /** Installs a snapshot: replaces the state, and marks the instances it covers as executed. */
     protected use(made: MadeState, snapshot: Snapshot): void {
       this.finish(made.done);
       this.places.restore(made.floor);
@@ -320,7 +327,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       made.use();
     }
 
-    /** The first two pieces describe the moment itself. */
+    /** Returns a builder for a snapshot's state. The first two pieces describe the barrier. */
     protected newMadeState(): MadeState {
       const state = this.newState();
       return {
@@ -333,7 +340,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
           const [of, what] = Array.isArray(piece) ? piece : [];
           if (of === 'done' && isDone(what)) this.done = what;
           else if (of === 'floor' && isFloor(what)) this.floor = what;
-          else state.add(piece); // which refuses what it does not know
+          else state.add(piece); // rejects unknown pieces
         },
         use: () => state.use(),
       };

@@ -1,21 +1,21 @@
 /**
- * Interference: which two commands must every server carry out in the same order?
+ * Interference in EPaxos: the pairs of commands that every server must execute in the same order.
  *
- * Two commands that touch the same *place*. A place is a key of the store, or a lock: the form of a
- * command says which (see `store/commands.ts`). A client is a place, too: its latest request and
- * the answer are part of the state (see `store/answers.ts`). So two copies of one request
- * interfere, and only the first has an effect.
+ * Two commands interfere if they touch the same *place*. A place is a key of the store or a lock,
+ * as the command's syntax shows (see `store/commands.ts`). A client is a place, too: its latest
+ * request and the answer are part of the state (see `store/answers.ts`). So two copies of one
+ * request interfere, and only the first has an effect.
  *
  * All locks share one more place, because their number is limited (see `store/locks.ts`). Commands
- * that take or end a lock change that number. If they had no common order, each server could give
- * the last free lock to another client.
+ * that acquire or release a lock change that number. If they had no common order, each server could
+ * give the last free lock to a different client.
  *
- * A *moment* touches all places. It changes nothing, but every command known so far comes before
- * it, and every new one comes after it. So all servers have the same state there. That is why
- * snapshots are taken at moments, and why all keys are read together there.
+ * A *barrier* (a *moment* in the code) touches all places. It changes nothing, but every command
+ * known so far comes before it, and every new one comes after it. So all servers have the same
+ * state there. That is why snapshots and reads of all keys happen at barriers.
  *
- * For each place, `Places` knows the instances that the next command there must come after. Of the
- * instances that are carried out, the last one is enough: it comes after all earlier ones.
+ * For each place, `Places` tracks the dependencies of the next command there. Of the executed
+ * instances, the last one is enough: it comes after all earlier ones.
  */
 
 import { partsOf } from '../../chain.ts';
@@ -28,12 +28,12 @@ export function isMoment(command: Command | null): boolean {
   return command !== null && 'read' in command;
 }
 
-/** The first place that a command or a query touches. Programs of 80536e9 may import it. */
+/** Returns the first place that a command or query touches. Kept for users of version 1.1. */
 export function placeOf(line: string): string {
   return placeOfQuery(line) ?? placesOfLine(line)[0] ?? '';
 }
 
-/** All places that a command touches. Not for moments, which have no list of places. */
+/** Returns all places that a command touches. Not for barriers, which have no list of places. */
 export function placesOf(command: Command): ReadonlySet<string> {
   const places = new Set<string>();
   for (const one of singlesOf(command)) {
@@ -44,20 +44,20 @@ export function placesOf(command: Command): ReadonlySet<string> {
   return places;
 }
 
-/** The last instance that was carried out at a place. */
+/** The last instance that was executed at a place. */
 interface Latest {
   readonly number: number;
-  /** One higher than that of the previous command, so it is the same at every server. */
+  /** One more than the highest earlier version at the command's places; equal on all servers. */
   readonly version: number;
 }
 
-/** The last moment that was carried out, and the highest version before it; 0: no moment yet. */
+/** The last executed barrier and the highest version before it. Both are 0 before the first. */
 export type Floor = Latest;
 
 export class Places {
   #floor: Floor = { number: 0, version: 0 };
   #highest = 0;
-  /** Since the last moment. */
+  /** The last executed instance at each place that was touched since the last barrier. */
   readonly #latest = new Map<string, Latest>();
   readonly #open = new Map<string, Set<number>>();
   readonly #openMoments = new Set<number>();
@@ -67,14 +67,14 @@ export class Places {
     return this.#floor;
   }
 
-  /** Starts over with this moment, as a snapshot does. */
+  /** Resets the executed history to this barrier, after executing it or installing its snapshot. */
   restore(floor: Floor): void {
     this.#floor = floor;
     this.#highest = floor.version;
     this.#latest.clear();
   }
 
-  /** This command may be chosen in that instance, so new commands must come after it. */
+  /** Registers a command that may commit in this instance, so that new commands depend on it. */
   open(number: number, command: Command): void {
     if (isMoment(command)) {
       this.#openMoments.add(number);
@@ -89,7 +89,7 @@ export class Places {
     }
   }
 
-  /** The instance is carried out, or was closed with nothing. */
+  /** Unregisters an instance that has been executed, possibly as a no-op. */
   close(number: number): void {
     this.#openMoments.delete(number);
     for (const place of this.#touched.get(number) ?? []) {
@@ -101,9 +101,9 @@ export class Places {
   }
 
   /**
-   * Notes that this command is carried out. Returns its *version*, which is the same at every
-   * server and higher than those of all earlier commands at its places. An instance number may be
-   * lower.
+   * Records that a command is executed. Returns its *version*, which is the same at every server
+   * and higher than those of all earlier commands at its places. Instance numbers cannot serve as
+   * versions, because a later command may have a lower one.
    */
   carryOut(number: number, command: Command): number {
     if (isMoment(command)) {
@@ -117,7 +117,9 @@ export class Places {
     return version;
   }
 
-  /** The instances that a command must come after if it touches these places. */
+  /**
+   * Returns the dependencies of a new command that touches these places. May contain duplicates.
+   */
   before(places: Iterable<string>): readonly number[] {
     const before = [...this.#openMoments];
     for (const place of places) {

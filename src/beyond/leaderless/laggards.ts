@@ -1,10 +1,10 @@
 /**
- * `Laggards`: how does a server catch up that was away for a long time?
+ * `Laggards`: catch-up by snapshot transfer, for an EPaxos server that was away for a long time.
  *
- * Such a server, a *laggard*, first asks for the instances that it lacks. If they are forgotten,
- * the answer is the first part of a snapshot, and the laggard requests the others. Under load, new
- * snapshots would replace the one that it reads, and it would never get to the end. So the other
- * servers take no new snapshot while a laggard reads, or asks for later instances.
+ * Such a server, a *laggard*, first asks for the instances that it lacks. If a peer has compacted
+ * them, it answers with the first chunk of its snapshot, and the laggard requests the rest. Under
+ * load, new snapshots would replace the one in transfer, and the laggard would never finish. So its
+ * peers postpone compaction while it fetches a snapshot or the instances after it.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
@@ -18,26 +18,28 @@ import { SnapshotReading } from '../store/snapshot-reading.ts';
 import type { Forgetting, KeptInstances, MadeState } from './forgetting.ts';
 import type { Progress } from './messages.ts';
 
-/** Maximum number of parts under way to a server that reads a snapshot. */
+/** Maximum number of snapshot chunks in flight to one server. */
 const WINDOW = 16;
-/** A part that has not arrived is requested again after this time … */
+/** A missing chunk is requested again after this time. */
 const ASK_AGAIN_AFTER_MS = 300;
-/** … this many times, before another server is asked. */
+/** The transfer is abandoned after this many retries in a row without an answer. */
 const MOST_ASKED = 10;
 /** After this time without a request, other servers no longer wait for a laggard. */
 const WAIT_FOR_LAGGARD_MS = 5_000;
-/** A laggard that lacks the moment of a snapshot for this long no longer waits for silence … */
+/** After lagging behind a peer's snapshot for this long, a server starts recovery at once. */
 const BEHIND_FOR_MS = 1_000;
-/** … before it asks for its oldest instances, at most this many. */
+/** Maximum number of instances, oldest first, that it then tries to recover. */
 const MOST_HURRIED = 100;
-/** How many instances of each owner a laggard learns of at a time: they may be forgotten. */
+/**
+ * How many missing instances per owner a laggard tracks at a time. Peers may have compacted them.
+ */
 const LEARN = 1_000;
 
 /** What a server knows of another one that may be behind. */
 interface Peer {
-  /** The moment of its snapshot; 0: there is none, as far as this server knows. */
+  /** The instance number of its snapshot's barrier, or 0 if it is not known to have one. */
   snapshot: number;
-  /** When it last requested a part of a snapshot, or an instance that is carried out here. */
+  /** When it last requested a snapshot chunk, or an instance that this server has executed. */
   askedAtMs: number;
 }
 
@@ -45,12 +47,12 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
   return class Laggards extends Base {
     readonly #peers = new Map<Uid, Peer>();
     readonly #reading = new SnapshotReading<MadeState>();
-    /** How often the sender of the snapshot was asked without an answer. */
+    /** The number of retries since the last chunk arrived. */
     #inVain = 0;
     #askAgain: Timer | null = null;
-    /** Since when this server lacks the moment of a snapshot, and its own last moment then. */
+    /** Since when this server has lagged behind a peer's snapshot, and its last barrier then. */
     #behind = { sinceMs: 0, moment: -1 };
-    /** The snapshot of another server for which this one has hurried. */
+    /** The last peer snapshot that made this server start recovery early. */
     #hurriedFor = 0;
 
     override stop(): void {
@@ -72,7 +74,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       super.receive(from, message);
     }
 
-    // Who is behind?
+    // Detecting servers that are behind.
 
     protected override sayHowFar(): void {
       const { latest, snapshotAt: snapshot } = this;
@@ -121,7 +123,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       });
     }
 
-    // What the others send to a laggard.
+    // Sending a snapshot.
 
     protected override askedForForgotten(from: Uid, _instanceNumber: number): void {
       this.#sendPart(from, 0);
@@ -138,7 +140,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       if (chunk !== null) this.environment.messenger.send([to], chunk);
     }
 
-    // What the laggard does.
+    // Receiving a snapshot.
 
     protected override get isReading(): boolean {
       return this.#reading.incoming !== null;
@@ -196,11 +198,11 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       this.#askAgain = this.environment.clock.after(ASK_AGAIN_AFTER_MS, () => {
         if (this.#reading.incoming !== incoming) return;
         this.#inVain += 1;
-        // The next server that reports its progress will do.
+        // Give up. The next progress message from any peer restarts the catch-up.
         if (this.#inVain > MOST_ASKED) return this.#reading.end();
         const { from, instanceNumber, total, missing } = incoming;
         for (const offset of missing) this.#ask([from], instanceNumber, offset);
-        // The others have nothing to send beyond the end, but will keep the instances after it.
+        // A request past the end gets no chunk, but makes the other peers postpone compaction.
         const others = this.peers.filter((uid) => uid !== from);
         if (others.length > 0) this.#ask(others, instanceNumber, total);
         this.#askAgainLater(incoming);

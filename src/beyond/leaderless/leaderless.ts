@@ -1,15 +1,17 @@
 /**
- * `Leaderless`: what must one server do to be *safe* if many instances are open at a time?
+ * `Leaderless`: the safety core of a variant of EPaxos (Egalitarian Paxos), in which many instances
+ * are open at a time. `instance.ts` describes the protocol. An instance's *owner* is the paper's
+ * command leader, *chosen* means committed, and `after` lists a command's dependencies.
  *
- * It is a `ReplicatedValue` whose chain never begins. That class handles the one open instance;
- * this one does the same for each of many: it answers, counts, and saves before it speaks, and it
- * starts no conversation by itself. A chosen command is carried out as soon as all instances that
- * it comes after are chosen.
+ * This class is a `ReplicatedValue` whose chain stays empty. The base class handles one open
+ * instance; this class does the same for each of many: it answers messages, counts votes and saves
+ * its state before it sends. Timeouts and retries are left to `Pursuit`. A committed command is
+ * executed as soon as all its direct and indirect dependencies are committed.
  *
  * Four rules are added to those of `replicated-value.ts`:
  *
- *   1. *An owner saves its command before it asks.* After a crash it must still name the command to
- *      other owners whose commands interfere with it.
+ *   1. *An owner saves its command before it asks.* After a crash it must still report the command
+ *      as a dependency to other owners whose commands interfere with it.
  *   2. *An owner saves what a fast quorum has chosen before it tells anyone.* Only the owner knows
  *      that it is chosen; the others only know that it may be.
  *   3. *A server that knows what is chosen says so*, whatever the question about that instance is.
@@ -38,27 +40,30 @@ import { MAX_AFTER, type PreAccept, type PreAccepted } from './messages.ts';
 import { type Circle, Order } from './order.ts';
 
 export class Leaderless extends Instances {
-  /** The instances that this server knows of and has not carried out. */
+  /** The instances that this server knows of and has not executed. */
   readonly #open = new Set<number>();
   protected readonly places = new Places();
   #order = new Order((number) => this.#isTaken(number));
-  /** The instances to carry out next, in this order. */
+  /** The strongly connected components that are ready to execute, in execution order. */
   #ready: Circle[] = [];
   #isCarryingOut = false;
 
-  /** Instances that are not chosen, as far as this server knows. */
+  /** The known instances that are not committed, as far as this server knows. */
   get unfinished(): readonly number[] {
     return [...this.#open].filter((number) => this.known(number)?.chosen === null);
   }
 
-  // Life, and the disk.
+  // Startup and compaction.
 
   override start(): void {
     super.start();
     this.carryOutAgain();
   }
 
-  /** Waits again for chosen instances that are not carried out, after a start or a snapshot. */
+  /**
+   * Rebuilds the dependency graph from the committed instances that are not executed yet, and
+   * executes those that are ready. Called after a start and after installing a snapshot.
+   */
   protected carryOutAgain(): void {
     this.#order = new Order((number) => this.#isTaken(number));
     for (const [number, { chosen }] of [...this.all]) {
@@ -72,14 +77,14 @@ export class Leaderless extends Instances {
     this.pursue();
   }
 
-  /** Forgets instances that are carried out and in a snapshot. */
+  /** Discards the executed instances for which `isOld` is true. A snapshot must cover them. */
   protected forget(isOld: (number: number) => boolean): void {
     for (const number of [...this.all.keys()]) {
       if (this.finished.has(number) && isOld(number)) this.drop(number);
     }
   }
 
-  // What comes from outside.
+  // Incoming messages.
 
   override receive(from: Uid, message: PeerMessage): void {
     const { type, instanceNumber } = message;
@@ -192,11 +197,11 @@ export class Leaderless extends Instances {
     this.#close(value as PlacedLink, { event: 'chosen', ...counted, value });
   }
 
-  // What layers make happen, and hear of.
+  // Operations and hooks for the layers above.
 
   /**
-   * Puts a command into the next instance of this server. Returns the number of the instance, or
-   * null if the command would come after too many.
+   * Proposes a command in this server's next instance. Returns the instance number, or null if the
+   * command would have too many dependencies.
    */
   protected begin(placed: Command): number | null {
     const instanceNumber = this.latestOwn + this.uids.length;
@@ -209,15 +214,15 @@ export class Leaderless extends Instances {
   }
 
   /**
-   * This server owns the instance, and no longer waits for a fast quorum. A snapshot may have ended
-   * the instance meanwhile.
+   * Stops waiting for a fast quorum in one of this server's instances, and takes the slow path if a
+   * quorum has answered. Does nothing if the instance was committed or compacted meanwhile.
    */
   protected hurry(instanceNumber: number): void {
     const instance = this.known(instanceNumber);
     if (instance?.chosen === null) this.#decide(instanceNumber, instance.verdict(true));
   }
 
-  /** Asks for promises in this instance: its owner is silent. */
+  /** Starts recovery of an instance whose owner is silent, by sending prepare. */
   protected recover(instanceNumber: number): void {
     const instance = this.instance(instanceNumber);
     if (instance.chosen === null) this.ask({ ...instance.prepare(), instanceNumber });
@@ -230,45 +235,45 @@ export class Leaderless extends Instances {
     this.sendToPeers(question);
   }
 
-  /** The instances that this command comes after, as far as this server knows. */
+  /** Returns the command's dependencies, as far as this server knows them. */
   protected before(instanceNumber: number, command: Command): readonly number[] {
     if (!isMoment(command)) return inOrder(this.places.before(placesOf(command)));
-    // The latest one of each server includes all earlier ones: see `#behind`.
+    // A barrier lists each owner's latest instance, which implies the earlier ones: see `#behind`.
     const latest = this.latest.map((one) =>
       one === instanceNumber ? one - this.uids.length : one,
     );
     return inOrder(latest.filter((number) => number > 0));
   }
 
-  /** The instances that change this place, or that come after those. */
+  /** Returns the instances that a read of this place (a key or a lock) must wait for. */
   protected writersAt(place: string): readonly number[] {
     return inOrder(this.places.before([place]));
   }
 
-  /** Tells the other servers the latest instances that this one knows. */
+  /** Called periodically, to tell the peers the latest instances that this server knows. */
   protected sayHowFar(): void {}
 
-  /** Another server asks about an instance that is forgotten here. */
+  /** Called when a peer asks about an instance that this server has compacted. */
   protected askedForForgotten(_from: Uid, instanceNumber: number): void {
     this.ignoreIn(instanceNumber, 'this was long ago');
   }
 
-  /** Another server is working on this instance. */
+  /** Called when a pre-accept, prepare or accept has changed this instance's saved state. */
   protected heardIn(_instanceNumber: number): void {}
 
-  /** A round of this server was refused. */
+  /** Called when a nack ends this server's round in this instance. */
   protected preemptedIn(_instanceNumber: number): void {}
 
-  /** A command of this server would come after too many instances. */
+  /** Called when a command of this server would have too many dependencies. */
   protected gatherBefore(): void {}
 
-  /** This is chosen. */
+  /** Called when this server learns that an instance is committed. */
   protected closed(_instanceNumber: number, _link: PlacedLink): void {}
 
-  /** This command is chosen, and so are all that it comes after. */
+  /** Executes a command. Called in execution order, once all its dependencies are committed. */
   protected carryOut(_instanceNumber: number, _command: Command, _version: number): void {}
 
-  /** The circle of the last command is carried out. */
+  /** Called after each strongly connected component has been executed. */
   protected circleIsDone(): void {}
 
   protected ignoreIn(instanceNumber: number, why: string): void {
@@ -300,8 +305,8 @@ export class Leaderless extends Instances {
     instance.proposer.assumeLeadership();
     const own = instance.union();
     if (own.after.length <= MAX_AFTER) return this.#propose(instanceNumber, own);
-    // No other server accepts such a long list. Only this one could have chosen the command, and it
-    // has not, so it may close the instance with nothing.
+    // Peers reject such a long dependency list. Only this server could have committed the command,
+    // and it has not, so it may propose a no-op instead.
     this.gatherBefore();
     this.#propose(instanceNumber, this.#newNothing());
   }
@@ -316,7 +321,8 @@ export class Leaderless extends Instances {
   }
 
   /**
-   * Rule 2: the link is on disk before other servers hear of it, unless a quorum has it on disk.
+   * Records that an instance is committed, and executes the commands that are now ready. Rule 2: a
+   * fast-path commit is saved at once. Any other commit is already durable and is saved later.
    */
   #close(link: PlacedLink, news: Decision & { event: 'chosen' | 'told' }): void {
     const { instanceNumber: number } = news;
@@ -337,7 +343,7 @@ export class Leaderless extends Instances {
     for (const number of after) if (!this.finished.has(number)) this.instance(number);
     const placed = { after, isMoment: isMoment(link.placed) };
     this.#ready.push(...this.#order.add(chosen, placed));
-    if (this.#isCarryingOut) return; // one at a time: a layer may have begun a command meanwhile
+    if (this.#isCarryingOut) return; // re-entered from a layer: the running loop executes it
     this.#isCarryingOut = true;
     for (let circle = this.#ready[0]; circle !== undefined; circle = this.#ready[0]) {
       for (const number of circle) this.#carryOutNow(number);
@@ -348,7 +354,10 @@ export class Leaderless extends Instances {
     this.pursue();
   }
 
-  /** What it comes after. A moment comes after all instances up to those that it names. */
+  /**
+   * Yields an instance's dependencies. For a barrier, each listed instance stands for all instances
+   * of its owner up to that number.
+   */
   *#behind(number: number, { placed, after }: PlacedLink): Generator<number> {
     if (!isMoment(placed)) return yield* after;
     for (const last of after) {

@@ -1,12 +1,12 @@
-/** The link of part III: a command, and the instances after which it is carried out. */
+/** The value of an EPaxos instance: a command and its dependencies. */
 
 import { type ClientLink, KINDS, type Link, type LinkId, singlesOf } from '../../chain.ts';
 import type { BatchLink } from '../store/links.ts';
 
-/** What a server puts into an instance: a command, several, or a *moment* (`interference.ts`). */
+/** A client's command, a batch of them, or a barrier (see `interference.ts`). */
 export type Command = ClientLink | BatchLink;
 
-/** If `placed` is null, the instance was closed with nothing. */
+/** A command (`placed`, or null for a no-op) and its dependencies (`after`). */
 export type PlacedLink = {
   readonly placed: Command | null;
   readonly after: readonly number[];
@@ -28,7 +28,7 @@ export function isPlaced(link: Link): link is PlacedLink {
   return 'placed' in link;
 }
 
-/** Each number once, in order. */
+/** Returns the numbers in ascending order, without duplicates. */
 export function inOrder(numbers: Iterable<number>): readonly number[] {
   return [...new Set(numbers)].sort((a, b) => a - b);
 }

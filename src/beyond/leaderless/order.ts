@@ -1,29 +1,26 @@
 /**
- * `Order`: in which order are commands carried out if no server numbers them?
+ * `Order`: the execution algorithm of EPaxos. It orders commands by their dependency graph.
  *
- * Each chosen command names the instances that it comes after, and all servers know the same names.
- * So a command waits until these instances are chosen, and those that *they* come after, and so on.
+ * Each committed command lists its dependencies (`after`), and all servers see the same lists. A
+ * command waits until its dependencies are committed, and their dependencies, and so on.
  *
- * Two commands that were proposed at the same time may each come after the other. Several may form
- * a circle: a *strongly connected component* of the graph. No order within a circle is better than
- * another, but all servers must use the same one: by number, with moments last.
+ * Commands that were proposed concurrently may depend on each other in a cycle. They then belong to
+ * one *strongly connected component* of the graph (a `Circle` in the code). Any order within a
+ * component would do, but all servers must use the same one: by instance number, with barriers
+ * last.
  *
- * Circles are found by Tarjan's algorithm (1972): walk back along `after`, and number the instances
- * as you meet them. If an instance leads back to none that was met earlier and is still open, it
- * completes a circle, usually of one instance. A circle is returned after all those that it waits
- * for.
+ * Components are found by Tarjan's algorithm (1972): search depth-first along `after`, and number
+ * the instances as they are visited. If an instance reaches none that was visited earlier and is
+ * still on the stack, it completes a component, usually of one instance. A component is returned
+ * after all those that it depends on.
  */
 
-/**
- * Instances that are carried out one after the other, with nothing in between: usually just one.
- */
+/** A strongly connected component, in execution order. Usually a single instance. */
 export type Circle = readonly number[];
 
-/**
- * The instances that are carried out: for each server, all up to some number, and some above it.
- */
+/** A set of executed instances: for each owner, all up to some number, plus some above it. */
 export class Done {
-  /** For each server, in order: the number up to which all its instances are carried out. */
+  /** For each owner, the number up to which all its instances are executed. */
   #upTo: number[];
   #beyond = new Set<number>();
 
@@ -35,7 +32,7 @@ export class Done {
     return number <= this.upTo(number) || this.#beyond.has(number);
   }
 
-  /** The number up to which all instances of this instance's owner are carried out. */
+  /** Returns the number up to which all instances of this instance's owner are executed. */
   upTo(number: number): number {
     return this.#upTo[(number - 1) % this.#upTo.length] ?? 0;
   }
@@ -51,12 +48,12 @@ export class Done {
     this.include([this.#upTo.map((known, index) => (index === owner ? number : known)), []]);
   }
 
-  /** As JSON data. */
+  /** The set as JSON data, for a snapshot. */
   get piece(): readonly [upTo: readonly number[], beyond: readonly number[]] {
     return [[...this.#upTo], [...this.#beyond]];
   }
 
-  /** Adds these. */
+  /** Adds all instances of another set, given as its `piece`. */
   include([upTo, beyond]: Done['piece']): void {
     this.#upTo = this.#upTo.map((known, index) => Math.max(known, upTo[index] ?? known));
     const all = [...this.#beyond, ...beyond];
@@ -83,26 +80,26 @@ interface Placed {
 interface Step {
   readonly number: number;
   readonly met: number;
-  /** The earliest instance that can be reached from here. */
+  /** Tarjan's lowlink: the lowest visit index that is reachable from this instance. */
   earliest: number;
   readonly rest: Iterator<number>;
 }
 
 export class Order {
-  /** Chosen instances that `add` has not returned yet, and what each comes after. */
+  /** The committed instances that `add` has not returned yet, with their dependencies. */
   readonly #open = new Map<number, Placed>();
-  /** What each open instance waits for: an instance that is not chosen yet. */
+  /** For each blocked instance, the uncommitted instance that it waits for. */
   readonly #missing = new Map<number, number>();
-  /** The same, by the missing instance. */
+  /** The reverse index: the blocked instances for each uncommitted one. */
   readonly #waitFor = new Map<number, number[]>();
   readonly #isTaken: (number: number) => boolean;
 
-  /** `isTaken`: whether `add` has returned this instance, in this life or an earlier one. */
+  /** `isTaken`: whether `add` has returned this instance, now or before a restart. */
   constructor(isTaken: (number: number) => boolean) {
     this.#isTaken = isTaken;
   }
 
-  /** Adds a chosen instance. Returns the instances that can be carried out now, in this order. */
+  /** Adds a committed instance. Returns the components that can now be executed, in order. */
   add(number: number, placed: Placed): readonly Circle[] {
     this.#open.set(number, placed);
     const waiting = this.#waitFor.get(number) ?? [];
@@ -117,8 +114,8 @@ export class Order {
   }
 
   /**
-   * Takes this instance and all that it waits for, in order, as far as they are chosen. `taken` are
-   * the instances in `circles`.
+   * Runs Tarjan's algorithm from `first`, and appends each complete component to `circles` and its
+   * instances to `taken`. Stops at the first dependency that is not committed.
    */
   #takeBehind(first: number, circles: Circle[], taken: Set<number>): void {
     const met = new Map<number, Step>();

@@ -1,15 +1,14 @@
 /**
- * `Pursuit`: how does every instance end, even if messages get lost or its owner dies?
+ * `Pursuit`: timeouts, retransmission and recovery for EPaxos. It makes every instance commit, even
+ * if messages are lost or the instance's owner (its command leader) crashes.
  *
- * The owner repeats its question until enough servers have answered. Another server that knows of
- * the instance but hears nothing more about it asks for promises after a while, and finishes it. So
- * commands that come after those of a dead owner do not wait long. A server whose round is refused
- * waits for a random time. `recoveries.ts` limits these rounds, so that they cannot overload a
- * cluster.
+ * The owner retransmits until enough servers have answered. Another server that knows of the
+ * instance but hears nothing more about it starts recovery after a timeout. So commands that depend
+ * on those of a crashed owner do not wait long. A server whose round is refused backs off for a
+ * random time. `recoveries.ts` limits these rounds, so that they cannot overload a cluster.
  *
- * An owner waits for a fast quorum for a few round trips, and it measures how long these take. So
- * servers in one room give up a silent one after some milliseconds, and servers on two continents
- * wait longer.
+ * An owner waits a few measured round-trip times for a fast quorum before it takes the slow path.
+ * So the timeout is milliseconds on a local network, and longer between continents.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
@@ -28,13 +27,13 @@ const PATIENT_FOR = 3;
 const [LEAST_PATIENCE_MS, MOST_PATIENCE_MS] = [20, 500];
 /** A question without an answer is repeated after this time. */
 const RETRANSMIT_MS = 1_000;
-/** After this much silence and a random share of it, other servers finish an instance. */
+/** Recovery starts after an instance has been silent for a random 1 to 2 times this long. */
 const SILENCE_MS = 1_000;
-/** How often a server tells the others its latest instances: a server that was away missed them. */
+/** How often a server announces its latest instances, for peers that have missed them. */
 const TELL_EVERY_MS = 2_000;
-/** Maximum number of unfinished instances to look after at the same time. */
+/** Maximum number of uncommitted instances that one check examines. */
 const MOST_AT_ONCE = 1_000;
-/** The weight of a new measurement. */
+/** The weight of a new sample in the moving average of round-trip times. */
 const WEIGHT = 0.2;
 
 interface Watch {
@@ -46,9 +45,9 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return class Pursuit extends Base {
     readonly #watches = new Map<number, Watch>();
     readonly #recoveries = new Recoveries();
-    /** The rounds that begin together; null outside of `#recoverAll`. */
+    /** The prepare messages that `#recoverAll` is collecting; null at any other time. */
     #prepares: Prepare[] | null = null;
-    /** When the owner first asked in each of its open instances. */
+    /** When this server first sent pre-accept in each of its uncommitted instances. */
     readonly #askedAtMs = new Map<number, number>();
     /** How long a round trip to each server takes, with its save. */
     protected readonly roundTripMs = new Map<Uid, number>();
@@ -88,7 +87,7 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
       if (!isOurs) this.#awaitSilence(instanceNumber);
     }
 
-    /** Begins a round if the window has room. Otherwise the instance is due as soon as it has. */
+    /** Starts recovery, or postpones it until the window of recoveries has room. */
     protected override recover(instanceNumber: number): void {
       const isChosen = this.instance(instanceNumber).chosen !== null;
       if (isChosen || this.#recoveries.has(instanceNumber)) return;
@@ -119,17 +118,17 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.#recoveries.end(instanceNumber);
     }
 
-    /** After this much silence, other servers finish an instance. */
+    /** A randomized timeout after which this server recovers a silent instance. */
     protected get silenceMs(): number {
       return SILENCE_MS * (1 + this.environment.random());
     }
 
-    /** How long this server waits for answers before it repeats a new question. */
+    /** Returns the timeout before the first retransmission of a message, in milliseconds. */
     protected patienceFor({ type }: Question | PreAccept): number {
       return type === 'pre_accept' ? this.patienceMs : RETRANSMIT_MS;
     }
 
-    /** Long enough for every server that is running. */
+    /** The fast-path timeout: long enough for the slowest peer that has answered so far. */
     protected get patienceMs(): number {
       const slowestMs = Math.max(0, ...this.roundTripMs.values());
       const patienceMs = slowestMs === 0 ? MOST_PATIENCE_MS : PATIENT_FOR * slowestMs;
@@ -199,7 +198,7 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     #goOn(number: number, question: Question | PreAccept): void {
-      // Another server has overtaken this one: that one finishes the instance, or this one will.
+      // Recovery has preempted the pre-accept. If that recovery stalls, this server starts its own.
       const isOver = question.type === 'pre_accept' && this.instance(number).hasPromised;
       if (isOver) return this.#awaitSilence(number);
       this.#recoveries.late(number);

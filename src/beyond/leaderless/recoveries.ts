@@ -1,5 +1,6 @@
 /**
- * `Recoveries`: how many instances may a server recover at a time, and how soon may it try again?
+ * `Recoveries`: congestion control for EPaxos recovery. It limits how many instances a server
+ * recovers at a time, and how soon it retries.
  *
  * A recovery costs every server two saves. When disks are slow, answers are late, and a late answer
  * looks like silence. If silence always began more recoveries, these would delay the answers still
@@ -24,7 +25,7 @@ export class Recoveries {
   /** The backoff of each open instance in which this server has begun a round. */
   readonly #backoffs = new Map<number, number>();
 
-  /** Returns the factor by which the silence before a recovery of this instance is longer. */
+  /** Returns the factor by which to multiply this instance's recovery timeout. */
   backoffOf(instanceNumber: number): number {
     return this.#backoffs.get(instanceNumber) ?? 1;
   }
@@ -45,14 +46,14 @@ export class Recoveries {
     this.#backoffs.set(instanceNumber, Math.min(MAX_BACKOFF, 2 * this.backoffOf(instanceNumber)));
   }
 
-  /** Notes that a question had to be repeated. Each round halves the window only once. */
+  /** Notes that a message was retransmitted. Each round halves the window only once. */
   late(instanceNumber: number): void {
     if (this.#inFlight.get(instanceNumber) !== false) return;
     this.#inFlight.set(instanceNumber, true);
     this.#window = Math.max(MIN_WINDOW, Math.floor(this.#window / 2));
   }
 
-  /** Notes that another server has overtaken the round. */
+  /** Notes that another server has preempted the round. */
   refused(instanceNumber: number): void {
     this.late(instanceNumber);
     this.#inFlight.delete(instanceNumber);

@@ -1,15 +1,15 @@
 /**
- * What is left of a cluster without a leader: its keys, read from the states on some disks.
+ * Disaster recovery for an EPaxos cluster: extracts its keys from the saved states that survive.
  *
- * There is no chain that new servers could continue, so the keys go to a new store as commands. We
- * take the server that has carried out the most commands. It learns what was chosen according to
- * the other disks, and carries that out, too.
+ * There is no chain that new servers could continue, so the keys are exported as commands for a new
+ * store. We load the server that has executed the most instances. It learns what the other disks
+ * record as committed, and executes that, too.
  *
- * Some instances may be chosen although no disk here says so: the message that says so was lost,
- * and so was the disk of the owner. Later commands wait for these instances. So each of them is
- * finished as in recovery (`instance.ts`), with the disks in place of promises. The disks of a
- * quorum are enough to keep everything that was chosen. With fewer disks this is a guess, and a
- * command is kept when in doubt.
+ * An instance may be committed although no surviving disk says so: the commit message was lost, and
+ * so was the owner's disk. Later commands depend on such instances. So each of them is finished as
+ * in recovery (`instance.ts`), with the disks in place of promises. The disks of a quorum are
+ * enough to keep every committed command. With fewer disks the result is a guess, and a command is
+ * kept when in doubt.
  */
 
 import { compareProposalIds, quorumOf, type Uid, UNTOUCHED } from '../../composable-paxos.ts';
@@ -26,7 +26,7 @@ const ALL_IS_HERE =
   'nothing is missing: these are the states of a quorum, unless one of them is an old copy';
 
 class OldServer extends LeaderlessReplica {
-  /** What its disk contains about each instance. */
+  /** The saved state of each instance. */
   readonly disk = new Map<number, InstanceState>();
 
   override start(): void {
@@ -40,18 +40,18 @@ class OldServer extends LeaderlessReplica {
     return commandsIn(this.takeState());
   }
 
-  /** About how many instances it has carried out. */
+  /** A measure of how many instances this server has executed, for comparing servers. */
   get progress(): number {
     const [upTo, beyond] = this.finished.piece;
     return upTo.reduce((sum, number) => sum + number, beyond.length * this.uids.length);
   }
 
-  /** It begins nothing, since no server would answer. */
+  /** Proposes no barrier, since no server would answer. */
   protected override beginMoment(): boolean {
     return true;
   }
 
-  /** Learns what was chosen according to these disks, and finishes the rest. */
+  /** Learns the commits that these disks record, and decides all remaining instances. */
   learnFrom(disks: readonly OldServer[]): void {
     for (const { disk, uid } of disks) {
       for (const [instanceNumber, { chosen: link }] of disk) {
@@ -61,7 +61,7 @@ class OldServer extends LeaderlessReplica {
     }
     const finished = new Set<number>();
     const open = () => this.unfinished.filter((number) => !finished.has(number));
-    // An instance that is finished may name others that it comes after.
+    // Deciding an instance may reveal further dependencies that are still undecided.
     for (let next = open(); next.length > 0; next = open()) {
       for (const instanceNumber of next) {
         finished.add(instanceNumber);
@@ -71,7 +71,7 @@ class OldServer extends LeaderlessReplica {
     }
   }
 
-  /** What recovery would propose in this instance if these disks had promised. */
+  /** Returns the value that recovery would propose if these disks' servers had promised. */
   #outcomeOf(instanceNumber: number, disks: readonly OldServer[]): PlacedLink {
     const states = disks.flatMap(({ disk }) => disk.get(instanceNumber) ?? []);
     const [highest] = states.sort((a, b) => compareProposalIds(b.acceptedId, a.acceptedId));
@@ -95,8 +95,8 @@ class OldServer extends LeaderlessReplica {
 }
 
 /**
- * The keys of these servers, the server that had carried out the most, and a sentence about what
- * may be missing. Needs one state.
+ * Returns commands that recreate the keys, the uid of the most advanced server, and a sentence
+ * about what may be missing. Throws if `states` is empty.
  */
 export function keysWithoutLeader(states: readonly unknown[]) {
   const disks = states.map(oldServerOf).sort((a, b) => b.progress - a.progress);

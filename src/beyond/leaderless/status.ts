@@ -1,4 +1,7 @@
-/** `Status`: what is different for clients where no chain counts the instances? */
+/**
+ * `Status`: adapts the client interface to EPaxos, which has no single log. It reports versions
+ * instead of log positions, and refuses requests that need a leader or a chain.
+ */
 
 import type { RequestId, UpdateLink } from '../../chain.ts';
 import type { ClientAddress } from '../../environment.ts';
@@ -81,7 +84,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       if (this.#effects.size > MAX_ANSWERED_CLIENTS && oldest) this.#effects.delete(oldest);
     }
 
-    /** What a request was, and whether it created a key; undefined if that is forgotten. */
+    /** Returns a digest of a request's command and whether it created a key, if still known. */
     effectOf(requestId: RequestId) {
       return this.#effects.get(requestId);
     }

@@ -1,11 +1,12 @@
 /**
- * `Thrifty`: how few servers can an owner ask?
+ * `Thrifty`: the thrifty optimization of EPaxos. An instance's owner (its command leader) sends to
+ * only as many servers as it needs.
  *
- * A quorum is enough to choose a command, so this layer asks only the nearest servers that make one
- * up with the owner. The others hear what was chosen, as always. If one of those asked does not
- * answer in time, the owner repeats its question to all, and asks that server last for a while.
+ * Pre-accept goes to the nearest servers that form a fast quorum with the owner, and accept to the
+ * nearest that form a quorum. The others still learn the result. If a server does not answer in
+ * time, the owner retransmits to all, and ranks that server last for a while.
  *
- * For safety nothing changes: to the others, it is as if the question had been lost. Each owner
+ * Safety is unaffected: to the other servers, it is as if the message had been lost. Each owner
  * decides for itself, so servers with and without this layer work together.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
@@ -17,7 +18,7 @@ import type { PlacedLink } from './links.ts';
 import type { PreAccept } from './messages.ts';
 import type { Pursuit } from './pursuit.ts';
 
-/** A silent server is asked last for at least this long, even if it is heard: it may be slow. */
+/** A server that timed out is ranked last for at least this long, even if it responds again. */
 const AVOIDED_FOR_MS = 10_000;
 
 interface Asked {
@@ -58,7 +59,7 @@ export function Thrifty<TBase extends Constructor<Leaderless & Pursuit>>(Base: T
       this.environment.messenger.send(few, message);
     }
 
-    /** The servers that answer, the nearest first, and then the silent ones. */
+    /** Returns `count` peers: responsive ones by round-trip time, then those that timed out. */
     #nearest(count: number): readonly Uid[] {
       const distance = (uid: Uid) => this.roundTripMs.get(uid) ?? 0;
       const answering = this.peers.filter((uid) => !this.#silent.has(uid));
@@ -81,12 +82,12 @@ export function Thrifty<TBase extends Constructor<Leaderless & Pursuit>>(Base: T
       super.hurry(instanceNumber);
     }
 
-    /** Others may not have been asked, so the second phase cannot wait as long as usual. */
+    /** Uses the short timeout for accept, too: one silent server is enough to stall the round. */
     protected override patienceFor(question: Question | PreAccept): number {
       return question.type === 'accept' ? this.patienceMs : super.patienceFor(question);
     }
 
-    /** A server that was asked later is not as far away as its answer is late. */
+    /** Skips servers that got only a retransmission, whose round-trip time would look too long. */
     protected override measure(from: Uid, instanceNumber: number): void {
       const asked = this.#asked.get(instanceNumber);
       if (asked === undefined || asked.missing.has(from)) super.measure(from, instanceNumber);
@@ -104,7 +105,7 @@ export function Thrifty<TBase extends Constructor<Leaderless & Pursuit>>(Base: T
   };
 }
 
-/** How many servers beside the owner this message must reach. */
+/** Returns how many servers besides the owner this message must reach. */
 function othersNeeded({ type }: PeerMessage, servers: number): number {
   if (type === 'pre_accept') return servers - sparedBy(servers) - 1;
   if (type === 'accept') return quorumOf(servers) - 1;

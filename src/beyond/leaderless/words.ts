@@ -1,18 +1,18 @@
-/** The terminal lines of servers without a leader. */
+/** The terminal texts for the messages and events of EPaxos. */
 import type { Link } from '../../chain.ts';
 import type { Message } from '../../messages.ts';
 import { SPEAKERS, type Words } from '../../wire/words.ts';
 import { DECISIONS, type LeaderlessEvent } from './events.ts';
 import { isPlaced, type PlacedLink } from './links.ts';
 
-/** The names of messages that are not called like their type. */
+/** The display names of messages, where they differ from the message type. */
 export const VERBS: Partial<Record<Message['type'], string>> = {
   pre_accept: 'pre-accept',
   pre_accepted: 'after',
   writers_request: 'writers?',
 };
 
-/** What a server says with a message; null if the message belongs to another part. */
+/** Returns the text for an EPaxos message, or null for any other message. */
 export function wordsOfMessage(message: Message): Words | null {
   switch (message.type) {
     case 'pre_accept':
@@ -52,7 +52,7 @@ export function wordsOfEvent(event: LeaderlessEvent): Words {
   }
 }
 
-/** What an instance contains, in words. */
+/** Formats an instance's value: its command and its dependencies. */
 export function formatPlaced(
   { placed, after }: PlacedLink,
   format: (link: Link) => string,
