@@ -45,11 +45,11 @@ const MOMENT_EVERY = 2_000;
 /** The minimum number of characters of a snapshot that one step writes. */
 const STEP = 64_000;
 /** The pause between two such steps. */
-const WRITE_ON_AFTER_MS = 1;
+const STEP_PAUSE_MS = 1;
 /** Compaction stops waiting for a lagging server at this many instances: it may never catch up. */
-const MOST_KEPT = 100_000;
+const MAX_KEPT = 100_000;
 /** It also stops waiting when commands use this many times the byte limit between barriers. */
-const MOST_TIMES = 4;
+const MAX_BYTES_FACTOR = 4;
 /** An instance holds its command up to three times: as seen, as accepted and as chosen. */
 const COPIES = 3;
 
@@ -111,7 +111,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     /** Maximum number of instances that are kept for a lagging server. */
     protected get mostKept(): number {
-      return MOST_KEPT;
+      return MAX_KEPT;
     }
 
     /** The length of the parts of a snapshot, in characters. */
@@ -255,8 +255,8 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     /** Writes the snapshot in steps. `bytes` is the memory of the commands that it replaces. */
     #write(writer: SnapshotWriter, done: Done['piece'], bytes: number): void {
       const bytesBefore = this.#bytesSinceSnapshot;
-      this.#writing = this.environment.clock.after(WRITE_ON_AFTER_MS, () => {
-        if (this.#mustStay) {
+      this.#writing = this.environment.clock.after(STEP_PAUSE_MS, () => {
+        if (this.#mustKeepSnapshot) {
           this.#next = null; // try again at a later barrier
           return;
         }
@@ -282,10 +282,10 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** Whether to keep the current snapshot, and all instances since, for a lagging server. */
-    get #mustStay(): boolean {
+    get #mustKeepSnapshot(): boolean {
       if (this.all.size >= this.mostKept) return false;
-      const mostBytes = MOST_TIMES * this.#bytesFromMomentToMoment;
-      return this.#bytesSinceSnapshot < mostBytes && this.isBeingRead;
+      const maxBytes = MAX_BYTES_FACTOR * this.#bytesFromMomentToMoment;
+      return this.#bytesSinceSnapshot < maxBytes && this.isBeingRead;
     }
 
     /** Whether a lagging server still needs the current snapshot, or instances before it. */

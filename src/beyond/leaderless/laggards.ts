@@ -23,17 +23,17 @@ const WINDOW = 16;
 /** A missing chunk is requested again after this time. */
 const ASK_AGAIN_AFTER_MS = 300;
 /** The transfer is abandoned after this many retries in a row without an answer. */
-const MOST_ASKED = 10;
+const MAX_RETRIES = 10;
 /** After this time without a request, other servers no longer wait for a laggard. */
 const WAIT_FOR_LAGGARD_MS = 5_000;
 /** After lagging behind a peer's snapshot for this long, a server starts recovery at once. */
 const BEHIND_FOR_MS = 1_000;
 /** Maximum number of instances, oldest first, that it then tries to recover. */
-const MOST_HURRIED = 100;
+const MAX_EARLY_RECOVERIES = 100;
 /**
  * How many missing instances per owner a laggard tracks at a time. Peers may have compacted them.
  */
-const LEARN = 1_000;
+const MAX_TRACKED = 1_000;
 
 /** What a server knows of another one that may be behind. */
 interface Peer {
@@ -48,7 +48,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
     readonly #peers = new Map<Uid, Peer>();
     readonly #reading = new SnapshotReading<MadeState>();
     /** The number of retries since the last chunk arrived. */
-    #inVain = 0;
+    #retries = 0;
     #askAgain: Timer | null = null;
     /** Since when this server has lagged behind a peer's snapshot, and its last barrier then. */
     #behind = { sinceMs: 0, moment: -1 };
@@ -86,7 +86,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       this.ignoreIn(instanceNumber, 'I know how far it is');
       this.#peer(from).snapshot = snapshot;
       if (this.isReading) return;
-      const most = LEARN * this.uids.length;
+      const most = MAX_TRACKED * this.uids.length;
       this.hearOf(latest.map((number) => Math.min(number, this.finished.upTo(number) + most)));
       if (snapshot !== 0 && !this.finished.has(snapshot)) this.#hurryTo(snapshot);
     }
@@ -99,7 +99,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       if (now - this.#behind.sinceMs < BEHIND_FOR_MS || this.#hurriedFor === snapshot) return;
       this.#hurriedFor = snapshot;
       const ofOthers = this.unfinished.filter((number) => this.ownerOf(number) !== this.uid);
-      for (const number of ofOthers.slice(0, MOST_HURRIED)) this.recover(number);
+      for (const number of ofOthers.slice(0, MAX_EARLY_RECOVERIES)) this.recover(number);
     }
 
     #peer(uid: Uid): Peer {
@@ -161,7 +161,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       if (step === null || incoming === null) {
         return this.ignoreIn(instanceNumber, 'I am not waiting for this part');
       }
-      this.#inVain = 0;
+      this.#retries = 0;
       if (step.wrong !== undefined) {
         return this.ignoreIn(instanceNumber, `${NOT_BELIEVED}: ${step.wrong}`);
       }
@@ -181,7 +181,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
     #beginToRead(from: Uid, chunk: SnapshotChunk): void {
       const { instanceNumber } = chunk;
       const incoming = this.#reading.begin(from, chunk, this.newMadeState(), this.knownServers);
-      this.#inVain = 0;
+      this.#retries = 0;
       this.stopWriting();
       const reading = { event: 'snapshot', what: 'reading', instanceNumber, from } as const;
       this.environment.trace({ ...reading, digest: null });
@@ -197,9 +197,9 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
     #askAgainLater(incoming: IncomingSnapshot<MadeState>): void {
       this.#askAgain = this.environment.clock.after(ASK_AGAIN_AFTER_MS, () => {
         if (this.#reading.incoming !== incoming) return;
-        this.#inVain += 1;
+        this.#retries += 1;
         // Give up. The next progress message from any peer restarts the catch-up.
-        if (this.#inVain > MOST_ASKED) return this.#reading.end();
+        if (this.#retries > MAX_RETRIES) return this.#reading.end();
         const { from, instanceNumber, total, missing } = incoming;
         for (const offset of missing) this.#ask([from], instanceNumber, offset);
         // A request past the end gets no chunk, but makes the other peers postpone compaction.

@@ -46,7 +46,7 @@ export class Leaderless extends Instances {
   #order = new Order((number) => this.#isTaken(number));
   /** The strongly connected components that are ready to execute, in execution order. */
   #ready: Circle[] = [];
-  #isCarryingOut = false;
+  #isExecuting = false;
 
   /** The known instances that are not committed, as far as this server knows. */
   get unfinished(): readonly number[] {
@@ -68,7 +68,7 @@ export class Leaderless extends Instances {
     this.#order = new Order((number) => this.#isTaken(number));
     for (const [number, { chosen }] of [...this.all]) {
       const isDone = this.finished.has(number);
-      if (!isDone && chosen !== null) this.#carryOutBehind(number, chosen);
+      if (!isDone && chosen !== null) this.#executeWhenReady(number, chosen);
       if (!isDone) continue;
       this.#leave(number);
       // It is in the snapshot, so its outcome is no longer needed.
@@ -165,7 +165,7 @@ export class Leaderless extends Instances {
     const counted = { instanceNumber, proposalId, count: promisesFrom.length, ...this.#ofServers };
     if (!isQuorum) return this.environment.trace({ event: 'count', of: 'promise', ...counted });
     this.environment.trace({ event: 'lead', ...counted, bound });
-    this.#propose(instanceNumber, instance.rescued(this.#newNothing()));
+    this.#propose(instanceNumber, instance.rescued(this.#newNoOp()));
   }
 
   protected override receiveNack(from: Uid, message: Nack): void {
@@ -238,7 +238,7 @@ export class Leaderless extends Instances {
   /** Returns the command's dependencies, as far as this server knows them. */
   protected before(instanceNumber: number, command: Command): readonly number[] {
     if (!isMoment(command)) return inOrder(this.places.before(placesOf(command)));
-    // A barrier lists each owner's latest instance, which implies the earlier ones: see `#behind`.
+    // Each owner's latest instance implies all its earlier ones: see `#dependenciesOf`.
     const latest = this.latest.map((one) =>
       one === instanceNumber ? one - this.uids.length : one,
     );
@@ -308,10 +308,10 @@ export class Leaderless extends Instances {
     // Peers reject such a long dependency list. Only this server could have committed the command,
     // and it has not, so it may propose a no-op instead.
     this.gatherBefore();
-    this.#propose(instanceNumber, this.#newNothing());
+    this.#propose(instanceNumber, this.#newNoOp());
   }
 
-  #newNothing(): PlacedLink {
+  #newNoOp(): PlacedLink {
     return { placed: null, after: [], id: this.newLinkId() };
   }
 
@@ -335,22 +335,22 @@ export class Leaderless extends Instances {
     this.environment.trace(news);
     if (link.placed !== null) this.places.open(number, link.placed);
     this.closed(number, link);
-    this.#carryOutBehind(number, link);
+    this.#executeWhenReady(number, link);
   }
 
-  #carryOutBehind(chosen: number, link: PlacedLink): void {
-    const after = [...this.#behind(chosen, link)];
+  #executeWhenReady(chosen: number, link: PlacedLink): void {
+    const after = [...this.#dependenciesOf(chosen, link)];
     for (const number of after) if (!this.finished.has(number)) this.instance(number);
     const placed = { after, isMoment: isMoment(link.placed) };
     this.#ready.push(...this.#order.add(chosen, placed));
-    if (this.#isCarryingOut) return; // re-entered from a layer: the running loop executes it
-    this.#isCarryingOut = true;
+    if (this.#isExecuting) return; // re-entered from a layer: the running loop executes it
+    this.#isExecuting = true;
     for (let circle = this.#ready[0]; circle !== undefined; circle = this.#ready[0]) {
-      for (const number of circle) this.#carryOutNow(number);
+      for (const number of circle) this.#execute(number);
       this.#ready.shift();
       this.circleIsDone();
     }
-    this.#isCarryingOut = false;
+    this.#isExecuting = false;
     this.pursue();
   }
 
@@ -358,7 +358,7 @@ export class Leaderless extends Instances {
    * Yields an instance's dependencies. For a barrier, each listed instance stands for all instances
    * of its owner up to that number.
    */
-  *#behind(number: number, { placed, after }: PlacedLink): Generator<number> {
+  *#dependenciesOf(number: number, { placed, after }: PlacedLink): Generator<number> {
     if (!isMoment(placed)) return yield* after;
     for (const last of after) {
       let one = this.finished.upTo(last) + this.uids.length;
@@ -366,7 +366,7 @@ export class Leaderless extends Instances {
     }
   }
 
-  #carryOutNow(number: number): void {
+  #execute(number: number): void {
     const placed = this.known(number)?.chosen?.placed ?? null;
     this.finished.add(number);
     this.#leave(number);

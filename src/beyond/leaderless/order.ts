@@ -120,13 +120,13 @@ export class Order {
   #takeBehind(first: number, circles: Circle[], taken: Set<number>): void {
     const met = new Map<number, Step>();
     const way: Step[] = [];
-    const onTheWay: number[] = [];
+    const stack: number[] = [];
     const meet = (number: number) => {
       const rest = (this.#open.get(number)?.after ?? [])[Symbol.iterator]();
       const step = { number, met: met.size, earliest: met.size, rest };
       met.set(number, step);
       way.push(step);
-      onTheWay.push(number);
+      stack.push(number);
     };
     meet(first);
     for (let here = way.at(-1); here !== undefined; here = way.at(-1)) {
@@ -143,7 +143,7 @@ export class Order {
       const before = way.at(-1);
       if (before !== undefined) before.earliest = Math.min(before.earliest, here.earliest);
       if (here.earliest < here.met) continue;
-      const circle = onTheWay.splice(onTheWay.indexOf(here.number));
+      const circle = stack.splice(stack.indexOf(here.number));
       const isMoment = (number: number) => Number(this.#open.get(number)?.isMoment === true);
       circles.push(circle.sort((a, b) => isMoment(a) - isMoment(b) || a - b));
       for (const number of circle) taken.add(number);

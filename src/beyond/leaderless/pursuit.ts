@@ -20,11 +20,11 @@ import type { PreAccept } from './messages.ts';
 import { Recoveries } from './recoveries.ts';
 
 /** How often a server checks the instances that are open. */
-const LOOK_EVERY_MS = 10;
+const CHECK_EVERY_MS = 10;
 /** An owner waits for a fast quorum for this many round trips … */
-const PATIENT_FOR = 3;
+const TIMEOUT_ROUND_TRIPS = 3;
 /** … but at least and at most this long. */
-const [LEAST_PATIENCE_MS, MOST_PATIENCE_MS] = [20, 500];
+const [MIN_TIMEOUT_MS, MAX_TIMEOUT_MS] = [20, 500];
 /** A question without an answer is repeated after this time. */
 const RETRANSMIT_MS = 1_000;
 /** Recovery starts after an instance has been silent for a random 1 to 2 times this long. */
@@ -32,7 +32,7 @@ const SILENCE_MS = 1_000;
 /** How often a server announces its latest instances, for peers that have missed them. */
 const TELL_EVERY_MS = 2_000;
 /** Maximum number of uncommitted instances that one check examines. */
-const MOST_AT_ONCE = 1_000;
+const MAX_PER_CHECK = 1_000;
 /** The weight of a new sample in the moving average of round-trip times. */
 const WEIGHT = 0.2;
 
@@ -56,7 +56,7 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     override start(): void {
       super.start();
-      this.#lookLater();
+      this.#scheduleCheck();
     }
 
     override stop(): void {
@@ -131,8 +131,8 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
     /** The fast-path timeout: long enough for the slowest peer that has answered so far. */
     protected get patienceMs(): number {
       const slowestMs = Math.max(0, ...this.roundTripMs.values());
-      const patienceMs = slowestMs === 0 ? MOST_PATIENCE_MS : PATIENT_FOR * slowestMs;
-      return Math.min(MOST_PATIENCE_MS, Math.max(LEAST_PATIENCE_MS, patienceMs));
+      const patienceMs = slowestMs === 0 ? MAX_TIMEOUT_MS : TIMEOUT_ROUND_TRIPS * slowestMs;
+      return Math.min(MAX_TIMEOUT_MS, Math.max(MIN_TIMEOUT_MS, patienceMs));
     }
 
     protected measure(from: Uid, instanceNumber: number): void {
@@ -156,25 +156,25 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.#watch(instanceNumber, this.silenceMs * this.#recoveries.backoffOf(instanceNumber));
     }
 
-    #lookLater(): void {
-      this.#timer = this.environment.clock.after(LOOK_EVERY_MS, () => {
-        this.#lookLater();
-        this.#look(this.environment.clock.now());
+    #scheduleCheck(): void {
+      this.#timer = this.environment.clock.after(CHECK_EVERY_MS, () => {
+        this.#scheduleCheck();
+        this.#checkTimeouts(this.environment.clock.now());
       });
     }
 
-    #look(now: number): void {
+    #checkTimeouts(now: number): void {
       if (now - this.#toldAtMs >= TELL_EVERY_MS) {
         this.#toldAtMs = now;
         this.sayHowFar();
       }
       const silent: number[] = [];
-      for (const number of this.unfinished.slice(0, MOST_AT_ONCE)) {
+      for (const number of this.unfinished.slice(0, MAX_PER_CHECK)) {
         const watch = this.#watches.get(number);
         if (watch === undefined) this.#awaitSilence(number);
         else if (watch.untilMs > now) continue;
         else if (watch.question === null) silent.push(number);
-        else this.#goOn(number, watch.question);
+        else this.#retransmit(number, watch.question);
       }
       if (silent.length === 0) this.#recoveries.rest();
       this.#recoverAll(silent.slice(0, this.#recoveries.room));
@@ -197,7 +197,7 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
       for (const prepare of prepares) this.ask(prepare);
     }
 
-    #goOn(number: number, question: Question | PreAccept): void {
+    #retransmit(number: number, question: Question | PreAccept): void {
       // Recovery has preempted the pre-accept. If that recovery stalls, this server starts its own.
       const isOver = question.type === 'pre_accept' && this.instance(number).hasPromised;
       if (isOver) return this.#awaitSilence(number);
