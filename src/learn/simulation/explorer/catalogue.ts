@@ -1,9 +1,9 @@
-/** Numbers things in the order in which they come, equal things alike. */
+/** An interning table: numbers items in order of first appearance; equal items share a number. */
 export class Catalogue<T> {
   readonly #items: T[] = [];
   readonly #numbers = new Map<string, number>();
 
-  /** `key` tells what counts as equal. Throws when there are too many for 16 bits. */
+  /** Returns the item's number. `key` defines equality. Throws if the numbers exceed 16 bits. */
   numberOf(item: T, key = JSON.stringify(item)): number {
     const known = this.#numbers.get(key);
     if (known !== undefined) return known;
@@ -12,7 +12,7 @@ export class Catalogue<T> {
     return this.#items.push(item) - 1;
   }
 
-  /** Throws if nothing has that number. */
+  /** Returns the item with this number. Throws if there is none. */
   item(number: number): T {
     if (number >= this.#items.length) throw new Error(`nothing has number ${number}`);
     return this.#items[number] as T;

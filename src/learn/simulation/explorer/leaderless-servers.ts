@@ -1,8 +1,8 @@
 /**
- * What servers without a leader do, one turn at a time, for `leaderless.ts`.
+ * The per-server transitions for the model checker in `leaderless.ts`.
  *
- * A turn depends on nothing but the state of its server, so it is worked out once: a replica is led
- * to this state by the shortest way that is known, and then meets what happens next.
+ * A turn depends only on the server's state and the input, so it is computed once and cached. To
+ * compute it, a new replica replays the shortest known path to that state and then gets the input.
  */
 
 import { LeaderlessInstance, type States } from '../../../beyond/leaderless/instance.ts';
@@ -14,20 +14,20 @@ import type { PeerMessage } from '../../../messages.ts';
 import type { ServerState } from '../../../state.ts';
 import { isRecord } from '../../../wire/shapes.ts';
 
-/** What may happen to a server. */
+/** An event at one server. */
 export type Input =
   | { readonly do: 'begin'; readonly key: string }
   | { readonly do: 'receive'; readonly from: Uid; readonly message: PeerMessage }
   | { readonly do: 'hurry' | 'recover'; readonly instanceNumber: number }
   | { readonly do: 'crash' };
 
-/** The server dies right before save number `dies` of this turn; infinity: it lives on. */
+/** An input, with a crash right before save number `dies` (from 0); infinity means no crash. */
 interface Turn {
   readonly input: Input;
   readonly dies: number;
 }
 
-/** What comes of a turn: messages by their numbers, and what was chosen and carried out. */
+/** The result of a turn: the next state, the messages sent, and what was chosen and executed. */
 export interface Effect {
   readonly state: number;
   readonly sent: readonly number[];
@@ -35,11 +35,11 @@ export interface Effect {
   readonly facts: readonly string[];
 }
 
-/** The end of a server in the middle of a turn. */
+/** Thrown to crash a server in the middle of a turn. */
 class Killed extends Error {}
 
 class ExploredInstance extends LeaderlessInstance {
-  /** All that decides what comes next, and nothing else, since many ways lead to the same. */
+  /** Only the state that affects future behaviour, so that equivalent states compare equal. */
   get memory(): unknown {
     const { state, proposer, learner, answers, promised } = this;
     if (state.chosen !== null) return state.chosen;
@@ -53,7 +53,7 @@ class ExploredInstance extends LeaderlessInstance {
   }
 }
 
-/** A server that does nothing by itself: what layers do after a while, the world does. */
+/** A replica without timers. The explorer triggers what its layers would do after a timeout. */
 export class ExploredReplica extends Leaderless {
   readonly facts: string[] = [];
 
@@ -95,7 +95,7 @@ export class ExploredReplica extends Leaderless {
     }
   }
 
-  /** How many instances. */
+  /** The number of executed instances. */
   get carriedOut(): number {
     return [...this.all.keys()].filter((number) => this.finished.has(number)).length;
   }
@@ -106,7 +106,7 @@ export class ExploredReplica extends Leaderless {
   }
 }
 
-/** Gives each thing one number, by its text. */
+/** An interning table: assigns one number to each distinct key. */
 export class Numbered<T> {
   readonly all: T[] = [];
   readonly #numbers = new Map<string, number>();
@@ -119,7 +119,7 @@ export class Numbered<T> {
   }
 }
 
-/** What belongs to two numbers, worked out once. */
+/** A cache keyed by a pair of numbers. */
 export class Pairs<T> {
   readonly #all = new Map<number, Map<number, T>>();
 
@@ -132,21 +132,21 @@ export class Pairs<T> {
   }
 }
 
-/** A state of one server, and the shortest way there. */
+/** A state of one server, with the shortest known path to it. */
 interface Known {
   readonly uid: Uid;
   readonly turns: readonly Turn[];
   readonly carriedOut: number;
 }
 
-/** More saves than any turn has. */
+/** An upper bound on the number of saves in one turn. */
 const MOST_SAVES = 100;
 
 export class Servers {
   readonly uids: readonly Uid[];
-  /** What may arrive, at any time, and more than once. */
+  /** All messages sent so far. Each may arrive at any time, and more than once. */
   readonly messages = new Numbered<Input>();
-  /** To which server each message goes, by its number among the servers. */
+  /** The index of each message's receiver. */
   readonly #addressees: number[] = [];
   readonly #states = new Numbered<Known>();
   readonly #effects = new Map<Input, Map<number, Effect>>();
@@ -156,8 +156,8 @@ export class Servers {
   readonly #told: readonly Uid[];
 
   /**
-   * `mortal`: servers that may crash. `told`: those that hear what others have chosen, too: see
-   * `matters`.
+   * `mortal` lists the servers that may crash. `told` lists those that also receive the messages
+   * that `matters` would prune.
    */
   constructor(
     uids: readonly Uid[],
@@ -171,7 +171,7 @@ export class Servers {
     this.#told = told;
   }
 
-  /** The same object for the same act. */
+  /** Returns the canonical object for an input, so that it can serve as a map key. */
   act(input: Input): Input {
     return this.#acts.all[this.#acts.numberOf(JSON.stringify(input), () => input)] as Input;
   }
@@ -180,13 +180,13 @@ export class Servers {
     return this.#addressees[message] ?? 0;
   }
 
-  /** The state of a server that has never run. */
+  /** Returns the state of a server that has never run. */
   fresh(uid: Uid): number {
     const replica = this.#start(uid, { disk: null }, () => {});
     return this.#stateOf(replica, null, []);
   }
 
-  /** How many commands a server in this state has carried out. */
+  /** Returns how many commands a server in this state has executed. */
   carriedOutIn(state: number): number {
     return this.#states.all[state]?.carriedOut ?? 0;
   }
@@ -244,7 +244,7 @@ export class Servers {
       });
   }
 
-  /** What is chosen may be on the disk later, which matters to a server that may crash. */
+  /** Interns a state. The disk may lag behind memory, so it counts if the server may crash. */
   #stateOf(replica: ExploredReplica, disk: ServerState | null, turns: readonly Turn[]): number {
     const { uid, carriedOut } = replica;
     const kept = this.#mortal.includes(uid) ? JSON.stringify(disk?.kept) : '';
@@ -278,8 +278,8 @@ export class Servers {
 }
 
 /**
- * Whether a message can lead to anything that must not be. A server that is told what is chosen, or
- * that its round is over, only stops to answer: as if the next messages to it got lost.
+ * Tests whether a message can contribute to a violation. A server that learns the chosen value, or
+ * that its round is over, only stops answering, which equals losing its later messages.
  */
 function matters(message: PeerMessage, to: Uid): boolean {
   if (message.type === 'accepted') return message.proposalId.uid === to;

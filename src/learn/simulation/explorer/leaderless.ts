@@ -1,9 +1,9 @@
 /**
- * Every schedule of a few commands without a leader: messages arrive in any order, once, twice or
- * never, and any server may recover an instance, or crash.
+ * A model checker for the leaderless protocol (EPaxos). It tries every schedule of a few commands:
+ * messages arrive in any order, once, twice or never, and servers may recover an instance or crash.
  *
- * A state of the whole is that of each server, and all messages that were ever sent. The shortest
- * ways come first, so what is wrong is shown by the fewest steps.
+ * A global state consists of each server's state and all messages ever sent. The search is breadth
+ * first, so a counterexample has the fewest possible steps.
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { LeaderlessRule } from '../broken/leaderless.ts';
@@ -18,15 +18,15 @@ import {
 import { Reached } from './reached.ts';
 
 export interface LeaderlessWorld {
-  /** Which key each server changes, once; null: it begins nothing. */
+  /** The key that each server writes, once; null if it proposes nothing. */
   readonly keys: readonly (string | null)[];
-  /** This one begins only when it has carried out the commands of all others. */
+  /** A server that proposes only after it has executed the commands of all others. */
   readonly late?: Uid;
   /** One of these may crash, once. */
   readonly mortal?: readonly Uid[];
   /** One of these servers may recover one of these instances, once. */
   readonly recovered?: { readonly by: readonly Uid[]; readonly instances: readonly number[] };
-  /** These servers are told what is chosen, too: see `matters`. */
+  /** Servers that also receive the messages that `matters` in `leaderless-servers.ts` prunes. */
   readonly told?: readonly Uid[];
   readonly maxStates?: number;
   /** Makes the servers break a rule. */
@@ -36,24 +36,24 @@ export interface LeaderlessWorld {
 export interface LeaderlessExploration {
   readonly states: number;
   readonly isComplete: boolean;
-  /** In how many states all commands were carried out that were begun, and one at least. */
+  /** The number of states in which at least one command was proposed, and all were executed. */
   readonly carriedOut: number;
   readonly violation: { readonly why: string; readonly steps: readonly string[] } | null;
 }
 
-/** What was chosen and carried out in all servers together, and what of it is wrong. */
+/** What any server has chosen or executed so far, and the violation in it, if any. */
 interface Facts {
   readonly all: ReadonlyMap<string, string>;
   readonly why: string | null;
 }
 
-/** A state of the whole. */
+/** A global state. */
 interface Node {
   readonly servers: readonly number[];
-  /** All that was ever sent to each server, as the number of that set. */
+  /** For each server, the interned number of the set of messages ever sent to it. */
   readonly inboxes: readonly number[];
   readonly facts: number;
-  /** One bit for each server that has begun. */
+  /** One bit for each server that has proposed its command. */
   readonly begun: number;
   readonly crashes: number;
   readonly recoveries: number;
@@ -61,14 +61,14 @@ interface Node {
 
 type Spent = Partial<Pick<Node, 'begun' | 'crashes' | 'recoveries'>>;
 
-/** What may happen to a server; it dies before save `dies`, or infinity: it lives on. */
+/** An input and its effect, with a crash before save `dies`; infinity means no crash. */
 interface Turn {
   readonly input: Input;
   readonly dies: number;
   readonly effect: Effect;
 }
 
-/** A turn of one server, and where it leads. */
+/** A turn of one server, and the resulting global state. */
 interface Step {
   readonly uid: Uid;
   readonly turn: Turn;
@@ -78,7 +78,7 @@ interface Step {
 const MAX_STATES = 4_000_000;
 const LIVES = Number.POSITIVE_INFINITY;
 
-/** Goes everywhere, until something is wrong or nothing is new. */
+/** Explores until it finds a violation, runs out of new states, or reaches `maxStates`. */
 export function exploreLeaderless(world: LeaderlessWorld): LeaderlessExploration {
   return new Exploration(world).explore();
 }
@@ -88,7 +88,7 @@ class Exploration {
   readonly #servers: Servers;
   readonly #inboxes = new Numbered<readonly number[]>();
   readonly #facts = new Numbered<Facts>();
-  /** What was worked out once, by two numbers. */
+  /** Caches: the inbox after adding a message, and the turns for a state and an inbox. */
   readonly #fuller = new Pairs<number>();
   readonly #receipts = new Pairs<readonly Turn[]>();
 
@@ -161,7 +161,7 @@ class Exploration {
     });
   }
 
-  /** The server lives, or dies before any of its saves. */
+  /** Returns the variants of a turn: complete, or with a crash before each of its saves. */
   #ways(state: number, input: Input): Turn[] {
     const whole = this.#servers.effectOf(state, input);
     const cuts = Array.from({ length: whole.saves }, (_, dies) => {
@@ -170,7 +170,9 @@ class Exploration {
     return [{ input, dies: LIVES, effect: whole }, ...cuts];
   }
 
-  /** What a server may do by itself. */
+  /**
+   * Yields the inputs other than messages that are possible at a server, and the budget each uses.
+   */
   *#actsOf(node: Node, index: number): Generator<readonly [Input, Spent]> {
     const { keys, recovered, mortal = [], late } = this.#world;
     const uid = this.#servers.uids[index] as Uid;
@@ -245,7 +247,7 @@ interface Chosen {
   readonly after: readonly number[];
 }
 
-/** Of two commands that are chosen and change the same key, one must be reached from the other. */
+/** Checks that of two chosen commands on the same key, one depends (transitively) on the other. */
 function missedIn(facts: ReadonlyMap<string, string>): string | null {
   const chosen = new Map<number, Chosen>();
   for (const [about, is] of facts) {
@@ -265,7 +267,7 @@ function missedIn(facts: ReadonlyMap<string, string>): string | null {
   return null;
 }
 
-/** What is not chosen may still lead there. */
+/** Tests for a dependency path. Reaching an unchosen instance counts, since it may lead to `to`. */
 function isReached(chosen: ReadonlyMap<number, Chosen>, from: number, to: number): boolean {
   const met = new Set([from]);
   for (const number of met) {

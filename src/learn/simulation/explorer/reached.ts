@@ -1,18 +1,18 @@
 /**
- * The search of all explorers: it goes to every state that can be reached, nearest first, so it
- * meets a fault by the fewest steps. An explorer only says what its states and its steps are.
+ * The breadth-first search that the explorers share. It visits the nearest states first, so it
+ * finds a violation in the fewest steps. An explorer supplies only its states and transitions.
  */
 
 export interface Progress {
   /** How many different states were seen. */
   readonly states: number;
-  /** How many steps it takes to get to those that are looked at now. */
+  /** The number of steps to the states that are being expanded. */
   readonly depth: number;
-  /** How many states were seen and not yet looked at. */
+  /** How many states were seen but not yet expanded. */
   readonly frontier: number;
 }
 
-/** The states that were reached so far. To iterate over them is to search. */
+/** The visited set and the queue of the search. Iterating over it drives the search. */
 export class Reached<State> {
   readonly #keyOf: (state: State) => string;
   readonly #mostStates: number;
@@ -40,7 +40,7 @@ export class Reached<State> {
     return this.#keys.has(this.#keyOf(state));
   }
 
-  /** A step leads here from the state that is being looked at. False: it was reached before. */
+  /** Adds a successor of the state that is being expanded. Returns false if it is already known. */
   add(state: State): boolean {
     const key = this.#keyOf(state);
     if (this.#keys.has(key)) return false;
@@ -50,7 +50,7 @@ export class Reached<State> {
     return true;
   }
 
-  /** Hands out each state to be looked at, and also those that are added meanwhile. */
+  /** Yields each state for expansion, including those that are added during the iteration. */
   *[Symbol.iterator](): Generator<State> {
     while (this.#lookedAt < this.#states.length && this.#states.length < this.#mostStates) {
       if (this.#lookedAt === this.#depthEndsAt) {
@@ -62,7 +62,7 @@ export class Reached<State> {
     }
   }
 
-  /** The steps of a shortest way to the state that is being looked at. */
+  /** Returns the steps of a shortest path to the state that is being expanded. */
   way<Step extends { readonly to: State }>(stepsFrom: (state: State) => Iterable<Step>): Step[] {
     const way: Step[] = [];
     for (let at = this.#lookedAt - 1; at > 0; at = this.#parents[at] as number) {

@@ -1,4 +1,4 @@
-/** Steps of an exploration in words, with the proposal ids of the terminal lines: `2.A`. */
+/** Formats the steps of an exploration, with proposal ids as in terminal output: `2.A`. */
 import type { Link } from '../../../chain.ts';
 import type { AcceptedMessage, AcceptorState, ProposalId } from '../../../composable-paxos.ts';
 import type { InstanceMessage } from '../../../messages.ts';
@@ -9,12 +9,12 @@ export function idText(id: ProposalId | null): string {
   return id === null ? 'nothing' : formatId(id);
 }
 
-/** `A1 (2.A)`: a value and the proposal that carries it. */
+/** Formats a value and the proposal that carries it: `A1 (2.A)`. */
 export function valueText(id: ProposalId | null, value: Link | null): string {
   return value === null ? 'nothing' : `${linkText(value)} (${idText(id)})`;
 }
 
-/** `promise 3.B, accepted A1 (2.A)`: different for any two messages of one sender. */
+/** Formats a message: `promise 3.B, accepted A1 (2.A)`. Unique among one sender's messages. */
 export function messageText(message: InstanceMessage | AcceptedMessage<Link>): string {
   const { type, proposalId } = message;
   const head = `${type} ${idText(proposalId)}`;
