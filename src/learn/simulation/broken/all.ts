@@ -1,4 +1,4 @@
-/** All that can be broken on purpose, in a story, too. */
+/** All deliberate bugs (*breaks*) that a simulation or a story can enable. */
 import { describeKind, type Kind } from '../../../beyond/kinds.ts';
 import { FORGETTING_BREAKS } from './forgetting.ts';
 import { JOURNAL_BREAKS } from './journals.ts';
@@ -22,14 +22,14 @@ export const ALL_BREAKS: readonly Break[] = [
   ...FORGETTING_BREAKS,
 ];
 
-/** The rule of that name; null: there is none. */
+/** Returns the break with this name, or null. */
 export function breakNamed(name: string | undefined): Break | null {
   return ALL_BREAKS.find((known) => known.name === name) ?? null;
 }
 
-/** Where a rule can be broken: `stores with leases`, say. */
+/** Describes the kind of cluster that a break applies to, such as `stores with leases`. */
 export function kindOf(kind: Kind): string {
   const isDatabase = kind.store === true || kind.leaderless === true;
-  // What is broken of databases shows with any disk.
+  // Breaks of stores and leaderless servers show with or without a journal.
   return describeKind(isDatabase ? { ...kind, journal: false } : kind);
 }

@@ -1,11 +1,11 @@
-/** Broken on purpose: servers without a leader that mistake what they have forgotten. */
+/** Broken on purpose: leaderless servers with bugs in compaction. */
 
 import type { Done } from '../../../beyond/leaderless/order.ts';
 import { Thrifty } from '../../../beyond/leaderless/thrifty.ts';
 import { SmallLeaderlessReplica } from '../replicas.ts';
 import { rulesOf } from './layers.ts';
 
-/** An owner that hurries makes its instance new if it has forgotten it. */
+/** An owner that recreates a compacted instance when it falls back to the slow path (`hurry`). */
 class HurriesAnywhere extends SmallLeaderlessReplica {
   #isHurrying = false;
 
@@ -20,13 +20,13 @@ class HurriesAnywhere extends SmallLeaderlessReplica {
     super.hurry(number);
   }
 
-  /** What `drop` does without the layers above. */
+  /** Calls `drop` of this class, bypassing the layers above it. */
   protected dropBelow(number: number): void {
     super.drop(number);
   }
 }
 
-/** Invariant 0: a server stops although its disk is well. */
+/** The compaction breaks. Invariant 0 means that a server stops although its disk works. */
 export const FORGETTING_BREAKS = rulesOf(['leaderless'], {
   'forgets-what-others-lack': {
     breaks: 'a snapshot replaces instances that other servers may not know',
@@ -59,7 +59,7 @@ export const FORGETTING_BREAKS = rulesOf(['leaderless'], {
     breaks: 'with --thrifty, a late answer makes an instance new that a snapshot has ended',
     invariants: [1, 2, 5, 9, 13],
     replicaClass: class HurriesWhereItForgot extends Thrifty(HurriesAnywhere) {
-      /** `Thrifty` does not hear of it, so it still waits for answers there. */
+      /** Bypasses `Thrifty`, which therefore keeps waiting for replies in this instance. */
       protected override drop(number: number): void {
         this.dropBelow(number);
       }

@@ -1,7 +1,7 @@
-/** Broken on purpose: servers whose journals are not written, or not read, as they must be. */
+/** Broken on purpose: servers that write or read their journal (write-ahead log) incorrectly. */
 import { rulesOf } from './layers.ts';
 
-/** Each is found by its first violation, as those of part I are. */
+/** The journal breaks. Each lists the invariants that it may violate first. */
 export const JOURNAL_BREAKS = rulesOf(['journal'], {
   'said-before-sync': {
     breaks: 'a server acts on a line of the journal before the line is on the disk',

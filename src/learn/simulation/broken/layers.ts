@@ -1,6 +1,6 @@
 /**
- * Broken on purpose, one level up: layers that each break one rule of a whole replica. Compare
- * `roles.ts`, where the rules of a single instance are broken.
+ * Broken on purpose: layers that each break one rule of a whole replica. Compare `roles.ts`, which
+ * breaks the rules of a single instance.
  */
 
 import type { Kind } from '../../../beyond/kinds.ts';
@@ -40,26 +40,26 @@ import type { Variant } from '../run.ts';
 import type { Fault } from '../schedule.ts';
 import { BROKEN_RULES, type Rules } from './roles.ts';
 
-/** Each is found in fewer seeds than this. */
+/** The simulator detects each break in fewer seeds than this. */
 export const MOST_SEEDS_FOR_A_BREAK = 3_000;
 
-/** A rule that is broken, in a run in which it shows, and what must be noticed. */
+/** A deliberate bug, the configuration that exposes it, and the violations to expect. */
 export interface Break extends Variant {
   readonly name: string;
   /** What is wrong, in one sentence. */
   readonly breaks: string;
-  /** The invariants that may fall first. */
+  /** The invariants that may be violated first. */
   readonly invariants: readonly number[];
   readonly servers: number;
-  /** The faults that bring it out; null: any mix does. */
+  /** The faults that expose it; null if any mix does. */
   readonly faults: readonly Fault[] | null;
-  /** The first seed that shows it, if all before take long; 1 if nothing is said. */
+  /** The seed to start from, if the earlier ones take long and show nothing. The default is 1. */
   readonly firstSeed?: number;
   readonly replicaClass: ReplicaClass;
   readonly skippedSaveSteps: readonly Skippable[];
 }
 
-/** The right replica with other roles, or in another world. */
+/** Returns a subclass of the correct replica that uses the roles and environment of `rules`. */
 export function withRules(Right: ReplicaClass, rules: Rules): ReplicaClass {
   return class BrokenRules extends Right {
     constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
@@ -82,7 +82,7 @@ export function NumberOneForAll<TBase extends Constructor<ReplicatedValue>>(Base
   };
 }
 
-/** The right replica, with clocks of another kind. */
+/** Returns a subclass of the correct replica whose clock is wrapped by `change`. */
 function withClock(Right: ReplicaClass, change: (clock: Clock) => Clock): ReplicaClass {
   return class OtherClock extends Right {
     constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
@@ -91,7 +91,7 @@ function withClock(Right: ReplicaClass, change: (clock: Clock) => Clock): Replic
   };
 }
 
-/** While nothing happens, the clocks are not read. */
+/** Disables the periodic clock check, so that an idle server does not read its clocks. */
 function looksOnlyWhenAsked(clock: Clock): Clock {
   const never: Timer = { cancel: () => {} };
   const after = (delayMs: number, act: () => void) =>
@@ -99,13 +99,13 @@ function looksOnlyWhenAsked(clock: Clock): Clock {
   return { now: () => clock.now(), wallNow: () => clock.wallNow(), after };
 }
 
-/** There is no clock that goes on while the machine sleeps. */
+/** Replaces the wall clock with the monotonic one, so that no clock runs during sleep. */
 function monotonicOnly(clock: Clock): Clock {
   const now = () => clock.now();
   return { now, wallNow: now, after: (delayMs, act) => clock.after(delayMs, act) };
 }
 
-/** Hears requests under other ids than those by which the clients asked. */
+/** A layer that replaces the id of each incoming request with the result of `renamed`. */
 function RenamesRequests(Base: ReplicaClass) {
   return class RenamesRequests extends Base {
     readonly #realIds: Map<RequestId, RequestId>;
@@ -129,7 +129,7 @@ function RenamesRequests(Base: ReplicaClass) {
   };
 }
 
-/** Answers under the ids by which the clients asked. */
+/** Wraps an environment so that replies carry the clients' original request ids. */
 function answeringAs(
   realIds: ReadonlyMap<RequestId, RequestId>,
   environment: Environment,
@@ -144,7 +144,7 @@ function answeringAs(
   return { ...environment, messenger: { send, canCarry, reply } };
 }
 
-/** Starts to vote this many instances before the first safe one. */
+/** Returns a replica class that starts to vote `by` instances before the first safe one. */
 function votesTooSoon(by: number) {
   return class VotesTooSoon extends PlainReplica {
     protected override safeInstance(opened: readonly number[]): number | null {
@@ -154,10 +154,10 @@ function votesTooSoon(by: number) {
   };
 }
 
-/** What a rule says of itself; its name is its key. */
+/** The definition of a break. Its name is its key in the table. */
 type Rule = Pick<Break, 'breaks' | 'invariants'> & Partial<Break>;
 
-/** The rules of clusters of one kind: of three servers, and with any faults, unless they say it. */
+/** Builds the breaks for one kind of cluster. The defaults are three servers and any faults. */
 export function rulesOf(
   kind: readonly (keyof Kind)[],
   rules: Readonly<Record<string, Rule>>,
@@ -241,7 +241,7 @@ const LAYER_BREAKS = rulesOf([], {
     invariants: [8],
     leases: true,
     replicaClass: class UnknownLeaseIsFree extends MasterReplica {
-      /** True while it learns of a lease by the link that grants it, and so of its age. */
+      /** True while it applies the link that grants a lease, so that the lease's age is known. */
       #isFresh = false;
 
       protected override advanced(link: Link | null): void {
@@ -591,10 +591,13 @@ const LAYER_BREAKS = rulesOf([], {
   },
 });
 
-/** It takes two accepted values in the wrong order, and enough servers that accept. */
+/**
+ * Settings that expose role breaks. `first-value` needs two accepted values reported in the wrong
+ * order, and therefore many acceptors.
+ */
 const BROUGHT_OUT_BY: Readonly<Record<string, Partial<Break>>> = {
   'first-value': { servers: 7, faults: ['loss', 'delay', 'duplication'] },
-  // After a crash the state file itself would be refused, which shows it, too.
+  // No crashes: a restart would reject the state file, and expose the bug in another way.
   'lax-acceptor': { faults: ['loss', 'delay'] },
 };
 

@@ -1,4 +1,4 @@
-/** Broken on purpose: servers without a leader, that each make a mistake that others have made. */
+/** Broken on purpose: leaderless (EPaxos) servers, each with a known implementation mistake. */
 
 import type { InstanceState, LeaderlessInstance } from '../../../beyond/leaderless/instance.ts';
 import { Places } from '../../../beyond/leaderless/interference.ts';
@@ -12,10 +12,10 @@ import { SmallLeaderlessReplica } from '../replicas.ts';
 import { type Break, rulesOf } from './layers.ts';
 
 type InstanceClass = typeof LeaderlessInstance;
-/** Makes a replica break the rule, be it one of the simulator or one of the explorer. */
+/** A mixin that adds the bug to a replica class of the simulator or of the explorer. */
 type Breaking = (Base: Constructor<Leaderless>) => Constructor<Leaderless>;
 
-/** The same replica with other roles in its instances. */
+/** Returns a mixin that replaces the replica's instance class with a broken one. */
 function withInstances(breaking: (Base: InstanceClass) => InstanceClass): Breaking {
   const broken = new Map<InstanceClass, InstanceClass>();
   return (Base) =>
@@ -29,7 +29,7 @@ function withInstances(breaking: (Base: InstanceClass) => InstanceClass): Breaki
     };
 }
 
-/** What is carried out is forgotten at once, and others may not have heard of it. */
+/** A conflict index that forgets a command once it is executed, though others may not know it. */
 class ForgetfulPlaces extends Places {
   override carryOut(...carried: Parameters<Places['carryOut']>): number {
     const version = super.carryOut(...carried);

@@ -9,21 +9,21 @@ import { SmallStoreReplica } from '../replicas.ts';
 import { rulesOf } from './layers.ts';
 import { OtherPieces } from './stores.ts';
 
-/** Ends the lock of this name, even if another client has taken it since. */
+/** Rewrites an expiry command to end the current lock, even if another client has acquired it. */
 function sinceWhenever(line: string, { locks }: KeyValue): string {
   const { name = '' } = expiryIn(line) ?? {};
   const since = valueIn(locks, name)?.since;
   return since === undefined ? line : expiryLine({ name, since });
 }
 
-/** Takes no notice of a token that a command is sent along with. */
+/** Strips the fencing token condition from a `set` command. */
 function withoutToken(line: string): string {
   return line.replace(/^(set \S+ (?:"(?:[^"\\]|\\.)*"|\S+)) if-token .*/, '$1');
 }
 
 const withoutLocks = (piece: StorePiece) => (isLockPiece(piece[1]) ? null : piece);
 
-/** A store that carries out other commands than were chosen. */
+/** Returns a store class that rewrites each chosen command with `other` before applying it. */
 function withCommands(other: (line: string, machine: KeyValue) => string) {
   class OtherMachine extends KeyValue {
     override apply(line: string, instanceNumber: number): string {
@@ -37,7 +37,7 @@ function withCommands(other: (line: string, machine: KeyValue) => string) {
   };
 }
 
-/** Each is found by its first violation, as those of part I are. */
+/** The lock breaks. Each lists the invariants that it may violate first. */
 export const LOCK_BREAKS = rulesOf(['store'], {
   'lock-ends-by-local-clock': {
     breaks: 'each server ends a lock when its own clock says so, without a link',

@@ -1,4 +1,4 @@
-/** Broken on purpose: clusters with members, each without one of the rules. */
+/** Broken on purpose: servers that each break one rule of membership changes (reconfiguration). */
 
 import { digestOf } from '../../../beyond/store/links.ts';
 import type { MembersByVote } from '../../../beyond/store/members-link.ts';
@@ -10,7 +10,7 @@ import type { ClientAddress } from '../../../environment.ts';
 import { SmallMembersStoreReplica } from '../replicas.ts';
 import { rulesOf } from './layers.ts';
 
-/** Each names the invariants of which one must be violated first. */
+/** The membership breaks. Each lists the invariants that it may violate first. */
 export const MEMBERS_BREAKS = rulesOf(['members'], {
   'quorum-of-founders': {
     breaks: 'a quorum is counted as before the members changed',

@@ -1,10 +1,10 @@
-/** Broken on purpose: stores whose master counts for all, and that each break one of its rules. */
+/** Broken on purpose: stores whose master is the only learner, each with one bug in that layer. */
 import type { Link } from '../../../chain.ts';
 import type { Accept, Question } from '../../../messages.ts';
 import { SmallMasterStoreReplica } from '../replicas.ts';
 import { rulesOf } from './layers.ts';
 
-/** Each is found by its first violation, as those of part I are. */
+/** The single-learner breaks. Each lists the invariants that it may violate first. */
 export const LEARNER_BREAKS = rulesOf(['leases', 'store'], {
   'chosen-under-any-id': {
     breaks: 'a server takes what it accepted for what its master has counted under another id',

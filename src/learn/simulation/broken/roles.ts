@@ -1,7 +1,7 @@
 /**
- * Broken on purpose: small roles, each of which breaks one rule of Paxos, and the invariant that
- * falls when it does. They show that the checkers see something, and they are exercises: guess the
- * schedule that goes wrong before the explorer or the simulator prints it.
+ * Broken on purpose: small roles that each break one rule of Paxos, with the invariant that is
+ * violated as a result. They show that the checkers detect bugs. They are also exercises: guess the
+ * failing schedule before the explorer or the simulator prints it.
  */
 import type { Link } from '../../../chain.ts';
 import {
@@ -16,14 +16,14 @@ import {
 } from '../../../composable-paxos.ts';
 import type { Environment } from '../../../environment.ts';
 
-/** Makes the roles of one server for a fresh or a restored instance. */
+/** Creates the roles of one server for a fresh or a restored instance. */
 export type CreateInstance = (
   uid: Uid,
   quorum: number,
   restored: AcceptorState<Link>,
 ) => PaxosInstance<Link>;
 
-/** The rules that a server plays by: its roles, and what stands between it and its world. */
+/** The replaceable parts of a server: its roles, and a wrapper around its environment. */
 export interface Rules {
   readonly createInstance: CreateInstance;
   readonly environment: (environment: Environment) => Environment;
@@ -33,26 +33,26 @@ export interface BrokenRules extends Rules {
   readonly name: string;
   /** What is wrong, in one sentence. */
   readonly breaks: string;
-  /** The number of the first invariant that falls, by the list in `src/trace/README.adoc`. */
+  /** The number of the first invariant violated, as listed in `src/trace/README.adoc`. */
   readonly invariant: number;
-  /** Where whole runs are watched, and not only what is chosen: the one that falls before that. */
+  /** The invariant that is violated earlier if the whole trace is checked, as in the simulator. */
   readonly inRuns?: number;
 }
 
-/** Nothing is broken: the roles as they are, in the world as it is. */
+/** The correct roles and an unchanged environment. */
 export const SOUND: Rules = {
   createInstance: (uid, quorum, restored) => PaxosInstance.restore(uid, quorum, restored),
   environment: (environment) => environment,
 };
 
-/** Never refuses, even if it has promised to. */
+/** An acceptor that never refuses, even if it has promised to. */
 class CarelessAcceptor extends Acceptor<Link> {
   protected override isBelowPromise(): boolean {
     return false;
   }
 }
 
-/** Accepts, and leaves its promise where it was: a lower proposal may still come through. */
+/** An acceptor that accepts without raising its promise, so it may then accept a lower proposal. */
 class LaxAcceptor extends Acceptor<Link> {
   override receiveAccept(message: AcceptMessage<Link>) {
     const { promisedId } = this.state;
@@ -62,7 +62,7 @@ class LaxAcceptor extends Acceptor<Link> {
   }
 }
 
-/** Finishes the first accepted value that it is told of, be there a higher one or not. */
+/** A proposer that adopts the first accepted value reported to it instead of the highest. */
 class HastyProposer extends Proposer<Link> {
   protected override highestAccepted(message: PromiseMessage<Link>) {
     const { highestAcceptedId, highestAcceptedValue } = this.state;
@@ -71,7 +71,7 @@ class HastyProposer extends Proposer<Link> {
   }
 }
 
-/** Takes the second copy of an accepted for the word of one more acceptor. */
+/** A learner that counts a duplicate `accepted` message as coming from another acceptor. */
 class DoubleCountingLearner extends Learner<Link> {
   override receiveAccepted(...[from, message]: Parameters<Learner<Link>['receiveAccepted']>) {
     const isCopy = this.acceptorsOf(message.proposalId).includes(from);
@@ -79,7 +79,7 @@ class DoubleCountingLearner extends Learner<Link> {
   }
 }
 
-/** Gives every save to the disk only after the next datagram has left. */
+/** Wraps an environment so that each save is delayed until the next datagram has been sent. */
 function saveAfterSending(environment: Environment): Environment {
   const { messenger, storage } = environment;
   let unsaved: Parameters<typeof storage.save>[0] | null = null;
@@ -105,7 +105,7 @@ function saveAfterSending(environment: Environment): Environment {
   };
 }
 
-/** Sound rules, but for the roles that are given. */
+/** Returns the correct rules with the given roles replaced. */
 function withRoles({
   proposer = (uid, quorum, { promisedId }) => new Proposer(uid, quorum, promisedId),
   acceptor = (restored) => new Acceptor(restored),
