@@ -1,20 +1,21 @@
 /**
- * What leases promise when clocks go wrong, and which servers they promise it for.
+ * The clock assumptions of master leases: which guarantees hold, and for which servers, when clocks
+ * are faulty.
  *
- * A server overstays its lease if it still believes in it when the others have waited it out. To
- * elect a successor, a quorum of the *others* must have waited, each a whole window by its own
- * clock. So one clock that runs too fast does no harm if every quorum has another one that does
- * not, and a clock that runs too slow harms only its own lease. The same is true of a machine whose
- * wall clock is set back right before it sleeps: no clock is left that tells how long it slept.
+ * A server *overstays* its lease if it still considers it valid after the others have waited for it
+ * to expire. To elect a successor, a quorum of the *others* must have waited, each a whole window
+ * by its own clock. So one fast clock does no harm if every quorum has another clock that is not
+ * fast, and a slow clock harms only its own server's lease. The same is true of a machine whose
+ * wall clock is set back right before it sleeps: neither of its clocks shows how long it slept.
  *
- * Two servers that cannot overstay are never both master. The cluster heals in time only if a
- * quorum has clocks that are about right. And in no case are two values chosen.
+ * Two servers that cannot overstay are never both master. The cluster recovers in time only if a
+ * quorum has roughly accurate clocks. Whatever the clocks do, two values are never chosen.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS } from '../../master-strategy.ts';
 import { type Action, isBlindSetting, MAX_DRIFT, type Schedule } from './schedule.ts';
 
-/** The servers that may believe in a lease for longer than the others wait. */
+/** Returns the servers that may consider their lease valid for longer than the others wait. */
 export function overstayersOf({
   uids,
   clockRates,
@@ -33,10 +34,10 @@ export function overstayersOf({
   return new Set(uids.filter((uid) => isTooSlow(uid) || isBlind(uid)));
 }
 
-/** After these, a server may be without its vote for a long time, or for good. */
+/** Actions that may leave a server unable to vote for a long time, or permanently. */
 const COST_A_VOTE: readonly Action['do'][] = ['spoil', 'lose disk', 'flip bit'];
 
-/** Whether a quorum of voters has clocks that are about right: then the cluster must heal. */
+/** Tests whether a quorum of voters has roughly accurate clocks, so the cluster must recover. */
 export function hasTrueQuorum({ uids, clockRates, actions }: Schedule): boolean {
   const isVoter = (uid: Uid) =>
     !actions.some(

@@ -1,6 +1,6 @@
 /**
- * The clocks of one virtual machine. Both run at the machine's own rate; the wall clock can be
- * set, and the monotonic one stands still while the machine sleeps.
+ * The two clocks of a simulated machine. Both run at the machine's own rate. The wall clock can be
+ * set, and the monotonic clock stops while the machine sleeps.
  */
 export class MachineClock {
   /** Local milliseconds per true millisecond. */
@@ -26,7 +26,7 @@ export class MachineClock {
     this.#wallOffsetMs += byMs;
   }
 
-  /** The machine falls asleep, unless it is asleep already. */
+  /** Stops the monotonic clock. Does nothing if the machine is already asleep. */
   sleep(trueMs: number): void {
     this.#sleepingSinceMs ??= trueMs;
   }

@@ -1,14 +1,14 @@
 /**
- * A virtual disk with one state file, and everything that can go wrong with it.
+ * A simulated disk with one state file, with fault injection.
  *
  * A real save has four steps: write a temporary file, fsync it, rename it, fsync the directory. A
- * *killed process* loses nothing that was written. A *power cut* may undo a rename if the directory
- * was not fsynced, and chance decides which renames. A file that was renamed without an fsync may
- * exist after that, but be empty. The file may also be lost. Then the marker next to it shows that
- * there was one.
+ * *killed process* loses nothing that was written. A *power cut* may undo renames if the directory
+ * was not fsynced; how many is random. A file that was renamed without an fsync may survive the
+ * power cut but be empty. The file may also be lost, and then the marker next to it shows that it
+ * existed.
  *
- * A bit may flip, so that the disk returns other data than was written. A real server notices that
- * by a checksum. Here the disk simply knows it.
+ * A bit may flip, so that the disk returns different data than was written. A real server detects
+ * that with a checksum. Here the disk simply remembers the flip.
  *
  * The disk for journals is in `journal-disk.ts`.
  */
@@ -19,41 +19,41 @@ import type { Random } from './random.ts';
 /** The steps of a save, in order. */
 export const SAVE_STEPS = ['write', 'sync', 'rename', 'sync directory'] as const;
 export type SaveStep = (typeof SAVE_STEPS)[number];
-/** What a broken disk may leave out: one of these steps, or a check of the data. */
+/** The steps and integrity checks that a deliberately broken server may skip. */
 export type Skippable =
   | (SaveStep | 'checksum' | 'storage ids')
-  // and of a disk with a journal:
+  // Only on a disk with a journal:
   | ('line sync' | 'load sync' | 'cut' | 'room' | 'hole' | 'bad line');
 
 /** A step of a save or a load. */
 export interface Step {
   /** The process may be killed, or the disk may fail, before this step. */
   readonly step: SaveStep;
-  /** The name of the step for broken disks that leave it out. */
+  /** The name by which a broken server skips this step. */
   readonly name: Skippable;
   readonly act: () => void;
-  /** The part that happens if the disk fails, or the process is killed, in the middle. */
+  /** Performs part of the step, for a failure or a kill in the middle. `luck` is from 0 to 1. */
   readonly actHalf?: (luck: number) => void;
 }
 
-/** The disk as one process sees it. The next process opens it again. */
+/** One process's handle on the disk. The next process opens the disk again. */
 export interface OpenDisk {
-  /** The steps before anything is read. */
+  /** Returns the steps to perform before `load`. */
   beforeLoad(): readonly Step[];
-  /** The state; null if there is none. Throws an `Error` if damage is noticed. */
+  /** Returns the state, or null if there is none. Throws an `Error` if it detects corruption. */
   load(): unknown;
   save(state: ServerState): readonly Step[];
 }
 
-/** A disk as the world sees it. */
+/** The simulator's interface to a disk, for inspection and fault injection. */
 export interface VirtualDisk {
   /** Whether the state was lost. */
   readonly isLost: boolean;
   /** Whether a server that starts from this disk has a vote in its open instance. */
   readonly votes: boolean;
-  /** The state that certainly survives a power cut; null if perhaps none does. */
+  /** The state that is certain to survive a power cut; null if there is no such state. */
   readonly synced: ServerState | null;
-  /** The contents, in words. */
+  /** A description of the contents, for display. */
   readonly words: string;
   /** Opens the disk for a process that leaves out these steps. */
   open(skipped: readonly Skippable[]): OpenDisk;
@@ -61,12 +61,13 @@ export interface VirtualDisk {
   flipBit(luck: Random): void;
   /** Replaces the value, as a person with an editor could. */
   edit(currentValue: string): void;
-  /** Restores the latest state. An older copy would be wrong. */
+  /** Undoes a bit flip or an edit by restoring the latest state. An older copy would be unsafe. */
   mend(): void;
   /** Removes the state file. */
   lose(): void;
   /**
-   * Cuts the power. `luck`, from 0 to 1, decides how much unsynced data survives. Returns the loss.
+   * Simulates a power cut and returns what was lost. `luck`, from 0 to 1, decides how much unsynced
+   * data survives.
    */
   powerCut(luck: number): DiskLoss;
 }
@@ -87,15 +88,15 @@ interface StateFile {
 
 export class Disk implements VirtualDisk {
   #temporary: StateFile | null = null;
-  /** The file whose name survives a power cut. */
+  /** The file whose directory entry is fsynced, and so survives a power cut. */
   #named: StateFile | null = null;
-  /** The files that were renamed since then, latest last. */
+  /** The files renamed since the last fsync of the directory, latest last. */
   #renamed: StateFile[] = [];
   /** The marker: a state was once on this disk. */
   #isMarked = false;
   /** Set when a power cut has left an empty file. */
   #torn: object | null = null;
-  /** The changed state after a flipped bit or an edit, and which of the two it was. */
+  /** The state after a bit flip or an edit; `#isEdited` tells which. */
   #flipped: ServerState | null = null;
   #isEdited = false;
 
@@ -126,7 +127,7 @@ export class Disk implements VirtualDisk {
       return { step, name: step, act: () => this.#do(step, state) };
     };
     return {
-      // The process before us may have been killed between the rename and this.
+      // The previous process may have been killed between the rename and the directory fsync.
       beforeLoad: () => [stepOf('sync directory', null)],
       load: () => {
         const isFlipped = this.#flipped !== null && !this.#isEdited;
@@ -155,7 +156,7 @@ export class Disk implements VirtualDisk {
     }
   }
 
-  /** A person who edits the file removes the checksum. */
+  /** Replaces the value. A person who edits the file removes the checksum, so loading succeeds. */
   edit(currentValue: string): void {
     if (this.synced === null) return;
     this.#flipped = { ...this.synced, currentValue };
@@ -186,7 +187,7 @@ export class Disk implements VirtualDisk {
     return this.#renamed.at(-1) ?? this.#named;
   }
 
-  /** `sync directory` may also happen alone. */
+  /** Performs one step. `state` is null for the `sync directory` that precedes a load. */
   #do(step: SaveStep, state: ServerState | null): void {
     switch (step) {
       case 'write':

@@ -1,4 +1,4 @@
-/** Which schedule suits a cluster? Where nobody leads, say, other faults make sense. */
+/** Generates a random schedule with the faults that apply to this kind of cluster. */
 import type { Kind } from '../../beyond/kinds.ts';
 import { drawLeaderlessSchedule } from './leaderless-schedule.ts';
 import { drawMembersSchedule } from './members-schedule.ts';

@@ -1,6 +1,6 @@
 /**
- * Checks that forwarding never multiplies a value: a fired value is chosen at most once for each
- * time that a client's datagram brought it to a server, however often servers forward it.
+ * Checks that forwarding never duplicates a fired (fire-and-forget) value. Such a value is chosen
+ * at most once for each client datagram that delivered it, however often servers forward it.
  */
 import { singlesOf } from '../../beyond/store/links.ts';
 import { isUpdate, type RequestId } from '../../chain.ts';
@@ -9,12 +9,12 @@ import type { EventOf, TraceEvent } from '../../trace/events.ts';
 export class FiredValues {
   /** For each value, how often a client fired it, and how often it was chosen. */
   readonly #counts = new Map<string, { fired: number; chosen: number }>();
-  /** The requests of clients that wait. Their values may equal fired ones. */
+  /** The requests of clients that wait for an answer. Their values may equal fired ones. */
   readonly #requests = new Set<RequestId>();
   readonly #forwarded = new Set<string>();
   readonly #instances = new Set<number>();
 
-  /** Reads the next event. Returns what is wrong in one sentence, or null. */
+  /** Processes the next event. Returns a description of the violation, or null. */
   wrongIn(event: TraceEvent): string | null {
     if (event.event === 'chosen') return this.#choose(event);
     if (event.event === 'forward') this.#forwarded.add(event.value);

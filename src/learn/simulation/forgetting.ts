@@ -1,8 +1,9 @@
 /**
- * What servers without a leader forget. Only the world sees which instances their snapshots
- * replace: at one moment, all replace the same ones. And a server never votes again in an instance
- * that its snapshot replaces. The vote itself is wrong: two values come of it only if more goes
- * wrong at the same time.
+ * Checks compaction in a leaderless cluster. Traces do not show which instances a snapshot
+ * replaces, so this class inspects the replicas. All snapshots taken at one barrier (a `moment`)
+ * must replace the same instances, and a server must never vote again in an instance that its
+ * snapshot replaces. The vote itself is reported, because it leads to two chosen values only
+ * together with other faults.
  */
 import { Done } from '../../beyond/leaderless/order.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -11,12 +12,12 @@ import type { Machine } from './machine.ts';
 import { SmallLeaderlessReplica } from './replicas.ts';
 
 export class Forgetting {
-  /** What the first snapshot of each moment replaces. */
+  /** By barrier: the instances that the first snapshot taken there replaces. */
   readonly #shared = new Map<number, string>();
-  /** What the snapshot of each server replaces, if it has one since its start. */
+  /** By server: the instances that its snapshot replaces, if it has had one since it started. */
   readonly #replaced = new Map<Uid, Done>();
 
-  /** Which invariant this server has just violated, and how; null: none. */
+  /** Returns the invariant that this event violates and an explanation, or null. */
   wrongIn(
     event: TraceEvent,
     { replica, members }: Machine,
@@ -28,7 +29,7 @@ export class Forgetting {
         return null;
       case 'snapshot': {
         const { moment, replaced } = replica.includes;
-        // On a slow disk, the server may be further by now.
+        // On a slow disk, the server may already have a later snapshot.
         if (event.what === 'reading' || moment !== event.instanceNumber) return null;
         const done = new Done(members.length);
         done.include(replaced);

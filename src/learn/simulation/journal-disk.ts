@@ -1,18 +1,17 @@
 /**
- * A virtual disk with a journal on it: bytes, as they would be in a real file, and what can happen
- * to them.
+ * A simulated disk with a journal (write-ahead log), modelled byte by byte, with fault injection.
  *
- * A save appends a line and syncs. While the journal is being rewritten, each save also writes a
- * piece of the new file and syncs that. With the last piece come a rename and a sync of the
- * directory. As in a real file, there is *room* before it is needed: zeros, which most lines
- * overwrite. The room reaches the disk with the line that needed it, or part of it does.
+ * A save appends a line and fsyncs. While the journal is being rewritten, each save also writes a
+ * piece of the new file and fsyncs that. The last piece is followed by a rename and an fsync of the
+ * directory. As in a real journal, space is preallocated: the *room* is a run of zeros, which most
+ * lines overwrite. It reaches the disk, wholly or in part, with the line that needed it.
  *
- * A *power cut* takes what was not synced. How much of it is a matter of luck: all, nothing, what
- * follows some byte, what precedes one, or some sectors, which are then read as zeros. A *full
- * disk*, or a kill, leaves half a line, or room and no line. And bits flip.
+ * A *power cut* loses a random part of the unsynced data: all of it, none, everything after or
+ * before some byte, or some sectors. Lost bytes read as zeros. A *full disk* or a kill leaves half
+ * a line, or preallocated space without a line. Bits may also flip.
  *
- * The world knows which state each line makes, so it knows what must be there. What a server gets
- * when it starts is read from the bytes.
+ * The simulator records the state that each line produces, so it knows what must be on the disk. A
+ * server that starts gets its state by parsing the bytes.
  */
 
 import { entriesOf, Journal, NEWLINE, type Piece, type Write } from '../../beyond/store/journal.ts';
@@ -21,14 +20,14 @@ import type { DiskLoss } from '../../trace/events.ts';
 import { hasVote, type OpenDisk, type Skippable, type Step, type VirtualDisk } from './disk.ts';
 import { Random } from './random.ts';
 
-/** So short that every run begins several journals, each in several pieces. */
+/** Journal limits so small that every run rewrites the journal several times, in several pieces. */
 const LIMITS = [300, 200] as const;
-/** So short that most journals need it twice, and so long that most lines have it. */
+/** The preallocation size: most journals need to grow twice, yet most lines find space. */
 const ROOM_BYTES = 250;
-/** What comes to the disk as a whole, or not at all: some of them for each line. */
+/** The unit of atomic writes; small, so that each line spans several sectors. */
 const SECTOR_BYTES = 16;
 
-/** What may happen to a journal, and has to somewhere, or nothing is tested here. */
+/** Coverage points for journals. Each must occur in some run, or that case is untested. */
 export const JOURNAL_SITUATIONS = [
   'a journal begun anew',
   'a piece of a new journal',
@@ -47,27 +46,27 @@ export const JOURNAL_SITUATIONS = [
 ] as const;
 export type JournalSituation = (typeof JOURNAL_SITUATIONS)[number];
 
-/** A file, and which state its bytes make up to the end of each line. */
+/** A journal file, with the state that it holds at the end of each line. */
 interface JournalBytes {
-  /** As they are seen: lines, and the room behind them. */
+  /** The contents as a process reads them: the lines, then the preallocated zeros. */
   bytes: Uint8Array;
-  /** Where the lines end, and the next one begins. */
+  /** The offset at which the next line is written. */
   end: number;
-  /** All before this is on the disk … */
+  /** The offset up to which the contents are fsynced. */
   syncedBytes: number;
-  /** … and the file is at least as long there. */
+  /** The file length at the last fsync. A power cut cannot make the file shorter. */
   syncedLength: number;
   states: { readonly state: ServerState; readonly endsAt: number }[];
 }
 
 export class JournalDisk implements VirtualDisk {
-  /** How often what has happened here. */
+  /** How often each situation has occurred on this disk. */
   readonly counts = new Map<JournalSituation, number>();
   #temporary: JournalBytes | null = null;
   #named: JournalBytes | null = null;
   #renamed: JournalBytes[] = [];
   #isMarked = false;
-  /** Which bit is read wrong; null: none is. */
+  /** The index of the corrupted bit, or null. */
   #flippedBit: number | null = null;
 
   get isLost(): boolean {
@@ -136,12 +135,12 @@ export class JournalDisk implements VirtualDisk {
     return this.#renamed.at(-1) ?? this.#named;
   }
 
-  /** What a process would find that is started now, if no bit has flipped. */
+  /** The state that a process starting now would load, ignoring a flipped bit. */
   get #latest(): ServerState | null {
     return this.#file === null ? null : stateAt(this.#file, this.#file.bytes.length);
   }
 
-  /** What was not synced is there, or some of it is, or nothing, and so with the room behind it. */
+  /** Simulates a torn write: keeps all, some or none of the unsynced bytes and preallocation. */
   #tear(file: JournalBytes, luck: number): void {
     const { bytes, syncedBytes, syncedLength } = file;
     const more = new Random('sectors', luck);
@@ -158,7 +157,7 @@ export class JournalDisk implements VirtualDisk {
     file.syncedBytes = file.syncedLength = file.end = length;
   }
 
-  /** What has not come to the disk is read as zeros. Returns whether there is any such thing. */
+  /** Zeroes a random part of the unsynced bytes. Returns whether anything was lost. */
   #takeSome(bytes: Uint8Array, file: JournalBytes, luck: number, more: Random): boolean {
     const { syncedBytes, end } = file;
     const place = syncedBytes + Math.floor(((4 * luck) % 1) * (end - syncedBytes));
@@ -226,7 +225,7 @@ export class JournalDisk implements VirtualDisk {
       this.#append(line, state);
     };
     const actHalf = (luck: number) => {
-      const ofRoom = 4 * ((4 * luck) % 1); // once in four it does not come to the line
+      const ofRoom = 4 * ((4 * luck) % 1); // one time in four, it stops before the line
       const isMade = this.#makeRoom(line.length, Math.min(1, ofRoom));
       if (isMade && ofRoom < 1) return this.#happened('room made, and no line in it');
       this.#append(line.subarray(0, Math.floor(luck * line.length)), null);
@@ -266,7 +265,10 @@ export class JournalDisk implements VirtualDisk {
     ];
   }
 
-  /** Adds room for this many bytes where there is none. Returns whether there was none. */
+  /**
+   * Preallocates space if `bytes` do not fit, but only the fraction `part` of the usual amount.
+   * Returns whether space was lacking.
+   */
   #makeRoom(bytes: number, part: number): boolean {
     const file = this.#file;
     if (file === null || file.end + bytes <= file.bytes.length) return false;
@@ -278,7 +280,7 @@ export class JournalDisk implements VirtualDisk {
 
   #append(more: Uint8Array, state: ServerState | null): void {
     const file = this.#file;
-    if (file === null) return; // it was removed under the process that writes
+    if (file === null) return; // the file was removed while the process ran
     file.bytes = file.bytes.slice();
     file.bytes.set(more, file.end);
     file.end += more.length;
@@ -300,7 +302,7 @@ export class JournalDisk implements VirtualDisk {
   }
 }
 
-/** "a journal of 3 lines, and 12 bytes of another one" */
+/** Describes a journal, for example "a journal of 3 lines, and 12 bytes of another one". */
 function wordsOf(bytes: Uint8Array): string {
   let [lines, soundBytes] = [0, 0];
   try {
@@ -325,22 +327,22 @@ function bringToDisk(file: JournalBytes): void {
   file.syncedLength = file.bytes.length;
 }
 
-/** Where there are only zeros from. */
+/** Returns the offset at which the trailing zeros begin. */
 function endOf(bytes: Uint8Array): number {
   return bytes.findLastIndex((byte) => byte !== 0) + 1;
 }
 
-/** As if a line that has an end could be torn only where it begins. */
+/** Broken on purpose: rejects a torn line that has its newline, unless its start is missing. */
 function checkBegun(torn: Uint8Array): void {
   if (torn.includes(NEWLINE) && torn[0] !== 0) throw new Error('the last line is not what it was');
 }
 
-/** Where the sector begins that has this byte. */
+/** Returns the offset of the sector that contains this byte. */
 function sectorOf(place: number): number {
   return place - (place % SECTOR_BYTES);
 }
 
-/** The sectors that have bytes in this range. */
+/** Returns the offsets of the sectors that overlap this range. */
 function sectorsIn(from: number, to: number): number[] {
   const first = sectorOf(from);
   const count = Math.ceil((to - first) / SECTOR_BYTES);
@@ -354,7 +356,7 @@ function joined(a: Uint8Array, b: Uint8Array): Uint8Array {
   return both;
 }
 
-/** The state that the lines make which are over by then. */
+/** Returns the state after the last line that ends within the first `bytes` bytes. */
 function stateAt({ states }: JournalBytes, bytes: number): ServerState | null {
   return states.findLast(({ endsAt }) => endsAt <= bytes)?.state ?? null;
 }
@@ -365,7 +367,7 @@ function flipped(bytes: Uint8Array, bit: number): Uint8Array {
   return wrong;
 }
 
-/** As if a line that is not what was written were a torn one, and all behind it. */
+/** Broken on purpose: treats a corrupt line as torn, and drops it and everything after it. */
 function withoutBadLine(bytes: Uint8Array): Uint8Array {
   let soundBytes = 0;
   let isWhole = false;

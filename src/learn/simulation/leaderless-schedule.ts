@@ -1,22 +1,22 @@
 /**
- * Schedules of clusters without a leader, without the faults that need one. Half of them are about
- * *absences*.
+ * Schedules for leaderless (EPaxos) clusters, without the faults that need a master. Half of them
+ * concentrate on *absences*, which test compaction.
  *
- * Without a leader a server must remember its votes in many instances, until a snapshot replaces
- * them. What can go wrong there needs a server that was away for so long that the others have
- * forgotten what it lacks. Where everything happens at once, that is rare. So in an absence little
- * else happens. A server is down while the others are busy. Then it gets commands and is heard, but
- * hears nothing, so the others finish its instances, some of them with nothing. Then it reads a
- * snapshot, and is killed. In some absences it lives on, and gets late answers about instances
- * that the snapshot has ended.
+ * A leaderless server must remember its votes in many instances, until a snapshot replaces them.
+ * Bugs in that code show only if a server was away for so long that the others have compacted the
+ * instances it lacks. Under a random mix of faults that is rare, so little else happens during an
+ * absence. A server is down while the others are busy. Then it gets commands and can send but not
+ * receive, so the others recover its instances, some of them as no-ops. Then it installs a snapshot
+ * and is killed. In some absences it survives instead, and gets late replies about instances that
+ * the snapshot has replaced.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { Random } from './random.ts';
 import { type Action, drawSchedule, type Fault, isProbe, type Schedule } from './schedule.ts';
 
-/** There are no masters and no other flags, and a server that has lost its disk stays away. */
+/** Faults that do not apply: there are no masters, no mode flags, and no rejoin after disk loss. */
 const LEFT_OUT: readonly Fault[] = ['transfers', 'switches', 'mixed flags', 'lost disks'];
-/** How long an absence takes at least, with all that comes after it. */
+/** The minimum duration of an absence, including the recovery after it. */
 const ABSENCE_MS = 8_000;
 /** The share of absences after which answers arrive late. */
 const LATE_SHARE = 0.4;
@@ -58,8 +58,8 @@ function drawAbsences(
 }
 
 /**
- * A server is back, and asks about its own commands. Only what it is sent first reaches it, but so
- * late that a snapshot has often ended these instances before.
+ * Generates an absence with late replies. The server restarts and proposes its own commands. Only
+ * the first replies reach it, and so late that a snapshot has often replaced those instances.
  */
 function drawLateAnswers(
   random: Random,
@@ -125,7 +125,7 @@ function drawAbsence(
   const deaf = others.map((uid) => [uid, away] as const);
   return [
     ...submits(1, [away], fromMs, idleMs),
-    ...submits(8, others, idleMs, goesMs), // it forgets its own instances
+    ...submits(8, others, idleMs, goesMs), // it compacts its own instances
     { ...crash, atMs: goesMs, downMs: backMs - goesMs },
     ...submits(12, others, goesMs, backMs),
     { atMs: backMs, do: 'cut', links: deaf, forMs: hearsMs - backMs },

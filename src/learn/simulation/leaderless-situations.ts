@@ -1,4 +1,4 @@
-/** Where a run without a leader has been, beside the situations of every run. */
+/** Coverage points for leaderless runs, in addition to those in `situations.ts`. */
 
 import { isPlaced } from '../../beyond/leaderless/links.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -32,9 +32,9 @@ export type LeaderlessSituation = (typeof LEADERLESS_SITUATIONS)[number];
 
 export class LeaderlessSituations extends Counter<LeaderlessSituation> {
   readonly #servers: number;
-  /** What each chosen moment names. */
+  /** The dependencies of each chosen barrier. */
   readonly #named = new Map<number, readonly number[]>();
-  /** The instances that each server knows to be closed with nothing. */
+  /** The instances in which each server knows that a no-op was chosen. */
   readonly #nothing = new Map<Uid, Set<number>>();
   /** The turn in which each server last got an answer to pre-accept: only owners get them. */
   readonly #answeredIn = new Map<Uid, number>();

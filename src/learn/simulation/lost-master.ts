@@ -1,10 +1,10 @@
 /**
- * How long is a cluster without a master when it loses the one that it has?
+ * Measures failover time: how long a cluster has no master after it loses one.
  *
- * The others wait until the lease that they know of is over. It takes longer if only some of them
- * have accepted a renewal when the master is lost. The first server that stands for election must
- * finish that renewal, and then all wait for the end of this lease, too. (They cannot count from
- * the moment when they first hear of the renewal: most of a quorum hears of it only at its end.)
+ * The other servers wait until the lease that they know of expires. Failover takes longer if only
+ * some of them have accepted a renewal when the master is lost. The first candidate must complete
+ * that renewal, and then all servers wait for the renewed lease to expire, too. (They cannot count
+ * from when they first hear of the renewal: most of a quorum hears of it only as it completes.)
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { LEASE_WINDOW_MS } from '../../master-strategy.ts';
@@ -23,14 +23,14 @@ export const LOSSES = [
 ] as const;
 export type Loss = (typeof LOSSES)[number];
 
-/** In this time every cluster has elected its first master. */
+/** Enough time for any cluster to elect its first master. */
 const CALM_MS = 5_000;
-/** Longer than any cluster goes without a master. */
+/** An upper bound on the failover time. */
 const LONGEST_MS = 10 * LEASE_WINDOW_MS;
 
 /**
- * From the moment of the loss until another server is master, in milliseconds; infinite if it is
- * not lost at all, since it and the one server that it is connected to are a quorum.
+ * Returns the milliseconds from the loss until another server is master. Returns infinity if none
+ * takes over, as when the master and the one server it is connected to form a quorum.
  */
 export function masterlessMs(loss: Loss, servers: number, seed: number): number {
   const uids = [...'ABCDEFGHI'].slice(0, servers);
@@ -64,7 +64,7 @@ export function masterlessMs(loss: Loss, servers: number, seed: number): number 
       machine.crash('now', false);
       break;
     case 'it is killed when half of its renewal is sent':
-      machine.crash('half a broadcast', false); // an idle master sends to all when it renews
+      machine.crash('half a broadcast', false); // an idle master's next broadcast is a renewal
       break;
     case 'it reaches one server, and hears none':
       world.network.cut([

@@ -1,6 +1,6 @@
 /**
- * Clients that change the members, in the virtual world: each asks for one change that makes sense
- * when it asks, though it may not any more when it is heard.
+ * Simulated clients that request membership changes (reconfiguration). Each requests one change
+ * that is valid when it is sent, but may no longer be when it arrives.
  */
 
 import { type MembersByVote, membersByVote } from '../../beyond/store/members-link.ts';
@@ -14,7 +14,7 @@ import type { World } from './world.ts';
 const TIMEOUT_MS = 8_000;
 const NOTHING: MembersChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
 
-/** The current members, as the server that is furthest ahead knows them. */
+/** Returns the current members, according to the running server that is furthest ahead. */
 export function newestMembers({
   machines,
   founders,
@@ -34,7 +34,7 @@ export class MembersClients {
     this.#world = world;
   }
 
-  /** A client comes that asks this server first; `luck` tells for what. */
+  /** Starts a client that contacts `server` first. `luck` seeds the choice of the change. */
   ask(server: Uid, luck: number): void {
     this.#asked += 1;
     const change = changeFor(this.#world, new Random('change', luck));
@@ -46,9 +46,9 @@ export class MembersClients {
 }
 
 /**
- * Whether this server may lose its disk, by the rules of this world: it votes, no other server has
- * lost a disk, and a quorum of the other voters is past the change that made them voters. Where
- * people go on before a change is answered, the next lost disk may take a chosen value with it.
+ * Tests whether the fault model allows this server to lose its disk: it is a voter, no server has a
+ * lost disk, and a quorum of the other voters is past the change that made them voters. If
+ * operators proceed before a change is acknowledged, the next lost disk may lose a chosen value.
  */
 function mayLoseDisk(world: World, uid: Uid): boolean {
   const { voters, membership } = newestMembers(world);
@@ -62,24 +62,24 @@ function mayLoseDisk(world: World, uid: Uid): boolean {
   return others.length < past.length && others.length >= quorumOf(voters.length);
 }
 
-/** The disk of this server is lost, or of another one, if any may lose it. */
+/** Destroys the disk of `first` if that is allowed, or else of any server for which it is. */
 export function loseDiskOfAny(world: World, first: Uid): void {
   const uid = [first, ...world.uids].find((one) => mayLoseDisk(world, one));
   if (uid !== undefined) world.machine(uid).loseDisk('now');
 }
 
-/** Whether a quorum of those who vote has a disk: nothing heals without. */
+/** Tests whether a quorum of voters still has its disks. Otherwise the cluster cannot recover. */
 export function hasQuorumOfDisks(world: World): boolean {
   const { voters } = newestMembers(world);
   const kept = voters.filter((uid) => !world.machine(uid).disk.isLost);
   return kept.length >= quorumOf(voters.length);
 }
 
-/** A change that makes sense now; null: none does. */
+/** Picks a random change that suits the current members. Returns null if it finds none. */
 function changeFor(world: World, random: Random): MembersChange | null {
   const { voters, others, used, membership } = newestMembers(world);
   const isMember = (uid: Uid) => voters.includes(uid) || others.includes(uid);
-  // Some do not know that a name is given once.
+  // Some clients wrongly reuse the name of a removed server.
   const mayErr = random.chance(0.2);
   const fresh = world.uids.filter((uid) => (mayErr ? !isMember(uid) : !used.includes(uid)));
   const joining = others.filter((uid) => membership?.members[uid]?.role === 'joining');
@@ -87,7 +87,7 @@ function changeFor(world: World, random: Random): MembersChange | null {
   const one = (uids: readonly Uid[]) => (uids.length === 0 ? [] : [random.pick(uids)]);
   const placed = (uids: readonly Uid[]) => placesOf(uids);
   const known = (uids: readonly Uid[]) => Object.fromEntries(uids.map((uid) => [uid, null]));
-  // Nobody wants anything else until a lost one has its successor.
+  // While a voter has a lost disk, every change works towards replacing it.
   const lost = voters.filter((uid) => world.machine(uid).disk.isLost);
   if (lost.length > 0) {
     if (joining.length > 0) return { ...NOTHING, remove: lost, vote: known(one(joining)) };

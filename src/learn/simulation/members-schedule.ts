@@ -1,19 +1,19 @@
-/** Schedules of clusters whose members change while everything else goes wrong, too. */
+/** Schedules that combine membership changes (reconfiguration) with the other faults. */
 import { Random } from './random.ts';
 import { type Action, drawSchedule, type Fault, isProbe, type Schedule } from './schedule.ts';
 
 /** The number of servers that have no vote at first, but can become members. */
 const MORE = 4;
 const MOST = 9;
-/** Changes are asked for so often while faults rage. */
+/** The minimum number of changes requested during the fault phase. */
 const CHANGES = 8;
-/** So much longer it may take until all is healed: some leases must run out before. */
+/** Extra time for recovery, because some leases must expire first. */
 const MORE_MS = 40_000;
 
-/** After a disk is lost, a client asks for another server in its place: when, and how often. */
+/** The delays after the loss of a disk at which a client asks to replace that server. */
 const REPLACED_AFTER_MS = [1_000, 4_000, 8_000, 14_000];
 
-/** What these runs leave out: spoiled servers, or wild clocks, could become the majority. */
+/** Faults that these runs omit: permanently faulty servers or clocks could become the majority. */
 const LEFT_OUT: readonly Fault[] = [
   'bad minority',
   'wild clocks',
@@ -32,7 +32,7 @@ export function drawMembersSchedule(seed: number, founders: number, seconds: num
   const schedule = drawSchedule(seed, servers, seconds, kept);
   const changes = drawChanges(new Random(seed, 'changes'), schedule);
   const asked = schedule.actions.map((action) => {
-    // Whether a disk may be lost is a matter of the moment.
+    // Whether a disk may be lost depends on the current members, so the loss cannot be deferred.
     if (action.do === 'lose disk') return { ...action, point: 'now' as const, skip: 0 };
     const isLater = action.do === 'submit' && isProbe(action.value);
     return isLater ? { ...action, atMs: action.atMs + MORE_MS } : action;
@@ -48,7 +48,7 @@ export function drawMembersSchedule(seed: number, founders: number, seconds: num
   };
 }
 
-/** Some at once, so that they compete. */
+/** Generates membership changes, some of them simultaneous so that they compete. */
 function drawChanges(random: Random, { uids, healMs, actions }: Schedule): Action[] {
   const change = (atMs: number): Action => {
     return { atMs, do: 'change', uid: random.pick(uids), luck: random.next() };

@@ -1,7 +1,7 @@
 /**
- * A layer that takes part in every call and changes nothing: a start for your own layer. Remove
- * what you do not need. The project does not use this layer. If you add it to `replicas.ts`, the
- * simulator tries it with all faults.
+ * A template for your own layer: it overrides every hook and changes nothing. Remove what you do
+ * not need. The project does not use this layer. If you add it to `replicas.ts`, the simulator
+ * tests it under all faults.
  */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -12,9 +12,9 @@ import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 /** Say here what the layer adds, and which layers it needs below it. */
 export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class MyLayer extends Base {
-    // Its state, in #private fields. No constructor.
+    // Keep the layer's state in #private fields. Do not add a constructor.
 
-    // Life.
+    // Lifecycle.
 
     override start(): void {
       super.start();
@@ -28,7 +28,7 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       super.retire(done);
     }
 
-    // What comes from outside.
+    // Input from clients and peers.
 
     override submit(value: string): void {
       super.submit(value);
@@ -42,7 +42,7 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       super.receive(from, message);
     }
 
-    // The five messages of Paxos, in the open instance, and all that are of another one.
+    // The five Paxos messages of the open instance, and all messages of other instances.
 
     protected override receivePrepare(from: Uid, message: wire.Prepare): void {
       super.receivePrepare(from, message);
@@ -68,7 +68,7 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       super.receiveFromOtherInstance(from, message);
     }
 
-    // What makes things happen.
+    // Hooks that drive rounds and react to their progress.
 
     protected override pursue(): void {
       super.pursue();

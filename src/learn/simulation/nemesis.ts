@@ -1,8 +1,9 @@
 /**
- * The nemesis does to a simulated cluster what its schedule says. (Jepsen has given testing this
- * word.) `DEEDS` has a row for each action: how a story says it, what it does, and what ends it.
+ * The fault injector: applies the actions of a schedule to a simulated cluster. (The name *nemesis*
+ * comes from Jepsen.) `DEEDS` has a row for each action: its story command, how it begins, and
+ * how it ends.
  *
- * A new fault needs a row here, and in `schedule.ts` its fields and a row that draws it.
+ * A new fault needs a row here, and in `schedule.ts` its fields and a row that generates it.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
@@ -14,25 +15,25 @@ import { commandOf } from './store-clients.ts';
 import { createWipedMachine, isKnownToAll } from './wiped-server.ts';
 import type { World } from './world.ts';
 
-/** How long a server is down if its schedule does not say, since it was minimised, say. */
+/** How long a server stays down if no action specifies it, as in a minimised schedule. */
 const DEFAULT_DOWN_MS = 1_000;
 
 type Links = readonly (readonly [Uid, Uid])[];
 type Do = Action['do'];
 
 interface Row<It extends Action> {
-  /** The command of a story that does the same, or else a few words. */
+  /** Returns the equivalent story command, or a short description if there is none. */
   readonly says: (action: It) => string;
-  /** No event shows when it happens, so a story must say it when it is due … */
+  /** Set if no trace event shows the action, so a story must include its command when it is due. */
   readonly isUnseen?: true;
-  /** … and, in this command, when it is over. */
+  /** Returns the story command that ends the action. */
   readonly saysEnd?: (action: It) => string;
   readonly begins: (nemesis: Nemesis, action: It) => void;
-  /** Happens after the `forMs` of the action. */
+  /** Called `forMs` after the action began. */
   readonly ends?: (nemesis: Nemesis, action: It) => void;
 }
 
-/** It lasts as long as it is one of those that the network suffers from. */
+/** The handlers shared by network faults, which add to and remove from the set of active ones. */
 const OF_NETWORK = {
   begins: (nemesis: Nemesis, action: Action) => nemesis.worsen(action),
   ends: (nemesis: Nemesis, action: Action) => nemesis.ease(action),
@@ -149,12 +150,12 @@ function deedOf(action: Action): Row<Action> {
   return DEEDS[action.do] as Row<Action>;
 }
 
-/** An action in the words of a story, where a story has words for it. */
+/** Formats an action as a story command, or as a short description if there is no such command. */
 export function sayAction(action: Action): string {
   return deedOf(action).says(action);
 }
 
-/** What a story must say about an action apart from what the events show, and when. */
+/** Returns the timed story commands for an action that cannot be derived from trace events. */
 export function toldOf(action: Action): readonly { atMs: number; command: string }[] {
   const { says, isUnseen, saysEnd } = deedOf(action);
   if (!isUnseen) return [];
@@ -163,7 +164,7 @@ export function toldOf(action: Action): readonly { atMs: number; command: string
   return [begins, { atMs: action.atMs + action.forMs, command: saysEnd(action) }];
 }
 
-/** One line about an action, for people. */
+/** Formats an action as one line for display, with its time and duration. */
 export function describeAction(action: Action): string {
   const at = `${(action.atMs / 1_000).toFixed(3)} s`.padStart(9);
   const lasts = 'forMs' in action ? ` for ${Math.round(action.forMs)} ms` : '';
@@ -171,10 +172,10 @@ export function describeAction(action: Action): string {
   return `${at}  ${sayAction(action)}${lasts}${elsewhere}`;
 }
 
-/** What servers are made of in a run, and who asks them. */
+/** The replica classes and the clients of a run. */
 export interface Cast {
   readonly own: ReplicaClass;
-  /** What they are made of for a while, if the schedule switches. */
+  /** The replica class in use during a `switch` action. */
   readonly other: ReplicaClass;
   readonly isStore: boolean;
   readonly clients: Clients | null;
@@ -184,14 +185,14 @@ export class Nemesis {
   readonly world: World;
   readonly cast: Cast;
   readonly membersClients: MembersClients;
-  /** What goes bad as soon as it leads. */
+  /** Permanent faults that begin when their server next leads a round. */
   readonly doomed = new Map<Uid, Affliction>();
   /** The servers that are killed once they have installed a snapshot. */
   readonly installing = new Set<Uid>();
-  /** What never gets better. */
+  /** The servers that have a permanent fault. */
   readonly spoiled = new Map<Uid, Affliction>();
   readonly #schedule: Schedule;
-  /** What the network suffers from now. */
+  /** The active network faults. */
   readonly #ills = new Set<Action>();
   readonly #downMs = new Map<Uid, number>();
   #transfers = 0;
@@ -211,7 +212,7 @@ export class Nemesis {
     this.world.later(action.forMs, () => ends(this, action));
   }
 
-  /** What an event leads to: servers that are down start again, and some go bad at this moment. */
+  /** Reacts to an event: schedules restarts, and injects the faults that wait for this event. */
   observe(event: TraceEvent): void {
     const uid = event.server;
     const machine = this.world.machine(uid);
@@ -224,7 +225,7 @@ export class Nemesis {
     if (!['crash', 'fail', 'stop'].includes(event.event)) return;
     const isGone = event.event === 'crash' && event.lost === 'disk' && this.hasMembers;
     if (isGone) this.spoiled.set(uid, { how: 'down', point: 'now', skip: 0 });
-    // A copy of what was saved last is put back.
+    // Repair a corrupt disk by restoring the state that was saved last.
     if (event.event === 'fail') machine.disk.mend();
     if (event.event === 'stop' && machine.hasLeft) return;
     this.world.later(this.#downMs.get(uid) ?? DEFAULT_DOWN_MS, () => this.#start(uid));
@@ -234,7 +235,7 @@ export class Nemesis {
     return this.#schedule.founders !== undefined;
   }
 
-  /** The machine whose server an action takes down, for as long as the action says. */
+  /** Records how long the action keeps its server down, and returns that server's machine. */
   downAt({ uid, downMs }: { readonly uid: Uid; readonly downMs: number }): Machine {
     this.#downMs.set(uid, downMs);
     return this.world.machine(uid);
@@ -264,7 +265,7 @@ export class Nemesis {
     if (how !== 'down' && how !== 'paused') this.world.machine(uid).rejoin();
   }
 
-  /** A majority without votes never gets them back, so no more disks are lost then. */
+  /** Tests whether a quorum can vote without this server. If not, lost votes never come back. */
   maySpare(uid: Uid): boolean {
     const machines = [...this.world.machines.values()];
     const voters = machines.filter((other) => other.uid !== uid && other.votes).length;
@@ -281,14 +282,14 @@ export class Nemesis {
     this.#renewNetwork();
   }
 
-  /** All at once: no two servers of different layers ever run at the same time. */
+  /** Restarts all servers at once with this class, so that different layers never run together. */
   switchTo(replicaClass: ReplicaClass): void {
     if (this.world.replicaClass === replicaClass) return;
     this.world.replicaClass = replicaClass;
     for (const machine of this.world.machines.values()) machine.crash('now', false);
   }
 
-  /** No client waits for the answer. */
+  /** Asks server `uid` to transfer the lease to `to`. No client waits for the answer. */
   transfer(uid: Uid, to: Uid): void {
     this.#transfers += 1;
     const requestId = `${sessionOf('f')}-1-${this.#transfers}`;
@@ -325,7 +326,7 @@ export class Nemesis {
     this.switchTo(this.cast.own);
     const machines = [...this.world.machines.values()];
     for (const wiped of this.world.wiped.values()) wiped.crash('now', false);
-    // Flags are mended once all who have wrong ones are stopped: one that stands still, too.
+    // Stop all servers with wrong flags, including paused ones, before correcting any flags.
     const mistaken = machines.filter(({ replicaClass }) => replicaClass !== null);
     for (const machine of mistaken) machine.crash('now', false);
     for (const machine of mistaken) machine.replicaClass = null;
@@ -349,7 +350,7 @@ function sayAsking({ client, question, options }: Asking): string {
   return `read ${asked}${question.isLocal ? ' locally' : ''}`;
 }
 
-/** `A->BC`, or `A|BC` if the way back is meant as well. Other links stand one by one. */
+/** Formats connections as `A->BC`, or `A|BC` for both directions, or else lists them one by one. */
 export function sayLinks(links: Links): string {
   const left = links.filter(([, to]) => to === links[0]?.[1]).map(([from]) => from);
   const right = links.filter(([from]) => from === left[0]).map(([, to]) => to);
@@ -377,7 +378,7 @@ function sayAffliction(affliction: Affliction): string {
   }
 }
 
-/** The connections that a lasting affliction of a server cuts. */
+/** Returns the connections that a server's permanent fault cuts. */
 function spoiledLinks(uid: Uid, affliction: Affliction, uids: readonly Uid[]): Links {
   const others = uids.filter((other) => other !== uid);
   const away = others.map((other) => [uid, other] as const);

@@ -1,33 +1,35 @@
-/** What situations need to know of the run before them: of its servers, instances and requests. */
+/** The record of a run's servers, instances and requests that coverage points depend on. */
 import { type ChainState, EMPTY_CHAIN, type LinkId, type RequestId } from '../../chain.ts';
 import { type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Reply } from '../../messages.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
 import { chainAfter, effectsOf } from '../../trace/fold.ts';
 
-/** A server. */
+/** The initial record of a server. */
 const STRANGER = {
   isRunning: false,
   hasRun: false,
   hasLeases: false,
-  /** It has lost its disk, and has no vote again. */
+  /** Whether it has lost its disk and not yet regained its vote. */
   hasLostDisk: false,
   seq: 0,
   seqAtStart: 0,
   leads: null as ProposalId | null,
   lastEventAt: 0,
-  /** 0: it is not master. */
+  /** The time at which its lease expires; 0 if it is not master. */
   reignsUntil: 0,
-  /** Which instance is open at it. */
+  /** Its open instance. */
   instanceNumber: 1,
-  /** In which of its turns a client asked it for something. */
+  /** The last turn in which it received a client message. */
   askedIn: -1,
-  /** In which of its turns it last answered a read that went through the chain. */
+  /** The last turn in which it answered a read that went through the chain. */
   answeredReadIn: -1,
-  // Of a store:
-  /** How many values wait at it. */
+  // Only for stores:
+  /** The length of its update queue. */
   waiting: 0,
-  /** Whether it reads a snapshot, and has installed one, taken one, or read links in this life. */
+  /**
+   * Whether it is receiving a snapshot, has installed one, has taken one, or has received links.
+   */
   isReading: false,
   hasJumped: false,
   hasTaken: false,
@@ -35,7 +37,7 @@ const STRANGER = {
 };
 export type Known = typeof STRANGER;
 
-/** An instance. */
+/** The record of an instance. */
 interface Young {
   readonly preparers: Set<Uid>;
   /** By proposal: the servers that have accepted it. */
@@ -56,7 +58,7 @@ export class Past {
   readonly #young = new Map<number, Young>();
   /** The chain before each instance that a server has reached. */
   readonly #chains = new Map<number, ChainState>();
-  /** The master when a request was first seen. */
+  /** For each request, the master at the time it was first received. */
   readonly #firstMasters = new Map<RequestId, Uid | null>();
 
   constructor(uids: readonly Uid[]) {
@@ -78,19 +80,19 @@ export class Past {
     return known;
   }
 
-  /** How many servers run beside this one. */
+  /** Counts the running servers other than this one. */
   othersRunning(me: Known): number {
     return [...this.#servers.values()].filter((one) => one.isRunning && one !== me).length;
   }
 
-  /** Whether this server is the second, or third, to prepare in an instance. */
+  /** Tests whether this prepare brings the number of proposers in its instance to `servers`. */
   isDuel({ message, server }: EventOf<'send'>, servers: number): boolean {
     if (message.type !== 'prepare') return false;
     const { preparers } = this.instance(message.instanceNumber);
     return !preparers.has(server) && preparers.size === servers - 1;
   }
 
-  /** Whether nobody knew before what was chosen there. */
+  /** Tests whether this is the first server to learn the instance's chosen value. */
   isNews({ instanceNumber }: EventOf<'chosen'>): boolean {
     return !this.instance(instanceNumber).isLearned;
   }
@@ -99,13 +101,16 @@ export class Past {
     return this.#firstMasters.get(requestId) ?? this.lastMaster;
   }
 
-  /** Ends the reign of a master that was silent when its lease ran out. True: it was for long. */
+  /**
+   * Handles the first event of a master that was silent when its lease expired. Returns true if the
+   * silence was long enough to show that the master was suspended.
+   */
   wakesTooLate({ at, server }: TraceEvent): boolean {
     const me = this.server(server);
     const { reignsUntil, lastEventAt } = me;
     if (reignsUntil === 0 || at <= reignsUntil || lastEventAt > reignsUntil) return false;
     if (at > reignsUntil + 500) me.reignsUntil = 0;
-    // A master that is awake says something several times a second, or at its lease's end.
+    // A running master emits events several times a second, or at the end of its lease.
     return at - lastEventAt > 6_000;
   }
 

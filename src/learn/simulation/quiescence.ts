@@ -2,8 +2,8 @@
  * Quiescence: once faults and clients stop, a cluster stops running rounds and writing to its
  * disks. The only exception is the work that keeps a master's lease alive.
  *
- * A run checks this before it fires its last values. Those values close the open instance, which
- * would also end any useless rounds in it.
+ * A run checks this before it submits its final probe values. Those values close the open instance,
+ * which would also end any useless rounds in it.
  */
 import { isLease } from '../../chain.ts';
 import { compareProposalIds, type Uid } from '../../composable-paxos.ts';
@@ -38,7 +38,7 @@ export class Quiescence {
     return events.flat().sort((a, b) => b.at - a.at)[0] ?? null;
   }
 
-  /** Reads the next event of the run. */
+  /** Processes the next event of the run. */
   observe(event: TraceEvent): void {
     switch (event.event) {
       case 'send':

@@ -1,8 +1,8 @@
 /**
- * Repeatable random numbers: a seed and a name give a stream of numbers, the same on every machine.
+ * A seeded pseudorandom number generator. A seed and a name give the same stream on every machine.
  *
- * Streams with different names are independent. So if a simulation needs one number less for its
- * disks, its network stays the same.
+ * Streams with different names are independent. So if a simulation draws one number fewer for its
+ * disks, its network behaves the same.
  */
 
 export class Random {
@@ -11,7 +11,7 @@ export class Random {
   #c: number;
   #counter = 1;
 
-  /** The stream for these words. */
+  /** Creates the stream that these seeds and names identify. */
   constructor(...words: readonly (string | number)[]) {
     const text = words.join('/');
     this.#a = hashText(text, 1);
@@ -20,7 +20,7 @@ export class Random {
     for (let i = 0; i < 12; i += 1) this.next();
   }
 
-  /** A number from 0 up to, not including, 1. (The generator is Chris Doty-Humphrey's "sfc32".) */
+  /** Returns a number in [0, 1). The generator is Chris Doty-Humphrey's "sfc32". */
   next(): number {
     const sum = (this.#a + this.#b + this.#counter) | 0;
     this.#counter = (this.#counter + 1) | 0;
@@ -34,7 +34,7 @@ export class Random {
     return low + (high - low) * this.next();
   }
 
-  /** A whole number from 0 up to, not including, `limit`. */
+  /** Returns an integer in [0, `limit`). */
   below(limit: number): number {
     return Math.floor(this.next() * limit);
   }
@@ -50,20 +50,20 @@ export class Random {
   }
 }
 
-/** 32 bits that depend on every character of the text ("FNV-1a", then mixed). */
+/** Hashes a text to 32 bits (FNV-1a, then mixed). */
 export function hashText(text: string, salt = 0): number {
   let hash = 0x811c9dc5 ^ salt;
   for (let i = 0; i < text.length; i += 1) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
   return mix(hash);
 }
 
-/** A number from 0 up to 1 that depends on nothing but these numbers: chance without a stream. */
+/** Hashes four numbers to a number in [0, 1), for random choices that need no stream. */
 export function hashNumbers(a: number, b: number, c: number, d: number): number {
   const hash = mix(mix(mix(mix(a) ^ b) ^ c) ^ d);
   return (hash >>> 0) / 2 ** 32;
 }
 
-/** Spreads every bit over all others (the finisher of "MurmurHash3"). */
+/** Mixes the bits of a hash (the finalizer of MurmurHash3). */
 function mix(hash: number): number {
   let mixed = (hash + 0x9e3779b9) | 0;
   mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);

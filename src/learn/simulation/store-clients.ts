@@ -1,11 +1,10 @@
 /**
- * What clients of a store ask in a simulation, and what they must be told.
+ * The workload of simulated store clients, and the reference model that checks their answers.
  *
- * The values of a schedule become commands. Those that are fired set keys. Clients that wait for
- * the answer also count, delete, and change a key if it is still as they read it. They take locks,
- * renew them and give them back, with the current token or an old one. The answers make a history,
- * which must be one that a single store could have given. They must also be what a state machine
- * beside the servers says, which applies each chosen command once.
+ * The values of a schedule become commands. Fire-and-forget values set keys. Clients that wait for
+ * the answer also add, delete, and compare-and-swap. They acquire, renew and release locks, with
+ * the current fencing token or a stale one. The resulting history must be linearizable. The answers
+ * must also match those of a separate state machine, which applies each chosen command once.
  */
 
 import { Answers } from '../../beyond/store/answers.ts';
@@ -26,22 +25,22 @@ import type { StoreOperation } from '../checker/store-history.ts';
 import { hashText } from './random.ts';
 import { FEW_CLIENTS } from './replicas.ts';
 
-/** What has to do with a register, and stands for something that a store is asked. */
+/** A register operation from a schedule. For a store, it is translated to a command or query. */
 export type Asked = Extract<Inquiry, { type: 'request' | 'read' }>;
 
 /** Keys that are only set and read, keys that hold texts, and keys that hold numbers. */
 const REGISTERS = ['r0', 'r1', 'r2'] as const;
 const TEXTS = ['s0', 's1'] as const;
 const NUMBERS = ['n0', 'n1'] as const;
-/** Locks, for so short that many end by themselves in a run, and a key that only holders set. */
+/** Locks, held so briefly that many expire during a run. Only their holders set `FENCED`. */
 const LOCKS = ['l0', 'l1'] as const;
 const [SHORTEST_MS, WITHIN_MS] = [300, 12_000];
 const FENCED = 'w0';
-/** Keys that are changed under conditions on their versions: no model here knows of these. */
+/** Keys for writes that are conditional on a version. No model here checks them. */
 const VERSIONED = ['v0', 'v1'] as const;
 const KEYS = [...REGISTERS, ...TEXTS, ...NUMBERS];
 
-/** The command that stands for this value of a schedule when it is fired and forgotten. */
+/** Returns the store command for a fire-and-forget value of a schedule. */
 export function commandOf(value: string): string {
   const hash = hashText(value) >>> 0;
   if (hash % 4 > 0) return `set ${REGISTERS[hash % 3]} ${spelled(value)}`;
@@ -51,26 +50,26 @@ export function commandOf(value: string): string {
   return `set "${pick(TEXTS, hash)}" ${JSON.stringify(`${value} é`)}`;
 }
 
-/** Often met, and often not. */
+/** Picks a version condition, so that some writes succeed and some fail. */
 function conditionOf(hash: number): string {
   return ['any', 'none', '1,2,3,4,5,6,7,8,9'][hash % 3] ?? 'any';
 }
 
-/** After this many questions, clients turn to other keys, so that no history grows long. */
+/** After this many operations, clients move to new keys, so that no key's history grows long. */
 const ASKED_OF_A_KEY = 60;
 
-/** What the clients of a store ask, by what they have been told. */
+/** A generator of store operations, which builds on the answers that clients have received. */
 export class StoreQuestions {
-  /** What some client was told last of a key. */
+  /** The last value that any client saw for each key. */
   readonly #known = new Map<string, string>();
-  /** All tokens of a lock that a client was told. */
+  /** All tokens that clients have seen for each lock. */
   readonly #tokens = new Map<string, number[]>();
   #asked = 0;
 
   /**
-   * The question to a store that stands for this one of a schedule; `seed` picks the key and, where
-   * a quorum may be asked, whether it is. With an `owner` it may be about a lock, too: a history
-   * with locks must have in it what servers say of them.
+   * Translates a schedule's operation into a store command or query. `seed` picks the key and, if
+   * `mayAskQuorum`, whether a read is a quorum read. With an `owner` the operation may concern a
+   * lock; the caller must then also record the servers' lock expiry commands in the history.
    */
   inquiry(
     question: Asked,
@@ -93,7 +92,7 @@ export class StoreQuestions {
     return { type: 'query', query, isLocal };
   }
 
-  /** A client was told this. */
+  /** Records the answer to an operation. */
   told({ line, answer }: StoreOperation): void {
     const ofLock = askedOfLock(line);
     if (ofLock !== null) return this.#toldOfLock(ofLock.name, answer ?? '');
@@ -109,7 +108,7 @@ export class StoreQuestions {
     if (tokens.at(-1) !== token) this.#tokens.set(name, [...tokens, token]);
   }
 
-  /** Takes a lock, or does something with the latest token of it, or with an older one. */
+  /** Returns a command that acquires a lock, or that uses its latest token or a stale one. */
   #ofLock(owner: string, value: string): string {
     const hash = hashText(`${owner} ${this.#asked} lock`) >>> 0;
     const name = this.#pick(LOCKS, hash);
@@ -158,12 +157,12 @@ export class StoreQuestions {
   }
 }
 
-/** By those bits of the hash that did not decide what is asked. */
+/** Picks a key by the higher bits of the hash; the lower ones select the operation. */
 function pick(keys: readonly string[], hash: number): string {
   return keys[Math.floor(hash / 16) % keys.length] ?? '';
 }
 
-/** What is true of a store, by what was chosen. */
+/** The reference model of a store, computed from the chosen links. */
 export class StoreTruth {
   readonly #machine = new KeyValue();
   readonly #requests = new Answers(FEW_CLIENTS);
@@ -172,8 +171,8 @@ export class StoreTruth {
   readonly #states = new Map<number, readonly unknown[]>();
 
   /**
-   * This link was chosen. In order, each once. Returns what took effect of it: by a table of
-   * requests beside those of all servers, and not by that of the chain, which is smaller.
+   * Applies a chosen link and returns the commands that took effect. Call it once for each link, in
+   * order. It deduplicates with its own client table, because that of the chain is smaller.
    */
   apply(link: Link, instanceNumber: number): readonly (UpdateLink | RequestedLink)[] {
     if (!this.#states.has(1)) this.#states.set(1, [...this.#machine.snapshot()]);
@@ -184,7 +183,7 @@ export class StoreTruth {
     return effects;
   }
 
-  /** Returns whether it had an effect. */
+  /** Applies one command unless it is a duplicate. Returns whether it took effect. */
   #carryOut(link: UpdateLink | RequestedLink, instanceNumber: number): boolean {
     if ('request' in link && this.#requests.standingOf(link.request) !== 'new') return false;
     const answer = this.#machine.apply(link.update, instanceNumber);
@@ -194,12 +193,12 @@ export class StoreTruth {
     return true;
   }
 
-  /** The answer to a request, if it has taken effect. */
+  /** Returns the answer to a request, if it has taken effect. */
   answerTo(request: RequestId): string | undefined {
     return this.#answers.get(request);
   }
 
-  /** What a query finds before this instance. */
+  /** Returns the result of a query on the state before this instance. */
   found(query: string, instanceNumber: number): string | null {
     const machine = new KeyValue();
     for (const piece of this.#states.get(instanceNumber) ?? []) machine.restore(piece);

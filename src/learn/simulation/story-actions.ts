@@ -1,6 +1,6 @@
 /**
- * What the commands of a story do: a world whose network is driven by hand, and a method for each
- * command. `story-grammar.ts` says how these are written.
+ * The implementation of story commands: a simulated world with manual message delivery, and a
+ * method for each command. `story-grammar.ts` defines their syntax.
  */
 
 import type { Kind } from '../../beyond/kinds.ts';
@@ -24,43 +24,43 @@ import { StoryClients } from './story-clients.ts';
 import { valueIn } from './story-text.ts';
 import { noteBelief, World } from './world.ts';
 
-/** A clock runs so much too slow or too fast, at most. */
+/** The largest factor by which a clock may run slow or fast. */
 const MOST_TIMES_WRONG = 10;
 
-/** Servers that break a rule may have something to say to each other for ever. */
+/** The limit for `deliver all`: servers that break a rule may exchange messages forever. */
 const MOST_DELIVERIES = 1_000;
 
-/** The most time that one command lets pass: a story from an address must not take for ever. */
+/** The most time that one command may advance, so that a story from a URL cannot run forever. */
 const MOST_WAIT_MS = 3_600_000;
 
-/** With this many messages in flight, no more time passes: a cluster without deliveries stops. */
+/** With this many messages in flight, time stops advancing until some are delivered or dropped. */
 const MOST_IN_FLIGHT = 2_000;
 
-/** Copies of copies would soon be more than any memory holds. */
+/** The limit for duplicated datagrams, whose number could otherwise grow exponentially. */
 const MOST_COPIED = 1_000;
 
-/** Far more than a real cluster may have. The work of a story grows with its square. */
+/** Far more than a real cluster may have. The cost of a story is quadratic in this number. */
 const MAX_SERVERS = 100;
 
-/** Those that speak of what the chain has made. */
+/** The invariants about the state that the chain produces. An `edit` violates them. */
 const STATE_INVARIANTS = [2, 11];
 
-/** A line that a server printed in one of its turns; `stamp` null: it belongs to no turn. */
+/** A line of output. `stamp` identifies the server's turn, and is null for a note of the story. */
 export interface Line {
   readonly text: string;
   readonly stamp: Stamp | null;
 }
 
-/** One world, and all that a story can do to it. */
+/** A simulated world and the operations that a story can perform on it. */
 export class StoryActions {
   readonly violations: Violation[] = [];
   readonly events: TraceEvent[] = [];
-  /** By the last event of a turn: whether its server then believed itself master. */
+  /** For the last event of each turn: whether the server then considered itself master. */
   readonly beliefs = new Map<TraceEvent, boolean>();
   readonly #broken: (right: ReplicaClass) => ReplicaClass;
   #world: World | null = null;
   #kind: Kind = {};
-  /** Who votes at first, if that changes; null: it does not. */
+  /** The initial voters; null if the members are fixed. */
   #founders: readonly Uid[] | null = null;
   #preferred: Uid | null = null;
   #isEdited = false;
@@ -71,7 +71,9 @@ export class StoryActions {
   readonly #turnEnded: () => void;
   #endTurn = () => {};
 
-  /** `broken` makes another replica class of the right one; `turnEnded` hears of every turn. */
+  /**
+   * `broken` derives a broken replica class from the correct one. `turnEnded` follows each turn.
+   */
   constructor(
     broken: (right: ReplicaClass) => ReplicaClass = (right) => right,
     turnEnded: () => void = () => {},
@@ -84,10 +86,10 @@ export class StoryActions {
     );
   }
 
-  /** The commands that the one carried out last consists of, one for each server or datagram. */
+  /** The last command, split into one command for each server or datagram. */
   readonly parts: string[] = [];
 
-  /** The world of this story; null before its cluster is named. */
+  /** The world of this story; null before the `cluster` command. */
   get world(): World | null {
     return this.#world;
   }
@@ -107,12 +109,12 @@ export class StoryActions {
     return this.#founders !== null;
   }
 
-  /** What was put aside and not brought back, oldest first. */
+  /** The datagrams that were put aside and not brought back, oldest first. */
   get kept(): readonly Datagram[] {
     return this.#kept;
   }
 
-  /** Carries out one command, and returns what was printed meanwhile. */
+  /** Executes one command and returns its output. */
   protected carryOut(command: () => void): readonly Line[] {
     this.#said = [];
     this.parts.length = 0;
@@ -122,9 +124,9 @@ export class StoryActions {
   }
 
   /**
-   * Lets time go on until a timer has made something happen that a server tells of, and returns the
-   * command that does the same; null, and nothing has happened, if no timer runs. Most timers do
-   * nothing that shows; after `mostTimers` of them it gives up.
+   * Advances time until a timer causes a visible event, and returns the equivalent `wait` command
+   * with its output. Returns null, and changes nothing, if no timer is set. Most timers have no
+   * visible effect, so it gives up after `mostTimers` of them.
    */
   waitForTimer(
     mostTimers = 200,
@@ -201,17 +203,17 @@ export class StoryActions {
     });
   }
 
-  /** Of each invariant the first violation is told. */
+  /** Records and prints the first violation of each invariant. */
   #found(violation: Violation): void {
     const { invariant, why } = violation;
-    // What a person has put there is no fault of the protocol.
+    // A manual edit of the state is not a fault of the protocol.
     if (this.#isEdited && STATE_INVARIANTS.includes(invariant)) return;
     if (this.violations.some((known) => known.invariant === invariant)) return;
     this.violations.push(violation);
     this.#note(`✗ violates ${invariant}. ${nameOf(invariant)}: ${why}`);
   }
 
-  /** No trace can contain this violation, so the latest event shows it. */
+  /** Records a violation that the trace cannot show, and attributes it to the latest event. */
   #wrong(invariant: number, why: string): void {
     const sentence = INVARIANTS.find(({ number }) => number === invariant)?.sentence ?? why;
     this.#found({ invariant, sentence, event: this.events.at(-1) ?? null, why });
@@ -249,7 +251,7 @@ export class StoryActions {
   }
 
   start(named: string, cluster = ''): void {
-    // All of them are known, or none starts.
+    // Look up all servers first, so that none starts if one is unknown.
     const machines = named.split(' ').map((uid) => this.at(uid));
     const of = cluster === '' ? '' : ` of the cluster ${cluster}`;
     for (const machine of machines) {
@@ -292,7 +294,7 @@ export class StoryActions {
     this.#fromClient(uid, { type: 'propose', value: valueIn(written) });
   }
 
-  /** A client asks this, and waits. The same wish once more is the same request. */
+  /** Sends a client's operation. Repeating the same write or change reuses its request id. */
   ask(uid: Uid, client: string, inquiry: Inquiry): void {
     const isWish = inquiry.type === 'request' || inquiry.type === 'change';
     const requestId = this.#clients.requestId(client, isWish ? JSON.stringify(inquiry) : null);
@@ -315,7 +317,7 @@ export class StoryActions {
     if (this.#the.inFlight.length > 0) this.#note('(and so on: what is left stays in flight)');
   }
 
-  /** Takes all that is meant out of what is in flight now, one after the other. */
+  /** Removes the matching datagrams from those in flight, and calls `act` for each in turn. */
   #take(what: string, act: (datagram: Datagram) => void): void {
     for (const datagram of this.#meant(what)) {
       const { inFlight } = this.#the;
@@ -324,7 +326,7 @@ export class StoryActions {
     }
   }
 
-  /** All that is meant of what is in flight, and leaves it there. */
+  /** Returns the matching datagrams in flight, without removing them. */
   #meant(what: string): Datagram[] {
     const { inFlight } = this.#the;
     const isMeant = selector(what)(inFlight);
@@ -332,7 +334,7 @@ export class StoryActions {
     return inFlight.filter((_, place) => isMeant.has(place));
   }
 
-  /** Cuts the links from each of these servers to each of those, beside what is cut already. */
+  /** Cuts the connections from each server in `from` to each in `to`. Earlier cuts remain. */
   cut(from: string, to: string): void {
     const [left, right] = [uidsIn(from), uidsIn(to)];
     for (const uid of [...left, ...right]) this.at(uid); // throws if there is none
@@ -349,7 +351,7 @@ export class StoryActions {
     this.cut(right, left);
   }
 
-  /** Mends these links; all of them, if none is named. */
+  /** Restores these connections, or all of them if `from` is empty. */
   mend(from: string, to: string): void {
     const [left, right] = [uidsIn(from), uidsIn(to)];
     const isMended = ([a, b]: [Uid, Uid]) => from === '' || (left.includes(a) && right.includes(b));
@@ -366,7 +368,7 @@ export class StoryActions {
     return this.#the.inFlight.length >= MOST_IN_FLIGHT;
   }
 
-  /** Time goes on until then, unless too much is under way by then. */
+  /** Advances time to `untilMs`, but stops early if too many datagrams are in flight. */
   #passTime(untilMs: number): void {
     while (!this.#isFull && this.#the.step(untilMs));
     if (!this.#isFull) return this.#the.runUntil(untilMs);
@@ -451,12 +453,12 @@ export class StoryActions {
   }
 }
 
-/** `AB2` are A and B2. */
+/** Parses concatenated uids: `AB2` gives A and B2. */
 function uidsIn(text: string): readonly Uid[] {
   return [...new Set(text.match(/[A-Z]\d*/g))];
 }
 
-/** `… clocks A 0.5 C 2`: local milliseconds per true one. */
+/** Parses `… clocks A 0.5 C 2` into clock rates, in local milliseconds per true millisecond. */
 function clockRatesIn(kind: string, cluster: readonly Uid[]): Readonly<Record<Uid, number>> {
   const named = [...kind.matchAll(/ ([A-Z]\d*) ([0-9.]+)/g)].map(([, uid = '', text = '']) => {
     const rate = Number(text);
@@ -467,7 +469,7 @@ function clockRatesIn(kind: string, cluster: readonly Uid[]): Readonly<Record<Ui
   return Object.fromEntries(named);
 }
 
-/** Those that come to others, if that is not too many together. */
+/** Returns `added`. Throws if it would exceed the limit together with `others`. */
 function copiesFor(others: readonly Datagram[], added: readonly Datagram[]): readonly Datagram[] {
   if (added.length === 0 || others.length + added.length <= MOST_COPIED) return added;
   throw new Error(`copies come to at most ${MOST_COPIED} datagrams in flight, or put aside`);
@@ -480,8 +482,8 @@ function pointOf(at: string): CrashPoint {
 }
 
 /**
- * `A->BC accept`, `A->B`, `->C`, `accept`, `all`, `A->B accept 2nd`: finds the places of those in
- * a list of datagrams that are meant.
+ * Parses a datagram selector such as `A->BC accept`, `A->B`, `->C`, `accept`, `all` or
+ * `A->B accept 2nd`. Returns a function that finds the indexes of the matching datagrams in a list.
  */
 function selector(what: string): (datagrams: readonly Datagram[]) => ReadonlySet<number> {
   const shape =

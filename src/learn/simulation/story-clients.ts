@@ -1,9 +1,9 @@
 /**
- * The clients of a story: what they ask and are told is a history, and at every answer it must
- * still be one of *one* register. Compare `clients.ts`, where they ask by themselves.
+ * The clients of a story. Their operations form a history, which is checked after every answer for
+ * linearizability as a single register. Compare `clients.ts`, whose clients run automatically.
  *
- * No time passes between the commands of a story. So each later event gets a time here that is
- * later by an invisible moment.
+ * No time passes between the commands of a story, so each event gets a tiny time offset that
+ * preserves their order.
  */
 import type { RequestId } from '../../chain.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
@@ -22,19 +22,19 @@ interface Asked {
 export class StoryClients {
   readonly #nowMs: () => number;
   readonly #tell: (why: string) => void;
-  /** What each client asked last; `value` null: it was not for a value. */
+  /** Each client's last operation. `value` is null unless it was a write or a membership change. */
   readonly #asked = new Map<string, Asked>();
   readonly #recorder = new Recorder(false);
   readonly #ends = new Map<RequestId, End>();
   #moments = 0;
 
-  /** `contradiction` hears each time why the answers until now do not fit together. */
+  /** `contradiction` is called with an explanation whenever the history is not linearizable. */
   constructor(nowMs: () => number, contradiction: (why: string) => void) {
     this.#nowMs = nowMs;
     this.#tell = contradiction;
   }
 
-  /** The id of what a client asks now: the same value once more is the same request. */
+  /** Returns the id for a client's next operation. Repeating the last value reuses the last id. */
   requestId(client: string, value: string | null): RequestId {
     const last = this.#asked.get(client);
     if (last !== undefined && value !== null && last.value === value) return last.requestId;
@@ -44,7 +44,7 @@ export class StoryClients {
     return requestId;
   }
 
-  /** A client has sent this; null: one that does not wait for an answer. */
+  /** Records a client's message. `client` is null for a client that does not wait for an answer. */
   ask(client: string | null, message: ClientMessage): void {
     const call = this.#moment();
     if (message.type === 'propose') this.#recorder.fire(FIRED, message.value, call);
@@ -53,7 +53,7 @@ export class StoryClients {
     this.#ends.set(message.requestId, this.#recorder.ask(client, message, call));
   }
 
-  /** A client is told this. */
+  /** Records a reply to a client, and checks the history. */
   hear(reply: Reply): void {
     if (reply.type !== 'chosen' && reply.type !== 'value') return;
     const ended = { outcome: 'answered', server: '', reply } as const;
@@ -66,7 +66,7 @@ export class StoryClients {
     try {
       return contradictionIn(this.#recorder);
     } catch (error) {
-      if (error instanceof Undecided) return null; // too many ways to follow: nothing is proved
+      if (error instanceof Undecided) return null; // the search was too large to decide
       throw error;
     }
   }

@@ -1,13 +1,13 @@
 /**
- * The grammar of stories: one row for each command, with how it is written, what it does, by which
- * pattern it is read, and what a prompt offers.
+ * The grammar of stories: one row for each command, with its usage, help text, pattern, action and
+ * completions.
  */
 import type { MembersChange } from '../../beyond/store/messages.ts';
 import { type Machine, placesOf } from './machine.ts';
 import type { StoryActions } from './story-actions.ts';
 import { valueIn } from './story-text.ts';
 
-/** What a cluster must have for a command to be offered there. */
+/** A feature that a cluster must have for a command to be offered as a completion. */
 export type Trait = 'stores' | 'leases' | 'members' | 'no journals';
 
 export interface Command {
@@ -18,11 +18,11 @@ export interface Command {
   readonly usage: string;
   readonly does: string;
   readonly pattern: RegExp;
-  /** Carries it out; the texts are the groups of the pattern, and empty where one is missing. */
+  /** Executes the command. The strings are the pattern's capture groups, empty if unmatched. */
   readonly act: (story: StoryActions, a: string, b: string, c: string) => void;
   /**
-   * Whole commands for a prompt to complete. Words in capitals are filled in: `UP`, `DOWN`, `NEW`,
-   * `PAUSED` and `ASLEEP` are servers in that condition, and `ANY` is any server. `…` is free text.
+   * Completion templates for a prompt. Words in capitals are placeholders: `UP`, `DOWN`, `NEW`,
+   * `PAUSED` and `ASLEEP` are servers in that state, and `ANY` is any server. `…` is free text.
    */
   readonly offers: readonly string[];
   readonly needs?: Trait;
@@ -39,7 +39,7 @@ const CLUSTER = [
   ')(?: seed (\\d+))?$',
 ];
 
-/** Something that may happen to one server; `offer` ends in the condition in which it can. */
+/** Defines a command on one server. `offer` is the verb followed by a server placeholder. */
 function onServer(offer: string, does: string, act: (server: Machine) => void): Command {
   const verb = offer.slice(0, offer.lastIndexOf(' '));
   const pattern = new RegExp(`^${verb} ([A-Z]\\d*)$`);
@@ -47,7 +47,7 @@ function onServer(offer: string, does: string, act: (server: Machine) => void): 
   return { usage: `${verb} A`, does, pattern, act: actAt, offers: [offer] };
 }
 
-/** Something that may happen to what is in flight. */
+/** Defines a command on datagrams in flight. */
 function onFlights(verb: string, does: string, act: Command['act']): Command {
   const offers = [`${verb} all`, `${verb} FLIGHT`];
   return { usage: `${verb} …`, does, pattern: new RegExp(`^${verb} (.+)$`), act, offers };
@@ -335,7 +335,7 @@ const QUESTIONS: readonly Command[] = [
   },
 ];
 
-/** Every command; the first whose pattern matches is meant. */
+/** All commands. The first whose pattern matches is used. */
 export const GRAMMAR: readonly Command[] = [
   ...BEGINNINGS,
   ...CLIENTS,
@@ -344,7 +344,7 @@ export const GRAMMAR: readonly Command[] = [
   ...QUESTIONS,
 ];
 
-/** `remove B, vote D, join E, follow F`; and `level or not`. */
+/** Parses a membership change: `remove B, vote D, join E, follow F`. `level or not` forces it. */
 export function changeIn(words: string): MembersChange {
   const parts = words.split(', ');
   const uidsOf = (what: string) =>

@@ -1,14 +1,14 @@
 /**
- * How a story is written so that it can be printed, copied and read again, whatever is in its
- * values. In a value `\u202e` and `\x00` are the characters of these codes, as terminals show them
- * (compare `printable`), and `\\` is a backslash. A backslash before anything else is just that.
+ * Escaping for stories, so that they can be printed, copied and parsed again whatever their values
+ * contain. In a value, `\u202e` and `\x00` stand for the characters with these codes, as terminal
+ * output shows them (compare `printable`), and `\\` is a backslash. Any other backslash is literal.
  */
 import { printable } from '../../trace/printable.ts';
 
 const ESCAPES = /\\(?:\\|x([0-9a-f]{2})|u([0-9a-f]{4})|u\{([0-9a-f]{1,5}|10[0-9a-f]{4})\})/g;
 const UNPRINTABLE = /(\\\\)|(\\?)([\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}])/gu;
 
-/** A line of a story as it is written: what a terminal could obey is written out. */
+/** Escapes the characters in a story line that a terminal could interpret as controls. */
 export function writtenLine(line: string): string {
   const text = line.trimEnd();
   // A backslash before such a character must not swallow its escape.
@@ -17,12 +17,12 @@ export function writtenLine(line: string): string {
   );
 }
 
-/** The same of a comment, which means nothing but its words. */
+/** Escapes a comment line. Comments are never parsed, so backslashes need no care. */
 export function writtenComment(line: string): string {
   return printable(line.replaceAll('\t', ' ').trimEnd());
 }
 
-/** A value as a command names it; `valueIn` gives it back, whatever is in it. */
+/** Escapes a value for use in a command. `valueIn` is its exact inverse. */
 export function writtenValue(value: string): string {
   // Plain spaces at the end of a line would be lost.
   const text = value
@@ -33,7 +33,7 @@ export function writtenValue(value: string): string {
   return printable(text);
 }
 
-/** The value that a command names. */
+/** Unescapes a value from a command. */
 export function valueIn(written: string): string {
   return written.replace(ESCAPES, (_, ...codes: readonly (string | undefined)[]) => {
     const code = codes.slice(0, 3).find((it) => it !== undefined);

@@ -1,5 +1,5 @@
 /**
- * Stories: schedules written out step by step, with what the cluster then says.
+ * Stories: schedules written out step by step, with the output that each step produces.
  *
  * A story is a text of blocks. Lines that begin with `#` tell the reader what is going on. Then
  * comes a command, a line `----`, and every line that the servers print because of it:
@@ -9,9 +9,9 @@
  *     ----
  *     00:00.000 A →BC prepare …
  *
- * The network is driven by hand: what is sent stays in flight until the story delivers or drops
+ * Delivery is manual: a message that is sent stays in flight until the story delivers or drops
  * it. No time passes until the story says `wait`. So a story is the same on every machine, and
- * a test runs its commands again and compares.
+ * a test runs its commands again and compares the output.
  *
  * The commands are listed in `story-grammar.ts`.
  */
@@ -25,7 +25,7 @@ import { writtenComment, writtenLine } from './story-text.ts';
 
 export type { Line } from './story-actions.ts';
 
-/** How each command is written, and what it does: for people who ask for help. */
+/** The usage and description of each command, for help texts. */
 export const COMMANDS: readonly (readonly [usage: string, does: string])[] = GRAMMAR.map(
   ({ usage, does }) => [usage, does],
 );
@@ -42,29 +42,29 @@ export interface ToldStep {
   readonly violations: readonly Violation[];
 }
 
-/** What a run of a story gave. */
+/** The result of running a story. */
 export interface Told {
-  /** The story again, with what the servers say now. */
+  /** The story with the output of this run in place of the recorded output. */
   readonly text: string;
   readonly steps: readonly ToldStep[];
   /** Which invariants were violated, in order. */
   readonly violations: readonly Violation[];
-  /** All that the servers traced. */
+  /** The trace events of all servers. */
   readonly events: readonly TraceEvent[];
-  /** By the last event of a turn: whether its server then believed itself master. */
+  /** For the last event of each turn: whether the server then considered itself master. */
   readonly beliefs: ReadonlyMap<TraceEvent, boolean>;
 }
 
 /**
- * Runs the commands of a story. `broken` makes another replica class of the right one, to see
- * whether the story notices. Throws, naming the line, if the story cannot be understood.
+ * Runs the commands of a story. `broken` derives a broken replica class from the correct one, to
+ * test whether the story detects the bug. Throws, with the line number, if a command is invalid.
  */
 export function tellStory(story: string, broken?: (right: ReplicaClass) => ReplicaClass): Told {
   const teller = new StoryTeller(broken);
   const lines: string[] = [];
   const steps: ToldStep[] = [];
   const written = story.trimEnd().split(/\r?\n/);
-  let isTold = false; // behind `----` is what the command printed last time, up to an empty line
+  let isTold = false; // whether this line is recorded output: from `----` to an empty line
   let isOver = true; // so that an empty line follows what each command prints
   for (const [index, raw] of written.entries()) {
     const line = raw.startsWith('#') ? writtenComment(raw) : writtenLine(raw);
@@ -107,11 +107,11 @@ function obeyAt(lineNumber: number, command: string, teller: StoryTeller): strin
   }
 }
 
-/** Carries out the commands of a story, one after the other. */
+/** The interpreter of story commands. */
 export class StoryTeller extends StoryActions {
   /**
-   * Carries out one command, and returns what was printed meanwhile. Throws an `Error` with one
-   * plain sentence if that is no command, or not one for now. Then a part of it may have happened.
+   * Executes one command and returns its output. Throws an `Error` with a one-sentence message if
+   * the command is unknown or not valid in the current state; it may have been partly executed.
    */
   obey(command: string): readonly Line[] {
     try {
