@@ -43,9 +43,10 @@ export function hasTrueQuorum({ uids, clockRates, actions }: Schedule): boolean 
     !actions.some(
       (action) => COST_A_VOTE.includes(action.do) && 'uid' in action && action.uid === uid,
     );
-  const isTrue = (uid: Uid) => Math.abs((clockRates[uid] ?? 1) - 1) <= MAX_DRIFT;
-  const hasWild = !uids.every(isTrue);
+  const isAccurate = (uid: Uid) => Math.abs((clockRates[uid] ?? 1) - 1) <= MAX_DRIFT;
+  const hasWild = !uids.every(isAccurate);
   return (
-    !hasWild || uids.filter((uid) => isTrue(uid) && isVoter(uid)).length >= quorumOf(uids.length)
+    !hasWild ||
+    uids.filter((uid) => isAccurate(uid) && isVoter(uid)).length >= quorumOf(uids.length)
   );
 }

@@ -122,7 +122,7 @@ export class JournalDisk implements VirtualDisk {
     const before = this.#latest;
     const survivors = luck * (this.#renamed.length + 1);
     const file = this.#renamed[Math.floor(survivors) - 1] ?? this.#named;
-    if (file !== this.#file) this.#happened('a new journal lost');
+    if (file !== this.#file) this.#count('a new journal lost');
     this.#named = file;
     this.#renamed = [];
     this.#temporary = null;
@@ -145,12 +145,12 @@ export class JournalDisk implements VirtualDisk {
     const { bytes, syncedBytes, syncedLength } = file;
     const more = new Random('sectors', luck);
     const torn = bytes.slice();
-    const hasLost = file.end > syncedBytes && this.#takeSome(torn, file, luck, more);
+    const hasLost = file.end > syncedBytes && this.#loseUnsynced(torn, file, luck, more);
     const isOverZeros = syncedLength > syncedBytes;
-    if (hasLost && isOverZeros) this.#happened('a line lost that was written over zeros');
+    if (hasLost && isOverZeros) this.#count('a line lost that was written over zeros');
     const least = Math.max(syncedLength, endOf(torn));
     const length = more.pick([least, Math.ceil(more.between(least, bytes.length)), bytes.length]);
-    if (length < bytes.length) this.#happened('some of the room lost');
+    if (length < bytes.length) this.#count('some of the room lost');
     file.bytes = torn.subarray(0, length);
     const soundBytes = hasLost ? syncedBytes : length;
     file.states = file.states.filter(({ endsAt }) => endsAt <= soundBytes);
@@ -158,25 +158,25 @@ export class JournalDisk implements VirtualDisk {
   }
 
   /** Zeroes a random part of the unsynced bytes. Returns whether anything was lost. */
-  #takeSome(bytes: Uint8Array, file: JournalBytes, luck: number, more: Random): boolean {
+  #loseUnsynced(bytes: Uint8Array, file: JournalBytes, luck: number, more: Random): boolean {
     const { syncedBytes, end } = file;
     const place = syncedBytes + Math.floor(((4 * luck) % 1) * (end - syncedBytes));
     if (luck < 0.25) {
       bytes.fill(0, syncedBytes, end);
-      this.#happened('a line lost');
+      this.#count('a line lost');
     } else if (luck < 0.5) {
       bytes.fill(0, place, end);
-      this.#happened('a line torn');
+      this.#count('a line torn');
     } else if (luck < 0.75 && place > syncedBytes && more.chance(0.5)) {
       bytes.fill(0, syncedBytes, place);
-      this.#happened('a line with a hole');
+      this.#count('a line with a hole');
     } else if (luck < 0.75 && place > syncedBytes) {
       const missing = sectorsIn(syncedBytes, end).filter(() => more.chance(0.3));
       const last = sectorOf(place - 1);
       for (const sector of missing.length > 0 ? missing : [last]) {
         bytes.fill(0, Math.max(syncedBytes, sector), Math.min(end, sector + SECTOR_BYTES));
       }
-      this.#happened('a line with some sectors missing');
+      this.#count('a line with some sectors missing');
     } else {
       return false;
     }
@@ -190,15 +190,15 @@ export class JournalDisk implements VirtualDisk {
     const read = skipped.includes('bad line') ? withoutBadLine(bytes) : bytes;
     if (read.length === 0 && read !== bytes) return null;
     const { state, soundBytes } = journal.load(read);
-    this.#happened('a journal read again');
+    this.#count('a journal read again');
     const isTorn = endOf(file.bytes) > soundBytes;
     if (skipped.includes('hole') && isTorn) checkBegun(file.bytes.subarray(soundBytes));
     if (isTorn && !skipped.includes('cut')) {
-      this.#happened('a torn line cut off');
+      this.#count('a torn line cut off');
       this.#flippedBit = null;
       this.#cutOff(file, soundBytes);
     } else if (!skipped.includes('room')) {
-      if (file.bytes.length > endOf(file.bytes)) this.#happened('room cut off');
+      if (file.bytes.length > endOf(file.bytes)) this.#count('room cut off');
       this.#cutOff(file, endOf(file.bytes));
     } else {
       file.end = file.bytes.length;
@@ -215,11 +215,11 @@ export class JournalDisk implements VirtualDisk {
   }
 
   #stepsOf({ line, piece }: Write, state: ServerState): readonly Step[] {
-    const appending = line === null ? [] : this.#appending(line, state);
-    return piece === null ? appending : [...appending, ...this.#beginning(piece, state)];
+    const appending = line === null ? [] : this.#appendSteps(line, state);
+    return piece === null ? appending : [...appending, ...this.#rewriteSteps(piece, state)];
   }
 
-  #appending(line: Uint8Array, state: ServerState): readonly Step[] {
+  #appendSteps(line: Uint8Array, state: ServerState): readonly Step[] {
     const act = () => {
       this.#makeRoom(line.length, 1);
       this.#append(line, state);
@@ -227,9 +227,9 @@ export class JournalDisk implements VirtualDisk {
     const actHalf = (luck: number) => {
       const ofRoom = 4 * ((4 * luck) % 1); // one time in four, it stops before the line
       const isMade = this.#makeRoom(line.length, Math.min(1, ofRoom));
-      if (isMade && ofRoom < 1) return this.#happened('room made, and no line in it');
+      if (isMade && ofRoom < 1) return this.#count('room made, and no line in it');
       this.#append(line.subarray(0, Math.floor(luck * line.length)), null);
-      this.#happened('half a line written');
+      this.#count('half a line written');
     };
     return [
       { step: 'write', name: 'write', act, actHalf },
@@ -237,7 +237,7 @@ export class JournalDisk implements VirtualDisk {
     ];
   }
 
-  #beginning({ bytes, isFirst, isLast }: Piece, state: ServerState): readonly Step[] {
+  #rewriteSteps({ bytes, isFirst, isLast }: Piece, state: ServerState): readonly Step[] {
     const write = () => {
       const before = isFirst ? NOTHING : (this.#temporary ?? NOTHING);
       const more = joined(before.bytes, bytes);
@@ -245,14 +245,14 @@ export class JournalDisk implements VirtualDisk {
       this.#temporary = { ...before, bytes: more, end: more.length, states };
     };
     const sync = () => {
-      if (this.#temporary !== null) bringToDisk(this.#temporary);
+      if (this.#temporary !== null) fsync(this.#temporary);
     };
     const rename = () => {
-      if (this.#file !== null) this.#happened('a journal begun anew');
+      if (this.#file !== null) this.#count('a journal begun anew');
       if (this.#temporary !== null) this.#renamed.push(this.#temporary);
       this.#temporary = this.#flippedBit = null;
     };
-    if (!isLast) this.#happened('a piece of a new journal');
+    if (!isLast) this.#count('a piece of a new journal');
     const pieces: readonly Step[] = [
       { step: 'write', name: 'write', act: write },
       { step: 'sync', name: 'sync', act: sync },
@@ -288,7 +288,7 @@ export class JournalDisk implements VirtualDisk {
   }
 
   #sync(): void {
-    if (this.#file !== null) bringToDisk(this.#file);
+    if (this.#file !== null) fsync(this.#file);
   }
 
   #syncDirectory(): void {
@@ -297,7 +297,7 @@ export class JournalDisk implements VirtualDisk {
     this.#isMarked ||= this.#named !== null;
   }
 
-  #happened(situation: JournalSituation): void {
+  #count(situation: JournalSituation): void {
     this.counts.set(situation, (this.counts.get(situation) ?? 0) + 1);
   }
 }
@@ -322,7 +322,7 @@ const NOTHING: JournalBytes = {
   states: [],
 };
 
-function bringToDisk(file: JournalBytes): void {
+function fsync(file: JournalBytes): void {
   file.syncedBytes = file.end;
   file.syncedLength = file.bytes.length;
 }

@@ -26,7 +26,7 @@ export type Loss = (typeof LOSSES)[number];
 /** Enough time for any cluster to elect its first master. */
 const CALM_MS = 5_000;
 /** An upper bound on the failover time. */
-const LONGEST_MS = 10 * LEASE_WINDOW_MS;
+const MAX_FAILOVER_MS = 10 * LEASE_WINDOW_MS;
 
 /**
  * Returns the milliseconds from the loss until another server is master. Returns infinity if none
@@ -77,7 +77,7 @@ export function masterlessMs(loss: Loss, servers: number, seed: number): number 
       world.network.cut([...pairs(strangers, [master]), ...pairs([master], strangers)]);
       break;
   }
-  const untilMs = lostMs + LONGEST_MS;
+  const untilMs = lostMs + MAX_FAILOVER_MS;
   while (!isOver && world.step(untilMs));
   return isOver ? world.nowMs - lostMs : Number.POSITIVE_INFINITY;
 }

@@ -3,12 +3,12 @@ import { Random } from './random.ts';
 import { type Action, drawSchedule, type Fault, isProbe, type Schedule } from './schedule.ts';
 
 /** The number of servers that have no vote at first, but can become members. */
-const MORE = 4;
-const MOST = 9;
+const SPARE_SERVERS = 4;
+const MAX_SERVERS = 9;
 /** The minimum number of changes requested during the fault phase. */
 const CHANGES = 8;
 /** Extra time for recovery, because some leases must expire first. */
-const MORE_MS = 40_000;
+const EXTRA_RECOVERY_MS = 40_000;
 
 /** The delays after the loss of a disk at which a client asks to replace that server. */
 const REPLACED_AFTER_MS = [1_000, 4_000, 8_000, 14_000];
@@ -26,7 +26,7 @@ const LEFT_OUT: readonly Fault[] = [
 
 /** Draws a schedule: `founders` servers vote at first, for `seconds` virtual seconds. */
 export function drawMembersSchedule(seed: number, founders: number, seconds: number): Schedule {
-  const servers = Math.min(MOST, founders + MORE);
+  const servers = Math.min(MAX_SERVERS, founders + SPARE_SERVERS);
   const { faults } = drawSchedule(seed, servers, seconds, null);
   const kept = faults.filter((fault) => !LEFT_OUT.includes(fault));
   const schedule = drawSchedule(seed, servers, seconds, kept);
@@ -35,7 +35,7 @@ export function drawMembersSchedule(seed: number, founders: number, seconds: num
     // Whether a disk may be lost depends on the current members, so the loss cannot be deferred.
     if (action.do === 'lose disk') return { ...action, point: 'now' as const, skip: 0 };
     const isLater = action.do === 'submit' && isProbe(action.value);
-    return isLater ? { ...action, atMs: action.atMs + MORE_MS } : action;
+    return isLater ? { ...action, atMs: action.atMs + EXTRA_RECOVERY_MS } : action;
   });
   return {
     ...schedule,
@@ -43,8 +43,8 @@ export function drawMembersSchedule(seed: number, founders: number, seconds: num
     actions: [...asked, ...changes].sort((a, b) => a.atMs - b.atMs),
     // A client that asks a removed server first has to find the servers that are left.
     patienceMs: Number.POSITIVE_INFINITY,
-    probeMs: schedule.probeMs + MORE_MS,
-    endMs: schedule.endMs + MORE_MS,
+    probeMs: schedule.probeMs + EXTRA_RECOVERY_MS,
+    endMs: schedule.endMs + EXTRA_RECOVERY_MS,
   };
 }
 

@@ -1,6 +1,6 @@
 /**
  * The fault injector: applies the actions of a schedule to a simulated cluster. (The name *nemesis*
- * comes from Jepsen.) `DEEDS` has a row for each action: its story command, how it begins, and
+ * comes from Jepsen.) `HANDLERS` has a row for each action: its story command, how it begins, and
  * how it ends.
  *
  * A new fault needs a row here, and in `schedule.ts` its fields and a row that generates it.
@@ -21,7 +21,7 @@ const DEFAULT_DOWN_MS = 1_000;
 type Links = readonly (readonly [Uid, Uid])[];
 type Do = Action['do'];
 
-interface Row<It extends Action> {
+interface Handler<It extends Action> {
   /** Returns the equivalent story command, or a short description if there is none. */
   readonly says: (action: It) => string;
   /** Set if no trace event shows the action, so a story must include its command when it is due. */
@@ -34,12 +34,12 @@ interface Row<It extends Action> {
 }
 
 /** The handlers shared by network faults, which add to and remove from the set of active ones. */
-const OF_NETWORK = {
+const NETWORK_FAULT = {
   begins: (nemesis: Nemesis, action: Action) => nemesis.worsen(action),
   ends: (nemesis: Nemesis, action: Action) => nemesis.ease(action),
 };
 
-const DEEDS: { readonly [It in Do]: Row<Action & { readonly do: It }> } = {
+const HANDLERS: { readonly [It in Do]: Handler<Action & { readonly do: It }> } = {
   submit: {
     says: ({ to, value }) => `submit ${to} ${value}`,
     begins: ({ world, cast }, { to, value }) => {
@@ -128,12 +128,12 @@ const DEEDS: { readonly [It in Do]: Row<Action & { readonly do: It }> } = {
     begins: (nemesis) => nemesis.switchTo(nemesis.cast.other),
     ends: (nemesis) => nemesis.switchTo(nemesis.cast.own),
   },
-  cut: { says: ({ links }) => `cut ${sayLinks(links)}`, ...OF_NETWORK },
+  cut: { says: ({ links }) => `cut ${sayLinks(links)}`, ...NETWORK_FAULT },
   delay: {
     says: ({ links, lateMs }) => `up to ${Math.round(lateMs)} ms late: ${sayLinks(links)}`,
-    ...OF_NETWORK,
+    ...NETWORK_FAULT,
   },
-  weather: { says: ({ conditions }) => JSON.stringify(conditions), ...OF_NETWORK },
+  weather: { says: ({ conditions }) => JSON.stringify(conditions), ...NETWORK_FAULT },
   spoil: {
     says: (action) => {
       const from = action.asItLeads ? ', when it leads next' : '';
@@ -146,18 +146,18 @@ const DEEDS: { readonly [It in Do]: Row<Action & { readonly do: It }> } = {
   },
 };
 
-function deedOf(action: Action): Row<Action> {
-  return DEEDS[action.do] as Row<Action>;
+function handlerOf(action: Action): Handler<Action> {
+  return HANDLERS[action.do] as Handler<Action>;
 }
 
 /** Formats an action as a story command, or as a short description if there is no such command. */
 export function sayAction(action: Action): string {
-  return deedOf(action).says(action);
+  return handlerOf(action).says(action);
 }
 
 /** Returns the timed story commands for an action that cannot be derived from trace events. */
 export function toldOf(action: Action): readonly { atMs: number; command: string }[] {
-  const { says, isUnseen, saysEnd } = deedOf(action);
+  const { says, isUnseen, saysEnd } = handlerOf(action);
   if (!isUnseen) return [];
   const begins = { atMs: action.atMs, command: says(action) };
   if (saysEnd === undefined || !('forMs' in action)) return [begins];
@@ -193,7 +193,7 @@ export class Nemesis {
   readonly spoiled = new Map<Uid, Affliction>();
   readonly #schedule: Schedule;
   /** The active network faults. */
-  readonly #ills = new Set<Action>();
+  readonly #networkFaults = new Set<Action>();
   readonly #downMs = new Map<Uid, number>();
   #transfers = 0;
 
@@ -202,11 +202,11 @@ export class Nemesis {
     this.cast = cast;
     this.membersClients = new MembersClients(world);
     this.#schedule = schedule;
-    this.#renewNetwork();
+    this.#updateNetwork();
   }
 
   do(action: Action): void {
-    const { begins, ends } = deedOf(action);
+    const { begins, ends } = handlerOf(action);
     begins(this, action);
     if (ends === undefined || !('forMs' in action)) return;
     this.world.later(action.forMs, () => ends(this, action));
@@ -273,13 +273,13 @@ export class Nemesis {
   }
 
   worsen(action: Action): void {
-    this.#ills.add(action);
-    this.#renewNetwork();
+    this.#networkFaults.add(action);
+    this.#updateNetwork();
   }
 
   ease(action: Action): void {
-    this.#ills.delete(action);
-    this.#renewNetwork();
+    this.#networkFaults.delete(action);
+    this.#updateNetwork();
   }
 
   /** Restarts all servers at once with this class, so that different layers never run together. */
@@ -304,25 +304,28 @@ export class Nemesis {
     if (affliction.how === 'paused') machine.pause();
     if (affliction.how === 'slow disk') machine.saveMs = affliction.saveMs;
     if (affliction.how === 'slow network') this.world.network.slowUids.add(uid);
-    this.#renewNetwork();
+    this.#updateNetwork();
   }
 
-  #renewNetwork(): void {
+  #updateNetwork(): void {
     const { network, uids } = this.world;
-    const ills = [...this.#ills];
-    const weather = ills.flatMap((ill) => (ill.do === 'weather' ? [ill.conditions] : []));
+    const faults = [...this.#networkFaults];
+    const weather = faults.flatMap((fault) => (fault.do === 'weather' ? [fault.conditions] : []));
     network.conditions = Object.assign({}, this.#schedule.climate, ...weather);
     const spoiled = [...this.spoiled].flatMap(([uid, how]) => spoiledLinks(uid, how, uids));
-    network.cut([...ills.flatMap((ill) => (ill.do === 'cut' ? ill.links : [])), ...spoiled]);
-    network.delay(ills.filter((ill) => ill.do === 'delay'));
+    network.cut([
+      ...faults.flatMap((fault) => (fault.do === 'cut' ? fault.links : [])),
+      ...spoiled,
+    ]);
+    network.delay(faults.filter((fault) => fault.do === 'delay'));
   }
 
   /** Ends the faults: servers that are down start, and paused ones continue. */
   heal(): void {
     for (const [uid, affliction] of this.doomed) this.spoil(uid, affliction);
     this.installing.clear();
-    this.#ills.clear();
-    this.#renewNetwork();
+    this.#networkFaults.clear();
+    this.#updateNetwork();
     this.switchTo(this.cast.own);
     const machines = [...this.world.machines.values()];
     for (const wiped of this.world.wiped.values()) wiped.crash('now', false);

@@ -6,7 +6,7 @@ import type { EventOf, TraceEvent } from '../../trace/events.ts';
 import { chainAfter, effectsOf } from '../../trace/fold.ts';
 
 /** The initial record of a server. */
-const STRANGER = {
+const NEW_SERVER = {
   isRunning: false,
   hasRun: false,
   hasLeases: false,
@@ -35,10 +35,10 @@ const STRANGER = {
   hasTaken: false,
   hasReadLinks: false,
 };
-export type Known = typeof STRANGER;
+export type Known = typeof NEW_SERVER;
 
 /** The record of an instance. */
-interface Young {
+interface InstanceRecord {
   readonly preparers: Set<Uid>;
   /** By proposal: the servers that have accepted it. */
   readonly accepters: Map<string, Set<Uid>>;
@@ -55,7 +55,7 @@ export class Past {
   /** The last instance that any server has closed. */
   closedUpTo = 0;
   readonly #servers = new Map<Uid, Known>();
-  readonly #young = new Map<number, Young>();
+  readonly #instances = new Map<number, InstanceRecord>();
   /** The chain before each instance that a server has reached. */
   readonly #chains = new Map<number, ChainState>();
   /** For each request, the master at the time it was first received. */
@@ -66,17 +66,17 @@ export class Past {
   }
 
   server(uid: Uid): Known {
-    const known = this.#servers.get(uid) ?? { ...STRANGER };
+    const known = this.#servers.get(uid) ?? { ...NEW_SERVER };
     this.#servers.set(uid, known);
     return known;
   }
 
-  instance(instanceNumber: number): Young {
-    const known = this.#young.get(instanceNumber) ?? {
+  instance(instanceNumber: number): InstanceRecord {
+    const known = this.#instances.get(instanceNumber) ?? {
       ...{ preparers: new Set(), accepters: new Map(), values: new Set() },
       ...{ isLearned: false, isChosen: false },
     };
-    this.#young.set(instanceNumber, known);
+    this.#instances.set(instanceNumber, known);
     return known;
   }
 

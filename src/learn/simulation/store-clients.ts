@@ -56,7 +56,7 @@ function conditionOf(hash: number): string {
 }
 
 /** After this many operations, clients move to new keys, so that no key's history grows long. */
-const ASKED_OF_A_KEY = 60;
+const OPERATIONS_PER_KEY = 60;
 
 /** A generator of store operations, which builds on the answers that clients have received. */
 export class StoreQuestions {
@@ -82,7 +82,7 @@ export class StoreQuestions {
     if (question.type === 'request') {
       const isOfLock = owner !== null && (hash % 10 === 7 || hash % 10 === 8);
       const { value } = question;
-      const command = isOfLock ? this.#ofLock(owner, value) : this.#command(value, hash);
+      const command = isOfLock ? this.#lockCommand(owner, value) : this.#command(value, hash);
       return { type: 'request', value: command };
     }
     const { isLocal } = question;
@@ -109,7 +109,7 @@ export class StoreQuestions {
   }
 
   /** Returns a command that acquires a lock, or that uses its latest token or a stale one. */
-  #ofLock(owner: string, value: string): string {
+  #lockCommand(owner: string, value: string): string {
     const hash = hashText(`${owner} ${this.#asked} lock`) >>> 0;
     const name = this.#pick(LOCKS, hash);
     const tokens = this.#tokens.get(name) ?? [];
@@ -151,7 +151,7 @@ export class StoreQuestions {
 
   #pick(keys: readonly string[], hash: number): string {
     const key = pick(keys, hash);
-    const generation = Math.floor(this.#asked / ASKED_OF_A_KEY);
+    const generation = Math.floor(this.#asked / OPERATIONS_PER_KEY);
     const isRegister = REGISTERS.some((register) => register === key);
     return isRegister || generation === 0 ? key : `${key}.${generation}`;
   }
@@ -178,13 +178,13 @@ export class StoreTruth {
     if (!this.#states.has(1)) this.#states.set(1, [...this.#machine.snapshot()]);
     const effects = singlesOf(link)
       .filter(isUpdate)
-      .filter((one) => this.#carryOut(one, instanceNumber));
+      .filter((one) => this.#execute(one, instanceNumber));
     this.#states.set(instanceNumber + 1, [...this.#machine.snapshot()]);
     return effects;
   }
 
   /** Applies one command unless it is a duplicate. Returns whether it took effect. */
-  #carryOut(link: UpdateLink | RequestedLink, instanceNumber: number): boolean {
+  #execute(link: UpdateLink | RequestedLink, instanceNumber: number): boolean {
     if ('request' in link && this.#requests.standingOf(link.request) !== 'new') return false;
     const answer = this.#machine.apply(link.update, instanceNumber);
     if (!('request' in link)) return true;

@@ -25,19 +25,19 @@ import { valueIn } from './story-text.ts';
 import { noteBelief, World } from './world.ts';
 
 /** The largest factor by which a clock may run slow or fast. */
-const MOST_TIMES_WRONG = 10;
+const MAX_CLOCK_FACTOR = 10;
 
 /** The limit for `deliver all`: servers that break a rule may exchange messages forever. */
-const MOST_DELIVERIES = 1_000;
+const MAX_DELIVERIES = 1_000;
 
 /** The most time that one command may advance, so that a story from a URL cannot run forever. */
-const MOST_WAIT_MS = 3_600_000;
+const MAX_WAIT_MS = 3_600_000;
 
 /** With this many messages in flight, time stops advancing until some are delivered or dropped. */
-const MOST_IN_FLIGHT = 2_000;
+const MAX_IN_FLIGHT = 2_000;
 
 /** The limit for duplicated datagrams, whose number could otherwise grow exponentially. */
-const MOST_COPIED = 1_000;
+const MAX_COPIES = 1_000;
 
 /** Far more than a real cluster may have. The cost of a story is quadratic in this number. */
 const MAX_SERVERS = 100;
@@ -66,7 +66,7 @@ export class StoryActions {
   #isEdited = false;
   #kept: Datagram[] = [];
   #cuts: [Uid, Uid][] = [];
-  #said: Line[] = [];
+  #output: Line[] = [];
   readonly #clients: StoryClients;
   readonly #turnEnded: () => void;
   #endTurn = () => {};
@@ -81,7 +81,7 @@ export class StoryActions {
     this.#broken = broken;
     this.#turnEnded = turnEnded;
     this.#clients = new StoryClients(
-      () => this.#the.nowMs,
+      () => this.#activeWorld.nowMs,
       (why) => this.#wrong(9, why),
     );
   }
@@ -101,7 +101,7 @@ export class StoryActions {
 
   /** How many lines the current command, or else the last one, has printed. */
   get lineCount(): number {
-    return this.#said.length;
+    return this.#output.length;
   }
 
   /** Whether its members can be changed. */
@@ -116,11 +116,11 @@ export class StoryActions {
 
   /** Executes one command and returns its output. */
   protected carryOut(command: () => void): readonly Line[] {
-    this.#said = [];
+    this.#output = [];
     this.parts.length = 0;
     command();
     this.#endTurn();
-    return this.#linesSaid();
+    return this.#outputLines();
   }
 
   /**
@@ -131,30 +131,30 @@ export class StoryActions {
   waitForTimer(
     mostTimers = 200,
   ): { readonly command: string; readonly lines: readonly Line[] } | null {
-    const world = this.#the;
+    const world = this.#activeWorld;
     if (!Number.isFinite(world.nextAtMs)) return null;
     const startMs = world.nowMs;
     const told = this.events.length;
-    this.#said = [];
+    this.#output = [];
     this.parts.length = 0;
     const isTold = () => this.events.slice(told).some(({ event }) => event !== 'save');
-    const untilMs = startMs + MOST_WAIT_MS;
+    const untilMs = startMs + MAX_WAIT_MS;
     for (let timer = 0; timer < mostTimers && !isTold(); timer += 1) {
       if (world.nextAtMs > untilMs || this.#isFull) break;
       world.step(world.nextAtMs);
     }
-    const waitedMs = Math.min(MOST_WAIT_MS, Math.max(1, Math.ceil(world.nowMs - startMs)));
+    const waitedMs = Math.min(MAX_WAIT_MS, Math.max(1, Math.ceil(world.nowMs - startMs)));
     this.#passTime(startMs + waitedMs);
     this.#endTurn();
-    return { command: `wait ${waitedMs}`, lines: this.#linesSaid() };
+    return { command: `wait ${waitedMs}`, lines: this.#outputLines() };
   }
 
-  #linesSaid(): readonly Line[] {
-    return this.#said.map(({ text, stamp }) => ({ text: text.trimEnd(), stamp }));
+  #outputLines(): readonly Line[] {
+    return this.#output.map(({ text, stamp }) => ({ text: text.trimEnd(), stamp }));
   }
 
   #note(text: string): void {
-    this.#said.push({ text, stamp: null });
+    this.#output.push({ text, stamp: null });
   }
 
   build(uids: string, kind: string, seed: string): void {
@@ -174,7 +174,7 @@ export class StoryActions {
       journal: kind.includes('with journals'),
     };
     this.#preferred = / for ([A-Z]\d*)/.exec(kind)?.[1] ?? null;
-    const write = (text: string, stamp: Stamp) => this.#said.push({ text, stamp });
+    const write = (text: string, stamp: Stamp) => this.#output.push({ text, stamp });
     const console = new ConsoleLines({ uids: cluster, verbose: false, paint: plainPaint, write });
     this.#endTurn = () => console.endTurn();
     const clocks = { rates: clockRates, overstayers };
@@ -228,7 +228,7 @@ export class StoryActions {
 
   switchTo(layers: string): void {
     this.#kind = { ...this.#kind, leases: layers === 'leases' };
-    this.#the.replicaClass = this.#replicaClass;
+    this.#activeWorld.replicaClass = this.#replicaClass;
   }
 
   break(name: string): void {
@@ -237,17 +237,17 @@ export class StoryActions {
     if (kindOf(rule) !== kindOf(this.#kind)) {
       throw new Error(`${name} can be broken in a cluster of ${kindOf(rule)} only`);
     }
-    this.#the.replicaClass = rule.replicaClass;
-    this.#the.skippedSaveSteps = rule.skippedSaveSteps;
+    this.#activeWorld.replicaClass = rule.replicaClass;
+    this.#activeWorld.skippedSaveSteps = rule.skippedSaveSteps;
   }
 
-  get #the(): World {
+  get #activeWorld(): World {
     if (this.#world === null) throw new Error('a story begins with `cluster`');
     return this.#world;
   }
 
   at(uid: Uid) {
-    return this.#the.machine(uid);
+    return this.#activeWorld.machine(uid);
   }
 
   start(named: string, cluster = ''): void {
@@ -256,7 +256,7 @@ export class StoryActions {
     const of = cluster === '' ? '' : ` of the cluster ${cluster}`;
     for (const machine of machines) {
       this.parts.push(`start ${machine.uid}${of}`);
-      machine.members = cluster === '' ? this.#the.founders : cluster.split(' ');
+      machine.members = cluster === '' ? this.#activeWorld.founders : cluster.split(' ');
       machine.start();
     }
   }
@@ -266,7 +266,7 @@ export class StoryActions {
   }
 
   drop(what: string): void {
-    this.#take(what, (datagram) => this.#the.lose(datagram, 'on the way'));
+    this.#take(what, (datagram) => this.#activeWorld.lose(datagram, 'on the way'));
   }
 
   holdBack(what: string): void {
@@ -276,7 +276,7 @@ export class StoryActions {
   #deliver(datagram: Datagram): void {
     const { from, to, message } = datagram;
     this.parts.push(`deliver ${from ?? ''}->${to} ${message.type} 1st`);
-    this.#the.deliver(datagram);
+    this.#activeWorld.deliver(datagram);
   }
 
   edit(uid: Uid, value: string): void {
@@ -287,7 +287,7 @@ export class StoryActions {
   forge(from: Uid, to: Uid, named: string): void {
     const type = FORGERIES.find((known) => known === named);
     if (type === undefined) throw new Error(`a forger sends ${FORGERIES.join(', ')}; not ${named}`);
-    this.#the.forge(type, from, to);
+    this.#activeWorld.forge(type, from, to);
   }
 
   submit(uid: Uid, written: string): void {
@@ -305,33 +305,34 @@ export class StoryActions {
     if (this.at(uid).replica === null) this.#note('(nobody listens)');
     this.#clients.ask(client ?? null, message);
     if (client !== undefined) {
-      this.#the.addClient(client, (_from, reply) => this.#clients.hear(reply));
+      this.#activeWorld.addClient(client, (_from, reply) => this.#clients.hear(reply));
     }
-    this.#the.deliver({ from: null, to: uid, seq: 0, message, client });
+    this.#activeWorld.deliver({ from: null, to: uid, seq: 0, message, client });
   }
 
   deliverAll(): void {
-    while (this.#the.inFlight.length > 0 && this.parts.length < MOST_DELIVERIES) {
+    while (this.#activeWorld.inFlight.length > 0 && this.parts.length < MAX_DELIVERIES) {
       this.#take('all', (it) => this.#deliver(it));
     }
-    if (this.#the.inFlight.length > 0) this.#note('(and so on: what is left stays in flight)');
+    if (this.#activeWorld.inFlight.length > 0)
+      this.#note('(and so on: what is left stays in flight)');
   }
 
   /** Removes the matching datagrams from those in flight, and calls `act` for each in turn. */
   #take(what: string, act: (datagram: Datagram) => void): void {
-    for (const datagram of this.#meant(what)) {
-      const { inFlight } = this.#the;
+    for (const datagram of this.#matching(what)) {
+      const { inFlight } = this.#activeWorld;
       inFlight.splice(inFlight.indexOf(datagram), 1);
       act(datagram);
     }
   }
 
   /** Returns the matching datagrams in flight, without removing them. */
-  #meant(what: string): Datagram[] {
-    const { inFlight } = this.#the;
-    const isMeant = selector(what)(inFlight);
-    if (isMeant.size === 0) this.#note('(nothing like that is in flight)');
-    return inFlight.filter((_, place) => isMeant.has(place));
+  #matching(what: string): Datagram[] {
+    const { inFlight } = this.#activeWorld;
+    const selected = selector(what)(inFlight);
+    if (selected.size === 0) this.#note('(nothing like that is in flight)');
+    return inFlight.filter((_, place) => selected.has(place));
   }
 
   /** Cuts the connections from each server in `from` to each in `to`. Earlier cuts remain. */
@@ -339,11 +340,11 @@ export class StoryActions {
     const [left, right] = [uidsIn(from), uidsIn(to)];
     for (const uid of [...left, ...right]) this.at(uid); // throws if there is none
     this.#cuts.push(...left.flatMap((a) => right.map((b): [Uid, Uid] => [a, b])));
-    this.#the.network.cut(this.#cuts);
+    this.#activeWorld.network.cut(this.#cuts);
   }
 
   cutOff(uid: Uid): void {
-    this.cutApart(uid, this.#the.uids.filter((other) => other !== uid).join(''));
+    this.cutApart(uid, this.#activeWorld.uids.filter((other) => other !== uid).join(''));
   }
 
   cutApart(left: string, right: string): void {
@@ -356,54 +357,53 @@ export class StoryActions {
     const [left, right] = [uidsIn(from), uidsIn(to)];
     const isMended = ([a, b]: [Uid, Uid]) => from === '' || (left.includes(a) && right.includes(b));
     this.#cuts = this.#cuts.filter((link) => !isMended(link));
-    this.#the.network.cut(this.#cuts);
+    this.#activeWorld.network.cut(this.#cuts);
   }
 
   wait(ms: number): void {
-    if (ms > MOST_WAIT_MS) throw new Error('a `wait` is an hour at most, 3600000 milliseconds');
-    this.#passTime(this.#the.nowMs + ms);
+    if (ms > MAX_WAIT_MS) throw new Error('a `wait` is an hour at most, 3600000 milliseconds');
+    this.#passTime(this.#activeWorld.nowMs + ms);
   }
 
   get #isFull(): boolean {
-    return this.#the.inFlight.length >= MOST_IN_FLIGHT;
+    return this.#activeWorld.inFlight.length >= MAX_IN_FLIGHT;
   }
 
   /** Advances time to `untilMs`, but stops early if too many datagrams are in flight. */
   #passTime(untilMs: number): void {
-    while (!this.#isFull && this.#the.step(untilMs));
-    if (!this.#isFull) return this.#the.runUntil(untilMs);
-    const { length } = this.#the.inFlight;
+    while (!this.#isFull && this.#activeWorld.step(untilMs));
+    if (!this.#isFull) return this.#activeWorld.runUntil(untilMs);
+    const { length } = this.#activeWorld.inFlight;
     this.#note(
       `(${length} datagrams are in flight: no time passes until some arrive, or are lost)`,
     );
   }
 
   slowDown(uid: Uid, saveMs: number): void {
-    if (saveMs > MOST_WAIT_MS)
-      throw new Error('a save takes an hour at most, 3600000 milliseconds');
+    if (saveMs > MAX_WAIT_MS) throw new Error('a save takes an hour at most, 3600000 milliseconds');
     this.at(uid).saveMs = saveMs;
   }
 
   keep(what: string): void {
-    this.#kept.push(...copiesFor(this.#kept, this.#meant(what)));
+    this.#kept.push(...copiesFor(this.#kept, this.#matching(what)));
   }
 
   repeat(what: string): void {
-    const { inFlight } = this.#the;
-    inFlight.push(...copiesFor(inFlight, this.#meant(what)));
+    const { inFlight } = this.#activeWorld;
+    inFlight.push(...copiesFor(inFlight, this.#matching(what)));
   }
 
   bringBack(what: string): void {
-    const isMeant = selector(what)(this.#kept);
-    if (isMeant.size === 0) this.#note('(nothing like that was put aside)');
-    const { inFlight } = this.#the;
+    const selected = selector(what)(this.#kept);
+    if (selected.size === 0) this.#note('(nothing like that was put aside)');
+    const { inFlight } = this.#activeWorld;
     inFlight.push(
       ...copiesFor(
         inFlight,
-        this.#kept.filter((_, place) => isMeant.has(place)),
+        this.#kept.filter((_, place) => selected.has(place)),
       ),
     );
-    this.#kept = this.#kept.filter((_, place) => !isMeant.has(place));
+    this.#kept = this.#kept.filter((_, place) => !selected.has(place));
   }
 
   crash(uid: Uid, at: string, powerCut: string): void {
@@ -424,7 +424,7 @@ export class StoryActions {
 
   stop(uid: Uid): void {
     this.at(uid).retire();
-    this.#the.runUntil(this.#the.nowMs);
+    this.#activeWorld.runUntil(this.#activeWorld.nowMs);
   }
 
   showDisk(uid: Uid): void {
@@ -432,16 +432,16 @@ export class StoryActions {
   }
 
   listInFlight(): void {
-    for (const { from, to, message } of this.#the.inFlight) {
+    for (const { from, to, message } of this.#activeWorld.inFlight) {
       const id = 'proposalId' in message ? message.proposalId : null;
       const words = id === null ? [message.type] : [message.type, `${id.number}.${id.uid}`];
       this.#note(`${from ?? 'client'}->${to} ${words.join(' ')}`);
     }
-    if (this.#the.inFlight.length === 0) this.#note('nothing');
+    if (this.#activeWorld.inFlight.length === 0) this.#note('nothing');
   }
 
   show(): void {
-    for (const { uid, replica } of this.#the.machines.values()) {
+    for (const { uid, replica } of this.#activeWorld.machines.values()) {
       if (replica === null) {
         this.#note(`${uid} is down`);
         continue;
@@ -463,16 +463,16 @@ function clockRatesIn(kind: string, cluster: readonly Uid[]): Readonly<Record<Ui
   const named = [...kind.matchAll(/ ([A-Z]\d*) ([0-9.]+)/g)].map(([, uid = '', text = '']) => {
     const rate = Number(text);
     if (!cluster.includes(uid)) throw new Error(`there is no server ${uid}`);
-    if (rate >= 1 / MOST_TIMES_WRONG && rate <= MOST_TIMES_WRONG) return [uid, rate];
-    throw new Error(`a clock runs at 0.1 to ${MOST_TIMES_WRONG} times the true rate, not ${text}`);
+    if (rate >= 1 / MAX_CLOCK_FACTOR && rate <= MAX_CLOCK_FACTOR) return [uid, rate];
+    throw new Error(`a clock runs at 0.1 to ${MAX_CLOCK_FACTOR} times the true rate, not ${text}`);
   });
   return Object.fromEntries(named);
 }
 
 /** Returns `added`. Throws if it would exceed the limit together with `others`. */
 function copiesFor(others: readonly Datagram[], added: readonly Datagram[]): readonly Datagram[] {
-  if (added.length === 0 || others.length + added.length <= MOST_COPIED) return added;
-  throw new Error(`copies come to at most ${MOST_COPIED} datagrams in flight, or put aside`);
+  if (added.length === 0 || others.length + added.length <= MAX_COPIES) return added;
+  throw new Error(`copies come to at most ${MAX_COPIES} datagrams in flight, or put aside`);
 }
 
 function pointOf(at: string): CrashPoint {

@@ -11,7 +11,7 @@ import { contradictionIn, type End, Recorder } from '../checker/history.ts';
 import { Undecided } from '../checker/linearizability.ts';
 import { FIRED, sessionOf } from './clients.ts';
 
-const A_MOMENT_MS = 1e-6;
+const TICK_MS = 1e-6;
 
 interface Asked {
   readonly requestId: RequestId;
@@ -21,17 +21,17 @@ interface Asked {
 
 export class StoryClients {
   readonly #nowMs: () => number;
-  readonly #tell: (why: string) => void;
+  readonly #onContradiction: (why: string) => void;
   /** Each client's last operation. `value` is null unless it was a write or a membership change. */
   readonly #asked = new Map<string, Asked>();
   readonly #recorder = new Recorder(false);
   readonly #ends = new Map<RequestId, End>();
-  #moments = 0;
+  #ticks = 0;
 
   /** `contradiction` is called with an explanation whenever the history is not linearizable. */
   constructor(nowMs: () => number, contradiction: (why: string) => void) {
     this.#nowMs = nowMs;
-    this.#tell = contradiction;
+    this.#onContradiction = contradiction;
   }
 
   /** Returns the id for a client's next operation. Repeating the last value reuses the last id. */
@@ -46,7 +46,7 @@ export class StoryClients {
 
   /** Records a client's message. `client` is null for a client that does not wait for an answer. */
   ask(client: string | null, message: ClientMessage): void {
-    const call = this.#moment();
+    const call = this.#nextTimestamp();
     if (message.type === 'propose') this.#recorder.fire(FIRED, message.value, call);
     if (client === null || (message.type !== 'request' && message.type !== 'read')) return;
     if (this.#ends.has(message.requestId)) return;
@@ -57,9 +57,9 @@ export class StoryClients {
   hear(reply: Reply): void {
     if (reply.type !== 'chosen' && reply.type !== 'value') return;
     const ended = { outcome: 'answered', server: '', reply } as const;
-    const told = this.#ends.get(reply.requestId)?.(this.#moment(), ended) ?? null;
+    const told = this.#ends.get(reply.requestId)?.(this.#nextTimestamp(), ended) ?? null;
     const why = told === null ? null : this.#contradiction();
-    if (why !== null) this.#tell(why);
+    if (why !== null) this.#onContradiction(why);
   }
 
   #contradiction(): string | null {
@@ -71,8 +71,8 @@ export class StoryClients {
     }
   }
 
-  #moment(): number {
-    this.#moments += 1;
-    return this.#nowMs() + this.#moments * A_MOMENT_MS;
+  #nextTimestamp(): number {
+    this.#ticks += 1;
+    return this.#nowMs() + this.#ticks * TICK_MS;
   }
 }

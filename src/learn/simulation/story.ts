@@ -64,13 +64,13 @@ export function tellStory(story: string, broken?: (right: ReplicaClass) => Repli
   const lines: string[] = [];
   const steps: ToldStep[] = [];
   const written = story.trimEnd().split(/\r?\n/);
-  let isTold = false; // whether this line is recorded output: from `----` to an empty line
+  let isRecordedOutput = false; // true from a `----` to the next empty line
   let isOver = true; // so that an empty line follows what each command prints
   for (const [index, raw] of written.entries()) {
     const line = raw.startsWith('#') ? writtenComment(raw) : writtenLine(raw);
-    if (line === '') isTold = false;
-    if (line === '----') isTold = true;
-    if (isTold) continue;
+    if (line === '') isRecordedOutput = false;
+    if (line === '----') isRecordedOutput = true;
+    if (isRecordedOutput) continue;
     if (!isOver && line !== '') lines.push('');
     lines.push(line);
     isOver = line === '' || line.startsWith('#');

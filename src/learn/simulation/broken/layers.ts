@@ -595,7 +595,7 @@ const LAYER_BREAKS = rulesOf([], {
  * Settings that expose role breaks. `first-value` needs two accepted values reported in the wrong
  * order, and therefore many acceptors.
  */
-const BROUGHT_OUT_BY: Readonly<Record<string, Partial<Break>>> = {
+const EXPOSED_BY: Readonly<Record<string, Partial<Break>>> = {
   'first-value': { servers: 7, faults: ['loss', 'delay', 'duplication'] },
   // No crashes: a restart would reject the state file, and expose the bug in another way.
   'lax-acceptor': { faults: ['loss', 'delay'] },
@@ -604,7 +604,7 @@ const BROUGHT_OUT_BY: Readonly<Record<string, Partial<Break>>> = {
 const ROLE_BREAKS = BROKEN_RULES.flatMap((rules) => {
   const { name, breaks, invariant, inRuns = invariant } = rules;
   const replicaClass = withRules(PlainReplica, rules);
-  const rule = { breaks, invariants: [inRuns], replicaClass, ...BROUGHT_OUT_BY[name] };
+  const rule = { breaks, invariants: [inRuns], replicaClass, ...EXPOSED_BY[name] };
   return rulesOf([], { [name]: rule });
 });
 

@@ -10,7 +10,7 @@ import { rulesOf } from './layers.ts';
 import { OtherPieces } from './stores.ts';
 
 /** Rewrites an expiry command to end the current lock, even if another client has acquired it. */
-function sinceWhenever(line: string, { locks }: KeyValue): string {
+function expireCurrentLock(line: string, { locks }: KeyValue): string {
   const { name = '' } = expiryIn(line) ?? {};
   const since = valueIn(locks, name)?.since;
   return since === undefined ? line : expiryLine({ name, since });
@@ -58,7 +58,7 @@ export const LOCK_BREAKS = rulesOf(['store'], {
   'end-of-any-lock': {
     breaks: 'a late link ends a lock that was renewed or has another holder since',
     invariants: [9],
-    replicaClass: withCommands(sinceWhenever),
+    replicaClass: withCommands(expireCurrentLock),
   },
   'token-not-checked': {
     breaks: 'a command with an old token takes effect',

@@ -140,7 +140,7 @@ interface Known {
 }
 
 /** An upper bound on the number of saves in one turn. */
-const MOST_SAVES = 100;
+const MAX_SAVES = 100;
 
 export class Servers {
   readonly uids: readonly Uid[];
@@ -194,13 +194,13 @@ export class Servers {
   effectOf(state: number, input: Input, dies = Number.POSITIVE_INFINITY): Effect {
     const effects = this.#effects.get(input) ?? new Map<number, Effect>();
     this.#effects.set(input, effects);
-    const key = state * MOST_SAVES + Math.min(dies, MOST_SAVES - 1);
-    const effect = effects.get(key) ?? this.#workOut(state, { input, dies });
+    const key = state * MAX_SAVES + Math.min(dies, MAX_SAVES - 1);
+    const effect = effects.get(key) ?? this.#compute(state, { input, dies });
     effects.set(key, effect);
     return effect;
   }
 
-  #workOut(state: number, turn: Turn): Effect {
+  #compute(state: number, turn: Turn): Effect {
     const { uid, turns } = this.#states.all[state] as Known;
     const memory: { disk: ServerState | null } = { disk: null };
     const sent: number[] = [];

@@ -76,7 +76,7 @@ interface Step {
 }
 
 const MAX_STATES = 4_000_000;
-const LIVES = Number.POSITIVE_INFINITY;
+const NO_CRASH = Number.POSITIVE_INFINITY;
 
 /** Explores until it finds a violation, runs out of new states, or reaches `maxStates`. */
 export function exploreLeaderless(world: LeaderlessWorld): LeaderlessExploration {
@@ -89,7 +89,7 @@ class Exploration {
   readonly #inboxes = new Numbered<readonly number[]>();
   readonly #facts = new Numbered<Facts>();
   /** Caches: the inbox after adding a message, and the turns for a state and an inbox. */
-  readonly #fuller = new Pairs<number>();
+  readonly #extendedInboxes = new Pairs<number>();
   readonly #receipts = new Pairs<readonly Turn[]>();
 
   constructor(world: LeaderlessWorld) {
@@ -135,26 +135,26 @@ class Exploration {
       const receipts = this.#receipts.of(state, inbox, () => {
         const messages = this.#inboxes.all[inbox] ?? [];
         return messages
-          .flatMap((one) => this.#ways(state, this.#servers.messages.all[one] as Input))
+          .flatMap((one) => this.#variants(state, this.#servers.messages.all[one] as Input))
           .filter(({ effect }) => {
             return effect.state !== state || effect.sent.length + effect.facts.length > 0;
           });
       });
       for (const turn of receipts) {
-        if (!isMortal && turn.dies !== LIVES) continue;
+        if (!isMortal && turn.dies !== NO_CRASH) continue;
         if (!this.#isNews(node, state, turn)) continue;
         yield this.#after(node, index, turn, {});
       }
       for (const [input, spent] of this.#actsOf(node, index)) {
-        for (const turn of this.#ways(state, this.#servers.act(input))) {
-          if (isMortal || turn.dies === LIVES) yield this.#after(node, index, turn, spent);
+        for (const turn of this.#variants(state, this.#servers.act(input))) {
+          if (isMortal || turn.dies === NO_CRASH) yield this.#after(node, index, turn, spent);
         }
       }
     }
   }
 
   #isNews({ inboxes }: Node, state: number, { effect, dies }: Turn): boolean {
-    if (dies !== LIVES || effect.state !== state || effect.facts.length > 0) return true;
+    if (dies !== NO_CRASH || effect.state !== state || effect.facts.length > 0) return true;
     return effect.sent.some((message) => {
       const to = this.#servers.addresseeOf(message);
       return this.#with(inboxes[to] as number, message) !== inboxes[to];
@@ -162,12 +162,12 @@ class Exploration {
   }
 
   /** Returns the variants of a turn: complete, or with a crash before each of its saves. */
-  #ways(state: number, input: Input): Turn[] {
+  #variants(state: number, input: Input): Turn[] {
     const whole = this.#servers.effectOf(state, input);
     const cuts = Array.from({ length: whole.saves }, (_, dies) => {
       return { input, dies, effect: this.#servers.effectOf(state, input, dies) };
     });
-    return [{ input, dies: LIVES, effect: whole }, ...cuts];
+    return [{ input, dies: NO_CRASH, effect: whole }, ...cuts];
   }
 
   /**
@@ -202,13 +202,13 @@ class Exploration {
     }
     const servers = node.servers.with(index, effect.state);
     const facts = effect.facts.length === 0 ? node.facts : this.#learn(node.facts, effect);
-    const crashes = dies === LIVES ? node.crashes : 0;
+    const crashes = dies === NO_CRASH ? node.crashes : 0;
     const to = { ...node, crashes, ...spent, servers, inboxes, facts };
     return { uid: this.#servers.uids[index] as Uid, turn, to };
   }
 
   #with(inbox: number, message: number): number {
-    return this.#fuller.of(inbox, message, () => {
+    return this.#extendedInboxes.of(inbox, message, () => {
       const before = this.#inboxes.all[inbox] ?? [];
       const all = [...new Set([...before, message])].sort((a, b) => a - b);
       return this.#inboxes.numberOf(all.join(), () => all);
@@ -278,7 +278,7 @@ function isReached(chosen: ReadonlyMap<number, Chosen>, from: number, to: number
 }
 
 function nameOfStep({ uid, turn: { input, dies } }: Step): string {
-  const end = dies === LIVES ? '' : `, and dies before save ${dies + 1}`;
+  const end = dies === NO_CRASH ? '' : `, and dies before save ${dies + 1}`;
   return `${uid}: ${nameOf(input)}${end}`;
 }
 

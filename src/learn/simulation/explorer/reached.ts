@@ -15,25 +15,25 @@ export interface Progress {
 /** The visited set and the queue of the search. Iterating over it drives the search. */
 export class Reached<State> {
   readonly #keyOf: (state: State) => string;
-  readonly #mostStates: number;
+  readonly #maxStates: number;
   readonly #keys = new Set<string>();
   readonly #states: State[] = [];
   /** The number of the state from which each was first reached. */
   readonly #parents: number[] = [];
-  #lookedAt = 0;
+  #expanded = 0;
   #depth = 0;
   #depthEndsAt = 1;
 
   /** Two states with the same key are the same. */
-  constructor(first: State, keyOf: (state: State) => string, mostStates: number) {
+  constructor(first: State, keyOf: (state: State) => string, maxStates: number) {
     this.#keyOf = keyOf;
-    this.#mostStates = mostStates;
+    this.#maxStates = maxStates;
     this.add(first);
   }
 
   get progress(): Progress {
     const states = this.#states.length;
-    return { states, depth: this.#depth, frontier: states - this.#lookedAt };
+    return { states, depth: this.#depth, frontier: states - this.#expanded };
   }
 
   has(state: State): boolean {
@@ -46,26 +46,26 @@ export class Reached<State> {
     if (this.#keys.has(key)) return false;
     this.#keys.add(key);
     this.#states.push(state);
-    this.#parents.push(this.#lookedAt - 1);
+    this.#parents.push(this.#expanded - 1);
     return true;
   }
 
   /** Yields each state for expansion, including those that are added during the iteration. */
   *[Symbol.iterator](): Generator<State> {
-    while (this.#lookedAt < this.#states.length && this.#states.length < this.#mostStates) {
-      if (this.#lookedAt === this.#depthEndsAt) {
+    while (this.#expanded < this.#states.length && this.#states.length < this.#maxStates) {
+      if (this.#expanded === this.#depthEndsAt) {
         this.#depth += 1;
         this.#depthEndsAt = this.#states.length;
       }
-      this.#lookedAt += 1;
-      yield this.#states[this.#lookedAt - 1] as State;
+      this.#expanded += 1;
+      yield this.#states[this.#expanded - 1] as State;
     }
   }
 
   /** Returns the steps of a shortest path to the state that is being expanded. */
   way<Step extends { readonly to: State }>(stepsFrom: (state: State) => Iterable<Step>): Step[] {
     const way: Step[] = [];
-    for (let at = this.#lookedAt - 1; at > 0; at = this.#parents[at] as number) {
+    for (let at = this.#expanded - 1; at > 0; at = this.#parents[at] as number) {
       const key = this.#keyOf(this.#states[at] as State);
       for (const step of stepsFrom(this.#states[this.#parents[at] as number] as State)) {
         if (this.#keyOf(step.to) !== key) continue;
