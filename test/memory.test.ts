@@ -134,6 +134,20 @@ suite('A store at its memory limit', () => {
     assert.equal(one.replica.waiting, 4);
   });
 
+  test('refuses to overwrite a value whose room a waiting transaction will use', () => {
+    const one = new Small(MEMORY_BYTES, null, ['A', 'B', 'C']);
+    const links = Array.from({ length: 40 }, (_, n) => ({
+      update: `set k${n} ${VALUE}`,
+      id: `B-1-${n + 1}`,
+    }));
+    one.replica.receive('B', { type: 'links', instanceNumber: 41, first: 1, links });
+    assert.match(one.ask(`set new ${VALUE}`), /full/);
+    one.ask(`all "delete k0" "set m0 ${VALUE}"`);
+    assert.match(one.ask(`set k0 ${VALUE}`), /reserved for waiting commands/);
+    one.ask('delete k1');
+    assert.equal(one.replica.waiting, 2);
+  });
+
   test('still answers the retry of a request that was already applied', () => {
     const one = new Small(MEMORY_BYTES);
     const requestId = '00000000000000aa-1-1';
