@@ -65,11 +65,17 @@ suite('The EPaxos execution order', () => {
           assert.deepEqual(order.add(number, after(afterOf(number))), []);
         }
         assert.equal(order.add(1, after()).length, commands);
-        return process.cpuUsage(began).user;
+        const { user, system } = process.cpuUsage(began);
+        return user + system;
       };
-      const leastOf = (commands: number) =>
-        Math.min(...Array.from({ length: 5 }, () => worked(commands)));
-      assert.ok(leastOf(16_000) < 100 * leastOf(1_000)); // quadratic time would give 256
+      // The short run is repeated, so that both measurements are long and include garbage
+      // collection.
+      const leastOf = (commands: number, runs: number) => {
+        const total = () =>
+          Array.from({ length: runs }, () => worked(commands)).reduce((a, b) => a + b);
+        return Math.min(...Array.from({ length: 3 }, total));
+      };
+      assert.ok(leastOf(16_000, 1) < 12 * leastOf(500, 32)); // quadratic time would give 32
     });
   }
 
