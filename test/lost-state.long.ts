@@ -23,7 +23,7 @@ const KINDS: readonly (readonly string[])[] = [
 function knowsAll({ stateDirectory, uids }: Cluster, uid: Uid): boolean {
   const paths = ['ids', 'mark'].map((extension) => join(stateDirectory, `${uid}.${extension}`));
   const text = paths.filter(existsSync).map((path) => readFileSync(path, 'latin1'));
-  const isRecorded = (peer: Uid) => new RegExp(`"${peer}":|${peer} has voted`).test(text.join());
+  const isRecorded = (peer: Uid) => new RegExp(`"${peer}":"|${peer} has voted`).test(text.join());
   return uids.every((peer) => peer === uid || isRecorded(peer));
 }
 

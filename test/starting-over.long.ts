@@ -1,6 +1,6 @@
 /** The commands that a refused server prints lead to a working cluster when typed as they are. */
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Uid } from '../src/composable-paxos.ts';
@@ -32,6 +32,8 @@ async function follow(t: TestContext, commands: readonly string[][]) {
     const [file = '', ...args] = words.slice(2); // after `--import tsx`
     if (name === 'rm') {
       for (const path of words.filter((word) => word !== '-r')) rmSync(path, { recursive: true });
+    } else if (name === 'mv') {
+      renameSync(words[0] ?? '', words[1] ?? '');
     } else if (file === 'client.ts') {
       const exit = await run(file, ...args);
       assert.equal(exit.code, 0, exit.stderr);

@@ -152,6 +152,7 @@ suite('A server that cannot start from its state', () => {
         /--remove A.*\n.* A2 .*--join B=127.0.0.1:2 --listen 127.0.0.1:1\n.*--add A2/,
         ['--members'],
       ],
+      [/--listen 127.0.0.1:1\n/, ['--members', '--listen', '0.0.0.0:1', '--trust-network']],
       [/"Take the keys elsewhere"/, ['--leaderless']],
       [/"When a quorum is lost for good"/, [], ['A', 'B']],
       [/"When a quorum is lost for good"/, [], UIDS, ['A', 'B']],
@@ -162,6 +163,17 @@ suite('A server that cannot start from its state', () => {
       assert.match(advice, expected);
       assert.equal(advice.includes('--rejoin'), index === 0);
     }
+  });
+
+  test('is told to rename a damaged state, and to rejoin peers of another file format', (t) => {
+    const directory = temporaryDirectory(t);
+    for (const uid of ['B', 'C']) new JsonStateFile(directory, uid).save({ ...state, uid });
+    writeFileSync(join(directory, 'A.journal'), 'damaged\n'.repeat(3));
+    const advice = adviceOf(failureOf(directory, ['--journal'])).join('\n');
+    assert.match(
+      advice,
+      /rejoin them:\n {4}mv .*A\.journal\S* .*A\.journal\.old\S*\n.* --rejoin\n/,
+    );
   });
 
   test('is never told to remove a directory that holds other files', (t) => {

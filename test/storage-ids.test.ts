@@ -105,6 +105,12 @@ suite('StorageIdCheck', () => {
     assert.deepEqual([a.hear(c), c.hear(a)], ['counts', 'counts'], 'a rejoin settles it');
   });
 
+  test('records nothing from a sender whose address belongs to another server', () => {
+    const [a, b] = [new Server('A'), new Server('B')];
+    assert.match(a.check.admit('C', b.check.claim(), 'promise')?.why ?? '', /it is B/);
+    assert.deepEqual([a.hear(new Server('C')), a.hear(b)], ['counts', 'counts']);
+  });
+
   test('writes to disk only when it learns something', () => {
     const [a, b] = [new Server('A'), new Server('B')];
     a.hear(b);
@@ -115,9 +121,10 @@ suite('StorageIdCheck', () => {
     assert.deepEqual([a.saves, b.saves], saves);
   });
 
-  test('binds a server without a state by any message except a sync_request', () => {
+  test('binds a server without a state by any message except a poll', () => {
     const [a, b] = [new Server('A'), new Server('B', { hasState: false })];
     a.hear(new Server('B', { hasState: false }), 'sync_request');
+    a.hear(new Server('B', { hasState: false }), 'progress');
     assert.equal(a.hear(b, 'sync_request'), 'counts');
     assert.equal(a.hear(b, 'rejoin_answer'), 'counts');
     assert.equal(a.hear(new Server('B', { hasState: false }), 'sync_request'), 'drops');
@@ -172,7 +179,8 @@ suite('StorageIdCheck', () => {
     const [a, c] = [new Server('A'), new Server('C')];
     a.check.admitWithoutClaim('B', true);
     a.restart();
-    const wiped = new Server('B');
+    const wiped = new Server('B', { servers: 'ABCDE' });
+    wiped.check.admitWithoutClaim('D', true); // another older server does not vouch for it
     c.hear(wiped);
     assert.equal(a.hear(c), 'counts');
     assert.deepEqual([a.hear(wiped), wiped.hear(a)], ['drops', 'stops']);
@@ -185,7 +193,7 @@ suite('StorageIdCheck', () => {
     const b = new Server('B');
     b.check.admitWithoutClaim('A', false);
     const upgraded = new Server('A', { isUpgraded: true });
-    upgraded.check.addPeersWithoutId(['B']);
+    upgraded.check.addOlderPeer('B', true);
     assert.deepEqual([upgraded.hear(b), b.hear(upgraded)], ['counts', 'counts']);
   });
 
@@ -241,7 +249,8 @@ suite('A claim in a datagram', () => {
         ['0a1b2c3d', false],
         ['r12', true],
       ] as const) {
-        const claim = { id, hasState, mayBeKnownWithoutId: id === null, peers };
+        const olderPeers = Object.keys(peers);
+        const claim = { uid: 'D2', id, hasState, predatesId: id === null, olderPeers, peers };
         const bytes = encodeDatagram(7, message, 'A B C', encodeClaim(claim));
         assert.deepEqual(decodeClaim(claimBytesOf(bytes)), claim);
         assert.deepEqual(decodeDatagram(bytes, ['A'], 'A B C'), { seq: 7, message });
@@ -303,7 +312,13 @@ suite('StorageIdExchange', () => {
 });
 
 suite('StorageIdFile', () => {
-  const record = { id: '0a1b2c3d', hasState: true, mayBeKnownWithoutId: false, peers: { B: 'r3' } };
+  const record = {
+    id: '0a1b2c3d',
+    hasState: true,
+    predatesId: false,
+    olderPeers: ['C'],
+    peers: { B: 'r3' },
+  };
 
   test('returns what was saved, and reports a changed file or a newer version', (t) => {
     const directory = temporaryDirectory(t);

@@ -2,19 +2,22 @@
  * The two ways out when a server cannot use its state: keep the cluster's data, or start over.
  * Each function returns lines of text. Indented lines are commands that can be typed as they are.
  */
-import { existsSync, readdirSync } from 'node:fs';
+import * as fs from 'node:fs';
 import { join, relative } from 'node:path';
 import type { ServerOptions } from '../beyond/shell/server-options.ts';
 import { newNameFor } from '../beyond/store/new-name.ts';
 import { quorumOf, type Uid } from '../composable-paxos.ts';
 import { asCalled, commandLine, shellQuote } from './called.ts';
-import { formatAddress } from './cluster.ts';
+import { formatAddress, normalUid } from './cluster.ts';
 import { BOOK } from './failure.ts';
 import type { PlainOptions } from './plain-options.ts';
+import { contentOf } from './state-directory.ts';
 
 export type AdviceOptions = PlainOptions & Partial<ServerOptions>;
 
 const SERVER_FILE = /^([A-Z][0-9]*)\.(?:json|journal|mark|ids)(?:\.tmp)?$/;
+/** The flags whose value can look like the name of a server. */
+const TAKE_A_NAME = ['--prefer', '--state-dir', '--cluster', '--trace', '--key-file'];
 
 /** Explains how to discard all data. */
 export function startOver({ stateDirectory }: AdviceOptions): string[] {
@@ -32,11 +35,9 @@ export function startOver({ stateDirectory }: AdviceOptions): string[] {
 /** Explains how to run a new cluster beside the data of the old one. */
 export function useAnotherDirectory({ stateDirectory }: AdviceOptions): string[] {
   const base = stateDirectory.replace(/(?<=.)[\\/]+$/, '');
-  let number = 2;
-  while (existsSync(`${base}-${number}`)) number += 1;
   return [
     'To begin a new cluster and leave the old data alone, start every server with a new directory:',
-    ...indent(restartCommand(['--state-dir', `${base}-${number}`], ['--state-dir'])),
+    ...indent(restartCommand(['--state-dir', unusedPath(base)], ['--state-dir'])),
   ];
 }
 
@@ -44,7 +45,9 @@ export function useAnotherDirectory({ stateDirectory }: AdviceOptions): string[]
 export function replaceLostState(options: AdviceOptions, peer?: Uid): string[] {
   const { uid, cluster, stateDirectory, hasMembers, isLeaderless } = options;
   const left = [...cluster.keys()].filter((other) => other !== uid && !isLost(options, other));
-  if (left.length < quorumOf(cluster.size)) {
+  // A server that has joined knows only the member that it asks, and not the size of the cluster.
+  const hasJoined = (options.join ?? null) !== null;
+  if (!hasJoined && left.length < quorumOf(cluster.size)) {
     return [`If it is lost, too few other servers have a state to take ${uid} back.`, ...rescue()];
   }
   if (isLeaderless) {
@@ -57,7 +60,7 @@ export function replaceLostState(options: AdviceOptions, peer?: Uid): string[] {
   const own = fileNamesIn(stateDirectory).filter((name) => isStateOf(uid, name));
   return [
     `If it is lost, start the other servers, and let ${uid} rejoin them:`,
-    ...indent(...rm(stateDirectory, own), restartCommand(['--rejoin'])),
+    ...indent(...own.map((name) => moveAside(stateDirectory, name)), restartCommand(['--rejoin'])),
   ];
 }
 
@@ -68,9 +71,9 @@ export function rescue(): string[] {
   ];
 }
 
-function replaceMember({ uid, cluster, listen }: AdviceOptions, peer: Uid): string[] {
+function replaceMember({ uid, cluster }: AdviceOptions, peer: Uid): string[] {
   const name = newNameFor(uid, cluster.keys());
-  const [own = '', theirs = ''] = [listen ?? cluster.get(uid), cluster.get(peer)].map((address) =>
+  const [own = '', theirs = ''] = [cluster.get(uid), cluster.get(peer)].map((address) =>
     address === undefined ? 'HOST:PORT' : formatAddress(address),
   );
   const shared = selectFlags(process.argv.slice(2), ['--cluster', '--key-file']).selected;
@@ -78,7 +81,9 @@ function replaceMember({ uid, cluster, listen }: AdviceOptions, peer: Uid): stri
     asCalled(
       ['node --import tsx client.ts', ...[peer, ...args, ...shared].map(shellQuote)].join(' '),
     );
-  const flags = argumentsWithout(['--join', '--listen']).filter((arg) => arg.toUpperCase() !== uid);
+  const flags = argumentsWithout(['--join', '--listen']).filter(
+    (arg, index, args) => normalUid(arg) !== uid || TAKE_A_NAME.includes(args[index - 1] ?? ''),
+  );
   const join = [name, ...flags, '--join', `${peer}=${theirs}`, '--listen', own];
   return [
     `If it is lost, start the other servers, and replace ${uid} by a new member:`,
@@ -104,9 +109,37 @@ function selectFlags(args: readonly string[], flags: readonly string[]) {
 }
 
 /** Tests whether the state directory shows that server `uid` had a state and has lost it. */
-function isLost({ stateDirectory, hasJournal }: AdviceOptions, uid: Uid): boolean {
-  const has = (extension: string) => existsSync(join(stateDirectory, `${uid}.${extension}`));
-  return has('mark') && !has(hasJournal ? 'journal' : 'json');
+function isLost({ stateDirectory }: AdviceOptions, uid: Uid): boolean {
+  const path = join(stateDirectory, uid);
+  return (
+    fs.existsSync(`${path}.mark`) &&
+    !fs.existsSync(`${path}.journal`) &&
+    !hasJsonState(`${path}.json`)
+  );
+}
+
+/** Tests whether a JSON file exists and is more than a pointer to a journal. */
+export function hasJsonState(path: string): boolean {
+  try {
+    const bytes = contentOf(path, fs);
+    return bytes !== null && !('see' in JSON.parse(String(bytes)));
+  } catch {
+    return true; // it exists, but is damaged
+  }
+}
+
+/** Formats a command that renames a file. It may turn out to be the only copy of the data. */
+function moveAside(directory: string, name: string): string {
+  const path = join(directory, name);
+  return `mv ${shellQuote(path)} ${shellQuote(unusedPath(`${path}.old`))}`;
+}
+
+/** Returns the path, with a number appended if that is needed to name no existing file. */
+function unusedPath(path: string): string {
+  let number = 2;
+  if (!fs.existsSync(path)) return path;
+  while (fs.existsSync(`${path}-${number}`)) number += 1;
+  return `${path}-${number}`;
 }
 
 function isStateOf(uid: Uid, name: string): boolean {
@@ -114,7 +147,7 @@ function isStateOf(uid: Uid, name: string): boolean {
 }
 
 function fileNamesIn(directory: string): string[] {
-  return existsSync(directory) ? readdirSync(directory).sort() : [];
+  return fs.existsSync(directory) ? fs.readdirSync(directory).sort() : [];
 }
 
 function rm(directory: string, names: readonly string[]): string[] {

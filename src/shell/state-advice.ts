@@ -17,13 +17,14 @@ import { originOf } from './cluster.ts';
 import { BOOK, describe, Failure, FailureWithAdvice } from './failure.ts';
 import type { PlainOptions } from './plain-options.ts';
 import {
+  hasJsonState,
   type AdviceOptions as Options,
   replaceLostState,
   rescue,
   startOver,
   useAnotherDirectory,
 } from './recovery-advice.ts';
-import { contentOf, type StateFile } from './state-directory.ts';
+import type { StateFile } from './state-directory.ts';
 import { stateOnDisk } from './state-on-disk.ts';
 
 /** That a server finds no state, after which it may say what to do if there is none elsewhere. */
@@ -95,17 +96,7 @@ export function adviceForDisagreement(peer: Uid, uid: Uid, options: Options): st
 /** Returns the path of the state file that exists. A journal may not have replaced it yet. */
 function existingPath({ path }: StateFile, { stateDirectory, uid }: Options): string {
   const jsonPath = join(stateDirectory, `${uid}.json`);
-  const hasOnlyJson = !fs.existsSync(path) && fs.existsSync(jsonPath) && !isSignpost(jsonPath);
-  return hasOnlyJson ? jsonPath : path;
-}
-
-/** Tests whether a JSON file only points to a journal. */
-function isSignpost(path: string): boolean {
-  try {
-    return 'see' in JSON.parse(String(contentOf(path, fs)));
-  } catch {
-    return false;
-  }
+  return !fs.existsSync(path) && hasJsonState(jsonPath) ? jsonPath : path;
 }
 
 /** Returns the state on disk if it is what was saved, or else null. */

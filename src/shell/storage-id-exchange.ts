@@ -145,7 +145,7 @@ export class StorageIdExchange implements PeerCheck {
 
   #report(from: Uid, { uid }: Conflict): void {
     if (uid === from) this.#sendReply(from);
-    else this.#options.onDisagreement(from, uid);
+    else if (uid !== null) this.#options.onDisagreement(from, uid);
   }
 
   #claimIn(from: Uid, datagram: Uint8Array): Claim | null {

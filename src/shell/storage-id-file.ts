@@ -8,14 +8,23 @@ import { join } from 'node:path';
 import type { Uid } from '../composable-paxos.ts';
 import { type IdRecord, type IdStorage, UNKNOWN_ID } from '../trouble/storage-ids.ts';
 import { STORAGE_ID } from '../wire/claims.ts';
-import { ANY_UID, isBoolean, isLike, isObjectOf, isTableOf } from '../wire/shapes.ts';
+import {
+  ANY_UID,
+  isBoolean,
+  isLike,
+  isListOf,
+  isObjectOf,
+  isTableOf,
+  isUid,
+} from '../wire/shapes.ts';
 import { storedIn, withChecksum } from './json-state-file.ts';
 import { attempt, StateDirectory } from './state-directory.ts';
 
 const isIdRecord = isObjectOf({
   id: isLike(new RegExp(`^${STORAGE_ID}$`)),
   hasState: isBoolean,
-  mayBeKnownWithoutId: isBoolean,
+  predatesId: isBoolean,
+  olderPeers: isListOf(isUid),
   peers: isTableOf(isLike(new RegExp(`^(?:${STORAGE_ID}|${UNKNOWN_ID})$`))),
 });
 

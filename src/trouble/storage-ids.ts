@@ -4,8 +4,9 @@
  *
  * A server that starts with an empty disk, or from the wrong directory, cannot tell that it has
  * voted before. Its peers can. Each state gets a random *storage id* when it is created. Every
- * datagram between servers carries a `Claim`: the sender's id, and the ids that the sender has
- * recorded for the other voters. The receiver checks the claim before its replica sees the message:
+ * datagram between servers carries a `Claim`: the sender's name and id, and the ids that the sender
+ * has recorded for the other voters. The receiver checks the claim before its replica sees the
+ * message:
  *
  *   1. If the sender's id is not the one recorded for it, the message is dropped.
  *   2. If the claim has another id for the receiver, the receiver stops.
@@ -29,12 +30,15 @@
  * caught either, since it has the right id.
  *
  * **Replacing an id.** A server without a vote claims no id. After `--rejoin` it votes only in
- * instances that are new to it (`rejoin-strategy.ts`). Its id is then the first such instance,
- * which grows with each rejoin, so every server can tell that this id replaces the earlier ones.
+ * instances that are new to it (`rejoin-strategy.ts`). Its id is then the first such instance. That
+ * number grows with each rejoin, so every server can tell that this id replaces the earlier ones.
+ * Rule 3 therefore lets a newer id pass. If `x` came from a rejoin, a server that has missed that
+ * rejoin may count a vote under `y` before it learns of `x`.
  *
- * **Peers that send no claim,** such as earlier releases, are counted unchecked. The receiver
- * records only that they have a state, which is enough to refuse them if they return with an empty
- * disk.
+ * **Peers that send no claim,** such as earlier releases, are counted unchecked, and the argument
+ * does not cover them. The receiver records only that they have a state. When such a peer begins to
+ * send claims, it passes if its state is older than its id, or if it has heard the receiver without
+ * a claim. So an empty disk is refused, unless it met the receiver while that was still older.
  */
 import type { Uid } from '../composable-paxos.ts';
 import { MustStop } from './other-cluster.ts';
@@ -46,18 +50,24 @@ export type StorageIds = Readonly<Record<Uid, StorageId>>;
 /** Recorded in place of an id: the peer has a state, but has never sent its id. */
 export const UNKNOWN_ID = 'unknown';
 
+/** The messages that an idle server sends, which no one counts as a vote. Layers add theirs. */
+export const POLLS = new Set<string>(['sync_request']);
+
 /** What one server keeps on disk about storage ids. */
 export interface IdRecord {
   readonly id: StorageId;
   /** Whether a state has been saved under `id`. */
   readonly hasState: boolean;
-  /** Whether a peer may know this state without its id, because one of the two used no ids. */
-  readonly mayBeKnownWithoutId: boolean;
+  /** Whether any peer may know this server without its id, because it voted before it had one. */
+  readonly predatesId: boolean;
+  /** The peers that were heard without a claim. They may know this state without its id. */
+  readonly olderPeers: readonly Uid[];
   readonly peers: StorageIds;
 }
 
 /** What a datagram says about storage ids. `id` is null while the sender has no vote. */
 export interface Claim extends Omit<IdRecord, 'id'> {
+  readonly uid: Uid;
   readonly id: StorageId | null;
 }
 
@@ -80,9 +90,10 @@ export interface Voter {
   readonly votesFrom: number | null;
 }
 
-/** The reason to drop a message: server `uid` has run under two ids. */
+/** The reason to drop a message. */
 export interface Conflict {
-  readonly uid: Uid;
+  /** The server that has run under two ids; null if the message has the wrong sender. */
+  readonly uid: Uid | null;
   readonly why: string;
 }
 
@@ -120,7 +131,8 @@ export class StorageIdCheck {
     this.#record = this.#savedRecord ?? {
       id: randomId(random),
       hasState,
-      mayBeKnownWithoutId: hasState,
+      predatesId: hasState,
+      olderPeers: [],
       peers: {},
     };
   }
@@ -137,7 +149,9 @@ export class StorageIdCheck {
       return cached.claim;
     }
     const peers = Object.entries(record.peers).filter(([uid]) => voters.includes(uid));
-    const claim = { ...record, id, peers: Object.fromEntries(peers) };
+    const olderPeers = record.olderPeers.filter((uid) => voters.includes(uid));
+    const { uid } = this.#voter;
+    const claim = { ...record, uid, id, olderPeers, peers: Object.fromEntries(peers) };
     this.#cached = { claim, record, voters };
     return claim;
   }
@@ -152,15 +166,15 @@ export class StorageIdCheck {
    * Applies all four rules to a message. Returns null if the replica may count it. If the conflict
    * is about the sender, the caller sends it `claimAbout(from)`. Throws a `WrongStorageError`.
    *
-   * A `sync_request` is no vote, so it does not bind a server that has no state yet: a server that
-   * was started once and never used may start again from another directory.
+   * A poll does not bind a server that has no state yet: a server that was started once and never
+   * used may start again from another directory.
    */
   admit(from: Uid, claim: Claim, messageType: string): Conflict | null {
     if (this.#passed.get(from) === claim) return null;
     const conflict = this.verify(from, claim) ?? this.#conflictAboutOthers(claim);
     if (conflict !== null) return conflict;
 
-    const isBinding = claim.hasState || messageType !== 'sync_request';
+    const isBinding = claim.hasState || !POLLS.has(messageType);
     if (claim.id !== null && isBinding) this.#learn(from, claim.id);
     for (const [uid, id] of Object.entries(claim.peers)) {
       // Only a server itself can show that it is the one that was recorded without an id.
@@ -175,10 +189,16 @@ export class StorageIdCheck {
 
   /** Applies rules 1 and 2 to a claim, and records nothing. Throws a `WrongStorageError`. */
   verify(from: Uid, claim: Claim): Conflict | null {
+    if (claim.uid !== from) {
+      return {
+        uid: null,
+        why: `it says that it is ${claim.uid}: check the addresses of the cluster`,
+      };
+    }
     const { uid, quorum } = this.#voter;
-    const own = { ...this.#record, id: this.#ownId, hasState: this.#storage.hasState };
-    const isRefused = !matches(own, claim.peers[uid]);
-    if (matches(claim, this.#record.peers[from])) {
+    const own = { ...this.#record, uid, id: this.#ownId, hasState: this.#storage.hasState };
+    const isRefused = !matches(own, from, claim.peers[uid]);
+    if (matches(claim, uid, this.#record.peers[from])) {
       if (isRefused) throw new WrongStorageError(from);
       this.#opponents.delete(from);
       return null;
@@ -192,22 +212,20 @@ export class StorageIdCheck {
 
   /** Records what a message without a claim shows about its sender. */
   admitWithoutClaim(from: Uid, hasState: boolean): void {
-    this.allowForUnknownId();
-    if (hasState && this.#record.peers[from] === undefined) this.#setPeer(from, UNKNOWN_ID);
+    this.addOlderPeer(from, hasState);
     this.#save();
   }
 
-  /** Lets this server's state pass at peers that have recorded it without an id. */
-  allowForUnknownId(): void {
-    if (!this.#record.mayBeKnownWithoutId) this.#update({ mayBeKnownWithoutId: true });
+  /** Notes a peer that was heard without a claim, in this run or by an earlier release. */
+  addOlderPeer(uid: Uid, hasState: boolean): void {
+    const { olderPeers, peers } = this.#record;
+    if (!olderPeers.includes(uid)) this.#update({ olderPeers: [...olderPeers, uid] });
+    if (hasState && peers[uid] === undefined) this.#setPeer(uid, UNKNOWN_ID);
   }
 
-  /** Adds peers that an earlier release has recorded as having a state. */
-  addPeersWithoutId(uids: readonly Uid[]): void {
-    for (const uid of uids) {
-      this.allowForUnknownId();
-      if (this.#record.peers[uid] === undefined) this.#setPeer(uid, UNKNOWN_ID);
-    }
+  /** Lets this server pass at all peers that have recorded its name without an id. */
+  allowForUnknownId(): void {
+    if (!this.#record.predatesId) this.#update({ predatesId: true });
   }
 
   get #ownId(): StorageId | null {
@@ -248,12 +266,13 @@ export class StorageIdCheck {
   }
 }
 
-/** Tests whether a server that makes this claim is the one for which `recorded` was recorded. */
-function matches(claim: Claim, recorded: StorageId | undefined): boolean {
+/** Tests whether the server that makes this claim is the one that `recorder` has recorded. */
+function matches(claim: Claim, recorder: Uid, recorded: StorageId | undefined): boolean {
   const { id } = claim;
   if (id === null || recorded === undefined || recorded === id) return true;
   if (generationOf(id) > generationOf(recorded)) return true;
-  return recorded === UNKNOWN_ID && claim.hasState && claim.mayBeKnownWithoutId;
+  if (recorded !== UNKNOWN_ID || !claim.hasState) return false;
+  return claim.predatesId || claim.olderPeers.includes(recorder);
 }
 
 /** Returns the first instance in which the state with this id may vote. */

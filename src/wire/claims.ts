@@ -5,10 +5,10 @@
  * fields. Every JSON parser skips white space after the closing brace, so a server that knows
  * nothing of storage ids needs no code to ignore them.
  *
- * The claim is first written as text, such as `1a2b3c4d,w,B=5e6f7a8b,C=r7`: the sender's id, a `w`
- * if it may be known without that id, and the ids of its peers. Each character then becomes six
- * bits, with a space for 0 and a tab for 1. One more bit follows: a space if the sender has a
- * state.
+ * The claim is first written as text, such as `A,1a2b3c4d,pC,B=5e6f7a8b,C=r7`: the sender's name,
+ * its id, a `p` if it predates that id followed by its older peers, and the ids of its peers. Each
+ * character then becomes six bits, with a space for 0 and a tab for 1. One more bit follows: a
+ * space if the sender has a state.
  */
 import { type Claim, UNKNOWN_ID } from '../trouble/storage-ids.ts';
 
@@ -20,13 +20,15 @@ const NEWLINE = 0x0a;
 
 /** The pattern of an id that a server can have. */
 export const STORAGE_ID = '(?:[0-9a-f]{8}|r[1-9][0-9]{0,15})';
-const PEER = `[A-Z][0-9]{0,4}=(?:${STORAGE_ID}|${UNKNOWN_ID})`;
-const CLAIM = new RegExp(`^(${STORAGE_ID}?),(w?)((?:,${PEER}){0,9})$`);
+const NAME = '[A-Z][0-9]{0,4}';
+const PEER = `${NAME}=(?:${STORAGE_ID}|${UNKNOWN_ID})`;
+const CLAIM = new RegExp(`^(${NAME}),(${STORAGE_ID}?),(p?)((?:${NAME}){0,9})((?:,${PEER}){0,9})$`);
 
 /** Returns the white space that stands for a claim. */
-export function encodeClaim({ id, hasState, mayBeKnownWithoutId, peers }: Claim): string {
-  const entries = Object.entries(peers).map(([uid, peerId]) => `${uid}=${peerId}`);
-  const text = [id ?? '', mayBeKnownWithoutId ? 'w' : '', ...entries].join(',');
+export function encodeClaim({ uid, id, hasState, predatesId, olderPeers, peers }: Claim): string {
+  const knownWithoutId = (predatesId ? 'p' : '') + olderPeers.join('');
+  const entries = Object.entries(peers).map(([peer, peerId]) => `${peer}=${peerId}`);
+  const text = [uid, id ?? '', knownWithoutId, ...entries].join(',');
   const codes = Array.from(text, (character) => ALPHABET.indexOf(character));
   const bits = codes.map((code) => code.toString(2).padStart(BITS, '0')).join('');
   return bits.replaceAll('0', ' ').replaceAll('1', '\t') + (hasState ? ' ' : '\t');
@@ -51,12 +53,14 @@ export function decodeClaim(bytes: Uint8Array): Claim | null {
   }
   const match = CLAIM.exec(text);
   if (match === null) return null;
-  const [, id = '', flag, list = ''] = match;
+  const [, uid = '', id = '', flag, older = '', list = ''] = match;
   const entries = list.split(',').slice(1);
   return {
+    uid,
     id: id === '' ? null : id,
     hasState: bytes.at(-1) === SPACE,
-    mayBeKnownWithoutId: flag === 'w',
+    predatesId: flag === 'p',
+    olderPeers: older.match(new RegExp(NAME, 'g')) ?? [],
     peers: Object.fromEntries(entries.map((entry) => entry.split('='))),
   };
 }
