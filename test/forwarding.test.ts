@@ -1,9 +1,11 @@
 /** A value that is fired at a server other than the master is forwarded, and chosen once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { MasterStoreReplica } from '../src/beyond/store/replicas.ts';
 import { isUpdate } from '../src/chain.ts';
 import { FORWARD_AGAIN_AFTER_MS, MAX_FORWARD_ATTEMPTS } from '../src/client/forwarding.ts';
 import type { Uid } from '../src/composable-paxos.ts';
+import type { Environment } from '../src/environment.ts';
 import type { Machine, ReplicaClass } from '../src/learn/simulation/machine.ts';
 import { MasterReplica } from '../src/learn/simulation/replicas.ts';
 import { World } from '../src/learn/simulation/world.ts';
@@ -137,4 +139,115 @@ test('without a master, a server holds a limited number of values until it stops
   replica.stop();
   const lost = decisions.filter((it) => it.event === 'forward' && it.what === 'lost');
   assert.deepEqual([lost.length, timers.size], [MAX_WAITING, 0]);
+});
+
+/** Returns the same replica in a changed environment. */
+function withEnvironment(Base: ReplicaClass, change: (given: Environment) => Environment) {
+  return class extends Base {
+    constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
+      super(uid, uids, change(environment));
+    }
+  };
+}
+
+test('a server that has had no master for 30 seconds drops its values, and says so', () => {
+  const { world, fire, wait, chosen, outcomes, follower } = cluster();
+  world.network.cut(
+    UIDS.flatMap(
+      (uid) =>
+        [
+          [uid, follower.uid],
+          [follower.uid, uid],
+        ] as const,
+    ),
+  );
+  wait(FAILOVER_MS);
+  fire('stale');
+  wait(MAX_FORWARD_ATTEMPTS * FORWARD_AGAIN_AFTER_MS + 1);
+  assert.equal(outcomes().at(-1)?.what, 'lost');
+  world.network.cut([]);
+  wait(FAILOVER_MS);
+  assert.deepEqual(chosen(), []);
+});
+
+test('a clean stop waits until the forwarded values are chosen', () => {
+  const { fire, wait, chosen, follower } = cluster();
+  for (const value of ['x', 'y', 'z']) fire(value);
+  follower.retire();
+  fire('too late');
+  wait(100);
+  assert.deepEqual([chosen(), follower.replica], [['x', 'y', 'z'], null]);
+});
+
+test('a new master queues the values that it held, in order and without forwarding them', () => {
+  const { world, wait, chosen, outcomes, master } = cluster();
+  master.crash('now', false);
+  const others = [...world.machines.values()].filter((machine) => machine !== master);
+  for (const machine of others) {
+    for (const n of [1, 2, 3]) machine.turn(() => machine.replica?.submit(`${machine.uid}${n}`));
+  }
+  wait(FAILOVER_MS);
+  for (const { uid, replica } of others) {
+    const own = chosen().filter((value) => value.startsWith(uid));
+    assert.deepEqual(own, [`${uid}1`, `${uid}2`, `${uid}3`]);
+    const forwarded = outcomes().filter(({ server, what }) => server === uid && what === 'chosen');
+    assert.equal(forwarded.length, replica?.isMaster ? 1 : 3);
+  }
+});
+
+test('a value that is too long for the master is refused, and does not delay the next one', () => {
+  const { fire, wait, chosen } = cluster(
+    withEnvironment(MasterReplica, (given) => {
+      const canCarry = (link: object) => JSON.stringify(link).length < 500;
+      return { ...given, messenger: { ...given.messenger, canCarry } };
+    }),
+  );
+  fire('x'.repeat(500));
+  fire('short');
+  wait(100);
+  assert.deepEqual(chosen(), ['short']);
+});
+
+test('a nearly full store takes values held during a failover, until it is full', () => {
+  const small = withEnvironment(MasterStoreReplica, (given) => ({
+    ...given,
+    memoryBytes: 800_000,
+  }));
+  const { world, wait, outcomes, master } = cluster(small);
+  for (let n = 0; n < 9; n += 1) world.submit(master.uid, `set k${n} ${'x'.repeat(10_000)}`);
+  wait(1_000);
+  master.crash('now', false);
+  const others = UIDS.filter((uid) => uid !== master.uid);
+  for (const uid of others) {
+    for (const n of [1, 2, 3, 4, 5, 6, 7, 8])
+      world.submit(uid, `set ${uid}${n} ${'y'.repeat(4_000)}`);
+  }
+  wait(FAILOVER_MS);
+  assert.deepEqual(
+    others.map((uid) => world.machine(uid).replica?.waiting),
+    [0, 0],
+  );
+  assert.ok(outcomes().some(({ what }) => what === 'chosen'));
+  assert.ok(outcomes().some(({ what, why }) => what === 'refused' && why.includes('full')));
+});
+
+test('a server bounds the bytes that it holds, and frees them when values leave', () => {
+  const small = withEnvironment(MasterReplica, (given) => ({ ...given, memoryBytes: 8_000 }));
+  const { fire, wait, chosen } = cluster(small);
+  for (const round of ['a', 'b']) {
+    for (const n of [1, 2, 3]) fire(`${round}${n}`.padEnd(300));
+    wait(100);
+  }
+  assert.deepEqual(
+    chosen().map((value) => value.trim()),
+    ['a1', 'a2', 'b1', 'b2'],
+  );
+});
+
+test('a duplicate of a refusal does not drop the next value', () => {
+  const { world, fire, wait, chosen } = cluster(NoShouting(MasterReplica));
+  world.network.conditions = { ...world.network.conditions, duplicate: 1 };
+  for (const value of ['HELLO', 'x', 'y']) fire(value);
+  wait(100);
+  assert.deepEqual(chosen(), ['x', 'y']);
 });

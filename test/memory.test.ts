@@ -148,6 +148,29 @@ suite('A store at its memory limit', () => {
     assert.equal(one.replica.waiting, 2);
   });
 
+  for (const [Replica, type] of [
+    [StoreReplica, 'query'],
+    [StoreReplica, 'quorum_query'],
+    [LeaderlessReplica, 'query'],
+  ] as const) {
+    test(`lets only a few long queries wait for a quorum: ${Replica.name}, ${type}`, () => {
+      const one = new Small(MEMORY_BYTES, null, ['A', 'B', 'C'], Replica);
+      const refusedOf = (query: string, first: number) => {
+        const before = one.replies.length;
+        for (let n = first; n < first + 100; n += 1) {
+          const asked = { requestId: `00000000000000aa-1-${n}`, query };
+          const message =
+            type === 'query' ? { ...asked, type, isLocal: false } : { ...asked, type };
+          one.replica.receiveFromClient('client', message);
+        }
+        return one.replies.length - before;
+      };
+      const refused = refusedOf(`keys ${'x'.repeat(30_000)}`, 1);
+      assert.ok(refused > 80 && refused < 90, `${refused}`);
+      assert.equal(refusedOf('keys x', 101), 0);
+    });
+  }
+
   test('still answers the retry of a request that was already applied', () => {
     const one = new Small(MEMORY_BYTES);
     const requestId = '00000000000000aa-1-1';

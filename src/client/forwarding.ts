@@ -8,8 +8,8 @@
  * or another server becomes master.
  *
  * The chain remembers only the latest request of each client, so values go one at a time, in order.
- * They wait in memory, also while there is no master, and a crash loses them. A server never passes
- * on a value that was forwarded to it: a value travels one hop at most.
+ * They wait in memory, also during an election, and a crash loses them. A server never passes on a
+ * value that was forwarded to it: a value travels one hop at most.
  */
 import type { LinkId, RequestId, Standing } from '../chain.ts';
 import type { Uid } from '../composable-paxos.ts';
@@ -20,8 +20,9 @@ import type { Decisions } from '../wire/decisions.ts';
 /** Time between two attempts. A master drops a request that is not repeated for ten seconds. */
 export const FORWARD_AGAIN_AFTER_MS = 2_000;
 /**
- * Maximum number of attempts at one master, which may be of a release that cannot take forwarded
- * values. The attempts last longer than two leases, so a dead master is replaced before they end.
+ * Maximum number of attempts at one master, or without any. They last longer than two leases, so a
+ * dead master is replaced before they end. A value that waited longer could replace much newer
+ * ones.
  */
 export const MAX_FORWARD_ATTEMPTS = 15;
 
@@ -34,10 +35,13 @@ export interface ForwardingServer {
   instanceNumber(): number;
   /** The current master, which may be this server; null if it knows of none. */
   master(): Uid | null;
+  isMaster(): boolean;
   newLinkId(): LinkId;
   standingOf(request: RequestId): Standing;
   /** Passes a request to the master. */
   send(master: Uid, request: RequestId, value: string): void;
+  /** Queues a value at this server, which has become master. */
+  submit(value: string): void;
 }
 
 /** The oldest waiting value, once it has been sent. */
@@ -45,6 +49,8 @@ interface InFlight {
   readonly request: RequestId;
   readonly master: Uid;
   readonly attempts: number;
+  /** Whether it was last sent to this server itself, as master. */
+  readonly isQueuedHere: boolean;
 }
 
 /** The fired values that a server forwards, oldest first. */
@@ -55,6 +61,9 @@ export class Forwarder {
   #bytes = 0;
   #inFlight: InFlight | null = null;
   #timer: Timer | null = null;
+  #attemptsWithoutMaster = 0;
+  /** Set during a clean stop: called once no value is left to forward. */
+  #whenEmpty: (() => void) | null = null;
 
   constructor(server: ForwardingServer) {
     this.#server = server;
@@ -65,8 +74,14 @@ export class Forwarder {
     return this.#values.length;
   }
 
-  /** Returns why there is no room for another value, or null if there is. */
+  /** Whether a value that this server queues as master would overtake one that waits here. */
+  get hasUnqueued(): boolean {
+    return this.waiting > (this.#inFlight?.isQueuedHere ? 1 : 0);
+  }
+
+  /** Returns why another value cannot be taken, or null if it can. */
   whyFull(): Refusal | null {
+    if (this.#whenEmpty !== null) return { why: 'this server is stopping', master: null };
     if (this.waiting >= MAX_WAITING) return { why: `${MAX_WAITING} wait already`, master: null };
     return whyTooLong(this.#bytes, this.#server.environment);
   }
@@ -76,6 +91,7 @@ export class Forwarder {
     this.#values.push(value);
     this.#bytes += 2 * value.length;
     if (this.waiting === 1 && this.#server.master() !== null) return this.#send();
+    if (this.waiting === 1) this.#sendIn(FORWARD_AGAIN_AFTER_MS);
     this.#trace(
       'held',
       value,
@@ -102,6 +118,12 @@ export class Forwarder {
     if (this.waiting > 0) this.#sendIn(0);
   }
 
+  /** Takes no more values, and calls `done` once all are chosen. Without a master, calls it now. */
+  retire(done: () => void): void {
+    this.#whenEmpty = done;
+    if (this.waiting === 0 || this.#server.master() === null) this.#endRetiring();
+  }
+
   /** Drops all values. The one in flight may still be chosen. */
   giveUp(why: string): void {
     while (this.waiting > 0) this.#shift(this.#inFlight === null ? 'lost' : 'abandoned', why);
@@ -111,19 +133,50 @@ export class Forwarder {
     const [value] = this.#values;
     const master = this.#server.master();
     if (value === undefined) return;
-    // Keep the timer running: if the same master returns, `advanced` does not resend.
-    if (master === null) return this.#sendIn(FORWARD_AGAIN_AFTER_MS);
+    if (master === null) return this.#waitForMaster();
+    this.#attemptsWithoutMaster = 0;
+    const isMaster = this.#server.isMaster();
+    // A value that has been sent needs its request id: another master may have proposed it.
+    if (!isMaster || this.#inFlight !== null) this.#sendRequest(master, value, isMaster);
+    if (isMaster) this.#queueOthers();
+  }
 
+  /** Keeps the timer running: if the same master returns, `advanced` does not resend. */
+  #waitForMaster(): void {
+    this.#attemptsWithoutMaster += 1;
+    if (this.#attemptsWithoutMaster < MAX_FORWARD_ATTEMPTS) this.#sendIn(FORWARD_AGAIN_AFTER_MS);
+    else this.giveUp('there has been no master for too long');
+  }
+
+  #sendRequest(master: Uid, value: string, isQueuedHere: boolean): void {
     const before = this.#inFlight;
     const attempts = before?.master === master ? before.attempts + 1 : 1;
     if (attempts > MAX_FORWARD_ATTEMPTS) {
-      return this.giveUp(`${master} does not respond and may be an older release: ask ${master}`);
+      return this.giveUp(`${master} may be overloaded, or an older release: ask ${master}`);
     }
     const request = before?.request ?? this.#newRequestId();
-    this.#inFlight = { request, master, attempts };
+    this.#inFlight = { request, master, attempts, isQueuedHere };
     this.#sendIn(FORWARD_AGAIN_AFTER_MS);
     this.#trace('sent', value, attempts === 1 ? `the master is ${master}` : NOT_CHOSEN_YET);
     this.#server.send(master, request, value);
+  }
+
+  /**
+   * Moves all values that were never sent into this server's own queue, where they can be batched.
+   */
+  #queueOthers(): void {
+    const values = this.#values.splice(this.#inFlight === null ? 0 : 1);
+    this.#bytes = 2 * (this.#values[0]?.length ?? 0);
+    if (this.waiting === 0) this.#timer?.cancel();
+    for (const value of values) this.#server.submit(value);
+    if (this.waiting === 0) this.#endRetiring();
+  }
+
+  #endRetiring(): void {
+    const done = this.#whenEmpty;
+    if (done === null) return;
+    this.#whenEmpty = () => {};
+    done();
   }
 
   #sendIn(delayMs: number): void {
@@ -143,7 +196,9 @@ export class Forwarder {
     this.#bytes -= 2 * value.length;
     this.#inFlight = null;
     this.#timer?.cancel();
+    this.#attemptsWithoutMaster = 0;
     this.#trace(what, value, why);
+    if (this.waiting === 0) this.#endRetiring();
   }
 
   #trace(what: Decisions['forward']['what'], value: string, why: string): void {

@@ -1,4 +1,5 @@
 /** The query table of the key-value store, and the code that parses and answers queries. */
+import type { Refusal } from '../../update-queue.ts';
 import { placesIn, type State } from './commands.ts';
 import { type Form, matchForm, spelled, wholeNumberOf } from './state-machine.ts';
 
@@ -72,4 +73,16 @@ export function placeOf(line: string): string | null {
   const query = parseQuery(line);
   if ('why' in query) return null;
   return placesIn(query.row.form, query.words)[0] ?? null;
+}
+
+/** Nearly every query is shorter. Thousands of these may wait, but only a few longer ones. */
+const LONG_QUERY_LENGTH = 512;
+const MAX_WAITING_BEFORE_LONG_QUERY = 16;
+
+/**
+ * Bounds the memory of waiting queries. Returns a temporary refusal, or null to admit the query.
+ */
+export function whyNoLongQuery(query: string, waiting: number): Refusal | null {
+  if (query.length <= LONG_QUERY_LENGTH || waiting < MAX_WAITING_BEFORE_LONG_QUERY) return null;
+  return { why: `the server is too busy for a query of ${query.length} characters`, master: null };
 }

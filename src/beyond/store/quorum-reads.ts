@@ -41,6 +41,7 @@ import type { Constructor } from '../../replicated-value.ts';
 import type { CatchUp } from '../../sync-strategy.ts';
 import { MAX_WAITING } from '../../update-queue.ts';
 import type { Extent, ExtentRequest } from './messages.ts';
+import { whyNoLongQuery } from './queries.ts';
 import type { Store } from './store.ts';
 
 /** A pending read: it waits for a quorum of answers, and then for this server to catch up. */
@@ -74,6 +75,8 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
         const why = `${MAX_WAITING} wait for a quorum's word already`;
         return this.refuseClient(client, requestId, { why, master: null });
       }
+      const busy = known === undefined ? whyNoLongQuery(query, this.#reads.size) : null;
+      if (busy !== null) return this.refuseClient(client, requestId, busy);
       const askedAtMs = this.environment.clock.now();
       this.#ask(requestId, { ...(known ?? this.#newRead), client, query, askedAtMs });
       this.#answerIfReady(requestId);
