@@ -12,7 +12,7 @@ import { drawSchedule } from '../src/learn/simulation/schedule.ts';
 
 const NOT_QUIET = /still runs rounds or writes to disk/;
 
-/** Returns the same replica, but it also saves its state every seven seconds. */
+/** Returns the same replica, but it also saves its state every 16 seconds. */
 function restless(Right: ReplicaClass): ReplicaClass {
   return class Restless extends Right {
     constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
@@ -21,7 +21,7 @@ function restless(Right: ReplicaClass): ReplicaClass {
     }
 
     #saveLater(): void {
-      this.environment.clock.after(7_000, () => {
+      this.environment.clock.after(16_000, () => {
         this.save();
         this.#saveLater();
       });

@@ -9,8 +9,8 @@ import { isLease } from '../../chain.ts';
 import { compareProposalIds, type Uid } from '../../composable-paxos.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
 
-/** A cluster is quiescent after this long without work: longer than its slowest periodic timer. */
-export const QUIET_FOR_MS = 12_000;
+/** A cluster is quiescent after this long without work: longer than any backoff (20 s). */
+export const QUIET_FOR_MS = 21_000;
 /** The time limit. Each of nine servers may run one empty round, one after the other. */
 export const QUIET_WITHIN_MS = 180_000;
 
