@@ -1,7 +1,7 @@
 /** Command lines as people type them: mistyped flags, `~` in paths, and flags that npm keeps. */
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { Command } from 'commander';
 import { wholeCommand } from '../src/beyond/shell/server-options.ts';
@@ -53,6 +53,7 @@ function startByNpm(t: TestContext, settings: Readonly<Record<string, string>> =
   const all = Object.entries({ user_agent: 'npm/11.0.0', ...settings });
   setEnvironment(t, {
     npm_lifecycle_event: 'x',
+    npm_package_json: resolve('package.json'),
     npm_lifecycle_script: `node ${process.argv[1]}`,
     ...Object.fromEntries(all.map(([name, value]) => [`npm_config_${name}`, value])),
   });
@@ -195,6 +196,14 @@ suite('A flag that npm has kept', () => {
     writeFileSync(userconfig, '; settings\nstate-dir = /cache\n');
     startByNpm(t, { userconfig, state_dir: '/cache', seed: '1' });
     assert.equal(parse('--seed=2').flags['seed'], '2');
+  });
+
+  test("does not concern a script of the user's own package", (t) => {
+    const manifest = join(temporaryDirectory(t), 'package.json');
+    writeFileSync(manifest, '{}');
+    startByNpm(t, { master: 'true' });
+    process.env['npm_package_json'] = manifest;
+    assert.deepEqual(parse().operands, []);
   });
 
   test('does not concern a program that the script has started in turn', (t) => {

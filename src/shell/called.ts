@@ -3,7 +3,7 @@
  * and `node` in a checkout, `npx multi-paxos` in an installed package.
  */
 import './needed-node.ts';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 
 const PACKAGE = join(import.meta.dirname, '..', '..');
@@ -73,4 +73,11 @@ const COMMAND = 'npx multi-paxos';
 
 function command(_call: string, program?: string, script?: string): string {
   return `${COMMAND} ${program ?? script}`;
+}
+
+/** Tests whether the npm script that is running is one of this package's own. */
+export function isScriptOfThisPackage(): boolean {
+  const manifest = process.env['npm_package_json'];
+  if (manifest === undefined || !existsSync(manifest)) return false;
+  return realpathSync.native(dirname(manifest)) === realpathSync.native(PACKAGE);
 }

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command, Option } from 'commander';
 import { UID } from '../wire/shapes.ts';
-import { commandLine, npmScript } from './called.ts';
+import { commandLine, isScriptOfThisPackage, npmScript } from './called.ts';
 import { UsageError } from './failure.ts';
 import { closestName, findOption } from './typos.ts';
 
@@ -41,6 +41,8 @@ interface Swallowed {
  */
 export function checkNpmFlags(command: Command, args: readonly string[]): void {
   if (npmScript() === null || !process.env['npm_config_user_agent']?.startsWith('npm/')) return;
+  // A user's own script may read such variables on purpose.
+  if (!isScriptOfThisPackage()) return;
   const passed = args.map((arg) => findOption(command, arg.split('=')[0] ?? ''));
   const swallowed = swallowedFlags(command).filter(({ option }) => {
     return option === undefined || !passed.includes(option);

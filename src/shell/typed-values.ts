@@ -47,7 +47,7 @@ const PATH = /<(?:file|files|dir|traces|chapters)(?:\.\.\.)?>/i;
 /** A program is a path, or a name that is looked up in PATH. */
 const PROGRAM = /<PROGRAM>/;
 /** Values that are user data, in which whitespace and dashes count. */
-export const VERBATIM = /<KEY>/;
+export const VERBATIM = /<KEY>|--hold /;
 
 /** Resolves the paths and trims the other values of a parsed command. Returns its operands. */
 export function normalizeValues(command: Command): readonly string[] {
