@@ -230,7 +230,7 @@ export class StorageIdCheck {
 
   get #ownId(): StorageId | null {
     const { votes, votesFrom } = this.#voter;
-    if (!votes) return null;
+    if (!votes || votesFrom === null) return null;
     return votesFrom === 1 ? this.#record.id : `r${votesFrom}`;
   }
 
@@ -239,7 +239,7 @@ export class StorageIdCheck {
       const ours = this.#record.peers[uid] ?? theirs;
       if (ours === theirs || ours === UNKNOWN_ID || theirs === UNKNOWN_ID) continue;
       if (generationOf(ours) !== generationOf(theirs)) continue;
-      return { uid, why: `it has counted the votes of another state of ${uid} than I have` };
+      return { uid, why: `it knows ${uid} with a different state than I do, so I ignore it` };
     }
     return null;
   }
