@@ -8,6 +8,7 @@ import {
   type Cluster,
   client,
   type Program,
+  prepareCluster,
   run,
   startCluster,
   startProgram,
@@ -111,5 +112,22 @@ test('servers that all wait to rejoin say so, and tell how to start over', async
   const a = await follow(t, commandsAfter(program.stdout, /^To start over/));
   await cluster.server('B').start();
   assert.match(await set(cluster, 'A', 'again'), /instance 1,/);
+  await kill(a);
+});
+
+test('a server tells what to do about a peer that was started with other flags', async (t) => {
+  const cluster = await prepareCluster(t);
+  await cluster.server('B').start();
+  await cluster.server('A').start('--master');
+  await cluster.server('B').program.says(/Server A was started with other flags.*\nRestart all/);
+});
+
+test('a server whose directory is removed while it runs tells how to start over', async (t) => {
+  const cluster = await startCluster(t, { uids: ['A'] });
+  rmSync(cluster.stateDirectory, { recursive: true });
+  await cluster.propose('A', 'hello');
+  const { stderr } = await cluster.server('A').program.end();
+  const a = await follow(t, commandsAfter(stderr, /^To start over/));
+  await set(cluster, 'A', 'again');
   await kill(a);
 });

@@ -301,6 +301,14 @@ suite('StorageIdExchange', () => {
     assert.throws(() => exchange.receiveControl('A', Uint8Array.of(5, 1)), WrongStorageError);
   });
 
+  test('reports a refusal once, even if several peers send one', async () => {
+    const { exchange } = exchangeOf(new Server('B', { hasState: false }));
+    const started = exchange.queryPeers(['A', 'C']);
+    exchange.receiveControl('A', Uint8Array.of(5, 1));
+    await assert.rejects(started, WrongStorageError);
+    assert.doesNotThrow(() => exchange.receiveControl('C', Uint8Array.of(5, 1)));
+  });
+
   test('ignores the "yes" of an older server once this server has saved a state', async () => {
     const b = new Server('B', { hasState: false });
     const { exchange } = exchangeOf(b);

@@ -22,7 +22,7 @@ import type { KnownServers } from '../wire/shapes.ts';
 import { type Address, addressOf, type Cluster, formatAddress } from './cluster.ts';
 import { type Arrival, type Carrier, type Ears, LocalPost, type Lose } from './local-post.ts';
 import type { Parts } from './parts.ts';
-import type { PeerCheck } from './storage-id-exchange.ts';
+import { isStorageIdQuery, type PeerCheck } from './storage-id-exchange.ts';
 import type { Turns } from './turns.ts';
 
 /** Fault injection for the datagrams that are sent to peers. */
@@ -59,6 +59,8 @@ export class LocalMessenger implements Messenger {
   protected readonly turns: Turns;
   protected post!: Carrier; // set by `open`
   protected receiver: Receiver | null = null;
+  /** Called when a server with other flags, or with another list of servers, is heard. */
+  onOtherCluster: (source: string) => void = () => {};
   #peerCheck: PeerCheck | null = null;
   readonly #faults: NetworkFaults;
   /** The messages that arrived before the server started. */
@@ -232,6 +234,7 @@ export class LocalMessenger implements Messenger {
     if ('rejected' in arrival) return this.#reject(arrival.source, arrival.rejected);
     const { peer, body } = arrival;
     if (peer !== null && this.#peerCheck?.receiveControl(peer, body)) return;
+    if (isStorageIdQuery(body)) return this.onOtherCluster(arrival.source);
     if (body[0] === OPENING_BRACE) this.#deliverOrQueue(arrival);
     else void this.#joinParts(arrival);
   }
@@ -249,6 +252,7 @@ export class LocalMessenger implements Messenger {
       const { rejected, asked } = decoded;
       const isUnknown = rejected.startsWith(UNKNOWN_TYPE);
       if (isUnknown && !this.#hasAllMessageTypes) return void this.#loadTypesAndRetry(arrival);
+      if (decoded.isOtherCluster) this.onOtherCluster(source);
       if (peer === null && asked !== undefined) this.#refuse(client, asked, rejected);
       return this.#reject(source, rejected);
     }

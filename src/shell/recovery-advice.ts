@@ -24,7 +24,8 @@ export function startOver({ stateDirectory }: AdviceOptions): string[] {
   const names = fileNamesIn(stateDirectory);
   const ours = names.filter((name) => SERVER_FILE.test(name));
   // Never advise removing a directory that holds anything else.
-  const isOursAlone = ours.length === names.length && relative('', stateDirectory) !== '';
+  const hasOnlyOurs = ours.length > 0 && ours.length === names.length;
+  const isOursAlone = hasOnlyOurs && relative('', stateDirectory) !== '';
   const remove = isOursAlone ? [`rm -r ${shellQuote(stateDirectory)}`] : rm(stateDirectory, ours);
   return [
     'To start over and lose all data, stop all servers, remove the state of each, and start them:',
@@ -36,7 +37,7 @@ export function startOver({ stateDirectory }: AdviceOptions): string[] {
 export function useAnotherDirectory({ stateDirectory }: AdviceOptions): string[] {
   const base = stateDirectory.replace(/(?<=.)[\\/]+$/, '');
   return [
-    'To begin a new cluster and leave the old data alone, start every server with a new directory:',
+    'To keep the old data and begin a new cluster, stop all servers, and use a new directory:',
     ...indent(restartCommand(['--state-dir', unusedPath(base)], ['--state-dir'])),
   ];
 }

@@ -73,10 +73,33 @@ export function whyNoStorageIds(error: unknown, path: string, options: Options):
   return new FailureWithAdvice(why, [keep, ...replaceLostState(options), ...startOver(options)]);
 }
 
-/** Returns the advice for a server that stops while it runs because of its state. */
-export function adviceAfterStop(error: MustStop, options: Options): string[] {
+/** Returns the advice for a server that stops while it runs; none if its state is not the cause. */
+export function adviceAfterStop(error: unknown, options: Options): string[] {
   if (error instanceof WrongStorageError) return adviceForWrongStorage(error.peer, options);
-  return [`To keep the data, find out which state is wrong: see ${BOOK}.`, ...startOver(options)];
+  if (error instanceof MustStop) {
+    return [`To keep the data, find out which state is wrong: see ${BOOK}.`, ...startOver(options)];
+  }
+  if (fs.existsSync(options.stateDirectory)) return [];
+  return [
+    'Its state directory was removed while it ran. If a quorum of the others still has a state,',
+    'you can keep the data: start it again, and follow its advice.',
+    ...startOver(options),
+  ];
+}
+
+/** Returns the advice for a server that has heard one with other flags or another server list. */
+export function adviceForOtherCluster(source: string, { uid, cluster }: Options): string[] {
+  const sender = UID.test(source) ? `Server ${source}` : `The server at ${source}`;
+  return [
+    `${sender} was started with other flags or servers, so ${uid} ignores it.`,
+    `Restart all servers with the same list in ${originOf(cluster)}, and with the same`,
+    'choice of --master, --store, --members and --leaderless.',
+  ];
+}
+
+/** Returns the advice for a server that has learned from which instance on it may vote again. */
+export function adviceWhileRejoining({ uid }: Options): string[] {
+  return [`${uid} votes again after two more values. Keep the other servers running until then.`];
 }
 
 /** Returns the advice for servers that wait to rejoin, when too few others can take them back. */
@@ -143,14 +166,12 @@ export function whyNotNew(peer: Uid, options: Options): Failure {
 }
 
 function adviceForWrongStorage(peer: Uid, options: Options): string[] {
-  const { uid, stateDirectory } = options;
-  const hasState = readable(stateDirectory, uid) !== null;
-  const stale = `If ${peer} is left over from an earlier cluster, stop it and restart ${uid}.`;
+  const { uid } = options;
   return [
+    `To begin a new cluster, first stop ${peer} and all other servers of the earlier one.`,
     `To keep the data, start ${uid} with the state that it had before: from the same working`,
-    `directory, or with a --state-dir that has all of its files (${uid}.*).`,
+    `directory, or with a --state-dir that has all its files, ${uid}.ids among them.`,
     ...replaceLostState(options, peer),
-    ...(hasState ? [stale] : []),
     ...startOver(options),
   ];
 }

@@ -52,6 +52,11 @@ export interface ExchangeOptions {
   readonly onDisagreement: (peer: Uid, uid: Uid) => void;
 }
 
+/** Tests whether a datagram is the query of a server that starts without a state. */
+export function isStorageIdQuery(datagram: Uint8Array): boolean {
+  return datagram.length === 1 && datagram[0] === QUERY;
+}
+
 export class StorageIdExchange implements PeerCheck {
   readonly #options: ExchangeOptions;
   #encoded: { readonly claim: Claim; readonly text: string } | null = null;
@@ -82,8 +87,9 @@ export class StorageIdExchange implements PeerCheck {
       };
       this.#query(QUERY_INTERVAL_MS);
     });
-    this.#endDelay = null;
+    // A refused server goes on ignoring replies, so that it reports the refusal only once.
     if (error !== null) throw error;
+    this.#endDelay = null;
   }
 
   suffix(): string {
