@@ -28,7 +28,7 @@ async function startAndGetError(
 ): Promise<string> {
   const exit = await run('server.ts', ...cluster.server(uid).commandLine(...flags));
   assert.equal(exit.code, 1, exit.stderr);
-  assert.match(exit.stderr, /^error: .*\n$/);
+  assert.match(exit.stderr, /^error: .*\n(?:To .*\n(?:.+\n)*)?$/);
   return exit.stderr;
 }
 
@@ -48,10 +48,11 @@ suite('A server with a journal', () => {
     await cluster.server('A').kill();
 
     writeFileSync(path, bytes.toString().replace('"instanceNumber":1', '"instanceNumber":3'));
-    const advice =
-      'if you have edited it, undo that; if not, move it away and start it with --rejoin';
     const bad = await startAndGetError(cluster, 'A');
-    assert.ok(bad.includes(`A.journal cannot be used: line 1 is not what was written; ${advice}`));
+    assert.match(
+      bad,
+      /A\.journal cannot be used: line 1 .*\nTo keep the data, undo .* --rejoin\n/s,
+    );
 
     copyFileSync(journalOf(cluster, 'B'), path);
     assert.match(

@@ -112,7 +112,7 @@ suite('A server exits and leaves its state file unchanged if the file is:', () =
     [
       'from another cluster',
       JSON.stringify({ ...good, members: ['A', 'B', 'C', 'D', 'E'] }),
-      /its state is of cluster A B C D E, not A B C: start it with/,
+      /its state is of cluster A B C D E, not A B C\nTo keep the data, list/,
     ],
     [
       'corrupt: wrong checksum',
@@ -178,7 +178,11 @@ suite('Servers that were started with different cluster files', () => {
     });
     await c.interrupt();
     const exit = await run('server.ts', ...c.commandLine());
-    assertEnds(exit, 1, /C\.json cannot be used: its state is of cluster C, not A B C: start it/);
+    assertEnds(
+      exit,
+      1,
+      /C\.json cannot be used: its state is of cluster C, not A B C\nTo keep the data/,
+    );
   });
 });
 
@@ -207,6 +211,8 @@ suite('A server exits with an error on a disk failure:', () => {
 
   test('a state file that cannot grow; the server sends nothing that is not saved', async (t) => {
     const cluster = await prepareCluster(t);
+    await cluster.server('A').start(); // this writes its storage id, but no state
+    await cluster.server('A').interrupt();
     await Promise.all([cluster.server('B').start(), cluster.server('C').start()]);
     const flags = ['--cluster', cluster.clusterFile, '--state-dir', cluster.stateDirectory];
     const program = onFullDisk(['A', ...flags]);
@@ -316,7 +322,7 @@ test('a program exits by SIGINT when the reader of its stdout goes away', async 
 function assertEnds({ code, stdout, stderr }: Exit, exitCode: number, says: RegExp): void {
   assert.equal(code, exitCode, stderr);
   assert.match(stderr, says);
-  assert.match(stderr, /^error: [^\n]+\n$/, 'one sentence, and nothing else');
+  assert.match(stderr, /^error: .+\n(?:To .*\n(?:.+\n)*)?$/, 'one sentence, and only advice below');
   assert.doesNotMatch(stdout, /\n {4}at /, 'no stack');
 }
 

@@ -7,7 +7,6 @@ import type { Uid } from '../src/composable-paxos.ts';
 import {
   type Cluster,
   client,
-  type Program,
   prepareCluster,
   run,
   startCluster,
@@ -47,12 +46,6 @@ async function follow(t: TestContext, commands: readonly string[][]) {
   return started[0] ?? assert.fail('the advice starts no server');
 }
 
-/** Ends a server before the cluster removes the directory in which it writes. */
-async function kill(server: Program): Promise<void> {
-  server.signal('SIGKILL');
-  await server.exited;
-}
-
 async function set(cluster: Cluster, uid: Uid, value: string): Promise<string> {
   const exit = await client(cluster, uid, value, '--wait', '--timeout', '120000');
   assert.equal(exit.code, 0, exit.stderr);
@@ -87,17 +80,15 @@ test('a server that has lost its files rejoins by following the advice', async (
   await b.says(/VOTE again/);
   await cluster.server('A').kill();
   assert.match(await set(cluster, 'B', 'three'), /instance 6/);
-  await kill(b);
 });
 
 test('a member that has lost its state is replaced by following the advice', async (t) => {
   const cluster = await usedCluster(t, '--members');
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'json');
-  const b2 = await follow(t, commandsAfter(await refusalOf(cluster, 'B'), /^If it is lost/));
+  await follow(t, commandsAfter(await refusalOf(cluster, 'B'), /^If it is lost/));
   await cluster.server('C').kill();
   await set(cluster, 'A', 'with-B2');
-  await kill(b2);
 });
 
 test('servers that all wait to rejoin say so, and tell how to start over', async (t) => {
@@ -109,10 +100,9 @@ test('servers that all wait to rejoin say so, and tell how to start over', async
   await program.says(/To start over.*\n.*\n.*\n/);
   assert.match((await client(cluster, 'A', '--status')).stdout, /cannot rejoin/);
   await cluster.kill();
-  const a = await follow(t, commandsAfter(program.stdout, /^To start over/));
+  await follow(t, commandsAfter(program.stdout, /^To start over/));
   await cluster.server('B').start();
   assert.match(await set(cluster, 'A', 'again'), /instance 1,/);
-  await kill(a);
 });
 
 test('a server tells what to do about a peer that was started with other flags', async (t) => {
@@ -127,7 +117,6 @@ test('a server whose directory is removed while it runs tells how to start over'
   rmSync(cluster.stateDirectory, { recursive: true });
   await cluster.propose('A', 'hello');
   const { stderr } = await cluster.server('A').program.end();
-  const a = await follow(t, commandsAfter(stderr, /^To start over/));
+  await follow(t, commandsAfter(stderr, /^To start over/));
   await set(cluster, 'A', 'again');
-  await kill(a);
 });
