@@ -213,7 +213,10 @@ const NOT_LINEARIZABLE: readonly (readonly StoreOperation[])[] = [
 test('the history checker accepts linearizable lock histories and rejects others', () => {
   for (const history of LINEARIZABLE) assert.equal(findStoreContradiction(history), null);
   for (const history of NOT_LINEARIZABLE) {
-    assert.match(`${findStoreContradiction(history)}`, /^of lock "job" .* cannot be: there was/);
+    assert.match(
+      `${findStoreContradiction(history)}`,
+      /^for lock "job", .* is impossible: there was/,
+    );
   }
 });
 

@@ -61,7 +61,7 @@ const WRONG: readonly (readonly [what: string, history: string, explanation: str
   [
     'a value out of thin air',
     'c1 1..2 write x; c2 3..4 read y',
-    'the read of "y" by c2 [3..4] cannot be: nobody wrote "y"',
+    'the read of "y" by c2 [3..4] is impossible: nobody wrote "y"',
   ],
   [
     'a value from the future',
@@ -97,7 +97,7 @@ const WRONG: readonly (readonly [what: string, history: string, explanation: str
   [
     'a refused write that a read sees',
     'c1 1..2 refused write x; c2 3..4 read x',
-    'the read of "x" by c2 [3..4] cannot be: every write of it was refused',
+    'the read of "x" by c2 [3..4] is impossible: every write of it was refused',
   ],
 ];
 
@@ -219,15 +219,15 @@ suite('An operation read from a file', () => {
   const sound = { client: 'c1', op: 'read', value: null, call: 1, return: 2, outcome: 'ok' };
   const wrong: readonly [unknown, string][] = [
     [null, 'it is not an object'],
-    [{ ...sound, client: 1 }, 'client is not a name'],
-    [{ ...sound, op: 'cas' }, 'op is neither "write" nor "read"'],
-    [{ ...sound, value: 7 }, 'value is not a text'],
-    [{ ...sound, op: 'write' }, 'value is not a text'],
-    [{ ...sound, call: '1' }, 'call is not a time'],
-    [{ ...sound, outcome: 'fine' }, 'outcome is neither "ok" nor "unknown" nor "refused"'],
-    [{ ...sound, return: null }, 'it is ok and does not return'],
-    [{ ...sound, return: '2' }, 'return is not a time'],
-    [{ ...sound, return: 0 }, 'it returns before its call'],
+    [{ ...sound, client: 1 }, '"client" must be a string'],
+    [{ ...sound, op: 'cas' }, '"op" must be "write" or "read"'],
+    [{ ...sound, value: 7 }, '"value" must be a string'],
+    [{ ...sound, op: 'write' }, '"value" must be a string'],
+    [{ ...sound, call: '1' }, '"call" must be a number of milliseconds'],
+    [{ ...sound, outcome: 'fine' }, '"outcome" must be "ok", "unknown" or "refused"'],
+    [{ ...sound, return: null }, '"outcome" is "ok", but "return" is null'],
+    [{ ...sound, return: '2' }, '"return" must be a number of milliseconds, or null'],
+    [{ ...sound, return: 0 }, '"return" is earlier than "call"'],
   ];
   for (const [value, sentence] of wrong) {
     test(`is refused: ${sentence} (${JSON.stringify(value)})`, () => {

@@ -43,37 +43,37 @@ const WRONG: readonly (readonly [what: string, history: string, explanation: str
   [
     'an answer that counts a change twice',
     'c 1..2 add n 3 = 3; c 3..4 add n 3 = 9',
-    'of key "n" the answer "9" to "add n 3" by c [3..4] cannot be: there was "3"',
+    'for key "n", the answer "9" to "add n 3" by c [3..4] is impossible: there was "3"',
   ],
   [
     'two swaps that both found the same value',
     'c 1..2 set k a = ok; c 3..6 swap k a b = ok; c 3..7 swap k a c = ok',
-    'of key "k" the answer "ok" to "swap k a c" by c [3..7] cannot be: there was "b"',
+    'for key "k", the answer "ok" to "swap k a c" by c [3..7] is impossible: there was "b"',
   ],
   [
     'a swap that was refused as late, but was not',
     `c 1..2 set k a = ok; c 3..4 swap k a b = ${LATE}`,
-    `of key "k" the answer "${LATE}" to "swap k a b" by c [3..4] cannot be: there was "a"`,
+    `for key "k", the answer "${LATE}" to "swap k a b" by c [3..4] is impossible: there was "a"`,
   ],
   [
     'a change with unknown outcome that must have happened twice',
     'c 1..? add n 1; c 2..3 add n 0 = 1; c 4..5 delete n = ok; c 6..7 add n 5 = 6',
-    'of key "n" the answer "6" to "add n 5" by c [6..7] cannot be: there was nothing',
+    'for key "n", the answer "6" to "add n 5" by c [6..7] is impossible: there was nothing',
   ],
   [
     'a change with unknown outcome that had its effect before it was asked for',
     'c 1..2 add n 5 = 6; c 3..? add n 1',
-    'of key "n" the answer "6" to "add n 5" by c [1..2] cannot be: there was nothing',
+    'for key "n", the answer "6" to "add n 5" by c [1..2] is impossible: there was nothing',
   ],
   [
     'a change that was refused, but had its effect',
     'c 1..2 refused set k a; c 3..4 delete k = ok',
-    'of key "k" the answer "ok" to "delete k" by c [3..4] cannot be: there was nothing',
+    'for key "k", the answer "ok" to "delete k" by c [3..4] is impossible: there was nothing',
   ],
   [
     'an old value of a key that is a register',
     'c 1..2 set k a = ok; c 3..4 set k b = ok; c 5..6 get k = a',
-    'of key "k" the read of "a" by c [5..6] cannot come after the write of "b" by c [3..4]: ' +
+    'for key "k", the read of "a" by c [5..6] cannot come after the write of "b" by c [3..4]: ' +
       'the register held "a" at the latest with the write of "a" by c [1..2]',
   ],
 ];
@@ -131,15 +131,15 @@ suite('An operation of a store read from a file', () => {
   const [sound] = historyIn('c 1..2 swap k a b = ok');
   const wrong: readonly [unknown, string][] = [
     [null, 'it is not an object'],
-    [{ ...sound, client: 1 }, 'client is not a name'],
+    [{ ...sound, client: 1 }, '"client" must be a string'],
     ...['size', 'keys a', 'swap k a', 'add n x', 'set k "a', '', 7].map(
       (line): [unknown, string] => [
         { ...sound, line },
-        'line is neither get, set, delete, swap nor add of one key, nor about a lock',
+        '"line" must be a get, set, delete, swap or add of one key, or a lock operation',
       ],
     ),
-    [{ ...sound, answer: 7 }, 'answer is not a text'],
-    [{ ...sound, call: '1' }, 'call is not a time'],
+    [{ ...sound, answer: 7 }, '"answer" must be a string or null'],
+    [{ ...sound, call: '1' }, '"call" must be a number of milliseconds'],
   ];
   for (const [value, sentence] of wrong) {
     test(`is refused: ${sentence} (${JSON.stringify(value)})`, () => {

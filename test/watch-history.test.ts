@@ -90,7 +90,7 @@ suite('The history of a watcher', () => {
     assert.deepEqual([first?.id, second?.id, third?.id], ['2:1', '2:2', '4']);
     const right = told([first, { ...second, id: '2' } as LoggedChange, third]);
     assert.equal(wrongIn(right, 'n'), 'nothing');
-    assert.match(wrongIn(told([first, second, third]), 'n'), /that is not in the log$/);
+    assert.match(wrongIn(told([first, second, third]), 'n'), /which is not in the log$/);
   });
 
   test('is invalid if any change is missing, repeated, out of order, or different', () => {
@@ -108,7 +108,7 @@ suite('The history of a watcher', () => {
       for (const [field, value] of Object.entries(wrong)) {
         const other = { ...(CHANGES[at] as LoggedChange), [field]: value };
         const notes = [...before, ...told([other]), ...after];
-        assert.match(wrongIn(notes), /^w was told .*, and that is not in the log$/);
+        assert.match(wrongIn(notes), /^w was told .*, which is not in the log$/);
       }
     }
   });
@@ -127,9 +127,9 @@ suite('The history of a watcher', () => {
       [[read(5), ...ALL.slice(4)], /twice, or too late$/],
       [[read(5), ...ALL.slice(6)], /before "delete color"/],
       [[...ALL, read(5)], /^w read the keys of 5 after it was told "set r1/],
-      [[read(5, keys.slice(1)), ...rest], /^w read no color after 5/],
-      [[read(8), ...rest], /^w read that color is "blue" after 8, and it/],
-      [[read(5, other), ...rest], /^w read that n is "7" after 5, and it/],
+      [[read(5, keys.slice(1)), ...rest], /^w did not find color after 5/],
+      [[read(8), ...rest], /^w read that color is "blue" after 8, but the log/],
+      [[read(5, other), ...rest], /^w read that n is "7" after 5, but the log/],
     ] as const) {
       assert.match(wrongIn(notes), wrong);
     }

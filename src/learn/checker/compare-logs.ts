@@ -56,8 +56,8 @@ export class ToldLog {
     const known = this.links.get(instanceNumber);
     this.links.set(instanceNumber, link);
     if (known === undefined || isSame(known, link)) return;
-    const both = `${nameOf(known)}, and once ${nameOf(link)}`;
-    this.contradiction ??= `${this.name} says that in instance ${instanceNumber} was once ${both}`;
+    const both = `${nameOf(known)} and ${nameOf(link)}`;
+    this.contradiction ??= `${this.name} has two links in instance ${instanceNumber}: ${both}`;
   }
 
   /** Records a digest. If an instance has several, the last one counts. */
@@ -96,7 +96,7 @@ export function compareLogs(logs: readonly ToldLog[]): Comparison {
     return { isSame: true, isLevel: true, sentence: `${sentence}, digest ${digest ?? 'unknown'}` };
   }
   const behind = late.map(({ name, end: at }) => `${name} at ${at}`).join(', ');
-  const sentence = `${names} have told nothing different, but ${behind} is behind ${end}`;
+  const sentence = `${names} have no conflicting links, but ${behind} is behind ${end}`;
   return { isSame: true, isLevel: false, sentence };
 }
 

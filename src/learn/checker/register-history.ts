@@ -52,9 +52,10 @@ export interface Operation extends Timed {
 export function wrongInOperation(value: unknown): string | null {
   if (!isRecord(value)) return 'it is not an object';
   const { client, op, value: text } = value;
-  if (typeof client !== 'string') return 'client is not a name';
-  if (op !== 'write' && op !== 'read') return 'op is neither "write" nor "read"';
-  if (typeof text !== 'string' && (text !== null || op === 'write')) return 'value is not a text';
+  if (typeof client !== 'string') return '"client" must be a string';
+  if (op !== 'write' && op !== 'read') return '"op" must be "write" or "read"';
+  if (typeof text !== 'string' && (text !== null || op === 'write'))
+    return '"value" must be a string';
   return wrongInTimes(value);
 }
 
@@ -324,12 +325,13 @@ class Sweep {
 
     const writes = this.#history.filter(({ op, value: v }) => op === 'write' && v === read.value);
     const [first] = writes.filter(({ outcome }) => outcome !== 'refused').sort(byCall);
-    if (writes.length === 0) return `${describe(read)} cannot be: nobody wrote ${value}`;
-    if (first === undefined) return `${describe(read)} cannot be: every write of it was refused`;
+    if (writes.length === 0) return `${describe(read)} is impossible: nobody wrote ${value}`;
+    if (first === undefined)
+      return `${describe(read)} is impossible: every write of it was refused`;
     if (first.call > (read.return ?? 0)) {
       return `${describe(read)} cannot come before ${describe(first)}`;
     }
-    return `${describe(read)} cannot be: every write of ${value} was overwritten by then`;
+    return `${describe(read)} is impossible: every write of ${value} was overwritten by then`;
   }
 
   #explainStale(read: Operation, there: Step, replaced: Step): string {

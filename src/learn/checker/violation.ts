@@ -9,7 +9,7 @@ import type { Violation } from './invariants/checker.ts';
 /** Formats the number, name and statement of a violated invariant. */
 export function headlineOf(invariant: number): string {
   const { name, sentence } = INVARIANTS[invariant - 1] ?? FAIL_STOP;
-  const number = invariant > 0 ? `invariant ${invariant}` : 'what comes before all invariants';
+  const number = invariant > 0 ? `invariant ${invariant}` : 'a basic assumption';
   return `${number} is violated. ${name}: ${sentence}`;
 }
 

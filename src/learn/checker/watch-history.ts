@@ -51,7 +51,7 @@ export function changesOf(links: ReadonlyMap<number, Link>): LoggedChange[] {
   for (let instanceNumber = 1; instanceNumber <= links.size; instanceNumber += 1) {
     const link = links.get(instanceNumber);
     if (link === undefined)
-      throw new Error(`nobody tells of the link of instance ${instanceNumber}`);
+      throw new Error(`no trace contains the link of instance ${instanceNumber}`);
     const changes: Change[] = [];
     for (const one of singlesOf(link).filter(isUpdate)) {
       const request = 'request' in one ? one.request : null;
@@ -120,14 +120,14 @@ function whatIsWrong(note: WatchNote, its: readonly LoggedChange[], told: number
     const { change } = note;
     if (next !== undefined && isSame(change, next)) return null;
     const place = its.findIndex((one) => isSame(one, change));
-    if (place < 0) return `was told ${nameOf(change)}, and that is not in the log`;
+    if (place < 0) return `was told ${nameOf(change)}, which is not in the log`;
     if (place < told) return `was told ${nameOf(change)} twice, or too late`;
     return `was told ${nameOf(change)} before ${nameOf(next as LoggedChange)}`;
   }
   const { upTo } = note;
   if (note.note === 'all told') {
     const isMissing = next !== undefined && next.instanceNumber <= upTo;
-    return isMissing ? `was never told ${nameOf(next)}, though all up to ${upTo} is told` : null;
+    return isMissing ? `was never told ${nameOf(next)}, despite progress up to ${upTo}` : null;
   }
   const known = its[told - 1];
   if (known !== undefined && known.instanceNumber > upTo) {
@@ -145,12 +145,12 @@ function wrongInKeys(
   for (const { key, value, version } of keys) {
     const right = held.get(key);
     if (right?.value !== value || right.version !== version) {
-      return `read that ${key} is ${JSON.stringify(value)} after ${upTo}, and it is not`;
+      return `read that ${key} is ${JSON.stringify(value)} after ${upTo}, but the log disagrees`;
     }
     held.delete(key);
   }
   const left = [...held.values()].find(({ value }) => value !== null);
-  return left === undefined ? null : `read no ${left.key} after ${upTo}, and there is one`;
+  return left === undefined ? null : `did not find ${left.key} after ${upTo}, but it exists`;
 }
 
 function countUpTo(its: readonly LoggedChange[], upTo: number): number {

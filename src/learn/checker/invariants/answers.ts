@@ -77,7 +77,9 @@ function notInChain(evidence: Evidence, { id, value }: EventOf<'update'>, { wish
   const mayBeEarlier = evidence.hasGap || wishes.haveForgotten;
   if (wasChosen === null || (id !== null && mayBeEarlier)) return null;
   const { chosen, answered } = wishes.ofValue(value) ?? { chosen: 0, answered: 0 };
-  return wasChosen && answered <= chosen ? null : 'the chain does not have it, or not that often';
+  return wasChosen && answered <= chosen
+    ? null
+    : 'the answered value is not in the chain, or not that often';
 }
 
 const WAITING_CHANGE = { queued: 1, refused: 0, chosen: -1, dropped: -1, lost: -1 } as const;
@@ -88,7 +90,7 @@ function miscounted(queue: { waiting: number | null }, { what, waiting }: EventO
   queue.waiting = before + WAITING_CHANGE[what];
   // A server that stops gives up all waiting values at once, but reports them one by one.
   if (what === 'lost' || waiting === queue.waiting) return null;
-  return `it says that ${waiting} wait, and ${queue.waiting} have had no answer`;
+  return `it reports ${waiting} waiting values, but ${queue.waiting} are unanswered`;
 }
 
 /** The instance in which each request of a client took effect. */
@@ -148,7 +150,7 @@ class Requests {
     const before = this.#evidence.instances.chainBefore(instanceNumber);
     if (before === null || before.currentValue === value) return null;
     const [told, truth] = [value, before.currentValue].map((it) => JSON.stringify(it));
-    return `it tells ${told}, and before instance ${instanceNumber} it was ${truth}`;
+    return `it answers ${told}, but the value before instance ${instanceNumber} was ${truth}`;
   }
 }
 

@@ -104,16 +104,16 @@ class Proposer {
     const { before } = this.#evidence.instances.at(instanceNumber);
     if (disk.instanceNumber === instanceNumber && disk.promisedId !== null) {
       const promised = `has promised ${show(disk.promisedId)} in this instance`;
-      return `it takes the reserved number, and ${promised}`;
+      return `it uses the reserved number, but ${promised}`;
     }
     if (before === null) return null;
     const { lease } = before;
     if (lease?.holder !== uid) {
-      return `it takes the reserved number, and the chain names ${lease?.holder ?? 'nobody'}`;
+      return `it uses the reserved number, but ${lease?.holder ?? 'nobody'} holds the lease`;
     }
     if (resumedIn > 0 || runOf(lease.id) === this.#run) return null;
     const wrong = `the lease ${lease.id}, which it did not ask for in this run`;
-    return `it takes the reserved number for ${wrong}`;
+    return `it uses the reserved number for ${wrong}`;
   }
 
   /** The first proposal of a round must be the value that the promises of this round demand. */

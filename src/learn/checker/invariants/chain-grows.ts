@@ -7,7 +7,7 @@ export const CHAIN_GROWS: Invariant = {
   sentence:
     "a server's instance number never goes back, neither on its disk nor while it runs; " +
     'no link is skipped except by catch-up',
-  paper: '"Paxos Made Simple", §3: the commands are carried out in the order of their instances',
+  paper: '"Paxos Made Simple", §3: the commands are executed in the order of their instances',
   watch(evidence) {
     /** The instance of the latest catch-up that the server received. */
     const toldOf = ofEach(evidence, () => ({ instanceNumber: 0 }));
@@ -17,7 +17,7 @@ export const CHAIN_GROWS: Invariant = {
         if (instanceNumber === server.instanceNumber) {
           return backOnDisk(server.lastDisk.instanceNumber, instanceNumber);
         }
-        return `it is at instance ${server.instanceNumber}, and the disk says ${instanceNumber}`;
+        return `it is at instance ${server.instanceNumber}, but the disk says ${instanceNumber}`;
       },
       receive: ({ message }, server) => {
         if (message.type === 'catchup' || message.type === 'snapshot_chunk') {
@@ -31,7 +31,7 @@ export const CHAIN_GROWS: Invariant = {
         if (instanceNumber <= cameFrom) return `it goes back ${step}`;
         if (link !== null) return instanceNumber === cameFrom + 1 ? null : `it skips ${step}`;
         if (instanceNumber === toldOf(server).instanceNumber) return null;
-        return `it goes ${step}, and no catch-up told it so`;
+        return `it goes ${step} without a catch-up`;
       },
     };
   },

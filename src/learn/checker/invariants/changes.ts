@@ -47,7 +47,7 @@ export class Changes {
   refuse(request: RequestId, { uid, instanceNumber }: Server): string | null {
     const told = this.#toldBefore.get(request) ?? 0;
     if (instanceNumber > told) return null;
-    return `${uid} is at instance ${instanceNumber}, and the members have changed in ${told}`;
+    return `${uid} is at instance ${instanceNumber}, but the members changed in instance ${told}`;
   }
 
   /** Removed members may stop when a quorum of the new ones has the change on disk. */
@@ -60,7 +60,7 @@ export class Changes {
     const count = bitsIn(past & bits);
     if (count >= quorum) return null;
     const members = `${count} of the new members are past instance ${since}`;
-    return `the change is done by its word, and ${members}`;
+    return `it reports the change as done, but only ${members}`;
   }
 
   /** Whether the members after this instance are the requested ones. */

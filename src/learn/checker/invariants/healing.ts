@@ -19,7 +19,7 @@ export const HEALING: Invariant = {
           if (other.instanceNumber !== first.instanceNumber) {
             const where = `${first.uid} at instance ${first.instanceNumber}`;
             const elsewhere = `${other.uid} at ${other.instanceNumber}`;
-            return `at the end ${where} and ${elsewhere} are not level`;
+            return `at the end ${where} and ${elsewhere} have not converged`;
           }
           if (other.digest !== first.digest) {
             return `at the end ${first.uid} and ${other.uid} have different chains`;

@@ -92,7 +92,7 @@ class Masters {
       const { fromMs, untilMs } = this.#reignOf(other);
       if (other === server || untilMs <= at || overstayers.has(other.uid)) continue;
       if (fromMs >= reign.untilMs) continue;
-      return `${other.uid} and ${server.uid} believe to be master at once`;
+      return `${other.uid} and ${server.uid} both act as master at the same time`;
     }
     return null;
   }
@@ -134,7 +134,7 @@ class Masters {
     if (master === null) return null;
     this.#isMixed = true;
     const both = `server ${master.uid} runs with master leases and server ${server.uid} without`;
-    const remark = `${both}: one mode for all, or no promise about masters and reads holds`;
+    const remark = `${both}: guarantees about masters and reads need one mode on all servers`;
     this.#evidence.remarks.push(remark);
     return null;
   }

@@ -16,7 +16,7 @@ export const ONE_STATE: Invariant = {
       const right = instances.at(instanceNumber).digest;
       if (right === null || right === digest) return null;
       const wrong = `its chain before instance ${instanceNumber} has the digest ${digest}`;
-      return `${wrong}, and what was chosen makes ${right}`;
+      return `${wrong}, but the chosen links give ${right}`;
     };
     return {
       start: ({ state }) => check(state.instanceNumber, digestOf(state)),
@@ -24,7 +24,7 @@ export const ONE_STATE: Invariant = {
       save: ({ instanceNumber, digest }) => check(instanceNumber, digest),
       advance: ({ instanceNumber, chain, digest }) => {
         const own = chain === null ? digest : digestOf(chain);
-        if (own !== digest) return `it says ${digest} of a chain with the digest ${own}`;
+        if (own !== digest) return `it reports digest ${digest} for a chain whose digest is ${own}`;
         return check(instanceNumber, digest);
       },
       apply: (event) => states.apply(event),

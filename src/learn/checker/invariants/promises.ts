@@ -20,7 +20,7 @@ export const PROMISES: Invariant = {
       if (promisedId !== null) votes.upTo = Math.max(votes.upTo, instanceNumber);
       if (votesFrom === null || votesFrom > votes.upTo) return null;
       if (votesFrom === server.lastDisk.votesFrom) return null;
-      return `it will vote from ${votesFrom} on, and has voted in instance ${votes.upTo} before`;
+      return `it will vote from ${votesFrom} on, but has already voted in instance ${votes.upTo}`;
     };
 
     return {
@@ -61,10 +61,10 @@ function onDisk({ lastDisk, disk }: Server): string | null {
 /** Checks that a server promises or accepts only in instances in which it has a vote. */
 function mayVote(evidence: Evidence, { bit, disk }: Server, instanceNumber: number) {
   if ((evidence.votersIn(instanceNumber).bits & bit) === 0) {
-    return `it votes in instance ${instanceNumber}, and is no member there`;
+    return `it votes in instance ${instanceNumber}, where it is not a member`;
   }
   if (disk.votesFrom !== null && disk.votesFrom <= instanceNumber) return null;
-  return `it has lost its votes, and votes in instance ${instanceNumber}`;
+  return `it has lost its state, and votes in instance ${instanceNumber} before regaining its vote`;
 }
 
 /** Checks that no server name is reused: the new server would lack the old one's promises. */
@@ -74,5 +74,5 @@ function givenTwice({ founders }: Evidence, { link, before, isAgain }: Choice): 
   if (link.of !== since) return null;
   const isMember = (uid: string) => (members === undefined ? used.includes(uid) : uid in members);
   const twice = Object.keys(link.members).find((uid) => used.includes(uid) && !isMember(uid));
-  return twice === undefined ? null : `the name ${twice} is given a second time`;
+  return twice === undefined ? null : `the name ${twice} is reused for a new server`;
 }

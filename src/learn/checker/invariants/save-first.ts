@@ -6,8 +6,8 @@ import { show } from './links.ts';
 
 export const SAVE_FIRST: Invariant = {
   number: 6,
-  name: 'Say it, save it',
-  sentence: 'no promise or accepted leaves before the state that it speaks of is durable',
+  name: 'Save it, then say it',
+  sentence: 'no promise or accepted message is sent before the state that it reports is durable',
   paper: '"Paxos Made Simple", §2.5: an acceptor writes down its answer before it sends it',
   watch: () => ({
     send: ({ message }, { disk }) => (speaksOfDisk(message) ? wrongIn(message, disk) : null),

@@ -16,8 +16,8 @@ export class StoreStates {
     const known = this.#answers.get(instanceNumber) ?? said;
     this.#answers.set(instanceNumber, known);
     if (known !== said) {
-      const both = `${said}, and another server said ${known}`;
-      return `of what was commanded in instance ${instanceNumber} it says ${both}`;
+      const both = `${said}, but another server reported ${known}`;
+      return `for the commands of instance ${instanceNumber} it reports ${both}`;
     }
     return this.#compare(instanceNumber + 1, digest);
   }
