@@ -321,7 +321,7 @@ suite('Lesson validation', () => {
   test('reports a newer story format as newer', () => {
     const story = '# story format 3\n\ncluster A B\n';
     assert.throws(() => readScript(story), {
-      message: /^this story is of format 3, .* a newer one/,
+      message: /^this story is of format 3, .* use a newer version/,
     });
   });
 });

@@ -48,5 +48,5 @@ test('an outage run fails if servers confirm writes again, but too slowly', () =
     }
   }
   const result = runOutage(SMALL, {}, StaysSlow);
-  assert.match('failure' in result ? result.failure : '', /^the backlog was not worked off/);
+  assert.match('failure' in result ? result.failure : '', /^the backlog was not cleared/);
 });

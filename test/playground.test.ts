@@ -220,7 +220,7 @@ suite('A playground URL', () => {
       '%00',
       'break=',
     ]) {
-      await assert.rejects(wantedIn(bad), /^Error: (?:this address|the story in this address)/);
+      await assert.rejects(wantedIn(bad), /^Error: (?:this URL|the story in this URL)/);
     }
     await assert.rejects(wantedIn('lie=AZ'), /cut off or damaged/);
     const bomb = deflateRawSync(Buffer.alloc(50_000_000, 'a')).toString('base64url');
@@ -258,7 +258,7 @@ suite('The cluster of a story', () => {
       [['cluster A B clocks C 2'], /^there is no server C$/],
       [['cluster A B clocks A 0'], /^a clock runs at 0\.1 to 10 times the true rate, not 0$/],
       [['cluster A B clocks A ..'], /not \.\.$/],
-      [['cluster A B clocks'], /is not a command of stories/],
+      [['cluster A B clocks'], /is not a story command/],
       [['cluster A B', 'break applies-twice'], /in a cluster of stores without leases only$/],
       [['cluster A B of stores', 'break first-value'], /of servers without leases only$/],
     ];

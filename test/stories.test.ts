@@ -79,7 +79,8 @@ test('a story limits copied datagrams to a thousand, in flight or held back', ()
   for (const command of ['repeat all', 'keep all']) {
     const teller = tellerWith();
     const all = () => teller.world?.inFlight.length ?? 0;
-    const sentence = /^Error: copies come to at most 1000 datagrams in flight, or put aside$/;
+    const sentence =
+      /^Error: too many copies: at most 1000 datagrams may be in flight or put aside$/;
     assert.throws(() => {
       for (let time = 0; time < 1_000; time += 1) teller.obey(command);
     }, sentence);

@@ -102,9 +102,9 @@ suite('A story script', () => {
   test('is rejected if it has no command, or too many', () => {
     assert.throws(
       () => readScript('# only words\n'),
-      /^Error: this text has no command of a story$/,
+      /^Error: this text contains no story commands$/,
     );
-    assert.throws(() => readScript(''), /no command/);
+    assert.throws(() => readScript(''), /no story commands/);
     const long = 'wait 1\n\n'.repeat(MOST_COMMANDS + 1);
     assert.throws(() => readScript(long), /10001 commands, and at most 10000 are played/);
   });
@@ -143,7 +143,10 @@ suite('StorySession', () => {
       assert.throws(() => session.do(command), Error);
       assert.deepEqual(seen(session), before);
     }
-    assert.throws(() => new StorySession().do('start A'), /^Error: a story begins with `cluster`$/);
+    assert.throws(
+      () => new StorySession().do('start A'),
+      /^Error: a story must begin with `cluster`$/,
+    );
   });
 
   test('keeps the old script as a branch if a command is given in the middle', () => {

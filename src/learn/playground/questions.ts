@@ -48,7 +48,7 @@ export function formatOf(story: string): number {
   if (format >= 1 && format <= NEWEST_FORMAT) return format;
   throw new Error(
     `this story is of format ${format}, and this program reads up to ${NEWEST_FORMAT}: ` +
-      'a newer one will',
+      'use a newer version',
   );
 }
 

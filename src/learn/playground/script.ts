@@ -69,7 +69,7 @@ export function readNumbered(story: string): readonly NumberedItem[] {
   }
   endParagraph(story.split(/\r?\n/).length + 1);
   const commands = items.filter(({ item }) => item.kind === 'command').length;
-  if (commands === 0) throw new Error('this text has no command of a story');
+  if (commands === 0) throw new Error('this text contains no story commands');
   if (commands > MOST_COMMANDS) {
     throw new Error(`this story has ${commands} commands, and at most ${MOST_COMMANDS} are played`);
   }

@@ -64,7 +64,7 @@ export function deliverOldest(session: StorySession): void {
 /** Advances time to the next timer. Throws an `Error` for the user if no timer is pending. */
 export function waitForTimer(session: StorySession): void {
   const step = session.stage === null ? null : session.waitForTimer();
-  if (step === null) throw new Error('nothing is under way, and no timer runs');
+  if (step === null) throw new Error('nothing is in flight, and no timer is running');
 }
 
 /** Returns the position of the first new violation after the first `before` events, or null. */

@@ -36,7 +36,7 @@ export class FiredValues {
       if (count === undefined || ('request' in one && this.#requests.has(one.request))) continue;
       count.chosen += 1;
       if (count.chosen > count.fired && this.#forwarded.has(one.update)) {
-        return `the forwarded value ${JSON.stringify(one.update)} is chosen more often than fired`;
+        return `the forwarded value ${JSON.stringify(one.update)} is chosen more often than sent`;
       }
     }
     return null;

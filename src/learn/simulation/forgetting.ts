@@ -52,6 +52,6 @@ export class Forgetting {
     this.#shared.set(moment, before);
     if (before === replaced) return null;
     const both = `${replaced}, and another one ${before}`;
-    return [11, `its snapshot at moment #${moment} replaces ${both}`];
+    return [11, `its snapshot at barrier #${moment} replaces ${both}`];
   }
 }

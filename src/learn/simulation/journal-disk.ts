@@ -106,7 +106,7 @@ export class JournalDisk implements VirtualDisk {
   }
 
   edit(): void {
-    throw new Error('a journal is not edited: its checksums would be wrong');
+    throw new Error('a journal cannot be edited: its checksums would be wrong');
   }
 
   mend(): void {
@@ -334,7 +334,7 @@ function endOf(bytes: Uint8Array): number {
 
 /** Broken on purpose: rejects a torn line that has its newline, unless its start is missing. */
 function checkBegun(torn: Uint8Array): void {
-  if (torn.includes(NEWLINE) && torn[0] !== 0) throw new Error('the last line is not what it was');
+  if (torn.includes(NEWLINE) && torn[0] !== 0) throw new Error('the last line is damaged');
 }
 
 /** Returns the offset of the sector that contains this byte. */

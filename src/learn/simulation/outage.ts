@@ -160,7 +160,7 @@ class OutageRun {
     const resumedMs = this.#expect('no write was confirmed', this.#resumeWithinMs, hasResumed);
     const isDrained = () => load.backlog <= normalBacklog && !load.isWaitingFor(beforeReturn);
     const withinMs = DRAIN_FACTOR * (this.#outage.lastsMs + this.#resumeWithinMs);
-    const moreMs = this.#expect('the backlog was not worked off', withinMs, isDrained);
+    const moreMs = this.#expect('the backlog was not cleared', withinMs, isDrained);
     if (this.#failure !== null) return { failure: this.#failure };
     return { capacity, resumedMs, drainedMs: resumedMs + moreMs };
   }

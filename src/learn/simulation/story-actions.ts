@@ -233,7 +233,7 @@ export class StoryActions {
 
   break(name: string): void {
     const rule = breakNamed(name);
-    if (rule === null) throw new Error(`no rule can be broken by the name of "${name}"`);
+    if (rule === null) throw new Error(`there is no break named "${name}"`);
     if (kindOf(rule) !== kindOf(this.#kind)) {
       throw new Error(`${name} can be broken in a cluster of ${kindOf(rule)} only`);
     }
@@ -242,7 +242,7 @@ export class StoryActions {
   }
 
   get #activeWorld(): World {
-    if (this.#world === null) throw new Error('a story begins with `cluster`');
+    if (this.#world === null) throw new Error('a story must begin with `cluster`');
     return this.#world;
   }
 
@@ -286,7 +286,8 @@ export class StoryActions {
 
   forge(from: Uid, to: Uid, named: string): void {
     const type = FORGERIES.find((known) => known === named);
-    if (type === undefined) throw new Error(`a forger sends ${FORGERIES.join(', ')}; not ${named}`);
+    if (type === undefined)
+      throw new Error(`\`forge\` takes ${FORGERIES.join(', ')}; not ${named}`);
     this.#activeWorld.forge(type, from, to);
   }
 
@@ -472,7 +473,7 @@ function clockRatesIn(kind: string, cluster: readonly Uid[]): Readonly<Record<Ui
 /** Returns `added`. Throws if it would exceed the limit together with `others`. */
 function copiesFor(others: readonly Datagram[], added: readonly Datagram[]): readonly Datagram[] {
   if (added.length === 0 || others.length + added.length <= MAX_COPIES) return added;
-  throw new Error(`copies come to at most ${MAX_COPIES} datagrams in flight, or put aside`);
+  throw new Error(`too many copies: at most ${MAX_COPIES} datagrams may be in flight or put aside`);
 }
 
 function pointOf(at: string): CrashPoint {

@@ -71,7 +71,7 @@ const BEGINNINGS: readonly Command[] = [
   },
   {
     usage: 'start A B C',
-    does: 'starts servers; a crashed one goes on from its disk',
+    does: 'starts servers; a crashed one recovers from its disk',
     pattern: new RegExp(`^start (${SERVERS})$`),
     act: (story, uids) => story.start(uids),
     offers: ['start NEW', 'start DOWN'],
@@ -112,7 +112,7 @@ const CLIENTS: readonly Command[] = [
   },
   {
     usage: 'quorum-query A c1 get color',
-    does: '… and a quorum shall say how far that is',
+    does: '… as a quorum read',
     pattern: /^quorum-query ([A-Z]\d*) (c[0-9]) (.+)$/,
     act: (story, uid, client, query) =>
       story.ask(uid, client, { type: 'quorum_query', query: valueIn(query) }),
@@ -149,7 +149,7 @@ const CLIENTS: readonly Command[] = [
 const NETWORK: readonly Command[] = [
   {
     usage: 'deliver all',
-    does: 'everything arrives, and what is sent in answer, until silence',
+    does: 'everything arrives, including the replies, until nothing is in flight',
     pattern: /^deliver all$/,
     act: (story) => story.deliverAll(),
     offers: ['deliver all'],
@@ -201,7 +201,7 @@ const NETWORK: readonly Command[] = [
   },
   {
     usage: 'mend [A->BC]',
-    does: '… and now everything does again, or what these links carry',
+    does: '… and now everything does again, or only on these connections',
     pattern: /^mend(?: ([A-Z\d]+)->([A-Z\d]+))?$/,
     act: (story, from, to) => story.mend(from, to),
     offers: ['mend', 'mend CUT'],
@@ -222,7 +222,7 @@ const NETWORK: readonly Command[] = [
   },
   {
     usage: 'forge C->A leap',
-    does: '… or a prepare with the largest number that A believes',
+    does: '… or a prepare with the largest number that A trusts',
     pattern: /^forge ([A-Z]\d*)->([A-Z]\d*) (leap)$/,
     act: (story, from, to, type) => story.forge(from, to, type),
     offers: ['forge LINK leap'],
@@ -248,10 +248,8 @@ const MACHINES: readonly Command[] = [
     offers: ['lose disk DOWN'],
   },
   onServer('rejoin DOWN', 'starts A again as with --rejoin', (server) => server.rejoin()),
-  onServer(
-    'flip a bit at DOWN',
-    'the disk of A, which is down, holds something else now',
-    (server) => server.flipBit(),
+  onServer('flip a bit at DOWN', 'corrupts the disk of A, which is down', (server) =>
+    server.flipBit(),
   ),
   {
     usage: 'edit A hello',
@@ -284,7 +282,7 @@ const MACHINES: readonly Command[] = [
   },
   {
     usage: 'stop A',
-    does: 'a clean stop: queue and lease are brought in order first',
+    does: 'a clean stop: the server first drains its queue and returns its lease',
     pattern: /^stop ([A-Z]\d*)$/,
     act: (story, uid) => story.stop(uid),
     offers: ['stop UP'],
@@ -321,7 +319,7 @@ const QUESTIONS: readonly Command[] = [
   },
   {
     usage: 'in flight',
-    does: 'lists what is under way',
+    does: 'lists the datagrams in flight',
     pattern: /^in flight$/,
     act: (story) => story.listInFlight(),
     offers: ['in flight'],

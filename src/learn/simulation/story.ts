@@ -129,7 +129,7 @@ export class StoryTeller extends StoryActions {
       if (match === null) continue;
       return this.carryOut(() => act(this, match[1] ?? '', match[2] ?? '', match[3] ?? ''));
     }
-    throw new Error(`"${command}" is not a command of stories${hintFor(command)}`);
+    throw new Error(`"${command}" is not a story command${hintFor(command)}`);
   }
 }
 

@@ -42,7 +42,7 @@ export class ExercisePage {
   /** Starts the exercise with this goal. Throws an `Error` for the user if the goal is unknown. */
   openGoal(name: string): void {
     const goal = GOALS.find((known) => known.name === name);
-    if (goal === undefined) throw new Error(`there is no exercise by the name of "${name}"`);
+    if (goal === undefined) throw new Error(`there is no exercise named "${name}"`);
     this.lessons.finish(lessonOf(goal.name));
     this.#show(Exercise.of(goal));
   }

@@ -394,7 +394,7 @@ export class FreePlay {
     if (kind === 'goal' && goal !== undefined) this.aimAt(goal);
     else if (kind === 'break' && broken !== null) this.begin({ ...this.choice, broken });
     else if (kind === 'at' && story !== undefined) this.tell(story, wanted.item);
-    else throw new Error(`there is no ${kind === 'at' ? 'story' : kind} by the name of "${name}"`);
+    else throw new Error(`there is no ${kind === 'at' ? 'story' : kind} named "${name}"`);
   }
 
   #load(items: readonly Item[], isPlayed: boolean): void {

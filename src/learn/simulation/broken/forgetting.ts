@@ -38,7 +38,7 @@ export const FORGETTING_BREAKS = rulesOf(['leaderless'], {
     },
   },
   'votes-where-it-forgot': {
-    breaks: 'a server takes an instance that it has forgotten for a new one',
+    breaks: 'a server treats a compacted instance as a new one',
     invariants: [1, 2, 4, 5, 9, 10, 13],
     replicaClass: class VotesWhereItForgot extends SmallLeaderlessReplica {
       protected override isForgotten(): boolean {
@@ -47,7 +47,7 @@ export const FORGETTING_BREAKS = rulesOf(['leaderless'], {
     },
   },
   'begins-again': {
-    breaks: 'after a snapshot, an owner takes the number of an old instance for unused',
+    breaks: 'after a snapshot, an owner reuses the number of an old instance',
     invariants: [0, 4, 5],
     replicaClass: class BeginsAgain extends SmallLeaderlessReplica {
       protected override finish(done: Done['piece']): void {
@@ -56,7 +56,7 @@ export const FORGETTING_BREAKS = rulesOf(['leaderless'], {
     },
   },
   'hurries-where-it-forgot': {
-    breaks: 'with --thrifty, a late answer makes an instance new that a snapshot has ended',
+    breaks: 'with --thrifty, a late answer recreates an instance that a snapshot has replaced',
     invariants: [1, 2, 5, 9, 13],
     replicaClass: class HurriesWhereItForgot extends Thrifty(HurriesAnywhere) {
       /** Bypasses `Thrifty`, which therefore keeps waiting for replies in this instance. */

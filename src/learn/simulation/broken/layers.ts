@@ -336,7 +336,7 @@ const LAYER_BREAKS = rulesOf([], {
     },
   },
   'repetition-is-news': {
-    breaks: 'a server waits for one that only repeats itself, although no server answers it',
+    breaks: 'a server keeps waiting for a proposer that only retransmits and gets no answer',
     invariants: [10],
     servers: 5,
     faults: ['bad minority'],
@@ -529,13 +529,13 @@ const LAYER_BREAKS = rulesOf([], {
     skippedSaveSteps: ['sync'],
   },
   'no-checksum': {
-    breaks: 'a damaged state file is believed',
+    breaks: 'a damaged state file is trusted',
     invariants: [5, 11],
     faults: ['bit flips'],
     skippedSaveSteps: ['checksum'],
   },
   'mode-unsaid': {
-    breaks: 'servers with leases and servers without them believe each other',
+    breaks: 'servers with leases and servers without them accept messages from each other',
     invariants: [8, 9],
     leases: true,
     faults: ['mixed flags', 'cuts'],
@@ -546,7 +546,7 @@ const LAYER_BREAKS = rulesOf([], {
     },
   },
   'every-number': {
-    breaks: 'a proposal number is believed, however far it is above every number seen',
+    breaks: 'a proposal number is trusted, however far it is above every number seen',
     invariants: [10],
     faults: ['forgeries'],
     replicaClass: class BelievesEveryNumber extends PlainReplica {
@@ -556,7 +556,7 @@ const LAYER_BREAKS = rulesOf([], {
     },
   },
   'doubts-for-ever': {
-    breaks: 'a proposal number that was doubted once is never believed again',
+    breaks: 'a proposal number that was rejected once as too high is rejected forever',
     invariants: [10],
     faults: ['forgeries', 'bad minority'],
     replicaClass: class DoubtsForEver extends PlainReplica {

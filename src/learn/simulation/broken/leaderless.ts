@@ -47,7 +47,7 @@ export interface LeaderlessRule extends Pick<Break, 'name' | 'breaks' | 'invaria
 export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
   {
     name: 'names-nothing',
-    breaks: 'a server names nothing that a command must come after',
+    breaks: 'a server reports no dependencies for a command',
     invariants: [9, 13],
     breaking: withInstances(
       (Base) =>
@@ -60,7 +60,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
   },
   {
     name: 'small-fast-quorum',
-    breaks: 'without a leader, any quorum is a fast one',
+    breaks: 'without a leader, any quorum counts as a fast quorum',
     invariants: [2, 13],
     servers: 5,
     breaking: withInstances(
@@ -117,7 +117,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
   },
   {
     name: 'forgets-carried-out',
-    breaks: 'a server does not name commands that it has carried out already',
+    breaks: 'a server omits dependencies that it has already executed',
     invariants: [9, 13],
     breaking: (Base) =>
       class ForgetsCarriedOut extends Base {
@@ -157,7 +157,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
   },
   {
     name: 'believes-any-number',
-    breaks: 'without a leader, a proposal number is believed, however high it is',
+    breaks: 'without a leader, a proposal number is trusted, however high it is',
     invariants: [10],
     faults: ['forgeries'],
     breaking: withInstances(

@@ -98,7 +98,7 @@ export const MEMBERS_BREAKS = rulesOf(['members'], {
     },
   },
   'refuses-by-itself': {
-    breaks: 'a server refuses a change for good without reading the chain',
+    breaks: 'a server refuses a change permanently without reading the chain',
     invariants: [9],
     replicaClass: class RefusesByItself extends MembersReplica {
       protected override refuseForGood(

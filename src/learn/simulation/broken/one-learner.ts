@@ -7,7 +7,7 @@ import { rulesOf } from './layers.ts';
 /** The single-learner breaks. Each lists the invariants that it may violate first. */
 export const LEARNER_BREAKS = rulesOf(['leases', 'store'], {
   'chosen-under-any-id': {
-    breaks: 'a server takes what it accepted for what its master has counted under another id',
+    breaks: 'a server treats its accepted value as chosen, although another id was chosen',
     invariants: [2],
     faults: ['loss', 'cuts', 'lateness'],
     replicaClass: class AnyId extends SmallMasterStoreReplica {

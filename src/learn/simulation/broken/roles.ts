@@ -173,7 +173,7 @@ export const BROKEN_RULES: readonly BrokenRules[] = [
     ...SOUND,
     environment: saveAfterSending,
     name: 'save-after-sending',
-    breaks: 'an answer leaves before it is saved',
+    breaks: 'an answer is sent before it is saved',
     invariant: 6,
   },
 ];

@@ -7,14 +7,15 @@ export class Catalogue<T> {
   numberOf(item: T, key = JSON.stringify(item)): number {
     const known = this.#numbers.get(key);
     if (known !== undefined) return known;
-    if (this.#items.length > 0xffff) throw new Error('there are too many different things');
+    if (this.#items.length > 0xffff)
+      throw new Error('the catalogue is full: more than 65536 distinct items');
     this.#numbers.set(key, this.#items.length);
     return this.#items.push(item) - 1;
   }
 
   /** Returns the item with this number. Throws if there is none. */
   item(number: number): T {
-    if (number >= this.#items.length) throw new Error(`nothing has number ${number}`);
+    if (number >= this.#items.length) throw new Error(`the catalogue has no item number ${number}`);
     return this.#items[number] as T;
   }
 }
