@@ -119,9 +119,9 @@ test('the store benchmark reports latency, throughput, memory and restart time',
 
 test('the benchmark rejects incompatible flags', async () => {
   for (const [flags, why] of [
-    ['--against etcd', '--against knows etcd, with --store'],
-    ['--store --against zookeeper', '--against knows etcd, with --store'],
-    ['--delay 20', '--delay goes with --store or --catch-up'],
+    ['--against etcd', '--against supports only etcd, and requires --store'],
+    ['--store --against zookeeper', '--against supports only etcd, and requires --store'],
+    ['--delay 20', '--delay requires --store or --catch-up'],
   ] as const) {
     const { code, stderr } = await run(BENCH, ...flags.split(' '));
     assert.deepEqual([code, stderr], [2, `error: ${why}\n`]);

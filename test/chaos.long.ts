@@ -52,7 +52,10 @@ suite('A chaos run that fails or is interrupted', () => {
     const { code, stdout } = await chaos.end();
     assert.equal(code, 1);
     assert.match(stdout, /: the answers are not those of one store\ninvariant 9 is violated\. /);
-    assert.match(stdout, /\n {2}of key "n0" the answer "-7" to "add n0 1" by liar .* cannot be: /);
+    assert.match(
+      stdout,
+      /\n {2}for key "n0", the answer "-7" to "add n0 1" by liar .* is impossible: /,
+    );
   });
 
   test('fails when a server refuses to restart', async (t) => {
@@ -60,7 +63,7 @@ suite('A chaos run that fails or is interrupted', () => {
     writeFileSync(join(directory, 'state', 'A.json'), 'not a state');
     const { code, stdout, stderr } = await chaos.end();
     assert.equal(code, 1);
-    assert.match(stderr, /^error: server A ended by itself with 1: error: .* cannot be used/);
+    assert.match(stderr, /^error: server A exited unexpectedly with 1: error: .* cannot be used/);
     assert.doesNotMatch(stdout, /no violation/);
     assert.ok(existsSync(join(directory, 'A.ndjson')));
   });

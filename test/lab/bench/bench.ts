@@ -82,7 +82,7 @@ const read: Ask = (requestId) => ({ type: 'read', requestId, isLocal: false });
 function readSettings(args: readonly string[]): Settings {
   const command = new Command('npm run bench --')
     .description('Measures latency and speed, in proportion to what this machine can do.')
-    .option('--rounds <N>', 'rounds that take turns', '5')
+    .option('--rounds <N>', 'number of interleaved rounds', '5')
     .option('--updates <N>', 'updates in each measurement (default: 200)')
     .option('--seconds <N>', 'with --store: length of each measurement, without --updates', '2')
     .option('--state-dir <DIR>', 'a directory on the disk to measure', DEFAULT_STATE_DIR)
@@ -135,7 +135,7 @@ function onlyOf(options: Readonly<Record<string, unknown>>): Settings['only'] {
 
 function delayOf(delay: string | undefined, isOfUse: boolean): number | null {
   if (delay === undefined) return null;
-  if (!isOfUse) throw new UsageError('--delay goes with --store or --catch-up');
+  if (!isOfUse) throw new UsageError('--delay requires --store or --catch-up');
   return wholeNumber('--delay', delay, 1, 1_000);
 }
 
@@ -154,11 +154,11 @@ function storeSettings(
 ): StoreSettings | null {
   const { store, against, etcd, updates, seconds, fill } = options;
   if (against !== undefined && (against !== 'etcd' || store !== true)) {
-    throw new UsageError('--against knows etcd, with --store');
+    throw new UsageError('--against supports only etcd, and requires --store');
   }
   if (store !== true) return null;
   if (against !== undefined && etcdVersion(`${etcd}`) === null) {
-    throw new Failure('etcd is not installed here, or not in the PATH: say where with --etcd');
+    throw new Failure('etcd is not installed here, or not in the PATH: give its path with --etcd');
   }
   return {
     rounds,

@@ -43,7 +43,7 @@ export class HttpClients {
           });
         },
       );
-      asked.on('timeout', () => asked.destroy(new Error('it takes too long')));
+      asked.on('timeout', () => asked.destroy(new Error('the HTTP request timed out')));
       asked.on('error', (error) => fail(new Failure(`${method} ${path}: ${error.message}`)));
       asked.end(body);
     });

@@ -182,7 +182,7 @@ export class BenchProcesses {
     const clients = await BenchClients.connect(port);
     this.#clients.set(clients, child);
     const ended = once(child, 'exit').then(() => {
-      throw new Failure('a process of the benchmark has ended before it began');
+      throw new Failure('a benchmark process exited before it was ready');
     });
     ended.catch(() => {}); // every process exits when the benchmark ends
     await Promise.race([clients.answerTo((requestId) => ({ type: 'status', requestId })), ended]);

@@ -48,7 +48,7 @@ function measure(parent: string, size: number, { what, keys, keepLinks }: Kind):
     const replica = new (keeping(StoreReplica, keepLinks))('A', ['A'], startingFrom(state));
     replica.start();
     const endMs = performance.now();
-    if (replica.instanceNumber !== links + 1) throw new Error('it has not come to its end');
+    if (replica.instanceNumber !== links + 1) throw new Error('the log was not fully replayed');
     const megabytes = statSync(file.path).size / BYTES_IN_MEGABYTE;
     return rowOf(what, [
       `${megabytes.toFixed(1)} MB`,

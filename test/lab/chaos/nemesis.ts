@@ -114,7 +114,7 @@ export class ChaosNemesis {
   /** Crashes, stops or pauses a server for a while, unless another fault is acting on it. */
   async #disruptProcess(what: SeizureName, server: ChaosServer, forMs: number): Promise<void> {
     const { uid } = server;
-    if (server.isTaken) return this.#listener.detail(`leave ${uid} alone, it has enough trouble`);
+    if (server.isTaken) return this.#listener.detail(`skip ${uid}: it already has a fault`);
     server.isTaken = true;
     const isMaster = server === this.#cluster.master;
     const { begins, ends, counts, ofMaster, leastMs } = PROCESS_FAULTS[what];
@@ -127,7 +127,7 @@ export class ChaosNemesis {
     if (this.#listener.hasFailed()) return;
     if (what !== 'pause') this.#listener.count('restarts');
     await ends(server);
-    this.#listener.detail(`${uid} goes on`);
+    this.#listener.detail(`${uid} is running again`);
     server.isTaken = false;
   }
 
@@ -144,7 +144,7 @@ export class ChaosNemesis {
     relay.cut(links);
     const lastedMs = await this.rest(forMs);
     relay.mend(links);
-    this.#listener.detail('a cut is mended');
+    this.#listener.detail('a cut is removed');
     const isLostMaster = victim === master?.uid && linksOf(named) === 2 * (servers.length - 1);
     if (isLostMaster && lastedMs > LEASE_WINDOW_MS) {
       this.#listener.count('masters cut off beyond their lease');
@@ -159,7 +159,7 @@ export class ChaosNemesis {
     relay.weather = weather;
     await this.rest(forMs);
     if (relay.weather === weather) relay.weather = FAIR_WEATHER;
-    this.#listener.detail('the weather is fair again');
+    this.#listener.detail('the network is back to normal');
   }
 }
 

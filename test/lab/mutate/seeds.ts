@@ -20,14 +20,15 @@ function firstFault(seeds: number): string | null {
       for (const leases of [false, true]) {
         const { violation } = run(drawSchedule(seed, servers, SECONDS, null), { leases });
         const where = `seed ${seed} of ${servers} servers${leases ? ' with leases' : ''}`;
-        if (violation !== null) return `invariant ${violation.invariant} falls in ${where}`;
+        if (violation !== null) return `invariant ${violation.invariant} is violated in ${where}`;
       }
     }
   }
   for (const leases of [false, true]) {
     const options = { leases, isStore: false, breakName: null, deviations: 1, maxRuns: MAX_RUNS };
     const { violation } = search(scenarioOf(options), options.deviations, options.maxRuns);
-    if (violation !== null) return `invariant ${violation.invariant} falls with one deviation`;
+    if (violation !== null)
+      return `invariant ${violation.invariant} is violated with one deviation`;
   }
   return null;
 }
