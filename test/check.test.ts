@@ -80,7 +80,7 @@ suite('npm run check', () => {
       'invariant 9 is violated. No answer is a lie: ' +
       'an update answered as chosen is in the chain, exactly once\n' +
       `  \\S+b.ndjson:${traces[1]?.length}: server B, instance 2, at 00:00.0[0-9]{2}: update\n` +
-      '  the chain does not have it, or not that often';
+      '  the answered value is not in the chain, or not that often';
     await assertSays(writeFiles(t, ...traces), 1, words);
   });
 
@@ -88,14 +88,14 @@ suite('npm run check', () => {
     const made = new HandMadeRun().startAll().ask('A', X).round(id(2, 'A'), X, ['A', 'B']);
     const paths = writeFiles(t, ...tracesOf(made.events));
     await assertSays(paths, 0, '.*: all invariants but 10 hold');
-    const why = 'at the end A at instance 2 and C at 1 are not level';
+    const why = 'at the end A at instance 2 and C at 1 have not converged';
     await assertSays(['--healed', ...paths], 1, `invariant 10 is violated.*\n  ${why}`);
   });
 
   test('reports which checks it skips if a trace is empty', async (t) => {
     const paths = writeFiles(t, ...simulatedTraces().with(1, []));
     const empty = 'note: there is no event in .*b.ndjson';
-    const note = 'note: there is no trace of B: 1, 2, 3 and 9 are checked only in part';
+    const note = 'note: no trace of B: invariants 1, 2, 3 and 9 are only partly checked';
     await assertSays(
       paths,
       0,
@@ -107,7 +107,7 @@ suite('npm run check', () => {
     const [a = [], b = [], c = []] = simulatedTraces();
     const paths = writeFiles(t, a, b.slice(0, b.length / 2), c);
     const note =
-      'note: \\S*b.ndjson ends while its server goes on: \\S*[ac].ndjson:[0-9]+ has more';
+      'note: \\S*b.ndjson ends before its server stopped: \\S*[ac].ndjson:[0-9]+ has a later';
     await assertSays(['--healed', ...paths], 0, `${note}.*\n.*: all invariants but 10 hold`);
   });
 
@@ -150,7 +150,7 @@ suite('npm run check', () => {
       'an operation',
       ['--history'],
       '{"client":"c"}\n',
-      '1 is not an operation of a history: op is neither "write" nor "read"',
+      '1 is not an operation of a history: "op" must be "write" or "read"',
     ],
   ] as const) {
     test(`ends with one sentence about ${what} that it cannot use`, async (t) => {
@@ -223,7 +223,7 @@ suite('The reader of traces', () => {
       );
     const dayLater = b.map((event) => ({ ...event, at: event.at + 86_400_000 }));
     const warning = (files: string) => [
-      `the time of ${files} is in no other trace: are all of one run?`,
+      `no other trace overlaps ${files} in time: are all traces from the same run?`,
     ];
     assert.deepEqual(remarksOn(a, b, c), []);
     assert.deepEqual(remarksOn(a, dayLater, c), warning('b.ndjson'));
@@ -243,7 +243,7 @@ suite('The reader of traces', () => {
     const alone = a.replaceAll('"uids":["A","B"]', '"uids":["A"]');
     assert.throws(
       () => readTraces(writeFiles(t, alone)),
-      /:2 speaks of server B, and the cluster is A$/,
+      /:2 mentions server B, but the cluster is A$/,
     );
     assert.equal(readTraces(writeFiles(t, alone, b)).events.length, 3);
   });

@@ -85,7 +85,7 @@ suite('A client that times out', () => {
   test('reports what is unknown or unsent if no server is up', async (t) => {
     const cluster = await prepareCluster(t);
     for (const [args, says] of [
-      [['hello', '--wait'], /no server has answered within 100 ms: nothing was asked for/],
+      [['hello', '--wait'], /no server has answered within 100 ms: the request was not sent/],
       [['--read'], /after 100 ms the value is unknown/],
       [['--status'], /server A has not answered within 100 ms/],
     ] as const) {
@@ -96,7 +96,7 @@ suite('A client that times out', () => {
   test('reports the missing quorum if only one server is up', async (t) => {
     const cluster = await prepareCluster(t);
     await cluster.server('B').start();
-    const few = /\(only B is up, and it takes 2 of 3 servers\)\n$/;
+    const few = /\(only B is up, but a quorum is 2 of 3 servers\)\n$/;
     for (const args of [
       ['B', 'hello', '--wait'],
       ['--any', '--read'],
@@ -142,7 +142,7 @@ suite('A client of fake servers', () => {
       request: ({ requestId }) => ({ ...never, requestId }),
     });
     const exit = await client(['B', 'HELLO', '--wait', '--timeout', '600000'], '');
-    assertFails(exit, 1, /^error: refused for good: B says: no need to shout\n$/);
+    assertFails(exit, 1, /^error: refused permanently: B says: no need to shout\n$/);
   });
 
   test('reads values from stdin, and reports the number of an invalid line', async (t) => {
@@ -154,7 +154,7 @@ suite('A client of fake servers', () => {
       heard.map(([, message]) => message),
       ['one', 'two'].map((value) => ({ type: 'propose', value })),
     );
-    const none = /^error: there is no value, and standard input holds none: /;
+    const none = /^error: there is no value, and standard input has none: /;
     assertFails(await client(['B'], ''), 2, none);
   });
 });
@@ -194,7 +194,7 @@ suite("At the client's prompt,", () => {
     const client = await typeAtPrompt(t, await prepareCluster(t), keys, '--timeout', '500');
     const { code, stderr } = await client.end();
     assert.equal(code, 1);
-    assert.match(stderr, /^error: no server has answered within 500 ms: nothing was asked for/);
+    assert.match(stderr, /^error: no server has answered within 500 ms: the request was not sent/);
     assert.match(stderr, /; values that were typed but not sent: 2\n$/);
   });
 

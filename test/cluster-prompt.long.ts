@@ -76,15 +76,15 @@ suite('npm run cluster', { concurrency: true }, () => {
     assert.deepEqual(
       told?.map((line) => line.replace(/ by [ABC]$/, '')),
       [
-        '-- server B is paused; "resume B" lets it go on',
+        '-- server B is paused; "resume B" resumes it',
         '-- B  does not answer',
         '-- hello: chosen in instance 1, answered',
-        '-- server B goes on',
+        '-- server B has resumed',
         '-- there: chosen in instance 2, answered',
-        '-- server B is paused; "resume B" lets it go on',
+        '-- server B is paused; "resume B" resumes it',
         '-- server B has stopped',
-        '-- server B does not run; "start B" starts it',
-        '-- server C is paused; "resume C" lets it go on',
+        '-- server B is not running; "start B" starts it',
+        '-- server C is paused; "resume C" resumes it',
       ],
     );
   });
@@ -96,7 +96,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     await first.says(/^-- hello: chosen/m);
     const beside = await run(CLUSTER, '--directory', directory);
     assert.equal(beside.code, 1);
-    assert.match(beside.stderr, /^error: .* is in use: does this cluster run already\?\n$/);
+    assert.match(beside.stderr, /^error: .* is in use: is this cluster already running\?\n$/);
     first.endInput();
     await waitForOutput(first);
 
@@ -104,7 +104,10 @@ suite('npm run cluster', { concurrency: true }, () => {
     assert.match(again, /^-- "hello" is the value, answered by [A-C]$/m);
     const larger = await run(CLUSTER, '--directory', directory, '-n', '5');
     assert.equal(larger.code, 2);
-    assert.match(larger.stderr, /cluster of A B C: take another directory, or say --servers 3\n$/);
+    assert.match(
+      larger.stderr,
+      /cluster of A B C: choose another directory, or use --servers 3\n$/,
+    );
     assert.ok(readdirSync(directory).includes('A.ndjson'));
   });
 
@@ -208,7 +211,7 @@ suite('A cluster on a terminal', { skip, concurrency: true }, () => {
     cluster.type('men\t');
     await cluster.says(/cluster> mend/); // shown again below the lines of A
     cluster.type('\n');
-    await cluster.says(/-- all links are whole/);
+    await cluster.says(/-- all connections are restored/);
     await cluster.says(/-- hello: chosen in instance 1/);
     cluster.type('\u0003');
     await cluster.says(/ended with 0\r?\n/);

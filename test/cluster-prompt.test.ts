@@ -50,22 +50,22 @@ suite('The cluster prompt', () => {
 
   test('rejects an invalid command with a one-line reason', () => {
     for (const [line, why] of [
-      ['hello', 'there is no command "hello"; "help" lists all'],
+      ['hello', 'there is no command "hello"; "help" lists the commands'],
       ['fire', '"fire" needs a server, like "fire A"'],
       ['fire D x', 'there is no server "D" in this cluster, only A, B, C'],
       ['set A', '"set A" needs a value, like "set A hello"'],
       [`set A ${'x'.repeat(70_000)}`, /^the value takes 70002 bytes, and the limit is /],
-      ['read A B', '"read" takes a server, and perhaps "local": it asks for the value'],
+      ['read A B', '"read" takes a server and optionally "local", like "read A local"'],
       ['stauts', 'there is no command "stauts"; did you mean "status"?'],
       ['kill d', 'there is no server "d" in this cluster, only A, B, C'],
-      ['cut', '"cut" is followed by A, A->BC or A|BC'],
+      ['cut', '"cut" must be followed by A, A->BC or A|BC'],
       ['cut A|D', 'there is no server "D" in this cluster, only A, B, C'],
-      ['cut A|AB', 'a server stands on one side of a cut, once'],
-      ['loss 1.1', '"loss" is followed by a probability from 0 to 1, like 0.2'],
-      ['loss', '"loss" is followed by a probability from 0 to 1, like 0.2'],
-      ['mend ?', '"mend" is followed by A, A->BC or A|BC'],
-      ['wait 1e9', '"wait" is followed by milliseconds, 3600000 at most'],
-      ['help me', '"help" takes nothing behind it'],
+      ['cut A|AB', 'a cut may name each server only once'],
+      ['loss 1.1', '"loss" must be followed by a probability from 0 to 1, like 0.2'],
+      ['loss', '"loss" must be followed by a probability from 0 to 1, like 0.2'],
+      ['mend ?', '"mend" must be followed by A, A->BC or A|BC'],
+      ['wait 1e9', '"wait" must be followed by milliseconds, 3600000 at most'],
+      ['help me', '"help" takes no arguments'],
     ] as const) {
       const read = String(readCommand(line, UIDS));
       if (typeof why === 'string') assert.equal(read, why);
@@ -134,14 +134,14 @@ suite('npm run cluster', { concurrency: true }, () => {
     assert.deepEqual(anywhere, [
       '-- hello: chosen in instance N, answered by one',
       '-- server B was killed',
-      '-- server B does not run; "start B" starts it',
+      '-- server B is not running; "start B" starts it',
       '-- there: chosen in instance N, answered by one',
       '-- "there" is the value, answered by one',
-      '-- there is no command "fly"; "help" lists all',
-      '-- cut; "mend" mends it',
-      '-- these links are whole',
-      '-- datagrams between servers are lost with 0.5',
-      '-- all links are whole, and nothing is lost',
+      '-- there is no command "fly"; "help" lists the commands',
+      '-- cut; "mend" restores the connection',
+      '-- these connections are restored',
+      '-- datagrams between servers are lost with probability 0.5',
+      '-- all connections are restored, and no datagrams are dropped',
       '-- server C has stopped',
       '-- two  words: chosen in instance N, answered by one',
     ]);

@@ -244,10 +244,10 @@ test('an unknown name in an option is rejected, with similar names as suggestion
   const rows = ['lost disks', 'slow disks', 'loss'].map((name) => ({ name }));
   assert.equal(named('--faults', 'loss', rows), rows[2]);
   for (const [name, says] of [
-    ['nothing', /^--faults knows no "nothing"; see --help$/],
+    ['nothing', /^unknown --faults name "nothing"; see --help$/],
     [
       'lost-disk',
-      /^--faults knows no "lost-disk" \(did you mean lost disks or slow disks\?\); see --help$/,
+      /^unknown --faults name "lost-disk" \(did you mean lost disks or slow disks\?\); see --help$/,
     ],
   ] as const) {
     assert.throws(() => named('--faults', name, rows), isUsageError(says));

@@ -21,7 +21,7 @@ test('the store demo ends with the same log and state on all three disks', async
     /^-- it took over the snapshot of [AB], of all before [0-9]+, in [0-9]+ par/m,
   );
   assert.equal(stdout.match(/^-- it read [0-9]+ links, one after the other$/gm)?.length, 2);
-  assert.equal(stdout.match(/^-- C was level [0-9]+ ms after its start$/gm)?.length, 2);
+  assert.equal(stdout.match(/^-- C caught up [0-9]+ ms after its start$/gm)?.length, 2);
 });
 
 test('the leaderless demo reports the round trips of each server', async (t) => {
@@ -40,7 +40,7 @@ test('the store and leaderless demos reject --diagram', async () => {
   for (const flag of ['--store', '--leaderless']) {
     const { code, stderr } = await run(DEMO, flag, '--diagram', 'demo.svg');
     assert.equal(code, 2);
-    assert.ok(stderr.startsWith(`error: --diagram is not for ${flag}: `), stderr);
+    assert.ok(stderr.startsWith(`error: --diagram cannot be combined with ${flag}: `), stderr);
   }
 });
 

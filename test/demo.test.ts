@@ -18,7 +18,7 @@ suite('The demo', { concurrency: true }, () => {
 
     const headings = stdout.match(/^== \d\. .* ==$/gm) ?? [];
     assert.equal(headings.length, 9);
-    assert.equal(stdout.match(/^-- [A-C] was level \d+ ms after its start$/gm)?.length, 2);
+    assert.equal(stdout.match(/^-- [A-C] caught up \d+ ms after its start$/gm)?.length, 2);
     assert.ok(!stdout.includes('\u001b'));
     assertNoFilesLeft(demo);
   });

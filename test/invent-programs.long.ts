@@ -21,7 +21,7 @@ test('npm run invent creates its file once, and checks it on every save', async 
   await saying('★ "pear" is CHOSEN: A accepted it');
   assert.equal(readFileSync(file, 'utf8'), TEMPLATE);
   writeFileSync(file, changed({ 'return own;': 'for (;;);' }));
-  await saying('propose never comes to an end');
+  await saying('propose does not terminate');
   rmSync(file);
   await saying('\nmy-paxos.ts is gone: I wait until it is back\n');
   writeFileSync(file, PAXOS);

@@ -45,7 +45,7 @@ const MISTAKES: readonly (readonly [string, string, number | null, RegExp])[] = 
   ['return memory;', 'return memory.accepted!.id ? memory : null;', 22, /^Cannot read prop.* null/],
   ['return memory;', 'return memory..x;', 22, /^Expected identifier/],
   ['return memory;', 'return true as never;', 21, /^prepare returns true, neither null nor /],
-  ['return memory;', 'for (;;);', 21, /^prepare never comes to an end$/],
+  ['return memory;', 'for (;;);', 21, /^prepare does not terminate$/],
   ['return memory;', 'process.exit(3);', null, /^it ends the program that checks it$/],
   ['return 1;', 'return 0;', 31, /^quorum returns 0, not a number from 1 to 3$/],
   ['return own;', 'throw "no idea";', 36, /^no idea$/],
@@ -69,7 +69,7 @@ suite('npm run invent reports the mistake in', () => {
 test('an endless loop in a file that has been removed is reported without a line', async (t) => {
   const removed = "process.getBuiltinModule('fs').rmSync(new URL(import.meta.url)); for (;;);";
   const [news] = await checkInWorker(t, changed({ 'return own;': removed }));
-  const why = 'propose never comes to an end';
+  const why = 'propose does not terminate';
   assert.deepEqual(news, { kind: 'error', line: null, why });
 });
 

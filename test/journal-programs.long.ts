@@ -127,7 +127,7 @@ suite('npm run journal', () => {
     assert.equal(torn.code, 0);
     assert.match(
       torn.stdout,
-      /note: [0-9]+ bytes behind that are of a line that was never written/,
+      /note: [0-9]+ more bytes belong to a line that was only partly written/,
     );
     const bad = await print(Buffer.from(bytes.toString().replace('add visits 3', 'add visits 4')));
     assert.equal(bad.code, 1);

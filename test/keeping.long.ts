@@ -142,7 +142,7 @@ test('--transfer refuses to hand the lease to a non-voting server', async (t) =>
   const cluster = await startCluster(t, { master: true, flags: ['--members'] });
   await newcomer(t, cluster, 'P', '--master', '--passive');
   assertPrints(await client(cluster, 'A', 'hello', '--wait'), /^chosen/);
-  const says = /refused for good: . says: P has no vote, so it cannot be master/;
+  const says = /refused permanently: . says: P has no vote, so it cannot be master/;
   assertRefused(await client(cluster, 'A', '--transfer', 'P'), says);
 });
 

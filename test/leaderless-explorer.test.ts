@@ -33,5 +33,5 @@ test('explore --leaderless rejects --servers, since its scenarios are fixed', as
     ...['--leaderless', '--servers', '5'],
   );
   assert.equal(code, 2);
-  assert.match(stderr, /^error: --leaderless does not go with --servers: /);
+  assert.match(stderr, /^error: --leaderless cannot be combined with --servers: /);
 });

@@ -77,12 +77,12 @@ test('server and client reject invalid membership options with exit code 2', asy
     assert.match(exit.stderr, says);
   }
   const asked: readonly (readonly [string[], RegExp])[] = [
-    [['A', '--members', '--add', 'D'], /changes nothing/],
+    [['A', '--members', '--add', 'D'], /--members cannot be combined with a change/],
     [['A', '--replace', 'B'], /must be like B=D/],
     [['A', '--add', 'D=10.0.0.4:1234=5'], /the address of D must be like/],
     [['A', '--add', 'dd'], /a server is called like D or D2/],
     [['A', '--remove', 'B,B'], /named twice/],
-    [['A', '--force'], /--force goes with/],
+    [['A', '--force'], /--force requires/],
   ];
   for (const [args, says] of asked) {
     const exit = await run('client.ts', ...args);

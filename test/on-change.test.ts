@@ -63,7 +63,12 @@ suite('A key watched with --on-change', () => {
     await onChange(ask, { key: 'k', command }, () => assert.fail('it is not printed'), signal);
     assert.equal(readFileSync(file, 'utf8'), 'k=1 1\nk=2 3 2\nk=none \n');
     const ended = 'error: sh ended with 3';
-    assert.deepEqual(said, [ended, 'no server answers what k is now', ended, ended]);
+    assert.deepEqual(said, [
+      ended,
+      'cannot read the current value of k: no server answers',
+      ended,
+      ended,
+    ]);
   });
 
   test('is refused by servers without a store', async () => {
@@ -74,7 +79,7 @@ suite('A key watched with --on-change', () => {
       () => {},
       new AbortController().signal,
     );
-    await assert.rejects(watching, /refused for good: A says: not so/);
+    await assert.rejects(watching, /refused permanently: A says: not so/);
   });
 });
 
@@ -90,7 +95,16 @@ test('--on-change parses valid options and rejects invalid ones', () => {
   assert.deepEqual(read('A', '--on-change', long), { kind: 'on change', key: long, command: [] });
   const wrong: readonly [RegExp, ...string[]][] = [
     [/put its command after --/, 'A', '--on-change', 'k', 'ls'],
-    [/do not go together/, 'A', '--on-change', 'k', '--hold', 'job', '--', 'ls'],
+    [
+      /--hold cannot be combined with --on-change/,
+      'A',
+      '--on-change',
+      'k',
+      '--hold',
+      'job',
+      '--',
+      'ls',
+    ],
     [/1 to 200 characters/, 'A', '--on-change', 'x'.repeat(201)],
     [/no server is named/, '--on-change', 'k'],
     [/until Ctrl-C: leave out --timeout/, 'A', '--on-change', 'k', '--timeout', '5'],

@@ -37,5 +37,5 @@ test('simulate --outage prints the recovery times of a seed', async () => {
 test('simulate --outage refuses an option that only random faults have', async () => {
   const { code, stderr } = await run('src/programs/simulate.ts', '--outage', '--seconds', '5');
   assert.equal(code, 2);
-  assert.match(stderr, /^error: --outage does not go with --seconds/);
+  assert.match(stderr, /^error: --outage cannot be combined with --seconds/);
 });

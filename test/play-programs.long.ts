@@ -12,7 +12,10 @@ suite('npm run story', { concurrency: true }, () => {
   test('reports an invalid or missing story file with exit code 1', async (t: TestContext) => {
     const directory = temporaryDirectory(t);
     const bad = { 'words.txt': '# only words\n', 'dance.txt': 'cluster A\n\ndance\n' };
-    const said = { 'words.txt': /has no command/, 'dance.txt': /^error: line 3: "dance" is not/ };
+    const said = {
+      'words.txt': /contains no story commands/,
+      'dance.txt': /^error: line 3: "dance" is not/,
+    };
     for (const name of ['words.txt', 'dance.txt'] as const) {
       const file = join(directory, name);
       writeFileSync(file, bad[name]);

@@ -301,7 +301,11 @@ test('simulate --break exits with 1 if no violation is found', async () => {
 
 test('simulate --break suggests the closest name for an unknown rule', async () => {
   const exit = await run('src/programs/simulate.ts', '--break', 'amnesa');
-  assertEnds(exit, 2, /^error: --break knows no "amnesa" \(did you mean amnesia\?\); see --help$/m);
+  assertEnds(
+    exit,
+    2,
+    /^error: unknown --break name "amnesa" \(did you mean amnesia\?\); see --help$/m,
+  );
 });
 
 test('simulate refuses to start if its trace would overwrite an unrelated file', async (t) => {

@@ -175,7 +175,7 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
   const state = stateOnDisk(join(directory, 'new'), 'D') as ServerState;
   assert.equal(read(started(state), 'get color'), 'dark blue');
   const again = await rescue(...to);
-  assert.match(again.stderr, /A2\.journal is there: choose another --state-dir\n$/);
+  assert.match(again.stderr, /A2\.journal already exists: choose another --state-dir\n$/);
   assert.equal(again.code, 1);
 });
 

@@ -41,7 +41,10 @@ test('a store server that is far behind installs a snapshot, as --status shows',
   const states = new Set<string>();
   for (const uid of ['A', 'B', 'C']) {
     const { stdout } = await client(cluster, uid, '--status');
-    assert.match(stdout, /\n {2}log {7}(no links|links [4-7] to 7), a snapshot of all before inst/);
+    assert.match(
+      stdout,
+      /\n {2}log {7}(no links|links [4-7] to 7), a snapshot of everything before inst/,
+    );
     assert.doesNotMatch(stdout, /\n {2}value/); // the latest command is not a value
     states.add(/\n {2}state {5}1 key, digest ([0-9a-f]{8})\n/.exec(stdout)?.[1] ?? uid);
   }

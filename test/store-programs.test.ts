@@ -18,7 +18,10 @@ test('a store answers commands and queries, and explains invalid ones', async (t
 
   const none = await client(cluster, 'A', 'paint color blue', '--wait');
   assert.equal(none.code, 1);
-  assert.match(none.stderr, /^error: refused for good: [ABC] says: it is none of these: set KEY/);
+  assert.match(
+    none.stderr,
+    /^error: refused permanently: [ABC] says: it is none of these: set KEY/,
+  );
   const query = await client(cluster, 'A', 'get color', '--wait');
   assert.match(query.stderr, /; try: --read "get color"\n$/);
   const noQuery = await client(cluster, 'A', '--read', 'set color blue');

@@ -41,10 +41,10 @@ Examples:
 await runProgram(async (args) => {
   const command = new Command('check')
     .description('Checks the traces of a run (server.ts --trace FILE) against the invariants.')
-    .argument('[traces...]', 'files with one event of JSON in each line')
-    .option('--healed', 'the run ended in peace: the servers that still run must be level (10)')
+    .argument('[traces...]', 'trace files, with one JSON event per line')
+    .option('--healed', 'faults had stopped: running servers must have caught up (invariant 10)')
     .option('--store', 'compare the logs of stores: the same links, the same state')
-    .option('--history <files...>', 'what clients asked and were told, one operation in each line')
+    .option('--history <files...>', 'client requests and their answers, one operation per line')
     .addHelpText('after', HELP);
   const paths = parseArguments(command, args);
   const { healed: isHealed = false, history = [], store: isStore = false } = command.opts();
@@ -77,7 +77,9 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   for (const path of traces.silent) say(`note: there is no event in ${path}`);
   const missing = traces.uids.filter((uid) => !traces.traced.includes(uid));
   if (missing.length > 0) {
-    say(`note: there is no trace of ${missing.join(', ')}: 1, 2, 3 and 9 are checked only in part`);
+    say(
+      `note: no trace of ${missing.join(', ')}: invariants 1, 2, 3 and 9 are only partly checked`,
+    );
   }
   const { violation } = checked;
   if (violation !== null) {

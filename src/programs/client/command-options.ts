@@ -54,18 +54,18 @@ export function commandTaskOf(
   value: string | undefined,
   isQuestion: boolean,
 ): CommandTask | null {
-  if (name === undefined && forMs !== undefined) throw new UsageError('--for goes with --hold');
+  if (name === undefined && forMs !== undefined) throw new UsageError('--for requires --hold');
   if (name === undefined && key === undefined) return null;
   if (name !== undefined && key !== undefined) {
-    throw new UsageError('--hold and --on-change do not go together');
+    throw new UsageError('--hold cannot be combined with --on-change');
   }
   if (value !== undefined || wait || isQuestion) {
     const flag = name === undefined ? '--on-change' : '--hold';
-    throw new UsageError(`${flag} goes with no value and no question; put its command after --`);
+    throw new UsageError(`${flag} takes no value and no other action; put its command after --`);
   }
   if (key !== undefined) {
     if (isKey(key)) return { kind: 'on change', key, command: command ?? [] };
-    throw new UsageError(`a key has 1 to ${MAX_KEY_LENGTH} characters`);
+    throw new UsageError(`a key must have 1 to ${MAX_KEY_LENGTH} characters`);
   }
   if (command === null || command.length === 0) throw new UsageError(HOLD_NEEDS_COMMAND);
   return holdTask(name ?? '', forMs, command);
@@ -77,7 +77,7 @@ function holdTask(
   command: readonly string[],
 ): CommandTask {
   if (!isLockName(name)) {
-    const why = 'the name of a lock has 1 to 64 printable ASCII characters, no space and no quote';
+    const why = 'a lock name must be 1 to 64 printable ASCII characters, without spaces or quotes';
     throw new UsageError(`${why}, not ${JSON.stringify(name)}`);
   }
   const ms =

@@ -41,13 +41,13 @@ export async function onChange(
     const ended = await Promise.race([ask(inquiry, ANSWER_WITHIN_MS), end]);
     if (ended === null) return;
     if (ended.outcome === 'refused') {
-      if (inquiry.type === 'query') throw new Failure(`refused for good: ${ended.lastWord}`);
+      if (inquiry.type === 'query') throw new Failure(`refused permanently: ${ended.lastWord}`);
       inquiry = { type: 'query', query, isLocal: false };
       continue;
     }
     const found = ended.outcome === 'answered' && ended.reply.type === 'found' ? ended.reply : null;
     if (found === null && !isSilent)
-      console.error(`no server answers what ${printable(key)} is now`);
+      console.error(`cannot read the current value of ${printable(key)}: no server answers`);
     isSilent = found === null;
     if (found !== null && found.found !== latest) {
       latest = found.found;
@@ -76,7 +76,7 @@ function run(
   const complain = (why: string) => console.error(`error: ${program} ${why}`);
   return new Promise((done) => {
     if (`${key}${value}`.includes('\0')) {
-      complain('cannot get a value with a zero byte');
+      complain('cannot be passed a value that contains a zero byte');
       return done();
     }
     const child = spawn(program, args, { stdio: 'inherit', env, signal });

@@ -11,7 +11,7 @@ const PROMPT = 'value> ';
 /** Words that exit the prompt instead of being sent as a value. */
 const EXIT_WORDS = /^(?:exit|quit)$/;
 const HELP = [
-  'Each line is a value. Ctrl-D, exit and quit wait for the answers and end this, Ctrl-C at once.',
+  'Each line is a value. Ctrl-D, exit and quit wait for the answers first; Ctrl-C exits at once.',
   'To set one of these words as a value: client.ts A help',
 ].join('\n');
 

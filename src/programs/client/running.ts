@@ -112,7 +112,7 @@ export class Running {
   #whenEnded(name: string): Promise<number> {
     const removers = SIGNALS.map((signal) => onSignal(signal, () => this.#kill(signal)));
     // Ignore Ctrl-Z: it would suspend the client, which renews the lock, but not the command.
-    const stay = () => console.error(`Ctrl-Z stops nothing while ${name} is held`);
+    const stay = () => console.error(`Ctrl-Z is ignored while ${name} is held`);
     process.on('SIGTSTP', stay);
     return new Promise((ended) => {
       const end = (code: number) => {
@@ -124,7 +124,7 @@ export class Running {
       };
       this.#child.once('error', (error) => {
         if (this.#child.pid !== undefined) return;
-        console.error(`error: there is no sh that can run it: ${describe(error)}`);
+        console.error(`error: cannot start sh to run the command: ${describe(error)}`);
         end(codeOf(error) === 'ENOENT' ? NOT_FOUND : CANNOT_RUN);
       });
       this.#child.once('exit', (code, signal) => {

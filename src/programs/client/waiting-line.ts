@@ -32,7 +32,9 @@ export class WaitingLine {
     if (this.#screen.isTTY !== true) return this.#noteLongWait(to);
     this.clear();
     this.#isShown = true;
-    this.#screen.write(type === 'reach' ? 'asks how far the chain is …' : `waits for ${to} …`);
+    this.#screen.write(
+      type === 'reach' ? 'asking for the latest instance …' : `waiting for ${to} …`,
+    );
   }
 
   /** Erases the line. Call this before printing anything else. */
@@ -48,6 +50,6 @@ export class WaitingLine {
     this.#sinceMs ??= this.#now();
     if (this.#hasPrintedNotice || this.#now() - this.#sinceMs < LONG_WAIT_MS) return;
     this.#hasPrintedNotice = true;
-    this.#screen.write(`still waits for an answer, now from ${to} …\n`);
+    this.#screen.write(`still waiting for an answer, now from ${to} …\n`);
   }
 }

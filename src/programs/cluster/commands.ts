@@ -40,39 +40,39 @@ interface Row {
 const ROWS: readonly Row[] = [
   {
     words: ['fire', 'submit'],
-    help: [['fire A hello', 'fires a value at A, and forgets it (also: submit)']],
+    help: [['fire A hello', 'sends a value to A without waiting (also: submit)']],
     read: (rest, uids) => readValue('fire', rest, uids),
     offers: (uids) => uids.map((uid) => `${uid} `),
   },
   {
     words: ['set', 'request'],
-    help: [['set A hello', 'the same, and tells when it is chosen (also: request)']],
+    help: [['set A hello', 'the same, and reports when it is chosen (also: request)']],
     read: (rest, uids) => readValue('set', rest, uids),
     offers: (uids) => uids.map((uid) => `${uid} `),
   },
   {
     words: ['read'],
-    help: [['read A', 'the value, and nothing newer was chosen (read A local: what A has)']],
+    help: [['read A', 'reads the latest value (read A local: what A has, possibly stale)']],
     read: readQuestion,
     offers: (uids) => [...uids, ...uids.map((uid) => `${uid} local`)],
   },
   {
     words: ['status'],
-    help: [['status [A]', 'how A is, or how all are']],
+    help: [['status [A]', 'the status of A, or of all servers']],
     read: (rest, uids) =>
       rest === '' ? { kind: 'status', server: null } : onServer('status', rest, uids),
     offers: (uids) => uids,
   },
   turn('kill', 'ends B with SIGKILL, in the middle of whatever it does (also: crash)', 'crash'),
-  turn('stop', 'ends B in good order, as Ctrl-C does'),
+  turn('stop', 'stops B gracefully, as Ctrl-C does'),
   turn('start', 'starts B again, on the state that it has saved'),
-  turn('restart', 'the same, and stops it before if it runs'),
+  turn('restart', 'the same, but stops B first if it is running'),
   turn('pause', 'B is paused, as by Ctrl-Z …'),
-  turn('resume', '… and goes on'),
+  turn('resume', '… and continues'),
   {
     words: ['cut'],
     help: [
-      ['cut A', 'from now on no peer hears A, nor A a peer; clients still reach A …'],
+      ['cut A', 'from now on A is cut off from its peers; clients still reach A …'],
       ['cut A->BC', '… or nothing gets from A to B or C …'],
       ['cut A|BC', '… or nothing gets from one group to the other; cuts add up'],
     ],
@@ -81,7 +81,7 @@ const ROWS: readonly Row[] = [
   },
   {
     words: ['mend'],
-    help: [['mend [A->BC]', 'mends all that is cut, and ends the loss; or mends these links']],
+    help: [['mend [A->BC]', 'removes all cuts and the packet loss, or only this cut']],
     read: (rest, uids) =>
       /^(?:all)?$/i.test(rest) ? { kind: 'mend' } : readLinks('mend', rest, uids),
     offers: offeredLinks,
@@ -114,7 +114,7 @@ export function readCommand(line: string, uids: readonly Uid[]): Command | strin
     word,
     ROWS.flatMap(({ words }) => words),
   );
-  const advice = meant === null ? '"help" lists all' : `did you mean "${meant}"?`;
+  const advice = meant === null ? '"help" lists the commands' : `did you mean "${meant}"?`;
   return `there is no command "${word}"; ${advice}`;
 }
 
@@ -137,7 +137,7 @@ function turn(kind: Turn, does: string, ...others: readonly string[]): Row {
 }
 
 function alone(kind: 'help' | 'quit', does: string): Row {
-  const read = (rest: string) => (rest === '' ? { kind } : `"${kind}" takes nothing behind it`);
+  const read = (rest: string) => (rest === '' ? { kind } : `"${kind}" takes no arguments`);
   return { words: [kind], help: [[kind, does]], read };
 }
 
@@ -166,7 +166,7 @@ function readQuestion(rest: string, uids: readonly Uid[]): Command | string {
   const server = normalUid(name);
   if (!uids.includes(server)) return noServer('read', name, uids);
   if (more.length > 0 || (local !== undefined && local !== 'local')) {
-    return '"read" takes a server, and perhaps "local": it asks for the value';
+    return '"read" takes a server and optionally "local", like "read A local"';
   }
   return { kind: 'read', server, isLocal: local === 'local' };
 }
@@ -186,12 +186,12 @@ function readLinks(kind: 'cut' | 'mend', rest: string, uids: readonly Uid[]): Co
   const [, left = '', sign = '|', right = others(left, uids)] =
     /^([A-Z][A-Z0-9]*)(?:(\||->)([A-Z][A-Z0-9]*))?$/.exec(normalUid(rest).replaceAll(/\s/g, '')) ??
     [];
-  if (left === '') return `"${kind}" is followed by A, A->BC or A|BC`;
+  if (left === '') return `"${kind}" must be followed by A, A->BC or A|BC`;
   const [from, to] = [serversIn(left), serversIn(right)];
   const named = [...from, ...to];
   const stranger = named.find((uid) => !uids.includes(uid));
   if (stranger !== undefined) return noServer(kind, stranger, uids);
-  if (new Set(named).size < named.length) return 'a server stands on one side of a cut, once';
+  if (new Set(named).size < named.length) return 'a cut may name each server only once';
   const there = from.flatMap((a) => to.map((b): Direction => [a, b]));
   const back = there.map(([a, b]): Direction => [b, a]);
   return { kind, directions: sign === '->' ? there : [...there, ...back] };
@@ -214,11 +214,11 @@ function serversIn(group: string): readonly Uid[] {
 function readWait(rest: string): Command | string {
   const ms = Number(rest);
   if (/^\d+$/.test(rest) && ms <= MAX_WAIT_MS) return { kind: 'wait', ms };
-  return `"wait" is followed by milliseconds, ${MAX_WAIT_MS} at most`;
+  return `"wait" must be followed by milliseconds, ${MAX_WAIT_MS} at most`;
 }
 
 function readLoss(rest: string): Command | string {
   const probability = Number(rest);
   if (/^\d*\.?\d+$/.test(rest) && probability <= 1) return { kind: 'loss', probability };
-  return '"loss" is followed by a probability from 0 to 1, like 0.2';
+  return '"loss" must be followed by a probability from 0 to 1, like 0.2';
 }

@@ -22,9 +22,9 @@ const FIRST_LETTER = 65;
 
 const HELP = `
 Every server is a process of its own, and their lines appear above the prompt. The address that is
-printed first shows a diagram of the run, which follows it. Type "help" at the prompt for the
+printed first shows a live diagram of the run. Type "help" at the prompt for the
 commands; Tab completes them. Without --directory, everything that the servers write is removed at
-the end. If standard input is no terminal, each of its lines is a command.
+the end. If standard input is not a terminal, each of its lines is a command.
 
 Examples:
   npm run cluster
@@ -47,7 +47,9 @@ export async function runClusterProgram(
 ): Promise<void> {
   const [count, examples] = configured === null ? ['3', ''] : ['those of config.ts', START_HELP];
   const command = withPage(new Command(name))
-    .description('Starts a cluster in this terminal, with a prompt to fire at it and to break it.')
+    .description(
+      'Starts a cluster in this terminal, with a prompt to send values and inject faults.',
+    )
     .option('-n, --servers <N>', `how many servers, 1 to 9 (default: ${count})`)
     .option('--master', 'elect a master, and let only it propose')
     .option('--directory <DIR>', 'where state and traces are kept, also for the next time')
@@ -118,7 +120,7 @@ function howToConnect(
     return asCalled(`in another terminal, try: npm run client ${uids[0]} hello`);
   }
   const why = wanted === null ? '' : 'the servers are not at the addresses of config.ts, so ';
-  return `${why}clients of other terminals say --cluster ${shellQuote(clusterFile)}`;
+  return `${why}clients in other terminals need --cluster ${shellQuote(clusterFile)}`;
 }
 
 function promptFor(uids: readonly Uid[]): ClusterPrompt {

@@ -41,7 +41,7 @@ export class PortBlocks {
       this.#end = first + BLOCK_SIZE;
       return;
     }
-    throw new Error('other programs hold all ports that servers could get');
+    throw new Error('no free port was found for a server');
   }
 }
 

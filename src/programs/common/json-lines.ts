@@ -172,7 +172,7 @@ export class JsonFile {
 
   #noteTornLines(): void {
     for (const number of this.#suspectLines.splice(0)) {
-      const killed = `its ${this.#kind.writer} was killed while it wrote`;
+      const killed = `its ${this.#kind.writer} was killed while writing it`;
       this.remarks.push(`${this.path}:${number} is not a whole line: ${killed}`);
     }
   }

@@ -23,7 +23,7 @@ export function named<Row extends { readonly name: string }>(
     .slice(0, MAX_SUGGESTIONS);
   const names = offers.map((offer) => offer.name).join(' or ');
   const offered = names === '' ? '' : ` (did you mean ${names}?)`;
-  throw new UsageError(`${option} knows no ${JSON.stringify(name)}${offered}; see --help`);
+  throw new UsageError(`unknown ${option} name ${JSON.stringify(name)}${offered}; see --help`);
 }
 
 /** Returns the share of letter pairs that two names have in common (Dice coefficient), 0 to 1. */

@@ -23,8 +23,8 @@ export interface PageOptions {
 /** Adds the options `--port` and `--host`. */
 export function withPage(command: Command): Command {
   return command
-    .option('--port <NUMBER>', 'where the page is served; 0: any port that is free', '0')
-    .option('--host <HOST>', 'for whom; 0.0.0.0: other machines, too (in a container)', LOOPBACK);
+    .option('--port <NUMBER>', 'the port to listen on; 0 picks a free one', '0')
+    .option('--host <HOST>', 'the address to listen on; 0.0.0.0 in a container', LOOPBACK);
 }
 
 /** Returns the values of `--port` and `--host`. Throws a `UsageError` if one is invalid. */

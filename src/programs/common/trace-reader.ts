@@ -51,7 +51,7 @@ export class Bell {
       const found = condition();
       if (found !== false && found !== null && found !== undefined) return found;
       if (performance.now() > untilMs) {
-        throw new Error(`waited in vain for ${what}${hint()}`);
+        throw new Error(`timed out waiting for ${what}${hint()}`);
       }
       await this.#waitForRing();
     }

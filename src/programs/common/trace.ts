@@ -152,7 +152,7 @@ export class Trace implements Iterator<TraceEvent> {
       const now = statTrace(this.path);
       if (now === null || file.is(now)) return false;
       const moved = statTrace(this.path + OLDER_PIECE);
-      if (moved === null || !file.is(moved)) return this.#requestReread('is another file now');
+      if (moved === null || !file.is(moved)) return this.#requestReread('was replaced');
       this.#pendingFiles = [this.path];
     }
     // Lines may have been written between the last read and the rotation.
@@ -162,7 +162,7 @@ export class Trace implements Iterator<TraceEvent> {
   }
 
   #requestReread(what: string): boolean {
-    this.whyAgain = `${this.path} ${what}: it is read from its beginning`;
+    this.whyAgain = `${this.path} ${what}: reading it again from the start`;
     return false;
   }
 }

@@ -144,7 +144,7 @@ export class UdpRelay {
   /** Returns the socket that `uid` uses as the address of `peer`. */
   #socket(uid: Uid, peer: Uid): Socket {
     const socket = this.#sockets.get(nameOf(uid, peer));
-    if (socket === undefined) throw new Error(`there is no link from ${uid} to ${peer}`);
+    if (socket === undefined) throw new Error(`there is no relay socket from ${uid} to ${peer}`);
     return socket;
   }
 

@@ -40,7 +40,7 @@ export class LeaderlessDemo {
 
     await heading('B starts again, carries out what it has missed, and answers');
     await this.#stage.start('B', '--leaderless');
-    await this.#stage.waitFor('B to be level', () => hasDone(this.#stage.eventsOf('B'), VISITS));
+    await this.#stage.waitFor('B to catch up', () => hasDone(this.#stage.eventsOf('B'), VISITS));
     await this.#stage.runClient('B', '--read', 'get visits');
     await Promise.all(uids.map((uid) => this.#stage.stop(uid)));
 

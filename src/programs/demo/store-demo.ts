@@ -105,7 +105,7 @@ export class StoreDemo {
     });
     const [start] = fresh();
     for (const line of describeCatchUp(uid, fresh())) say(line);
-    say(`${uid} was level ${Math.ceil(level.at - (start?.at ?? 0))} ms after its start`);
+    say(`${uid} caught up ${Math.ceil(level.at - (start?.at ?? 0))} ms after its start`);
   }
 
   /** Makes `count` writes from concurrent clients. Returns the instance that the log reached. */
@@ -147,7 +147,7 @@ export class StoreDemo {
       ({ sentence, isLevel } = compareLogFiles([this.#stage.stateDirectory]));
     }
     await this.#stage.clear();
-    if (!isLevel) throw new Failure(`they are not level: ${sentence}`);
+    if (!isLevel) throw new Failure(`the stores have not converged: ${sentence}`);
     lines.say(bold(`${sentence}.`));
   }
 }

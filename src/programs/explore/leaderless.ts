@@ -33,7 +33,7 @@ export function leaderlessOptions(command: Command): LeaderlessOptions {
     const name = option.attributeName();
     if (FLAGS.includes(name) || command.getOptionValueSource(name) !== 'cli') continue;
     const { long } = option;
-    throw new UsageError(`--leaderless does not go with ${long}: its worlds are always the same`);
+    throw new UsageError(`--leaderless cannot be combined with ${long}: its scenarios are fixed`);
   }
   const { crashes, break: name } = command.opts();
   const rule = name === undefined ? null : named('--break', name, LEADERLESS_BREAKS);

@@ -92,7 +92,7 @@ function startWatchdog(
     clearInterval(timer);
     const decision = DECISIONS[doing];
     const line = decision === undefined ? null : lineOf(decision, path);
-    tell({ kind: 'error', line, why: `${decision ?? 'the file'} never comes to an end` });
+    tell({ kind: 'error', line, why: `${decision ?? 'the file'} does not terminate` });
   }, POLL_INTERVAL_MS);
   return () => clearInterval(timer);
 }

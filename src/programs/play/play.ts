@@ -26,14 +26,14 @@ await runProgram(async (args) => {
   const command = withPage(new Command('play'))
     .description('Plays Paxos in the browser, a step at a time, forwards and backwards.')
     .option('-o, --output <FILE>', 'writes the page to a file instead of serving it')
-    .option('--picture <URL>', 'what chats show when a reader shares the address of the page')
+    .option('--picture <URL>', 'the preview image that chat programs show for the URL of the page')
     .option('--book <URL>', 'where the files of the project are, for links to the book')
     .addHelpText('after', HELP);
   parseArguments(command, args);
   const { output, picture, book } = command.opts<Partial<Record<string, string>>>();
   for (const [flag, address] of Object.entries({ picture, book })) {
     if (address === undefined || /^https?:\/\/\S+$/.test(address)) continue;
-    throw new UsageError(`--${flag} must be an address like https://…, not "${address}"`);
+    throw new UsageError(`--${flag} must be a URL like https://…, not "${address}"`);
   }
   const place = pageOptionsOf(command);
   if (output !== undefined) checkOutput(PLAYGROUND, output);
@@ -61,7 +61,9 @@ async function serveForEver(page: string, place: PageOptions): Promise<void> {
     const headers = { 'content-type': 'text/html; charset=utf-8', 'cache-control': 'no-store' };
     if (!isPage) return response.writeHead(404, headers).end('there is nothing here');
     if (isRead) return response.writeHead(200, headers).end(page);
-    return response.writeHead(405, { ...headers, allow: 'GET, HEAD' }).end('this can only be read');
+    return response
+      .writeHead(405, { ...headers, allow: 'GET, HEAD' })
+      .end('only GET and HEAD are allowed');
   });
   const address = await serve('the playground', server, place);
   console.log(`the playground is at ${address} (Ctrl-C ends it)`);

@@ -116,8 +116,8 @@ export class FollowedTraces {
     const { path, message } = bad;
     if (this.#leftOut.size === this.#paths.length - 1) throw bad;
     const sentence =
-      `${message}: this trace is left out as a whole, since what has a gap cannot be checked; ` +
-      'the others are followed on';
+      `${message}: this whole trace is ignored, since a trace with a gap cannot be checked; ` +
+      'the others are still followed';
     this.#leftOut.set(path, { sentence, was: statOrNull(path) });
     this.#reset();
     this.#follower.leaveOut(sentence);
@@ -134,7 +134,7 @@ export class FollowedTraces {
     for (const [path] of back) {
       this.#leftOut.delete(path);
       this.#reset();
-      this.#follower.note(`${path} is another file now: it is read again`);
+      this.#follower.note(`${path} was replaced: reading it again`);
     }
     return back.length > 0;
   }

@@ -19,8 +19,8 @@ Examples:
 
 await runProgram(async (args) => {
   const command = withPage(new Command('watch'))
-    .description('Serves the space-time diagram of a run while it goes on.')
-    .argument('<traces...>', 'files with one event of JSON in each line')
+    .description('Serves the space-time diagram of a run in progress.')
+    .argument('<traces...>', 'trace files, with one JSON event per line')
     .addHelpText('after', HELP);
   const paths = parseArguments(command, args);
   const place = pageOptionsOf(command);
