@@ -13,7 +13,7 @@ const EXAMPLE = '[{"key": "a", "value": "1", "if": "17"}, {"key": "b", "value": 
 
 export async function postChanges(asking: Asking): Promise<Answer> {
   if ('if-match' in asking.headers || 'if-none-match' in asking.headers) {
-    throw new Problem(400, `several keys have no version in common: give each its own, as "if"`);
+    throw new Problem(400, 'If-Match and If-None-Match do not apply here: use "if" in each change');
   }
   const fence = fenceIn(asking.query);
   const parts = parseChanges(await asking.body());
@@ -34,38 +34,38 @@ function parseChanges(text: string): string[] {
   try {
     changes = JSON.parse(text);
   } catch {
-    throw new Problem(400, `it is not JSON, like ${EXAMPLE}`);
+    throw new Problem(400, `the body is not JSON: expected a list like ${EXAMPLE}`);
   }
   if (!Array.isArray(changes) || changes.length === 0) {
-    throw new Problem(400, `it is a list of changes, like ${EXAMPLE}`);
+    throw new Problem(400, `the body must be a non-empty list of changes, like ${EXAMPLE}`);
   }
   const parts = changes.map(parseChange);
   const keys = changes.map(({ key }) => key);
   const twice = keys.find((key, index) => keys.indexOf(key) < index);
   if (twice === undefined) return parts;
-  throw new Problem(400, `it changes the key ${JSON.stringify(twice)} twice`);
+  throw new Problem(400, `the request changes the key ${JSON.stringify(twice)} twice`);
 }
 
 function parseChange(one: unknown, index: number): string {
   const fail = (why: string) => new Problem(400, `change ${index + 1}: ${why}`);
-  if (!isRecord(one)) throw fail(`it must be like one of ${EXAMPLE}`);
+  if (!isRecord(one)) throw fail(`expected an object like those in ${EXAMPLE}`);
   const { key, value, if: condition, ...others } = one;
   const [other] = Object.keys(others);
   if (other !== undefined)
-    throw fail(`it may have key, value and if, not ${JSON.stringify(other)}`);
+    throw fail(`unknown field ${JSON.stringify(other)}: expected only key, value and if`);
   if (typeof key !== 'string' || !isKey(key)) {
-    throw fail(`a key is text of 1 to ${MAX_KEY_LENGTH} characters`);
+    throw fail(`"key" must be a string of 1 to ${MAX_KEY_LENGTH} characters`);
   }
   if ([key, value].some((text) => /\p{Surrogate}/u.test(`${text}`))) {
-    throw fail('it has half of a surrogate pair, which is no text');
+    throw fail('the key or value is not valid Unicode: it has an unpaired surrogate');
   }
   if (condition !== undefined && (typeof condition !== 'string' || !isCondition(condition))) {
-    throw fail('if is a version like "17", or "none", or "any"');
+    throw fail('"if" must be a version like "17", "none" or "any"');
   }
   const clause = condition === undefined ? '' : ` if ${condition}`;
   if (value === null) return `delete ${spelled(key)}${clause}`;
   if (typeof value === 'string') return `set ${spelled(key)} ${spelled(value)}${clause}`;
-  if (value !== undefined) throw fail('value is text, or null to delete the key');
-  if (clause === '') throw fail('it has neither value nor if');
+  if (value !== undefined) throw fail('"value" must be a string, or null to delete the key');
+  if (clause === '') throw fail('expected "value", "if" or both');
   return `check ${spelled(key)}${clause}`;
 }

@@ -93,9 +93,9 @@ export interface Inside {
 const HTTP_CLIENT = 'http';
 /** The response for each error code that Node reports for an unreadable request. */
 const UNREADABLE: ReadonlyMap<string | null, readonly [status: number, why: string]> = new Map([
-  ['HPE_HEADER_OVERFLOW', [431, 'its headers are too long']],
-  ['HPE_CHUNK_EXTENSIONS_OVERFLOW', [413, 'the extensions of its chunks are too long']],
-  ['ERR_HTTP_REQUEST_TIMEOUT', [408, 'it did not arrive in time']],
+  ['HPE_HEADER_OVERFLOW', [431, 'the request headers are too long']],
+  ['HPE_CHUNK_EXTENSIONS_OVERFLOW', [413, 'the chunk extensions are too long']],
+  ['ERR_HTTP_REQUEST_TIMEOUT', [408, 'the request did not arrive in time']],
 ] as const);
 
 /** The number of checks for dead watcher connections per `idleMs`. */
@@ -222,7 +222,7 @@ export class HttpDoor {
 
   /** Starts serving requests from this replica. Throws unless it is a store that can be watched. */
   serve(replica: ReplicatedValue): void {
-    if (!isServed(replica)) throw new Error('only a store can be asked over HTTP');
+    if (!isServed(replica)) throw new Error('only a store can be served over HTTP');
     this.#replica = replica;
   }
 
@@ -353,12 +353,12 @@ export class HttpDoor {
     let answer: Answer | Problem;
     try {
       if (isQueueFull) {
-        throw new Problem(503, 'too many requests wait on this connection', { closes: true });
+        throw new Problem(503, 'too many pending requests on this connection', { closes: true });
       }
       answer = await this.#dispatch(request, body, label);
     } catch (error) {
       const problem =
-        error instanceof Problem ? error : new Problem(500, `it failed: ${describe(error)}`);
+        error instanceof Problem ? error : new Problem(500, `internal error: ${describe(error)}`);
       answer = problem;
       if (REJECTED.has(problem.status)) this.#reject(addressOf(request.socket), problem.message);
     }
@@ -409,7 +409,7 @@ export class HttpDoor {
     if (stream !== undefined && this.#watchers.size >= maxWatchers) {
       return this.#send(
         response,
-        unavailable(`${this.#watchers.size} clients watch already`),
+        unavailable(`too many watchers: ${this.#watchers.size} are already connected`),
         closes,
       );
     }
@@ -461,7 +461,7 @@ export class HttpDoor {
     const connection = this.#connectionOf(socket);
     connection.isClosing = true;
     const parts = { closes: true, headers: { allow: METHODS.join(', ') } };
-    this.#endWith(new Problem(405, 'this server opens no tunnels', parts), socket, connection);
+    this.#endWith(new Problem(405, 'CONNECT is not supported', parts), socket, connection);
   }
 
   #endWith(problem: Problem, socket: Socket, connection: Connection): void {
@@ -493,9 +493,9 @@ function whyUnreadable(error: Error): readonly [status: number, why: string] {
   const rest = `${rawPacket?.subarray(bytesParsed)}`;
   const isOtherMethod = /^[\w!#$%&'*+.^`|~-]* \S+ HTTP\/1\.[01]\r?\n/.test(rest);
   if (codeOf(error) === 'HPE_INVALID_METHOD' && isOtherMethod) {
-    return [501, `this server knows only ${METHODS.join(', ')}`];
+    return [501, `unsupported method: use one of ${METHODS.join(', ')}`];
   }
-  return UNREADABLE.get(codeOf(error)) ?? [400, 'the request is no valid HTTP'];
+  return UNREADABLE.get(codeOf(error)) ?? [400, 'the request is not valid HTTP'];
 }
 
 function addressOf({ remoteAddress, remotePort }: Socket): string {
@@ -511,6 +511,6 @@ function whyNotBound(error: unknown, address: Address): string {
     case 'EACCES':
       return `${whyPortIsDenied(where, address.port)} with --http`;
     default:
-      return `it is impossible to listen on ${where}: ${describe(error)}; choose another --http`;
+      return `cannot listen on ${where}: ${describe(error)}; choose another --http`;
   }
 }

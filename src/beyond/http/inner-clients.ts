@@ -76,7 +76,7 @@ export class InnerClients {
     if (requestId !== null && this.#replyHandlers.has(requestId)) {
       return {
         outcome: 'refused',
-        lastWord: 'this server is working on this request already',
+        lastWord: 'this server is already processing this request',
         requestId,
       };
     }
@@ -85,7 +85,7 @@ export class InnerClients {
     const leftMs = untilMs - performance.now();
     try {
       if (leftMs > 0) return await this.#askNow(inquiry, leftMs, mayMove);
-      const lastWord = 'too many changes wait at this server';
+      const lastWord = 'too many writes are pending on this server';
       return { outcome: 'not asked', lastWord, requestId };
     } finally {
       this.#activeWrites -= 1;

@@ -28,12 +28,12 @@ export async function change(asking: Asking, value: string): Promise<Done> {
   const { clients, patienceMs, headers } = asking;
   const { 'request-id': id } = headers;
   if (id !== undefined && !REQUEST_ID.test(`${id}`)) {
-    const like = '16 hexadecimal digits, an instance, a number: 9f86d081884c7d65-40-7';
-    throw new Problem(400, `a Request-Id is ${like}`);
+    const like = '9f86d081884c7d65-40-7 (16 hexadecimal digits, an instance, a counter)';
+    throw new Problem(400, `Request-Id must be like ${like}`);
   }
   const bytes = encodedBytes(value);
   if (bytes > MAX_VALUE_BYTES) {
-    const why = `as a command it takes ${bytes} bytes, and the limit is ${MAX_VALUE_BYTES}`;
+    const why = `the encoded command has ${bytes} bytes, and the limit is ${MAX_VALUE_BYTES}`;
     throw new Problem(413, why);
   }
   const again = id === undefined ? {} : { requestId: `${id}` };
@@ -56,7 +56,7 @@ async function checkSameCommand(replica: Served, done: Done, value: string): Pro
   const { requestId } = done;
   const command = await commandOf(replica, done);
   if (command === undefined || command === mixText(FNV_OFFSET, value)) return;
-  const why = `another request had the id ${requestId}: use a new one for this`;
+  const why = `Request-Id ${requestId} was used for a different request: use a new one`;
   throw new Problem(409, why, { more: { requestId } });
 }
 
@@ -110,15 +110,15 @@ function problemFor(ended: Ended, patienceMs: number): Problem {
     return new Problem(ended.isFull === true ? 507 : 409, lastWord, { more: { requestId } });
   }
   if (ended.outcome === 'not asked') {
-    return unavailable(`${lastWord}: nothing was asked for`, { outcome: 'no effect' });
+    return unavailable(`${lastWord}: the request was not submitted`, { outcome: 'no effect' });
   }
-  const how = 'ask again with its Request-Id to find out';
+  const how = 'retry with the same Request-Id to find out';
   const why = `after ${patienceMs} ms the outcome is unknown (${lastWord}): ${how}`;
   return unavailable(why, { outcome: 'unknown', requestId });
 }
 
 function lastWordOf(ended: Ended): string {
-  return 'lastWord' in ended ? ended.lastWord : 'a server gave another kind of answer';
+  return 'lastWord' in ended ? ended.lastWord : 'a server sent an unexpected type of reply';
 }
 
 /**
@@ -128,7 +128,7 @@ function lastWordOf(ended: Ended): string {
 export async function find(asking: Asking, line: string): Promise<FoundReply> {
   const { clients, patienceMs, query, replica } = asking;
   const local = query.get('local') ?? 'false';
-  if (!['', 'true', 'false'].includes(local)) throw new Problem(400, 'local is true or false');
+  if (!['', 'true', 'false'].includes(local)) throw new Problem(400, 'local must be true or false');
   const isLocal = local !== 'false';
   const inquiry: Inquiry =
     isLocal || replica.hasLeases
@@ -136,7 +136,9 @@ export async function find(asking: Asking, line: string): Promise<FoundReply> {
       : { type: 'quorum_query', query: line };
   const ended = await clients.ask(inquiry, patienceMs, !isLocal);
   if (ended.outcome === 'answered' && ended.reply.type === 'found') return ended.reply;
-  throw unavailable(`no server could tell within ${patienceMs} ms (${lastWordOf(ended)})`);
+  throw unavailable(
+    `no server could answer the read within ${patienceMs} ms (${lastWordOf(ended)})`,
+  );
 }
 
 /** Reads the cluster's open instance from an up-to-date server; null if none answers. */

@@ -6,6 +6,10 @@ import type { Counts, Served } from './asking.ts';
 
 type Sample = readonly [labels: string, value: number];
 
+const REJECTED_HELP =
+  'Malformed requests, responses with status 401, 403, 421 or 500, connections refused at the ' +
+  'limit, and listener errors.';
+
 export function metricsOf(
   { firstKept, watchableFrom }: Served,
   { instanceNumber, master, leaseLeftMs, reign, waiting, uptimeMs, hasLeases, log }: StatusReply,
@@ -21,28 +25,26 @@ export function metricsOf(
     ['paxos_knows_master', '1 if this server knows of a master.', master === null ? 0 : 1],
     [
       'paxos_master_seconds',
-      'For how long this server has known the same master.',
+      'Seconds for which this server has known the same master.',
       (reign?.forMs ?? 0) / 1_000,
     ],
     [
       'paxos_master_since_instance',
-      'The instance in which that master began; 0: unknown.',
+      'The instance in which the current master took over, or 0 if unknown.',
       reign?.since ?? 0,
     ],
     ['paxos_waiting', 'Values and reads that wait for an instance.', waiting],
     ['paxos_store_used_bytes', 'Estimated memory of the keys and values.', log?.usedBytes ?? 0],
     ['paxos_store_allowed_bytes', 'The usage at which the store is full.', log?.allowedBytes ?? 0],
-    ['paxos_uptime_seconds', 'How long this server runs.', uptimeMs / 1_000],
+    ['paxos_uptime_seconds', 'Seconds since this server started.', uptimeMs / 1_000],
     ['paxos_http_connections', 'Open connections.', connections],
-    ['paxos_http_watchers', 'Open streams of changes.', watchers],
-    ['paxos_http_asking', 'Questions of HTTP clients that are not answered yet.', busy],
-    ['process_resident_memory_bytes', 'Memory of the process.', memoryUsage.rss()],
+    ['paxos_http_watchers', 'Open watch streams.', watchers],
+    ['paxos_http_asking', 'HTTP reads and writes in flight.', busy],
+    ['process_resident_memory_bytes', 'Resident memory of the process.', memoryUsage.rss()],
   ];
   return [
     ...gauges.map(([name, help, value]) => metric(name, 'gauge', help, [['', value]])),
-    metric('paxos_http_rejected_total', 'counter', 'Requests that were no HTTP, or not allowed.', [
-      ['', rejected],
-    ]),
+    metric('paxos_http_rejected_total', 'counter', REJECTED_HELP, [['', rejected]]),
     metric('paxos_http_requests_total', 'counter', 'Requests answered.', [...answered]),
   ].join('');
 }

@@ -5,13 +5,13 @@ import { MIN_KEY_BYTES } from '../../shell/sealed-datagrams.ts';
 import { isLoopback, secretTextIn } from '../../shell/shared-key.ts';
 import type { HttpOptions } from './door.ts';
 
-export const TOKEN_FILE_HELP = `the token of HTTP clients, ${MIN_KEY_BYTES} characters or more, in \
-a file that only you may read`;
+export const TOKEN_FILE_HELP = `the bearer token for HTTP clients, ${MIN_KEY_BYTES} characters or \
+more, in a file that only you may read`;
 
 const LOOPBACK = '127.0.0.1';
 
 export const ALLOW_ORIGIN_HELP =
-  'let pages of this origin, like http://localhost:5173, ask; repeat it for others';
+  'allow CORS requests from this origin, like http://localhost:5173 (repeatable)';
 
 /**
  * Returns the HTTP options, or null without `--http`. Throws a `UsageError` for invalid flags,
@@ -26,9 +26,9 @@ export function httpOptionsOf(
   if (where === undefined) {
     if (tokenFile === undefined && pages.length === 0) return null;
     const flag = tokenFile === undefined ? '--http-allow-origin' : '--http-token-file';
-    throw new UsageError(`${flag} goes with --http`);
+    throw new UsageError(`${flag} requires --http`);
   }
-  if (!isDatabase) throw new UsageError('--http asks for keys, and needs --store');
+  if (!isDatabase) throw new UsageError('--http serves keys, so it requires --store');
   const address = parseHttpAddress(where);
   const token = tokenFile === undefined ? null : readTokenFile(tokenFile);
   const origins = pages.map(parseOrigin);
@@ -60,9 +60,11 @@ function parseOrigin(text: string): string {
 function readTokenFile(file: string): string {
   try {
     const token = secretTextIn(file);
-    if (!/^[!-~]*$/.test(token)) throw new Error('it has characters that a header cannot have');
+    if (!/^[!-~]*$/.test(token)) throw new Error('the token must be visible ASCII, without spaces');
     if (token.length >= MIN_KEY_BYTES) return token;
-    throw new Error(`it has ${token.length} characters, and needs ${MIN_KEY_BYTES}`);
+    throw new Error(
+      `the token has ${token.length} characters, and needs at least ${MIN_KEY_BYTES}`,
+    );
   } catch (error) {
     throw new UsageError(`the token file ${file} cannot be used: ${describe(error)}`);
   }
