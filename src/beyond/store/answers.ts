@@ -98,9 +98,10 @@ export class Answers {
   /** Adds one snapshot piece. Throws, and changes nothing, if the piece is invalid. */
   restore(piece: unknown): void {
     if (isNonNegativeInteger(piece)) return this.#forgetUpTo(piece);
-    if (!isClientEntryPiece(piece)) throw new Error('it holds what is no answer');
+    if (!isClientEntryPiece(piece))
+      throw new Error('invalid client table entry: expected [client, number, instance, answer]');
     const [client, number, instanceNumber, answer] = piece;
-    if (this.#known.has(client)) throw new Error('it holds two answers to one client');
+    if (this.#known.has(client)) throw new Error('the client table has two entries for one client');
     this.#put(client, { number, instanceNumber, answer });
   }
 

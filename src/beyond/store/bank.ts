@@ -75,9 +75,9 @@ export class Bank implements StateMachine {
   }
 
   restore(piece: unknown): void {
-    if (!isBalance(piece)) throw new Error('it holds what is no balance');
+    if (!isBalance(piece)) throw new Error('invalid account entry: expected [account, balance]');
     const [account, balance] = piece;
-    if (this.#balances.has(account)) throw new Error('it holds an account twice');
+    if (this.#balances.has(account)) throw new Error('duplicate account in the snapshot');
     this.#set(account, balance);
   }
 

@@ -150,7 +150,7 @@ export function* entriesOf(source: JournalSource): Generator<Entry> {
 }
 
 function badLine(entry: number): string {
-  return `line ${entry} is not what was written`;
+  return `line ${entry} is corrupt`;
 }
 
 /**

@@ -110,7 +110,7 @@ export class Locks {
 
   /** Adds a lock from a snapshot. Throws, and changes nothing, if it is a duplicate. */
   restore({ lock, ...held }: LockPiece): void {
-    if (valueIn(this.#held, lock) !== undefined) throw new Error('it holds a lock twice');
+    if (valueIn(this.#held, lock) !== undefined) throw new Error('duplicate lock in the snapshot');
     this.#put(lock, held);
   }
 

@@ -318,7 +318,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
         first === this.instanceNumber - [...blocks, links].flat().length &&
         first <= snapshot.instanceNumber &&
         snapshot.instanceNumber <= this.instanceNumber;
-      if (!isWhole) throw new Error('its log is not what it must be');
+      if (!isWhole) throw new Error('its log is malformed or inconsistent');
       return kept as LogOnDisk;
     }
 
@@ -336,15 +336,15 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 export type Log = InstanceType<ReturnType<typeof Log<Constructor<ReplicatedValue>>>>;
 
 const NOT_OF_A_STORE =
-  'it was made without --store, and its values are no commands: start it without';
+  'it was written without --store, so its values are not commands: omit that flag';
 
-export const OF_ANOTHER_INSTANCE = 'it is of another instance than it says';
+export const OF_ANOTHER_INSTANCE = 'the snapshot is not of the announced instance';
 
 /** The empty state, used when no layer above the log builds one. */
 const NO_STATE: NewState = {
   digest: '00000000',
   add() {
-    throw new Error('it holds a state, and there is none here');
+    throw new Error('the snapshot has application state, but this server has no state machine');
   },
   use() {},
 };

@@ -84,7 +84,7 @@ function voterOf(
   const hasMoved = address !== null && address !== known.address;
   if (known.role === 'voting') return hasMoved ? { ...known, address } : `${uid} votes already`;
   if (known.role === 'passive') {
-    return `${uid} is passive for ever: let it join as ${newNameFor(uid, used)}`;
+    return `${uid} is passive and can never vote: let it join as ${newNameFor(uid, used)}`;
   }
   if (hasMoved) return `${uid} is at ${known.address}`;
   return { ...known, role: 'voting' };
@@ -94,7 +94,7 @@ function voterOf(
 function whyNotNew(uid: Uid, address: string | null, used: readonly Uid[]): string | null {
   if (used.includes(uid))
     return `the name ${uid} was given before: take a new one, like ${newNameFor(uid, used)}`;
-  return address === null ? `nobody knows where ${uid} is: say ${uid}=host:port` : null;
+  return address === null ? `the address of ${uid} is unknown: use ${uid}=host:port` : null;
 }
 
 function whyNot(
@@ -104,9 +104,9 @@ function whyNot(
 ): string | null {
   const voters = [...members.values()].filter(({ role }) => role === 'voting').length;
   if (voters === 0) return 'the last server that votes cannot be removed';
-  if (voters > MAX_VOTERS) return `no more than ${MAX_VOTERS} may vote`;
-  if (members.size - voters > MAX_OTHERS) return `no more than ${MAX_OTHERS} may follow`;
-  if (used.length > MAX_USED) return `no more than ${MAX_USED} names can be given`;
+  if (voters > MAX_VOTERS) return `no more than ${MAX_VOTERS} servers may vote`;
+  if (members.size - voters > MAX_OTHERS) return `at most ${MAX_OTHERS} members may be non-voting`;
+  if (used.length > MAX_USED) return `no more than ${MAX_USED} server names can ever be used`;
   const owners = new Map<string, Uid>();
   for (const [uid, { address }] of members) {
     const owner = owners.get(address);

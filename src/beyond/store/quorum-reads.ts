@@ -72,7 +72,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       const { requestId, query } = message;
       const known = this.#reads.get(requestId);
       if (known === undefined && this.#isFull) {
-        const why = `${MAX_WAITING} wait for a quorum's word already`;
+        const why = `${MAX_WAITING} quorum reads are already waiting`;
         return this.refuseClient(client, requestId, { why, master: null });
       }
       const busy = known === undefined ? whyNoLongQuery(query, this.#reads.size) : null;

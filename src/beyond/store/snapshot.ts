@@ -133,7 +133,7 @@ export class SnapshotReader {
   add(text: string): void {
     const lines = (this.#rest + text).split('\n');
     this.#rest = lines.pop() ?? '';
-    if (this.#rest.length > MAX_LINE) throw new Error('it holds a line that is too long');
+    if (this.#rest.length > MAX_LINE) throw new Error('the snapshot has a line that is too long');
     for (const line of lines) this.#read(parse(line));
   }
 
@@ -142,16 +142,17 @@ export class SnapshotReader {
    */
   end(): SnapshotHead {
     const head = this.#head;
-    if (head === null || this.#rest !== '') throw new Error('it ends in the middle of a line');
+    if (head === null || this.#rest !== '')
+      throw new Error('the snapshot ends in the middle of a line');
     const digest = mixedDigest(digestOf(head.chain), this.#state.digest);
     if (digest === head.digest) return head;
-    throw new Error('it is not what its digest says');
+    throw new Error('the snapshot does not match its digest');
   }
 
   #read(line: unknown): void {
     if (this.#head !== null) return this.#state.add(line);
     if (isRecord(line)) checkVersion(line['version']);
-    if (!isHead(line, this.#uids)) throw new Error('it does not begin as a snapshot does');
+    if (!isHead(line, this.#uids)) throw new Error('the snapshot has an invalid header');
     this.#head = line;
   }
 }
@@ -189,7 +190,7 @@ function parse(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch {
-    throw new Error('it holds a line that is not JSON');
+    throw new Error('the snapshot has a line that is not JSON');
   }
 }
 
