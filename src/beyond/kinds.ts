@@ -31,20 +31,20 @@ const ROWS = [
     name: 'store',
     flag: 'store',
     option: 'isStore',
-    help: 'be a database: many values, each under a key (all or none)',
+    help: 'run a key-value store (all servers or none)',
     layer: 'Store',
   },
   {
     name: 'leaderless',
     flag: 'leaderless',
     option: 'isLeaderless',
-    help: 'be a database in which nobody leads (all or none)',
+    help: 'run a leaderless key-value store (all servers or none)',
     says: 'without a leader',
     layer: 'Leaderless',
     excludes: {
-      leases: 'nobody leads',
-      store: 'it is a database by itself',
-      members: 'the members cannot change',
+      leases: 'a leaderless cluster has no master',
+      store: 'a leaderless cluster is already a store',
+      members: 'a leaderless cluster has fixed members',
     },
   },
   {
@@ -60,14 +60,14 @@ const ROWS = [
     name: 'journal',
     flag: 'journal',
     option: 'hasJournal',
-    help: 'keep the state as a journal, as databases do: a save writes what is new',
+    help: 'keep the state in a journal (write-ahead log): a save appends only the changes',
     says: 'with journals',
   },
   {
     name: 'members',
     flag: 'members',
     option: 'hasMembers',
-    help: 'let the members change while it runs (all or none)',
+    help: 'allow membership changes at run time (all servers or none)',
     says: 'whose members change',
     layer: 'Members',
   },
@@ -102,10 +102,10 @@ export function whyNoKind(kind: Kind): string | null {
   const has = (wanted: string) => chosen.some(({ name }) => name === wanted);
   const flagOf = (wanted: string) => `--${TRAITS.find(({ name }) => name === wanted)?.flag}`;
   for (const { name, needs = name, excludes = {} } of chosen) {
-    if (!has(needs)) return `${flagOf(name)} is of use only with ${flagOf(needs)}`;
+    if (!has(needs)) return `${flagOf(name)} requires ${flagOf(needs)}`;
     const [other, why] = Object.entries(excludes).find(([excluded]) => has(excluded)) ?? [];
     if (other === undefined) continue;
-    return `${flagOf(name)} does not go with ${flagOf(other)}: there ${why}`;
+    return `${flagOf(name)} cannot be used with ${flagOf(other)}: ${why}`;
   }
   return null;
 }

@@ -179,7 +179,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       if (!isKept(kept)) throw new MustStop(WHY_NOT_OURS);
       const { snapshot, instances } = kept;
       if (!isStates(instances, this.knownServers)) {
-        throw new Error('its instances are not what they must be');
+        throw new Error('its stored instances are invalid');
       }
       if (snapshot !== null) {
         const made = this.newMadeState();
@@ -351,7 +351,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
 export type Forgetting = InstanceType<ReturnType<typeof Forgetting<Constructor<Leaderless>>>>;
 
 const WHY_NOT_OURS =
-  'it was made without --leaderless: start it without, or choose another --state-dir';
+  'it was written without --leaderless: omit that flag, or choose another --state-dir';
 
 function isKept(kept: unknown): kept is KeptInstances {
   if (!isRecord(kept)) return false;

@@ -110,8 +110,8 @@ export function keysWithoutLeader(states: readonly unknown[]) {
 }
 
 function doubtOf(lost: readonly Uid[]): string {
-  const what = `what only ${lost.join(' and ')} knew is missing, even if clients were told of it`;
-  return `${what}; a command that was under way is kept, and was perhaps never chosen`;
+  const what = `commands known only to ${lost.join(' and ')} are missing, even if acknowledged`;
+  return `${what}; commands that were in flight are kept, but may never have been chosen`;
 }
 
 function oldServerOf(state: unknown): OldServer {

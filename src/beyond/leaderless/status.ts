@@ -14,8 +14,8 @@ import type { Reads } from './reads.ts';
 
 const NO_CHANGE = 'without a leader, the members are always those of the cluster file';
 const WHY_NOT: { readonly [Type in ClientMessage['type']]?: string } = {
-  read: 'a store has keys: ask for one of them',
-  transfer: 'nobody leads in this cluster',
+  read: 'a store has no single value: read a key',
+  transfer: 'a leaderless cluster has no master',
   members: NO_CHANGE,
   change: NO_CHANGE,
 };

@@ -10,16 +10,16 @@ const KINDS = TRAITS.flatMap(({ flag, help, layer, needs }): Line[] => {
 
 export const SHORT_HELP: readonly Line[] = [
   ...KINDS,
-  ['--http <ADDRESS>', 'answer over HTTP, for a database'],
+  ['--http <ADDRESS>', 'serve HTTP (for a key-value store)'],
   ['--help all', 'all flags, with examples'],
 ];
 
 /** The flags for members and stores. */
 export const SERVER_FLAGS: readonly Line[] = [
-  ['--prefer <UID>', 'with --master: hand the lease to this server when it is level'],
+  ['--prefer <UID>', 'with --master: hand the lease to this server once it has caught up'],
   ['--keep-links <N>', 'with --store: keep at least this many links (default: 10000)'],
-  ['--join <A=ADDRESS>', 'be let into the cluster of this server; needs --listen'],
-  ['--passive', 'with --join: follow, and never vote'],
+  ['--join <A=ADDRESS>', 'join the cluster through this server; needs --listen'],
+  ['--passive', 'with --join: replicate, but never vote'],
 ];
 
 /** All flags that part I does not have, so that it can recognise them in a mistyped command. */
