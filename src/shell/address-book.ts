@@ -174,7 +174,7 @@ export class AddressBook {
     const [first] = free;
     if (first === undefined) {
       const where = entry.found.join(' ');
-      return this.#reportFailure(entry, `it would be at ${where}, and another server is there`);
+      return this.#reportFailure(entry, `it resolves to ${where}, another server's address`);
     }
     const before = entry.addresses.map(formatAddress);
     entry.addresses = free;
@@ -191,7 +191,7 @@ export class AddressBook {
   /** Reports a failed lookup. The entry keeps its previous addresses. */
   #reportFailure(entry: Entry, why: string): void {
     const { uid: peer, host } = entry;
-    const what = `the host ${host} of server ${peer} is not found: ${why}`;
+    const what = `the host ${host} of server ${peer} cannot be resolved: ${why}`;
     this.#options.tell({ peer, address: null, why: what, againMs: waitMsOf(entry) });
   }
 

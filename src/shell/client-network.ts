@@ -147,13 +147,13 @@ export class ClientNetwork {
     const decoded = decodeDatagram(arrival.body, ANY_UID);
     if ('rejected' in decoded) return this.#ignore(`${peer}: ${decoded.rejected}`);
     const { message } = decoded;
-    if (!isReply(message)) return this.#ignore(`${peer}: a server does not answer ${message.type}`);
+    if (!isReply(message)) return this.#ignore(`${peer}: ${message.type} is not a reply`);
 
     this.#post.book.heard(peer);
     if (message.type === 'members_report') this.#addMembers(message);
     if (message.requestId === this.#requestId) return;
     const isWanted = [...this.#listeners].some((listener) => listener(peer, message));
-    if (!isWanted) this.#ignore(`${peer}: this ${message.type} answers no question`);
+    if (!isWanted) this.#ignore(`${peer}: this ${message.type} matches no pending request`);
   }
 
   #ignore(why: string): void {

@@ -71,7 +71,7 @@ export function parseCluster(written: unknown): Cluster {
   const entries = Object.entries(servers);
   if (entries.length === 0) throw new Error('it names no server');
   if (entries.length > MAX_SERVERS) {
-    throw new Error(`it names ${entries.length} servers, and ${MAX_SERVERS} are the most`);
+    throw new Error(`it names ${entries.length} servers, but the maximum is ${MAX_SERVERS}`);
   }
   const cluster = new Map<Uid, Address>();
   for (const [key, text] of entries) {
@@ -113,7 +113,9 @@ export function normalUid(text: string): string {
 export function uidNamed(text: string): Uid {
   const uid = normalUid(text);
   if (UID.test(uid)) return uid;
-  throw new UsageError(`a server is called like D or D2, not ${JSON.stringify(text.slice(0, 60))}`);
+  throw new UsageError(
+    `a server name must be like D or D2, not ${JSON.stringify(text.slice(0, 60))}`,
+  );
 }
 
 /** Returns a server's address. Throws a `UsageError` that lists the servers if it is unknown. */

@@ -35,7 +35,7 @@ export const UNSEALED: Envelope = {
 /** Creates a secret key. Throws an `Error` if the bytes are too few or only whitespace. */
 export function keyOf(bytes: Uint8Array): KeyObject {
   if (bytes.length < MIN_KEY_BYTES) {
-    throw new Error(`it has ${bytes.length} bytes, and ${MIN_KEY_BYTES} are the least`);
+    throw new Error(`it has ${bytes.length} bytes, but the minimum is ${MIN_KEY_BYTES}`);
   }
   const isBlank = Buffer.from(bytes).toString().trim() === '';
   if (isBlank) throw new Error('it is nothing but white space');

@@ -93,5 +93,7 @@ async function waitForHandshake(
     if (!signal.aborted) throw error;
   }
   const silence = `server ${uid} has not answered within ${HANDSHAKE_TIMEOUT_MS} ms`;
-  throw new Failure(`${silence}, and has taken nothing: is it started, and has it the same key?`);
+  throw new Failure(
+    `${silence}, so the value was not delivered: is it running, with the same key?`,
+  );
 }

@@ -59,8 +59,8 @@ export class JsonStateFile implements StateFile {
       return [directory.read(this.path), directory.has(this.#journalPath)] as const;
     });
     if (hasJournal) {
-      const advice = 'start it with --journal, or with --store if it is that of a store';
-      throw new MustStop(`${this.#journalPath} has taken its place: ${advice}`);
+      const advice = 'start it with --journal, or with --store if the journal belongs to a store';
+      throw new MustStop(`${this.#journalPath} has replaced it: ${advice}`);
     }
     if (bytes === null) {
       attempt(this.path, 'read', () => directory.checkNeverUsed());
@@ -130,7 +130,7 @@ export function storedIn(bytes: Uint8Array): { state: object; isIntact: boolean 
   const isIntact = checksum === checksumOf(state);
   // Files from older versions have no checksum; the next save adds one.
   if (checksum === undefined || isIntact) return { state, isIntact };
-  throw new Error('its checksum is wrong: what it holds is not what was saved');
+  throw new Error('its checksum is wrong: the content changed after it was saved');
 }
 
 /** Encodes an object as one line of JSON that begins with its checksum. `storedIn` reads it. */

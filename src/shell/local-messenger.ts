@@ -45,7 +45,7 @@ export interface Receiver {
   receiveFromClient(client: ClientAddress, message: ClientMessage): void;
 }
 
-const NOT_UNDERSTOOD = 'this server does not understand the question';
+const NOT_UNDERSTOOD = 'this server does not understand the request';
 /** Maximum number of datagrams that wait until the server has started. */
 const MAX_EARLY = 256;
 const MAX_FRAGMENT_SENDERS = 32;
@@ -227,7 +227,7 @@ export class LocalMessenger implements Messenger {
     this.moves();
     // A forged datagram can have source port 0, to which the system refuses to send a reply.
     if (source.port === 0) {
-      return this.#reject(formatAddress(source), 'nobody can be answered at port 0');
+      return this.#reject(formatAddress(source), 'cannot reply to source port 0');
     }
     const arrival = this.post.open(bytes, source);
     if (arrival === null) return;
@@ -268,7 +268,7 @@ export class LocalMessenger implements Messenger {
       return this.#reject(client, `only a server may send ${message.type}: ${advice}`);
     }
     if (!isPeerMessage(message)) {
-      return this.#reject(peer, `servers do not say ${message.type} to each other`);
+      return this.#reject(peer, `${message.type} is not a message between servers`);
     }
     this.heard(peer, body);
     const conflict = this.#peerCheck?.admit(peer, body, message) ?? null;

@@ -52,7 +52,7 @@ export class Post implements Carrier {
     const hosts = [...own, ...this.book.allAddresses].map(({ host }) => host);
     for (const family of new Set(hosts.map(familyOf))) {
       if (this.#sockets.has(family)) continue;
-      this.#sockets.set(family, 'its socket is just being opened');
+      this.#sockets.set(family, 'the socket is still being opened');
       const address =
         own.find(({ host }) => familyOf(host) === family) ?? bindAddressFor(own[0], family);
       try {
@@ -92,7 +92,8 @@ export class Post implements Carrier {
     const address = this.addressOf(to);
     if (address !== null) return this.#sendTo(address, this.#options.envelope.seal(to, body), lose);
     const [there] = this.book.addressesOf(to);
-    const why = there === undefined ? `the host of server ${to} is not found` : this.whyNot(there);
+    const why =
+      there === undefined ? `the host of server ${to} is not resolved` : this.whyNot(there);
     setImmediate(lose, why ?? '', false);
   }
 

@@ -115,15 +115,17 @@ export class SealedDatagrams implements Envelope {
 
     const { from } = head;
     if (head.to !== this.#name) return { rejected: 'it is sealed for another receiver' };
-    if (!mayBe(from)) return { rejected: 'who sealed it is not at this address' };
+    if (!mayBe(from))
+      return { rejected: 'its authenticated sender does not match its source address' };
     if (head.receiverSession !== this.#session) return { answers: [this.#buildHandshake(head)] };
 
-    if (!this.#windowOf(head).add(head.counter)) return { rejected: 'it was here before' };
+    if (!this.#windowOf(head).add(head.counter))
+      return { rejected: 'duplicate, or older than the replay window' };
 
     this.#sessions.set(from, head.senderSession);
     const body = bytes.subarray(head.end, -SEAL_BYTES);
     if (head.kind === ORDINARY) return { from, body };
-    if (body.length !== COUNTER_BYTES) return { rejected: 'it is no greeting of ours' };
+    if (body.length !== COUNTER_BYTES) return { rejected: 'invalid handshake datagram' };
     return { answers: this.#sealAgain(from, body.readUIntBE(0, COUNTER_BYTES)) };
   }
 

@@ -49,14 +49,14 @@ export function unseenIn(key: Uint8Array): string | null {
   }
   if (!/^[ -~\s]+$/.test(text)) return null;
   if (isMarked(key)) return 'a byte order mark';
-  return text === text.trim() ? null : 'a blank or an empty line before or behind it';
+  return text === text.trim() ? null : 'leading or trailing white space';
 }
 
 function readKey(what: string, read: () => Uint8Array): KeyObject {
   try {
     const bytes = read();
     const unseen = unseenIn(bytes);
-    const why = 'which counts: servers that have the key without it do not understand this one';
+    const why = 'which is part of the key: servers whose key lacks it will reject these datagrams';
     if (unseen !== null) console.error(`warning: ${what} has ${unseen}, ${why}`);
     return keyOf(bytes);
   } catch (error) {
@@ -86,11 +86,11 @@ function checkFile(file: string): void {
   const stats = statSync(file);
   if (!stats.isFile()) throw new Error('it is not a regular file');
   if (stats.size > MAX_KEY_FILE_BYTES) {
-    throw new Error(`it has ${stats.size} bytes, and ${MAX_KEY_FILE_BYTES} are the most`);
+    throw new Error(`it has ${stats.size} bytes, but the maximum is ${MAX_KEY_FILE_BYTES}`);
   }
   // Windows uses access control lists instead of mode bits.
   const isPrivate = (stats.mode & OTHERS) === 0 || (stats.mode & 0o777) === MOUNTED;
   if (process.platform !== 'win32' && !isPrivate) {
-    throw new Error(`others may use it, too: chmod 600 ${shellQuote(file)}`);
+    throw new Error(`other users have access to it: run chmod 600 ${shellQuote(file)}`);
   }
 }

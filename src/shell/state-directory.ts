@@ -128,8 +128,10 @@ export class StateDirectory {
       this.#directory = fs.openSync(path, O_RDONLY | O_DIRECTORY);
     } catch (error) {
       const why = describe(error);
-      const mend = 'mend that if its state is there; choose one with --state-dir if it has none';
-      throw new Failure(`the state directory ${path} cannot be used: ${why}: ${mend}`);
+      const advice =
+        "if this server's state is in that directory, fix the error; " +
+        'only a new server may use another --state-dir';
+      throw new Failure(`the state directory ${path} cannot be used: ${why}: ${advice}`);
     }
   }
 
@@ -145,8 +147,8 @@ export class StateDirectory {
   checkLost(...paths: readonly string[]): void {
     const path = paths.find((known) => this.has(known));
     if (path === undefined) return;
-    const why = '--rejoin is for a server that has lost it';
-    throw new Failure(`the state file ${path} is there, and ${why}: start it without`);
+    const why = '--rejoin is only for a server that has lost its state';
+    throw new Failure(`the state file ${path} exists, and ${why}: omit --rejoin`);
   }
 
   /** Throws an `Error` if the marker file exists. Call it when the state file is missing. */
@@ -254,12 +256,12 @@ export function attempt<Result>(path: string, done: string, act: () => Result): 
   } catch (error) {
     if (codeOf(error) === null) throw error;
     const why = `cannot be ${done}: ${describe(error)}`;
-    throw new Failure(`the state file ${path} ${why}; mend that, then start it again`);
+    throw new Failure(`the state file ${path} ${why}; fix that, then restart the server`);
   }
 }
 
 /** Returns a startup warning if saves are not fully durable on this platform, or else null. */
 export function whatMayBeLost(platform: NodeJS.Platform = process.platform): string | null {
   if (platform !== 'win32') return null;
-  return 'on Windows a power cut may undo the last save: a promise may be forgotten then';
+  return 'on Windows a power cut may undo the last save: the server may then forget a promise';
 }

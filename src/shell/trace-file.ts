@@ -184,7 +184,7 @@ export class TraceFile implements Sink {
   #failure(error: unknown): Failure {
     const why = describe(error);
     return new Failure(
-      `the trace file ${this.#path} cannot be written: ${why}; mend that, or leave --trace out`,
+      `the trace file ${this.#path} cannot be written: ${why}; fix that, or omit --trace`,
     );
   }
 }

@@ -118,7 +118,7 @@ export class UdpMessenger extends LocalMessenger {
     const messenger = new UdpMessenger(uid, cluster, own, turns, envelope, options);
     const post = messenger.#post;
     await post.openSockets();
-    const why = own[0] === undefined ? 'a server listens somewhere' : post.whyNot(own[0]);
+    const why = own[0] === undefined ? 'no address to listen on' : post.whyNot(own[0]);
     if (why !== null) {
       messenger.close();
       throw new Failure(why);
@@ -190,7 +190,7 @@ export class UdpMessenger extends LocalMessenger {
     const isThere = [file, ...this.#own].some((one) => one && formatAddress(one) === before);
     if (before === undefined || file === undefined || isThere) return new Map();
     const address = formatAddress(file);
-    const why = `moved: tell the chain, --add ${peer}=${address} (there it is at ${before})`;
+    const why = `moved: register with --add ${peer}=${address} (the membership has ${before})`;
     this.turns.trace({ event: 'address', peer, address, why });
     const moved = Object.entries(members).filter(([uid]) => this.servers.has(uid));
     return new Map(moved.map(([uid, member]) => [uid, member.address]));
@@ -230,7 +230,7 @@ async function envelopeFor({ key }: Protection, uid: Uid): Promise<Envelope> {
 function checkProtection(address: Address, { key, trustsNetwork }: Protection): void {
   if (key !== null || trustsNetwork || isLoopback(address)) return;
   const where = formatAddress(address);
-  const advice = 'give all servers and clients a key with --key-file, or say --trust-network';
+  const advice = 'give all servers and clients a key with --key-file, or pass --trust-network';
   const risk = `any program that reaches ${where} could change the value`;
   throw new UsageError(`${risk}: ${advice}`);
 }
@@ -244,9 +244,9 @@ async function resolveOwnAddresses(uid: Uid, address: Address, lookup: Lookup): 
     const first = hosts.filter((one, index) => families.indexOf(familyOf(one)) === index);
     return first.map((one) => ({ ...address, host: one }));
   } catch (error) {
-    const advice = 'mend that, or say with --listen where it is to listen';
+    const advice = 'fix that, or give the address to bind to with --listen';
     throw new Failure(
-      `the host ${host} of server ${uid} is not found: ${describe(error)}; ${advice}`,
+      `the host ${host} of server ${uid} cannot be resolved: ${describe(error)}; ${advice}`,
     );
   }
 }

@@ -68,12 +68,12 @@ export function whyNotBound(error: unknown, address: Address): string {
     }
     case 'EADDRNOTAVAIL': {
       const advice = `start this server on the machine that has it, or correct it${change}`;
-      return `the address ${where} is not one of this machine: ${advice}`;
+      return `the address ${where} does not belong to this machine: ${advice}`;
     }
     case 'EACCES':
       return `${whyPortIsDenied(where, port)}${change}`;
     default:
-      return `it is impossible to listen on ${where}: ${describe(error)}`;
+      return `cannot listen on ${where}: ${describe(error)}`;
   }
 }
 
