@@ -82,7 +82,8 @@ export class Forwarder {
   /** Returns why another value cannot be taken, or null if it can. */
   whyFull(): Refusal | null {
     if (this.#whenEmpty !== null) return { why: 'this server is stopping', master: null };
-    if (this.waiting >= MAX_WAITING) return { why: `${MAX_WAITING} wait already`, master: null };
+    if (this.waiting >= MAX_WAITING)
+      return { why: `${MAX_WAITING} requests are already waiting`, master: null };
     return whyTooLong(this.#bytes, this.#server.environment);
   }
 

@@ -12,7 +12,7 @@ import { type TraceEvent, wrongInEvent } from './events.ts';
 
 const VERSION = 3;
 /** The error text for a newer format. The caller puts the line's location before it. */
-export const IS_NEWER = 'is of a newer version of this program: read it with that one';
+export const IS_NEWER = 'is from a newer version of this program: read it with that version';
 
 export function lineOf(event: TraceEvent): string {
   const isBeginning = event.event === 'start' || event.event === 'resume';
