@@ -76,10 +76,10 @@ suite('A cluster of real servers', () => {
     await a.waitForEvent('news of C', (event) => event.event === 'address' && event.peer === 'C');
     const { stdout: lines } = await a.interrupt();
     const unwrapped = lines.replaceAll(/\n {10}(?=\S)/g, ' ');
-    assert.match(unwrapped, /✗C .* the host of server C is not found/);
+    assert.match(unwrapped, /✗C .* the host of server C is not resolved/);
     assert.match(
       unwrapped,
-      / address .*the host c\.invalid of server C is not found: .* in [0-9]+ s/,
+      / address .*the host c\.invalid of server C cannot be resolved: .* in [0-9]+ s/,
     );
   });
 
@@ -124,7 +124,7 @@ suite('AddressBook', () => {
       host === 'c.example' ? [atMs / 1_000] : [],
     );
     assert.deepEqual(timesOfC, [0, 1, 3, 7, 15, 31, 63, 123, 183]);
-    const miss = 'the host c.example of server C is not found: nobody knows it';
+    const miss = 'the host c.example of server C cannot be resolved: nobody knows it';
     assert.deepEqual(told.slice(1, 4), [`${miss} (1000)`, `${miss} (2000)`, `${miss} (4000)`]);
 
     hosts['c.example'] = ['10.0.0.3'];
@@ -172,7 +172,7 @@ suite('AddressBook', () => {
     hosts['b.example'] = [];
     await pass(SILENT_AFTER_MS);
     assert.deepEqual(at('B'), ['10.0.0.2:1']);
-    assert.match(told.at(-1) ?? '', /^the host b\.example of server B is not found: /);
+    assert.match(told.at(-1) ?? '', /^the host b\.example of server B cannot be resolved: /);
   });
 
   test('notices that two servers have swapped addresses', async () => {
@@ -190,7 +190,10 @@ suite('AddressBook', () => {
     const { book, hosts, told, pass, at } = openBook(cluster, OF_B, OF_B);
     await book.open();
     assert.deepEqual([at('B'), at('C')], [['10.0.0.2:1'], []]);
-    assert.match(told.at(-1) ?? '', /server C is not found: .*10\.0\.0\.2:1, and another server/);
+    assert.match(
+      told.at(-1) ?? '',
+      /server C cannot be resolved: .*10\.0\.0\.2:1, another server's/,
+    );
     hosts['b.example'] = ['10.0.0.7'];
     await pass(2 * LONGEST_WAIT_MS);
     assert.deepEqual([at('B'), at('C')], [['10.0.0.7:1'], ['10.0.0.2:1']]);

@@ -200,7 +200,10 @@ suite('Commands of a store', () => {
     assert.equal(ask('all "set a 2" "set b 2"', 2), why);
     older = [];
     one.environment.messenger.unheard = () => ['C'];
-    assert.match(`${ask('all "set a 2" "set b 2"', 3)}`, /^server C may be older/);
+    assert.match(
+      `${ask('all "set a 2" "set b 2"', 3)}`,
+      /^server C may be too old for this command/,
+    );
     // Servers of every release answer a sync request for instance 1, which reveals their release.
     assert.equal(one.lastSent('sync_request').instanceNumber, 1);
     assert.equal(ask('set a 2', 4), 'answered');

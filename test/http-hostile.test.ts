@@ -155,7 +155,7 @@ suite('HTTP request and connection limits', () => {
     const answer = await at.raw(one.repeat(500));
     const statuses = statusesIn(answer);
     assert.deepEqual([statuses.at(-1), statuses.length < 10], [503, true]);
-    assert.match(answer, /too many requests wait on this connection/);
+    assert.match(answer, /too many pending requests on this connection/);
   });
 
   test('sequential requests on one connection do not count as pipelined', async (t) => {

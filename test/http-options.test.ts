@@ -19,11 +19,11 @@ test('invalid HTTP options are rejected with a one-line error', (t) => {
   const spaces = fileOf('spaces', 'many words of a token\n');
   const own = ['--store', '--http', '8001'];
   const wrong: readonly (readonly [says: RegExp, ...flags: string[]])[] = [
-    [/^--http asks for keys, and needs --store$/, '--http', '8001'],
+    [/^--http serves keys, so it requires --store$/, '--http', '8001'],
     [/--http must be like 10\.0\.0\.1:1234/, '--store', '--http', '0'],
     [/--http must be like 10\.0\.0\.1:1234/, '--store', '--http', 'x'],
-    [/^--http-token-file goes with --http$/, '--store', '--http-token-file', short],
-    [/^--http-allow-origin goes with --http$/, '--store', '--http-allow-origin', 'http://a'],
+    [/^--http-token-file requires --http$/, '--store', '--http-token-file', short],
+    [/^--http-allow-origin requires --http$/, '--store', '--http-allow-origin', 'http://a'],
     [/must be like http:\/\/localhost/, ...own, '--http-allow-origin', '*'],
     [/must be like http:\/\/localhost/, ...own, '--http-allow-origin', 'http://*'],
     [/must be like http:\/\/localhost/, ...own, '--http-allow-origin', 'ftp://a'],
@@ -31,8 +31,8 @@ test('invalid HTTP options are rejected with a one-line error', (t) => {
     [/^any machine that reaches 0\.0\.0\.0:8001 could/, '--store', '--http', '0.0.0.0:8001'],
     [/give HTTP clients a token with --http-token-file$/, '--store', '--http', '[::]:8001'],
     [/^any machine that reaches a\.example:1 could change/, '--store', '--http', 'a.example:1'],
-    [/has 9 characters, and needs 16$/, ...own, '--http-token-file', short],
-    [/that a header cannot have$/, ...own, '--http-token-file', spaces],
+    [/has 9 characters, and needs at least 16$/, ...own, '--http-token-file', short],
+    [/must be visible ASCII, without spaces$/, ...own, '--http-token-file', spaces],
     [/no such file/, ...own, '--http-token-file', `${short}x`],
   ];
   for (const [says, ...flags] of wrong) {

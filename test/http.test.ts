@@ -58,8 +58,8 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
     ['PUT /kv/a x', { 'if-match': '"3"' }, /^200 "5"/],
     ['PUT /kv/a x', { 'if-match': '"3"' }, '412 it was changed in 5'],
     ['PUT /kv/a x', { 'if-match': 'W/"5"' }, /^412 .* has a weak tag/],
-    ['PUT /kv/a x', { 'if-match': '"x"' }, '412 no key ever had the version of If-Match'],
-    ['DELETE /kv/a', { 'if-match': '""' }, '412 no key ever had the version of If-Match'],
+    ['PUT /kv/a x', { 'if-match': '"x"' }, '412 If-Match does not contain a valid version'],
+    ['DELETE /kv/a', { 'if-match': '""' }, '412 If-Match does not contain a valid version'],
     ['DELETE /kv/a', { 'if-match': '"3"' }, 412],
     ['PUT /kv/a x', { 'if-match': '"x,y", ,"3" ,"5",' }, /^200 "8"/],
     ['DELETE /kv/a', { 'if-match': '"8"' }, 200],
@@ -172,74 +172,87 @@ const INVALID_REQUESTS: readonly Turn[] = [
   ['GET /KV/a', 404],
   ['PUT //kv/a x', 404],
   ['OPTIONS /x', 404],
-  ['GET /kv/a/b', '404 there is nothing here; in a key, write / as %2F'],
+  ['GET /kv/a/b', '404 unknown path; in a key, write / as %2F'],
   ['GET /kv/', /^400 .* 1 to 200 characters; for the keys \. and \.\. use \/kv"/],
   [`PUT /kv/${LONG} x`, /^400 .* 1 to 200 characters"/],
   [`DELETE /kv/${LONG}`, /^400 .* 1 to 200 characters"/],
-  ['GET /kv/%ZZ', /^400 .* a % without the digits/],
-  ['GET /kv/%C3', /^400 .* a % without the digits/],
-  ['GET /kv/%ED%A0%80', /^400 .* a % without the digits/],
-  ['GET /kv?prefix=%', /^400 .* a % without the digits/],
+  ['GET /kv/%ZZ', /^400 .* a % escape that is malformed/],
+  ['GET /kv/%C3', /^400 .* a % escape that is malformed/],
+  ['GET /kv/%ED%A0%80', /^400 .* a % escape that is malformed/],
+  ['GET /kv?prefix=%', /^400 .* a % escape that is malformed/],
   ['GET /kv/a#b', /^400 .* printable ASCII/],
-  ['GET /kv/\u00e9', '400 the request is no valid HTTP'],
-  ['GET /kv/a?local&local', '400 "local" is there twice'],
-  ['GET /kv/a?local=no', '400 local is true or false'],
+  ['GET /kv/\u00e9', '400 the request is not valid HTTP'],
+  ['GET /kv/a?local&local', '400 duplicate parameter "local"'],
+  ['GET /kv/a?local=no', '400 local must be true or false'],
   ['GET /kv/a?x=1', '400 this path takes local, not "x"'],
   ['PUT /kv/a?local x', '400 this path takes lock, token, not "local"'],
   ['GET /status?x', '400 this path takes no parameters, not "x"'],
-  ['GET /kv?limit=0', '400 limit is a whole number from 1 to 1000'],
+  ['GET /kv?limit=0', '400 limit must be a whole number from 1 to 1000'],
   ['GET /kv?limit=1001', 400],
   ['GET /kv?limit=1e2', 400],
-  ['GET /log?from=0', '400 from is the number of an instance, 1 or higher'],
+  ['GET /log?from=0', '400 from must be an instance number, 1 or higher'],
   ['GET /log?from=999999999999999999', 400],
-  ['GET /watch?from=-1', /^400 .*"from is the number of an instance/],
-  ['GET /watch', { 'last-event-id': 'x' }, /^400 .*"Last-Event-ID is the number/],
-  ['PUT /kv/a x', { 'if-match': '*', 'if-none-match': '*' }, /^400 .*both If-Match and If-None/],
-  ['PUT /kv/a x', { 'if-none-match': '"1"' }, /^400 .*If-None-Match can only be \*/],
-  ['PUT /kv/a x', { 'if-match': '1' }, '400 If-Match is * or tags in quotes, like "17"'],
+  ['GET /watch?from=-1', /^400 .*"from must be an instance number/],
+  ['GET /watch', { 'last-event-id': 'x' }, /^400 .*"Last-Event-ID must be an instance number/],
+  ['PUT /kv/a x', { 'if-match': '*', 'if-none-match': '*' }, /^400 .*either If-Match or If-None/],
+  ['PUT /kv/a x', { 'if-none-match': '"1"' }, /^400 .*If-None-Match must be \*/],
+  ['PUT /kv/a x', { 'if-match': '1' }, '400 If-Match must be * or quoted ETags, like "17"'],
   ['PUT /kv/a x', { 'if-match': '"1" "2"' }, 400],
   ['PUT /kv/a x', { 'if-match': '"1", "' }, 400],
   ['PUT /kv/a x', { 'if-match': ', ,' }, 400],
-  ['GET /kv/a', { 'if-none-match': 'x' }, /^400 .*If-None-Match is \* or tags in quotes/],
+  ['GET /kv/a', { 'if-none-match': 'x' }, /^400 .*If-None-Match must be \* or quoted ETags/],
   ['DELETE /kv/a', { 'if-none-match': '*' }, '400 a key that does not exist cannot be deleted'],
-  ['PUT /kv/a x', { 'request-id': 'x' }, /^400 .*a Request-Id is 16 hexadecimal/],
+  ['PUT /kv/a x', { 'request-id': 'x' }, /^400 .*Request-Id must be like .*16 hexadecimal/],
   ['GET /kv/a x', { 'content-length': '1' }, '400 GET takes no body here'],
   ['GET /kv/a x', { 'transfer-encoding': 'chunked' }, '400 GET takes no body here'],
   ['DELETE /kv/a x', { 'content-length': '1' }, '400 DELETE takes no body here'],
-  ['PATCH /kv/a x', /^501 .*does not know PATCH/],
+  ['PATCH /kv/a x', /^501 .*unsupported method PATCH/],
   ['PROPFIND /kv', 501],
-  [`PUT /kv/a ${'x'.repeat(32_769)}`, '413 a value has at most 32768 bytes'],
+  [`PUT /kv/a ${'x'.repeat(32_769)}`, '413 the request body must be at most 32768 bytes'],
   [`PUT /kv/a ${' '.repeat(32_768)}`, /^413 .*it takes 32780 bytes/],
-  ['PUT /kv/a x', { 'content-encoding': 'gzip' }, /^415 .*without an encoding/],
+  ['PUT /kv/a x', { 'content-encoding': 'gzip' }, /^415 .*send the value unencoded/],
   ['PUT /kv/a x', { 'content-type': 'a/b; charset=utf-16' }, /^415 .*not in utf-16/],
   ['POST /locks/job?ms=5000', /^400 .*has 1 to 64 printable/],
   [`POST /locks/${LONG}?owner=a&ms=5000`, /^400 .*has 1 to 64 printable/],
   ['GET /locks/a%20b', /^400 .*has 1 to 64 printable/],
   ['POST /locks/job?owner=a', /^400 .*held for 100 to 86400000 ms/],
   ['POST /locks/job?owner=a&ms=31536000000', /^400 .*held for 100 to 86400000 ms/],
-  ['POST /locks/job?ms=5000', { 'if-match': '*' }, /^400 .*If-Match is one token/],
+  ['POST /locks/job?ms=5000', { 'if-match': '*' }, /^400 .*If-Match must be one lock token/],
   ['DELETE /locks/job', /^400 .*send its token in If-Match/],
   ['DELETE /locks/a%20b', { 'if-match': '"1"' }, /^400 .*has 1 to 64 printable/],
-  ['DELETE /kv/a?lock=job', /^400 .*lock and token go together/],
-  ['DELETE /kv/a?token=1', /^400 .*lock and token go together/],
+  ['DELETE /kv/a?lock=job', /^400 .*lock and token must be given together/],
+  ['DELETE /kv/a?token=1', /^400 .*lock and token must be given together/],
   ['DELETE /kv/a?lock=job&token=x', /^400 .*a token is the number/],
-  ['DELETE /kv/a?lock=job&token=1', { 'if-match': '"1"' }, /^400 .*a version or for a lock/],
-  ['POST /kv a=1', /^400 .*it is not JSON/],
-  ['POST /kv {}', /^400 .*it is a list of changes/],
-  ['POST /kv []', /^400 .*it is a list of changes/],
-  ['POST /kv [1]', /^400 .*"change 1: it must be like/],
-  ['POST /kv [{"value":"1"}]', /^400 .*"change 1: a key is text of 1 to 200 characters/],
-  ['POST /kv [{"key":"","value":"1"}]', /^400 .*"change 1: a key is text of 1 to 200 char/],
-  ['POST /kv [{"key":"a","value":1}]', /^400 .*"change 1: value is text/],
-  ['POST /kv [{"key":"a","value":"1"},{"key":"b"}]', /^400 .*"change 2: it has neither value/],
+  [
+    'DELETE /kv/a?lock=job&token=1',
+    { 'if-match': '"1"' },
+    /^400 .*a version condition or a lock token/,
+  ],
+  ['POST /kv a=1', /^400 .*the body is not JSON/],
+  ['POST /kv {}', /^400 .*must be a non-empty list of changes/],
+  ['POST /kv []', /^400 .*must be a non-empty list of changes/],
+  ['POST /kv [1]', /^400 .*"change 1: expected an object like/],
+  [
+    'POST /kv [{"value":"1"}]',
+    /^400 .*"change 1: \\"key\\" must be a string of 1 to 200 characters/,
+  ],
+  [
+    'POST /kv [{"key":"","value":"1"}]',
+    /^400 .*"change 1: \\"key\\" must be a string of 1 to 200 char/,
+  ],
+  ['POST /kv [{"key":"a","value":1}]', /^400 .*"change 1: \\"value\\" must be a string/],
+  [
+    'POST /kv [{"key":"a","value":"1"},{"key":"b"}]',
+    /^400 .*"change 2: expected \\"value\\", \\"if\\" or both/,
+  ],
   ['POST /kv [{"key":"a","value":"1","x":1}]', /^400 .*"change 1: it may .*, not \\"x\\""/],
-  ['POST /kv [{"key":"a","value":"1","if":17}]', /^400 .*"change 1: if is a version/],
-  ['POST /kv [{"key":"a","value":"1","if":"x"}]', /^400 .*"change 1: if is a version/],
-  ['POST /kv [{"key":"a\\ud800","value":"1"}]', /^400 .*half of a surrogate pair/],
-  ['POST /kv [{"key":"a","value":"\\udc00"}]', /^400 .*half of a surrogate pair/],
+  ['POST /kv [{"key":"a","value":"1","if":17}]', /^400 .*"change 1: \\"if\\" must be a version/],
+  ['POST /kv [{"key":"a","value":"1","if":"x"}]', /^400 .*"change 1: \\"if\\" must be a version/],
+  ['POST /kv [{"key":"a\\ud800","value":"1"}]', /^400 .*an unpaired surrogate/],
+  ['POST /kv [{"key":"a","value":"\\udc00"}]', /^400 .*an unpaired surrogate/],
   ['POST /kv [{"key":"a","value":"1"},{"key":"a","value":null}]', /^400 .*the key \\"a\\" twice/],
-  ['POST /kv []', { 'if-match': '*' }, /^400 .*give each its own, as \\"if\\"/],
-  ['POST /kv []', { 'if-none-match': '*' }, /^400 .*give each its own, as \\"if\\"/],
+  ['POST /kv []', { 'if-match': '*' }, /^400 .*use \\"if\\" in each change/],
+  ['POST /kv []', { 'if-none-match': '*' }, /^400 .*use \\"if\\" in each change/],
   // The escaped command is four times as long as the value, and so exceeds the limit.
   [`POST /kv [{"key":"a","value":"${'\\"'.repeat(10_000)}"}]`, 413],
 ];
@@ -250,7 +263,7 @@ test('an invalid HTTP request changes nothing, and its response names the error'
   const before = at.replica.digest;
   await at.talk(...INVALID_REQUESTS);
   const bad = await at.ask('PUT', '/kv/a', {}, Buffer.from([0xff]));
-  assert.deepEqual([bad.status, bad.json.detail], [400, 'a value is text in UTF-8']);
+  assert.deepEqual([bad.status, bad.json.detail], [400, 'the request body is not valid UTF-8']);
   const tunnel = await at.raw('CONNECT a:1 HTTP/1.1\r\n\r\n');
   assert.match(tunnel, /^HTTP\/1.1 405 .*\r\nallow: GET, HEAD, PUT, POST, DELETE, OPTIONS\r\n/s);
   assert.equal(at.replica.digest, before);
@@ -361,9 +374,13 @@ test('reusing a Request-Id gets 409 even after the log has been compacted', asyn
   await at.talk([take('alice'), ID, 201]);
   for (let number = 1; number <= 10; number += 1) await at.set(['a', `${number}`]);
   await at.talk(
-    ['PUT /kv/a x', ID, /^409 .*"another request had this id, and was answered: .*"requestId"/],
+    [
+      'PUT /kv/a x',
+      ID,
+      /^409 .*"a different request used this id, and was answered: .*"requestId"/,
+    ],
     ['POST /kv [{"key":"b","value":"1"}]', ID, /^409 .*"requestId"/],
-    ['DELETE /locks/job', { ...ID, 'if-match': '"1"' }, /^409 .*"it could not be done: /],
+    ['DELETE /locks/job', { ...ID, 'if-match': '"1"' }, /^409 .*"the lock operation failed: /],
     ['GET /kv/a', /^200 .* 10$/],
   );
 });
@@ -373,14 +390,14 @@ suite('when the HTTP server cannot complete a request,', () => {
     const at = await openDoor(t, ALONE);
     const [put] = await Promise.all([
       at.ask('PUT', '/kv/a', {}, 'x'),
-      at.talk(['GET /kv/a', /^503 .*"no server could tell within 600 ms \(/]),
-      at.talk(['GET /kv', /^503 .*"no server could tell within 600 ms \(/]),
-      at.talk(['GET /health', /^503 .*"1 of 3 servers answer, which is no quorum"/]),
+      at.talk(['GET /kv/a', /^503 .*"no server could answer the read within 600 ms \(/]),
+      at.talk(['GET /kv', /^503 .*"no server could answer the read within 600 ms \(/]),
+      at.talk(['GET /health', /^503 .*"1 of 3 servers answer, which is not a quorum"/]),
     ]);
     const drop = await at.ask('DELETE', '/kv/a');
     for (const { status, headers, json } of [put, drop]) {
       assert.deepEqual([status, headers['retry-after'], json.outcome], [503, '1', 'unknown']);
-      assert.match(json.detail, /^after 600 ms the outcome is unknown \(.*\): ask again with its/);
+      assert.match(json.detail, /^after 600 ms the outcome is unknown \(.*\): retry with the same/);
       assert.equal(headers['request-id'], json.requestId);
     }
     // Each write uses its own client id. Otherwise the first one could not be retried.
@@ -408,7 +425,7 @@ suite('when the HTTP server cannot complete a request,', () => {
     const before = at.replica.digest;
     // The request of aa was applied earlier, and that of dd never was. Neither is applied now.
     await at.talk(
-      ['PUT /kv/a aa', idOf('aa'), /^503 .*unknown \(A says: too many others came in between/],
+      ['PUT /kv/a aa', idOf('aa'), /^503 .*unknown \(A says: too many later requests were chosen/],
       ['PUT /kv/a dd', idOf('dd'), /^503 .*"outcome":"unknown","requestId":"00000000000000dd-1-1"/],
     );
     assert.equal(at.replica.digest, before);
@@ -511,7 +528,7 @@ suite('the HTTP server', () => {
       [`GET /log?from=${open + 5}`, /"links":\[\]/],
     );
     Object.defineProperty(at.replica, 'linksFrom', { value: null });
-    await at.talk(['GET /log', /^500 .*"it failed: /], ['GET /health', 200]);
+    await at.talk(['GET /log', /^500 .*"internal error: /], ['GET /health', 200]);
   });
 
   test('limits a /log response to about 1 MB', async (t) => {
@@ -608,7 +625,7 @@ suite('HTTP access control', () => {
       await at.talk(['GET /health', { host }, 200]);
     }
     for (const host of ['a.example', '10.0.0.1', 'localhost.a.example:8001', 'localhost@a']) {
-      await at.talk(['GET /health', { host }, /^421 .*under the name localhost"/]);
+      await at.talk(['GET /health', { host }, /^421 .*must be localhost or a loopback address"/]);
     }
     const proxied = `GET http://a.example/health HTTP/1.1\r\nhost: localhost\r\n\r\n${END}`;
     assert.match(await at.raw(proxied), /^HTTP\/1.1 421 /);
@@ -622,7 +639,7 @@ suite('HTTP access control', () => {
       [take('page'), { 'sec-fetch-site': 'cross-site' }, /^403 {"title":"Forbidden"/],
       ['GET /watch', { origin: 'null' }, 403],
     );
-    const why = 'HTTP: without a token no page of another site may ask';
+    const why = 'HTTP: without a token, cross-site requests are not allowed';
     assert.deepEqual(at.rejects, Array(6).fill(why));
     await at.talk(
       ['GET /locks/job', 404],

@@ -74,9 +74,9 @@ suite('A journal copy that was made while the server appended', () => {
 
   test('is refused by readUpToGap if it is corrupt, or its first state has a hole', () => {
     const changed = (byte: number) => Buffer.from(WHOLE).fill(byte, endOf(2) + 30, endOf(2) + 31);
-    assert.throws(() => readUpToGap(changed(0x78)), /line 3 is not what was written/);
-    assert.throws(() => readUpToGap(changed(0)), /line 3 is not what was written/);
-    assert.throws(() => readUpToGap(zeroed(30, 40)), /line 1 is not what was written/);
+    assert.throws(() => readUpToGap(changed(0x78)), /line 3 is corrupt/);
+    assert.throws(() => readUpToGap(changed(0)), /line 3 is corrupt/);
+    assert.throws(() => readUpToGap(zeroed(30, 40)), /line 1 is corrupt/);
   });
 
   test('is used by rescue with a warning, and by no other reader', async (t) => {

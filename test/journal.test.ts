@@ -201,7 +201,7 @@ suite('A journal', () => {
       assert.throws(() => read(bytes.slice(0, endsAt)), {
         message: `line ${index + 2} is missing`,
       });
-      const torn = { message: `line ${index + 2} is not what was written` };
+      const torn = { message: `line ${index + 2} is corrupt` };
       assert.throws(() => read(bytes.slice(0, endsAt + 20)), torn);
     }
   });
@@ -309,7 +309,7 @@ suite('The journal of a long log', () => {
 });
 
 const NO_JOURNAL = (line: number) => ({
-  message: `line ${line} says what no journal can say, unless ${NEWER}`,
+  message: `line ${line} has a valid checksum but invalid content; perhaps ${NEWER}`,
 });
 
 suite('A loaded journal', () => {
@@ -327,7 +327,7 @@ suite('A loaded journal', () => {
     for (let length = 0; length < bytes.length; length += 1) {
       const lines = ends.filter((end) => end <= length).length;
       const cut = bytes.subarray(0, length);
-      if (lines === 0) assert.throws(() => read(cut), /^Error: (it is empty|line 1 is not what w)/);
+      if (lines === 0) assert.throws(() => read(cut), /^Error: (it is empty|line 1 is corrupt)/);
       else {
         const found = read(cut);
         assert.deepEqual(found.state, onDisk(states[lines - 1]));
@@ -339,7 +339,7 @@ suite('A loaded journal', () => {
   test('is refused if any bit has flipped, and the error names the line', () => {
     for (let bit = 0; bit < 8 * bytes.length; bit += 5) {
       const line = ends.filter((end) => end <= bit >> 3).length + 1;
-      assert.throws(() => read(flipped(bit)), { message: `line ${line} is not what was written` });
+      assert.throws(() => read(flipped(bit)), { message: `line ${line} is corrupt` });
     }
   });
 
@@ -352,7 +352,7 @@ suite('A loaded journal', () => {
     }
     for (let bit = 0; bit < 8 * bytes.length; bit += 31) {
       const line = ends.filter((end) => end <= bit >> 3).length + 1;
-      const message = `line ${line} is not what was written`;
+      const message = `line ${line} is corrupt`;
       assert.throws(() => read(Buffer.concat([flipped(bit), room])), { message });
     }
     for (let bit = 0; bit < 8 * room.length; bit += 1) {
@@ -382,7 +382,7 @@ suite('A loaded journal', () => {
       Buffer.concat([bytes.subarray(0, from), Buffer.alloc(zeros), bytes.subarray(from)]);
     assert.equal(read(behind(40)).soundBytes, from);
     const two = Buffer.concat([behind(40), bytes.subarray(from)]);
-    assert.throws(() => read(two), { message: `line ${ends.length} is not what was written` });
+    assert.throws(() => read(two), { message: `line ${ends.length} is corrupt` });
   });
 
   test('ignores its last line if that has a hole, but refuses a hole in an earlier line', () => {
@@ -404,7 +404,7 @@ suite('A loaded journal', () => {
   test('is refused if a line is missing, comes twice, or belongs to another journal', () => {
     const lines = writes.map(bytesIn);
     const [first, second, third] = lines as [Uint8Array, Uint8Array, Uint8Array];
-    const line = (index: number) => ({ message: `line ${index + 1} is not what was written` });
+    const line = (index: number) => ({ message: `line ${index + 1} is corrupt` });
     for (const [index, one] of lines.entries()) {
       const [before, behind] = [lines.slice(0, index), lines.slice(index + 1)];
       const twice = Buffer.concat([...before, one, one, ...behind]);
@@ -425,7 +425,7 @@ suite('A loaded journal', () => {
 
   test('is refused if it is no journal, even if its checksums are correct', () => {
     const texts = ['\n', 'hello\n', '{}\n', '{"checksum":"00000000",}\n', 'null\n', '[]\n', '\0\n'];
-    for (const text of texts) assert.throws(() => read(Buffer.from(text)), /line 1 is not what/);
+    for (const text of texts) assert.throws(() => read(Buffer.from(text)), /line 1 is corrupt/);
     const forged = (...bodies: readonly object[]): Buffer => {
       let checksum = 0;
       const lines = bodies.map((body, index) => {

@@ -90,7 +90,10 @@ suite('A server without a leader and without a quorum', () => {
       assert.equal(server.replies.length, 0);
       query(server, clients, line);
       const [refusal] = server.replies;
-      assert.equal(refusal?.type === 'refused' && refusal.why, `${MAX_WAITING} wait already`);
+      assert.equal(
+        refusal?.type === 'refused' && refusal.why,
+        `${MAX_WAITING} requests are already waiting`,
+      );
       server.wait(WANTED_FOR_MS + 3_000);
       assert.ok(server.replica.waiting <= 2, 'at most the open moment and its query are left');
     });

@@ -87,7 +87,10 @@ suite('Rescue from EPaxos disks', () => {
   test('reports what may be missing if only one disk is left', () => {
     const { keys, doubt } = afterTwoChanges([3, 6]).left('B');
     assert.deepEqual(keys, ['set k two']);
-    assert.match(doubt, /^what only A and C knew is missing, .* perhaps never chosen$/);
+    assert.match(
+      doubt,
+      /^commands known only to A and C are missing, .* may never have been chosen$/,
+    );
   });
 
   test('leaves out a write that no quorum can have chosen', () => {

@@ -126,7 +126,7 @@ suite('An EPaxos server that receives a snapshot', () => {
       const text = snapshot.text.replace(new RegExp(`\\["${name}",.*\\]`), piece);
       server.replica.receive('B', { ...snapshot, text, total: text.length });
       const last = server.decisions.at(-1);
-      assert.match(last?.event === 'ignore' ? last.why : '', /^not believed: it holds/);
+      assert.match(last?.event === 'ignore' ? last.why : '', /^not believed: invalid /);
     });
   }
 
@@ -178,7 +178,7 @@ test('an EPaxos server rejects a saved state with a malformed instance', () => {
   ] as const) {
     assert.ok(text.includes(right), right);
     const saved = JSON.parse(text.replace(right, wrong));
-    assert.throws(() => startedAgain(saved), /^Error: its instances are not what they must be$/);
+    assert.throws(() => startedAgain(saved), /^Error: its stored instances are invalid$/);
   }
 });
 

@@ -143,7 +143,7 @@ test('--leaderless rejects options that need a leader or another kind of state',
   const flags = ['--master', '--store', '--members', '--rejoin', '--keep-links=5', '--prefer=B'];
   for (const flag of flags) {
     const [name = ''] = flag.split('=');
-    const refused = new RegExp(`^--leaderless does not go with ${name}: there `);
+    const refused = new RegExp(`^--leaderless cannot be used with ${name}: a leaderless `);
     const read = () => readServerOptions(['A', '--leaderless', ...flag.split('=')]);
     assert.throws(read, { message: refused });
   }

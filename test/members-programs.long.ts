@@ -70,7 +70,10 @@ test('a passive server follows the chain, and cannot be given a vote', async (t)
   await isIn(cluster, p);
   assertPrints(await client(cluster, 'A', 'hello', '--wait'), /^chosen in instance [0-9]+/);
   assertPrints(await client(cluster, 'A', '--members'), /\n {2}P {5}passive/);
-  assertRefused(await client(cluster, 'A', '--add', 'P'), /: P is passive for ever: let it join/);
+  assertRefused(
+    await client(cluster, 'A', '--add', 'P'),
+    /: P is passive and can never vote: let it join/,
+  );
   assertRefused(await client(cluster, 'A', '--remove', 'A'), /: the last server that votes cannot/);
   let told = '';
   for (let n = 0; n < 20 && !told.startsWith('"hello" is'); n += 1) {
@@ -99,8 +102,8 @@ test('--force adds a server that never joined, and names cannot be reused', asyn
 test('a server with different options cannot join, and says why', async (t) => {
   const cluster = await startCluster(t, { master: true, flags: ['--members'] });
   const wrong: readonly (readonly [string, string[], RegExp])[] = [
-    ['D', [], /that cluster is A B C with leases with members, and this server would be of A B C/],
-    ['E', ['--master', '--store'], /this server would be of A B C with leases with a store with/],
+    ['D', [], /that cluster is A B C with leases with members, but this server's flags give A B C/],
+    ['E', ['--master', '--store'], /this server's flags give A B C with leases with a store with/],
   ];
   for (const [uid, flags, says] of wrong) {
     assertRefused(await (await newcomer(t, cluster, uid, ...flags)).program.end(), says);
@@ -124,7 +127,7 @@ test('a server with a wrong key or no key cannot join', async (t) => {
   };
   const key = keyFile('right');
   const cluster = await startCluster(t, { flags: ['--members', ...key] });
-  const says = /server A has not said who the members are within 5000 ms: .* and with the same key/;
+  const says = /server A did not send the member list within 5000 ms: .* and with the same key/;
   for (const flags of [keyFile('wrong'), []]) {
     assertRefused(await (await newcomer(t, cluster, 'D', ...flags)).program.end(), says);
   }

@@ -231,7 +231,7 @@ for (const Replica of [StoreReplica, LeaderlessReplica]) {
     let count = 0;
     while (submit()?.what === 'queued') count += 1;
     assert.ok(count * 2 * VALUE.length < 3 * (MEMORY_BYTES / 8), `${count}`);
-    assert.equal(submit()?.why, `${MEMORY_BYTES / 8} bytes wait already`);
+    assert.equal(submit()?.why, `${MEMORY_BYTES / 8} bytes are already waiting`);
   });
 }
 

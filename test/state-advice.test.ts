@@ -20,7 +20,7 @@ import { temporaryDirectory } from './processes.ts';
 
 const UIDS = ['A', 'B', 'C'];
 /** This advice costs votes if it is followed without need. */
-const HARMFUL = /--rejoin|away|remove|take its place|new name/;
+const HARMFUL = /--rejoin|away|remove|take its place|replace it|new name/;
 
 /** Starts a server with these flags. Returns the error message; empty if it could go on. */
 function start(directory: string, flags: readonly string[], uids: readonly Uid[] = UIDS): string {
@@ -75,12 +75,12 @@ suite('A server that cannot start from its state', () => {
       ['--members'],
     ],
     ['--store', journal, [], /: start it with --journal, or with --store /, ['--journal']],
-    ['no --store', save, ['--store'], /: start it without$/, []],
+    ['no --store', save, ['--store'], /: omit that flag$/, []],
     ['--leaderless', leaderless, ['--store'], /: start it with --leaderless$/, ['--leaderless']],
-    ['no --leaderless', save, ['--leaderless'], /: start it without, /, []],
+    ['no --leaderless', save, ['--leaderless'], /: omit that flag, /, []],
     ['its own file', (at) => save(at, { uid: 'B' }), [], /belongs to server "B": start that one/],
     ['its own old file', (at) => write(at, { ...state, uid: 'B' }), [], /"B": start that one/],
-    ['its cluster file', (at) => save(at, { members: ['A'] }), [], /of cluster A, not A B C$/],
+    ['its cluster file', (at) => save(at, { members: ['A'] }), [], /to cluster A, not A B C$/],
     ['its version', (at) => write(at, { ...state, version: 9 }), [], /: start that version again$/],
     [
       'the file behind a link',

@@ -43,7 +43,7 @@ suite('A state file', () => {
     }
     const reasons = [
       'it is not JSON in UTF-8',
-      'its checksum is wrong: what it holds is not what was saved',
+      'its checksum is wrong: the content changed after it was saved',
     ];
     assert.deepEqual([...says.keys()].sort(), reasons);
   });
@@ -122,7 +122,10 @@ suite('A state file', () => {
   test('that exists is never overwritten as lost, even if it is empty', (t) => {
     const file = new JsonStateFile(temporaryDirectory(t), 'A');
     writeFileSync(file.path, '');
-    assert.throws(() => file.saveAsLost(['A']), /A\.json is there, and --rejoin is for .*without$/);
+    assert.throws(
+      () => file.saveAsLost(['A']),
+      /A\.json exists, and --rejoin is only for .*omit --rejoin$/,
+    );
     assert.equal(readFileSync(file.path, 'utf8'), '');
   });
 
@@ -139,7 +142,7 @@ suite('A state file', () => {
       const openSync: FileSystem['openSync'] = (path, ...how) =>
         String(path).endsWith('A.json') ? fail() : fs.openSync(path, ...how);
       const unopened = new JsonStateFile(directory, 'A', { ...fs, openSync });
-      const message = new RegExp(`A\\.json cannot be read: ${words} \\(${code}\\); mend that`);
+      const message = new RegExp(`A\\.json cannot be read: ${words} \\(${code}\\); fix that`);
       assert.throws(() => unopened.load(), { name: 'Error', message });
 
       new JsonStateFile(directory, 'A').save(STATE);

@@ -350,7 +350,10 @@ test('a state machine rejects an invalid snapshot entry, and stays unchanged', (
     const wrong = [null, {}, 'x', [], ['a'], ['a', null], ['a', '1'], [1, '2', '3'], ['a', -1]];
     const versions = ['', '0', '1.', 'x', '1.2.3', 1].map((version) => ['a', '1', version]);
     for (const piece of [...wrong, ...versions, ['a', '1', '2', '3']]) {
-      assert.throws(() => machine.restore(piece), /^Error: it holds/);
+      assert.throws(
+        () => machine.restore(piece),
+        /^Error: (invalid (store|account) entry|duplicate (key|account))/,
+      );
       assert.equal(machine.digest, digest);
     }
   }

@@ -164,7 +164,7 @@ test('invisible characters are part of a shared key, and cause a warning', (t) =
   assert.equal(unseenIn(Buffer.from(`\ufeff${key}`)), 'a byte order mark');
   assert.equal(unseenIn(Buffer.from(`\ufeff${key}`, 'utf16le')), 'a byte order mark');
   for (const text of [`${key} `, ` ${key}`, `${key}\n`]) {
-    assert.equal(unseenIn(Buffer.from(text)), 'a blank or an empty line before or behind it');
+    assert.equal(unseenIn(Buffer.from(text)), 'leading or trailing white space');
   }
   assert.equal(unseenIn(Buffer.from([0xff, 0xfe, 1, 2, 3])), null, 'random bytes');
   assert.equal(unseenIn(Buffer.from([1, 2, 3, 0x20])), null, 'random bytes');
@@ -175,7 +175,10 @@ test('invisible characters are part of a shared key, and cause a warning', (t) =
   assert.deepEqual(said, []);
   writeFileSync(file, `${key} \n`);
   assert.equal(chosenKey(file)?.export().toString(), `${key} `);
-  assert.match(said.join('\n'), /^warning: the key file .* has a blank .*, which counts: /);
+  assert.match(
+    said.join('\n'),
+    /^warning: the key file .* has leading .*, which is part of the key: /,
+  );
 
   assert.equal(chosenKey(undefined, { PAXOS_KEY: file })?.export().toString(), file);
   assert.match(said.at(-1) ?? '', /^warning: PAXOS_KEY looks like a path.* --key-file$/);

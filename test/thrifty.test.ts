@@ -49,7 +49,7 @@ test('a thrifty owner with a conflict does not wait for servers it never asked',
 });
 
 test('--thrifty is rejected without --leaderless', () => {
-  const message = '--thrifty is of use only with --leaderless';
+  const message = '--thrifty requires --leaderless';
   for (const flags of [[], ['--store'], ['--master']]) {
     assert.throws(() => readServerOptions(['A', '--thrifty', ...flags]), { message });
   }

@@ -190,6 +190,6 @@ test('--trace-limit is the maximum size of the trace in megabytes', () => {
   const options = (...args: readonly string[]) => readServerOptions(['A', ...args]);
   assert.equal(options('--trace', 'a.ndjson').traceLimitBytes, Number.POSITIVE_INFINITY);
   assert.equal(options('--trace', 'a.ndjson', '--trace-limit', '5').traceLimitBytes, 5_000_000);
-  assert.throws(() => options('--trace-limit', '5'), /^Error: --trace-limit is of use only/);
+  assert.throws(() => options('--trace-limit', '5'), /^Error: --trace-limit requires --trace/);
   assert.throws(() => options('--trace', 'a', '--trace-limit', '0'), /must be a whole number/);
 });

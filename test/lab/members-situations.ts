@@ -106,7 +106,7 @@ export class MembersSituations {
 
   #refused({ why }: RefusedReply): void {
     if (why.includes('was given before')) this.#reached('a name asked for twice');
-    if (/until it is level|not answer/.test(why)) {
+    if (/until it has caught up|not answer/.test(why)) {
       this.#reached('a change refused: not level, or silent');
     }
     if (why.includes('handed over first')) {
