@@ -91,6 +91,6 @@ function checkFile(file: string): void {
   // Windows uses access control lists instead of mode bits.
   const isPrivate = (stats.mode & OTHERS) === 0 || (stats.mode & 0o777) === MOUNTED;
   if (process.platform !== 'win32' && !isPrivate) {
-    throw new Error(`other users have access to it: run chmod 600 ${shellQuote(file)}`);
+    throw new Error(`other users have access to it: chmod 600 ${shellQuote(file)}`);
   }
 }
