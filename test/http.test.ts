@@ -168,7 +168,10 @@ for (const [what, turns] of Object.entries(CONVERSATIONS)) {
 const LONG = 'x'.repeat(201);
 /** Invalid requests and their expected errors. */
 const INVALID_REQUESTS: readonly Turn[] = [
-  ['GET /', /^404 {"title":"Not Found","status":404,"detail":"there .*: see \/openapi.json"}\n$/],
+  [
+    'GET /',
+    /^404 {"title":"Not Found","status":404,"detail":"unknown path: see \/openapi.json"}\n$/,
+  ],
   ['GET /KV/a', 404],
   ['PUT //kv/a x', 404],
   ['OPTIONS /x', 404],
@@ -209,9 +212,9 @@ const INVALID_REQUESTS: readonly Turn[] = [
   ['PATCH /kv/a x', /^501 .*unsupported method PATCH/],
   ['PROPFIND /kv', 501],
   [`PUT /kv/a ${'x'.repeat(32_769)}`, '413 the request body must be at most 32768 bytes'],
-  [`PUT /kv/a ${' '.repeat(32_768)}`, /^413 .*it takes 32780 bytes/],
+  [`PUT /kv/a ${' '.repeat(32_768)}`, /^413 .*command has 32780 bytes/],
   ['PUT /kv/a x', { 'content-encoding': 'gzip' }, /^415 .*send the value unencoded/],
-  ['PUT /kv/a x', { 'content-type': 'a/b; charset=utf-16' }, /^415 .*not in utf-16/],
+  ['PUT /kv/a x', { 'content-type': 'a/b; charset=utf-16' }, /^415 .*unsupported charset utf-16/],
   ['POST /locks/job?ms=5000', /^400 .*has 1 to 64 printable/],
   [`POST /locks/${LONG}?owner=a&ms=5000`, /^400 .*has 1 to 64 printable/],
   ['GET /locks/a%20b', /^400 .*has 1 to 64 printable/],
@@ -245,7 +248,7 @@ const INVALID_REQUESTS: readonly Turn[] = [
     'POST /kv [{"key":"a","value":"1"},{"key":"b"}]',
     /^400 .*"change 2: expected \\"value\\", \\"if\\" or both/,
   ],
-  ['POST /kv [{"key":"a","value":"1","x":1}]', /^400 .*"change 1: it may .*, not \\"x\\""/],
+  ['POST /kv [{"key":"a","value":"1","x":1}]', /^400 .*"change 1: unknown field \\"x\\": /],
   ['POST /kv [{"key":"a","value":"1","if":17}]', /^400 .*"change 1: \\"if\\" must be a version/],
   ['POST /kv [{"key":"a","value":"1","if":"x"}]', /^400 .*"change 1: \\"if\\" must be a version/],
   ['POST /kv [{"key":"a\\ud800","value":"1"}]', /^400 .*an unpaired surrogate/],

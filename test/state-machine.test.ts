@@ -362,7 +362,7 @@ test('a state machine rejects an invalid snapshot entry, and stays unchanged', (
     [new Bank(), ['a', 1]],
   ] as const) {
     machine.restore(piece);
-    assert.throws(() => machine.restore(piece), /twice/);
+    assert.throws(() => machine.restore(piece), /duplicate/);
   }
 });
 
