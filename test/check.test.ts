@@ -183,11 +183,15 @@ suite('The reader of traces', () => {
     [
       'an event without a time',
       '{"at":"1"}\n',
-      /:1 .*: at, its time, is not a number of milliseconds$/,
+      /:1 .*: the timestamp "at" is not a number of milliseconds$/,
     ],
-    ['an event without a server', '{"at":1}\n', /:1 .*: server is not a name$/],
-    ['an event without a turn', '{"at":1,"server":"A"}\n', /:1 .*: turn is not a whole number$/],
-    ['an event without a kind', '{"at":1,"server":"A","turn":1}\n', /:1 .*: event is not a name$/],
+    ['an event without a server', '{"at":1}\n', /:1 .*: "server" is not a server name$/],
+    ['an event without a turn', '{"at":1,"server":"A"}\n', /:1 .*: "turn" is not a whole number$/],
+    [
+      'an event without a kind',
+      '{"at":1,"server":"A","turn":1}\n',
+      /:1 .*: "event" is not a string$/,
+    ],
     [
       'a message to no server',
       `${start}{"at":1,"server":"A","turn":1,"event":"send"}\n`,
@@ -298,7 +302,7 @@ suite('Traces and histories of other versions', () => {
     const [event] = new HandMadeRun(['A']).startAll().events;
     const trace = [{ ...event, version: 4, more: 1 }];
     const history = [{ client: 'c1', op: 'append', version: 2 }];
-    const message = /:1 is of a newer version of this program: read it with that one$/;
+    const message = /:1 is from a newer version of this program: read it with that version$/;
     assert.throws(() => readTraces(writeFiles(t, trace)), { message });
     assert.throws(() => readHistory(writeFiles(t, history)), { message });
   });

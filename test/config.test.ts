@@ -50,7 +50,7 @@ suite('A cluster', () => {
     ['is not an object', ['127.0.0.1:1234'], /not an object/],
     ['is null', null, /not an object/],
     ['is empty', {}, /names no server/],
-    ['has ten servers', servers(10), /10 servers, and 9 are the most/],
+    ['has ten servers', servers(10), /10 servers, but the maximum is 9/],
     ['has a uid of two letters', { AB: 'a:1' }, /one capital letter, not "AB"/],
     ['names a server twice', { A: 'a:1', a: 'a:2' }, /it names A twice/],
     ['has a version that is text', { version: '1.0', A: 'a:1' }, /must be a whole number/],
@@ -139,8 +139,8 @@ suite('The options of a server', () => {
 
   test('let a server rejoin only if the others can be a quorum', (t) => {
     for (const [count, others] of [
-      [1, /it has no others: see /],
-      [2, /one other server is none: see /],
+      [1, /there are none: see /],
+      [2, /there is only one, which is not a quorum: see /],
       [3, null],
     ] as const) {
       const file = join(temporaryDirectory(t), 'cluster.json');
@@ -167,7 +167,7 @@ suite('The options of a server', () => {
     [['A', '--duplicate', 'often'], /--duplicate must be/],
     [['A', '--listen', '1234'], /--listen must be like 10\.0\.0\.1:1234 or .*, not "1234"/],
     [['A', '--time', 'long'], /--time must be short or full, not "long"/],
-    [['A', '--keep-links', '9'], /--keep-links is of use only with --store/],
+    [['A', '--keep-links', '9'], /--keep-links requires --store/],
     [['A', '--store', '--keep-links', '0'], /--keep-links must be .*, not "0"/],
     [['A', '--store', '--keep-links', 'all'], /--keep-links must be .*, not "all"/],
     [['A', '--delay', '50'], /--delay must be two whole numbers/],
@@ -228,7 +228,7 @@ test('--prefer names a server of the cluster, and needs --master', () => {
   const options = (...args: string[]) => readServerOptions(['A', ...args]);
   assert.equal(options('--master', '--prefer', 'B').preferred, 'B');
   assert.equal(options('--master').preferred, null);
-  assert.throws(() => options('--prefer', 'B'), /^Error: --prefer goes with --master/);
+  assert.throws(() => options('--prefer', 'B'), /^Error: --prefer requires --master/);
   assert.throws(() => options('--master', '--prefer', 'X'), /X/);
 });
 
@@ -264,7 +264,7 @@ test('whyNoKind rejects incompatible cluster traits, and describeKind names vali
     assert.equal(whyNoKind(kind), null);
     assert.equal(describeKind(kind), says);
   }
-  const leads = '--leaderless does not go with --master: there nobody leads';
+  const leads = '--leaderless cannot be used with --master: a leaderless cluster has no master';
   assert.equal(whyNoKind({ leases: true, leaderless: true }), leads);
   const traits = TRAITS.map(({ name }) => name);
   for (const { needs, excludes = {} } of TRAITS) {

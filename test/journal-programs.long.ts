@@ -68,7 +68,7 @@ suite('A server with a journal', () => {
     );
     assert.match(
       ofOthers.stderr,
-      /B\.journal cannot be used: its state is of cluster A B C, not B C/,
+      /B\.journal cannot be used: its state belongs to cluster A B C, not B C/,
     );
   });
 
@@ -90,10 +90,10 @@ suite('A server with a journal', () => {
     assert.equal(server.state, null);
     assert.match(
       await startAndGetError(cluster, 'A'),
-      /A\.journal has taken its place: start it with --jour/,
+      /A\.journal has replaced it: start it with --jour/,
     );
     writeFileSync(path, before); // as if the server was killed before it removed this file
-    assert.match(await startAndGetError(cluster, 'A', '--store'), /it was made without --store/);
+    assert.match(await startAndGetError(cluster, 'A', '--store'), /it was written without --store/);
     assert.equal(existsSync(path), true);
     await server.start('--journal');
     await server.waitFor('one state', () => server.state === null);
@@ -131,13 +131,13 @@ suite('npm run journal', () => {
     );
     const bad = await print(Buffer.from(bytes.toString().replace('add visits 3', 'add visits 4')));
     assert.equal(bad.code, 1);
-    assert.match(
-      bad.stderr,
-      /^error: .* cannot be used: line 3 is not what was written; no server/,
-    );
+    assert.match(bad.stderr, /^error: .* cannot be used: line 3 is corrupt; no server/);
     assert.match(bad.stdout, /\n {5}2 .*\n$/);
     const forged = await print(withForged(bytes, { unset: 'all' }));
-    assert.match(forged.stderr, /^error: .* cannot be used: line [0-9]+ says what no journal can/);
+    assert.match(
+      forged.stderr,
+      /^error: .* cannot be used: line [0-9]+ has a valid checksum but invalid/,
+    );
     const empty = await print(Buffer.alloc(0));
     assert.deepEqual([empty.code, /is empty\n$/.test(empty.stderr)], [1, true]);
     assert.equal((await run(PRINTER)).code, 2);

@@ -52,7 +52,8 @@ test('a membership change that would leave no reachable quorum is refused', asyn
   const cluster = await startCluster(t, { flags: ['--members', '--store'] });
   assertPrints(await client(cluster, 'A', 'set k 1', '--wait'), /chosen/);
   await cluster.server('C').kill();
-  const says = /C does not answer, and without it B C are no quorum: start C first, or remove it/;
+  const says =
+    /C does not answer, and without it there is no quorum of B C: start C first, or remove it/;
   assertRefused(await client(cluster, 'B', '--remove', 'A'), says);
   const forced = ['--add', `D=127.0.0.1:${await freePort()}`, '--force'];
   assertRefused(await client(cluster, 'B', ...forced), /D do not answer/);
@@ -93,7 +94,7 @@ test('one server, or all servers, can move to new addresses', async (t) => {
   const flags = ['--members', '--store', '--cluster', cluster.clusterFile];
   const all = await Promise.all(['A', 'B', 'D'].map((uid) => server(t, cluster, uid, ...flags)));
   assertPrints(await client(cluster, 'A', 'set k 2', '--wait'), /chosen/);
-  assert.match(all[0]?.stdout ?? '', /moved: tell the chain, --add A=127\.0\.0\.1:[0-9]+/);
+  assert.match(all[0]?.stdout ?? '', /moved: register with --add A=127\.0\.0\.1:[0-9]+/);
   const places = [`A=127.0.0.1:${a}`, `B=127.0.0.1:${b}`, `D=127.0.0.1:${c}`].join(',');
   assertPrints(await client(cluster, 'A', '--add', places), DONE);
   assertPrints(await client(cluster, 'D', '--members'), new RegExp(`A .*127\\.0\\.0\\.1:${a} `));
@@ -161,7 +162,7 @@ test('rescue builds a new cluster from the only surviving disk of three', async 
   const to = ['--to', file, '--state-dir', directory];
   const made = await run('src/programs/rescue.ts', cluster.stateDirectory, ...to);
   assert.equal(made.code, 0, made.stderr);
-  assert.match(made.stderr, /^what A and B chose from instance [0-9]+ on is missing/m);
+  assert.match(made.stderr, /^anything A and B chose from instance [0-9]+ on is missing/m);
   const flags = ['--store', '--cluster', file, '--state-dir', directory];
   await Promise.all(['A2', 'D'].map((uid) => server(t, cluster, uid, ...flags)));
   const ask = (...args: readonly string[]) => run('client.ts', ...args, '--cluster', file);

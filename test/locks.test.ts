@@ -108,7 +108,7 @@ suite('Locks in KeyValue', () => {
       { lock: 'x' },
     ];
     for (const piece of [...wrong, { ...lock, lock: 'job' }]) {
-      assert.throws(() => other.restore(piece), /^Error: it holds/);
+      assert.throws(() => other.restore(piece), /^Error: (invalid store entry|duplicate lock)/);
     }
     assert.equal(other.digest, digest);
   });

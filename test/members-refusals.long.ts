@@ -24,10 +24,10 @@ test('invalid membership changes are refused with a reason, and change nothing',
   }
   const store = await (await newcomer(t, cluster, 'D', '--store')).program.end();
   assert.equal(store.code, 1);
-  assert.match(store.stderr, /that cluster is A B with members, and this server would be of /);
+  assert.match(store.stderr, /that cluster is A B with members, but this server's flags give /);
   const elsewhere = ['--state-dir', join(cluster.directory, 'elsewhere')];
   const known = await (await newcomer(t, cluster, 'B', ...elsewhere)).program.end();
-  assert.match(known.stderr, /the name B is given already/);
+  assert.match(known.stderr, /the name B is already taken/);
   assert.equal(readFileSync(cluster.clusterFile, 'utf8').includes('D'), false);
   assertPrints(
     await client(cluster, 'A', '--members'),
@@ -60,7 +60,7 @@ test('a server that lost its disk may join again only if it never had a vote', a
   await second.program.exited;
   const { code, stderr } = await (await again()).program.end();
   assert.equal(code, 1);
-  assert.match(stderr, /the name D is given already, .* join under a new name, like D3\n$/);
+  assert.match(stderr, /the name D is already taken, .* join under a new name, like D3\n$/);
 });
 
 test('server and client reject invalid membership options with exit code 2', async () => {
@@ -68,8 +68,8 @@ test('server and client reject invalid membership options with exit code 2', asy
     [['D', '--join', 'A=127.0.0.1:1'], /--join needs --listen with an address that/],
     [['A', '--join', 'A=127.0.0.1:1', '--listen', '127.0.0.1:2'], /name another server\n$/],
     [['D', '--join', 'A', '--listen', '127.0.0.1:2'], /the address in --join must be like/],
-    [['A', '--passive'], /--passive goes with --join/],
-    [['A', '--members', '--rejoin'], /let another one take its place/],
+    [['A', '--passive'], /--passive requires --join/],
+    [['A', '--members', '--rejoin'], /replace it using client/],
   ];
   for (const [args, says] of none) {
     const exit = await run('server.ts', ...args);
@@ -80,7 +80,7 @@ test('server and client reject invalid membership options with exit code 2', asy
     [['A', '--members', '--add', 'D'], /--members cannot be combined with a change/],
     [['A', '--replace', 'B'], /must be like B=D/],
     [['A', '--add', 'D=10.0.0.4:1234=5'], /the address of D must be like/],
-    [['A', '--add', 'dd'], /a server is called like D or D2/],
+    [['A', '--add', 'dd'], /a server name must be like D or D2/],
     [['A', '--remove', 'B,B'], /named twice/],
     [['A', '--force'], /--force requires/],
   ];

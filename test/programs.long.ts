@@ -81,7 +81,7 @@ suite('A server', () => {
     const elsewhere = `192.0.2.1:${cluster.server('A').port}`; // reserved for examples
     writeFileSync(cluster.clusterFile, JSON.stringify({ A: elsewhere }));
     const exit = await run('server.ts', ...cluster.server('A').commandLine('--trust-network'));
-    assertEnds(exit, 1, /192\.0\.2\.1:\d+ is not one of this machine/);
+    assertEnds(exit, 1, /192\.0\.2\.1:\d+ does not belong to this machine/);
   });
 });
 
@@ -107,22 +107,22 @@ suite('A server exits and leaves its state file unchanged if the file is:', () =
     [
       'inconsistent: promise below accepted id',
       JSON.stringify({ ...good, promisedId: { number: 6, uid: 'C' } }),
-      /its promise is below what it has accepted/,
+      /its promised id is lower than its accepted id/,
     ],
     [
       'from another cluster',
       JSON.stringify({ ...good, members: ['A', 'B', 'C', 'D', 'E'] }),
-      /its state is of cluster A B C D E, not A B C\nTo keep the data, list/,
+      /its state belongs to cluster A B C D E, not A B C\nTo keep the data, list/,
     ],
     [
       'corrupt: wrong checksum',
       JSON.stringify({ checksum: '0123456789abcdef', ...good, members: ['A', 'B', 'C'] }),
-      /its checksum is wrong: what it holds is not what was saved/,
+      /its checksum is wrong: the content changed after it was saved/,
     ],
     [
       'missing its accepted value',
       JSON.stringify({ ...good, acceptedValue: null }),
-      /without its value/,
+      /without a value/,
     ],
     ['missing a field', JSON.stringify({ ...good, lease: undefined }), /lease is missing/],
   ];
@@ -181,7 +181,7 @@ suite('Servers that were started with different cluster files', () => {
     assertEnds(
       exit,
       1,
-      /C\.json cannot be used: its state is of cluster C, not A B C\nTo keep the data/,
+      /C\.json cannot be used: its state belongs to cluster C, not A B C\nTo keep the data/,
     );
   });
 });
@@ -191,7 +191,11 @@ suite('A server exits with an error on a disk failure:', () => {
     const cluster = await prepareCluster(t);
     writeFileSync(cluster.stateDirectory, 'a file, not a directory');
     const exit = await run('server.ts', ...cluster.server('A').commandLine());
-    assertEnds(exit, 1, /state directory .* cannot be used: .*; choose one with --state-dir/);
+    assertEnds(
+      exit,
+      1,
+      /state directory .* cannot be used: .*; only a new server may use another --state-dir/,
+    );
     const inside = await run('server.ts', 'A', '--state-dir', join(cluster.stateDirectory, 'in'));
     assertEnds(inside, 1, /not a directory/);
   });

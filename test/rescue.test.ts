@@ -68,7 +68,7 @@ suite('Rescue from surviving disks', () => {
     assert.deepEqual([remains.newest, remains.instanceNumber], ['C', 3]);
     assert.match(remains.doubts.join(), /^nothing is missing/, 'two of three are a quorum');
     const alone = new Remains([old]);
-    assert.match(alone.doubts.join(), /^what B and C chose from instance 2 on is missing/);
+    assert.match(alone.doubts.join(), /^anything B and C chose from instance 2 on is missing/);
     const one = started(remains.stateFor('D', NEW));
     assert.equal(read(one, 'get a'), '2');
     assert.equal(one.replica.instanceNumber, 3);
@@ -83,7 +83,7 @@ suite('Rescue from surviving disks', () => {
     ];
     for (const states of [disks, [...disks].reverse()]) {
       const remains = new Remains(states);
-      assert.match(remains.doubts.at(-1) ?? '', /the last value was accepted, .* it is kept/);
+      assert.match(remains.doubts.at(-1) ?? '', /the last accepted value is kept, but may never/);
       assert.equal(read(started(remains.stateFor('D', NEW)), 'get a'), '3');
     }
   });
@@ -97,7 +97,10 @@ suite('Rescue from surviving disks', () => {
       [a, relearned],
       [a, lostState('B', UIDS)],
     ]) {
-      assert.match(new Remains(states).doubts.join(), /^what B and C chose from instance 3 on /);
+      assert.match(
+        new Remains(states).doubts.join(),
+        /^anything B and C chose from instance 3 on /,
+      );
     }
   });
 
@@ -125,8 +128,8 @@ suite('Rescue from surviving disks', () => {
     const remains = new Remains([one.saved]);
     const next = started(remains.stateFor('D', NEW), PlainReplica);
     assert.equal(next.replica.chain.currentValue, 'hello');
-    assert.throws(() => remains.commands, /it is no store/);
-    assert.throws(() => new Remains([lostState('A', UIDS)]), /had lost its votes/);
+    assert.throws(() => remains.commands, /it is not a store/);
+    assert.throws(() => new Remains([lostState('A', UIDS)]), /had lost its state/);
   });
 });
 
