@@ -220,7 +220,7 @@ suite('A playground URL', () => {
       '%00',
       'break=',
     ]) {
-      await assert.rejects(wantedIn(bad), /^Error: (?:this URL|the story in this URL)/);
+      await assert.rejects(wantedIn(bad), /^Error: the (?:URL|story) in the address bar/);
     }
     await assert.rejects(wantedIn('lie=AZ'), /cut off or damaged/);
     const bomb = deflateRawSync(Buffer.alloc(50_000_000, 'a')).toString('base64url');

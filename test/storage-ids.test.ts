@@ -119,6 +119,7 @@ suite('StorageIdCheck', () => {
     for (const server of [a, b]) server.restart();
     assert.deepEqual([a.hear(b), b.hear(a)], ['counts', 'counts']);
     assert.deepEqual([a.saves, b.saves], saves);
+    assert.equal(a.check.claim(), a.check.claim());
   });
 
   test('binds a server without a state by any message except a poll', () => {
@@ -183,6 +184,9 @@ suite('StorageIdCheck', () => {
     wiped.check.admitWithoutClaim('D', true); // another older server does not vouch for it
     c.hear(wiped);
     assert.equal(a.hear(c), 'counts');
+    const d = new Server('D');
+    d.hear(a);
+    assert.equal(d.record?.peers['B'], undefined, 'a record without an id is not passed on');
     assert.deepEqual([a.hear(wiped), wiped.hear(a)], ['drops', 'stops']);
     const upgraded = new Server('B', { isUpgraded: true });
     assert.deepEqual([upgraded.hear(a), a.hear(upgraded)], ['counts', 'counts']);

@@ -70,17 +70,17 @@ export async function wantedIn(written: string): Promise<Wanted | null> {
   } else if (kind !== undefined && /^[\w-]{1,80}$/.test(value)) {
     return { kind: kind as 'break' | 'goal' | 'exercise', name: value };
   }
-  throw new Error('this URL does not say what to play');
+  throw new Error('the URL in the address bar does not say what to play');
 }
 
 /** Decompresses the story in a URL. Throws an `Error` for the user if it is corrupt or too long. */
 export async function unpacked(base64: string): Promise<string> {
-  const broken = new Error('the story in this URL is cut off or damaged');
+  const broken = new Error('the story in the address bar is cut off or damaged');
   if (!/^[\w-]+$/.test(base64)) throw broken;
   try {
     return await unpackedText(base64, MAX_CHARACTERS);
   } catch (error) {
     const isLong = error instanceof RangeError;
-    throw isLong ? new Error('the story in this URL is too long to be played') : broken;
+    throw isLong ? new Error('the story in the address bar is too long to be played') : broken;
   }
 }
