@@ -41,7 +41,7 @@ for (const kind of [{}, { leases: true }, { leaderless: true }]) {
   test(`a lone server names the missing servers once: ${describeKind(kind)}`, () => {
     const { world, wait } = cluster(kind, 'ABC', 'A');
     assert.equal(wait(5_000).match(/quorum .*no answer from B and C/g)?.length, 1);
-    assert.equal(wait(30_000), '');
+    assert.equal(wait(18_000), ''); // with leases, it drops the value after 30 seconds
     world.machine('B').start();
     const after = wait(5_000);
     assert.equal(after.match(/quorum +back/g)?.length, 1);
