@@ -2,8 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MasterStoreReplica } from '../src/beyond/store/replicas.ts';
-import { isUpdate } from '../src/chain.ts';
-import { FORWARD_AGAIN_AFTER_MS, MAX_FORWARD_ATTEMPTS } from '../src/client/forwarding.ts';
+import { isUpdate, type Standing } from '../src/chain.ts';
+import {
+  FORWARD_AGAIN_AFTER_MS,
+  Forwarder,
+  MAX_FORWARD_ATTEMPTS,
+} from '../src/client/forwarding.ts';
 import type { Uid } from '../src/composable-paxos.ts';
 import type { Environment } from '../src/environment.ts';
 import type { Machine, ReplicaClass } from '../src/learn/simulation/machine.ts';
@@ -19,13 +23,13 @@ const UIDS = ['A', 'B', 'C'];
 /** Long enough for a dead master's lease to end, and for an election. */
 const FAILOVER_MS = 25_000;
 
-/** Starts three servers, and runs them until one is master. */
-function cluster(replicaClass: ReplicaClass = MasterReplica) {
+/** Starts the servers, and runs them until one is master. */
+function cluster(replicaClass: ReplicaClass = MasterReplica, seed = 1, uids = UIDS) {
   const events: TraceEvent[] = [];
   const trace = (event: TraceEvent) => events.push(event);
   const wrong = (_: number, why: string) => assert.fail(why);
-  const world = new World({ uids: UIDS, seed: 1, replicaClass, trace, wrong });
-  for (const uid of UIDS) world.machine(uid).start();
+  const world = new World({ uids, seed, replicaClass, trace, wrong });
+  for (const uid of uids) world.machine(uid).start();
   const wait = (ms: number) => world.runUntil(world.nowMs + ms);
   wait(1_000);
   const machines = [...world.machines.values()];
@@ -250,4 +254,44 @@ test('a duplicate of a refusal does not drop the next value', () => {
   for (const value of ['HELLO', 'x', 'y']) fire(value);
   wait(100);
   assert.deepEqual(chosen(), ['x', 'y']);
+});
+
+test('a stopping server that wins the lease while it forwards hands the lease back', () => {
+  for (let seed = 1; seed <= 8; seed += 1) {
+    const { world, fire, wait, master, follower } = cluster(MasterReplica, seed, [...'ABCDE']);
+    for (const value of ['x', 'y', 'z']) fire(value);
+    follower.retire();
+    master.retire();
+    wait(4_000);
+    assert.ok(
+      [...world.machines.values()].some(({ replica }) => replica?.isMaster),
+      `${seed}`,
+    );
+  }
+});
+
+test('the remaining values expire if the first one is chosen while there is no master', () => {
+  const outcomes: string[] = [];
+  const one = new OneReplica(MasterReplica, UIDS);
+  let master: Uid | null = 'B';
+  let standing: Standing = 'new';
+  const forwarder = new Forwarder({
+    environment: {
+      ...one.environment,
+      trace: (it) => void outcomes.push('what' in it ? it.what : ''),
+    },
+    instanceNumber: () => 1,
+    master: () => master,
+    isMaster: () => false,
+    newLinkId: () => 'A-00000000-1',
+    standingOf: () => standing,
+    send: () => {},
+    submit: () => {},
+  });
+  for (const value of ['first', 'stale']) forwarder.add(value);
+  master = null;
+  standing = 1;
+  forwarder.advanced();
+  one.wait((MAX_FORWARD_ATTEMPTS + 1) * FORWARD_AGAIN_AFTER_MS);
+  assert.deepEqual(outcomes, ['sent', 'held', 'chosen', 'lost']);
 });

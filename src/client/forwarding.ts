@@ -110,6 +110,7 @@ export class Forwarder {
     const master = this.#server.master();
     // In a turn of its own: this server may be the master, and is still applying a link.
     if (master !== null && master !== this.#inFlight?.master) this.#sendIn(0);
+    else if (standing !== 'new') this.#sendIn(FORWARD_AGAIN_AFTER_MS);
   }
 
   /** Drops the value of this request, which the master has refused, and goes on to the next. */
@@ -123,6 +124,12 @@ export class Forwarder {
   retire(done: () => void): void {
     this.#whenEmpty = done;
     if (this.waiting === 0 || this.#server.master() === null) this.#endRetiring();
+  }
+
+  /** Drops all values, and cancels a clean stop that still waits for them. */
+  stop(): void {
+    this.#whenEmpty = null;
+    this.giveUp('the server stops before it is chosen');
   }
 
   /** Drops all values. The one in flight may still be chosen. */
