@@ -51,7 +51,7 @@ suite('A cluster', () => {
     ['is null', null, /not an object/],
     ['is empty', {}, /names no server/],
     ['has ten servers', servers(10), /10 servers, but the maximum is 9/],
-    ['has a uid of two letters', { AB: 'a:1' }, /one capital letter, not "AB"/],
+    ['has a uid of two letters', { AB: 'a:1' }, /invalid server name "AB"/],
     ['names a server twice', { A: 'a:1', a: 'a:2' }, /it names A twice/],
     ['has a version that is text', { version: '1.0', A: 'a:1' }, /must be a whole number/],
     ['has a uid called __proto__', JSON.parse('{"__proto__": "a:1"}'), /not "__proto__"/],

@@ -89,7 +89,7 @@ function parseEntry(key: string, text: unknown, earlier: Cluster): readonly [Uid
   if (!UID.test(uid)) {
     const name = JSON.stringify(key.slice(0, 60));
     const example = '{"A": "127.0.0.1:1234", "B": "127.0.0.1:1235"}';
-    throw new Error(`a server is named by one capital letter, not ${name}, as in ${example}`);
+    throw new Error(`invalid server name ${name}: expected a name like A or D2, as in ${example}`);
   }
   if (earlier.has(uid)) throw new Error(`it names ${uid} twice`);
   const address = parseAddress(`the address of ${uid}`, text);

@@ -98,8 +98,9 @@ export function adviceForOtherCluster(source: string, { uid, cluster }: Options)
 }
 
 /** Returns the advice for a server that has learned from which instance on it may vote again. */
-export function adviceWhileRejoining({ uid }: Options): string[] {
-  return [`${uid} votes again after two more values. Keep the other servers running until then.`];
+export function adviceWhileRejoining({ uid, isMaster }: Options): string[] {
+  const when = isMaster ? 'in about ten seconds' : 'after two more values';
+  return [`${uid} votes again ${when}. Keep the other servers running until then.`];
 }
 
 /** Returns the advice for servers that wait to rejoin, when too few others can take them back. */

@@ -39,6 +39,7 @@
  * does not cover them. The receiver records only that they have a state. When such a peer begins to
  * send claims, it passes if its state is older than its id, or if it has heard the receiver without
  * a claim. So an empty disk is refused, unless it met the receiver while that was still older.
+ * An intact new state is refused too, if an older receiver heard it and was never heard by it.
  */
 import type { Uid } from '../composable-paxos.ts';
 import { MustStop } from './other-cluster.ts';

@@ -94,7 +94,7 @@ export const DECISIONS = {
   refuse: { ...ofProposal, to: isUid, promisedId: isStoredId },
   /** Its acceptor accepted. */
   accept: { ...ofProposal, from: isUid, value: isLink },
-  /** It counted a promise or an acceptance, but has no quorum yet. */
+  /** It received a promise or an acceptance that did not complete a quorum. */
   count: { ...counted, of: isOneOf('promise', 'accepted') },
   /**
    * A quorum promised, or the number is reserved for this server, so now it may ask to accept.
