@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { isLease } from '../src/chain.ts';
 import { MAX_VALUE_BYTES } from '../src/wire/fields.ts';
+import { transpileText } from './lab/transpile.ts';
 import {
   type Cluster,
   client,
@@ -232,6 +233,21 @@ suite('A server exits with an error on a disk failure:', () => {
 });
 
 suite('Server shutdown', () => {
+  test('is still clean after one Ctrl-C, if the server had begun to stop by itself', async (t) => {
+    const cluster = await prepareCluster(t, { uids: ['A'] });
+    const file = join(cluster.directory, 'leaving.mjs');
+    const source = readFileSync('server.ts', 'utf8').replace(
+      'new PlainServer(options).run(replicaFor(options))',
+      `new (class extends PlainServer { started() { this.leave(); } })(options)
+        .run(class extends PlainReplica { retire() {} })`,
+    );
+    await transpileText(source, file);
+    const program = new Program(file, cluster.server('A').commandLine());
+    await program.says(/no longer a member/);
+    program.signal('SIGINT');
+    assert.equal((await program.end()).code, 0);
+  });
+
   test('is immediate after a second Ctrl-C', async (t) => {
     const cluster = await prepareCluster(t);
     const server = cluster.server('A');
