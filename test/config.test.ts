@@ -54,7 +54,11 @@ suite('A cluster', () => {
     ['has a uid of two letters', { AB: 'a:1' }, /invalid server name "AB"/],
     ['names a server twice', { A: 'a:1', a: 'a:2' }, /it names A twice/],
     ['has a version that is text', { version: '1.0', A: 'a:1' }, /must be a whole number/],
-    ['has a uid called __proto__', JSON.parse('{"__proto__": "a:1"}'), /not "__proto__"/],
+    [
+      'has a uid called __proto__',
+      JSON.parse('{"__proto__": "a:1"}'),
+      /invalid server name "__proto__"/,
+    ],
     ['has a number for an address', { A: 1234 }, /address of A must be .* not 1234/],
     ['has no port', { A: '10.0.0.1' }, /address of A/],
     ['has port 0', { A: '10.0.0.1:0' }, /address of A/],

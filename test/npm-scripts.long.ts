@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { freePorts } from '../src/programs/common/free-port.ts';
 import { scriptOf } from '../src/programs/common/own-program.ts';
 import { PROJECT, SCRIPTS } from './book.ts';
-import { run, temporaryDirectory } from './processes.ts';
+import { prepareCluster, run, temporaryDirectory } from './processes.ts';
 
 /** bash replaces itself with the program, so npm forwards signals to the program itself. */
 const SHELL = '/bin/bash';
@@ -86,11 +86,14 @@ test('one Ctrl-C stops npm run server cleanly', { skip }, async (t) => {
 });
 
 test('npm run client fails if a flag is given without --', { skip }, async (t) => {
-  const client = npm(t, await projectCopy(t), 'run', 'client', 'A', 'hello', '--wait');
+  // Only this package's own scripts get the hint, so it runs in the project itself.
+  const { clusterFile } = await prepareCluster(t);
+  const typed = ['A', 'hello', '--wait', '--', '--cluster', clusterFile];
+  const client = npm(t, PROJECT, 'run', 'client', ...typed);
   const { code, output } = await client.ended;
   assert.notEqual(code, 0);
   // From version 12 on, npm refuses the flag itself.
-  assert.match(output, /npm run client -- A hello --wait\n|EUNKNOWNCONFIG/);
+  assert.match(output, /npm run client -- A hello --cluster \S+ --wait\n|EUNKNOWNCONFIG/);
 });
 
 test('the help of every program has a description and an example', async () => {

@@ -47,9 +47,7 @@ export async function runClusterProgram(
 ): Promise<void> {
   const [count, examples] = configured === null ? ['3', ''] : ['those of config.ts', START_HELP];
   const command = withPage(new Command(name))
-    .description(
-      'Starts a cluster in this terminal, with a prompt to send values and inject faults.',
-    )
+    .description('Starts a cluster in this terminal, with a prompt for values and faults.')
     .option('-n, --servers <N>', `how many servers, 1 to 9 (default: ${count})`)
     .option('--master', 'elect a master, and let only it propose')
     .option('--directory <DIR>', 'where state and traces are kept, also for the next time')
