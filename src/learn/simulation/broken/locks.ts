@@ -58,6 +58,7 @@ export const LOCK_BREAKS = rulesOf(['store'], {
   'end-of-any-lock': {
     breaks: 'a late link ends a lock that was renewed or has another holder since',
     invariants: [9],
+    firstSeed: 302,
     replicaClass: withCommands(expireCurrentLock),
   },
   'token-not-checked': {
