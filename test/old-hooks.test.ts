@@ -377,7 +377,7 @@ test('the standalone classes of version 1.1 behave as before', async (t) => {
   const askA = () => {
     return b.ask(['A'], (_: string, datagram: Uint8Array) => {
       const { answer } = a.take('B', datagram);
-      setImmediate(() => b.take('A', answer));
+      b.take('A', answer); // at once, because the question expires in real time
     });
   };
   a.see('B', { type: 'prepare' });

@@ -12,7 +12,7 @@ import { RecentMap } from './recent.ts';
 import { formatId, saying } from './saying.ts';
 
 /** The messages that a server repeats until a quorum has answered, and their answers. */
-const ANSWERS: Partial<Record<Message['type'], readonly string[]>> = {
+const ANSWERS: Readonly<Record<string, readonly string[]>> = {
   prepare: ['promise'],
   accept: ['accepted', 'accepted_id'],
   pre_accept: ['pre_accepted'],
