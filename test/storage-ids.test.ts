@@ -1,14 +1,11 @@
-/** The storage id check: its rules, its safety argument, its encoding and its file. */
+/** The storage id check: its rules, its safety argument and its encoding. */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import fc from 'fast-check';
 import { quorumOf, type Uid } from '../src/composable-paxos.ts';
 import { drawFor } from '../src/learn/simulation/draw.ts';
 import { run } from '../src/learn/simulation/run.ts';
 import { StorageIdExchange } from '../src/shell/storage-id-exchange.ts';
-import { StorageIdFile } from '../src/shell/storage-id-file.ts';
 import {
   type IdRecord,
   StorageIdCheck,
@@ -17,7 +14,6 @@ import {
 } from '../src/trouble/storage-ids.ts';
 import { claimBytesOf, decodeClaim, encodeClaim } from '../src/wire/claims.ts';
 import { decodeDatagram, encodeDatagram, releaseOf, showsState } from '../src/wire/datagrams.ts';
-import { temporaryDirectory } from './processes.ts';
 
 let idsDrawn = 0;
 
@@ -320,37 +316,6 @@ suite('StorageIdExchange', () => {
     b.hasState = true;
     exchange.receiveControl('A', Uint8Array.of(5, 1));
     await assert.doesNotReject(started);
-  });
-});
-
-suite('StorageIdFile', () => {
-  const record = {
-    id: '0a1b2c3d',
-    hasState: true,
-    predatesId: false,
-    olderPeers: ['C'],
-    peers: { B: 'r3' },
-  };
-
-  test('returns what was saved, and reports a changed file or a newer version', (t) => {
-    const directory = temporaryDirectory(t);
-    const file = new StorageIdFile(directory, 'A');
-    assert.equal(file.load(), null);
-    file.save(record);
-    assert.deepEqual(new StorageIdFile(directory, 'A').load(), record);
-    writeFileSync(file.path, readFileSync(file.path, 'utf8').replace('r3', 'r4'));
-    assert.throws(() => file.load(), /checksum is wrong/);
-    writeFileSync(file.path, '{"version":2}');
-    assert.throws(() => file.load(), /newer version/);
-  });
-
-  test('reads the peers that an earlier release has noted in the marker', (t) => {
-    const directory = temporaryDirectory(t);
-    const file = new StorageIdFile(directory, 'A');
-    assert.equal(file.hasState, false);
-    writeFileSync(join(directory, 'A.mark'), 'A state.\n\nD has vo\nB has voted\n\nC2 has voted\n');
-    assert.equal(file.hasState, true);
-    assert.deepEqual(file.readMarkerNotes(), ['B', 'C2']);
   });
 });
 

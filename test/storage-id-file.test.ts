@@ -1,0 +1,38 @@
+/** The file in which a server keeps storage ids. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, test } from 'node:test';
+import { StorageIdFile } from '../src/shell/storage-id-file.ts';
+import { temporaryDirectory } from './processes.ts';
+
+suite('StorageIdFile', () => {
+  const record = {
+    id: '0a1b2c3d',
+    hasState: true,
+    predatesId: false,
+    olderPeers: ['C'],
+    peers: { B: 'r3' },
+  };
+
+  test('returns what was saved, and reports a changed file or a newer version', (t) => {
+    const directory = temporaryDirectory(t);
+    const file = new StorageIdFile(directory, 'A');
+    assert.equal(file.load(), null);
+    file.save(record);
+    assert.deepEqual(new StorageIdFile(directory, 'A').load(), record);
+    writeFileSync(file.path, readFileSync(file.path, 'utf8').replace('r3', 'r4'));
+    assert.throws(() => file.load(), /checksum is wrong/);
+    writeFileSync(file.path, '{"version":2}');
+    assert.throws(() => file.load(), /newer version/);
+  });
+
+  test('reads the peers that an earlier release has noted in the marker', (t) => {
+    const directory = temporaryDirectory(t);
+    const file = new StorageIdFile(directory, 'A');
+    assert.equal(file.hasState, false);
+    writeFileSync(join(directory, 'A.mark'), 'A state.\n\nD has vo\nB has voted\n\nC2 has voted\n');
+    assert.equal(file.hasState, true);
+    assert.deepEqual(file.readMarkerNotes(), ['B', 'C2']);
+  });
+});
