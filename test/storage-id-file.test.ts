@@ -1,9 +1,11 @@
-/** The file in which a server keeps storage ids. */
+/** The parts of the storage id check that need a real file or timers. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
+import { StorageIdExchange } from '../src/shell/storage-id-exchange.ts';
 import { StorageIdFile } from '../src/shell/storage-id-file.ts';
+import { StorageIdCheck, WrongStorageError } from '../src/trouble/storage-ids.ts';
 import { temporaryDirectory } from './processes.ts';
 
 suite('StorageIdFile', () => {
@@ -35,4 +37,20 @@ suite('StorageIdFile', () => {
     assert.equal(file.hasState, true);
     assert.deepEqual(file.readMarkerNotes(), ['B', 'C2']);
   });
+});
+
+test('StorageIdExchange stops a new server whose query is answered after its start', async (t) => {
+  const storage = new StorageIdFile(temporaryDirectory(t), 'B');
+  const voter = { uid: 'B', uids: ['A', 'B'], quorum: 2, votes: true, votesFrom: 1 };
+  const check = new StorageIdCheck(voter, storage, Math.random);
+  const send = t.mock.fn();
+  const exchange = new StorageIdExchange({ check, storage, send, onDisagreement: () => {} });
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const started = exchange.queryPeers(['A']);
+  t.mock.timers.tick(500);
+  await started;
+  send.mock.resetCalls();
+  t.mock.timers.tick(1_000);
+  assert.notEqual(send.mock.callCount(), 0, 'it repeats the query');
+  assert.throws(() => exchange.receiveControl('A', Uint8Array.of(5, 1)), WrongStorageError);
 });

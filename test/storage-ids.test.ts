@@ -289,18 +289,6 @@ suite('StorageIdExchange', () => {
     );
   });
 
-  test('stops a new server whose query is answered after it has started', async (t) => {
-    t.mock.timers.enable({ apis: ['setTimeout'] });
-    const { exchange, sent } = exchangeOf(new Server('B', { hasState: false }));
-    const started = exchange.queryPeers(['A']);
-    t.mock.timers.tick(500);
-    await started;
-    sent.length = 0;
-    t.mock.timers.tick(1_000);
-    assert.notEqual(sent.length, 0, 'it repeats the query');
-    assert.throws(() => exchange.receiveControl('A', Uint8Array.of(5, 1)), WrongStorageError);
-  });
-
   test('reports a refusal once, even if several peers send one', async () => {
     const { exchange } = exchangeOf(new Server('B', { hasState: false }));
     const started = exchange.queryPeers(['A', 'C']);
