@@ -2,6 +2,7 @@
  * Compatibility tests: this version reads what earlier releases wrote (the files in `earlier/`),
  * and recognises data from a newer version. See `formats.adoc`.
  */
+
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -25,6 +26,7 @@ import type { StateFile } from '../src/shell/state-directory.ts';
 import type { ServerState } from '../src/state.ts';
 import { encodeDatagram, releaseOf } from '../src/wire/datagrams.ts';
 import { NEWER } from '../src/wire/version.ts';
+import { writeForwarders } from './lab/package/forwarders.ts';
 import { OneReplica } from './one-replica.ts';
 import { run, temporaryDirectory } from './processes.ts';
 
@@ -255,6 +257,8 @@ suite('Commands of a store', () => {
     assert.deepEqual([machine.digest, answers.digest], ['ae7a0738', '1e7da677']);
   });
 });
+
+writeForwarders();
 
 /** Resolves paths in the same way as a program that depends on the package. */
 const { resolve } = createRequire(import.meta.url);

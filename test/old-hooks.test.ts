@@ -1,4 +1,5 @@
 /** Tests that layers and programs written for earlier versions can still use the old names. */
+
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -28,6 +29,7 @@ import { CatchUp } from '../src/sync-strategy.ts';
 import type { EventOf, TraceEvent } from '../src/trace/events.ts';
 import { Rejoin } from '../src/trouble/rejoin-strategy.ts';
 import { MyLayer } from './earlier/b0a1f58/my-layer.ts';
+import { writeForwarders } from './lab/package/forwarders.ts';
 import { OneReplica } from './one-replica.ts';
 import { temporaryDirectory } from './processes.ts';
 
@@ -339,6 +341,7 @@ test('ClientSession.ask still works as an alias of `inquire`', () => {
 
 test('the standalone classes of version 1.1 behave as before', async (t) => {
   t.after(register());
+  writeForwarders();
   const { resolve } = createRequire(import.meta.url);
   const load = (path: string) => {
     return import(pathToFileURL(resolve(`multi-paxos-example/src/${path}.ts`)).href);

@@ -1,9 +1,12 @@
-/** Tests that the source paths of each released package still resolve. */
+/** Tests that the source paths of each release still resolve, and that old names lead somewhere. */
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { relative, sep } from 'node:path';
 import { test } from 'node:test';
-import { PROJECT, textOf } from './sources.ts';
+import { readAliases, writeForwarders } from './lab/package/forwarders.ts';
+import { codeOf, PROJECT, textOf } from './sources.ts';
+
+writeForwarders();
 
 const { resolve } = createRequire(`${PROJECT}/package.json`);
 const PACKED: readonly string[] = JSON.parse(textOf('package.json')).files;
@@ -27,3 +30,16 @@ for (const release of ['627b37e', '80536e9', '3fe5297']) {
     );
   });
 }
+
+test('each alias in old-names.json names an export of the right kind', () => {
+  const wrong = [...readAliases().values()].flat().filter(({ name, file, isType }) => {
+    const kind = isType
+      ? '(?:type|interface)'
+      : '(?:const|(?:abstract )?class|(?:async )?function\\*?)';
+    const declared = new RegExp(`^export ${kind} ${name}\\b`, 'm');
+    const listed = new RegExp(`^export (?:type )?\\{[^}]*\\b${name}\\b`, 'm');
+    const code = codeOf(`src/${file}`);
+    return !declared.test(code) && !listed.test(code);
+  });
+  assert.deepEqual(wrong, []);
+});
