@@ -5,15 +5,15 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
 import { LOOPBACK } from '../src/programs/common/free-port.ts';
+import { formatAddress, parseCluster } from '../src/shell/config/cluster-file.ts';
 import {
   AddressBook,
   DOUBT_AGAIN_AFTER_MS,
   LONGEST_WAIT_MS,
   type Lookup,
   SILENT_AFTER_MS,
-} from '../src/shell/address-book.ts';
-import { formatAddress, parseCluster } from '../src/shell/cluster-file.ts';
-import { Agenda } from '../src/time/agenda.ts';
+} from '../src/shell/net/address-book.ts';
+import { Agenda } from '../src/time/timer-queue.ts';
 import { hasIpv6, prepareCluster, run } from './processes.ts';
 
 const NAMES = parseCluster({ B: 'b.example:1', C: 'c.example:2' });

@@ -7,9 +7,9 @@ import { Command } from 'commander';
 import { wholeCommand } from '../src/beyond/shell/server-options.ts';
 import { OTHER_FLAGS } from '../src/beyond/shell/short-help.ts';
 import { readClientOptions } from '../src/programs/client/options.ts';
-import { UsageError } from '../src/shell/failure.ts';
 import { FLAGS, readPlainOptions } from '../src/shell/plain-options.ts';
 import { onSignal, parseArguments } from '../src/shell/program.ts';
+import { UsageError } from '../src/shell/runtime/failure.ts';
 import { temporaryDirectory } from './processes.ts';
 
 function parse(...args: string[]) {

@@ -8,8 +8,8 @@ import { basename, join } from 'node:path';
 import { after, suite, test } from 'node:test';
 import { runInThisContext } from 'node:vm';
 import { context, type PluginBuild } from 'esbuild';
-import type { tellStory } from '../src/learn/simulation/story.ts';
-import { verdictOf } from '../src/learn/simulation/story-verdict.ts';
+import type { tellStory } from '../src/learn/simulation/story/story.ts';
+import { verdictOf } from '../src/learn/simulation/story/verdict.ts';
 import { CHANGED, missingIn, PROJECT, partsOf, textOf } from './book.ts';
 
 const CHANGE =
@@ -55,7 +55,7 @@ class StoryRunnerBuilder {
         return path === changed ? { contents, loader: 'ts' } : null;
       });
     this.#context = context({
-      entryPoints: [join(PROJECT, 'src/learn/simulation/story.ts')],
+      entryPoints: [join(PROJECT, 'src/learn/simulation/story/story.ts')],
       write: false,
       bundle: true,
       format: 'iife',

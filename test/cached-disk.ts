@@ -8,7 +8,7 @@ import * as fs from 'node:fs';
 import { basename } from 'node:path';
 import { getSystemErrorMap } from 'node:util';
 import type { Random } from '../src/learn/simulation/random.ts';
-import type { FileSystem } from '../src/shell/state-directory.ts';
+import type { FileSystem } from '../src/shell/storage/state-directory.ts';
 
 const SECTOR_BYTES = 512;
 const PLAIN_FILE = { isFile: () => true } as fs.Stats;

@@ -11,7 +11,7 @@ import { checkHistory } from '../src/programs/check/history.ts';
 import { checkTraces } from '../src/programs/check/traces.ts';
 import { readHistory } from '../src/programs/common/read-history.ts';
 import { readTraces } from '../src/programs/common/read-traces.ts';
-import { TraceFile } from '../src/shell/trace-file.ts';
+import { TraceFile } from '../src/shell/output/trace-file.ts';
 import type { EventOf, TraceEvent } from '../src/trace/events.ts';
 import { Beginning } from '../src/trace/fold.ts';
 import { HandMadeRun, id, UIDS, update } from './hand-made-run.ts';

@@ -8,10 +8,10 @@ import { DEFAULT_CLUSTER } from '../config.ts';
 import { describeKind, type Kind, TRAITS, whyNoKind } from '../src/beyond/kinds.ts';
 import { readServerOptions } from '../src/beyond/shell/server-options.ts';
 import { named } from '../src/programs/common/named.ts';
-import { addressOf, parseCluster, readClusterFile } from '../src/shell/cluster-file.ts';
-import { UsageError } from '../src/shell/failure.ts';
-import { wantsColour } from '../src/shell/terminal.ts';
-import { whyNotBound } from '../src/shell/udp-socket.ts';
+import { addressOf, parseCluster, readClusterFile } from '../src/shell/config/cluster-file.ts';
+import { whyNotBound } from '../src/shell/net/udp-socket.ts';
+import { wantsColour } from '../src/shell/output/terminal.ts';
+import { UsageError } from '../src/shell/runtime/failure.ts';
 import { temporaryDirectory } from './processes.ts';
 
 suite('A cluster', () => {

@@ -17,7 +17,7 @@ import { literalPaints, THEMES } from '../src/learn/diagram/palette.ts';
 import { svgOf } from '../src/learn/diagram/picture.ts';
 import { textOf, widthOf } from '../src/learn/diagram/text.ts';
 import { drawOverview } from '../src/learn/diagram/top.ts';
-import { tellStory } from '../src/learn/simulation/story.ts';
+import { tellStory } from '../src/learn/simulation/story/story.ts';
 import { contrast, leastDistance } from './colour-vision.ts';
 import { eventsOfStory, simulatedEvents } from './drawn-runs.ts';
 import { HandMadeRun, id, update } from './hand-made-run.ts';

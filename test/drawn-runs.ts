@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../src/learn/simulation/run.ts';
 import { drawSchedule, type Fault } from '../src/learn/simulation/schedule.ts';
-import { tellStory } from '../src/learn/simulation/story.ts';
+import { tellStory } from '../src/learn/simulation/story/story.ts';
 import type { TraceEvent } from '../src/trace/events.ts';
 
 const STORIES = join(import.meta.dirname, 'stories');

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { contradictedEvents } from '../src/learn/playground/contradiction.ts';
 import { trySeed } from '../src/learn/playground/find.ts';
 import { BREAKS } from '../src/learn/simulation/broken/layers.ts';
-import { tellStory } from '../src/learn/simulation/story.ts';
+import { tellStory } from '../src/learn/simulation/story/story.ts';
 
 /** Asserts that some seed exposes this broken rule, and that its story reproduces the violation. */
 export function assertTold(name: string): void {

@@ -4,7 +4,7 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readServerOptions } from '../src/beyond/shell/server-options.ts';
-import { UsageError } from '../src/shell/failure.ts';
+import { UsageError } from '../src/shell/runtime/failure.ts';
 import { NEEDS_FILE_MODES } from './platform.ts';
 import { temporaryDirectory } from './processes.ts';
 

@@ -9,9 +9,9 @@ import { JournalFile } from '../src/beyond/shell/journal-file.ts';
 import { EMPTY_CHAIN } from '../src/chain.ts';
 import { UNTOUCHED } from '../src/composable-paxos.ts';
 import { Random } from '../src/learn/simulation/random.ts';
-import { Failure } from '../src/shell/failure.ts';
-import { JsonStateFile } from '../src/shell/json-state-file.ts';
-import type { StateFile } from '../src/shell/state-directory.ts';
+import { Failure } from '../src/shell/runtime/failure.ts';
+import { JsonStateFile } from '../src/shell/storage/json-state-file.ts';
+import type { StateFile } from '../src/shell/storage/state-directory.ts';
 import { type ServerState, STATE_IS_MISSING } from '../src/state.ts';
 import { CachedDisk, Killed, type Trouble } from './cached-disk.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { suite, test } from 'node:test';
 import { isKnock, knock } from '../src/exports/shell/knock.ts';
-import { openSocket } from '../src/shell/udp-socket.ts';
+import { openSocket } from '../src/shell/net/udp-socket.ts';
 import { freePort } from './processes.ts';
 
 const HOST = '127.0.0.1';

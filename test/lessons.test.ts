@@ -19,7 +19,7 @@ import { sceneOf } from '../src/learn/playground/scene-of-run.ts';
 import { readScript, writeScript } from '../src/learn/playground/script.ts';
 import { wantedIn } from '../src/learn/playground/share.ts';
 import { sketchOf } from '../src/learn/playground/sketch.ts';
-import { tellStory } from '../src/learn/simulation/story.ts';
+import { tellStory } from '../src/learn/simulation/story/story.ts';
 
 const DIRECTORY = new URL('stories/lessons/', import.meta.url);
 const EARLIER = new URL('earlier/b0a1f58/', import.meta.url);

@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { tellStory } from '../src/learn/simulation/story.ts';
+import { tellStory } from '../src/learn/simulation/story/story.ts';
 import { promptForValues } from '../src/programs/client/prompt.ts';
 import { ClusterPrompt } from '../src/programs/cluster/prompt.ts';
 import { openLines, whyTooLong } from '../src/programs/common/line-input.ts';
 import { readHistory } from '../src/programs/common/read-history.ts';
 import { readTraces } from '../src/programs/common/read-traces.ts';
 import { promptForCommands } from '../src/programs/story/prompt.ts';
-import { linesOf } from '../src/shell/text-file.ts';
+import { linesOf } from '../src/shell/runtime/text-file.ts';
 import { run, temporaryDirectory } from './processes.ts';
 
 const LONG = 'x'.repeat(2_000_000);

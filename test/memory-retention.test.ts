@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { Answers } from '../src/beyond/store/answers.ts';
+import { Answers } from '../src/beyond/store/client-table.ts';
 import { KeyValue } from '../src/beyond/store/key-value.ts';
 import { LinkList } from '../src/beyond/store/link-list.ts';
 import { compactCopy } from '../src/beyond/store/memory.ts';

@@ -9,7 +9,7 @@ import { Watch } from '../src/beyond/store/watch.ts';
 import type { RefusedReply } from '../src/client/messages.ts';
 import type { Environment } from '../src/environment.ts';
 import { sayStatus } from '../src/programs/client/words.ts';
-import { firstForm } from '../src/wire/first-answers.ts';
+import { firstForm } from '../src/wire/legacy-replies.ts';
 import { OneReplica } from './one-replica.ts';
 
 const MEMORY_BYTES = 8_000_000;

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { register } from 'tsx/esm/api';
 import { Leaderless } from '../src/beyond/leaderless/leaderless.ts';
-import { Pursuit } from '../src/beyond/leaderless/pursuit.ts';
+import { Pursuit } from '../src/beyond/leaderless/recovery.ts';
 import { Status } from '../src/beyond/leaderless/status.ts';
 import { Batches } from '../src/beyond/store/batches.ts';
 import { LockExpiry } from '../src/beyond/store/lock-expiry.ts';

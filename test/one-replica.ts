@@ -5,7 +5,7 @@ import type { ClientAddress, Environment } from '../src/environment.ts';
 import type { ReplicaClass } from '../src/learn/simulation/machine.ts';
 import type { PeerMessage, Reply } from '../src/messages.ts';
 import type { ServerState } from '../src/state.ts';
-import { Agenda, type Entry } from '../src/time/agenda.ts';
+import { Agenda, type Entry } from '../src/time/timer-queue.ts';
 import type { Decision } from '../src/trace/events.ts';
 
 export class OneReplica {

@@ -1,7 +1,7 @@
 /** Tests fragmentation of long messages, on networks with and without a small MTU. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Parts, SHORT_BYTES } from '../src/shell/parts.ts';
+import { Parts, SHORT_BYTES } from '../src/shell/net/fragmentation.ts';
 
 const message = (length: number, byte = 120) => new Uint8Array(length).fill(byte);
 

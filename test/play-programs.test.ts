@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { suite, type TestContext, test } from 'node:test';
-import { tellStory } from '../src/learn/simulation/story.ts';
+import { tellStory } from '../src/learn/simulation/story/story.ts';
 import { promptForCommands } from '../src/programs/story/prompt.ts';
 import { tellAndAsk } from '../src/programs/story/quiz.ts';
 import { run, temporaryDirectory } from './processes.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { Random } from '../src/learn/simulation/random.ts';
-import { tellStory } from '../src/learn/simulation/story.ts';
+import { tellStory } from '../src/learn/simulation/story/story.ts';
 import { closeBrowser, openBrowser, skip } from './browser.ts';
 import { count, key, openPlayground, storyIn, tell } from './playground-page.ts';
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { trySeed } from '../src/learn/playground/find.ts';
 import { breakNamed } from '../src/learn/simulation/broken/all.ts';
 import type { Break } from '../src/learn/simulation/broken/layers.ts';
-import { tellStory } from '../src/learn/simulation/story.ts';
+import { tellStory } from '../src/learn/simulation/story/story.ts';
 
 const MAX_SEEDS = 400;
 

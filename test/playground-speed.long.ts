@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { Random } from '../src/learn/simulation/random.ts';
-import { StoryTeller } from '../src/learn/simulation/story.ts';
+import { StoryTeller } from '../src/learn/simulation/story/story.ts';
 import { closeBrowser, openBrowser, skip } from './browser.ts';
 import { key, openPlayground, tell } from './playground-page.ts';
 

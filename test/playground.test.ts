@@ -13,7 +13,7 @@ import { fragmentOf, wantedIn } from '../src/learn/playground/share.ts';
 import { StorySession } from '../src/learn/playground/story-session.ts';
 import { breakNamed } from '../src/learn/simulation/broken/all.ts';
 import { Random } from '../src/learn/simulation/random.ts';
-import { COMMANDS } from '../src/learn/simulation/story.ts';
+import { COMMANDS } from '../src/learn/simulation/story/story.ts';
 import { begun, doAll, playAll } from './replayed-story.ts';
 import { SOLUTIONS, TOO_CHEAP } from './solutions.ts';
 

@@ -8,9 +8,9 @@ import { mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { getSystemErrorMap } from 'node:util';
-import { Failure } from '../src/shell/failure.ts';
-import { JsonStateFile } from '../src/shell/json-state-file.ts';
-import { type FileSystem, whatMayBeLost } from '../src/shell/state-directory.ts';
+import { Failure } from '../src/shell/runtime/failure.ts';
+import { JsonStateFile } from '../src/shell/storage/json-state-file.ts';
+import { type FileSystem, whatMayBeLost } from '../src/shell/storage/state-directory.ts';
 import { lostState, STATE_IS_MISSING } from '../src/state.ts';
 import { NEEDS_FILE_MODES, NEEDS_SYMLINKS, skipOnWindows } from './platform.ts';
 import { temporaryDirectory } from './processes.ts';

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
-import { StorageIdExchange } from '../src/shell/storage-id-exchange.ts';
-import { StorageIdFile } from '../src/shell/storage-id-file.ts';
+import { StorageIdExchange } from '../src/shell/net/storage-id-exchange.ts';
+import { StorageIdFile } from '../src/shell/storage/storage-id-file.ts';
 import { StorageIdCheck, WrongStorageError } from '../src/trouble/storage-ids.ts';
 import { temporaryDirectory } from './processes.ts';
 

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { quorumOf, type Uid } from '../src/composable-paxos.ts';
 import { drawFor } from '../src/learn/simulation/draw.ts';
 import { run } from '../src/learn/simulation/run.ts';
-import { StorageIdExchange } from '../src/shell/storage-id-exchange.ts';
+import { StorageIdExchange } from '../src/shell/net/storage-id-exchange.ts';
 import {
   type IdRecord,
   StorageIdCheck,

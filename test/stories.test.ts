@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { StoryTeller, tellStory } from '../src/learn/simulation/story.ts';
+import { StoryTeller, tellStory } from '../src/learn/simulation/story/story.ts';
 
 const DIRECTORY = new URL('stories/', import.meta.url);
 const STORIES = readdirSync(DIRECTORY).filter((name) => name.endsWith('.txt'));

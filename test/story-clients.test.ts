@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { contradictedEvents } from '../src/learn/playground/contradiction.ts';
-import { tellStory } from '../src/learn/simulation/story.ts';
+import { tellStory } from '../src/learn/simulation/story/story.ts';
 import { assertTold } from './found-story.ts';
 
 /** "hello" is chosen, but C has not heard of it. */

@@ -11,8 +11,8 @@ import {
 import { ordinal } from '../src/learn/playground/stage.ts';
 import { StorySession, UNCUT } from '../src/learn/playground/story-session.ts';
 import { Random } from '../src/learn/simulation/random.ts';
-import { tellStory } from '../src/learn/simulation/story.ts';
-import { writtenValue } from '../src/learn/simulation/story-text.ts';
+import { tellStory } from '../src/learn/simulation/story/story.ts';
+import { writtenValue } from '../src/learn/simulation/story/text.ts';
 import { printable } from '../src/trace/printable.ts';
 import {
   assertReplayed,

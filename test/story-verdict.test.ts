@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { tellStory } from '../src/learn/simulation/story.ts';
-import { verdictOf } from '../src/learn/simulation/story-verdict.ts';
+import { tellStory } from '../src/learn/simulation/story/story.ts';
+import { verdictOf } from '../src/learn/simulation/story/verdict.ts';
 import { run, temporaryDirectory } from './processes.ts';
 
 const HEALTHY = 'cluster A B C\nstart A B C\nsubmit A x\ndeliver all\nshow';

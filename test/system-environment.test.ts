@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { suite, test } from 'node:test';
-import { oldSpaceBytes } from '../src/shell/heap-limit.ts';
-import { JsonStateFile } from '../src/shell/json-state-file.ts';
+import { oldSpaceBytes } from '../src/shell/runtime/heap-limit.ts';
+import { Turns } from '../src/shell/runtime/turns.ts';
+import { JsonStateFile } from '../src/shell/storage/json-state-file.ts';
 import { SystemEnvironment } from '../src/shell/system-environment.ts';
-import { Turns } from '../src/shell/turns.ts';
 
 const HOUR_MS = 3_600_000;
 

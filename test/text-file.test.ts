@@ -6,10 +6,10 @@ import { suite, test } from 'node:test';
 import { Command } from 'commander';
 import { httpOptionsOf } from '../src/beyond/http/options.ts';
 import { readHistory } from '../src/programs/common/read-history.ts';
-import { readClusterFile } from '../src/shell/cluster-file.ts';
+import { readClusterFile } from '../src/shell/config/cluster-file.ts';
+import { chosenKey, unseenIn } from '../src/shell/net/shared-key.ts';
 import { parseArguments } from '../src/shell/program.ts';
-import { chosenKey, unseenIn } from '../src/shell/shared-key.ts';
-import { linesOf, parseJson, textIn } from '../src/shell/text-file.ts';
+import { linesOf, parseJson, textIn } from '../src/shell/runtime/text-file.ts';
 import { temporaryDirectory } from './processes.ts';
 
 const bigEndian = (text: string) => Buffer.from(text, 'utf16le').swap16();

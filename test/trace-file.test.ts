@@ -18,7 +18,7 @@ import { drawSchedule } from '../src/learn/simulation/schedule.ts';
 import { checkTraces } from '../src/programs/check/traces.ts';
 import { readTraces, TraceStream } from '../src/programs/common/read-traces.ts';
 import { TraceReader } from '../src/programs/common/trace-reader.ts';
-import { noteKill, TraceFile } from '../src/shell/trace-file.ts';
+import { noteKill, TraceFile } from '../src/shell/output/trace-file.ts';
 import { lostState } from '../src/state.ts';
 import type { TraceEvent } from '../src/trace/events.ts';
 import { eventsOfStory } from './drawn-runs.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { performance } from 'node:perf_hooks';
 import { suite, test } from 'node:test';
-import { Turns } from '../src/shell/turns.ts';
+import { Turns } from '../src/shell/runtime/turns.ts';
 import type { TraceEvent } from '../src/trace/events.ts';
 
 suite('Turns', () => {

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Outcome } from '../src/client/session.ts';
 import type { Uid } from '../src/composable-paxos.ts';
-import { Asker } from '../src/shell/client-asker.ts';
-import { ClientNetwork } from '../src/shell/client-network.ts';
-import { readClusterFile } from '../src/shell/cluster-file.ts';
-import { sealer } from '../src/shell/sealed-datagrams.ts';
+import { readClusterFile } from '../src/shell/config/cluster-file.ts';
+import { Asker } from '../src/shell/net/async-client.ts';
+import { ClientNetwork } from '../src/shell/net/client-network.ts';
+import { sealer } from '../src/shell/net/hmac-envelope.ts';
 import { PATIENCE_MS, prepareCluster } from './processes.ts';
 
 /** Returns the path of `server.ts` of an earlier release, bundled into one file. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import type { Uid } from '../src/composable-paxos.ts';
 import { Witness } from '../src/exports/shell/witness.ts';
-import { openSocket } from '../src/shell/udp-socket.ts';
+import { openSocket } from '../src/shell/net/udp-socket.ts';
 import { freePort, temporaryDirectory } from './processes.ts';
 
 const HOST = '127.0.0.1';

@@ -49,7 +49,7 @@ export type {
   ValueReply,
 } from '../client/messages.ts';
 export * from '../messages.ts';
-export { highestNumberIn, NOT_BELIEVED } from '../trouble/doubt.ts';
+export { highestNumberIn, NOT_BELIEVED } from '../trouble/plausibility.ts';
 export {
   CHAIN as CHAIN_FIELDS,
   encodedBytes,

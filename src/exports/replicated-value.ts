@@ -4,7 +4,7 @@ import type { OldHooks } from './old-hooks.ts';
 import './old-hooks.ts';
 
 export * from '../replicated-value.ts';
-export { MAX_INSTANCE_LEAP, MAX_NUMBER_LEAP } from '../trouble/doubt.ts';
+export { MAX_INSTANCE_LEAP, MAX_NUMBER_LEAP } from '../trouble/plausibility.ts';
 
 export type ReplicatedValue = Today & OldHooks;
 export const ReplicatedValue = Today as unknown as new (

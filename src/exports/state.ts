@@ -1,3 +1,3 @@
 /** Compatibility entry point: everything that `state.ts` exported in earlier releases. */
 export * from '../state.ts';
-export { MustStop } from '../trouble/other-cluster.ts';
+export { MustStop } from '../trouble/cluster-check.ts';

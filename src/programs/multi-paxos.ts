@@ -7,9 +7,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { release, shellQuote } from '../shell/called.ts';
-import { complain, UsageError } from '../shell/failure.ts';
-import { closestName } from '../shell/typos.ts';
+import { closestName } from '../shell/config/typos.ts';
+import { complain, UsageError } from '../shell/runtime/failure.ts';
+import { release, shellQuote } from '../shell/runtime/invocation.ts';
 
 /** The package root: two levels up from this file, and also from its compiled copy. */
 const PROJECT = join(import.meta.dirname, '..', '..');

@@ -7,11 +7,11 @@ import { join, relative } from 'node:path';
 import type { ServerOptions } from '../beyond/shell/server-options.ts';
 import { newNameFor } from '../beyond/store/new-name.ts';
 import { quorumOf, type Uid } from '../composable-paxos.ts';
-import { asCalled, commandLine, shellQuote } from './called.ts';
-import { formatAddress, normalUid } from './cluster.ts';
-import { BOOK } from './failure.ts';
+import { formatAddress, normalUid } from './config/cluster.ts';
 import type { PlainOptions } from './plain-options.ts';
-import { contentOf } from './state-directory.ts';
+import { BOOK } from './runtime/failure.ts';
+import { asCalled, commandLine, shellQuote } from './runtime/invocation.ts';
+import { contentOf } from './storage/state-directory.ts';
 
 export type AdviceOptions = PlainOptions & Partial<ServerOptions>;
 

@@ -42,7 +42,7 @@
  * An intact new state is refused too, if an older receiver heard it and was never heard by it.
  */
 import type { Uid } from '../composable-paxos.ts';
-import { MustStop } from './other-cluster.ts';
+import { MustStop } from './cluster-check.ts';
 
 /** Eight random hexadecimal digits, or `r7` for a server that has rejoined from instance 7 on. */
 export type StorageId = string;

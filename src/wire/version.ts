@@ -4,7 +4,7 @@
  * Format version 1 is what version 1.0 of the program wrote, and has no `version` field. A format
  * that older releases cannot read gets `"version": 2`, and so on. See `test/formats.adoc`.
  */
-import { MustStop } from '../trouble/other-cluster.ts';
+import { MustStop } from '../trouble/cluster-check.ts';
 
 export const NEWER = 'a newer version of this program wrote it: start that version again';
 

@@ -4,10 +4,10 @@ import { isRecord } from '../../wire/shapes.ts';
 import { DONE, isCondition, isKey, MAX_KEY_LENGTH } from '../store/key-value.ts';
 import { spelled } from '../store/state-machine.ts';
 import { partWithin } from '../store/transactions.ts';
-import type { Answer, Asking } from './asking.ts';
-import { change, json } from './inquiries.ts';
+import type { Answer, Asking } from './context.ts';
 import { fenceIn } from './lock-routes.ts';
 import { Problem } from './problem.ts';
+import { change, json } from './store-requests.ts';
 
 const EXAMPLE = '[{"key": "a", "value": "1", "if": "17"}, {"key": "b", "value": null}]';
 

@@ -1,7 +1,7 @@
 /** Finds out how many more files and sockets this process may open. */
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
-import { codeOf } from '../../shell/failure.ts';
+import { codeOf } from '../../shell/runtime/failure.ts';
 
 /**
  * Counts the free file descriptors, up to `wanted`. Node has no `getrlimit`, so this opens the null

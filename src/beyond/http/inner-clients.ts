@@ -9,8 +9,8 @@ import type { RequestId } from '../../chain.ts';
 import { ClientSession, type Inquiry, type Outcome } from '../../client/session.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
-import { Alarm } from '../../shell/alarm.ts';
-import { MAX_ANSWERED_CLIENTS } from '../store/answers.ts';
+import { Alarm } from '../../shell/runtime/alarm.ts';
+import { MAX_ANSWERED_CLIENTS } from '../store/client-table.ts';
 
 /** The outcome of an inquiry, with its request id if it was a write. */
 export type Ended = Outcome & { readonly requestId: RequestId | null };

@@ -2,7 +2,7 @@
 
 import { memoryUsage } from 'node:process';
 import type { StatusReply } from '../store/messages.ts';
-import type { Counts, Served } from './asking.ts';
+import type { Counts, Served } from './context.ts';
 
 type Sample = readonly [labels: string, value: number];
 

@@ -1,9 +1,9 @@
 /** Parses and validates the `--http` flags: address, token and allowed origins. */
-import { type Address, formatAddress, parseAddress } from '../../shell/cluster-file.ts';
-import { describe, UsageError } from '../../shell/failure.ts';
-import { MIN_KEY_BYTES } from '../../shell/sealed-datagrams.ts';
-import { isLoopback, secretTextIn } from '../../shell/shared-key.ts';
-import type { HttpOptions } from './door.ts';
+import { type Address, formatAddress, parseAddress } from '../../shell/config/cluster-file.ts';
+import { MIN_KEY_BYTES } from '../../shell/net/hmac-envelope.ts';
+import { isLoopback, secretTextIn } from '../../shell/net/shared-key.ts';
+import { describe, UsageError } from '../../shell/runtime/failure.ts';
+import type { HttpOptions } from './server.ts';
 
 export const TOKEN_FILE_HELP = `the bearer token for HTTP clients, ${MIN_KEY_BYTES} characters or \
 more, in a file that only you may read`;

@@ -3,7 +3,7 @@
  *
  * Two commands interfere if they touch the same *place*. A place is a key of the store or a lock,
  * as the command's syntax shows (see `store/commands.ts`). A client is a place, too: its latest
- * request and the answer are part of the state (see `store/answers.ts`). So two copies of one
+ * request and the answer are part of the state (see `store/client-table.ts`). So two copies of one
  * request interfere, and only the first has an effect.
  *
  * All locks share one more place, because their number is limited (see `store/locks.ts`). Commands

@@ -29,7 +29,7 @@ import type {
   Promised,
   Question,
 } from '../../messages.ts';
-import { NOT_BELIEVED } from '../../trouble/doubt.ts';
+import { NOT_BELIEVED } from '../../trouble/plausibility.ts';
 import type { Decision } from '../../wire/decisions.ts';
 import type {} from './events.ts'; // declares the events that it traces
 import type { LeaderlessInstance, Verdict } from './instance.ts';

@@ -8,7 +8,7 @@ import type { ClientAddress } from '../../environment.ts';
 import { type ClientMessage, clusterName, type Reply } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import { FNV_OFFSET, mixText } from '../../wire/digest.ts';
-import { MAX_ANSWERED_CLIENTS } from '../store/answers.ts';
+import { MAX_ANSWERED_CLIENTS } from '../store/client-table.ts';
 import type { Change } from '../store/state-machine.ts';
 import type { Reads } from './reads.ts';
 

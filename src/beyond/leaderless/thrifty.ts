@@ -16,7 +16,7 @@ import { sparedBy } from './instance.ts';
 import type { Leaderless } from './leaderless.ts';
 import type { PlacedLink } from './links.ts';
 import type { PreAccept } from './messages.ts';
-import type { Pursuit } from './pursuit.ts';
+import type { Pursuit } from './recovery.ts';
 
 /** A server that timed out is ranked last for at least this long, even if it responds again. */
 const AVOIDED_FOR_MS = 10_000;

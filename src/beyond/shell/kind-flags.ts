@@ -1,6 +1,7 @@
 /** The flags that select a cluster's kind, shared by all programs that run servers. */
-import { UsageError } from '../../shell/failure.ts';
+
 import { type Flag, MASTER } from '../../shell/plain-options.ts';
+import { UsageError } from '../../shell/runtime/failure.ts';
 import { type Kind, TRAITS, whyNoKind } from '../kinds.ts';
 
 /** One flag per trait. `--master` is defined by part I. */

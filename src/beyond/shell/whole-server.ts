@@ -4,17 +4,17 @@ import type { ClientAnswers } from '../../client/answers.ts';
 import type { Messenger } from '../../environment.ts';
 import type { MasterLeases } from '../../master-strategy.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
-import { type Address, addressOf, parseAddress } from '../../shell/cluster-file.ts';
-import { describe, Failure } from '../../shell/failure.ts';
+import { type Address, addressOf, parseAddress } from '../../shell/config/cluster-file.ts';
+import { UdpMessenger } from '../../shell/net/udp-messenger.ts';
 import { type Joined, PlainServer, type ReplicaClass } from '../../shell/plain-server.ts';
-import { whyNoStart, whyNowhere } from '../../shell/state-advice.ts';
-import type { StateFile } from '../../shell/state-directory.ts';
-import { stateOnDisk } from '../../shell/state-on-disk.ts';
-import type { Sink, Turns } from '../../shell/turns.ts';
-import { UdpMessenger } from '../../shell/udp-messenger.ts';
+import { describe, Failure } from '../../shell/runtime/failure.ts';
+import type { Sink, Turns } from '../../shell/runtime/turns.ts';
+import { whyNoStart, whyNowhere } from '../../shell/startup-errors.ts';
+import type { StateFile } from '../../shell/storage/state-directory.ts';
+import { stateOnDisk } from '../../shell/storage/state-on-disk.ts';
 import type { ServerState } from '../../state.ts';
 import { isRecord } from '../../wire/shapes.ts';
-import type { HttpDoor } from '../http/door.ts';
+import type { HttpDoor } from '../http/server.ts';
 import type { Store } from '../store/store.ts';
 import { JournalFile } from './journal-file.ts';
 import type { ServerOptions } from './server-options.ts';
@@ -58,7 +58,7 @@ export class WholeServer extends PlainServer<ServerOptions> {
   protected override async opened(turns: Turns): Promise<void> {
     const { http } = this.options;
     if (http === null) return;
-    const { HttpDoor } = await import('../http/door.ts');
+    const { HttpDoor } = await import('../http/server.ts');
     this.#httpServer = await HttpDoor.open(http, { ...this.options, turns });
   }
 

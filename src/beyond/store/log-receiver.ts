@@ -16,7 +16,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { PeerMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { NOT_BELIEVED } from '../../trouble/doubt.ts';
+import { NOT_BELIEVED } from '../../trouble/plausibility.ts';
 import type { IncomingSnapshot } from './incoming-snapshot.ts';
 import type { LogOnDisk } from './log.ts';
 import type { LogSender } from './log-sender.ts';

@@ -29,7 +29,7 @@ import { type ChainState, EMPTY_CHAIN, type Link, type RequestId } from '../../c
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
-import { MustStop } from '../../trouble/other-cluster.ts';
+import { MustStop } from '../../trouble/cluster-check.ts';
 import { isLink } from '../../wire/fields.ts';
 import { isRecord } from '../../wire/shapes.ts';
 import type {} from './events.ts'; // declares the events that it traces

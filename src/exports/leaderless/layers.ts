@@ -3,12 +3,13 @@
  * them. There, `Forgetting` (compaction) also helped lagging servers catch up, `Commands` was a
  * complete store, and `Reads` was below `Commands`.
  */
+
+import { Laggards } from '../../beyond/leaderless/catch-up.ts';
 import { Commands as Queue } from '../../beyond/leaderless/commands.ts';
-import { Forgetting as ForgettingAlone } from '../../beyond/leaderless/forgetting.ts';
-import { Laggards } from '../../beyond/leaderless/laggards.ts';
+import { Forgetting as ForgettingAlone } from '../../beyond/leaderless/compaction.ts';
 import type { Leaderless } from '../../beyond/leaderless/leaderless.ts';
-import type { Pursuit } from '../../beyond/leaderless/pursuit.ts';
 import { Reads as ReadsAbove } from '../../beyond/leaderless/reads.ts';
+import type { Pursuit } from '../../beyond/leaderless/recovery.ts';
 import { Status } from '../../beyond/leaderless/status.ts';
 import { Batches } from '../../beyond/store/batches.ts';
 import { Store } from '../../beyond/store/store.ts';

@@ -1,6 +1,6 @@
 /** Compatibility entry point: `node/read-traces.ts`, with two helpers that were removed from it. */
 import { readFileSync } from 'node:fs';
-import { describe, Failure } from '../../shell/failure.ts';
+import { describe, Failure } from '../../shell/runtime/failure.ts';
 
 export * from '../../programs/common/read-traces.ts';
 

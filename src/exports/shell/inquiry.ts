@@ -8,7 +8,7 @@
  * the poll waits a few round trips, in case that peer is just starting.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import type { Address } from '../../shell/cluster.ts';
+import type { Address } from '../../shell/config/cluster.ts';
 import { type Knock, knock } from './knock.ts';
 
 /** The network operations that the poll needs. */

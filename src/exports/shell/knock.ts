@@ -9,8 +9,8 @@
  * On Windows, Node does not report these errors, so for a loopback address a timeout is used.
  */
 import { createSocket } from 'node:dgram';
-import { type Address, isLoopback } from '../../shell/cluster.ts';
-import { familyOf } from '../../shell/udp-socket.ts';
+import { type Address, isLoopback } from '../../shell/config/cluster.ts';
+import { familyOf } from '../../shell/net/udp-socket.ts';
 
 /** The probe's only byte. `witness.ts` uses 4 and 5. */
 const KNOCK = Uint8Array.of(6);

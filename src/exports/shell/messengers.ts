@@ -1,14 +1,14 @@
 /** The messengers, with the methods that version 1.2 had for its start-up poll. */
 import type { Uid } from '../../composable-paxos.ts';
-import { LocalMessenger } from '../../shell/local-messenger.ts';
-import { Post } from '../../shell/post.ts';
+import { LocalMessenger } from '../../shell/net/loopback-messenger.ts';
+import { Post } from '../../shell/net/udp-transport.ts';
 import { showsState } from '../../wire/datagrams.ts';
 import type { Witness } from './witness.ts';
 
-export * from '../../shell/local-messenger.ts';
-export * from '../../shell/udp-messenger.ts';
+export * from '../../shell/net/loopback-messenger.ts';
+export * from '../../shell/net/udp-messenger.ts';
 
-declare module '../../shell/local-messenger.ts' {
+declare module '../../shell/net/loopback-messenger.ts' {
   interface LocalMessenger {
     /** @deprecated Servers check storage ids instead: see `checkPeersWith`. */
     callWitness(witness: Witness, others: readonly Uid[]): Promise<Uid | null>;

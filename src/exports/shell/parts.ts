@@ -2,7 +2,7 @@
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { PeerMessage } from '../../messages.ts';
-import { Throttle as ThrottleToday } from '../../shell/throttle.ts';
+import { Throttle as ThrottleToday } from '../../shell/runtime/throttle.ts';
 import { QUESTION, type Say, Witness as WitnessToday } from './witness.ts';
 
 /** A `Timer` that wraps a timeout which the caller has already set. */

@@ -1,3 +1,3 @@
 /** Compatibility entry point: everything that `node/program.ts` exported in earlier releases. */
-export { chosenCluster } from '../../shell/cluster-file.ts';
+export { chosenCluster } from '../../shell/config/cluster-file.ts';
 export * from '../../shell/program.ts';

@@ -6,7 +6,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
-import type { Joined } from '../../shell/parts.ts';
+import type { Joined } from '../../shell/net/fragmentation.ts';
 import { Inquiry, type Reach } from './inquiry.ts';
 
 /** The first byte of a question. `parts.ts` uses 1 to 3, and a JSON message begins with `{`. */

@@ -1,12 +1,12 @@
 /** Compatibility entry point: the story classes of version 1.1, with a method per request type. */
 import type { Uid } from '../../composable-paxos.ts';
-import { StoryTeller as TellerToday } from '../../learn/simulation/story.ts';
-import { StoryActions as ActionsToday } from '../../learn/simulation/story-actions.ts';
-import { changeIn } from '../../learn/simulation/story-grammar.ts';
-import { valueIn } from '../../learn/simulation/story-text.ts';
+import { StoryActions as ActionsToday } from '../../learn/simulation/story/actions.ts';
+import { changeIn } from '../../learn/simulation/story/grammar.ts';
+import { StoryTeller as TellerToday } from '../../learn/simulation/story/story.ts';
+import { valueIn } from '../../learn/simulation/story/text.ts';
 import type { Constructor } from '../../replicated-value.ts';
 
-export * from '../../learn/simulation/story.ts';
+export * from '../../learn/simulation/story/story.ts';
 
 function Asking<TBase extends Constructor<ActionsToday>>(Base: TBase) {
   return class extends Base {

@@ -6,7 +6,7 @@
  * of the servers' watch code is used.
  */
 
-import { Answers, MAX_ANSWERED_CLIENTS } from '../../beyond/store/answers.ts';
+import { Answers, MAX_ANSWERED_CLIENTS } from '../../beyond/store/client-table.ts';
 import { KeyValue } from '../../beyond/store/key-value.ts';
 import { singlesOf } from '../../beyond/store/links.ts';
 import type { Change } from '../../beyond/store/state-machine.ts';

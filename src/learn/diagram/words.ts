@@ -4,7 +4,7 @@ import type { ProposalId, Uid } from '../../composable-paxos.ts';
 import type { Promised } from '../../messages.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
 import { formatId, type Words } from '../../trace/words.ts';
-import { NOT_BELIEVED } from '../../trouble/doubt.ts';
+import { NOT_BELIEVED } from '../../trouble/plausibility.ts';
 import type { Turn } from './turns.ts';
 
 /** An icon: the instance number in a square of the proposer's colour, a star, or a tick. */

@@ -17,8 +17,8 @@ import { minimise } from '../simulation/minimise.ts';
 import { toldOf } from '../simulation/nemesis.ts';
 import { run, type Variant } from '../simulation/run.ts';
 import type { Schedule } from '../simulation/schedule.ts';
-import { StoryTeller } from '../simulation/story.ts';
-import { writtenValue } from '../simulation/story-text.ts';
+import { StoryTeller } from '../simulation/story/story.ts';
+import { writtenValue } from '../simulation/story/text.ts';
 import { readScript, writeScript } from './script.ts';
 import { ordinal } from './stage.ts';
 

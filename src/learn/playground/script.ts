@@ -2,7 +2,7 @@
  * Parses and writes the script of a story: its paragraphs and commands, without the output of the
  * commands.
  */
-import { writtenComment, writtenLine } from '../simulation/story-text.ts';
+import { writtenComment, writtenLine } from '../simulation/story/text.ts';
 import {
   formatOf,
   isOfSecondFormat,

@@ -20,8 +20,8 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
 import { ABSENT, type Standing, standingAfter } from '../diagram/lives.ts';
-import { type Line, StoryTeller, tellStory } from '../simulation/story.ts';
-import { writtenLine } from '../simulation/story-text.ts';
+import { type Line, StoryTeller, tellStory } from '../simulation/story/story.ts';
+import { writtenLine } from '../simulation/story/text.ts';
 import { type Item, readScript, sharedBy, writeScript } from './script.ts';
 import { type Stage, stageOf } from './stage.ts';
 

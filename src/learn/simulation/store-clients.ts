@@ -7,7 +7,7 @@
  * must also match those of a separate state machine, which applies each chosen command once.
  */
 
-import { Answers } from '../../beyond/store/answers.ts';
+import { Answers } from '../../beyond/store/client-table.ts';
 import { KeyValue } from '../../beyond/store/key-value.ts';
 import { singlesOf } from '../../beyond/store/links.ts';
 import { holderIn, tokenIn } from '../../beyond/store/locks.ts';

@@ -4,8 +4,8 @@
  */
 import { Command } from 'commander';
 import { INVARIANTS } from '../../learn/checker/invariants/all.ts';
-import { Failure, UsageError } from '../../shell/failure.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
+import { Failure, UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
 import { TraceStream } from '../common/read-traces.ts';
 import { checkHistory } from './history.ts';

@@ -2,8 +2,8 @@
 
 import { isKey, MAX_KEY_LENGTH } from '../../beyond/store/key-value.ts';
 import { isLockName, MOST_LOCK_MS } from '../../beyond/store/locks.ts';
-import { UsageError } from '../../shell/failure.ts';
 import { wholeNumber } from '../../shell/program.ts';
+import { UsageError } from '../../shell/runtime/failure.ts';
 import type { Holding } from './hold.ts';
 import type { Watched } from './on-change.ts';
 

@@ -1,10 +1,10 @@
 /** Suggests a corrected command line after a mistake in the client's server or value argument. */
 import type { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
-import { commandLine } from '../../shell/called.ts';
-import { chosenCluster, normalUid, uidNamed } from '../../shell/cluster-file.ts';
-import { describe, UsageError } from '../../shell/failure.ts';
-import { type Correction, classify, findOption, respelled } from '../../shell/typos.ts';
+import { chosenCluster, normalUid, uidNamed } from '../../shell/config/cluster-file.ts';
+import { type Correction, classify, findOption, respelled } from '../../shell/config/typos.ts';
+import { describe, UsageError } from '../../shell/runtime/failure.ts';
+import { commandLine } from '../../shell/runtime/invocation.ts';
 import { UID } from '../../wire/shapes.ts';
 
 /** Flags that make a complete request without a further argument. */

@@ -10,7 +10,7 @@ import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { spelled, wordsOf } from '../../beyond/store/state-machine.ts';
 import type { Inquiry } from '../../client/session.ts';
-import { describe, Failure } from '../../shell/failure.ts';
+import { describe, Failure } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
 import type { Ask } from './hold.ts';
 import { aborted } from './watch.ts';

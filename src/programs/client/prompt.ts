@@ -1,6 +1,6 @@
 /** The client's interactive prompt: sends each typed line as a value and prints the outcome. */
 import type { Interface } from 'node:readline/promises';
-import { Failure } from '../../shell/failure.ts';
+import { Failure } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
 import { MAX_VALUE_BYTES } from '../../wire/fields.ts';
 import { openLines, whyTooLong } from '../common/line-input.ts';

@@ -9,9 +9,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import type { Writable } from 'node:stream';
-import { codeOf, describe } from '../../shell/failure.ts';
 import { onSignal } from '../../shell/program.ts';
-import { SleeplessClock } from '../../time/sleepless-clock.ts';
+import { codeOf, describe } from '../../shell/runtime/failure.ts';
+import { SleeplessClock } from '../../time/suspend-aware-clock.ts';
 
 const [CANNOT_RUN, NOT_FOUND, BY_SIGNAL] = [126, 127, 128];
 const SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'] as const;

@@ -3,8 +3,8 @@
  * Commands for server and network faults have the same syntax as in stories.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { normalUid } from '../../shell/cluster.ts';
-import { closestName } from '../../shell/typos.ts';
+import { normalUid } from '../../shell/config/cluster.ts';
+import { closestName } from '../../shell/config/typos.ts';
 import { whyNoValue } from '../client/options.ts';
 import type { Direction } from '../common/udp-relay.ts';
 

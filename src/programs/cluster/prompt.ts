@@ -1,7 +1,7 @@
 /** An interactive prompt that prints asynchronous output above the line being typed. */
 import { clearScreenDown, cursorTo, moveCursor } from 'node:readline';
 import type { Interface } from 'node:readline/promises';
-import { type LineStream, Lines } from '../../shell/terminal.ts';
+import { type LineStream, Lines } from '../../shell/output/terminal.ts';
 import { MAX_COMMAND_BYTES, openLines, whyTooLong } from '../common/line-input.ts';
 
 export interface PromptOptions {

@@ -2,12 +2,12 @@
 import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
-import { asCalled, shellQuote } from '../../shell/called.ts';
-import { type Cluster, formatAddress } from '../../shell/cluster.ts';
-import { describe } from '../../shell/failure.ts';
+import { type Cluster, formatAddress } from '../../shell/config/cluster.ts';
+import { classify } from '../../shell/config/typos.ts';
+import { exitFrom, neverWaitFor, wantsColour } from '../../shell/output/terminal.ts';
 import { onSignal, parseArguments, untilRead, wholeNumber } from '../../shell/program.ts';
-import { exitFrom, neverWaitFor, wantsColour } from '../../shell/terminal.ts';
-import { classify } from '../../shell/typos.ts';
+import { describe } from '../../shell/runtime/failure.ts';
+import { asCalled, shellQuote } from '../../shell/runtime/invocation.ts';
 import { printable } from '../../trace/printable.ts';
 import { type PageOptions, pageOptionsOf, withPage } from '../common/served-page.ts';
 import { LiveDiagram } from '../watch/live-diagram.ts';

@@ -1,5 +1,5 @@
 /** `npm start`: the cluster of `config.ts` in one terminal, so that clients need no flag. */
-import { usualCluster } from '../../shell/cluster.ts';
+import { usualCluster } from '../../shell/config/cluster.ts';
 import { runProgram } from '../../shell/program.ts';
 import { runClusterProgram } from './run-cluster.ts';
 

@@ -3,8 +3,8 @@
  * middle of a line. Works for finished files and for files that are still growing.
  */
 import { closeSync, fstatSync, openSync, readSync, type Stats } from 'node:fs';
-import { describe, Failure } from '../../shell/failure.ts';
-import { isMarked, TextDecoding } from '../../shell/text-file.ts';
+import { describe, Failure } from '../../shell/runtime/failure.ts';
+import { isMarked, TextDecoding } from '../../shell/runtime/text-file.ts';
 
 const CHUNK_BYTES = 1 << 16;
 /** Far more than the longest event or operation, which has a few values of 32 KiB. */

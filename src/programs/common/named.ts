@@ -1,5 +1,5 @@
 /** Looks up an option's argument in a table, and suggests similar names if it is unknown. */
-import { UsageError } from '../../shell/failure.ts';
+import { UsageError } from '../../shell/runtime/failure.ts';
 
 /** The minimum similarity, from 0 to 1, at which a name is suggested. */
 const MIN_SIMILARITY = 0.4;

@@ -3,7 +3,7 @@ import { performance } from 'node:perf_hooks';
 import { describeKind, type Kind } from '../../beyond/kinds.ts';
 import { flagsOf } from '../../beyond/shell/kind-flags.ts';
 import { drawOutage, type Outage, runOutage } from '../../learn/simulation/outage.ts';
-import { asCalled } from '../../shell/called.ts';
+import { asCalled } from '../../shell/runtime/invocation.ts';
 
 export interface OutageOptions {
   readonly firstSeed: number;

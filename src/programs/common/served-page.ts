@@ -4,9 +4,9 @@ import type { Server } from 'node:http';
 import { type AddressInfo, isIP } from 'node:net';
 import type { Command } from 'commander';
 import { ConnectionLimit } from '../../beyond/http/connection-limit.ts';
-import { formatAddress, isEverywhere } from '../../shell/cluster-file.ts';
-import { describe, Failure, UsageError } from '../../shell/failure.ts';
+import { formatAddress, isEverywhere } from '../../shell/config/cluster-file.ts';
 import { wholeNumber } from '../../shell/program.ts';
+import { describe, Failure, UsageError } from '../../shell/runtime/failure.ts';
 import { LOOPBACK } from './free-port.ts';
 
 const MAX_PORT = 65_535;

@@ -1,8 +1,8 @@
 /** Reads one file written by `--trace FILE`: one event per line, possibly with torn lines. */
 import { existsSync, type Stats, statSync } from 'node:fs';
 import type { Uid } from '../../composable-paxos.ts';
-import { codeOf, describe, Failure } from '../../shell/failure.ts';
-import { OLDER_PIECE } from '../../shell/trace-file.ts';
+import { OLDER_PIECE } from '../../shell/output/trace-file.ts';
+import { codeOf, describe, Failure } from '../../shell/runtime/failure.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import { EventReader } from '../../trace/format.ts';
 import { isRecord } from '../../wire/shapes.ts';

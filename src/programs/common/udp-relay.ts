@@ -10,8 +10,8 @@
 import type { Socket } from 'node:dgram';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Random } from '../../learn/simulation/random.ts';
-import type { NetworkFaults } from '../../shell/udp-messenger.ts';
-import { openSocket } from '../../shell/udp-socket.ts';
+import type { NetworkFaults } from '../../shell/net/udp-messenger.ts';
+import { openSocket } from '../../shell/net/udp-socket.ts';
 import { LOOPBACK } from './free-port.ts';
 
 /** Sender and receiver. */

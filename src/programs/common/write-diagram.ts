@@ -5,7 +5,7 @@ import type { Window } from '../../learn/diagram/layout.ts';
 import { pageOf } from '../../learn/diagram/page.ts';
 import { THEMES, type ThemeName } from '../../learn/diagram/palette.ts';
 import { defaultWindow, noticeOf, svgOf } from '../../learn/diagram/picture.ts';
-import { UsageError } from '../../shell/failure.ts';
+import { UsageError } from '../../shell/runtime/failure.ts';
 import { checkOutput, type Output, writeOutput } from './write-output.ts';
 
 const DIAGRAM: Output = { name: 'the diagram', sign: '<title>Space-time diagram of ' };

@@ -1,6 +1,6 @@
 /** Writes the file that a flag like `--output` names, without overwriting an unrelated file. */
 import { closeSync, openSync, readSync, statSync, writeFileSync } from 'node:fs';
-import { describe, Failure } from '../../shell/failure.ts';
+import { describe, Failure } from '../../shell/runtime/failure.ts';
 
 /**
  * A kind of output file: its name in messages, and a signature that every release writes near the

@@ -5,10 +5,10 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Uid } from '../../composable-paxos.ts';
-import { Asker } from '../../shell/client-asker.ts';
-import { ClientNetwork } from '../../shell/client-network.ts';
-import { Failure } from '../../shell/failure.ts';
-import { UNSEALED } from '../../shell/sealed-datagrams.ts';
+import { Asker } from '../../shell/net/async-client.ts';
+import { ClientNetwork } from '../../shell/net/client-network.ts';
+import { UNSEALED } from '../../shell/net/hmac-envelope.ts';
+import { Failure } from '../../shell/runtime/failure.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import { compareLogFiles } from '../check/logs.ts';
 import { freePort, LOOPBACK } from '../common/free-port.ts';

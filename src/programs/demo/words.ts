@@ -1,7 +1,7 @@
 /** The demo's narration: headings and remarks between the servers' own output. */
 import { setTimeout as pause } from 'node:timers/promises';
 import chalk from 'chalk';
-import { wantsColour } from '../../shell/terminal.ts';
+import { wantsColour } from '../../shell/output/terminal.ts';
 import { LinesInOrder } from './lines.ts';
 
 /** The pause before each heading, so that the viewer can follow. */

@@ -7,8 +7,8 @@ import {
   exploreLeaderless,
   type LeaderlessWorld,
 } from '../../learn/simulation/explorer/leaderless.ts';
-import { UsageError } from '../../shell/failure.ts';
 import { wholeNumber } from '../../shell/program.ts';
+import { UsageError } from '../../shell/runtime/failure.ts';
 import { named } from '../common/named.ts';
 
 export interface LeaderlessOptions {

@@ -13,7 +13,7 @@ import { attemptAll } from '../../learn/invent/trials.ts';
 import { faultText, formatSaid, linesOf } from '../../learn/invent/words.ts';
 import { SOUND } from '../../learn/simulation/broken/roles.ts';
 import { Explorer } from '../../learn/simulation/explorer/explorer.ts';
-import { describe } from '../../shell/failure.ts';
+import { describe } from '../../shell/runtime/failure.ts';
 import { lineOf, type News, PROGRESS } from './news.ts';
 
 const UIDS = ['A', 'B', 'C'];

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
+import { playgroundPage } from '../../learn/app/page-html.ts';
 import { checkLesson } from '../../learn/playground/lesson.ts';
-import { playgroundPage } from '../../learn/playground/page-html.ts';
 import { readScript, writeScript } from '../../learn/playground/script.ts';
 import { packed } from '../../learn/playground/share.ts';
 
@@ -19,7 +19,7 @@ export async function buildPlayground(
   picture: string | null = null,
   book: string | null = null,
 ): Promise<string> {
-  const program = await packed(await bundle('main.ts'));
+  const program = await packed(await bundle('app/main.ts'));
   const boot = await bundle('boot.ts', { PACKED_PROGRAM: JSON.stringify(program) });
   const stories = { lessons: readLessons(), stories: readStories(STORIES) };
   return playgroundPage(boot, await packed(JSON.stringify(stories)), picture, book);
@@ -27,7 +27,7 @@ export async function buildPlayground(
 
 async function bundle(file: string, define: Record<string, string> = {}): Promise<string> {
   const { outputFiles } = await build({
-    entryPoints: [join(PROJECT, 'src/learn/playground/page', file)],
+    entryPoints: [join(PROJECT, 'src/learn', file)],
     bundle: true,
     write: false,
     minify: true,

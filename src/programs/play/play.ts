@@ -1,8 +1,8 @@
 /** `npm run play`: serves the playground, or writes it to a file. */
 import { createServer } from 'node:http';
 import { Command } from 'commander';
-import { UsageError } from '../../shell/failure.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
+import { UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
 import { type PageOptions, pageOptionsOf, serve, withPage } from '../common/served-page.ts';
 import { checkOutput, type Output, writeOutput } from '../common/write-output.ts';

@@ -1,7 +1,7 @@
 /** `npm run watch`: serves a live diagram of traces that are still growing. */
 import { Command } from 'commander';
-import { UsageError } from '../../shell/failure.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
+import { UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
 import { pageOptionsOf, withPage } from '../common/served-page.ts';
 import { LiveDiagram } from './live-diagram.ts';

@@ -7,7 +7,7 @@ import { encodeDatagram } from '../../../src/beyond/datagrams.ts';
 import type { RequestId } from '../../../src/chain.ts';
 import type { ClientMessage, Reply } from '../../../src/messages.ts';
 import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
-import { Failure } from '../../../src/shell/failure.ts';
+import { Failure } from '../../../src/shell/runtime/failure.ts';
 
 const ASK_AGAIN_MS = 200;
 /** Clients give up only after this long without any reply, which allows for slow machines. */

@@ -7,7 +7,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { freePorts, LOOPBACK } from '../../../src/programs/common/free-port.ts';
-import { Failure } from '../../../src/shell/failure.ts';
+import { Failure } from '../../../src/shell/runtime/failure.ts';
 import { HttpClients, type HttpRequest } from './http-clients.ts';
 
 const NAMES = ['A', 'B', 'C'] as const;

@@ -20,9 +20,9 @@ import {
   addressOf,
   type Cluster,
   readClusterFile,
-} from '../../../src/shell/cluster-file.ts';
-import { JsonStateFile } from '../../../src/shell/json-state-file.ts';
+} from '../../../src/shell/config/cluster-file.ts';
 import { runProgram } from '../../../src/shell/program.ts';
+import { JsonStateFile } from '../../../src/shell/storage/json-state-file.ts';
 
 class FloorServer {
   readonly #uid: string;

@@ -1,7 +1,7 @@
 /** The benchmark's HTTP clients. Each has its own keep-alive connection. */
 import { Agent, request } from 'node:http';
 import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
-import { Failure } from '../../../src/shell/failure.ts';
+import { Failure } from '../../../src/shell/runtime/failure.ts';
 import type { Measured } from './client.ts';
 
 export interface HttpRequest {

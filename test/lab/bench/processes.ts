@@ -8,7 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { Reply } from '../../../src/messages.ts';
 import { freePort, freePorts, LOOPBACK } from '../../../src/programs/common/free-port.ts';
-import { Failure } from '../../../src/shell/failure.ts';
+import { Failure } from '../../../src/shell/runtime/failure.ts';
 import { BenchClients } from './client.ts';
 import { startEtcd } from './etcd.ts';
 import { HttpClients } from './http-clients.ts';

@@ -11,7 +11,7 @@ import { JournalFile } from '../../../src/beyond/shell/journal-file.ts';
 import { applyLink } from '../../../src/beyond/store/links.ts';
 import { KEEP_LINKS } from '../../../src/beyond/store/log.ts';
 import { type ChainState, EMPTY_CHAIN, type Link } from '../../../src/chain.ts';
-import { JsonStateFile } from '../../../src/shell/json-state-file.ts';
+import { JsonStateFile } from '../../../src/shell/storage/json-state-file.ts';
 import type { ServerState } from '../../../src/state.ts';
 
 const SLICES = 10;

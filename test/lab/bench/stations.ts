@@ -10,7 +10,7 @@ import type { Link } from '../../../src/chain.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { Environment, Storage } from '../../../src/environment.ts';
 import type { PeerMessage } from '../../../src/messages.ts';
-import { Turns } from '../../../src/shell/turns.ts';
+import { Turns } from '../../../src/shell/runtime/turns.ts';
 import type { ServerState } from '../../../src/state.ts';
 import type { Decision } from '../../../src/trace/events.ts';
 

@@ -19,10 +19,10 @@ import type { Operation } from '../../../src/learn/checker/register-history.ts';
 import type { StoreOperation } from '../../../src/learn/checker/store-history.ts';
 import type { Random } from '../../../src/learn/simulation/random.ts';
 import type { Asked, StoreQuestions } from '../../../src/learn/simulation/store-clients.ts';
-import { Asker } from '../../../src/shell/client-asker.ts';
-import { ClientNetwork } from '../../../src/shell/client-network.ts';
-import type { Cluster } from '../../../src/shell/cluster-file.ts';
-import { UNSEALED } from '../../../src/shell/sealed-datagrams.ts';
+import type { Cluster } from '../../../src/shell/config/cluster-file.ts';
+import { Asker } from '../../../src/shell/net/async-client.ts';
+import { ClientNetwork } from '../../../src/shell/net/client-network.ts';
+import { UNSEALED } from '../../../src/shell/net/hmac-envelope.ts';
 
 /** Some clients time out before a failed server is back or a lost lease is over; others wait. */
 const SHORTEST_TIMEOUT_MS = 300;

@@ -13,7 +13,7 @@ import type { StoreOperation } from '../../../src/learn/checker/store-history.ts
 import type { Random } from '../../../src/learn/simulation/random.ts';
 import type { StoreQuestions } from '../../../src/learn/simulation/store-clients.ts';
 import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
-import { describe } from '../../../src/shell/failure.ts';
+import { describe } from '../../../src/shell/runtime/failure.ts';
 import type { HistoryFile } from './clients.ts';
 
 const SHORTEST_TIMEOUT_MS = 300;

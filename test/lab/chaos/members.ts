@@ -8,9 +8,9 @@ import type { Membership } from '../../../src/beyond/store/members-link.ts';
 import type { Places } from '../../../src/beyond/store/messages.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { Random } from '../../../src/learn/simulation/random.ts';
-import { Asker } from '../../../src/shell/client-asker.ts';
-import { ClientNetwork } from '../../../src/shell/client-network.ts';
-import { UNSEALED } from '../../../src/shell/sealed-datagrams.ts';
+import { Asker } from '../../../src/shell/net/async-client.ts';
+import { ClientNetwork } from '../../../src/shell/net/client-network.ts';
+import { UNSEALED } from '../../../src/shell/net/hmac-envelope.ts';
 import { type ChaosCluster, type ChaosServer, waitUntil } from './cluster.ts';
 
 type Kind = 'add' | 'remove' | 'replace';

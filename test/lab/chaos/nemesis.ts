@@ -6,7 +6,7 @@ import type { Uid } from '../../../src/composable-paxos.ts';
 import { sayLinks } from '../../../src/learn/simulation/nemesis.ts';
 import { LEASE_WINDOW_MS } from '../../../src/master-strategy.ts';
 import { type Direction, FAIR_WEATHER } from '../../../src/programs/common/udp-relay.ts';
-import type { NetworkFaults } from '../../../src/shell/udp-messenger.ts';
+import type { NetworkFaults } from '../../../src/shell/net/udp-messenger.ts';
 import { type ChaosCluster, type ChaosServer, waitUntil } from './cluster.ts';
 import type { PlannedFault, SeizureName } from './plan.ts';
 

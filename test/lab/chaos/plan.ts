@@ -6,7 +6,7 @@ import type { Uid } from '../../../src/composable-paxos.ts';
 import { Random } from '../../../src/learn/simulation/random.ts';
 import { type Action, drawSchedule, type Fault } from '../../../src/learn/simulation/schedule.ts';
 import { LEASE_WINDOW_MS, STAND_WITHIN_MS } from '../../../src/master-strategy.ts';
-import type { NetworkFaults } from '../../../src/shell/udp-messenger.ts';
+import type { NetworkFaults } from '../../../src/shell/net/udp-messenger.ts';
 
 /** The kinds of fault that affect one server process. */
 export type SeizureName = 'crash' | 'stop' | 'pause';

@@ -2,7 +2,7 @@
  * Mutants: small changes to the code, each of which should make some check fail. Those that survive
  * all checks are kept in a text file, each with an explanation.
  */
-import { Failure } from '../../../src/shell/failure.ts';
+import { Failure } from '../../../src/shell/runtime/failure.ts';
 
 /** Some lines of a file, and the lines that replace them. Indentation does not matter. */
 export interface Mutant {

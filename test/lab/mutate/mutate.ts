@@ -7,8 +7,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { Random } from '../../../src/learn/simulation/random.ts';
-import { Failure, UsageError } from '../../../src/shell/failure.ts';
 import { parseArguments, runProgram, wholeNumber } from '../../../src/shell/program.ts';
+import { Failure, UsageError } from '../../../src/shell/runtime/failure.ts';
 import { Checks, PROJECT } from './checks.ts';
 import {
   formatSurvivors,

@@ -4,7 +4,7 @@
 import type { TraceEvent } from '../../../trace/events.ts';
 import type { Hidden } from '../../diagram/hiding.ts';
 import { breakNamed } from '../../simulation/broken/all.ts';
-import { writtenValue } from '../../simulation/story-text.ts';
+import { writtenValue } from '../../simulation/story/text.ts';
 import { Autopilot, type Stop, stopIn } from '../autopilot.ts';
 import { type Choice, choiceIn, commandsOf } from '../choice.ts';
 import { contradictedEvents } from '../contradiction.ts';

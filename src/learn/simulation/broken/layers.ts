@@ -30,7 +30,7 @@ import {
 import { type Constructor, ReplicatedValue } from '../../../replicated-value.ts';
 import { BackoffResolution, RETRANSMIT_INTERVAL_MS } from '../../../resolution-strategy.ts';
 import { CatchUp } from '../../../sync-strategy.ts';
-import { highestNumberIn, MAX_NUMBER_LEAP } from '../../../trouble/doubt.ts';
+import { highestNumberIn, MAX_NUMBER_LEAP } from '../../../trouble/plausibility.ts';
 import { safeInstance } from '../../../trouble/rejoin-strategy.ts';
 import type { UpdateQueue } from '../../../update-queue.ts';
 import type { Skippable } from '../disk.ts';

@@ -1,0 +1,75 @@
+/**
+ * Detects dead (half-open) TCP connections of watchers, such as a phone that has left its Wi-Fi.
+ *
+ * The server only writes to a watcher, and writes to a dead connection appear to succeed. The
+ * kernel retransmits them for up to half an hour before it reports an error. On Linux,
+ * `/proc/net/tcp` shows which connections are retransmitting. On other systems, a dead watcher
+ * keeps its slot until the kernel gives up.
+ */
+import { readFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { endianness } from 'node:os';
+import { canonicalHost } from '../../shell/config/cluster-file.ts';
+
+/** A function that returns this machine's TCP connections in the format of `/proc/net/tcp`. */
+export type TcpTable = () => string;
+
+export const systemTcpTable: TcpTable = () => {
+  return ['/proc/net/tcp', '/proc/net/tcp6'].map(readOrEmpty).join('\n');
+};
+
+function readOrEmpty(file: string): string {
+  try {
+    return readFileSync(file, 'latin1');
+  } catch {
+    return ''; // not Linux, or no IPv6
+  }
+}
+
+/**
+ * A row of the table. Captures the local port, the remote address and port, the number of
+ * retransmissions, and the number of unanswered window probes.
+ */
+const ROW =
+  /^ *\d+: [0-9A-F]+:([0-9A-F]{4}) ([0-9A-F]+):([0-9A-F]{4}) .. \S+ \S+ ([0-9A-F]+) +\d+ +(\d+) /gm;
+
+export class Vanished {
+  readonly #table: TcpTable;
+  /** When each connection was first seen unresponsive. */
+  #silentSinceMs = new Map<string, number>();
+
+  constructor(table: TcpTable = systemTcpTable) {
+    this.#table = table;
+  }
+
+  /** Returns the sockets whose peer was unresponsive at every call for at least `silentMs`. */
+  among(sockets: readonly Socket[], nowMs: number, silentMs: number): readonly Socket[] {
+    const rows = sockets.length === 0 ? [] : [...this.#table().matchAll(ROW)];
+    const isSilent = ([, , , , repeated, asked]: RegExpExecArray) =>
+      Number(`0x${repeated}`) > 0 || Number(asked) > 0;
+    const silent = rows.filter(isSilent).map(nameOfRow);
+    const since = silent.map((name) => [name, this.#silentSinceMs.get(name) ?? nowMs] as const);
+    this.#silentSinceMs = new Map(since);
+    return sockets.filter((socket) => {
+      const sinceMs = this.#silentSinceMs.get(nameOf(socket));
+      return sinceMs !== undefined && sinceMs + silentMs <= nowMs;
+    });
+  }
+}
+
+function nameOf({ localPort, remoteAddress = '', remotePort }: Socket): string {
+  return `${localPort} ${remoteAddress.replace(/%.*/, '')} ${remotePort}`;
+}
+
+function nameOfRow([, localPort = '', address = '', remotePort = '']: RegExpExecArray): string {
+  const port = (digits: string) => Number.parseInt(digits, 16);
+  return `${port(localPort)} ${parseHost(address)} ${port(remotePort)}`;
+}
+
+/** Decodes an address from the table: hexadecimal 32-bit words in host byte order. */
+function parseHost(digits: string): string {
+  const bytes = Buffer.from(digits, 'hex');
+  if (endianness() === 'LE') bytes.swap32();
+  if (bytes.length === 4) return bytes.join('.');
+  return canonicalHost(`${bytes.toString('hex').match(/.{4}/g)?.join(':')}`);
+}

@@ -1,0 +1,516 @@
+/**
+ * The HTTP server of a store. It manages connections, enforces size and time limits (also against
+ * slow clients), and passes each request to a route of `routes.ts`.
+ *
+ * With pipelining, a client may send a request before it has the response to the previous one.
+ * Requests must take effect in order, so those of one connection are handled one at a time. If a
+ * response closes the connection, the requests queued behind it are dropped.
+ */
+import { once } from 'node:events';
+import {
+  createServer,
+  type IncomingMessage,
+  type Server as NodeServer,
+  type ServerResponse,
+} from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
+import type { Uid } from '../../composable-paxos.ts';
+import type { Messenger } from '../../environment.ts';
+import type { ClientMessage, Reply } from '../../messages.ts';
+import type { ReplicatedValue } from '../../replicated-value.ts';
+import { type Address, type Cluster, formatAddress } from '../../shell/config/cluster-file.ts';
+import { ClientNetwork } from '../../shell/net/client-network.ts';
+import { sealer } from '../../shell/net/hmac-envelope.ts';
+import type { Protection } from '../../shell/net/udp-messenger.ts';
+import { whyPortIsDenied } from '../../shell/net/udp-socket.ts';
+import { codeOf, describe, Failure } from '../../shell/runtime/failure.ts';
+import type { Turns } from '../../shell/runtime/turns.ts';
+import { allowedAt, checkAsker, checkRequest, METHODS, routeOf } from './admission.ts';
+import { Body } from './body.ts';
+import { ConnectionLimit } from './connection-limit.ts';
+import type { Answer, Asking, Served } from './context.ts';
+import { isPreflight, pageHeaders } from './cors.ts';
+import { type TcpTable, Vanished } from './dead-connections.ts';
+import { InnerClients } from './inner-clients.ts';
+import { Problem } from './problem.ts';
+import { unavailable } from './store-requests.ts';
+import { parseTarget, type Target } from './target.ts';
+
+export interface HttpOptions {
+  readonly address: Address;
+  /** The bearer token that every client must send; null if none is required. */
+  readonly token: string | null;
+  /** The origins, like `https://app.example`, whose pages may send requests (CORS). */
+  readonly origins?: readonly string[];
+}
+
+export interface Limits {
+  readonly bodyBytes: number;
+  /** The size limit for the headers, including the request line. */
+  readonly headerBytes: number;
+  /** Lowered at start-up if the process has too few file descriptors. */
+  readonly connections: number;
+  /** How many requests may be queued on a connection behind the one being answered. */
+  readonly pipelined: number;
+  readonly watchers: number;
+  /**
+   * The timeouts for receiving the headers and the whole request, and how often they are checked.
+   */
+  readonly headersMs: number;
+  readonly requestMs: number;
+  readonly lookEveryMs: number;
+  /** The time after which a connection without traffic is closed. */
+  readonly idleMs: number;
+  readonly keepAliveMs: number;
+  readonly patienceMs: number;
+  readonly heartbeatMs: number;
+}
+
+export const LIMITS: Limits = {
+  bodyBytes: 32_768,
+  headerBytes: 8_192,
+  connections: 500,
+  pipelined: 32,
+  watchers: 100,
+  headersMs: 10_000,
+  requestMs: 20_000,
+  lookEveryMs: 1_000,
+  idleMs: 60_000,
+  keepAliveMs: 30_000,
+  patienceMs: 5_000,
+  heartbeatMs: 15_000,
+};
+
+/** What the HTTP server needs from the Paxos server that hosts it. */
+export interface Inside {
+  readonly uid: Uid;
+  readonly cluster: Cluster;
+  readonly protection: Protection;
+  readonly turns: Turns;
+}
+
+/** The client address that the replica sees for HTTP requests. No network address equals it. */
+const HTTP_CLIENT = 'http';
+/** The response for each error code that Node reports for an unreadable request. */
+const UNREADABLE: ReadonlyMap<string | null, readonly [status: number, why: string]> = new Map([
+  ['HPE_HEADER_OVERFLOW', [431, 'the request headers are too long']],
+  ['HPE_CHUNK_EXTENSIONS_OVERFLOW', [413, 'the chunk extensions are too long']],
+  ['ERR_HTTP_REQUEST_TIMEOUT', [408, 'the request did not arrive in time']],
+] as const);
+
+/** The number of checks for dead watcher connections per `idleMs`. */
+const CHECKS_PER_IDLE_TIMEOUT = 12;
+
+/**
+ * File descriptors that clients never get: for the journal, its replacement and its directory, the
+ * trace, UDP sockets, name lookups, and modules that are loaded later.
+ */
+const RESERVED_DESCRIPTORS = 24;
+
+/**
+ * Node keeps about 2 kB for every pipelined request until its connection closes, even if we ignore
+ * the request. Above this total, a connection that adds another one is closed at once.
+ */
+const MAX_IGNORED_REQUESTS = 5_000;
+
+/** The statuses of responses that are also reported in the server's terminal. */
+const REJECTED: ReadonlySet<number> = new Set([401, 403, 421, 500]);
+
+/** The state of one connection, with its queue of pipelined requests. */
+interface Connection {
+  /** Settles when all requests so far have been answered. */
+  last: Promise<void>;
+  waiting: number;
+  /** Whether the connection is about to close, so that further requests are ignored. */
+  isClosing: boolean;
+  ignoredRequests: number;
+  /** Whether a response has closed the connection, so that queued requests are dropped. */
+  isOver: boolean;
+  /** The body of the latest request. */
+  body: Body | null;
+}
+
+export class HttpDoor {
+  readonly #options: HttpOptions;
+  readonly #limits: Limits;
+  readonly #turns: Turns;
+  readonly #network: ClientNetwork;
+  readonly #clients: InnerClients;
+  readonly #http: NodeServer;
+  readonly #connectionStates = new WeakMap<Socket, Connection>();
+  readonly #connections: ConnectionLimit;
+  readonly #watchers = new Set<ServerResponse>();
+  readonly #vanished: Vanished;
+  readonly #deadConnectionTimer: NodeJS.Timeout;
+  readonly #answered = new Map<string, number>();
+  #rejected = 0;
+  #ignoredRequests = 0;
+  #replica: Served | null = null;
+  #seq = 0;
+
+  private constructor(
+    options: HttpOptions,
+    { uid, cluster, turns }: Inside,
+    network: ClientNetwork,
+    limits: Limits,
+    table: TcpTable | undefined,
+  ) {
+    this.#options = options;
+    this.#limits = limits;
+    this.#turns = turns;
+    this.#network = network;
+    const first = (mayMove: boolean) => (mayMove ? (this.#replica?.master ?? uid) : uid);
+    const named = [...cluster.keys()];
+    const uids = () => this.#replica?.uids ?? named;
+    const reached = () => {
+      const replica = this.#replica;
+      return replica?.reached ?? (replica?.master === uid ? replica.instanceNumber : null);
+    };
+    this.#clients = new InnerClients(uids, first, reached, (to, message) => {
+      if (to === uid) this.#sendToReplica(message);
+      else network.send(to, message);
+    });
+    network.listen((from, reply) => from !== uid && this.#clients.receive(from, reply));
+    this.#http = this.#createServer();
+    this.#connections = new ConnectionLimit(this.#http, {
+      maxConnections: limits.connections,
+      reservedDescriptors: RESERVED_DESCRIPTORS,
+      onRefused: (socket, why) => this.#reject(addressOf(socket), why),
+    });
+    this.#vanished = new Vanished(table);
+    const everyMs = limits.idleMs / CHECKS_PER_IDLE_TIMEOUT;
+    this.#deadConnectionTimer = setInterval(() => this.#closeDeadWatchers(), everyMs).unref();
+  }
+
+  /**
+   * Creates the HTTP server and binds its port. Requests for routes get 503 until `serve` is
+   * called. Throws a `Failure` if the port cannot be bound.
+   */
+  static async open(
+    options: HttpOptions,
+    inside: Inside,
+    limits = LIMITS,
+    table?: TcpTable,
+  ): Promise<HttpDoor> {
+    const { cluster, protection } = inside;
+    // Even a single-server cluster needs the client network, since members may be added later.
+    const network = await ClientNetwork.open(cluster, sealer(protection.key), () => {});
+    const door = new HttpDoor(options, inside, network, limits, table);
+    try {
+      await door.#listen();
+    } catch (error) {
+      network.close();
+      clearInterval(door.#deadConnectionTimer);
+      throw error;
+    }
+    return door;
+  }
+
+  /** Wraps `messenger` to intercept the replies to HTTP clients. Other messages pass through. */
+  around(messenger: Messenger): Messenger {
+    return {
+      send: (to, message) => messenger.send(to, message),
+      canCarry: (link) => messenger.canCarry?.(link) ?? true,
+      olderThan: (release) => messenger.olderThan?.(release) ?? [],
+      unheard: () => messenger.unheard?.() ?? [],
+      reply: (to, message) => {
+        if (to === HTTP_CLIENT) this.#deliverReply(message);
+        else messenger.reply(to, message);
+      },
+    };
+  }
+
+  /** Starts serving requests from this replica. Throws unless it is a store that can be watched. */
+  serve(replica: ReplicatedValue): void {
+    if (!isServed(replica)) throw new Error('only a store can be served over HTTP');
+    this.#replica = replica;
+  }
+
+  get url(): string {
+    const { address: host, port } = this.#http.address() as AddressInfo;
+    return `http://${formatAddress({ host, port })}/`;
+  }
+
+  /** Starts a graceful shutdown: stops listening and ends watch streams. Open requests finish. */
+  retire(): void {
+    this.#http.close();
+    for (const response of this.#watchers) response.end();
+  }
+
+  /** Closes all connections immediately. */
+  close(): void {
+    clearInterval(this.#deadConnectionTimer);
+    this.#http.close();
+    this.#connections.destroyAll();
+    this.#clients.stop();
+    this.#network.close();
+  }
+
+  #createServer(): NodeServer {
+    const { headerBytes, headersMs, requestMs, keepAliveMs, lookEveryMs } = this.#limits;
+    const server = createServer({
+      maxHeaderSize: headerBytes,
+      headersTimeout: headersMs,
+      requestTimeout: requestMs,
+      keepAliveTimeout: keepAliveMs,
+      connectionsCheckingInterval: lookEveryMs,
+      requireHostHeader: false, // `checkHost` gives a better error message
+      insecureHTTPParser: false,
+    });
+    server.maxHeadersCount = 0; // no limit: Node would silently drop extra headers
+    server.timeout = this.#limits.idleMs;
+    server.on('request', (request, response) => this.#enqueue(request, response, false));
+    server.on('checkExpectation', (request, response) => this.#enqueue(request, response, false));
+    server.on('checkContinue', (request, response) => this.#enqueue(request, response, true));
+    server.on('clientError', (error, socket) => this.#handleParseError(error, socket as Socket));
+    server.on('connect', (_request, socket) => this.#refuseTunnel(socket as Socket));
+    return server;
+  }
+
+  async #listen(): Promise<void> {
+    const { address } = this.#options;
+    try {
+      this.#http.listen(address.port, address.host);
+      await once(this.#http, 'listening');
+    } catch (error) {
+      throw new Failure(whyNotBound(error, address));
+    }
+    this.#http.on('error', (error) => this.#reject('http', describe(error)));
+  }
+
+  // In-process messages between the client sessions and the replica.
+
+  #sendToReplica(message: ClientMessage): void {
+    this.#seq += 1;
+    this.#turns.run(() => {
+      this.#turns.trace({ event: 'receive', from: null, seq: this.#seq, message });
+      this.#replica?.receiveFromClient(HTTP_CLIENT, message);
+    });
+  }
+
+  /** Delivers a reply to its session, after the replica's current turn has ended. */
+  #deliverReply(message: Reply): void {
+    this.#seq += 1;
+    this.#turns.trace({ event: 'reply', to: HTTP_CLIENT, seq: this.#seq, message });
+    const { uid } = this.#replica as Served;
+    queueMicrotask(() => this.#clients.receive(uid, message));
+  }
+
+  // Handling the requests of one connection.
+
+  #connectionOf(socket: Socket): Connection {
+    const known = this.#connectionStates.get(socket);
+    if (known !== undefined) return known;
+    const rest = {
+      waiting: 0,
+      isClosing: false,
+      ignoredRequests: 0,
+      isOver: false,
+      body: null,
+    };
+    const connection: Connection = { last: Promise.resolve(), ...rest };
+    this.#connectionStates.set(socket, connection);
+    socket.once('close', () => {
+      this.#ignoredRequests -= connection.ignoredRequests;
+    });
+    return connection;
+  }
+
+  #enqueue(request: IncomingMessage, response: ServerResponse, wantsContinue: boolean): void {
+    const connection = this.#connectionOf(request.socket);
+    if (connection.isClosing) return this.#ignoreRequest(request.socket, connection);
+    const { bodyBytes, pipelined } = this.#limits;
+    const isQueueFull = connection.waiting > pipelined;
+    if (isQueueFull) {
+      connection.isClosing = true;
+      request.socket.pause();
+    }
+    const begin = () => wantsContinue && response.writeContinue();
+    const body = new Body(request, bodyBytes, begin);
+    connection.body = body;
+    connection.waiting += 1;
+    connection.last = connection.last.then(async () => {
+      connection.waiting -= 1;
+      if (connection.isOver || request.socket.destroyed) return;
+      await this.#answer(request, response, connection, body, isQueueFull);
+    });
+  }
+
+  #ignoreRequest(socket: Socket, connection: Connection): void {
+    if (this.#ignoredRequests >= MAX_IGNORED_REQUESTS) return void socket.destroy();
+    this.#ignoredRequests += 1;
+    connection.ignoredRequests += 1;
+  }
+
+  async #answer(
+    request: IncomingMessage,
+    response: ServerResponse,
+    connection: Connection,
+    body: Body,
+    isQueueFull: boolean,
+  ): Promise<void> {
+    const label = { route: 'none' };
+    let answer: Answer | Problem;
+    try {
+      if (isQueueFull) {
+        throw new Problem(503, 'too many pending requests on this connection', { closes: true });
+      }
+      answer = await this.#dispatch(request, body, label);
+    } catch (error) {
+      const problem =
+        error instanceof Problem ? error : new Problem(500, `internal error: ${describe(error)}`);
+      answer = problem;
+      if (REJECTED.has(problem.status)) this.#reject(addressOf(request.socket), problem.message);
+    }
+    // Node discards the data that it has read after a request with `Upgrade`.
+    const isLast = body.isUnread || request.headers.upgrade !== undefined;
+    const closes = isLast || (answer instanceof Problem && answer.closes);
+    if (closes) connection.isClosing = connection.isOver = true;
+    this.#count(request.method ?? '', label.route, answer.status);
+    await this.#send(response, answer, closes);
+  }
+
+  /** Checks a request and runs its route. Sets `label.route`, for the metrics. */
+  async #dispatch(request: IncomingMessage, body: Body, label: { route: string }): Promise<Answer> {
+    const { method = '', headers } = request;
+    const { token, origins = [] } = this.#options;
+    const target = parseTarget(request.url ?? '');
+    const isCorsPreflight = method === 'OPTIONS' && isPreflight(headers, origins);
+    if (!isCorsPreflight) checkAsker(request, target, token, origins);
+    if (method === 'OPTIONS')
+      return { status: 204, headers: { allow: allowedAt(target) }, body: '' };
+    const route = routeOf(method, target);
+    label.route = route.path;
+    checkRequest(request, target, route);
+    return route.answer(this.#createContext(request, target, body));
+  }
+
+  #createContext({ headers }: IncomingMessage, { path, query }: Target, body: Body): Asking {
+    const replica = this.#replica;
+    if (replica === null) throw unavailable('this server has not started yet');
+    const { patienceMs, heartbeatMs } = this.#limits;
+    const counts = {
+      answered: this.#answered,
+      connections: this.#connections.count,
+      watchers: this.#watchers.size,
+      rejected: this.#rejected,
+    };
+    const [clients, key] = [this.#clients, path[1] ?? ''];
+    const times = { patienceMs, heartbeatMs };
+    return { replica, clients, counts, ...times, key, query, headers, body: () => body.read() };
+  }
+
+  /** Writes a response. Resolves when it has been sent, or the client has disconnected. */
+  async #send(response: ServerResponse, answer: Answer | Problem, closes: boolean): Promise<void> {
+    const { status, headers, body } = answer;
+    const stream = answer instanceof Problem ? undefined : answer.stream;
+    // A watcher never becomes idle, so watchers must leave connections for other clients.
+    const maxWatchers = Math.min(this.#limits.watchers, Math.ceil(this.#connections.max / 2));
+    if (stream !== undefined && this.#watchers.size >= maxWatchers) {
+      return this.#send(
+        response,
+        unavailable(`too many watchers: ${this.#watchers.size} are already connected`),
+        closes,
+      );
+    }
+    if (response.destroyed) return; // the client has disconnected
+    const gone = new Promise<void>((ended) => response.once('close', ended));
+    const { req: request } = response;
+    const hasLength = stream === undefined && status !== 304 && status !== 204;
+    const length = hasLength ? { 'content-length': `${Buffer.byteLength(body)}` } : {};
+    response.writeHead(status, {
+      'x-content-type-options': 'nosniff',
+      'cache-control': 'no-store',
+      ...headers,
+      ...pageHeaders(request.headers, this.#options.origins ?? [], headers['allow']),
+      ...length,
+      ...(closes ? { connection: 'close' } : {}),
+    });
+    if (stream === undefined || request.method === 'HEAD') {
+      response.end(body);
+      return gone;
+    }
+    this.#watchers.add(response);
+    await stream(response);
+    this.#watchers.delete(response);
+  }
+
+  /** Closes dead watcher connections. Heartbeats keep the idle timeout from doing that. */
+  #closeDeadWatchers(): void {
+    const sockets = [...this.#watchers].flatMap(({ socket }) => socket ?? []);
+    const vanished = this.#vanished.among(sockets, performance.now(), this.#limits.idleMs);
+    for (const socket of vanished) socket.destroy();
+  }
+
+  /** Handles a malformed or incomplete request. Earlier requests are answered first. */
+  #handleParseError(error: Error, socket: Socket): void {
+    if (codeOf(error) === 'ECONNRESET' || !socket.writable) return void socket.destroy();
+    const [status, why] = whyUnreadable(error);
+    const problem = new Problem(status, why, { closes: true });
+    this.#reject(addressOf(socket), `${why} (${codeOf(error) ?? describe(error)})`);
+    const connection = this.#connectionOf(socket);
+    connection.isClosing = true;
+    if (connection.body?.isWhole === false) return connection.body.fail(problem);
+    this.#endWith(problem, socket, connection);
+  }
+
+  /** Refuses CONNECT. Node hands over the raw socket, without error handling or a timeout. */
+  #refuseTunnel(socket: Socket): void {
+    socket.on('error', () => socket.destroy());
+    socket.setTimeout(this.#limits.idleMs, () => socket.destroy());
+    const connection = this.#connectionOf(socket);
+    connection.isClosing = true;
+    const parts = { closes: true, headers: { allow: METHODS.join(', ') } };
+    this.#endWith(new Problem(405, 'CONNECT is not supported', parts), socket, connection);
+  }
+
+  #endWith(problem: Problem, socket: Socket, connection: Connection): void {
+    connection.last = connection.last.then(() => {
+      if (!connection.isOver && socket.writable) socket.write(problem.bytes);
+      connection.isOver = true;
+      socket.destroySoon();
+    });
+  }
+
+  #reject(from: string, why: string): void {
+    this.#rejected += 1;
+    this.#turns.run(() => this.#turns.report({ event: 'reject', from, why: `HTTP: ${why}` }));
+  }
+
+  #count(method: string, route: string, status: number): void {
+    const labels = `{method="${method}",route="${route}",status="${status}"}`;
+    this.#answered.set(labels, (this.#answered.get(labels) ?? 0) + 1);
+  }
+}
+
+function isServed(replica: ReplicatedValue): replica is ReplicatedValue & Served {
+  return 'changesFrom' in replica;
+}
+
+/** Returns the status and message for a request that Node cannot parse. */
+function whyUnreadable(error: Error): readonly [status: number, why: string] {
+  const { rawPacket, bytesParsed = 0 } = error as { rawPacket?: Buffer; bytesParsed?: number };
+  const rest = `${rawPacket?.subarray(bytesParsed)}`;
+  const isOtherMethod = /^[\w!#$%&'*+.^`|~-]* \S+ HTTP\/1\.[01]\r?\n/.test(rest);
+  if (codeOf(error) === 'HPE_INVALID_METHOD' && isOtherMethod) {
+    return [501, `unsupported method: use one of ${METHODS.join(', ')}`];
+  }
+  return UNREADABLE.get(codeOf(error)) ?? [400, 'the request is not valid HTTP'];
+}
+
+function addressOf({ remoteAddress, remotePort }: Socket): string {
+  if (remoteAddress === undefined || remotePort === undefined) return 'http';
+  return formatAddress({ host: remoteAddress, port: remotePort });
+}
+
+function whyNotBound(error: unknown, address: Address): string {
+  const where = formatAddress(address);
+  switch (codeOf(error)) {
+    case 'EADDRINUSE':
+      return `the address ${where} is in use: choose another one with --http`;
+    case 'EACCES':
+      return `${whyPortIsDenied(where, address.port)} with --http`;
+    default:
+      return `cannot listen on ${where}: ${describe(error)}; choose another --http`;
+  }
+}

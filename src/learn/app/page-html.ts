@@ -1,0 +1,272 @@
+/** The HTML skeleton and the base CSS of the playground's page. */
+import { declareVariables, THEMES, type ThemeName } from '../diagram/palette.ts';
+import { FONT_FAMILY } from '../diagram/text.ts';
+import { INVENT_PLACES, INVENT_STYLE } from '../invent/page-html.ts';
+import { growing } from '../playground/growing.ts';
+import { LESSON_STYLE } from '../playground/lesson-style.ts';
+import { STAGE_STYLE } from '../playground/stage-style.ts';
+
+/**
+ * Returns the complete HTML page.
+ *
+ * - `program`: the bundled script.
+ * - `stories`: the project's stories, compressed with `packed`.
+ * - `picture`: the URL of a preview image for shared links, or null.
+ * - `book`: the base URL of the book, or null.
+ */
+export function playgroundPage(
+  program: string,
+  stories: string,
+  picture: string | null = null,
+  book: string | null = null,
+): string {
+  return `${[
+    '<!doctype html>',
+    '<html lang="en">',
+    '<head>',
+    '<meta charset="utf-8">',
+    // The page can load nothing, whatever a story contains. `blob:` allows it to run its own script
+    // as a Web Worker.
+    '<meta http-equiv="Content-Security-Policy" content="default-src \'none\'; worker-src blob:; ' +
+      "style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:\">",
+    '<meta name="viewport" content="width=device-width, initial-scale=1">',
+    '<link rel="icon" href="data:,">',
+    '<title>Paxos playground</title>',
+    ...PREVIEW,
+    ...(picture === null
+      ? []
+      : [`<meta property="og:image" content="${escapeAttribute(picture)}">`]),
+    `<style>${COLOURS}${STYLE}${STAGE_STYLE}${LESSON_STYLE}${INVENT_STYLE}</style>`,
+    '</head>',
+    `<body data-mode="invent"${book === null ? '' : ` data-book="${escapeAttribute(book)}"`}>`,
+    ...INVENT_PLACES,
+    ...LESSON_CONTAINERS,
+    ...EXPERT_CONTAINERS,
+    '<div id="dialogs"></div>',
+    `<script type="text/plain" id="stories">${stories}</script>`,
+    `<script id="program">${escapeScript(program)}</script>`,
+    '</body>',
+    '</html>',
+  ].join('\n')}\n`;
+}
+
+const ABOUT =
+  'Three servers must agree on one value. Answer four questions, see at once what goes wrong, ' +
+  'and invent Paxos.';
+/** Metadata for link previews in chats and search engines. */
+const PREVIEW = [
+  `<meta name="description" content="${ABOUT}">`,
+  '<meta property="og:type" content="website">',
+  '<meta property="og:title" content="How should three servers vote?">',
+  `<meta property="og:description" content="${ABOUT}">`,
+  '<meta name="twitter:card" content="summary_large_image">',
+];
+
+function escapeAttribute(text: string): string {
+  return text.replaceAll('&', '&amp;').replaceAll('"', '&quot;').replaceAll('<', '&lt;');
+}
+
+/** The empty containers of the lessons, which the script fills. */
+const LESSON_CONTAINERS = [
+  '<div id="lessons">',
+  '<header id="lesson-top"></header>',
+  '<main id="lesson-text" aria-live="polite" tabindex="-1"></main>',
+  '<section id="lesson-stage" aria-label="stage"></section>',
+  '<aside id="lesson-time" aria-label="what has happened"></aside>',
+  '<section id="lesson-lines" class="lines" aria-label="terminal lines" tabindex="0" hidden>',
+  '</section>',
+  '<footer id="lesson-steps"></footer>',
+  '</div>',
+];
+
+/** The empty containers of the expert view. */
+const EXPERT_CONTAINERS = [
+  '<div id="free">',
+  '<header id="top">',
+  '<h1>Paxos playground</h1>',
+  '<div id="time" class="buttons" role="toolbar" aria-label="time"></div>',
+  '<div id="tape" class="tape"></div>',
+  '<div id="whole" class="buttons"></div>',
+  '<details><summary>Cluster</summary>',
+  '<div id="choices" class="buttons"></div></details>',
+  '<details><summary>More</summary><div id="pace" class="buttons"></div>',
+  '<div id="stops" class="stops" role="group" aria-label="stop playing at"></div></details>',
+  '</header>',
+  '<main>',
+  '<div id="side"><div id="pick"></div><div id="told"></div></div>',
+  '<div id="middle">',
+  '<div id="stage" role="group" aria-label="stage" tabindex="-1"></div>',
+  '<div id="ask">',
+  '<input id="value" data-key="value" aria-label="value" maxlength="200" value="hello">',
+  '<span id="askers" class="buttons"></span>',
+  '<p id="notice" class="notice" role="status"></p>',
+  '</div></div>',
+  '<div id="run">',
+  '<details><summary>What the diagram shows</summary>',
+  '<div id="options" class="stops" role="group" aria-label="what the diagram shows"></div>',
+  '</details>',
+  '<div id="diagram" role="group" aria-label="space-time diagram"></div>',
+  '</div>',
+  '</main>',
+  '<footer id="lines"><div id="tabs" class="buttons"></div>',
+  '<div id="log" class="lines" role="listbox" aria-label="terminal lines" tabindex="0"></div>',
+  '</footer>',
+  '</div>',
+];
+
+/** Escapes text for a script element, so that it cannot close the element or open a comment. */
+function escapeScript(text: string): string {
+  return text.replaceAll(/<(?=!--|\/?script)/gi, '\\x3c');
+}
+
+/** `--label` is for secondary text. Its contrast is at least 4.5:1 on every pale server colour. */
+const OWN_COLOURS: Readonly<Record<ThemeName, string>> = {
+  light: `--panel: #f4f7f9; --strong: #1a1a1a; --onStrong: #ffffff; --good: #05683b;
+    --label: #505050;`,
+  dark: `--panel: #1b2024; --strong: #eceff1; --onStrong: #14181b; --good: #7fd6a4;
+    --label: #c4cacd;`,
+};
+
+function coloursOf(name: ThemeName): string {
+  return `color-scheme: ${name}; ${declareVariables(THEMES[name])} ${OWN_COLOURS[name]}`;
+}
+
+const COLOURS = `
+:root, :root[data-theme=light] { ${coloursOf('light')} }
+@media (prefers-color-scheme: dark) { :root { ${coloursOf('dark')} } }
+:root[data-theme=dark] { ${coloursOf('dark')} }
+`;
+
+const STYLE = growing(`
+* { box-sizing: border-box; }
+html { font-size: max(16PX, min(1.111vw, 1.95vh)); }
+html, body { height: 100%; }
+body { margin: 0; background: var(--background); color: var(--ink);
+  font: 13px/1.4 ${FONT_FAMILY}; }
+[data-mode=lessons] :is(#free, #invent), [data-mode=free] :is(#lessons, #invent),
+[data-mode=invent] :is(#free, #lessons) { display: none; }
+#free { height: 100%; display: grid; grid-template-columns: minmax(0, 1fr);
+  grid-template-rows: auto minmax(0, 1fr) clamp(120px, 19vh, 168px); }
+h1 { font-size: 14px; margin: 0 6px 0 0; white-space: nowrap; }
+h2 { font-size: 12px; margin: 14px 0 4px; color: var(--quiet); }
+p { margin: 0 0 8px; overflow-wrap: anywhere; }
+a { color: inherit; }
+.quiet { color: var(--quiet); }
+button, select, input, textarea { font: inherit; color: inherit; background: var(--background);
+  border: 1px solid var(--quiet); border-radius: 6px; padding: 4px 9px; max-width: 100%; }
+button { cursor: pointer; }
+button:disabled { opacity: 0.6; cursor: default; }
+button.strong { background: var(--strong); color: var(--onStrong); border-color: var(--strong); }
+:focus-visible { outline: 3px solid var(--hue0); outline-offset: 1px; }
+.buttons { display: flex; flex-wrap: wrap; gap: 5px; align-items: center; }
+#top { display: flex; flex-wrap: wrap; gap: 6px 12px; align-items: center; padding: 7px 12px;
+  border-bottom: 1px solid var(--guide); }
+.tape { flex: 1 1 240px; display: grid; grid-template-columns: minmax(60px, 1fr) auto;
+  gap: 0 10px; align-items: center; }
+.strips { grid-area: 1 / 1; height: 26px; background: var(--panel); border-radius: 3px; }
+.strips svg { display: block; width: 100%; height: 26px; }
+.tape input { grid-area: 1 / 1; width: 100%; margin: 0; padding: 0; border: 0; background: none;
+  height: 26px;
+  appearance: none; -webkit-appearance: none; cursor: pointer; }
+.tape input::-webkit-slider-thumb { -webkit-appearance: none; width: 3px; height: 30px;
+  background: var(--ink); }
+.tape input::-moz-range-thumb { width: 3px; height: 30px; background: var(--ink); border: 0;
+  border-radius: 0; }
+.tape input::-moz-range-track { background: none; }
+.tape output { white-space: nowrap; font-variant-numeric: tabular-nums; }
+.stops { display: flex; flex-wrap: wrap; gap: 2px 10px; color: var(--quiet); font-size: 12px; }
+.stops label { display: flex; gap: 4px; align-items: center; }
+.stops input { margin: 0; }
+#free main { display: grid; grid-template-columns: 240px minmax(400px, 1fr) minmax(400px, 1.05fr);
+  min-height: 0; }
+#side .buttons { margin: 6px 0; }
+#side { overflow: auto; padding: 10px 14px; border-right: 1px solid var(--guide); }
+.pick { display: grid; grid-template-columns: 44px 1fr; align-items: center; margin-bottom: 6px;
+  color: var(--quiet); }
+.pick select { color: var(--ink); min-width: 0; }
+.narration .now { border-left: 3px solid var(--hue0); background: var(--panel);
+  margin: 0 -8px 8px; padding: 6px 8px; }
+.goal { border: 1px solid var(--guide); border-radius: 6px; padding: 8px 10px; margin: 6px 0; }
+.goal button { margin-right: 6px; }
+.hint { color: var(--quiet); }
+.reached { color: var(--good); font-weight: bold; }
+.branch { display: block; width: 100%; text-align: left; margin-bottom: 4px; overflow: hidden;
+  text-overflow: ellipsis; white-space: nowrap; }
+.invariants { margin: 0; padding: 0; list-style: none; }
+.invariants .good span { color: var(--good); }
+.invariants .wrong { color: var(--trouble); font-weight: bold; }
+#middle { display: grid; grid-template-rows: minmax(0, 1fr) auto; min-width: 0;
+  background: var(--panel); }
+#stage { position: relative; overflow: hidden; min-height: 340px; }
+#ask { display: flex; flex-wrap: wrap; gap: 5px; align-items: center; padding: 8px 12px; }
+#ask input { flex: 1 1 90px; min-width: 80px; max-width: 150px; }
+#askers { flex: 0 1 auto; }
+.seed { width: 4.5em; }
+#ask .asker { min-width: 32px; }
+.notice { margin: 0; color: var(--trouble); font-weight: bold; }
+.kept { border-style: dashed; }
+.empty { padding: 20px; }
+.violation { border: 2px solid var(--trouble); border-radius: 6px; padding: 8px 10px;
+  margin: 0 0 10px; }
+.violation p:first-child { color: var(--trouble); }
+.violation .branch { white-space: normal; font-size: 12px; }
+.menu { position: absolute; z-index: 5; width: 246px; overflow: auto;
+  background: var(--background); border: 1px solid var(--quiet);
+  border-radius: 8px; box-shadow: 0 6px 20px #0004; padding: 4px; }
+.menu button { display: flex; justify-content: space-between; gap: 8px; width: 100%; border: 0;
+  text-align: left; overflow: hidden; }
+.menu button span { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
+.menu button:hover, .menu button:focus { background: var(--panel); }
+kbd { font: inherit; color: var(--quiet); }
+#run { display: grid; grid-template-rows: auto minmax(0, 1fr); min-width: 0; min-height: 0;
+  border-left: 1px solid var(--guide); }
+#diagram { overflow: auto; position: relative; }
+#diagram svg { display: block; }
+#heads { position: sticky; top: 0; z-index: 1; background: var(--background); }
+#legend { position: sticky; bottom: 0; background: var(--background); }
+#rows .row { fill: transparent; cursor: pointer; }
+#rows .row.now { fill: var(--hue0); opacity: 0.1; }
+#rows .row.lit { fill: var(--ink); opacity: 0.1; }
+#rows [role=listbox]:focus-visible { outline-offset: -3px; }
+#rows [role=listbox]:focus-visible .row.lit { opacity: 0.2; }
+#rows .row.violated { stroke: var(--trouble); stroke-width: 2px; }
+.line.violated { box-shadow: inset 3px 0 var(--trouble); }
+#run details { padding: 5px 10px; border-bottom: 1px solid var(--guide); }
+summary { cursor: pointer; color: var(--quiet); }
+#top details[open] { display: flex; flex-wrap: wrap; gap: 6px 12px; align-items: center; }
+#lines { border-top: 1px solid var(--guide); display: grid;
+  grid-template-rows: auto minmax(0, 1fr); padding: 6px 12px; min-width: 0; }
+#lines [aria-pressed=true] { background: var(--strong); color: var(--onStrong); }
+.lines { overflow: auto; font: 12px/1.45 'DejaVu Sans Mono', Menlo, Consolas, monospace;
+  margin-top: 4px; }
+.line { white-space: pre; cursor: pointer; padding: 0 4px; }
+.line.now { background: var(--panel); font-weight: bold; }
+.line.lit { background: var(--guide); }
+.line.trouble { color: var(--trouble); }
+dialog { width: min(760px, 94vw); max-height: 90vh; border: 1px solid var(--quiet);
+  border-radius: 10px;
+  background: var(--background); color: var(--ink); }
+dialog::backdrop { background: #0006; }
+dialog h2 { font-size: 15px; color: var(--ink); margin: 0 0 8px; }
+dialog textarea { width: 100%; font: 12px/1.4 'DejaVu Sans Mono', monospace; }
+dialog button { margin: 6px 6px 0 0; }
+th { text-align: left; padding-right: 16px; white-space: nowrap; vertical-align: top; }
+@media (max-width: 1100px) {
+  #free main { grid-template-columns: 240px minmax(0, 1fr); }
+  #run { grid-column: 1 / -1; border-left: 0; border-top: 1px solid var(--guide); }
+  #diagram { max-height: 60vh; }
+  #free { height: auto; grid-template-rows: auto auto 220px; }
+  #stage { height: 560px; }
+}
+@media (max-width: 700px) {
+  #free main { display: flex; flex-direction: column; }
+  #side, #told { display: contents; }
+  #side > *, #told > * { margin: 6px 12px; }
+  #pick { order: -3; }
+  .narration, .goal, .violation { order: -2; }
+  #middle { order: -1; }
+  #side { border-right: 0; border-top: 1px solid var(--guide); }
+  #stage { height: 520px; }
+  button, select { min-height: 34px; }
+}
+`);

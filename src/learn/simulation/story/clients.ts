@@ -1,0 +1,78 @@
+/**
+ * The clients of a story. Their operations form a history, which is checked after every answer for
+ * linearizability as a single register. Compare `clients.ts`, whose clients run automatically.
+ *
+ * No time passes between the commands of a story, so each event gets a tiny time offset that
+ * preserves their order.
+ */
+import type { RequestId } from '../../../chain.ts';
+import type { ClientMessage, Reply } from '../../../messages.ts';
+import { contradictionIn, type End, Recorder } from '../../checker/history.ts';
+import { Undecided } from '../../checker/linearizability.ts';
+import { FIRED, sessionOf } from '../clients.ts';
+
+const TICK_MS = 1e-6;
+
+interface Asked {
+  readonly requestId: RequestId;
+  readonly number: number;
+  readonly value: string | null;
+}
+
+export class StoryClients {
+  readonly #nowMs: () => number;
+  readonly #onContradiction: (why: string) => void;
+  /** Each client's last operation. `value` is null unless it was a write or a membership change. */
+  readonly #asked = new Map<string, Asked>();
+  readonly #recorder = new Recorder(false);
+  readonly #ends = new Map<RequestId, End>();
+  #ticks = 0;
+
+  /** `contradiction` is called with an explanation whenever the history is not linearizable. */
+  constructor(nowMs: () => number, contradiction: (why: string) => void) {
+    this.#nowMs = nowMs;
+    this.#onContradiction = contradiction;
+  }
+
+  /** Returns the id for a client's next operation. Repeating the last value reuses the last id. */
+  requestId(client: string, value: string | null): RequestId {
+    const last = this.#asked.get(client);
+    if (last !== undefined && value !== null && last.value === value) return last.requestId;
+    const number = (last?.number ?? 0) + 1;
+    const requestId = `${sessionOf(client)}-1-${number}`;
+    this.#asked.set(client, { requestId, number, value });
+    return requestId;
+  }
+
+  /** Records a client's message. `client` is null for a client that does not wait for an answer. */
+  ask(client: string | null, message: ClientMessage): void {
+    const call = this.#nextTimestamp();
+    if (message.type === 'propose') this.#recorder.fire(FIRED, message.value, call);
+    if (client === null || (message.type !== 'request' && message.type !== 'read')) return;
+    if (this.#ends.has(message.requestId)) return;
+    this.#ends.set(message.requestId, this.#recorder.ask(client, message, call));
+  }
+
+  /** Records a reply to a client, and checks the history. */
+  hear(reply: Reply): void {
+    if (reply.type !== 'chosen' && reply.type !== 'value') return;
+    const ended = { outcome: 'answered', server: '', reply } as const;
+    const told = this.#ends.get(reply.requestId)?.(this.#nextTimestamp(), ended) ?? null;
+    const why = told === null ? null : this.#contradiction();
+    if (why !== null) this.#onContradiction(why);
+  }
+
+  #contradiction(): string | null {
+    try {
+      return contradictionIn(this.#recorder);
+    } catch (error) {
+      if (error instanceof Undecided) return null; // the search was too large to decide
+      throw error;
+    }
+  }
+
+  #nextTimestamp(): number {
+    this.#ticks += 1;
+    return this.#nowMs() + this.#ticks * TICK_MS;
+  }
+}

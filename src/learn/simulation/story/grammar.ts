@@ -1,0 +1,356 @@
+/**
+ * The grammar of stories: one row for each command, with its usage, help text, pattern, action and
+ * completions.
+ */
+import type { MembersChange } from '../../../beyond/store/messages.ts';
+import { type Machine, placesOf } from '../machine.ts';
+import type { StoryActions } from './actions.ts';
+import { valueIn } from './text.ts';
+
+/** A feature that a cluster must have for a command to be offered as a completion. */
+export type Trait = 'stores' | 'leases' | 'members' | 'no journals';
+
+export interface Command {
+  /**
+   * `A->BC accept` means all datagrams in flight from A to B or C of that type. Each part may be
+   * left out, `all` means everything, and `A->B accept 2nd` is the second of those.
+   */
+  readonly usage: string;
+  readonly does: string;
+  readonly pattern: RegExp;
+  /** Executes the command. The strings are the pattern's capture groups, empty if unmatched. */
+  readonly act: (story: StoryActions, a: string, b: string, c: string) => void;
+  /**
+   * Completion templates for a prompt. Words in capitals are placeholders: `UP`, `DOWN`, `NEW`,
+   * `PAUSED` and `ASLEEP` are servers in that state, and `ANY` is any server. `…` is free text.
+   */
+  readonly offers: readonly string[];
+  readonly needs?: Trait;
+}
+
+const SERVERS = '[A-Z]\\d*(?: [A-Z]\\d*)*';
+const CLUSTER = [
+  `^cluster (${SERVERS})(`,
+  '(?: of stores| without a leader)?',
+  '(?: with leases(?: for [A-Z]\\d*)?)?',
+  '(?: with journals)?',
+  '(?: with members(?: [A-Z]\\d*)+)?',
+  '(?: clocks(?: [A-Z]\\d* [0-9.]+)+)?',
+  ')(?: seed (\\d+))?$',
+];
+
+/** Defines a command on one server. `offer` is the verb followed by a server placeholder. */
+function onServer(offer: string, does: string, act: (server: Machine) => void): Command {
+  const verb = offer.slice(0, offer.lastIndexOf(' '));
+  const pattern = new RegExp(`^${verb} ([A-Z]\\d*)$`);
+  const actAt: Command['act'] = (story, uid) => act(story.at(uid));
+  return { usage: `${verb} A`, does, pattern, act: actAt, offers: [offer] };
+}
+
+/** Defines a command on datagrams in flight. */
+function onFlights(verb: string, does: string, act: Command['act']): Command {
+  const offers = [`${verb} all`, `${verb} FLIGHT`];
+  return { usage: `${verb} …`, does, pattern: new RegExp(`^${verb} (.+)$`), act, offers };
+}
+
+const BEGINNINGS: readonly Command[] = [
+  {
+    usage: 'cluster A B [of stores | without a leader] [with leases [for B]] [with journals] …',
+    does: '… [with members A] [clocks A 0.5 B 2] [seed 7]: servers, not yet running, and a seed',
+    pattern: new RegExp(CLUSTER.join('')),
+    act: (story, uids, kind, seed) => story.build(uids, kind, seed),
+    offers: [
+      'cluster A B C',
+      'cluster A B C with leases',
+      'cluster A B C of stores',
+      'cluster A B C without a leader',
+      'cluster A B C D E',
+      'cluster A B C with journals',
+      'cluster A B C D with members A B C',
+    ],
+  },
+  {
+    usage: 'start A B C',
+    does: 'starts servers; a crashed one recovers from its disk',
+    pattern: new RegExp(`^start (${SERVERS})$`),
+    act: (story, uids) => story.start(uids),
+    offers: ['start NEW', 'start DOWN'],
+  },
+  {
+    usage: 'start C D of the cluster C D',
+    does: 'the same with a cluster file that names only these',
+    pattern: new RegExp(`^start (${SERVERS}) of the cluster (${SERVERS})$`),
+    act: (story, uids, cluster) => story.start(uids, cluster),
+    offers: [],
+  },
+];
+
+const CLIENTS: readonly Command[] = [
+  {
+    usage: 'submit A hello',
+    does: "a client's value arrives at A (in it `\\u202e` is that character, `\\\\` is `\\`)",
+    pattern: /^submit ([A-Z]\d*) (.+)$/,
+    act: (story, uid, value) => story.submit(uid, value),
+    offers: ['submit UP …'],
+  },
+  {
+    usage: 'request A c1 hello',
+    does: 'client c1 asks A, and waits for an answer; the same value again is the same request',
+    pattern: /^request ([A-Z]\d*) (c[0-9]) (.+)$/,
+    act: (story, uid, client, value) =>
+      story.ask(uid, client, { type: 'request', value: valueIn(value) }),
+    offers: ['request UP c1 …'],
+  },
+  {
+    usage: 'query A c1 get color',
+    does: 'client c1 asks the store A',
+    pattern: /^query ([A-Z]\d*) (c[0-9]) (.+)$/,
+    act: (story, uid, client, query) =>
+      story.ask(uid, client, { type: 'query', query: valueIn(query), isLocal: false }),
+    offers: ['query UP c1 get color', 'query UP c1 lock job'],
+    needs: 'stores',
+  },
+  {
+    usage: 'quorum-query A c1 get color',
+    does: '… as a quorum read',
+    pattern: /^quorum-query ([A-Z]\d*) (c[0-9]) (.+)$/,
+    act: (story, uid, client, query) =>
+      story.ask(uid, client, { type: 'quorum_query', query: valueIn(query) }),
+    offers: ['quorum-query UP c1 get color', 'quorum-query UP c1 lock job'],
+    needs: 'stores',
+  },
+  {
+    usage: 'read A c1 [locally]',
+    does: 'client c1 asks A for the value',
+    pattern: /^read ([A-Z]\d*) (c[0-9])( locally)?$/,
+    act: (story, uid, client, locally) =>
+      story.ask(uid, client, { type: 'read', isLocal: locally !== '' }),
+    offers: ['read UP c1', 'read UP c1 locally'],
+  },
+  {
+    usage: 'change A c1 remove B, vote B2',
+    does: 'client c1 asks A for other members; also join D, follow E',
+    pattern: /^change ([A-Z]\d*) (c[0-9]) (.+)$/,
+    act: (story, uid, client, change) =>
+      story.ask(uid, client, { type: 'change', ...changeIn(change) }),
+    offers: ['join', 'vote', 'follow', 'remove'].map((verb) => `change UP c4 ${verb} ANY`),
+    needs: 'members',
+  },
+  {
+    usage: 'transfer A c1 to B',
+    does: 'client c1 asks A to make B the master',
+    pattern: /^transfer ([A-Z]\d*) (c[0-9]) to ([A-Z]\d*)$/,
+    act: (story, uid, client, to) => story.ask(uid, client, { type: 'transfer', to }),
+    offers: ['transfer ANY c3 to ANY'],
+    needs: 'leases',
+  },
+];
+
+const NETWORK: readonly Command[] = [
+  {
+    usage: 'deliver all',
+    does: 'everything arrives, including the replies, until nothing is in flight',
+    pattern: /^deliver all$/,
+    act: (story) => story.deliverAll(),
+    offers: ['deliver all'],
+  },
+  {
+    usage: 'deliver A->BC accept',
+    does: 'what matches arrives, oldest first',
+    pattern: /^deliver (.+)$/,
+    act: (story, what) => story.deliver(what),
+    offers: ['deliver FLIGHT'],
+  },
+  onFlights('drop', 'what matches is lost', (story, what) => story.drop(what)),
+  onFlights('keep', 'a copy of what matches is put aside …', (story, what) => story.keep(what)),
+  {
+    usage: 'bring back …',
+    does: '… and is in flight again: a duplicate, or very late',
+    pattern: /^bring back (.+)$/,
+    act: (story, what) => story.bringBack(what),
+    offers: ['bring back KEPT'],
+  },
+  onFlights(
+    'hold back',
+    'what matches itself is put aside, until it is brought back',
+    (story, what) => story.holdBack(what),
+  ),
+  onFlights('repeat', 'what matches is in flight twice from now on', (story, what) =>
+    story.repeat(what),
+  ),
+  {
+    usage: 'cut A',
+    does: 'from now on nothing gets to A or away from it …',
+    pattern: /^cut ([A-Z]\d*)$/,
+    act: (story, uid) => story.cutOff(uid),
+    offers: ['cut ANY'],
+  },
+  {
+    usage: 'cut A->BC',
+    does: '… nothing gets from A to B or C …',
+    pattern: /^cut ([A-Z\d]+)->([A-Z\d]+)$/,
+    act: (story, from, to) => story.cut(from, to),
+    offers: ['cut LINK'],
+  },
+  {
+    usage: 'cut AB|CDE',
+    does: '… nothing gets from one group to the other; cuts add up …',
+    pattern: /^cut ([A-Z\d]+)\|([A-Z\d]+)$/,
+    act: (story, left, right) => story.cutApart(left, right),
+    offers: [],
+  },
+  {
+    usage: 'mend [A->BC]',
+    does: '… and now everything does again, or only on these connections',
+    pattern: /^mend(?: ([A-Z\d]+)->([A-Z\d]+))?$/,
+    act: (story, from, to) => story.mend(from, to),
+    offers: ['mend', 'mend CUT'],
+  },
+  {
+    usage: 'wait 1000',
+    does: 'this many milliseconds pass (`wait 0.5`: half of one)',
+    pattern: /^wait ([0-9]+(?:\.[0-9]+)?)$/,
+    act: (story, ms) => story.wait(Number(ms)),
+    offers: ['wait 100', 'wait 1000'],
+  },
+  {
+    usage: 'forge C->A prepare',
+    does: 'a forger sends A this in the name of C, with a huge number in it',
+    pattern: /^forge ([A-Z]\d*)->([A-Z]\d*) ([a-z]+)$/,
+    act: (story, from, to, type) => story.forge(from, to, type),
+    offers: ['forge LINK prepare'],
+  },
+  {
+    usage: 'forge C->A leap',
+    does: '… or a prepare with the largest number that A trusts',
+    pattern: /^forge ([A-Z]\d*)->([A-Z]\d*) (leap)$/,
+    act: (story, from, to, type) => story.forge(from, to, type),
+    offers: ['forge LINK leap'],
+  },
+];
+
+const MACHINES: readonly Command[] = [
+  {
+    usage: 'crash A [at POINT] [with power cut]',
+    does: 'kills A now, or at that point of its next turn',
+    pattern: /^crash ([A-Z]\d*)(?: at ([a-z ]+?))?( with power cut)?$/,
+    act: (story, uid, point, powerCut) => story.crash(uid, point, powerCut),
+    offers: [
+      ...['crash UP', 'crash UP with power cut', 'crash UP at POINT'],
+      ...['crash PAUSED', 'crash ASLEEP'],
+    ],
+  },
+  {
+    usage: 'lose disk A [at POINT]',
+    does: '… and takes its state file away',
+    pattern: /^lose disk ([A-Z]\d*)(?: at ([a-z ]+))?$/,
+    act: (story, uid, point) => story.loseDisk(uid, point),
+    offers: ['lose disk DOWN'],
+  },
+  onServer('rejoin DOWN', 'starts A again as with --rejoin', (server) => server.rejoin()),
+  onServer('flip a bit at DOWN', 'corrupts the disk of A, which is down', (server) =>
+    server.flipBit(),
+  ),
+  {
+    usage: 'edit A hello',
+    does: 'puts another value into the file of A, which is down',
+    pattern: /^edit ([A-Z]\d*) (.+)$/,
+    act: (story, uid, value) => story.edit(uid, valueIn(value)),
+    offers: ['edit DOWN …'],
+    needs: 'no journals',
+  },
+  {
+    usage: 'fail save A [at STEP]',
+    does: 'the next save at A fails, at its first or at this step',
+    pattern: /^fail save ([A-Z]\d*)(?: at ([a-z ]+))?$/,
+    act: (story, uid, step) => story.failSave(uid, step),
+    offers: ['fail save UP at STEP'],
+  },
+  {
+    usage: 'break quorum-of-one',
+    does: 'servers that start from now on break this rule',
+    pattern: /^break ([a-z-]+)$/,
+    act: (story, name) => story.break(name),
+    offers: ['break RULE'],
+  },
+  {
+    usage: 'switch to leases / plain',
+    does: 'servers that start from now on have, or do not have, leases',
+    pattern: /^switch to (leases|plain)$/,
+    act: (story, layers) => story.switchTo(layers),
+    offers: ['switch to leases', 'switch to plain'],
+  },
+  {
+    usage: 'stop A',
+    does: 'a clean stop: the server first drains its queue and returns its lease',
+    pattern: /^stop ([A-Z]\d*)$/,
+    act: (story, uid) => story.stop(uid),
+    offers: ['stop UP'],
+  },
+  onServer('pause UP', 'A is paused, as by Ctrl-Z …', (server) => server.pause()),
+  onServer('resume PAUSED', '… and goes on', (server) => server.resume()),
+  onServer('sleep UP', 'the whole machine sleeps, and its monotonic clock stops …', (server) =>
+    server.sleep(),
+  ),
+  onServer('wake ASLEEP', '… and goes on', (server) => server.wake()),
+  {
+    usage: 'save takes 2000 at A',
+    does: 'each save at A takes this long; what it does then waits, and so does its next turn',
+    pattern: /^save takes ([0-9]+(?:\.[0-9]+)?) at ([A-Z]\d*)$/,
+    act: (story, ms, uid) => story.slowDown(uid, Number(ms)),
+    offers: ['save takes 1000 at UP'],
+  },
+  {
+    usage: 'set clock A by -5000',
+    does: "A's wall clock is set, in milliseconds",
+    pattern: /^set clock ([A-Z]\d*) by (-?[0-9]+)$/,
+    act: (story, uid, ms) => story.at(uid).clock.setWallBy(Number(ms)),
+    offers: ['set clock ANY by 1000'],
+  },
+];
+
+const QUESTIONS: readonly Command[] = [
+  {
+    usage: 'disk A',
+    does: 'what is on the disk of A',
+    pattern: /^disk ([A-Z]\d*)$/,
+    act: (story, uid) => story.showDisk(uid),
+    offers: ['disk ANY'],
+  },
+  {
+    usage: 'in flight',
+    does: 'lists the datagrams in flight',
+    pattern: /^in flight$/,
+    act: (story) => story.listInFlight(),
+    offers: ['in flight'],
+  },
+  {
+    usage: 'show',
+    does: 'what every server has',
+    pattern: /^show$/,
+    act: (story) => story.show(),
+    offers: ['show'],
+  },
+];
+
+/** All commands. The first whose pattern matches is used. */
+export const GRAMMAR: readonly Command[] = [
+  ...BEGINNINGS,
+  ...CLIENTS,
+  ...NETWORK,
+  ...MACHINES,
+  ...QUESTIONS,
+];
+
+/** Parses a membership change: `remove B, vote D, join E, follow F`. `level or not` forces it. */
+export function changeIn(words: string): MembersChange {
+  const parts = words.split(', ');
+  const uidsOf = (what: string) =>
+    parts.flatMap((part) => (part.startsWith(`${what} `) ? part.split(' ').slice(1) : []));
+  const isForced = parts.includes('level or not');
+  const vote = isForced
+    ? placesOf(uidsOf('vote'))
+    : Object.fromEntries(uidsOf('vote').map((uid) => [uid, null]));
+  const [join, follow] = [placesOf(uidsOf('join')), placesOf(uidsOf('follow'))];
+  return { remove: uidsOf('remove'), vote, join, follow, isForced };
+}

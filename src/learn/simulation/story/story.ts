@@ -1,0 +1,142 @@
+/**
+ * Stories: schedules written out step by step, with the output that each step produces.
+ *
+ * A story is a text of blocks. Lines that begin with `#` tell the reader what is going on. Then
+ * comes a command, a line `----`, and every line that the servers print because of it:
+ *
+ *     # A asks all for a promise.
+ *     submit A hello
+ *     ----
+ *     00:00.000 A →BC prepare …
+ *
+ * Delivery is manual: a message that is sent stays in flight until the story delivers or drops
+ * it. No time passes until the story says `wait`. So a story is the same on every machine, and
+ * a test runs its commands again and compares the output.
+ *
+ * The commands are listed in `grammar.ts`.
+ */
+import type { TraceEvent } from '../../../trace/events.ts';
+import { abridge } from '../../../wire/mismatch.ts';
+import type { Violation } from '../../checker/invariants/checker.ts';
+import type { ReplicaClass } from '../machine.ts';
+import { type Line, StoryActions } from './actions.ts';
+import { GRAMMAR } from './grammar.ts';
+import { writtenComment, writtenLine } from './text.ts';
+
+export type { Line } from './actions.ts';
+
+/** The usage and description of each command, for help texts. */
+export const COMMANDS: readonly (readonly [usage: string, does: string])[] = GRAMMAR.map(
+  ({ usage, does }) => [usage, does],
+);
+
+/** One command of a story, and what happened when it ran. */
+export interface ToldStep {
+  readonly command: string;
+  readonly lineNumber: number;
+  /** The output that the story has below the command; null if it has no `----` there. */
+  readonly recorded: readonly string[] | null;
+  /** The output of this run. */
+  readonly printed: readonly string[];
+  /** The invariants that this step was the first to violate. */
+  readonly violations: readonly Violation[];
+}
+
+/** The result of running a story. */
+export interface Told {
+  /** The story with the output of this run in place of the recorded output. */
+  readonly text: string;
+  readonly steps: readonly ToldStep[];
+  /** Which invariants were violated, in order. */
+  readonly violations: readonly Violation[];
+  /** The trace events of all servers. */
+  readonly events: readonly TraceEvent[];
+  /** For the last event of each turn: whether the server then considered itself master. */
+  readonly beliefs: ReadonlyMap<TraceEvent, boolean>;
+}
+
+/**
+ * Runs the commands of a story. `broken` derives a broken replica class from the correct one, to
+ * test whether the story detects the bug. Throws, with the line number, if a command is invalid.
+ */
+export function tellStory(story: string, broken?: (right: ReplicaClass) => ReplicaClass): Told {
+  const teller = new StoryTeller(broken);
+  const lines: string[] = [];
+  const steps: ToldStep[] = [];
+  const written = story.trimEnd().split(/\r?\n/);
+  let isRecordedOutput = false; // true from a `----` to the next empty line
+  let isOver = true; // so that an empty line follows what each command prints
+  for (const [index, raw] of written.entries()) {
+    const line = raw.startsWith('#') ? writtenComment(raw) : writtenLine(raw);
+    if (line === '') isRecordedOutput = false;
+    if (line === '----') isRecordedOutput = true;
+    if (isRecordedOutput) continue;
+    if (!isOver && line !== '') lines.push('');
+    lines.push(line);
+    isOver = line === '' || line.startsWith('#');
+    if (isOver) continue;
+    const known = teller.violations.length;
+    const printed = obeyAt(index + 1, line, teller);
+    lines.push('----', ...printed);
+    steps.push({
+      command: line,
+      lineNumber: index + 1,
+      recorded: recordedFrom(index + 1, written),
+      printed,
+      violations: teller.violations.slice(known),
+    });
+  }
+  const { violations, events, beliefs } = teller;
+  return { text: `${lines.join('\n').trimEnd()}\n`, steps, violations, events, beliefs };
+}
+
+/** Returns the lines from a `----` at `index` to the next empty line, or null without a `----`. */
+function recordedFrom(index: number, written: readonly string[]): readonly string[] | null {
+  if (written[index]?.trimEnd() !== '----') return null;
+  let end = index + 1;
+  while (end < written.length && written[end]?.trim() !== '') end += 1;
+  return written.slice(index + 1, end).map((line) => line.trimEnd());
+}
+
+function obeyAt(lineNumber: number, command: string, teller: StoryTeller): string[] {
+  try {
+    return teller.obey(command).map(({ text }) => text);
+  } catch (error) {
+    const why = error instanceof Error ? error.message : String(error);
+    throw new Error(`line ${lineNumber}: ${why}`, { cause: error });
+  }
+}
+
+/** The interpreter of story commands. */
+export class StoryTeller extends StoryActions {
+  /**
+   * Executes one command and returns its output. Throws an `Error` with a one-sentence message if
+   * the command is unknown or not valid in the current state; it may have been partly executed.
+   */
+  obey(command: string): readonly Line[] {
+    try {
+      return this.#obey(command);
+    } catch (error) {
+      // An error may quote any part of the command.
+      if (error instanceof Error) error.message = abridge(error.message);
+      throw error;
+    }
+  }
+
+  #obey(command: string): readonly Line[] {
+    for (const { pattern, act } of GRAMMAR) {
+      const match = pattern.exec(command);
+      if (match === null) continue;
+      return this.carryOut(() => act(this, match[1] ?? '', match[2] ?? '', match[3] ?? ''));
+    }
+    throw new Error(`"${command}" is not a story command${hintFor(command)}`);
+  }
+}
+
+/** Suggests the command with its servers in capitals, if that makes it valid. */
+function hintFor(command: string): string {
+  const meant = [/\b[a-z]\d*\b/, /\b[a-z]\d*\b/g]
+    .map((servers) => command.replace(servers, (uid) => uid.toUpperCase()))
+    .find((line) => GRAMMAR.some(({ pattern }) => pattern.test(line)));
+  return meant === undefined ? '' : `; servers are written in capitals: ${meant}`;
+}

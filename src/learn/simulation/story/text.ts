@@ -1,0 +1,42 @@
+/**
+ * Escaping for stories, so that they can be printed, copied and parsed again whatever their values
+ * contain. In a value, `\u202e` and `\x00` stand for the characters with these codes, as terminal
+ * output shows them (compare `printable`), and `\\` is a backslash. Any other backslash is literal.
+ */
+import { printable } from '../../../trace/printable.ts';
+
+const ESCAPES = /\\(?:\\|x([0-9a-f]{2})|u([0-9a-f]{4})|u\{([0-9a-f]{1,5}|10[0-9a-f]{4})\})/g;
+const UNPRINTABLE = /(\\\\)|(\\?)([\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}])/gu;
+
+/** Escapes the characters in a story line that a terminal could interpret as controls. */
+export function writtenLine(line: string): string {
+  const text = line.trimEnd();
+  // A backslash before such a character must not swallow its escape.
+  return text.replace(UNPRINTABLE, (_, pair: string | undefined, slash: string, it: string) =>
+    pair === undefined ? `${slash}${slash}${printable(it)}` : pair,
+  );
+}
+
+/** Escapes a comment line. Comments are never parsed, so backslashes need no care. */
+export function writtenComment(line: string): string {
+  return printable(line.replaceAll('\t', ' ').trimEnd());
+}
+
+/** Escapes a value for use in a command. `valueIn` is its exact inverse. */
+export function writtenValue(value: string): string {
+  // Plain spaces at the end of a line would be lost.
+  const text = value
+    .replaceAll('\\', '\\\\')
+    .replace(/^\s+|(?<!\s)\s+$/gu, (spaces) =>
+      spaces.replace(/\s/gu, (space) => `\\u${space.charCodeAt(0).toString(16).padStart(4, '0')}`),
+    );
+  return printable(text);
+}
+
+/** Unescapes a value from a command. */
+export function valueIn(written: string): string {
+  return written.replace(ESCAPES, (_, ...codes: readonly (string | undefined)[]) => {
+    const code = codes.slice(0, 3).find((it) => it !== undefined);
+    return code === undefined ? '\\' : String.fromCodePoint(Number.parseInt(code, 16));
+  });
+}

@@ -1,0 +1,63 @@
+/**
+ * The verdict on a run of a story. A transcript has hundreds of lines, so the verdict repeats what
+ * went wrong: the violated invariants, or else the output that differs from what the story records.
+ */
+import { shorten } from '../../../trace/printable.ts';
+import { headlineOf } from '../../checker/violation.ts';
+import type { Told, ToldStep } from './story.ts';
+
+const MAX_COMMAND_COLUMNS = 60;
+const MAX_REASON_COLUMNS = 400;
+const MAX_OUTPUT_COLUMNS = 94;
+/** How many removed lines, and how many added ones, are shown for a step. */
+const MAX_CHANGED_LINES = 3;
+
+/** Returns the lines of the verdict, or none if the run is correct and matches the story. */
+export function verdictOf({ steps }: Told): readonly string[] {
+  const violations = steps.flatMap((step) =>
+    step.violations.flatMap(({ invariant, why }) => [
+      `✗ ${headlineOf(invariant)}`,
+      `  at ${placeOf(step, steps)}`,
+      `  ${shorten(why, MAX_REASON_COLUMNS)}`,
+    ]),
+  );
+  return violations.length > 0 ? violations : describeChanges(steps);
+}
+
+/** Shows the first step whose output has changed, for the cause, and the last, for the effect. */
+function describeChanges(steps: readonly ToldStep[]): readonly string[] {
+  const changed = steps.filter(({ recorded, printed }) => {
+    return recorded !== null && recorded.join('\n') !== printed.join('\n');
+  });
+  if (changed.length === 0) return [];
+  const count = `${changed.length} of ${steps.length} steps`;
+  const shown = changed.filter((_, index) => index === 0 || index === changed.length - 1);
+  return [
+    `✗ the output differs from the story (- recorded, + now) in ${count}`,
+    ...shown.flatMap((step, index) => [
+      `  ${index === 0 ? 'first' : 'last'} at ${placeOf(step, steps)}`,
+      ...diffOf(step.recorded ?? [], step.printed),
+    ]),
+  ];
+}
+
+function placeOf(step: ToldStep, steps: readonly ToldStep[]): string {
+  const command = shorten(step.command, MAX_COMMAND_COLUMNS);
+  return `step ${steps.indexOf(step) + 1} (line ${step.lineNumber}): ${command}`;
+}
+
+/** Lists the first lines that differ, without those that both outputs begin and end with. */
+function diffOf(recorded: readonly string[], printed: readonly string[]): readonly string[] {
+  const shortest = Math.min(recorded.length, printed.length);
+  let start = 0;
+  while (start < shortest && recorded[start] === printed[start]) start += 1;
+  let end = 0;
+  while (start + end < shortest && recorded.at(-1 - end) === printed.at(-1 - end)) end += 1;
+  const listed = (sign: string, output: readonly string[]) => {
+    const lines = output.slice(start, output.length - end);
+    const more = lines.length - MAX_CHANGED_LINES;
+    const shown = more > 1 ? [...lines.slice(0, MAX_CHANGED_LINES), `(${more} more lines)`] : lines;
+    return shown.map((line) => `    ${sign} ${shorten(line, MAX_OUTPUT_COLUMNS)}`);
+  };
+  return [...listed('-', recorded), ...listed('+', printed)];
+}

@@ -1,0 +1,145 @@
+/**
+ * Detects flags that npm kept for itself because `--` was left out, as in `npm run server A
+ * --master`. npm turns such a flag into an environment variable, `npm_config_master=true`, and
+ * passes a value that follows the flag on as an ordinary argument.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Command, Option } from 'commander';
+import { UID } from '../../wire/shapes.ts';
+import { UsageError } from '../runtime/failure.ts';
+import { commandLine, isScriptOfThisPackage, npmScript } from '../runtime/invocation.ts';
+import { closestName, findOption } from './typos.ts';
+
+/** Flags that npm takes for abbreviations of its own options, and the settings that result. */
+const ABBREVIATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  '--add': { all: 'true', loglevel: 'info' },
+  '--any': { all: 'true', yes: 'true' },
+  '--no-color': { color: '' },
+  '--quiet': { loglevel: 'warn' },
+  '--read': { read_only: 'true' },
+  '--verbose': { loglevel: 'verbose' },
+};
+/** npm settings that result from such an abbreviated flag with a value, and that flag. */
+const RENAMED: Readonly<Record<string, string>> = {
+  replace_registry_host: '--replace',
+  token_description: '--to',
+};
+/** npm has these flags, too, so they may have been meant for npm. */
+const SHARED = ['--force', '--json', '--no-color', '--quiet', '--verbose'];
+
+interface Swallowed {
+  readonly flag: string;
+  readonly option: Option | undefined;
+  /** The value that followed `=`; null if there was none. */
+  readonly value: string | null;
+}
+
+/**
+ * Throws a `UsageError` with the corrected command if npm kept flags of this program. Only warns
+ * if all of them may have been meant for npm.
+ */
+export function checkNpmFlags(command: Command, args: readonly string[]): void {
+  if (npmScript() === null || !process.env['npm_config_user_agent']?.startsWith('npm/')) return;
+  // A user's own script may read such variables on purpose.
+  if (!isScriptOfThisPackage()) return;
+  const passed = args.map((arg) => findOption(command, arg.split('=')[0] ?? ''));
+  const swallowed = swallowedFlags(command).filter(({ option }) => {
+    return option === undefined || !passed.includes(option);
+  });
+  if (swallowed.length === 0) return;
+  const flags = swallowed.map(({ flag }) => flag);
+  const corrected = commandLine(command.name(), withFlagsRestored(args, swallowed));
+  const why = `npm kept ${flags.join(', ')} for itself`;
+  const hint = `${why}; all flags go after --, as in: ${corrected}`;
+  if (flags.some((flag) => !SHARED.includes(flag))) throw new UsageError(hint);
+  console.error(`warning: ${hint}`);
+}
+
+function swallowedFlags(command: Command): readonly Swallowed[] {
+  const settings = npmSettings();
+  const flags = command.options.flatMap(({ long }) => long ?? []);
+  const found = new Map<string, string | null>();
+  for (const flag of flags) {
+    const traces = Object.entries(ABBREVIATIONS[flag] ?? {});
+    const isSet = traces.every(([name, value]) => process.env[`npm_config_${name}`] === value);
+    if (isSet && traces.some(([name]) => settings.has(name))) found.set(flag, null);
+  }
+  for (const [name, value] of settings) {
+    if (value === 'false') continue; // inherited: npm itself writes false as an empty string
+    const typed = RENAMED[name] ?? `--${value === '' ? 'no-' : ''}${name.replaceAll('_', '-')}`;
+    const isNumber = /^[0-9]+$/.test(name);
+    const short = isNumber ? `-${name}` : findOption(command, `-${name}`)?.long;
+    const near = value === 'true' ? closestName(typed, flags) : null;
+    const flag = flags.includes(typed) ? typed : (short ?? near);
+    if (flag !== null) found.set(flag, value === 'true' || value === '' ? null : value);
+  }
+  return [...found.keys()].sort().map((flag) => {
+    return { flag, option: findOption(command, flag), value: found.get(flag) ?? null };
+  });
+}
+
+/** Returns the settings that npm exported, except those that come from an `.npmrc` file. */
+function npmSettings(): ReadonlyMap<string, string> {
+  const { env } = process;
+  const project = join(env['npm_config_local_prefix'] ?? '', '.npmrc');
+  const files = [project, env['npm_config_userconfig'], env['npm_config_globalconfig']];
+  const configured = files.flatMap((file) => (file === undefined ? [] : settingNamesIn(file)));
+  const settings = Object.entries(env).flatMap(([variable, value = '']) => {
+    const [, name] = /^npm_config_(.+)$/.exec(variable) ?? [];
+    return name === undefined || configured.includes(name) ? [] : [[name, value] as const];
+  });
+  return new Map(settings);
+}
+
+function settingNamesIn(file: string): readonly string[] {
+  try {
+    const names = readFileSync(file, 'utf8').match(/^[ \t]*[\w-]+/gm) ?? [];
+    return names.map((name) => name.trim().replaceAll('-', '_'));
+  } catch {
+    return []; // most of these files do not exist
+  }
+}
+
+/**
+ * Rebuilds the arguments as they were typed. The order is lost, so a value is put back behind its
+ * flag only if no other word can be that value. Otherwise the result has placeholders.
+ */
+function withFlagsRestored(args: readonly string[], flags: readonly Swallowed[]): string[] {
+  const pending = flags.filter(({ option, value }) => option?.required && value === null);
+  const places = new Map<Swallowed, number>();
+  for (const flag of pending) {
+    const [place, second] = candidatesFor(flag, args);
+    if (place !== undefined && second === undefined) places.set(flag, place);
+  }
+  const taken = new Set(places.values());
+  const isCertain = taken.size === pending.length;
+  const restored = flags.flatMap((flag) => {
+    if (!flag.option?.required) return [flag.flag];
+    const found = isCertain ? args[places.get(flag) ?? -1] : undefined;
+    return [flag.flag, flag.value ?? found ?? placeholderOf(flag)];
+  });
+  const others = args.filter((_, index) => !taken.has(index));
+  const hasOthers = args.length > pending.length;
+  return [...(isCertain ? others : hasOthers ? ['…'] : []), ...restored];
+}
+
+/** Returns the indexes of the arguments that fit the flag best. */
+function candidatesFor(flag: Swallowed, args: readonly string[]): readonly number[] {
+  const isNumber = (arg: string) => /^[0-9.]+(?:-[0-9]+)?$/.test(arg);
+  const isServer = (arg: string) => UID.test(arg.toUpperCase());
+  const isWord = (arg: string) => !isNumber(arg) && !isServer(arg);
+  const isPath = (arg: string) => isWord(arg) && /[./\\]/.test(arg);
+  const placeholder = placeholderOf(flag);
+  const wantsPath = /^(?:FILES?|DIR)$/.test(placeholder);
+  const wantsServer = /^(?:UID|[A-E])$/.test(placeholder);
+  const tests = wantsPath ? [isPath, isWord] : wantsServer ? [isServer] : [isNumber, isWord];
+  const matches = tests.map((fits) => args.flatMap((arg, index) => (fits(arg) ? index : [])));
+  const best = matches.find(({ length }) => length > 0) ?? [];
+  // The first server is the one that is started or asked.
+  return best.length > 1 && tests[0] === isServer ? best.slice(1) : best;
+}
+
+function placeholderOf({ option }: Swallowed): string {
+  return /<(.+?)(?:\.\.\.)?>/.exec(option?.flags ?? '')?.[1]?.toUpperCase() ?? '';
+}

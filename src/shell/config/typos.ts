@@ -1,0 +1,149 @@
+/** Finds out what a mistyped command line was meant to be. */
+import type { Command, Option } from 'commander';
+import { UsageError } from '../runtime/failure.ts';
+import { commandLine, npmScript } from '../runtime/invocation.ts';
+import { VERBATIM } from './argument-values.ts';
+
+/** What is wrong with a command line, and the arguments that were probably meant. */
+export interface Correction {
+  readonly why: string;
+  readonly args: readonly string[];
+}
+
+/** Hyphens, and the dashes that word processors and chats turn them into. */
+const DASHES = /^[-\u2010-\u2015\u2212]+/;
+/** Shorter names are within one edit of too many others. */
+const MIN_FUZZY_LENGTH = 4;
+
+/**
+ * Returns the name that `typed` most likely stands for, or null if there is no single such name.
+ * Ignores case, dashes and underscores, and allows one wrong, missing, extra or swapped letter.
+ */
+export function closestName(typed: string, names: readonly string[]): string | null {
+  const word = lettersOf(typed);
+  const same = names.filter((name) => lettersOf(name) === word);
+  const near = names.filter((name) => {
+    const other = lettersOf(name);
+    return other.length >= MIN_FUZZY_LENGTH && isOneEditApart(word, other);
+  });
+  const [match = null, second] = same.length > 0 ? same : near;
+  return second === undefined ? match : null;
+}
+
+function lettersOf(name: string): string {
+  return name.toLowerCase().replaceAll(/[\s_-]/g, '');
+}
+
+function isOneEditApart(one: string, other: string): boolean {
+  let at = 0;
+  while (at < one.length && one[at] === other[at]) at += 1;
+  const [a, b] = [one.slice(at), other.slice(at)];
+  const isSwapped = a[0] === b[1] && a[1] === b[0] && a.slice(2) === b.slice(2);
+  return isSwapped || a.slice(1) === b.slice(1) || a.slice(1) === b || a === b.slice(1);
+}
+
+/** Returns all options of a command, including `--help`. */
+function optionsOf(command: Command): readonly Option[] {
+  return command.createHelp().visibleOptions(command);
+}
+
+/** Returns the option that `flag` names exactly, like `-v` or `--verbose`. */
+export function findOption(command: Command, flag: string): Option | undefined {
+  return optionsOf(command).find(({ short, long }) => flag === short || flag === long);
+}
+
+/** Whether a word is meant as a flag. `-` and negative numbers are values. */
+function looksLikeFlag(word: string): boolean {
+  return DASHES.test(word) && !/^-(?:\d*\.?\d+(?:e[+-]?\d+)?)?$/.test(word);
+}
+
+/**
+ * Returns the arguments with every recognisable flag spelled correctly: `-master`, `--mastr`,
+ * `--master=true` and `master` all become `--master`. Words without dashes are changed only if
+ * the command has no room for them as operands.
+ */
+export function respelled(command: Command, args: readonly string[]): readonly string[] {
+  const rest = args.filter((arg, at) => arg !== '=' || !args[at - 1]?.startsWith('--'));
+  const fixed: string[] = [];
+  let operandsLeft = maxOperands(command);
+  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
+    if (word === '--') return [...fixed, word, ...rest];
+    const isOperand = !looksLikeFlag(word.trim()) && operandsLeft-- > 0;
+    if (!isOperand && word.trim() === '') continue;
+    const [, typed = '', value = ''] = /^([^\s=]*)[\s=]*(.*)$/s.exec(word.trim()) ?? [];
+    const option = isOperand ? undefined : optionMeant(command, typed);
+    const flag = typed === option?.short ? typed : option?.long;
+    if (flag === undefined) fixed.push(word);
+    else if (option?.required) fixed.push(flag, ...(value === '' ? rest.splice(0, 1) : [value]));
+    else if (/^(?:true|yes|1)?$/.test(value)) fixed.push(flag);
+    else if (!/^(?:false|no|0)$/.test(value)) fixed.push(flag, value);
+  }
+  return fixed;
+}
+
+function optionMeant(command: Command, typed: string): Option | undefined {
+  const flags = optionsOf(command).flatMap(({ long }) => long ?? []);
+  if (!DASHES.test(typed)) return findOption(command, `--${typed}`);
+  const long = `--${typed.replace(DASHES, '')}`;
+  const [completed, second] = flags.filter((flag) => long.length > 4 && flag.startsWith(long));
+  const meant = closestName(long, flags) ?? (second === undefined ? completed : undefined);
+  return findOption(command, typed) ?? findOption(command, meant ?? long.slice(1));
+}
+
+/**
+ * Removes what scripts and package managers add: whitespace behind a flag, such as the CR of a
+ * script saved on Windows, and the `--` that pnpm passes on. Throws a `UsageError` if commander
+ * would silently take one flag for the value of another, or `-output` for `-o utput`.
+ */
+export function tidied(command: Command, args: readonly string[]): readonly string[] {
+  const isPnpm = npmScript() !== null && process.env['npm_config_user_agent']?.startsWith('pnpm');
+  const words = args.slice(isPnpm && args[0] === '--' ? 1 : 0);
+  for (let at = 0; at < words.length && words[at] !== '--'; at += 1) {
+    const flag = words[at]?.trimEnd() ?? '';
+    const option = findOption(command, flag);
+    if (option !== undefined) words[at] = flag;
+    else if (findOption(command, flag.slice(0, 2))?.required && findOption(command, `-${flag}`)) {
+      const corrected = commandLine(command.name(), words.with(at, `-${flag}`));
+      throw new UsageError(`unknown option '${flag}'; try: ${corrected}`);
+    }
+    if (!option?.required) continue;
+    at += 1;
+    const value = words[at] ?? '';
+    if (VERBATIM.test(option.flags) || findOption(command, value) === undefined) continue;
+    throw new UsageError(`${flag} needs a value before ${value}: ${option.flags}`);
+  }
+  return words;
+}
+
+function maxOperands({ registeredArguments: operands }: Command): number {
+  return operands.at(-1)?.variadic ? Number.POSITIVE_INFINITY : operands.length;
+}
+
+/**
+ * Returns the respelled arguments as a correction, or null if they are still invalid. Drops a `--`
+ * in front of flags: `npm run` needs it, and people keep it when they call a program directly.
+ */
+export function correctFlags(
+  command: Command,
+  why: string,
+  meant: readonly string[],
+): Correction | null {
+  const args = [meant, meant.filter((arg) => arg !== '--')].find((candidate) => {
+    const { operands, unknown } = classify(command, candidate);
+    return unknown.length === 0 && operands.length <= maxOperands(command);
+  });
+  return args === undefined ? null : { why: why.replace(/ \(Did you mean.*/, ''), args };
+}
+
+/** Sorts arguments into operands, known options with their values, and unknown options. */
+export function classify(command: Command, args: readonly string[]) {
+  const found = { operands: [] as string[], options: [] as string[], unknown: [] as string[] };
+  const rest = [...args];
+  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
+    const option = findOption(command, word);
+    if (word === '--') found.operands.push(...rest.splice(0));
+    else if (option !== undefined) found.options.push(word, ...rest.splice(0, +option.required));
+    else found[looksLikeFlag(word) ? 'unknown' : 'operands'].push(word);
+  }
+  return found;
+}

@@ -1,0 +1,258 @@
+/**
+ * DNS resolution for the servers of a cluster. A host in the cluster file may be a name that does
+ * not resolve yet, or whose address changes. So names are resolved again while the program runs: an
+ * unresolved name with exponential backoff, and a resolved one when its server has been silent for
+ * a while, or when a server-to-server message arrives from an unknown address.
+ */
+import { lookup as lookUpHost } from 'node:dns/promises';
+import { isIP } from 'node:net';
+import type { Uid } from '../../composable-paxos.ts';
+import type { Timer } from '../../environment.ts';
+import {
+  type Address,
+  type Cluster,
+  canonicalHost,
+  formatAddress,
+  isLoopback,
+} from '../config/cluster.ts';
+import { describe } from '../runtime/failure.ts';
+import { familyOf } from './udp-socket.ts';
+
+/** Resolves a host to all its IP addresses, the preferred one first. Throws if it has none. */
+export type Lookup = (host: string) => Promise<readonly string[]>;
+
+/** The result of a DNS lookup: the server's new address, or null if the lookup failed. */
+export interface AddressNews {
+  readonly peer: Uid;
+  readonly address: string | null;
+  readonly why: string;
+  /** The delay until a failed lookup is retried; null if the lookup succeeded. */
+  readonly againMs: number | null;
+}
+
+export interface BookOptions {
+  readonly after: (delayMs: number, act: () => void) => Timer;
+  readonly now: () => number;
+  /** Called when an address changes or a lookup fails, so that the user can be told. */
+  readonly tell: (news: AddressNews) => void;
+  readonly lookup?: Lookup;
+}
+
+export const FIRST_WAIT_MS = 1_000;
+export const LONGEST_WAIT_MS = 60_000;
+/** A running server sends messages more often than this. */
+export const SILENT_AFTER_MS = 15_000;
+/** The minimum interval between lookups that `doubt` triggers. */
+export const DOUBT_AGAIN_AFTER_MS = 5_000;
+
+interface Entry {
+  readonly uid: Uid;
+  readonly host: string;
+  readonly port: number;
+  addresses: readonly Address[];
+  /** The result of the latest lookup, including addresses that belong to another server. */
+  found: readonly string[];
+  heardAtMs: number;
+  waitMs: number;
+  timer: Timer | null;
+  isBeingLookedUp: boolean;
+}
+
+export class AddressBook {
+  readonly #entries = new Map<Uid, Entry>();
+  readonly #options: BookOptions;
+  readonly #lookup: Lookup;
+  #owners: ReadonlyMap<string, Uid> = new Map();
+  #doubtedAtMs = Number.NEGATIVE_INFINITY;
+  #isClosed = false;
+
+  /** Creates an entry for each server. Their names are not resolved until `open` is called. */
+  constructor(servers: Cluster, options: BookOptions) {
+    this.#options = options;
+    this.#lookup = options.lookup ?? systemLookup;
+    for (const [uid, address] of servers) this.#entries.set(uid, entryOf(uid, address));
+    this.#rebuildOwners();
+  }
+
+  /** Sets a server's address, and takes that address away from any other server that had it. */
+  meet(uid: Uid, address: Address): void {
+    const known = this.#entries.get(uid);
+    if (known?.host === address.host && known.port === address.port) return;
+    known?.timer?.cancel();
+    const entry = entryOf(uid, address);
+    this.#entries.set(uid, entry);
+    this.#takeFromOthers(entry);
+    this.#rebuildOwners();
+    if (entry.addresses.length === 0) void this.#lookUp(entry);
+  }
+
+  /** Resolves all host names now, and keeps them up to date until `close`. Never throws. */
+  async open(): Promise<void> {
+    const named = [...this.#entries.values()].filter(({ host }) => isIP(host) === 0);
+    await Promise.all(named.map((entry) => this.#lookUp(entry)));
+  }
+
+  /** Stops all further lookups. */
+  close(): void {
+    this.#isClosed = true;
+    for (const { timer } of this.#entries.values()) timer?.cancel();
+  }
+
+  /** Returns a server's IP addresses, the preferred one first. Empty if none is known. */
+  addressesOf(uid: Uid): readonly Address[] {
+    return this.#entries.get(uid)?.addresses ?? [];
+  }
+
+  /** Whether a lookup of the server's host name is in flight. */
+  isSought(uid: Uid): boolean {
+    return this.#entries.get(uid)?.isBeingLookedUp === true;
+  }
+
+  /** Returns a server's configured host and port, unresolved, or null for an unknown server. */
+  placeOf(uid: Uid): Address | null {
+    return this.#entries.get(uid) ?? null;
+  }
+
+  /** Whether there is a server with this name. */
+  has(name: string): boolean {
+    return this.#entries.has(name);
+  }
+
+  /** The known IP addresses of all servers. */
+  get allAddresses(): readonly Address[] {
+    return [...this.#entries.values()].flatMap(({ addresses }) => addresses);
+  }
+
+  /** Returns the server at an address (in the form of `formatAddress`), or null. */
+  ownerOf(address: string): Uid | null {
+    return this.#owners.get(address) ?? null;
+  }
+
+  /** Records that a message from the server arrived, which confirms its address. */
+  heard(uid: Uid): void {
+    const entry = this.#entries.get(uid);
+    if (entry === undefined) return;
+    entry.heardAtMs = this.#options.now();
+    entry.waitMs = FIRST_WAIT_MS;
+  }
+
+  /**
+   * Resolves all names again, subject to a rate limit. Call it when a server-to-server message
+   * arrives from an unknown address: the sender may have moved.
+   */
+  doubt(): void {
+    const now = this.#options.now();
+    if (now < this.#doubtedAtMs + DOUBT_AGAIN_AFTER_MS) return;
+    this.#doubtedAtMs = now;
+    void this.open();
+  }
+
+  async #lookUp(entry: Entry): Promise<void> {
+    if (entry.isBeingLookedUp) return;
+    entry.isBeingLookedUp = true;
+    try {
+      const hosts = await this.#lookup(entry.host);
+      if (!this.#isClosed) this.#applyLookup(entry, hosts);
+    } catch (error) {
+      if (!this.#isClosed) this.#reportFailure(entry, describe(error));
+    }
+    entry.isBeingLookedUp = false;
+    if (!this.#isClosed) this.#lookUpLater(entry);
+  }
+
+  #lookUpLater(entry: Entry): void {
+    const isKnown = entry.addresses.length > 0;
+    const waitMs = waitMsOf(entry);
+    entry.waitMs = Math.min(2 * entry.waitMs, LONGEST_WAIT_MS);
+    entry.timer?.cancel();
+    entry.timer = this.#options.after(waitMs, () => {
+      const silentMs = this.#options.now() - entry.heardAtMs;
+      if (isKnown && silentMs < SILENT_AFTER_MS) return this.#lookUpLater(entry);
+      void this.#lookUp(entry);
+    });
+  }
+
+  #applyLookup(entry: Entry, hosts: readonly string[]): void {
+    const { uid, port } = entry;
+    const found = hosts.map((one) => ({ host: canonicalHost(one), port }));
+    entry.found = found.map(formatAddress);
+    const free = found.filter((address) => !this.#isTaken(formatAddress(address), uid));
+    const [first] = free;
+    if (first === undefined) {
+      const where = entry.found.join(' ');
+      return this.#reportFailure(entry, `it resolves to ${where}, another server's address`);
+    }
+    const before = entry.addresses.map(formatAddress);
+    entry.addresses = free;
+    this.#takeFromOthers(entry);
+    this.#rebuildOwners();
+    const isNew = !before.includes(formatAddress(first));
+    if (!isNew) return;
+    const address = formatAddress(first);
+    const was = before.length === 0 ? '' : `, no longer at ${before.join(' ')}`;
+    const why = `server ${uid} is at ${address}${was}`;
+    this.#options.tell({ peer: uid, address, why, againMs: null });
+  }
+
+  /** Reports a failed lookup. The entry keeps its previous addresses. */
+  #reportFailure(entry: Entry, why: string): void {
+    const { uid: peer, host } = entry;
+    const what = `the host ${host} of server ${peer} cannot be resolved: ${why}`;
+    this.#options.tell({ peer, address: null, why: what, againMs: waitMsOf(entry) });
+  }
+
+  /** Whether another server has this address, and that server's latest lookup confirms it. */
+  #isTaken(address: string, uid: Uid): boolean {
+    return [...this.#entries.values()].some((other) => {
+      const isThere = other.addresses.some((one) => formatAddress(one) === address);
+      return other.uid !== uid && isThere && other.found.includes(address);
+    });
+  }
+
+  #takeFromOthers({ uid, addresses }: Entry): void {
+    const taken = addresses.map(formatAddress);
+    for (const other of this.#entries.values()) {
+      if (other.uid === uid) continue;
+      other.addresses = other.addresses.filter((one) => !taken.includes(formatAddress(one)));
+    }
+  }
+
+  /**
+   * Rebuilds the map from addresses to servers. A server on a loopback address is also listed under
+   * the loopback address of the other IP family, with the same port: it sends from there to peers
+   * of that family.
+   */
+  #rebuildOwners(): void {
+    const owners = new Map<string, Uid>();
+    const entries = [...this.#entries.values()];
+    for (const { uid, addresses } of entries) {
+      for (const { host, port } of addresses.filter(isLoopback)) {
+        const other = familyOf(host) === 4 ? '::1' : '127.0.0.1';
+        owners.set(formatAddress({ host: other, port }), uid);
+      }
+    }
+    for (const { uid, addresses } of entries) {
+      for (const address of addresses) owners.set(formatAddress(address), uid);
+    }
+    this.#owners = owners;
+  }
+}
+
+function entryOf(uid: Uid, { host, port }: Address): Entry {
+  const addresses = isIP(host) === 0 ? [] : [{ host, port }];
+  const [heardAtMs, waitMs] = [Number.NEGATIVE_INFINITY, FIRST_WAIT_MS];
+  const found = addresses.map(formatAddress);
+  const rest = { addresses, found, heardAtMs, waitMs, timer: null, isBeingLookedUp: false };
+  return { uid, host, port, ...rest };
+}
+
+/** Returns the delay until the next lookup. A resolved server first gets time to send something. */
+function waitMsOf({ addresses, waitMs }: Entry): number {
+  return addresses.length > 0 ? Math.max(SILENT_AFTER_MS, waitMs) : waitMs;
+}
+
+/** Resolves a host with the operating system's resolver. */
+export async function systemLookup(host: string): Promise<readonly string[]> {
+  const found = await lookUpHost(host, { all: true });
+  return [...new Set(found.map(({ address }) => address))];
+}

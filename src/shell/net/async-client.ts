@@ -1,0 +1,36 @@
+/** An async client: a promise wrapper around `ClientSession`, on the real network. */
+import { randomBytes } from 'node:crypto';
+import { ClientSession, type Inquiry, type Options, type Outcome } from '../../client/session.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import type { ClientMessage } from '../../messages.ts';
+import { Alarm } from '../runtime/alarm.ts';
+import type { ClientNetwork } from './client-network.ts';
+
+/** Sends one request at a time. */
+export class Asker {
+  readonly #session: ClientSession;
+
+  /** `asking` is called with the target server and the message each time a request is sent. */
+  constructor(
+    network: ClientNetwork,
+    asking: (to: Uid, message: ClientMessage) => void = () => {},
+  ) {
+    this.#session = new ClientSession(randomBytes(8).toString('hex'), network.uids, {
+      after: (delayMs, act) => new Alarm(delayMs, act),
+      send: (to, message) => {
+        asking(to, message);
+        network.send(to, message);
+      },
+    });
+    network.listen((from, reply) => this.#session.receive(from, reply));
+  }
+
+  ask(question: Inquiry, options: Options): Promise<Outcome> {
+    return new Promise((done) => this.#session.inquire(question, options, done));
+  }
+
+  /** Abandons the pending request. Its promise never settles. */
+  stop(): void {
+    this.#session.stop();
+  }
+}

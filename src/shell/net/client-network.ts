@@ -1,0 +1,168 @@
+/**
+ * The network layer of a client that waits for replies. A datagram is accepted only if it comes
+ * from a server (judged by its HMAC or, without a key, by its source address), is a valid reply,
+ * and answers a pending request. All other datagrams are ignored and counted.
+ */
+
+import { randomBytes } from 'node:crypto';
+import { performance } from 'node:perf_hooks';
+import { setTimeout as pause } from 'node:timers/promises';
+import { decodeDatagram, encodeDatagram, isReply } from '../../beyond/datagrams.ts';
+import type { MembersReply } from '../../beyond/store/messages.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import type { ClientMessage, Reply } from '../../messages.ts';
+import { ANY_UID } from '../../wire/shapes.ts';
+import { type Address, type Cluster, canonicalHost, splitAddress } from '../config/cluster-file.ts';
+import { Alarm } from '../runtime/alarm.ts';
+import { Failure } from '../runtime/failure.ts';
+import { Throttle } from '../runtime/throttle.ts';
+import { type Lookup, systemLookup } from './address-book.ts';
+import { SHORT_PROBE } from './fragmentation.ts';
+import type { Envelope } from './hmac-envelope.ts';
+import { Post } from './udp-transport.ts';
+
+/** Handles a server's reply. Returns false if the reply matches no pending request. */
+export type Listener = (from: Uid, reply: Reply) => boolean;
+
+const NOTES_PER_SECOND = 1;
+const ASK_AGAIN_AFTER_MS = 100;
+
+export class ClientNetwork {
+  /** All known servers. The list grows when a server reports other members. */
+  readonly uids: Uid[];
+  readonly #post: Post;
+  /** The messages that were already sent, to recognise retransmissions. */
+  readonly #sent = new WeakSet<ClientMessage>();
+  readonly #notes: Throttle<{ readonly why: string }>;
+  readonly #listeners = new Set<Listener>();
+  /** The error text of the latest failed DNS lookup. */
+  #lookupError = '';
+  /** The request id of this object's own `members` requests. */
+  readonly #requestId = `${randomBytes(8).toString('hex')}-1-1`;
+  #seq = 0;
+  #ignored = 0;
+
+  private constructor(
+    cluster: Cluster,
+    envelope: Envelope,
+    note: (why: string) => void,
+    lookup: Lookup,
+  ) {
+    this.uids = [...cluster.keys()];
+    this.#notes = new Throttle(NOTES_PER_SECOND, after, ({ why }) => note(why));
+    this.#post = new Post(cluster, {
+      envelope,
+      lookup,
+      after,
+      tell: ({ address, why }) => {
+        if (address === null) this.#lookupError = why;
+        note(why);
+      },
+      failed: (why) => this.#ignore(`the network: ${why}`),
+      receive: (bytes, source) => this.#receive(bytes, source),
+    });
+  }
+
+  /**
+   * Resolves the servers' host names and opens the sockets. Failed lookups are retried in the
+   * background. `note` is called with one line about each lookup result and, rate-limited, about
+   * ignored datagrams. Throws a `Failure` if no host can be resolved.
+   */
+  static async open(
+    cluster: Cluster,
+    envelope: Envelope,
+    note: (why: string) => void,
+    lookup: Lookup = systemLookup,
+  ): Promise<ClientNetwork> {
+    const network = new ClientNetwork(cluster, envelope, note, lookup);
+    await network.#post.book.open();
+    await network.#post.openSockets();
+    if (network.#post.book.allAddresses.length > 0) return network;
+    network.close();
+    throw new Failure(network.#lookupError);
+  }
+
+  /** The number of datagrams ignored so far. */
+  get ignored(): number {
+    return this.#ignored;
+  }
+
+  listen(listener: Listener): void {
+    this.#listeners.add(listener);
+  }
+
+  /** Sends a message to a server. Delivery is not guaranteed. */
+  send(to: Uid, message: ClientMessage): void {
+    if (!this.#post.book.has(to)) return this.#askForMembers();
+    if (this.#post.addressOf(to) === null) return; // the failed lookup was already reported
+    this.#seq += 1;
+    // This is a retransmission, so the reply may have been too long for the network. A probe tells
+    // the server that it may fragment its replies to this client.
+    if (this.#sent.has(message)) this.#post.send(to, SHORT_PROBE);
+    this.#sent.add(message);
+    // If the datagram is lost, the client retries.
+    const bytes = encodeDatagram(this.#seq, message);
+    this.#post.send(to, bytes, (why) => this.#notes.report({ why }));
+  }
+
+  /**
+   * Returns a server's address, asking the known servers if the cluster file does not list it.
+   * Returns null if none of them reports it within the timeout.
+   */
+  async find(uid: Uid, timeoutMs: number): Promise<Address | null> {
+    const untilMs = performance.now() + timeoutMs;
+    while (!this.#post.book.has(uid) && performance.now() < untilMs) {
+      this.#askForMembers();
+      await pause(ASK_AGAIN_AFTER_MS);
+    }
+    return this.#post.book.placeOf(uid);
+  }
+
+  /** Asks all known servers for the membership, to find a server that the cluster file lacks. */
+  #askForMembers(): void {
+    for (const uid of this.uids) this.send(uid, { type: 'members', requestId: this.#requestId });
+  }
+
+  #addMembers({ members }: MembersReply): void {
+    for (const [uid, { address }] of Object.entries(members)) {
+      if (address === null) continue;
+      const { host, port } = splitAddress(address);
+      this.#post.book.meet(uid, { host: canonicalHost(host), port });
+      if (!this.uids.includes(uid)) this.uids.push(uid);
+    }
+    void this.#post.openSockets();
+  }
+
+  close(): void {
+    this.#post.close();
+  }
+
+  #receive(bytes: Uint8Array, source: Address): void {
+    const arrival = this.#post.open(bytes, source);
+    if (arrival === null) return;
+    const { source: from } = arrival;
+    if ('rejected' in arrival) return this.#ignore(`${from}: ${arrival.rejected}`);
+    const { peer } = arrival;
+    if (peer === null) return this.#ignore(`${from} is not the address of a server`);
+    const decoded = decodeDatagram(arrival.body, ANY_UID);
+    if ('rejected' in decoded) return this.#ignore(`${peer}: ${decoded.rejected}`);
+    const { message } = decoded;
+    if (!isReply(message)) return this.#ignore(`${peer}: ${message.type} is not a reply`);
+
+    this.#post.book.heard(peer);
+    if (message.type === 'members_report') this.#addMembers(message);
+    if (message.requestId === this.#requestId) return;
+    const isWanted = [...this.#listeners].some((listener) => listener(peer, message));
+    if (!isWanted) this.#ignore(`${peer}: this ${message.type} matches no pending request`);
+  }
+
+  #ignore(why: string): void {
+    this.#ignored += 1;
+    this.#notes.report({ why: `ignored: ${why}` });
+  }
+}
+
+/** Starts a timer that does not keep the process alive. */
+function after(delayMs: number, act: () => void) {
+  return new Alarm(delayMs, act).unref();
+}

@@ -1,0 +1,48 @@
+/**
+ * The interface for authenticating datagrams. `hmac-envelope.ts` implements it with an HMAC;
+ * `UNSEALED` is used when there is no shared key.
+ */
+import { createSecretKey, type KeyObject } from 'node:crypto';
+
+/** A shorter key could be guessed. */
+export const MIN_KEY_BYTES = 16;
+
+/** Wraps outgoing datagrams, and verifies and unwraps incoming ones. */
+export interface Envelope {
+  /** Returns the datagram that carries `body` to the receiver named `to`. */
+  seal(to: string, body: Uint8Array): Uint8Array;
+  /**
+   * Verifies and unwraps a datagram. `mayBe` says whether a sender with the given name is allowed
+   * at the datagram's source address. Never throws.
+   */
+  open(bytes: Uint8Array, mayBe: (name: string) => boolean): Opened;
+}
+
+export type Opened =
+  /** Accepted. `from` is the authenticated sender, or null if there is no authentication. */
+  | { readonly from: string | null; readonly body: Uint8Array }
+  /** A handshake step: there is nothing to deliver, but these datagrams must be sent back. */
+  | { readonly answers: readonly Uint8Array[] }
+  /** Rejected, with a short reason. */
+  | { readonly rejected: string };
+
+/** Passes datagrams through unchanged, without authentication. */
+export const UNSEALED: Envelope = {
+  seal: (_to, body) => body,
+  open: (body) => ({ from: null, body }),
+};
+
+/** Creates a secret key. Throws an `Error` if the bytes are too few or only whitespace. */
+export function keyOf(bytes: Uint8Array): KeyObject {
+  if (bytes.length < MIN_KEY_BYTES) {
+    throw new Error(`it has ${bytes.length} bytes, but the minimum is ${MIN_KEY_BYTES}`);
+  }
+  const isBlank = Buffer.from(bytes).toString().trim() === '';
+  if (isBlank) throw new Error('it is nothing but white space');
+  return createSecretKey(bytes);
+}
+
+/** Whether a name has the form that `sealer` generates for clients. */
+export function isClientName(name: string): boolean {
+  return /^[0-9a-f]{16}$/.test(name);
+}

@@ -1,0 +1,99 @@
+/** Fire and forget: a client sends one message to a server, and does not wait for a reply. */
+
+import type { KeyObject } from 'node:crypto';
+import { createSocket, type Socket } from 'node:dgram';
+import { lookup } from 'node:dns/promises';
+import { on, once } from 'node:events';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Uid } from '../../composable-paxos.ts';
+import type { Message } from '../../messages.ts';
+import { encodeDatagram } from '../../wire/datagrams.ts';
+import { type Address, formatAddress } from '../config/cluster.ts';
+import { codeOf, describe, Failure } from '../runtime/failure.ts';
+import type { Envelope } from './envelope.ts';
+import { wantBuffers } from './udp-socket.ts';
+
+/** How long to wait for an ICMP "port unreachable" error, which comes promptly or not at all. */
+const LISTEN_MS = 50;
+/** The handshake timeout. A running server responds immediately. */
+const HANDSHAKE_TIMEOUT_MS = 2_000;
+const NO_SEQ = 0; // this client does not number its datagrams
+
+/** The target server, and the key that the client shares with it. */
+export interface Sharing {
+  readonly uid: Uid;
+  readonly key: KeyObject;
+}
+
+/**
+ * Sends one message to a server, authenticated if `sharing` is given. Delivery is not guaranteed.
+ * Throws a `Failure` if the message is known not to have been delivered.
+ */
+export async function fire(
+  address: Address,
+  message: Message,
+  sharing: Sharing | null = null,
+): Promise<void> {
+  const { host, port } = address;
+  const bytes = encodeDatagram(NO_SEQ, message);
+  try {
+    const found = await lookup(host);
+    const socket = createSocket(found.family === 6 ? 'udp6' : 'udp4');
+    try {
+      socket.connect(port, found.address);
+      await once(socket, 'connect');
+      wantBuffers(socket);
+      await (sharing === null ? send(socket, bytes) : sendSealed(socket, bytes, sharing));
+    } finally {
+      socket.close();
+    }
+  } catch (error) {
+    if (error instanceof Failure) throw error;
+    const where = formatAddress(address);
+    if (codeOf(error) !== 'ECONNREFUSED') {
+      throw new Failure(`nothing can be sent to ${where}: ${describe(error)}`);
+    }
+    const source = address.origin === undefined ? '' : ` (the address is from ${address.origin})`;
+    throw new Failure(`nobody listens on ${where}: start that server, or ask another one${source}`);
+  }
+}
+
+/** Sends a datagram, and waits briefly for the ECONNREFUSED that a connected socket may report. */
+async function send(socket: Socket, bytes: Uint8Array): Promise<void> {
+  const refused = once(socket, 'error').then(([error]) => Promise.reject(error));
+  socket.send(bytes);
+  await Promise.race([refused, pause(LISTEN_MS)]);
+}
+
+/**
+ * Sends an authenticated message. The first datagram only triggers the server's handshake response;
+ * the body is then sent again with the server's session nonce.
+ */
+async function sendSealed(socket: Socket, body: Uint8Array, { uid, key }: Sharing): Promise<void> {
+  const { sealer } = await import('./hmac-envelope.ts');
+  const envelope = sealer(key);
+  const greeted = waitForHandshake(socket, envelope, uid);
+  socket.send(envelope.seal(uid, body));
+  for (const bytes of await greeted) await send(socket, bytes);
+}
+
+/** Waits for the server's handshake response, and returns the datagrams to send next. */
+async function waitForHandshake(
+  socket: Socket,
+  envelope: Envelope,
+  uid: Uid,
+): Promise<readonly Uint8Array[]> {
+  const signal = AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS);
+  try {
+    for await (const [bytes] of on(socket, 'message', { signal })) {
+      const opened = envelope.open(bytes, (name) => name === uid);
+      if ('answers' in opened && opened.answers.length > 0) return opened.answers;
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  }
+  const silence = `server ${uid} has not answered within ${HANDSHAKE_TIMEOUT_MS} ms`;
+  throw new Failure(
+    `${silence}, so the value was not delivered: is it running, with the same key?`,
+  );
+}

@@ -1,0 +1,94 @@
+/** Loads the secret key that servers and clients share. The key is never printed. */
+import type { KeyObject } from 'node:crypto';
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { describe, UsageError } from '../runtime/failure.ts';
+import { shellQuote } from '../runtime/invocation.ts';
+import { isMarked, readText, textIn } from '../runtime/text-file.ts';
+import { keyOf } from './envelope.ts';
+
+export { isLoopback } from '../config/cluster.ts';
+/** Maximum size of a key file. */
+const MAX_KEY_FILE_BYTES = 4_096;
+/** The permission bits of all users except the owner. */
+const OTHERS = 0o077;
+/**
+ * Kubernetes mounts a secret so that a group may read it, and nobody may write. No editor gives a
+ * file this mode by accident.
+ */
+const MOUNTED = 0o440;
+
+/**
+ * Loads the key from `file`, without its final line ending, or else from the environment variable
+ * PAXOS_KEY. Returns null if neither is given. Throws a `UsageError` if the key cannot be read, is
+ * too short, or is accessible to other users. An empty key is an error, not the same as no key.
+ */
+export function chosenKey(file: string | undefined, env = process.env): KeyObject | null {
+  const text = env['PAXOS_KEY'];
+  if (file !== undefined) return readKey(`the key file ${file}`, () => secretIn(file));
+  if (text === undefined) return null;
+  if (/^~[/\\]/.test(text) || existsSync(text)) {
+    const advice = 'to read the key from a file, use --key-file';
+    console.error(`warning: PAXOS_KEY looks like a path, but is used as the key itself; ${advice}`);
+  }
+  return readKey('the key in PAXOS_KEY', () => Buffer.from(text));
+}
+
+/**
+ * Describes any byte order mark or surrounding whitespace in a key, for a warning. Returns null if
+ * there is none, or if the key is not text. These characters are not stripped: all versions treat
+ * them as part of the key, and other servers may use the same file.
+ */
+export function unseenIn(key: Uint8Array): string | null {
+  let text: string;
+  try {
+    text = textIn(key);
+  } catch {
+    return null; // random bytes
+  }
+  if (!/^[ -~\s]+$/.test(text)) return null;
+  if (isMarked(key)) return 'a byte order mark';
+  return text === text.trim() ? null : 'leading or trailing white space';
+}
+
+function readKey(what: string, read: () => Uint8Array): KeyObject {
+  try {
+    const bytes = read();
+    const unseen = unseenIn(bytes);
+    const why = 'which is part of the key: servers whose key lacks it will reject these datagrams';
+    if (unseen !== null) console.error(`warning: ${what} has ${unseen}, ${why}`);
+    return keyOf(bytes);
+  } catch (error) {
+    throw new UsageError(`${what} cannot be used: ${describe(error)}`);
+  }
+}
+
+/**
+ * Reads a secret from a file, without the final line ending that editors and `echo` add. Throws an
+ * `Error` unless it is a small regular file that is private to its owner.
+ */
+export function secretIn(file: string): Buffer {
+  checkFile(file);
+  const bytes = readFileSync(file);
+  const end = bytes.at(-1) === 0x0a ? (bytes.at(-2) === 0x0d ? -2 : -1) : bytes.length;
+  return bytes.subarray(0, end);
+}
+
+/** Like `secretIn`, but decodes the file as text and trims whitespace. */
+export function secretTextIn(file: string): string {
+  checkFile(file);
+  return readText(file).trim();
+}
+
+/** Throws an `Error` unless this is a small regular file that is private to its owner. */
+function checkFile(file: string): void {
+  const stats = statSync(file);
+  if (!stats.isFile()) throw new Error('it is not a regular file');
+  if (stats.size > MAX_KEY_FILE_BYTES) {
+    throw new Error(`it has ${stats.size} bytes, but the maximum is ${MAX_KEY_FILE_BYTES}`);
+  }
+  // Windows uses access control lists instead of mode bits.
+  const isPrivate = (stats.mode & OTHERS) === 0 || (stats.mode & 0o777) === MOUNTED;
+  if (process.platform !== 'win32' && !isPrivate) {
+    throw new Error(`other users have access to it: chmod 600 ${shellQuote(file)}`);
+  }
+}

@@ -1,0 +1,165 @@
+/**
+ * Connects the storage id check (`trouble/storage-ids.ts`) to real datagrams.
+ *
+ * Claims travel at the end of every message. Two short datagrams, which are not JSON, add to that:
+ *
+ *   - A *query* (the byte 4) asks "have you recorded a state for me?". A server without a state
+ *     sends it when it starts, so that it is refused at once and not only when it first votes.
+ *   - A *reply* (the byte 5, then 1 for yes or 0 for no, then the claim if yes) answers a query, or
+ *     a message whose sender has the wrong id.
+ *
+ * Versions 1.1 and 1.2 send and understand both, without the claim.
+ */
+import type { Uid } from '../../composable-paxos.ts';
+import type { PeerMessage } from '../../messages.ts';
+import {
+  type Claim,
+  type Conflict,
+  type IdStorage,
+  type StorageIdCheck,
+  WrongStorageError,
+} from '../../trouble/storage-ids.ts';
+import { claimBytesOf, decodeClaim, encodeClaim } from '../../wire/claims.ts';
+import { showsState } from '../../wire/datagrams.ts';
+
+const QUERY = 4;
+const REPLY = 5;
+
+const QUERY_INTERVAL_MS = 100;
+/** A new server starts after this time even if some peers have not replied: they may be down. */
+const MAX_START_DELAY_MS = 500;
+/** After its start it repeats the query at doubling intervals, up to this one. */
+const MAX_QUERY_INTERVAL_MS = 8_000;
+
+/** Sends a datagram, which may be lost. */
+export type SendDatagram = (to: Uid, datagram: Uint8Array) => void;
+
+/** The check that a messenger applies to datagrams between servers. */
+export interface PeerCheck {
+  /** Returns the white space to append to an outgoing message. */
+  suffix(): string;
+  /** Handles a query or a reply. Returns false if the datagram is neither. */
+  receiveControl(from: Uid, datagram: Uint8Array): boolean;
+  /** Returns why a message must be dropped, or null. Throws if this server must stop. */
+  admit(from: Uid, datagram: Uint8Array, message: PeerMessage): string | null;
+}
+
+export interface ExchangeOptions {
+  readonly check: StorageIdCheck;
+  readonly storage: IdStorage;
+  readonly send: SendDatagram;
+  /** Called when `peer` and this server have recorded different ids for server `uid`. */
+  readonly onDisagreement: (peer: Uid, uid: Uid) => void;
+}
+
+/** Tests whether a datagram is the query of a server that starts without a state. */
+export function isStorageIdQuery(datagram: Uint8Array): boolean {
+  return datagram.length === 1 && datagram[0] === QUERY;
+}
+
+export class StorageIdExchange implements PeerCheck {
+  readonly #options: ExchangeOptions;
+  #encoded: { readonly claim: Claim; readonly text: string } | null = null;
+  /** The latest claim of each peer. Comparing its bytes is cheaper than parsing them again. */
+  readonly #decoded = new Map<Uid, { readonly bytes: Buffer; readonly claim: Claim | null }>();
+  /** The peers that have not replied to the query. */
+  readonly #unanswered = new Set<Uid>();
+  /** Ends the delay before the start; null if the server is not waiting. */
+  #endDelay: ((error: WrongStorageError | null) => void) | null = null;
+
+  constructor(options: ExchangeOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Queries the peers if this server has no state. Resolves when all have replied, or after half a
+   * second. Rejects with a `WrongStorageError` if one of them has recorded a state for this server.
+   */
+  async queryPeers(peers: readonly Uid[]): Promise<void> {
+    if (this.#options.storage.hasState || peers.length === 0) return;
+    for (const peer of peers) this.#unanswered.add(peer);
+    const error = await new Promise<WrongStorageError | null>((resolve) => {
+      // If the process was held up, `setImmediate` lets it read the replies that have arrived.
+      const limit = setTimeout(() => setImmediate(resolve, null), MAX_START_DELAY_MS);
+      this.#endDelay = (result) => {
+        clearTimeout(limit);
+        resolve(result);
+      };
+      this.#query(QUERY_INTERVAL_MS);
+    });
+    // A refused server goes on ignoring replies, so that it reports the refusal only once.
+    if (error !== null) throw error;
+    this.#endDelay = null;
+  }
+
+  suffix(): string {
+    const claim = this.#options.check.claim();
+    if (this.#encoded?.claim !== claim) this.#encoded = { claim, text: encodeClaim(claim) };
+    return this.#encoded.text;
+  }
+
+  receiveControl(from: Uid, datagram: Uint8Array): boolean {
+    if (datagram[0] === QUERY) this.#sendReply(from);
+    else if (datagram[0] === REPLY) this.#receiveReply(from, datagram);
+    else return false;
+    return true;
+  }
+
+  admit(from: Uid, datagram: Uint8Array, message: PeerMessage): string | null {
+    const { check } = this.#options;
+    const claim = this.#claimIn(from, datagram);
+    if (claim === null) {
+      check.admitWithoutClaim(from, showsState(datagram, message));
+      return null;
+    }
+    const conflict = check.admit(from, claim, message.type);
+    if (conflict !== null) this.#report(from, conflict);
+    return conflict?.why ?? null;
+  }
+
+  #query(intervalMs: number): void {
+    const { storage, send } = this.#options;
+    if (storage.hasState || this.#unanswered.size === 0) return;
+    for (const peer of this.#unanswered) send(peer, Uint8Array.of(QUERY));
+    if (intervalMs > MAX_QUERY_INTERVAL_MS) return;
+    const next = () => this.#query(this.#endDelay === null ? 2 * intervalMs : intervalMs);
+    setTimeout(next, intervalMs).unref();
+  }
+
+  #receiveReply(from: Uid, datagram: Uint8Array): void {
+    const { check, storage } = this.#options;
+    const claim = decodeClaim(claimBytesOf(datagram));
+    // Without a claim, a "yes" may be about the state that this server has saved since it asked.
+    const isRefused = datagram[1] === 1 && this.#unanswered.has(from) && !storage.hasState;
+    this.#unanswered.delete(from);
+    try {
+      if (claim !== null) check.verify(from, claim);
+      else if (isRefused) throw new WrongStorageError(from);
+    } catch (error) {
+      if (this.#endDelay === null || !(error instanceof WrongStorageError)) throw error;
+      this.#endDelay(error);
+    }
+    if (this.#unanswered.size === 0) this.#endDelay?.(null);
+  }
+
+  #sendReply(to: Uid): void {
+    const claim = this.#options.check.claimAbout(to);
+    const head = Uint8Array.of(REPLY, Number(claim !== null));
+    const tail = Buffer.from(claim === null ? '' : encodeClaim(claim));
+    this.#options.send(to, Buffer.concat([head, tail]));
+  }
+
+  #report(from: Uid, { uid }: Conflict): void {
+    if (uid === from) this.#sendReply(from);
+    else if (uid !== null) this.#options.onDisagreement(from, uid);
+  }
+
+  #claimIn(from: Uid, datagram: Uint8Array): Claim | null {
+    const bytes = claimBytesOf(datagram);
+    const latest = this.#decoded.get(from);
+    if (latest?.bytes.equals(bytes)) return latest.claim;
+    const claim = decodeClaim(bytes);
+    this.#decoded.set(from, { bytes: Buffer.from(bytes), claim });
+    return claim;
+  }
+}

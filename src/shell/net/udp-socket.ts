@@ -1,0 +1,89 @@
+/** UDP sockets for servers, and for clients that wait for replies. */
+import { createSocket, type Socket } from 'node:dgram';
+import { once } from 'node:events';
+import { type Address, formatAddress } from '../config/cluster.ts';
+import { codeOf, describe } from '../runtime/failure.ts';
+
+/** The IP version of a socket or an address. */
+export type Family = 4 | 6;
+
+/** Large enough for any message. With the default size, some systems send at most 9,216 bytes. */
+export const SEND_BUFFER_BYTES = 256 * 1_024;
+/** Room for a few hundred datagrams that arrive while the server waits for its disk. */
+const RECEIVE_BUFFER_BYTES = 4 * 1_024 * 1_024;
+
+const MIN_UNPRIVILEGED_PORT = 1_024;
+
+/** The family of an IP address. Only IPv6 addresses contain a colon. Called for every datagram. */
+export function familyOf(host: string): Family {
+  return host.includes(':') ? 6 : 4;
+}
+
+/** Binds a new socket exclusively to an IP address and port. Throws the system's error. */
+export async function openSocket({ host, port }: Address): Promise<Socket> {
+  const family = familyOf(host);
+  // Node's default lookup calls back on a later tick, so an fsync right after `send` would delay
+  // the datagram. All hosts are IP addresses by now, so this lookup calls back synchronously.
+  const socket = createSocket({
+    type: family === 6 ? 'udp6' : 'udp4',
+    ipv6Only: family === 6, // a separate socket binds the same port for IPv4
+    lookup: (host, _options, answer) => answer(null, host, family),
+  });
+  const listening = once(socket, 'listening'); // `bind` may emit this synchronously
+  try {
+    socket.bind({ address: host, port, exclusive: true });
+    await listening;
+  } catch (error) {
+    socket.close();
+    throw error;
+  }
+  wantBuffers(socket);
+  return socket;
+}
+
+/** Asks the system for larger buffers. */
+export function wantBuffers(socket: Socket): void {
+  const wants = [
+    () => socket.setSendBufferSize(SEND_BUFFER_BYTES),
+    () => socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES),
+  ];
+  for (const want of wants) {
+    try {
+      want();
+    } catch {
+      // Keep the default size. Failed sends are reported, but incoming datagrams may be dropped.
+    }
+  }
+}
+
+/** Explains why a server cannot bind `address`, and what to do about it. */
+export function whyNotBound(error: unknown, address: Address): string {
+  const where = formatAddress(address);
+  const { port, origin } = address;
+  const change = origin === undefined ? '' : ` in ${origin}`;
+  switch (codeOf(error)) {
+    case 'EADDRINUSE': {
+      const advice = `If another program has the port, change it${change}`;
+      return `the address ${where} is in use: is this server running already? ${advice}`;
+    }
+    case 'EADDRNOTAVAIL': {
+      const advice = `start this server on the machine that has it, or correct it${change}`;
+      return `the address ${where} does not belong to this machine: ${advice}`;
+    }
+    case 'EACCES':
+      return `${whyPortIsDenied(where, port)}${change}`;
+    default:
+      return `cannot listen on ${where}: ${describe(error)}`;
+  }
+}
+
+/**
+ * Explains EACCES for a UDP or TCP port. Ports below 1024 need privileges. Any other port may be
+ * reserved, as Windows does for Hyper-V, or forbidden by a security policy.
+ */
+export function whyPortIsDenied(where: string, port: number): string {
+  if (port > 0 && port < MIN_UNPRIVILEGED_PORT) {
+    return `this user may not listen on ${where}: choose a port above 1023`;
+  }
+  return `the system reserves or blocks ${where} (EACCES): choose another port`;
+}

@@ -1,0 +1,191 @@
+/**
+ * The UDP transport between machines, for servers and clients. It resolves the servers' addresses,
+ * keeps one socket for each IP family in use, authenticates datagrams with an `Envelope`, fragments
+ * long messages, and identifies the sender of each received datagram.
+ */
+import type { Socket } from 'node:dgram';
+import type { Uid } from '../../composable-paxos.ts';
+import type { ClientAddress } from '../../environment.ts';
+import {
+  type Address,
+  type Cluster,
+  formatAddress,
+  isLoopback,
+  splitAddress,
+} from '../config/cluster.ts';
+import { codeOf, describe } from '../runtime/failure.ts';
+import { AddressBook, type BookOptions } from './address-book.ts';
+import { type Envelope, isClientName } from './envelope.ts';
+import { isOfParts, Parts } from './fragmentation.ts';
+import type { Arrival, Carrier, Ears, Lose } from './loopback-transport.ts';
+import { type Family, familyOf, openSocket, whyNotBound } from './udp-socket.ts';
+
+export interface PostOptions extends Omit<BookOptions, 'now'>, Ears {
+  readonly envelope: Envelope;
+  /** A server's listen addresses, at most one per IP family. Clients use an ephemeral port. */
+  readonly own?: readonly Address[];
+  /** Called when a server sends a fragment or probe datagram, which version 1.0 never does. */
+  readonly heardParts?: (peer: Uid) => void;
+}
+
+/** Maximum number of clients whose messages may come in parts. */
+const MAX_CLIENTS = 32;
+
+export class Post implements Carrier {
+  readonly book: AddressBook;
+  readonly #options: PostOptions;
+  /** The socket for each family, or why there is none. */
+  readonly #sockets = new Map<Family, Socket | string>();
+  /** The smallest send buffer of the sockets. Some systems refuse to send a longer datagram. */
+  longestBytes = Number.POSITIVE_INFINITY;
+  readonly #parts = new Parts(() => performance.now());
+  readonly #partsOfClients = new Parts(() => performance.now(), MAX_CLIENTS);
+  #isClosed = false;
+
+  constructor(servers: Cluster, options: PostOptions) {
+    this.#options = options;
+    const now = () => performance.now();
+    const tell: BookOptions['tell'] = (news) => {
+      options.tell(news);
+      void this.openSockets();
+    };
+    this.book = new AddressBook(servers, { ...options, now, tell });
+  }
+
+  /** Opens a socket for each IP family that a listen address or a known server uses. */
+  async openSockets(): Promise<void> {
+    const { own = [], failed } = this.#options;
+    const hosts = [...own, ...this.book.allAddresses].map(({ host }) => host);
+    for (const family of new Set(hosts.map(familyOf))) {
+      if (this.#sockets.has(family)) continue;
+      this.#sockets.set(family, 'the socket is still being opened');
+      const address =
+        own.find(({ host }) => familyOf(host) === family) ?? bindAddressFor(own[0], family);
+      try {
+        this.#sockets.set(family, this.#listenTo(await openSocket(address)));
+      } catch (error) {
+        const why = whyNotBound(error, address);
+        this.#sockets.set(family, why);
+        failed(why);
+      }
+    }
+  }
+
+  /** Returns why there is no socket for this address's IP family, or null if there is one. */
+  whyNot({ host }: Address): string | null {
+    const socket = this.#sockets.get(familyOf(host)) ?? `there is no socket to reach ${host} from`;
+    return typeof socket === 'string' ? socket : null;
+  }
+
+  /** Returns a server's address, preferably in our own IP family, or null if it is unreachable. */
+  addressOf(uid: Uid): Address | null {
+    const reachable = this.book.addressesOf(uid).filter((one) => this.whyNot(one) === null);
+    const [own] = this.#options.own ?? [];
+    const isOurs = ({ host }: Address) => familyOf(host) === familyOf(own?.host ?? host);
+    return reachable.find(isOurs) ?? reachable[0] ?? null;
+  }
+
+  /** Sends a message to a server. It is handed to the operating system before this returns. */
+  send(to: Uid, body: Uint8Array, lose: Lose = () => {}): void {
+    this.#parts.send(to, body, (datagram, lost) => this.#sendWhole(to, datagram, lost), lose);
+  }
+
+  /**
+   * Seals and sends one datagram. Sealing happens at the last moment, because replay protection
+   * accepts each counter only once, and only while it is recent.
+   */
+  #sendWhole(to: Uid, body: Uint8Array, lose: Lose = () => {}): void {
+    const address = this.addressOf(to);
+    if (address !== null) return this.#sendTo(address, this.#options.envelope.seal(to, body), lose);
+    const [there] = this.book.addressesOf(to);
+    const why =
+      there === undefined ? `the host of server ${to} is not resolved` : this.whyNot(there);
+    setImmediate(lose, why ?? '', false);
+  }
+
+  /** Sends a message to the `client` address of an `Arrival`. */
+  answer(client: ClientAddress, body: Uint8Array, lose: Lose = () => {}): void {
+    const [address = '', name = ''] = client.split('/');
+    const put = (datagram: Uint8Array, lost: Lose = () => {}) =>
+      this.#sendTo(splitAddress(address), this.#options.envelope.seal(name, datagram), lost);
+    if (this.#partsOfClients.knows(client)) this.#partsOfClients.send(client, body, put, lose);
+    else put(body, lose);
+  }
+
+  /**
+   * Authenticates a received datagram and identifies its sender, or returns why it is rejected.
+   * Returns null if there is nothing to deliver, as for a handshake or an incomplete message.
+   */
+  open(bytes: Uint8Array, from: Address): Arrival | { source: string; rejected: string } | null {
+    const { book } = this;
+    const address = formatAddress(from);
+    const owner = book.ownerOf(address);
+    const source = owner ?? address;
+    const opened = this.#options.envelope.open(bytes, (name) => {
+      return book.has(name) || (owner === null && isClientName(name));
+    });
+    if ('rejected' in opened) return { source, ...opened };
+    if ('answers' in opened) {
+      // Send errors are ignored: the next datagram triggers the handshake again.
+      for (const answer of opened.answers) this.#sendTo(from, answer, () => {});
+      return null;
+    }
+    const { from: name, body } = opened;
+    const client = name === null ? address : `${address}/${name}`;
+    return this.#join({ body, peer: book.has(name ?? '') ? name : owner, client, source });
+  }
+
+  /** Reassembles fragments. Returns the complete message, or null if there is none yet. */
+  #join(arrival: Arrival): Arrival | null {
+    const { body, peer, client } = arrival;
+    const hasClients = this.#options.own !== undefined;
+    if (peer === null && !(hasClients && isOfParts(body))) return arrival;
+    const { whole, answer } =
+      peer === null ? this.#partsOfClients.join(client, body) : this.#parts.join(peer, body);
+    if (answer !== null) this.answer(client, answer);
+    if (whole !== null) return { ...arrival, body: whole };
+    if (peer !== null) this.#options.heardParts?.(peer);
+    return null;
+  }
+
+  /** Stops sending and receiving. */
+  close(): void {
+    this.#isClosed = true;
+    this.book.close();
+    for (const socket of this.#sockets.values()) if (typeof socket !== 'string') socket.close();
+    this.#sockets.clear();
+  }
+
+  #sendTo(to: Address, bytes: Uint8Array, lose: Lose): void {
+    const socket = this.#sockets.get(familyOf(to.host));
+    if (socket === undefined || typeof socket === 'string') {
+      setImmediate(lose, this.whyNot(to) ?? '', false);
+      return;
+    }
+    socket.send(bytes, to.port, to.host, (error) => {
+      if (error !== null) lose(describe(error), codeOf(error) === 'EMSGSIZE');
+    });
+  }
+
+  #listenTo(socket: Socket): Socket | string {
+    if (this.#isClosed) {
+      socket.close();
+      return 'it is closed';
+    }
+    const { receive, failed } = this.#options;
+    this.longestBytes = Math.min(this.longestBytes, socket.getSendBufferSize());
+    socket.on('message', (bytes, { address: host, port }) => receive(bytes, { host, port }));
+    socket.on('error', (error) => failed(describe(error)));
+    return socket;
+  }
+}
+
+/**
+ * Returns the address to bind in the other IP family: loopback if `own` is, and otherwise the
+ * wildcard address. A client, which has no `own`, gets an ephemeral port.
+ */
+function bindAddressFor(own: Address | undefined, family: Family): Address {
+  const [loopback, everywhere] = family === 6 ? ['::1', '::'] : ['127.0.0.1', '0.0.0.0'];
+  if (own === undefined) return { host: everywhere, port: 0 };
+  return { host: isLoopback(own) ? loopback : everywhere, port: own.port };
+}

@@ -1,0 +1,114 @@
+/**
+ * Writes a server's log lines to standard output without blocking, in colour on a terminal.
+ *
+ * A terminal may stop reading: the user presses Ctrl-S or scrolls back, or the remote shell hangs.
+ * That must not stall the server, so output is buffered. When the buffer is full, lines are
+ * dropped, and the server later prints how many.
+ */
+import { isatty } from 'node:tty';
+import type { Uid } from '../../composable-paxos.ts';
+import { plainPaint, type TimeStyle } from '../../trace/console.ts';
+import { QuietLines } from '../../trace/retransmissions.ts';
+import type { Sink } from '../runtime/turns.ts';
+import { chalkPaint } from './chalk-paint.ts';
+
+export interface TerminalOptions {
+  readonly isVerbose: boolean;
+  readonly isColoured: boolean;
+  readonly time: TimeStyle;
+}
+
+/** The size of the output buffer: about 800 lines. */
+const MAX_WAITING_BYTES = 64 * 1_024;
+/** How long an exiting server waits for its output to be flushed. */
+const FLUSH_TIMEOUT_MS = 200;
+
+/** The part of a writable stream that `Lines` uses. */
+export interface LineStream {
+  write(text: string, written?: () => void): boolean;
+  once(event: 'drain', act: () => void): unknown;
+  readonly writableLength: number;
+}
+
+export function terminal(uids: readonly Uid[], options: TerminalOptions, lines: Lines): Sink {
+  const paint = wantsColour(options) ? chalkPaint(uids) : plainPaint;
+  const { isVerbose: verbose, time } = options;
+  return new QuietLines({ uids, verbose, time, paint, write: (line) => lines.write(line) });
+}
+
+/** A non-blocking line writer that drops lines under backpressure. */
+export class Lines {
+  readonly #stream: LineStream;
+  #dropped = 0;
+
+  constructor(stream: LineStream) {
+    this.#stream = stream;
+  }
+
+  /** Writes a line, or drops it if the buffer is full. Never blocks. */
+  write(line: string): void {
+    if (this.#dropped === 0 && this.#stream.writableLength < MAX_WAITING_BYTES) {
+      this.#stream.write(`${line}\n`);
+      return;
+    }
+    if (this.#dropped === 0) this.#stream.once('drain', () => this.#reportDropped());
+    this.#dropped += 1;
+  }
+
+  /** Calls `done` once the output is flushed, or after a short timeout. */
+  end(done: () => void): void {
+    let isOver = false;
+    const end = () => {
+      if (!isOver) done();
+      isOver = true;
+    };
+    setTimeout(end, FLUSH_TIMEOUT_MS);
+    this.#stream.write('', end);
+  }
+
+  #reportDropped(): void {
+    const [lines, were] = this.#dropped === 1 ? ['line', 'was'] : ['lines', 'were'];
+    const words = `-- ${this.#dropped} ${lines} ${were} not shown: nobody read them --`;
+    this.#dropped = 0;
+    this.#stream.write(`${words}\n`);
+  }
+}
+
+/**
+ * Makes terminal streams non-blocking, and ignores write errors on all the streams. Node
+ * deliberately blocks on terminal writes and has no public API to change that, hence `_handle`.
+ */
+export function neverWaitFor(...streams: readonly NodeJS.WriteStream[]): void {
+  for (const stream of streams) {
+    stream.on('error', () => {}); // the reader is gone, so there is nowhere to report it
+    const { _handle } = stream as { _handle?: { setBlocking?(isBlocking: boolean): unknown } };
+    if (stream.isTTY) _handle?.setBlocking?.(false);
+  }
+}
+
+/**
+ * Exits the process. `terminals` are the file descriptors that were terminals at startup. If one
+ * has been closed, Node would abort while restoring its settings, so the process ends by SIGHUP
+ * instead.
+ */
+export function exitFrom(terminals: readonly number[]): void {
+  if (terminals.every(isatty)) process.exit(0);
+  process.removeAllListeners('SIGHUP');
+  process.kill(process.pid, 'SIGHUP');
+}
+
+/**
+ * Returns whether to use colour: by default on a terminal, unless NO_COLOR is set. FORCE_COLOR
+ * overrides both, as in Node itself (0 or false turns colour off). `--no-color` overrides
+ * everything.
+ */
+export function wantsColour(
+  { isColoured }: Pick<TerminalOptions, 'isColoured'>,
+  isTerminal = process.stdout.isTTY,
+  env: Readonly<Record<string, string | undefined>> = process.env,
+): boolean {
+  const { NO_COLOR: forbidden = '', FORCE_COLOR: forced } = env;
+  if (!isColoured) return false;
+  if (forced !== undefined) return !['0', 'false'].includes(forced);
+  return isTerminal && forbidden === '';
+}

@@ -1,0 +1,190 @@
+/** `--trace FILE`: one line of JSON for each event, for the checker and for the diagram. */
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  openSync,
+  readSync,
+  renameSync,
+  type Stats,
+  statSync,
+  writeSync,
+} from 'node:fs';
+import type { Uid } from '../../composable-paxos.ts';
+import type { TraceEvent } from '../../trace/events.ts';
+import { Beginning } from '../../trace/fold.ts';
+import { lineOf } from '../../trace/format.ts';
+import { printable } from '../../trace/printable.ts';
+import { describe, Failure } from '../runtime/failure.ts';
+import type { Sink } from '../runtime/turns.ts';
+import { onceFree } from '../storage/retry-while-locked.ts';
+
+/** The suffix of a rotated trace file. */
+export const OLDER_PIECE = '.1';
+
+/** More than two lines of maximum length, so the tail has a whole line even if the last is cut. */
+const TAIL_BYTES = 1 << 18;
+
+/**
+ * Appends a `crash` event to the trace of a killed server, which could not write it itself. Call it
+ * after the process has exited. Does nothing if the trace already records the server's end.
+ */
+export function noteKill(path: string, server: Uid, nowMs: number): void {
+  if (!existsSync(path)) return;
+  const last = readLastEvent(path);
+  if (last === null || ['stop', 'fail', 'crash'].includes(last.event)) return;
+  const trace = new TraceFile(path);
+  const at = Math.max(nowMs, last.at);
+  trace.show({ at, server, turn: last.turn + 1, event: 'crash', where: 'now', lost: null });
+  trace.close();
+}
+
+/** Reads the last complete event of a trace file, or returns null if there is none. */
+function readLastEvent(path: string): TraceEvent | null {
+  const file = openSync(path, 'r');
+  try {
+    const from = Math.max(0, fstatSync(file).size - TAIL_BYTES);
+    const tail = Buffer.alloc(TAIL_BYTES);
+    const lines = tail.toString('utf8', 0, readSync(file, tail, 0, TAIL_BYTES, from)).split('\n');
+    const whole = lines.slice(0, -1).findLast((line) => line.endsWith('}'));
+    return whole === undefined ? null : (JSON.parse(whole) as TraceEvent);
+  } catch (error) {
+    if (error instanceof SyntaxError) return null;
+    throw error;
+  } finally {
+    closeSync(file);
+  }
+}
+
+function warnOnStderr(message: string): void {
+  console.error(`warning: ${printable(message)}`);
+}
+
+export class TraceFile implements Sink {
+  readonly #path: string;
+  readonly #maxBytes: number;
+  readonly #warn: (message: string) => void;
+  #file: number;
+  /** The open file as it was when it was opened: its identity, and whether it is a regular file. */
+  #opened: Stats;
+  /** The file is gone and cannot be created again, and the user was told. */
+  #isLost = false;
+  #bytes = 0;
+  /** Tracks the state for the `resume` event with which a new file must begin. */
+  readonly #beginning = new Beginning();
+  #latest: TraceEvent | null = null;
+
+  /**
+   * Opens the file for appending, creating it if necessary, or throws a `Failure`. When the file
+   * reaches `maxBytes`, it is rotated to `path.1`, which replaces any earlier one. `warn` is
+   * called if the file is deleted, replaced or truncated while it is open.
+   */
+  constructor(path: string, maxBytes = Number.POSITIVE_INFINITY, warn = warnOnStderr) {
+    this.#warn = warn;
+    this.#path = path;
+    this.#maxBytes = maxBytes;
+    try {
+      this.#file = openSync(path, 'a+');
+      this.#opened = this.#goToEnd();
+    } catch (error) {
+      throw this.#failure(error);
+    }
+  }
+
+  /** Writes the event synchronously, so that the trace is complete even if the server is killed. */
+  show(event: TraceEvent): void {
+    try {
+      if (event.turn !== this.#latest?.turn) this.#reopenIfGone();
+      this.#latest = event;
+      this.#beginning.follow(event);
+      this.#write(event);
+    } catch (error) {
+      throw this.#failure(error);
+    }
+  }
+
+  /** Rotates the file if it is full. Between turns, the server's state is enough to resume from. */
+  endTurn(): void {
+    if (this.#bytes < this.#maxBytes || this.#beginning.resume() === null) return;
+    try {
+      this.#reopenIfGone();
+      if (this.#bytes < this.#maxBytes) return;
+      onceFree(() => renameSync(this.#path, this.#path + OLDER_PIECE));
+      this.#continueIn(openSync(this.#path, 'a+'));
+    } catch (error) {
+      throw this.#failure(error);
+    }
+  }
+
+  close(): void {
+    closeSync(this.#file);
+  }
+
+  /**
+   * Writes to a deleted file succeed, and nobody can read them. So the path is looked up once in
+   * each turn. If no new file can be created, the server goes on, and the next turn tries again.
+   */
+  #reopenIfGone(): void {
+    if (!this.#opened.isFile()) return; // a pipe or a terminal
+    let file: number;
+    try {
+      const now = statSync(this.#path, { throwIfNoEntry: false });
+      const isSame = now?.ino === this.#opened.ino && now.dev === this.#opened.dev;
+      if (isSame && !this.#isLost && now.size >= this.#bytes) return;
+      file = openSync(this.#path, 'a+');
+    } catch (error) {
+      const why = `cannot be opened again: ${describe(error)}; events are lost until it can`;
+      if (!this.#isLost) this.#warn(`the trace file ${this.#path} is gone, and ${why}`);
+      this.#isLost = true;
+      this.#bytes = 0;
+      return;
+    }
+    this.#isLost = false;
+    this.#continueIn(file);
+    const what = 'was deleted, replaced or truncated';
+    this.#warn(`the trace file ${this.#path} ${what}: it begins again with the current state`);
+  }
+
+  /** Switches to another open file, and writes the server's state there for its readers. */
+  #continueIn(file: number): void {
+    closeSync(this.#file);
+    this.#file = file;
+    this.#opened = this.#goToEnd();
+    const resumed = this.#beginning.resume();
+    if (resumed === null || this.#latest === null) return;
+    const { at, server, turn } = this.#latest;
+    this.#write({ at, server, turn, ...resumed });
+  }
+
+  /** Prepares a newly opened file for appending, and returns its status. */
+  #goToEnd(): Stats {
+    this.#terminatePartialLine();
+    const stats = fstatSync(this.#file);
+    this.#bytes = stats.size;
+    return stats;
+  }
+
+  #write(event: TraceEvent): void {
+    if (this.#isLost) return;
+    const bytes = Buffer.from(lineOf(event));
+    for (let written = 0; written < bytes.length; ) {
+      written += writeSync(this.#file, bytes, written);
+    }
+    this.#bytes += bytes.length;
+  }
+
+  /** Adds a newline if the file ends in a partial line, which a killed server may have left. */
+  #terminatePartialLine(): void {
+    const { size } = fstatSync(this.#file);
+    const last = Buffer.alloc(1);
+    if (size === 0 || readSync(this.#file, last, 0, 1, size - 1) === 0) return;
+    if (last.toString() !== '\n') writeSync(this.#file, '\n');
+  }
+
+  #failure(error: unknown): Failure {
+    const why = describe(error);
+    return new Failure(
+      `the trace file ${this.#path} cannot be written: ${why}; fix that, or omit --trace`,
+    );
+  }
+}

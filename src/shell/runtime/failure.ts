@@ -1,0 +1,54 @@
+/**
+ * Fatal errors. A program that cannot continue prints one sentence on stderr, and exits with code 2
+ * for a usage error or 1 for anything else.
+ */
+import { getSystemErrorMap } from 'node:util';
+import { printable } from '../../trace/printable.ts';
+
+/** The documentation page on recovering from a lost disk, machine or quorum. */
+export const BOOK = 'src/beyond/store/keeping-a-cluster.adoc';
+
+/** An expected error, whose message is enough for the user without a stack trace. */
+export class Failure extends Error {
+  readonly exitCode: number = 1;
+}
+
+/** A failure with lines of advice, which are printed below its message. */
+export class FailureWithAdvice extends Failure {
+  readonly advice: readonly string[];
+
+  constructor(message: string, advice: readonly string[]) {
+    super(message);
+    this.advice = advice;
+  }
+}
+
+/** An error in the command line or the configuration. */
+export class UsageError extends Failure {
+  override readonly exitCode = 2;
+}
+
+/** Returns an error's message. For a system error: "no space left on device (ENOSPC)". */
+export function describe(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const { errno } = error as NodeJS.ErrnoException;
+  const [code, words] = getSystemErrorMap().get(errno ?? 0) ?? [];
+  return code === undefined ? error.message : `${words} (${code})`;
+}
+
+/** Returns the `code` of a system error, such as `'ENOENT'`, or null if the error has none. */
+export function codeOf(error: unknown): string | null {
+  return error instanceof Error ? ((error as NodeJS.ErrnoException).code ?? null) : null;
+}
+
+/** Prints an error on stderr, in one line and with any advice below, and returns the exit code. */
+export function complain(error: unknown): number {
+  console.error(`error: ${printable(describe(error))}`);
+  for (const line of adviceOf(error)) console.error(printable(line));
+  return error instanceof Failure ? error.exitCode : 1;
+}
+
+/** Returns the advice that comes with an error, if any. */
+export function adviceOf(error: unknown): readonly string[] {
+  return error instanceof FailureWithAdvice ? error.advice : [];
+}

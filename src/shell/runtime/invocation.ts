@@ -1,0 +1,83 @@
+/**
+ * How the program was invoked, so that help and errors can suggest commands that work: `npm run`
+ * and `node` in a checkout, `npx multi-paxos` in an installed package.
+ */
+import './check-node-version.ts';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, relative, sep } from 'node:path';
+
+const PACKAGE = join(import.meta.dirname, '..', '..', '..');
+const IS_INSTALLED = PACKAGE.split(sep).includes('node_modules');
+/** Longer arguments are left out of a suggested command. */
+const MAX_ECHOED_LENGTH = 200;
+
+/** Rewrites the checkout commands in a text to `npx multi-paxos`, if the package is installed. */
+export function asCalled(text: string): string {
+  if (!IS_INSTALLED) return text;
+  return text
+    .replaceAll(/npm start(?: --(?= |$))?/g, `${COMMAND} start`)
+    .replaceAll(/node --import tsx (\w+)\.ts|npm run (?:--silent )?([\w-]+)(?: --)?/g, command)
+    .replace(/^Usage: (?!npx)([\w-]+)(?:\.ts)?/, `Usage: ${COMMAND} $1`);
+}
+
+/** Reads the version number from `package.json`. */
+export function release(): string {
+  return JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8')).version;
+}
+
+/**
+ * Resolves the path of an input file. If it does not exist, falls back to the file with that path
+ * in the installed package, such as `test/stories/02-duel.txt`.
+ */
+export function orInPackage(path: string): string {
+  const packed = join(PACKAGE, path);
+  return IS_INSTALLED && !existsSync(path) && existsSync(packed) ? packed : path;
+}
+
+/** Returns the name of the npm script that started this very program; null if none did. */
+export function npmScript(): string | null {
+  // Every descendant of a script inherits these variables.
+  const { npm_lifecycle_event: name, npm_lifecycle_script: script = '' } = process.env;
+  const file = basename(process.argv[1] ?? '');
+  const isThisProgram = script.split(' ').some((word) => basename(word) === file);
+  return name !== undefined && name !== 'npx' && isThisProgram ? name : null;
+}
+
+/**
+ * Formats a command that runs this program with `args`, the way the user started it. `name` is the
+ * program's name in its help: `server.ts`, `story` or `npm run simulate --`.
+ */
+export function commandLine(name: string, args: readonly string[]): string {
+  const words = args.map((arg) => (arg.length > MAX_ECHOED_LENGTH ? '…' : shellQuote(arg)));
+  const script = npmScript();
+  if (script === null && name.endsWith('.ts')) {
+    // The user may be running a modified copy, such as my-server.ts.
+    const [, started = ''] = process.argv;
+    const isCopy = started.endsWith('.ts') && !(IS_INSTALLED && dirname(started) === PACKAGE);
+    const start = `node --import tsx ${isCopy ? shellQuote(relative('', started)) : name}`;
+    return [isCopy ? start : asCalled(start), ...words].join(' ');
+  }
+  const run = script === 'start' ? 'start' : `run ${script ?? name.replace(/^npm run | --$/g, '')}`;
+  const dashes = args.some((arg) => arg.startsWith('-')) ? ' --' : '';
+  const start = `npm ${run}${dashes}`;
+  return [script === null ? asCalled(start) : start, ...words].join(' ');
+}
+
+/** Quotes a word for a shell, if it needs quotes. Prefers double quotes, which Windows knows. */
+export function shellQuote(word: string): string {
+  if (/^[\p{L}\p{N}_@%+=:,./…-]+$/u.test(word)) return word;
+  return /["$`\\!]/.test(word) ? `'${word.replaceAll("'", "'\\''")}'` : `"${word}"`;
+}
+
+const COMMAND = 'npx multi-paxos';
+
+function command(_call: string, program?: string, script?: string): string {
+  return `${COMMAND} ${program ?? script}`;
+}
+
+/** Tests whether the npm script that is running is one of this package's own. */
+export function isScriptOfThisPackage(): boolean {
+  const manifest = process.env['npm_package_json'];
+  if (manifest === undefined || !existsSync(manifest)) return false;
+  return realpathSync.native(dirname(manifest)) === realpathSync.native(PACKAGE);
+}

@@ -1,0 +1,121 @@
+/**
+ * Runs and traces a server's event handlers. The handling of one datagram, timer or external call
+ * is a *turn*, and each trace event carries the number of its turn. If a turn throws, no further
+ * turn runs (fail-stop).
+ */
+import { performance } from 'node:perf_hooks';
+import type { Uid } from '../../composable-paxos.ts';
+import type { Timer } from '../../environment.ts';
+import { SteadyWallClock } from '../../time/steady-wall-clock.ts';
+import type { Decision, TraceEvent, WorldEvent } from '../../wire/events.ts';
+import { Alarm } from './alarm.ts';
+import { describe } from './failure.ts';
+import { Throttle } from './throttle.ts';
+
+/** A consumer of trace events, such as the terminal or a trace file. */
+export interface Sink {
+  show(event: TraceEvent): void;
+  /** Called at the end of each turn. */
+  endTurn(): void;
+}
+
+/** A rejected or lost datagram. Outsiders can cause any number of these, so they are throttled. */
+type DatagramProblem = Extract<WorldEvent, { event: 'reject' | 'lost' }>;
+const MAX_REPORTS_PER_SECOND = 10;
+
+export class Turns {
+  readonly #server: Uid;
+  readonly #sinks: readonly Sink[];
+  readonly #failed: (error: unknown) => void;
+  /** One rate limiter for each event type. */
+  readonly #throttles = new Map<string, Throttle<DatagramProblem>>();
+  readonly #clock = new SteadyWallClock(
+    { now: () => performance.now(), wallNow: () => Date.now() },
+    performance.timeOrigin,
+  );
+  #number = 0;
+  #isOver = false;
+  #isHalted = false;
+
+  /** `failed` is called at most once, and after that no turn runs. */
+  constructor(server: Uid, sinks: readonly Sink[], failed: (error: unknown) => void) {
+    this.#server = server;
+    this.#sinks = sinks;
+    this.#failed = failed;
+  }
+
+  /** Runs `act` as one turn. If it throws, the server ends. */
+  run(act: () => void): void {
+    if (this.#isOver || this.#isHalted) return;
+    this.#number += 1;
+    try {
+      act();
+      this.#endTurn();
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /**
+   * Runs `act` as a turn after at least `delayMs` milliseconds. With a delay of 0, it runs after
+   * the datagrams that have already arrived are handled.
+   */
+  after(delayMs: number, act: () => void): Timer {
+    if (delayMs === 0) {
+      const immediate = setImmediate(() => this.run(act));
+      return { cancel: () => clearImmediate(immediate) };
+    }
+    return new Alarm(delayMs, () => this.run(act));
+  }
+
+  /** Whether there is a sink for events. If not, they need not be computed. */
+  get isWatched(): boolean {
+    return this.#sinks.length > 0;
+  }
+
+  trace(event: Decision | WorldEvent): void {
+    if (this.#isOver || !this.isWatched) return;
+    const at = Math.round(this.#clock.now() * 1_000) / 1_000;
+    const stamp = { at, server: this.#server, turn: this.#number };
+    for (const sink of this.#sinks) sink.show({ ...stamp, ...event });
+  }
+
+  /** Traces a rejected or lost datagram, subject to a rate limit. */
+  report(problem: DatagramProblem): void {
+    const { event } = problem;
+    const after = (delayMs: number, act: () => void) =>
+      new Alarm(delayMs, () => this.run(act)).unref();
+    const trace = (one: DatagramProblem) => this.trace(one);
+    const throttle =
+      this.#throttles.get(event) ?? new Throttle(MAX_REPORTS_PER_SECOND, after, trace);
+    this.#throttles.set(event, throttle);
+    throttle.report(problem);
+  }
+
+  /** Stops handling events while the caller prepares the error message for `fail`. */
+  halt(): void {
+    this.#isHalted = true;
+  }
+
+  /** Ends the server after an unexpected error. */
+  fail(error: unknown): void {
+    if (this.#isOver) return;
+    try {
+      this.trace({ event: 'fail', why: describe(error) });
+      this.#endTurn();
+    } catch {
+      // The trace itself may have failed. The error appears on stderr in any case.
+    }
+    this.end();
+    this.#failed(error);
+  }
+
+  /** Ends all turns and the trace. */
+  end(): void {
+    this.#isOver = true;
+  }
+
+  #endTurn(): void {
+    for (const sink of this.#sinks) sink.endTurn();
+  }
+}

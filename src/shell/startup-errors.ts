@@ -1,0 +1,195 @@
+/**
+ * What can be done when a server cannot start from its state? A state that is given up takes its
+ * promises with it, and a value that was chosen may follow. So the harmless causes come first: a
+ * flag that is missing, the file of another server, another version.
+ */
+import * as fs from 'node:fs';
+import { join, resolve } from 'node:path';
+import { isOfLeaderless } from '../beyond/leaderless/instances.ts';
+import { newNameFor } from '../beyond/store/new-name.ts';
+import type { Uid } from '../composable-paxos.ts';
+import { type ServerState, STATE_IS_MISSING } from '../state.ts';
+import { MustStop, OtherClusterError } from '../trouble/cluster-check.ts';
+import { WrongStorageError } from '../trouble/storage-ids.ts';
+import { isRecord, UID } from '../wire/shapes.ts';
+import { NEWER } from '../wire/version.ts';
+import { originOf } from './config/cluster.ts';
+import type { PlainOptions } from './plain-options.ts';
+import {
+  hasJsonState,
+  type AdviceOptions as Options,
+  replaceLostState,
+  rescue,
+  startOver,
+  useAnotherDirectory,
+} from './recovery-advice.ts';
+import { BOOK, describe, Failure, FailureWithAdvice } from './runtime/failure.ts';
+import type { StateFile } from './storage/state-directory.ts';
+import { stateOnDisk } from './storage/state-on-disk.ts';
+
+/** That a server finds no state, after which it may say what to do if there is none elsewhere. */
+export function noStateIn({ stateDirectory }: Pick<PlainOptions, 'stateDirectory'>): string {
+  const first = 'start it where it was started before, or name its directory with --state-dir';
+  return `it has no state in ${resolve(stateDirectory)}: ${first}`;
+}
+
+/** Explains why the server cannot start from its state file, and what to do. */
+export function whyNoStart(error: unknown, file: StateFile, options: Options): Failure {
+  if (error instanceof Failure) return error;
+  const path = existingPath(file, options);
+  const failure = (why: string, ...advice: string[][]) =>
+    new FailureWithAdvice(`its state file ${path} cannot be used: ${why}`, advice.flat());
+  const why = describe(error);
+  if (why.includes(NEWER)) return failure(why);
+
+  const state = intactState(file, options);
+  if (state !== null && state['uid'] !== options.uid) return failure(whoseFile(state, options));
+  const newCluster = [...useAnotherDirectory(options), ...startOver(options)];
+  const missingFlag = state === null ? null : whichFlagIsMissing(state, options);
+  if (missingFlag !== null) return failure(missingFlag, newCluster);
+  if (error instanceof OtherClusterError) {
+    const origin = originOf(options.cluster);
+    const keep = `To keep the data, list exactly the servers ${error.members} in ${origin} again.`;
+    return failure(why, [keep], newCluster);
+  }
+  if (error instanceof MustStop) return failure(why, newCluster);
+  if (file.isIntact) return failure(`${why}; it is what was saved, so ${NEWER}`);
+  if (isElsewhere(options)) {
+    return failure(`${why}; put the file itself there, or name its directory with --state-dir`);
+  }
+  const keep =
+    why === STATE_IS_MISSING
+      ? 'To keep the data, move the file back, but never an older copy of it.'
+      : 'To keep the data, undo any edit that you have made to the file.';
+  return failure(why, [keep], replaceLostState(options), startOver(options));
+}
+
+/** Explains why the server cannot start from its file of storage ids, and what to do. */
+export function whyNoStorageIds(error: unknown, path: string, options: Options): Failure {
+  if (error instanceof Failure) return error;
+  const why = `its file of storage ids ${path} cannot be used: ${describe(error)}`;
+  if (why.includes(NEWER)) return new Failure(why);
+  const keep = 'To keep the data, undo any edit that you have made to the file.';
+  return new FailureWithAdvice(why, [keep, ...replaceLostState(options), ...startOver(options)]);
+}
+
+/** Returns the advice for a server that stops while it runs; none if its state is not the cause. */
+export function adviceAfterStop(error: unknown, options: Options): string[] {
+  if (error instanceof WrongStorageError) return adviceForWrongStorage(error.peer, options);
+  if (error instanceof MustStop) {
+    return [`To keep the data, find out which state is wrong: see ${BOOK}.`, ...startOver(options)];
+  }
+  if (fs.existsSync(options.stateDirectory)) return [];
+  return [
+    'Its state directory was removed while it ran. If a quorum of the others still has a state,',
+    'you can keep the data: start it again, and follow its advice.',
+    ...startOver(options),
+  ];
+}
+
+/** Returns the advice for a server that has heard one with other flags or another server list. */
+export function adviceForOtherCluster(source: string, { uid, cluster }: Options): string[] {
+  const sender = UID.test(source) ? `Server ${source}` : `The server at ${source}`;
+  return [
+    `${sender} was started with other flags or servers, so ${uid} ignores it.`,
+    `Restart all servers with the same list in ${originOf(cluster)}, and with the same`,
+    'choice of --master, --store, --members and --leaderless.',
+  ];
+}
+
+/** Returns the advice for a server that has learned from which instance on it may vote again. */
+export function adviceWhileRejoining({ uid, isMaster }: Options): string[] {
+  const when = isMaster ? 'in about ten seconds' : 'after two more values';
+  return [`${uid} votes again ${when}. Keep the other servers running until then.`];
+}
+
+/** Returns the advice for servers that wait to rejoin, when too few others can take them back. */
+export function adviceForStuckRejoin(options: Options): string[] {
+  return [...rescue(), ...startOver(options)];
+}
+
+/** Returns the advice for two servers that have counted different states of server `uid`. */
+export function adviceForDisagreement(peer: Uid, uid: Uid, options: Options): string[] {
+  return [
+    `${options.uid} and ${peer} ignore each other: ${uid} has voted with two different states.`,
+    `To keep the data of one of them, see "Two states under one name" in ${BOOK}.`,
+    ...startOver(options),
+  ];
+}
+
+/** Returns the path of the state file that exists. A journal may not have replaced it yet. */
+function existingPath({ path }: StateFile, { stateDirectory, uid }: Options): string {
+  const jsonPath = join(stateDirectory, `${uid}.json`);
+  return !fs.existsSync(path) && hasJsonState(jsonPath) ? jsonPath : path;
+}
+
+/** Returns the state on disk if it is what was saved, or else null. */
+function intactState({ isIntact }: StateFile, options: Options): Record<string, unknown> | null {
+  const state = readable(options.stateDirectory, options.uid);
+  return isRecord(state) && (isIntact || !('checksum' in state)) ? state : null;
+}
+
+function whoseFile(state: Record<string, unknown>, { stateDirectory }: Options): string {
+  const owner = String(state['uid']).slice(0, 20);
+  const isItsOwn = UID.test(owner) && readable(stateDirectory, owner) === null;
+  const start = isItsOwn ? `start that one, and give the file its name back` : 'start that one';
+  return `it belongs to server ${JSON.stringify(owner)}: ${start}, or choose another --state-dir`;
+}
+
+function whichFlagIsMissing(state: Record<string, unknown>, options: Options): string | null {
+  if (isOfLeaderless(state) && !options.isLeaderless) {
+    return 'it is of a server without a leader: start it with --leaderless';
+  }
+  if (options.hasMembers || state['membership'] === undefined) return null;
+  return 'the members of its cluster have changed: start it with --members';
+}
+
+/** What the disk holds, as far as anybody can read it. */
+function readable(directory: string, uid: Uid): unknown {
+  try {
+    return stateOnDisk(directory, uid);
+  } catch {
+    return null;
+  }
+}
+
+/** Whether a link, say, is where the state should be. */
+function isElsewhere({ stateDirectory, uid }: Options): boolean {
+  const paths = ['journal', 'json'].map((end) => join(stateDirectory, `${uid}.${end}`));
+  return paths.some((path) => fs.lstatSync(path, { throwIfNoEntry: false })?.isFile() === false);
+}
+
+/** Explains why a server does not start with an empty disk: `peer` has counted its votes. */
+export function whyNotNew(peer: Uid, options: Options): Failure {
+  const where = resolve(options.stateDirectory);
+  const why = `server ${options.uid} has voted, as ${peer} knows, and it has no state in ${where}`;
+  return new FailureWithAdvice(why, adviceForWrongStorage(peer, options));
+}
+
+function adviceForWrongStorage(peer: Uid, options: Options): string[] {
+  const { uid } = options;
+  return [
+    `To begin a new cluster, first stop ${peer} and all other servers of the earlier one.`,
+    `To keep the data, start ${uid} with the state that it had before: from the same working`,
+    `directory, or with a --state-dir that has all its files, ${uid}.ids among them.`,
+    ...replaceLostState(options, peer),
+    ...startOver(options),
+  ];
+}
+
+/** Why nobody can tell where a server is to listen that the cluster file does not name. */
+export function whyNowhere(state: ServerState | null, options: Options): Failure {
+  const { uid } = options;
+  const why = `server ${uid} is not in the cluster file`;
+  if (state === null) {
+    const advice = 'if it was no member before, start it with --join and --listen';
+    return new Failure(`${why}, and ${noStateIn(options)}; ${advice}`);
+  }
+  const { membership, members = [uid] } = state; // an old state does not name its cluster
+  if (membership === undefined) {
+    return new Failure(`${why}: start it with the one of its cluster, ${members.join(' ')}`);
+  }
+  const name = newNameFor(uid, membership.used);
+  const advice = `it can come back under a new name: server.ts ${name} with --join and --listen`;
+  return new Failure(`server ${uid} was removed from its cluster; ${advice}`);
+}

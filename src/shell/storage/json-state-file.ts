@@ -1,0 +1,153 @@
+/**
+ * Stores a server's state in one JSON file, which each save replaces atomically and durably (see
+ * `state-directory.ts`).
+ *
+ * The file begins with a checksum of the rest. Disks sometimes corrupt data, and a server must not
+ * continue from a promise or a value that it did not save. To edit the file on purpose, remove the
+ * checksum.
+ *
+ * When a server has migrated to a journal, the file becomes a *signpost*: a stub that points to the
+ * journal. Releases before version 1.0 do not know journals. If the file were missing, they would
+ * start with no promises; the signpost makes them refuse to start.
+ */
+
+import { createHash } from 'node:crypto';
+import * as nodeFs from 'node:fs';
+import { join } from 'node:path';
+import type { Uid } from '../../composable-paxos.ts';
+import { lostState, type ServerState, STATE_IS_MISSING } from '../../state.ts';
+import { MustStop } from '../../trouble/cluster-check.ts';
+import { isRecord } from '../../wire/shapes.ts';
+import { checkVersion } from '../../wire/version.ts';
+import { attempt, type FileSystem, StateDirectory, type StateFile } from './state-directory.ts';
+
+const CHECKSUM_DIGITS = 16;
+
+export class JsonStateFile implements StateFile {
+  readonly path: string;
+  readonly takesOver = null;
+  isIntact = false;
+  readonly #uid: Uid;
+  readonly #directory: StateDirectory;
+  /** Where the state is if the server has migrated to a journal. */
+  readonly #journalPath: string;
+  readonly #signpost: Buffer;
+
+  /** Opens the state directory for server `uid`. Throws a `Failure` if that fails. */
+  constructor(
+    directory: string,
+    uid: Uid,
+    fs: FileSystem = nodeFs,
+    platform: NodeJS.Platform = process.platform,
+  ) {
+    this.path = join(directory, `${uid}.json`);
+    this.#journalPath = join(directory, `${uid}.journal`);
+    this.#uid = uid;
+    const said = { uid: `${uid} of a newer version`, see: `${uid}.journal` };
+    this.#signpost = Buffer.from(`${JSON.stringify(said)}\n`);
+    this.#directory = new StateDirectory(directory, uid, fs, platform);
+  }
+
+  /**
+   * Returns the last saved state, or null if none was ever saved. After it returns, a power cut
+   * cannot bring back an older state. Throws an `Error` if the file is corrupt, or is missing
+   * although it once existed, and a `Failure` on an I/O error.
+   */
+  load(): unknown {
+    const directory = this.#directory;
+    const [bytes, hasJournal] = attempt(this.path, 'read', () => {
+      return [directory.read(this.path), directory.has(this.#journalPath)] as const;
+    });
+    if (hasJournal) {
+      const advice = 'start it with --journal, or with --store if the journal belongs to a store';
+      throw new MustStop(`${this.#journalPath} has replaced it: ${advice}`);
+    }
+    if (bytes === null) {
+      attempt(this.path, 'read', () => directory.checkNeverUsed());
+      return null;
+    }
+    if (this.#signpost.equals(bytes)) throw new Error(STATE_IS_MISSING);
+    if (bytes.length === 0) throw new Error('it is empty');
+    // The previous process may have been killed after its rename, but before it fsynced the
+    // directory or created the marker file.
+    attempt(this.path, 'kept', () => {
+      directory.sync();
+      directory.mark();
+    });
+
+    const { state, isIntact } = storedIn(bytes);
+    this.isIntact = isIntact;
+    return state;
+  }
+
+  /** Returns once the state would survive a power cut. Throws a `Failure` otherwise. */
+  save(state: ServerState): void {
+    const bytes = withChecksum(state);
+    attempt(this.path, 'written', () => {
+      this.#directory.replace(this.path, bytes);
+      this.#directory.mark();
+    });
+  }
+
+  /** Does nothing: a JSON file never replaces a journal. */
+  settle(): void {}
+
+  saveAsLost(members: readonly Uid[]): void {
+    const directory = this.#directory;
+    directory.checkLost(...(this.isThere ? [this.path] : []), this.#journalPath);
+    this.save(lostState(this.#uid, members));
+  }
+
+  /** Whether the file exists and is not a signpost. */
+  get isThere(): boolean {
+    return this.#directory.has(this.path) && !this.#hasSignpost();
+  }
+
+  /** Durably replaces the file with a signpost to the journal. */
+  giveWay(): void {
+    if (!this.#hasSignpost()) this.#directory.replace(this.path, this.#signpost);
+  }
+
+  #hasSignpost(): boolean {
+    try {
+      return this.#directory.read(this.path)?.equals(this.#signpost) ?? false;
+    } catch {
+      return false; // for example, it is not a regular file
+    }
+  }
+}
+
+/**
+ * Parses the contents of a state file. `isIntact` is true if it has a valid checksum, and false if
+ * it has no checksum. Throws an `Error` if the contents are invalid or the checksum is wrong.
+ */
+export function storedIn(bytes: Uint8Array): { state: object; isIntact: boolean } {
+  const stored = parse(bytes);
+  // A file that says `null` is not the same as no file at all.
+  if (!isRecord(stored)) throw new Error('it does not hold a JSON object');
+  const { checksum, version, ...state } = stored;
+  checkVersion(version);
+  const isIntact = checksum === checksumOf(state);
+  // Files from older versions have no checksum; the next save adds one.
+  if (checksum === undefined || isIntact) return { state, isIntact };
+  throw new Error('its checksum is wrong: the content changed after it was saved');
+}
+
+/** Encodes an object as one line of JSON that begins with its checksum. `storedIn` reads it. */
+export function withChecksum(state: object): Buffer {
+  return Buffer.from(`${JSON.stringify({ checksum: checksumOf(state), ...state })}\n`);
+}
+
+/** Hashes the re-serialised state, so whitespace in the file does not affect the checksum. */
+function checksumOf(state: object): string {
+  const digest = createHash('sha256').update(JSON.stringify(state)).digest('hex');
+  return digest.slice(0, CHECKSUM_DIGITS);
+}
+
+function parse(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
+  } catch {
+    throw new Error('it is not JSON in UTF-8');
+  }
+}

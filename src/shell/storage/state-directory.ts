@@ -1,0 +1,267 @@
+/**
+ * The directory that holds a server's state file or journal, and durable file operations in it.
+ *
+ * A file is replaced atomically: write a temporary file, fsync it, and rename it. The directory is
+ * then fsynced too, because a power cut could otherwise undo the rename and bring back an old
+ * promise. Windows cannot fsync a directory. There a power cut (but not a process crash) may undo
+ * the last save, and with it a promise or an acceptance that other servers have counted.
+ *
+ * A *marker file* is created next to the state before the first save returns, so before any message
+ * depends on the state. If the state file is ever missing, the marker shows that it was lost, and
+ * that the server is not new.
+ */
+import type * as nodeFs from 'node:fs';
+import { constants } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import type { Uid } from '../../composable-paxos.ts';
+import type { Storage } from '../../environment.ts';
+import { STATE_IS_MISSING } from '../../state.ts';
+import { codeOf, describe, Failure } from '../runtime/failure.ts';
+import { onceFree } from './retry-while-locked.ts';
+
+/** The subset of `node:fs` that is used. Tests substitute one that fails, like a full disk. */
+export interface FileSystem
+  extends Pick<
+    typeof nodeFs,
+    | 'openSync'
+    | 'closeSync'
+    | 'fstatSync'
+    | 'readFileSync'
+    | 'readSync'
+    | 'fsyncSync'
+    | 'fdatasyncSync'
+    | 'ftruncateSync'
+    | 'renameSync'
+    | 'mkdirSync'
+    | 'rmSync'
+    | 'readdirSync'
+  > {
+  /** Writes up to `length` bytes at the file offset `place`, and returns how many it wrote. */
+  writeSync(file: number, bytes: Uint8Array, from: number, length: number, place: number): number;
+}
+
+const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL } = constants;
+const { O_NOFOLLOW, O_NONBLOCK, O_DIRECTORY } = constants;
+const MARK =
+  'This server has kept a state here. If it is missing, its next start says what to do.\n';
+const DIRECTORY_MODE = 0o700;
+const FILE_MODE = 0o600;
+
+/** A server's state on disk: a JSON file or a journal. */
+export interface StateFile extends Storage {
+  readonly path: string;
+  /** The path of a file in the other format that the next save migrates from, or null. */
+  readonly takesOver: string | null;
+  /** Whether the loaded state was verified by a checksum. */
+  readonly isIntact: boolean;
+  /**
+   * Completes a migration once the server has accepted the loaded state, by removing the file in
+   * the other format. The server must not send anything before this returns. Throws a `Failure` if
+   * the file cannot be removed.
+   */
+  settle(): void;
+  /**
+   * Saves an initial state which records that the previous state was lost, for `--rejoin`. Throws a
+   * `Failure`, and changes nothing, if a state exists.
+   */
+  saveAsLost(members: readonly Uid[]): void;
+}
+
+/**
+ * Reads a whole file, or returns null if it does not exist. Throws an `Error` if it is not a
+ * regular file. Symbolic links are refused because a save would replace the link itself; callers
+ * that only read can allow them with `mayBeLink`.
+ */
+export function contentOf(
+  path: string,
+  fs: Pick<FileSystem, 'openSync' | 'closeSync' | 'fstatSync' | 'readFileSync'>,
+  mayBeLink = false,
+): Buffer | null {
+  return withOpenFile(path, fs, mayBeLink, (file) => fs.readFileSync(file));
+}
+
+/** Opens a file as `contentOf` does, and returns the result of `read`, or null if it is missing. */
+export function withOpenFile<Result>(
+  path: string,
+  fs: Pick<FileSystem, 'openSync' | 'closeSync' | 'fstatSync'>,
+  mayBeLink: boolean,
+  read: (file: number) => Result,
+): Result | null {
+  let file: number;
+  try {
+    // O_NONBLOCK: opening a named pipe must not wait for a writer.
+    file = fs.openSync(path, O_RDONLY | O_NONBLOCK | (mayBeLink ? 0 : O_NOFOLLOW));
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return null; // only ENOENT proves that there is no file
+    if (codeOf(error) === 'ELOOP') throw new Error('it is a symbolic link');
+    throw error;
+  }
+  try {
+    if (!fs.fstatSync(file).isFile()) throw new Error('it is not a regular file');
+    return read(file);
+  } finally {
+    fs.closeSync(file);
+  }
+}
+
+export class StateDirectory {
+  readonly path: string;
+  readonly #markPath: string;
+  readonly #fs: FileSystem;
+  readonly #platform: NodeJS.Platform;
+  /** The directory's file descriptor. It stays open because many saves fsync it. */
+  readonly #directory: number;
+  #isMarked = false;
+
+  /**
+   * Opens the state directory of server `uid`, creating it if necessary, without changing its
+   * contents. No lock is taken: the server has already bound its port, which excludes a second
+   * process with the same uid. Throws a `Failure` if the directory cannot be created or opened.
+   */
+  constructor(path: string, uid: Uid, fs: FileSystem, platform: NodeJS.Platform) {
+    this.path = path;
+    this.#markPath = join(path, `${uid}.mark`);
+    this.#fs = fs;
+    this.#platform = platform;
+    try {
+      this.#createDirectory(resolve(path));
+      this.#directory = fs.openSync(path, O_RDONLY | O_DIRECTORY);
+    } catch (error) {
+      const why = describe(error);
+      const advice =
+        "if this server's state is in that directory, fix the error; " +
+        'only a new server may use another --state-dir';
+      throw new Failure(`the state directory ${path} cannot be used: ${why}: ${advice}`);
+    }
+  }
+
+  read(path: string): Buffer | null {
+    return contentOf(path, this.#fs);
+  }
+
+  has(path: string): boolean {
+    return this.#fs.readdirSync(dirname(path)).includes(basename(path));
+  }
+
+  /** Throws a `Failure` if one of these files exists, because the state is then not lost. */
+  checkLost(...paths: readonly string[]): void {
+    const path = paths.find((known) => this.has(known));
+    if (path === undefined) return;
+    const why = '--rejoin is only for a server that has lost its state';
+    throw new Failure(`the state file ${path} exists, and ${why}: omit --rejoin`);
+  }
+
+  /** Throws an `Error` if the marker file exists. Call it when the state file is missing. */
+  checkNeverUsed(): void {
+    if (this.has(this.#markPath)) throw new Error(STATE_IS_MISSING);
+  }
+
+  /**
+   * Replaces the file atomically: write a temporary file, fsync, rename, fsync the directory. The
+   * caller must also call `mark()`.
+   */
+  replace(path: string, bytes: Uint8Array): void {
+    this.#writeAndClose(this.createTemporary(path), bytes);
+    this.rename(path);
+  }
+
+  /**
+   * Renames `path.tmp` to `path`, and fsyncs the directory. The caller must fsync the file first.
+   */
+  rename(path: string): void {
+    onceFree(() => this.#fs.renameSync(`${path}.tmp`, path), this.#platform);
+    this.sync();
+  }
+
+  /** Creates the empty file `path.tmp`, and returns its file descriptor. */
+  createTemporary(path: string): number {
+    const temporaryPath = `${path}.tmp`;
+    const flags = O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW;
+    const create = () => this.#fs.openSync(temporaryPath, flags, FILE_MODE);
+    try {
+      return create();
+    } catch (error) {
+      if (codeOf(error) !== 'EEXIST') throw error;
+      // The file is left over from a crash. It was never renamed, so no message depends on it.
+      onceFree(() => this.#fs.rmSync(temporaryPath), this.#platform);
+      return onceFree(create, this.#platform); // Windows delays the removal of a locked file
+    }
+  }
+
+  /** Opens an existing file for writing, without truncating it. */
+  openToWrite(path: string): number {
+    return this.#fs.openSync(path, O_WRONLY | O_NOFOLLOW);
+  }
+
+  /** Writes all the bytes, starting at the file offset `place`. */
+  write(file: number, bytes: Uint8Array, place: number): void {
+    for (let written = 0; written < bytes.length; ) {
+      const left = bytes.length - written;
+      written += this.#fs.writeSync(file, bytes, written, left, place + written);
+    }
+  }
+
+  /** Fsyncs a directory, so that its new entries survive a power cut. Windows cannot do this. */
+  sync(directory = this.#directory): void {
+    try {
+      this.#fs.fsyncSync(directory);
+    } catch (error) {
+      const isRefused = this.#platform === 'win32' && codeOf(error) === 'EPERM';
+      if (!isRefused) throw error;
+    }
+  }
+
+  /** Durably creates the marker file, unless it exists. */
+  mark(): void {
+    if (this.#isMarked) return;
+    if (!this.has(this.#markPath)) {
+      const flags = O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW;
+      this.#writeAndClose(this.#fs.openSync(this.#markPath, flags, FILE_MODE), Buffer.from(MARK));
+      this.sync();
+    }
+    this.#isMarked = true;
+  }
+
+  /** Writes the bytes to a new file, fsyncs it and closes it. */
+  #writeAndClose(file: number, bytes: Uint8Array): void {
+    try {
+      this.write(file, bytes, 0);
+      this.#fs.fsyncSync(file);
+    } finally {
+      this.#fs.closeSync(file);
+    }
+  }
+
+  /**
+   * Creates a directory and its missing parents, and fsyncs each directory that gained an entry.
+   */
+  #createDirectory(directory: string): void {
+    const first = this.#fs.mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE });
+    if (first === undefined) return;
+    for (let made = directory; made.length >= first.length; made = dirname(made)) {
+      const parent = this.#fs.openSync(dirname(made), O_RDONLY | O_DIRECTORY);
+      this.sync(parent);
+      this.#fs.closeSync(parent);
+    }
+  }
+}
+
+/**
+ * Runs `act`, and converts a system error into a `Failure` that says that the file cannot be `done`
+ * (for example "read"). Other errors are rethrown unchanged.
+ */
+export function attempt<Result>(path: string, done: string, act: () => Result): Result {
+  try {
+    return act();
+  } catch (error) {
+    if (codeOf(error) === null) throw error;
+    const why = `cannot be ${done}: ${describe(error)}`;
+    throw new Failure(`the state file ${path} ${why}; fix that, then restart the server`);
+  }
+}
+
+/** Returns a startup warning if saves are not fully durable on this platform, or else null. */
+export function whatMayBeLost(platform: NodeJS.Platform = process.platform): string | null {
+  if (platform !== 'win32') return null;
+  return 'on Windows a power cut may undo the last save: the server may then forget a promise';
+}

@@ -1,0 +1,79 @@
+/**
+ * The file `<uid>.ids`, in which a server keeps its storage id and those of its peers
+ * (`trouble/storage-ids.ts`). They are not in the state file, because earlier releases refuse a
+ * state with unknown fields, and a server must be able to go back to one of them.
+ */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import type { Uid } from '../../composable-paxos.ts';
+import { type IdRecord, type IdStorage, UNKNOWN_ID } from '../../trouble/storage-ids.ts';
+import { STORAGE_ID } from '../../wire/claims.ts';
+import {
+  ANY_UID,
+  isBoolean,
+  isLike,
+  isListOf,
+  isObjectOf,
+  isTableOf,
+  isUid,
+} from '../../wire/shapes.ts';
+import { storedIn, withChecksum } from './json-state-file.ts';
+import { attempt, StateDirectory } from './state-directory.ts';
+
+const isIdRecord = isObjectOf({
+  id: isLike(new RegExp(`^${STORAGE_ID}$`)),
+  hasState: isBoolean,
+  predatesId: isBoolean,
+  olderPeers: isListOf(isUid),
+  peers: isTableOf(isLike(new RegExp(`^(?:${STORAGE_ID}|${UNKNOWN_ID})$`))),
+});
+
+/** Versions 1.1 and 1.2 append such a line to the marker for each peer that has a state. */
+const MARKER_NOTE = /^([A-Z][0-9]*) has voted$/gm;
+
+export class StorageIdFile implements IdStorage {
+  readonly path: string;
+  readonly #directory: StateDirectory;
+  readonly #markerPath: string;
+  #hasState: boolean;
+
+  /** Throws a `Failure` if the directory cannot be opened. */
+  constructor(directory: string, uid: Uid) {
+    const pathOf = (extension: string) => join(directory, `${uid}.${extension}`);
+    this.path = pathOf('ids');
+    this.#directory = new StateDirectory(directory, uid, fs, process.platform);
+    this.#markerPath = pathOf('mark');
+    this.#hasState = ['json', 'journal'].map(pathOf).some(fs.existsSync);
+  }
+
+  /** The first save of a state creates the marker. */
+  get hasState(): boolean {
+    this.#hasState ||= fs.existsSync(this.#markerPath);
+    return this.#hasState;
+  }
+
+  /** Throws an `Error` if the file is damaged, and a `Failure` if it cannot be read. */
+  load(): IdRecord | null {
+    const bytes = attempt(this.path, 'read', () => this.#directory.read(this.path));
+    if (bytes === null) return null;
+    const { state: record } = storedIn(bytes);
+    if (!isIdRecord(record, ANY_UID)) throw new Error('it does not contain storage ids');
+    return record;
+  }
+
+  save(record: IdRecord): void {
+    attempt(this.path, 'written', () => this.#directory.replace(this.path, withChecksum(record)));
+  }
+
+  /** Removes the file. A server that rejoins learns the ids of its peers again. */
+  remove(): void {
+    attempt(this.path, 'removed', () => fs.rmSync(this.path, { force: true }));
+  }
+
+  /** Returns the peers that an earlier release has noted as having a state. */
+  readMarkerNotes(): readonly Uid[] {
+    const bytes = attempt(this.#markerPath, 'read', () => this.#directory.read(this.#markerPath));
+    const notes = bytes?.toString('latin1').matchAll(MARKER_NOTE) ?? [];
+    return Array.from(notes, ([, uid = '']) => uid);
+  }
+}

@@ -1,0 +1,44 @@
+/**
+ * Divergence detection. Two servers at the same instance have applied the same links, so they must
+ * have the same state. If they do not, a disk or memory has failed or a file was edited, and Paxos
+ * itself would never notice. So a server that polls its peers includes a digest of its state. If
+ * two digests differ, both servers report it, since neither knows which is right. A server stops
+ * only if a quorum agrees on a digest other than its own. A single peer is not enough: that peer's
+ * state may be the wrong one.
+ */
+
+import type { Uid } from '../composable-paxos.ts';
+import { MustStop } from './cluster-check.ts';
+
+/** The minimum interval between reports of one mismatch. It is shorter than the poll interval. */
+const DIFFER_AGAIN_AFTER_MS = 5_000;
+
+/** The latest digest from each peer that is at our instance, and when it arrived. */
+export class Digests {
+  readonly #heard = new Map<Uid, { readonly digest: string; readonly atMs: number }>();
+
+  /** Forgets all digests. Call it when a new instance opens. */
+  clear(): void {
+    this.#heard.clear();
+  }
+
+  /** Records a peer's digest. Returns true if it is new, or is due to be reported again. */
+  hear(from: Uid, digest: string, atMs: number): boolean {
+    const last = this.#heard.get(from);
+    this.#heard.set(from, { digest, atMs });
+    return last?.digest !== digest || atMs >= last.atMs + DIFFER_AGAIN_AFTER_MS;
+  }
+
+  /**
+   * Throws `MustStop` if a quorum of `voters` reported the digest `theirs`, which differs from
+   * ours. Quorums intersect, so no quorum can then agree with us.
+   */
+  stopIfOutvoted(theirs: string, voters: readonly Uid[], quorum: number, instance: number): void {
+    const others = voters.filter((uid) => this.#heard.get(uid)?.digest === theirs);
+    if (others.length < quorum) return;
+    const where = `${[...others].sort().join(' and ')} in instance ${instance}`;
+    const causes =
+      'a server was started from the wrong directory or an old copy, or its disk is faulty';
+    throw new MustStop(`its state differs from that of ${where}: ${causes}`);
+  }
+}
