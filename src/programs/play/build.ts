@@ -20,7 +20,7 @@ export async function buildPlayground(
   book: string | null = null,
 ): Promise<string> {
   const program = await packed(await bundle('app/main.ts'));
-  const boot = await bundle('boot.ts', { PACKED_PROGRAM: JSON.stringify(program) });
+  const boot = await bundle('playground/page/boot.ts', { PACKED_PROGRAM: JSON.stringify(program) });
   const stories = { lessons: readLessons(), stories: readStories(STORIES) };
   return playgroundPage(boot, await packed(JSON.stringify(stories)), picture, book);
 }

@@ -7,6 +7,7 @@ import { isMarked, readText, textIn } from '../runtime/text-file.ts';
 import { keyOf } from './envelope.ts';
 
 export { isLoopback } from '../config/cluster.ts';
+
 /** Maximum size of a key file. */
 const MAX_KEY_FILE_BYTES = 4_096;
 /** The permission bits of all users except the owner. */

@@ -20,9 +20,9 @@ import {
 } from './mutants.ts';
 import { mutantsOf } from './operators.ts';
 
-const LIST = 'test/mutants.txt';
+const LIST = 'test/lab/mutate/survivors.txt';
 /** Named mutants for plausible mistakes that no mutation operator generates. */
-const BY_HAND = 'test/mutants-by-hand.txt';
+const BY_HAND = 'test/lab/mutate/hand-written.txt';
 /** The folders with the protocol for a single value. */
 const FOLDERS = ['src', 'src/client', 'src/time', 'src/trouble', 'src/wire'];
 const MAX_AT_ONCE = 64;

@@ -1,0 +1,356 @@
+/** Tests the trace checker: it reports the violations in trace files, and no false ones. */
+import assert from 'node:assert/strict';
+import { copyFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, test } from 'node:test';
+import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
+import { Merge, mergeTraces } from '../../src/learn/checker/merge.ts';
+import { run as runSchedule } from '../../src/learn/simulation/run.ts';
+import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import { checkHistory } from '../../src/programs/check/history.ts';
+import { checkTraces } from '../../src/programs/check/traces.ts';
+import { readHistory } from '../../src/programs/common/read-history.ts';
+import { readTraces } from '../../src/programs/common/read-traces.ts';
+import { TraceFile } from '../../src/shell/output/trace-file.ts';
+import type { EventOf, TraceEvent } from '../../src/trace/events.ts';
+import { Beginning } from '../../src/trace/fold.ts';
+import { HandMadeRun, id, UIDS, update } from '../support/hand-made-run.ts';
+import { run, temporaryDirectory } from '../support/processes.ts';
+import { PROJECT } from '../support/project.ts';
+import { asLines, tracesOf, writeFiles } from '../support/trace-files.ts';
+
+const X = update('x');
+
+function afterX(): HandMadeRun {
+  return new HandMadeRun().startAll().ask('A', X).round(id(2, 'A'), X);
+}
+
+/** The events that each server of a simulated run has traced, with crashes, losses and leases. */
+function simulatedTraces(): TraceEvent[][] {
+  const faults = ['loss', 'delay', 'duplication', 'crashes', 'stops'] as const;
+  const events: TraceEvent[] = [];
+  const schedule = drawSchedule(7, UIDS.length, 30, faults);
+  const { violation } = runSchedule(schedule, { leases: true }, (event) => events.push(event));
+  assert.equal(violation, null);
+  return tracesOf(events);
+}
+
+test('a correct run passes the check wherever one of its traces is cut off', () => {
+  const traces = simulatedTraces();
+  let cuts = 0;
+  for (const [index, trace] of traces.entries()) {
+    for (let end = 1; end < trace.length; end += 7) {
+      const merge = new Merge(traces.with(index, trace.slice(0, end)).map((one) => one.values()));
+      const run = {
+        ...{ uids: UIDS, traced: UIDS, resumed: [], events: merge.all() },
+        get cutAt() {
+          return merge.cutAt;
+        },
+      };
+      const { violation } = checkTraces(run, false);
+      assert.equal(violation, null, `${UIDS[index]} after ${end} events: ${violation?.why}`);
+      if (merge.cutAt !== null) cuts += 1;
+    }
+  }
+  assert.ok(cuts > 50, `${cuts}`);
+});
+
+/** Asserts the program's exit code, and that `words` matches its whole output. */
+async function assertSays(args: readonly string[], code: number, words: string): Promise<void> {
+  const exit = await run('src/programs/check/check.ts', ...args);
+  assert.match(exit.stdout + exit.stderr, new RegExp(`^${words}\n$`));
+  assert.equal(exit.code, code);
+}
+
+/** Returns a pattern that matches exactly this text. */
+function literally(text: string): string {
+  return text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+}
+
+suite('npm run check', () => {
+  test('reports no violation for a correct run', async (t) => {
+    const words = '[0-9]+ events of A, B, C: all invariants hold';
+    await assertSays(['--healed', ...writeFiles(t, ...simulatedTraces())], 0, words);
+  });
+
+  test('names the invariant, the place and the event that violates it', async (t) => {
+    const made = afterX().ask('B', update('y\u202e', 'B'));
+    made.sayUpdate('B', 'chosen', update('y\u202e', 'B'), -1);
+    const traces = tracesOf(made.events);
+    const words =
+      'invariant 9 is violated. No answer is a lie: ' +
+      'an update answered as chosen is in the chain, exactly once\n' +
+      `  \\S+b.ndjson:${traces[1]?.length}: server B, instance 2, at 00:00.0[0-9]{2}: update\n` +
+      '  the answered value is not in the chain, or not that often';
+    await assertSays(writeFiles(t, ...traces), 1, words);
+  });
+
+  test('reports running servers that have not caught up by the end of a healed run', async (t) => {
+    const made = new HandMadeRun().startAll().ask('A', X).round(id(2, 'A'), X, ['A', 'B']);
+    const paths = writeFiles(t, ...tracesOf(made.events));
+    await assertSays(paths, 0, '.*: all invariants but 10 hold');
+    const why = 'at the end A at instance 2 and C at 1 have not converged';
+    await assertSays(['--healed', ...paths], 1, `invariant 10 is violated.*\n  ${why}`);
+  });
+
+  test('reports which checks it skips if a trace is empty', async (t) => {
+    const paths = writeFiles(t, ...simulatedTraces().with(1, []));
+    const empty = 'note: there is no event in .*b.ndjson';
+    const note = 'note: no trace of B: invariants 1, 2, 3 and 9 are only partly checked';
+    await assertSays(
+      paths,
+      0,
+      `${empty}\n${note}\n[0-9]+ events of A, C: all invariants but 10 hold`,
+    );
+  });
+
+  test('skips events whose causes lie beyond the end of a trace, and reports that', async (t) => {
+    const [a = [], b = [], c = []] = simulatedTraces();
+    const paths = writeFiles(t, a, b.slice(0, b.length / 2), c);
+    const note =
+      'note: \\S*b.ndjson ends before its server stopped: \\S*[ac].ndjson:[0-9]+ has a later';
+    await assertSays(['--healed', ...paths], 0, `${note}.*\n.*: all invariants but 10 hold`);
+  });
+
+  test('skips the truncated last line of a killed server, and reports that', async (t) => {
+    const [a = [], b = [], c = []] = tracesOf(afterX().events);
+    const paths = writeFiles(t, a, b, `${asLines(c)}{"at":99,"server":"C","tu`);
+    const note = 'note: .*c.ndjson:[0-9]+ is not a whole line: its server was killed.*';
+    await assertSays(paths, 0, `${note}\n.*: all invariants but 10 hold`);
+  });
+
+  test('checks the client history for linearizability', async (t) => {
+    const schedule = drawSchedule(3, UIDS.length, 30, []);
+    const { history } = runSchedule(schedule, { leases: false });
+    const atLastMs = 1 + Math.max(...history.map((one) => one.return ?? one.call));
+    const ok = { outcome: 'ok', call: atLastMs, return: atLastMs + 1 } as const;
+    const lie = { client: 'c\u202e', op: 'read', value: null, ...ok } as const;
+    const [path = '', more = ''] = writeFiles(t, `${asLines(history)}{"client":`, [lie]);
+    const note = 'note: .*a.ndjson:[0-9]+ is not a whole line: its client was.*\n';
+    const size =
+      '[0-9]+ operations of [0-9]+ clients \\([0-9]+ answered, [0-9]+ unknown\\): the answers are ';
+    await assertSays(['--history', path], 0, `${note}${size}those of one register`);
+    const why =
+      'invariant 9 is violated. No answer is a lie: .*\n' +
+      '  the read of nothing by c\\\\u202e \\[.* cannot come after the .*';
+    const wrong = `${note}${size}not those of one register\n${why}`;
+    await assertSays(['--history', path, more], 1, wrong);
+  });
+
+  const noSave = '{"at":99,"server":"A","turn":9,"event":"save"}\n';
+  for (const [what, flags, content, why] of [
+    ['a trace', [], '{"at":1\n{}\n', '1 is not JSON'],
+    [
+      'an event that lacks what its kind must have',
+      [],
+      asLines(new HandMadeRun(['A']).startAll().events) + noSave,
+      '2 is not an event of a trace: in "save", instanceNumber is missing: expected .*',
+    ],
+    ['a history', ['--history'], '{"client":\n{}\n', '1 is not JSON'],
+    [
+      'an operation',
+      ['--history'],
+      '{"client":"c"}\n',
+      '1 is not an operation of a history: "op" must be "write" or "read"',
+    ],
+  ] as const) {
+    test(`ends with one sentence about ${what} that it cannot use`, async (t) => {
+      const [path = ''] = writeFiles(t, content);
+      await assertSays([...flags, path], 1, `error: ${literally(path)}:${why}`);
+    });
+  }
+
+  test('fails if there is nothing to check', async (t) => {
+    const [path = ''] = writeFiles(t, '\n');
+    const nothing = (what: string) =>
+      `error: nothing was checked: there is no ${what} in ${literally(path)}; .*`;
+    await assertSays([path], 1, nothing('event'));
+    await assertSays(['--history', path], 1, nothing('operation'));
+  });
+
+  test('exits with a usage error if no trace is given', async () => {
+    await assertSays([], 2, "error: missing required argument 'traces'; see --help");
+  });
+});
+
+suite('The reader of traces', () => {
+  const start = asLines(new HandMadeRun(['A']).startAll().events);
+
+  const refused: readonly [string, string, RegExp][] = [
+    ['a line that is not JSON', `${start}\nhello\n`, /a\.ndjson:3 is not JSON$/],
+    ['a half line in the middle', `${start}{"at":\n${start}x\n`, /a\.ndjson:4 is not JSON$/],
+    ['a half line before anything but a start', `{"at":\n{"at":2}\n`, /:1 is not JSON$/],
+    ['a line that is no object', 'null\n', /:1 is not an event of a trace: it is not an object$/],
+    [
+      'an event without a time',
+      '{"at":"1"}\n',
+      /:1 .*: the timestamp "at" is not a number of milliseconds$/,
+    ],
+    ['an event without a server', '{"at":1}\n', /:1 .*: "server" is not a server name$/],
+    ['an event without a turn', '{"at":1,"server":"A"}\n', /:1 .*: "turn" is not a whole number$/],
+    [
+      'an event without a kind',
+      '{"at":1,"server":"A","turn":1}\n',
+      /:1 .*: "event" is not a string$/,
+    ],
+    [
+      'a message to no server',
+      `${start}{"at":1,"server":"A","turn":1,"event":"send"}\n`,
+      /:2 .*: in "send", to is missing: expected an array of one or more distinct servers; /,
+    ],
+    [
+      'a trace without its beginning',
+      '{"at":1,"server":"A","turn":1,"event":"stop"}\n',
+      /:1: the start of server A is missing before this event$/,
+    ],
+  ];
+  for (const [what, text, sentence] of refused) {
+    test(`refuses ${what}`, (t) => {
+      assert.throws(() => readTraces(writeFiles(t, text)), sentence);
+    });
+  }
+
+  test('refuses two traces of one server', (t) => {
+    const paths = writeFiles(t, start, start);
+    assert.throws(() => readTraces(paths), /b\.ndjson:1: server A has another trace, too$/);
+  });
+
+  test('refuses a file that does not exist', (t) => {
+    const missing = join(temporaryDirectory(t), 'none.ndjson');
+    assert.throws(() => readTraces([missing]), /the trace .*none\.ndjson cannot be read: no such/);
+  });
+
+  test('warns if the times of a trace match no other trace: it may be of another run', (t) => {
+    const [a = [], b = [], c = []] = simulatedTraces();
+    const remarksOn = (...traces: readonly TraceEvent[][]) =>
+      readTraces(writeFiles(t, ...traces)).remarks.map((words) =>
+        words.replaceAll(/\S+[/\\]/g, ''),
+      );
+    const dayLater = b.map((event) => ({ ...event, at: event.at + 86_400_000 }));
+    const warning = (files: string) => [
+      `no other trace overlaps ${files} in time: are all traces from the same run?`,
+    ];
+    assert.deepEqual(remarksOn(a, b, c), []);
+    assert.deepEqual(remarksOn(a, dayLater, c), warning('b.ndjson'));
+    assert.deepEqual(remarksOn(a, dayLater, []), warning('a.ndjson, b.ndjson'));
+    assert.deepEqual(remarksOn(a, []), []);
+  });
+
+  test('skips a truncated line before the next start', (t) => {
+    const { events, remarks } = readTraces(writeFiles(t, `${start}{"at":\n${start}`));
+    assert.equal(events.length, 2);
+    assert.equal(remarks.length, 1);
+  });
+
+  test('refuses a server that is not in the cluster', (t) => {
+    const stranger = new HandMadeRun(['A', 'B']).startAll().sendPrepare('A', id(2, 'A'));
+    const [a = '', b = ''] = tracesOf(stranger.events).map(asLines);
+    const alone = a.replaceAll('"uids":["A","B"]', '"uids":["A"]');
+    assert.throws(
+      () => readTraces(writeFiles(t, alone)),
+      /:2 mentions server B, but the cluster is A$/,
+    );
+    assert.equal(readTraces(writeFiles(t, alone, b)).events.length, 3);
+  });
+});
+
+/** Files that earlier versions wrote: see `test/earlier/`. */
+function earlier(version: string, ...names: readonly string[]): string[] {
+  return names.map((name) => join(PROJECT, 'test', 'earlier', version, `${name}.ndjson`));
+}
+
+suite('Traces and histories of other versions', () => {
+  for (const [version, what] of [
+    ['627b37e', 'the preview release'],
+    ['b0a1f58', 'version 1.0'],
+    ['80536e9', 'version 1.1 in leaderless mode'],
+  ] as const) {
+    test(`traces of ${what} are read completely`, () => {
+      const traces = readTraces(earlier(version, ...UIDS));
+      const { violation, events } = checkTraces(traces, true);
+      assert.equal(violation, null);
+      assert.ok(events > 200, `${events}`);
+      assert.deepEqual([traces.uids, traces.traced, traces.remarks], [UIDS, UIDS, []]);
+    });
+  }
+
+  test('a violation in a trace of the preview release is still found', () => {
+    const { violation } = checkTraces(readTraces(earlier('627b37e', 'forgotten-promise')), false);
+    assert.equal(violation?.invariant, 5);
+    assert.match(violation.why, /^the disk says promised nothing, and it said 2\.C before$/);
+  });
+
+  test('a server may append to a trace of the preview release', (t) => {
+    const path = join(temporaryDirectory(t), 'A.ndjson');
+    const [early = '', ...others] = earlier('627b37e', ...UIDS);
+    copyFileSync(early, path);
+    const before = readTraces([early]).events;
+    const last = before.at(-1) as TraceEvent;
+    const beginning = new Beginning();
+    for (const event of before) beginning.follow(event);
+    const begun = beginning.resume() as EventOf<'resume'>;
+    const start = { ...last, ...begun, turn: 1, event: 'start', restored: true } as const;
+    const file = new TraceFile(path);
+    file.show(start);
+    file.close();
+    const traces = readTraces([path, ...others]);
+    const told = traces.events.filter(({ server }) => server === 'A');
+    assert.deepEqual(told, [...before, start]);
+    assert.equal(checkTraces(traces, false).violation, null);
+  });
+
+  test('a trace in a newer format is reported as newer', (t) => {
+    const [event] = new HandMadeRun(['A']).startAll().events;
+    const trace = [{ ...event, version: 4, more: 1 }];
+    const history = [{ client: 'c1', op: 'append', version: 2 }];
+    const message = /:1 is from a newer version of this program: read it with that version$/;
+    assert.throws(() => readTraces(writeFiles(t, trace)), { message });
+    assert.throws(() => readHistory(writeFiles(t, history)), { message });
+  });
+
+  test('histories of version 1.0 are read completely', () => {
+    const [history = '', ofStore = ''] = earlier('b0a1f58', 'history', 'store-history');
+    const [said] = checkHistory([history]).lines;
+    assert.match(said ?? '', /^41 .*: the answers are those of one reg/);
+    const [saidOfStore] = checkHistory([ofStore]).lines;
+    assert.match(saidOfStore ?? '', /^55 .*: the answers are those of one sto/);
+  });
+});
+
+suite('Merging traces', () => {
+  const isWhole = (merged: readonly TraceEvent[], traces: readonly (readonly TraceEvent[])[]) =>
+    assert.deepEqual(tracesOf(merged), traces);
+
+  test('orders events by time, and keeps the order of each trace', () => {
+    const traces = simulatedTraces();
+    const merged = mergeTraces(traces);
+    isWhole(merged, traces);
+    for (const [index, { at }] of merged.entries()) assert.ok(at >= (merged[index - 1]?.at ?? 0));
+  });
+
+  test('puts no receive before its send, even if a clock is wrong', () => {
+    const traces = simulatedTraces().map((trace, index) =>
+      trace.map((event) => ({ ...event, at: event.at + 300 * index })),
+    );
+    const merged = mergeTraces(traces);
+    isWhole(merged, traces);
+    const invariants = new Invariants(UIDS);
+    for (const event of merged) assert.equal(invariants.observe(event), null);
+  });
+
+  test('terminates even if each trace receives messages before the other has sent them', () => {
+    const [a = [], b = []] = tracesOf(afterX().events);
+    const message = { type: 'sync_request', instanceNumber: 2, digest: '01234567' } as const;
+    const heard = { event: 'receive', from: 'B', seq: 99, message } as const;
+    const sent = { event: 'send', to: ['B'], seq: 99, message } as const;
+    const stamp = { at: 99, turn: 99 };
+    // Each server receives the message of the other before it sends its own, so no order is right.
+    const one = [...a, { ...stamp, server: 'A', ...heard }, { ...stamp, server: 'A', ...sent }];
+    const other: TraceEvent[] = [
+      ...b,
+      { ...stamp, server: 'B', ...heard, from: 'A' },
+      { ...stamp, server: 'B', ...sent, to: ['A'] },
+    ];
+    assert.equal(mergeTraces([one, other]).length, one.length + other.length);
+  });
+});

@@ -1,0 +1,228 @@
+/**
+ * Treats traces as untrusted input: validation rejects malformed events, and the invariants detect
+ * falsified ones.
+ */
+
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { digestOf } from '../../src/beyond/store/links.ts';
+import { EMPTY_CHAIN } from '../../src/chain.ts';
+import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
+import { run } from '../../src/learn/simulation/run.ts';
+import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import { type EventOf, type TraceEvent, wrongInEvent } from '../../src/trace/events.ts';
+import { UIDS } from '../support/hand-made-run.ts';
+
+type Json = null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
+
+/** Returns the events of a deterministic run that contains every kind of event. */
+function simulated(leases: boolean): readonly TraceEvent[] {
+  const events: TraceEvent[] = [];
+  const { violation } = run(drawSchedule(5, UIDS.length, 30, null), { leases }, (event) =>
+    events.push(event),
+  );
+  assert.equal(violation, null);
+  return JSON.parse(JSON.stringify(events));
+}
+
+const EVENTS = [...simulated(true), ...simulated(false)];
+
+/** One event of each kind and shape. */
+function examples(): TraceEvent[] {
+  const shapes = new Map<string, TraceEvent>();
+  for (const event of EVENTS) {
+    const message = 'message' in event ? event.message.type : '';
+    const nulls = Object.entries(event).flatMap(([name, value]) => (value === null ? [name] : []));
+    shapes.set(`${event.event} ${message} ${nulls.join()}`, event);
+  }
+  return [...shapes.values()];
+}
+
+/** Returns values that are invalid replacements for `value`, mostly because of their type. */
+function invalidValuesFor(value: Json): Json[] {
+  const all: Json[] = [true, -1, 0.5, '\u0000', [], [true], { x: 1 }];
+  return all.filter((one) => {
+    if (typeof one === typeof value && typeof one !== 'object') return typeof one === 'number';
+    return Array.isArray(value) ? !Array.isArray(one) || one.length > 0 : true;
+  });
+}
+
+/**
+ * Yields copies of `thing` in which one field, at any depth, is missing, added or of a wrong type.
+ */
+function* mutants(thing: Json, path = ''): Generator<readonly [string, Json]> {
+  if (typeof thing !== 'object' || thing === null) return;
+  for (const [name, value] of Object.entries(thing)) {
+    const here = `${path}.${name}`;
+    const withField = (other: Json): Json =>
+      Array.isArray(thing)
+        ? thing.map((one, index) => (String(index) === name ? other : one))
+        : { ...thing, [name]: other };
+    for (const wrong of invalidValuesFor(value))
+      yield [`${here} = ${JSON.stringify(wrong)}`, withField(wrong)];
+    if (!Array.isArray(thing)) {
+      const { [name]: _, ...without } = thing as Record<string, Json>;
+      yield [`${here} gone`, without];
+      yield [`${path} and more`, { ...thing, more: 1 }];
+    }
+    for (const [where, deeper] of mutants(value, here)) yield [where, withField(deeper)];
+  }
+}
+
+/** Mutations that leave an event valid. */
+const HARMLESS = [
+  /\.(?:why|where) = "\\u0000"$/, // any text is valid here
+  /\.(?:at|delayMs|lastsMs|leaseLeftMs|uptimeMs) = 0\.5$/,
+  /\.heardMs\.[A-Z] (?:= 0\.5|gone)$/,
+  /\.request gone$/, // this makes it a fire-and-forget update
+  /\.latestUpdateIds\.[A-Z] gone$/,
+  /\.(?:value|update|currentValue|from|to|layers\.\d+) = "\\u0000"$/,
+];
+
+suite('Trace event validation', () => {
+  test('accepts every event of a simulated run', () => {
+    for (const event of EVENTS) assert.equal(wrongInEvent(event), null, JSON.stringify(event));
+  });
+
+  test('rejects every event with a missing, additional or mistyped field', () => {
+    let count = 0;
+    for (const event of examples()) {
+      for (const [where, mutant] of mutants(event as unknown as Json)) {
+        if (HARMLESS.some((known) => known.test(where))) continue;
+        count += 1;
+        assert.notEqual(wrongInEvent(mutant), null, `${event.event}: ${where}`);
+      }
+    }
+    assert.ok(count > 3_000, `${count}`);
+  });
+
+  test('rejects non-events, and events whose fields contradict each other', () => {
+    const save = EVENTS.find(({ event }) => event === 'save') as EventOf<'save'>;
+    const advance = EVENTS.find(({ event }) => event === 'advance');
+    for (const line of [null, 1, 'x', [], {}, { ...save, event: 'constructor' }]) {
+      assert.notEqual(wrongInEvent(line), null);
+    }
+    const id = { number: 2, uid: 'A' };
+    assert.match(
+      wrongInEvent({ ...save, acceptedId: id, acceptedValue: null }) ?? '',
+      /acceptedId and acceptedValue/,
+    );
+    assert.match(wrongInEvent({ ...advance, link: null, chain: null }) ?? '', /link and chain/);
+  });
+});
+
+/** Falsifies an event. Returns 'gone' to omit it, or null if the change does not apply to it. */
+type Change = (event: TraceEvent) => TraceEvent | 'gone' | null;
+
+function changed<Name extends TraceEvent['event']>(
+  name: Name,
+  change: (event: EventOf<Name>) => object | 'gone' | null,
+): Change {
+  return (event) => {
+    const more = event.event === name ? change(event as EventOf<Name>) : null;
+    return more === null || more === 'gone' ? more : ({ ...event, ...more } as TraceEvent);
+  };
+}
+
+const OTHER = { update: 'a lie', id: 'A-99999999-1' };
+const OTHER_DIGEST = digestOf({ ...EMPTY_CHAIN, forgottenUpTo: 9 });
+
+/** Ways to falsify a trace, each with the invariants that may be the first to detect it. */
+const FALSIFICATIONS: readonly (readonly [what: string, invariants: readonly number[], Change])[] =
+  [
+    ['a wrong value is announced as chosen', [2], changed('chosen', () => ({ value: OTHER }))],
+    [
+      'the accepted value is not the proposed one',
+      [4],
+      changed('accept', ({ from, server }) => (from === server ? null : { value: OTHER })),
+    ],
+    [
+      'a proposal contradicts an earlier one, or the promises',
+      [3, 4, 8, 12],
+      changed('send', ({ message }) =>
+        message.type === 'accept' ? { message: { ...message, proposalValue: OTHER } } : null,
+      ),
+    ],
+    [
+      'the chain advances to a wrong digest',
+      [11],
+      changed('advance', () => ({ digest: OTHER_DIGEST })),
+    ],
+    ['a wrong digest is saved', [11], changed('save', () => ({ digest: '00000000' }))],
+    [
+      'the chain advances by a wrong link',
+      [2],
+      changed('advance', ({ link }) => (link === null ? null : { link: OTHER })),
+    ],
+    [
+      'the chain skips an instance',
+      [7],
+      changed('advance', ({ instanceNumber }) => ({ instanceNumber: instanceNumber + 1 })),
+    ],
+    [
+      'a promise is missing from a save',
+      [5, 6],
+      changed('save', ({ acceptedId, promisedId }) =>
+        acceptedId === null && promisedId !== null ? { promisedId: null } : null,
+      ),
+    ],
+    [
+      'a request is answered with the wrong instance',
+      [9],
+      changed('reply', ({ message }) =>
+        message.type === 'chosen'
+          ? { message: { ...message, instanceNumber: message.instanceNumber + 1 } }
+          : null,
+      ),
+    ],
+    [
+      'a read is answered with the wrong value',
+      [9],
+      changed('reply', ({ message }) =>
+        message.type === 'value' ? { message: { ...message, value: 'a lie' } } : null,
+      ),
+    ],
+    [
+      'a server claims the lease of another one',
+      [8],
+      changed('lease', ({ what, holder, server }) =>
+        what === 'theirs' && holder !== server ? { what: 'ours', lastsMs: 9_000 } : null,
+      ),
+    ],
+    [
+      'a save is omitted',
+      [6],
+      changed('save', ({ promisedId }) => (promisedId === null ? null : 'gone')),
+    ],
+  ];
+
+/**
+ * Falsifies the n-th applicable event, and returns the first violated invariant. Returns 0 if none
+ * is violated, and null if there are fewer than n applicable events.
+ */
+function findingOf(events: readonly TraceEvent[], change: Change, n: number): number | null {
+  const invariants = new Invariants(UIDS);
+  let places = 0;
+  let found: number | undefined;
+  for (const event of events) {
+    const lie = change(event);
+    if (lie !== null) places += 1;
+    const told = lie !== null && places === n ? lie : event;
+    const violation = told === 'gone' ? null : invariants.observe(told);
+    found ??= violation?.invariant;
+  }
+  return places < n ? null : (found ?? 0);
+}
+
+suite('The invariants detect a falsified trace in which', () => {
+  const runs = [simulated(true), simulated(false)];
+  for (const [what, invariants, change] of FALSIFICATIONS) {
+    test(what, () => {
+      const found = runs.flatMap((events) =>
+        [1, 2, 5, 11].map((n) => findingOf(events, change, n)),
+      );
+      const told = found.filter((one) => one !== null);
+      assert.ok(told.length >= 2 && told.every((one) => invariants.includes(one)), `${found}`);
+    });
+  }
+});

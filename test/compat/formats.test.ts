@@ -1,0 +1,279 @@
+/**
+ * Compatibility tests: this version reads what earlier releases wrote (the files in `earlier/`),
+ * and recognises data from a newer version. See `formats.adoc`.
+ */
+
+import assert from 'node:assert/strict';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { suite, type TestContext, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { crc32 } from 'node:zlib';
+import { register } from 'tsx/esm/api';
+import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
+import { Answers } from '../../src/beyond/store/client-table.ts';
+import { COMMANDS, releaseOf as releaseOfCommand } from '../../src/beyond/store/commands.ts';
+import { KeyValue } from '../../src/beyond/store/key-value.ts';
+import { membersReplica, StoreReplica } from '../../src/beyond/store/replicas.ts';
+import { SnapshotReader } from '../../src/beyond/store/snapshot.ts';
+import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import { readClusterFile } from '../../src/shell/config/cluster-file.ts';
+import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
+import type { StateFile } from '../../src/shell/storage/state-directory.ts';
+import type { ServerState } from '../../src/state.ts';
+import { encodeDatagram, releaseOf } from '../../src/wire/datagrams.ts';
+import { NEWER } from '../../src/wire/version.ts';
+import { writeForwarders } from '../lab/package/forwarders.ts';
+import { run, temporaryDirectory } from '../support/processes.ts';
+import { PROJECT } from '../support/project.ts';
+import { OneReplica } from '../support/replica-harness.ts';
+
+const EARLIER = join(PROJECT, 'test', 'earlier');
+
+/** Returns a subclass of `Replica` that treats every command as one from a future release. */
+function withNewCommand(Replica: typeof StoreReplica | typeof LeaderlessReplica): ReplicaClass {
+  class NewMachine extends KeyValue {
+    override releaseOf(): number {
+      return 3;
+    }
+  }
+  return class extends (Replica as typeof StoreReplica) {
+    protected override createMachine() {
+      return new NewMachine();
+    }
+  };
+}
+
+/** Copies a state directory of server A from `earlier/` to a temporary directory. */
+function copyOf(t: TestContext, name: string): string {
+  const directory = temporaryDirectory(t);
+  cpSync(join(EARLIER, name), directory, { recursive: true });
+  return directory;
+}
+
+/** Starts server A from this state file and stops it again, which saves its state there. */
+function startedFrom(file: StateFile, replicaClass: ReplicaClass = PlainReplica): OneReplica {
+  const one = new OneReplica(replicaClass, ['A', 'B', 'C']);
+  Object.assign(one.environment.storage, {
+    load: () => file.load(),
+    save: (state: never) => file.save(state),
+  });
+  one.replica.start();
+  one.replica.stop();
+  return one;
+}
+
+/** Reads these keys locally at this server, and returns their values. */
+function foundAt({ replica, replies }: OneReplica, ...keys: readonly string[]) {
+  return keys.map((key) => {
+    const [requestId, query] = ['0123456789abcdef-1-1', `get ${JSON.stringify(key)}`];
+    replica.receiveFromClient('c', { type: 'query', requestId, query, isLocal: true });
+    const reply = replies.at(-1);
+    return reply?.type === 'found' ? reply.found : reply;
+  });
+}
+
+suite('This version reads, as written by an earlier one,', () => {
+  const KINDS = [
+    ['b0a1f58/plain', JsonStateFile],
+    ['b0a1f58/journal', JournalFile],
+    ['627b37e/plain', JsonStateFile],
+    ['627b37e/plain', JournalFile],
+  ] as const;
+  for (const [name, File] of KINDS) {
+    test(`the state in ${name}, using ${File.name}`, (t) => {
+      const directory = copyOf(t, name);
+      for (const _ of ['the first time', 'after it was saved by this version']) {
+        const { replica } = startedFrom(new File(directory, 'A'));
+        assert.equal(replica.instanceNumber, 3);
+        assert.equal(replica.chain.currentValue, 'grüße');
+        assert.equal(replica.chain.requests.length, 2);
+        assert.equal(replica.votesFrom, 1);
+      }
+    });
+  }
+
+  test('a store with changed members, with its snapshot, its links and its locks', (t) => {
+    const file = new JournalFile(copyOf(t, 'b0a1f58/store'), 'A');
+    const one = startedFrom(file, membersReplica(true, false, 4));
+    assert.deepEqual(one.replica.uids, ['A', 'B']);
+    assert.deepEqual(foundAt(one, 'a key', 'colour', 'k23', 'n'), [
+      'ein Wort mit ü',
+      'red',
+      '23',
+      '7',
+    ]);
+  });
+
+  test("a leaderless server's snapshot, commands and votes", (t) => {
+    const directory = copyOf(t, '80536e9/leaderless');
+    for (const _ of ['the first time', 'after it was saved by this version']) {
+      const one = startedFrom(new JournalFile(directory, 'A'), LeaderlessReplica);
+      assert.deepEqual(foundAt(one, 'a key', 'n', 'later'), ['ein Wort mit ü', '7', '1']);
+      const answerTo = (instanceNumber: number, number: number) => {
+        const proposalId = { number, uid: 'C' };
+        one.replica.receive('C', { type: 'prepare', instanceNumber, proposalId });
+        return one.sent.at(-1);
+      };
+      assert.equal(answerTo(14, 4)?.type, 'nack');
+      assert.match(JSON.stringify(answerTo(15, 2)), /"lastAcceptedValue":.*set accepted 1/);
+      assert.match(JSON.stringify(answerTo(11, 2)), /"seen":.*set open 1/);
+    }
+  });
+
+  test('a cluster file', () => {
+    const cluster = readClusterFile(join(EARLIER, 'b0a1f58/cluster.json'));
+    assert.deepEqual([...cluster.keys()], ['A', 'B', 'C']);
+  });
+});
+
+suite('Data from a newer version', () => {
+  const names = { message: NEWER };
+
+  test('is reported as newer if it has a higher version field', (t) => {
+    const directory = temporaryDirectory(t);
+    writeFileSync(join(directory, 'A.json'), '{"version":2,"checksum":"of another kind"}');
+    assert.throws(() => new JsonStateFile(directory, 'A').load(), names);
+    writeFileSync(join(directory, 'B.journal'), '{"version":2,"lines":"of another kind"}\n');
+    assert.throws(() => new JournalFile(directory, 'B').load(), names);
+    const reader = new SnapshotReader(['A'], { add: () => {}, digest: '', use: () => {} });
+    assert.throws(() => reader.add('{"version":2,"instanceNumber":7}\n'), names);
+    const cluster = join(directory, 'cluster.json');
+    writeFileSync(cluster, '{"version":2,"servers":[]}');
+    assert.throws(() => readClusterFile(cluster), new RegExp(NEWER));
+    writeFileSync(cluster, '{"version":1,"A":"127.0.0.1:1234"}');
+    assert.deepEqual([...readClusterFile(cluster).keys()], ['A']);
+  });
+
+  test('is reported as newer if a state has unknown fields and a valid checksum', async (t) => {
+    const directory = copyOf(t, 'b0a1f58/journal');
+    const path = join(directory, 'A.journal');
+    const line = readFileSync(path, 'utf8').split('\n')[0] ?? '';
+    const rest = line.slice('{"checksum":"01234567",'.length).replace('"uid"', '"younger":1,"uid"');
+    const checksum = crc32(rest).toString(16).padStart(8, '0');
+    writeFileSync(path, `{"checksum":"${checksum}",${rest}\n`);
+    const { code, stderr } = await run('server.ts', 'A', '--journal', '--state-dir', directory);
+    assert.equal(code, 1);
+    assert.match(stderr, /unknown field "younger"/);
+    assert.ok(stderr.endsWith(`; it is what was saved, so ${NEWER}\n`), stderr);
+  });
+});
+
+test('a journal replaces the state file by one that an older version refuses', (t) => {
+  const directory = copyOf(t, 'b0a1f58/plain');
+  const file = new JournalFile(directory, 'A');
+  file.save(file.load() as ServerState);
+  assert.deepEqual(JSON.parse(readFileSync(join(directory, 'A.json'), 'utf8')), {
+    uid: 'A of a newer version',
+    see: 'A.journal',
+  });
+});
+
+suite('Commands of a store', () => {
+  test('are each marked with the release that introduced them', () => {
+    // The commands that each release introduced. Add an entry for every new release.
+    const known = [['set', 'delete', 'swap', 'add', 'lock', 'renew', 'unlock', 'expire'], ['all']];
+    for (const [verb, { release }] of Object.entries(COMMANDS)) {
+      const first = 1 + known.findIndex((verbs) => verbs.includes(verb));
+      const isRight = first === 0 ? release > known.length : release === first;
+      assert.ok(isRight, `${verb}: release ${release} does not carry it out`);
+    }
+    const ours = releaseOf(encodeDatagram(1, { type: 'witness' } as never, 'A'));
+    const latest = Math.max(...Object.values(COMMANDS).map(({ release }) => release));
+    assert.ok(latest <= ours, `count up RELEASE in src/wire/datagrams.ts: it is ${ours}`);
+    assert.equal(releaseOfCommand(`set ${'😀'.repeat(101)} x`), 2);
+  });
+
+  test('are refused while a server is too old to know them', () => {
+    const one = new OneReplica(StoreReplica, ['A']);
+    let older = ['B'];
+    one.environment.messenger.olderThan = (release) => (release > 1 ? older : []);
+    one.replica.start();
+    const ask = (value: string, number: number) => {
+      const requestId = `0123456789abcdef-1-${number}`;
+      one.replica.receiveFromClient('c', { type: 'request', requestId, value });
+      const reply = one.replies.at(-1);
+      return reply?.type === 'refused' ? reply.why : reply?.type;
+    };
+    assert.equal(ask('set a 1', 1), 'answered');
+    const why = 'server B is older and does not know this command: upgrade it first';
+    assert.equal(ask('all "set a 2" "set b 2"', 2), why);
+    older = [];
+    one.environment.messenger.unheard = () => ['C'];
+    assert.match(
+      `${ask('all "set a 2" "set b 2"', 3)}`,
+      /^server C may be too old for this command/,
+    );
+    // Servers of every release answer a sync request for instance 1, which reveals their release.
+    assert.equal(one.lastSent('sync_request').instanceNumber, 1);
+    assert.equal(ask('set a 2', 4), 'answered');
+    one.environment.messenger.unheard = () => [];
+    for (older of [[], ['B']]) {
+      assert.equal(ask('all "set a 2" "set b 2"', 5), 'answered', 'it was carried out already');
+    }
+    // An older server would misread these lines, so `all ` must be the exact start of the line.
+    for (const line of [' all "set a 3"', '"all" "set a 3"', 'all\t"set a 3"']) {
+      assert.match(`${ask(line, 6)}`, /^all comes first/);
+    }
+  });
+
+  for (const Replica of [StoreReplica, LeaderlessReplica]) {
+    test(`are refused by a ${Replica.name} until it knows the release of every server`, () => {
+      const one = new OneReplica(withNewCommand(Replica), ['A']);
+      let unheard = ['C'];
+      one.environment.messenger.unheard = () => unheard;
+      one.replica.start();
+      const ask = (number: number) => {
+        const requestId = `0123456789abcdef-1-${number}`;
+        one.replica.receiveFromClient('c', { type: 'request', requestId, value: 'set a 1' });
+        return one.replies.at(-1)?.type;
+      };
+      assert.equal(ask(1), 'refused');
+      const { digest } = one.replica;
+      one.replica.submit('set a 1');
+      assert.equal(one.replica.digest, digest);
+      unheard = [];
+      assert.equal(ask(2), 'answered');
+    });
+  }
+
+  test('produce the same state and client-table digests as in earlier releases', () => {
+    const [machine, answers] = [new KeyValue(), new Answers(100)];
+    const lines = [
+      ...['set a 1', 'set a 2 if 1', 'set a 3 if 1', 'swap a 1 2', 'swap b 1 2', 'add a 1'],
+      ...['set b x', 'add b 1', 'add a 9007199254740991', 'lock job ann 60000'],
+      ...['lock job bob 60000', 'renew job 11 60000', 'set a 5 if-token job 11'],
+      ...['all "set a 6 if none" "delete b"', 'all "set a 7" "delete b"', 'delete b'],
+      ...['expire job 11', 'unlock job 11', 'unlock job 10', 'unlock job 10'],
+    ];
+    for (const [index, line] of lines.entries()) {
+      const id = `00000000000000${10 + index}-1-1`;
+      answers.remember(id, index + 1, machine.apply(line, index + 1));
+    }
+    answers.remember('0000000000000099-1-1', 30, machine.apply('set a 8', 30));
+    answers.remember('0000000000000098-1-1', 30, machine.apply('set a 9', 30));
+    assert.deepEqual([machine.digest, answers.digest], ['ae7a0738', '1e7da677']);
+  });
+});
+
+writeForwarders();
+
+/** Resolves paths in the same way as a program that depends on the package. */
+const { resolve } = createRequire(import.meta.url);
+
+for (const release of ['627b37e', '80536e9']) {
+  test(`every module of ${release} keeps its import path and its exports`, async (t) => {
+    t.after(register());
+    const gone: string[] = [];
+    const modules = readFileSync(join(EARLIER, release, 'imports.txt'), 'utf8').trim();
+    for (const line of modules.split('\n')) {
+      const [path, ...names] = line.split(' ');
+      const module = await import(pathToFileURL(resolve(`multi-paxos-example/${path}`)).href);
+      gone.push(...names.filter((name) => !(name in module)).map((name) => `${path} ${name}`));
+    }
+    assert.deepEqual(gone, []);
+  });
+}

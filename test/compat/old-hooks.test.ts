@@ -1,0 +1,405 @@
+/** Tests that layers and programs written for earlier versions can still use the old names. */
+
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { register } from 'tsx/esm/api';
+import { Leaderless } from '../../src/beyond/leaderless/leaderless.ts';
+import { Pursuit } from '../../src/beyond/leaderless/recovery.ts';
+import { Status } from '../../src/beyond/leaderless/status.ts';
+import { Batches } from '../../src/beyond/store/batches.ts';
+import { LockExpiry } from '../../src/beyond/store/lock-expiry.ts';
+import type { Store } from '../../src/beyond/store/store.ts';
+import { isUpdate, type Link } from '../../src/chain.ts';
+import { ClientAnswers } from '../../src/client/answers.ts';
+import { ClientSession } from '../../src/exports/client-session.ts';
+import { Commands, Forgetting, Reads } from '../../src/exports/leaderless/layers.ts';
+import { Leaderless as OldLeaderless } from '../../src/exports/leaderless/leaderless.ts';
+import { WithOldHooks } from '../../src/exports/old-hooks.ts';
+import { LeaderlessReplica, StoreReplica } from '../../src/exports/replicas.ts';
+import { type Constructor, ReplicatedValue } from '../../src/exports/replicated-value.ts';
+import { UpdateQueue } from '../../src/exports/update-queue.ts';
+import { MasterLeases } from '../../src/master-strategy.ts';
+import { ReplicatedValue as Today } from '../../src/replicated-value.ts';
+import { BackoffResolution } from '../../src/resolution-strategy.ts';
+import { CatchUp } from '../../src/sync-strategy.ts';
+import type { EventOf, TraceEvent } from '../../src/trace/events.ts';
+import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
+import { MyLayer } from '../earlier/b0a1f58/my-layer.ts';
+import { writeForwarders } from '../lab/package/forwarders.ts';
+import { temporaryDirectory } from '../support/processes.ts';
+import { OneReplica } from '../support/replica-harness.ts';
+
+const Driven = BackoffResolution(CatchUp(ReplicatedValue));
+
+/** Every member that a layer could call or override in version 1.0 or the preview release. */
+const NAMES = `
+  acceptorState advanced ask assumeLeadership bind binding chain close cluster createInstance digest
+  done drive dropped enqueue environment everybody founders giveUp hasLeases heard ignore inChain
+  instanceNumber isBeingTold isBusy isMaster jump kept lead leapsTooFar leaseLeftMs line master
+  mayAnswer mayReadMemory members names newLinkId nextLink peers preempted prepare pursue quorum
+  receive receiveAccept receiveAccepted receiveFromClient receiveFromOtherInstance receiveNack
+  receivePrepare receivePromise receiveRejoinAnswer receiveRejoinRequest reply requestFrom resign
+  rested restore retire roundTripMs safeInstance save sendToPeers stand standingOf start stop submit
+  tell turnAway uid uids voteFrom votes votesFrom waiting whenEmpty whyLetGo whyNot
+  refuse refused
+`;
+
+test('every name that a layer may use still exists', () => {
+  class Replica extends ClientAnswers(Rejoin(MasterLeases(UpdateQueue(Driven)))) {}
+  const { replica } = new OneReplica(Replica, ['A', 'B', 'C']);
+  const gone = NAMES.trim()
+    .split(/\s+/)
+    .filter((name) => !(name in replica));
+  assert.deepEqual(gone, []);
+});
+
+test('a layer that calls a hook by its old name reaches all layers around it', () => {
+  function NoShouting<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
+    return class NoShouting extends Base {
+      protected override enqueue(link: Parameters<UpdateQueue['enqueue']>[0]): void {
+        if (!isUpdate(link) || link.update !== link.update.toUpperCase())
+          return super.enqueue(link);
+        this.refuse(link.update, 'no need to shout');
+        this.dropped(link, 'no need to shout');
+      }
+    };
+  }
+  class Replica extends ClientAnswers(NoShouting(UpdateQueue(Driven))) {}
+  const one = new OneReplica(Replica, ['A']);
+  one.replica.start();
+  const requestId = '0123456789abcdef-1-1';
+  one.replica.receiveFromClient('a client', { type: 'request', requestId, value: 'HELLO' });
+  one.replica.submit('hello');
+  assert.equal(one.replica.chain.currentValue, 'hello');
+  const why = 'no need to shout';
+  assert.deepEqual(one.replies, [
+    { type: 'refused', requestId, why, master: null, isFinal: false },
+  ]);
+  const refused = one.decisions.filter(({ event }) => event === 'update')[0];
+  assert.deepEqual(refused, {
+    event: 'update',
+    what: 'refused',
+    value: 'HELLO',
+    id: null,
+    waiting: 0,
+    why,
+  });
+});
+
+/** Makes A propose, and C reply with a nack. */
+function refuseA(one: OneReplica): void {
+  one.replica.start();
+  one.replica.submit('hello');
+  const { instanceNumber, proposalId } = one.lastSent('prepare');
+  const promisedProposalId = { number: 9, uid: 'C' };
+  one.replica.receive('C', { type: 'nack', instanceNumber, proposalId, promisedProposalId });
+}
+
+test('an override under an old hook name is called in the order of the layers', () => {
+  const heard: unknown[] = [];
+  const Above = <TBase extends Constructor<ReplicatedValue>>(Base: TBase) =>
+    class Above extends Base {
+      protected override preempted(from: string): void {
+        heard.push(`above: ${from}`);
+        super.preempted(from);
+      }
+    };
+  const Old = <TBase extends Constructor<ReplicatedValue>>(Base: TBase) =>
+    class Old extends Base {
+      protected override refused(): void {
+        heard.push('old');
+        super.refused();
+      }
+    };
+  const Below = <TBase extends Constructor<ReplicatedValue>>(Base: TBase) =>
+    class Below extends Base {
+      protected override preempted(from: string): void {
+        heard.push(`below: ${from}`);
+        super.preempted(from);
+      }
+    };
+  class Replica extends Above(Old(Below(Old(UpdateQueue(Driven))))) {}
+  const one = new OneReplica(Replica, ['A', 'B', 'C']);
+  refuseA(one);
+  assert.deepEqual(heard, ['above: C', 'old', 'below: C', 'old']);
+  assert.equal(one.decisions.filter(({ event }) => event === 'backoff').length, 1);
+});
+
+test('an override under an old hook name that skips super stops the lower layers', () => {
+  class Replica extends UpdateQueue(Driven) {
+    protected override refused(): void {}
+  }
+  const one = new OneReplica(Replica, ['A', 'B', 'C']);
+  refuseA(one);
+  assert.ok(one.decisions.some(({ event }) => event === 'refused'));
+  assert.ok(!one.decisions.some(({ event }) => event === 'backoff'));
+});
+
+test('the layer template of version 1.0 still works and changes nothing', () => {
+  class Replica extends MyLayer(UpdateQueue(MyLayer(Driven))) {}
+  const one = new OneReplica(Replica, ['A']);
+  one.replica.start();
+  one.replica.submit('hello');
+  assert.equal(one.replica.chain.currentValue, 'hello');
+});
+
+test('an environment from an earlier version still works', () => {
+  const one = new OneReplica(class extends ClientAnswers(UpdateQueue(Driven)) {}, ['A']);
+  const { canCarry: _, ...messenger } = one.environment.messenger;
+  const { clock, storage, random, trace } = one.environment;
+  const world = { clock, storage, random, trace, messenger };
+  class Replica extends ClientAnswers(Rejoin(MasterLeases(UpdateQueue(Driven)))) {}
+  const replica = new Replica('A', ['A'], world);
+  replica.start();
+  one.wait(2_000);
+  replica.submit('hello');
+  assert.equal(replica.chain.currentValue, 'hello');
+});
+
+test('a getter that is overridden under its old name still takes effect', () => {
+  class Replica extends UpdateQueue(Driven) {
+    override get everybody(): readonly string[] {
+      return [...super.everybody, 'Z'];
+    }
+  }
+  const one = new OneReplica(Replica, ['A', 'B']);
+  one.replica.start();
+  one.replica.submit('hello');
+  assert.deepEqual(
+    [one.replica.listeners, one.sentTo],
+    [
+      ['A', 'B', 'Z'],
+      ['B', 'Z'],
+    ],
+  );
+});
+
+test('a layer may define its own getter under the former name of a hook', () => {
+  class Counting extends UpdateQueue(Driven) {
+    #times = 0;
+    // @ts-expect-error: the preview release had a method of this name
+    get refused(): number {
+      return this.#times;
+    }
+    protected override preempted(from: string): void {
+      this.#times += 1;
+      super.preempted(from);
+    }
+  }
+  const one = new OneReplica(Counting as never, ['A', 'B', 'C']);
+  one.replica.start();
+  one.replica.submit('x');
+  const { instanceNumber, proposalId } = one.lastSent('prepare');
+  const promisedProposalId = { number: 9, uid: 'B' };
+  one.replica.receive('B', { type: 'nack', instanceNumber, proposalId, promisedProposalId });
+  assert.equal((one.replica as unknown as Counting).refused, 1);
+});
+
+test('a getter under an old hook name is not hidden by a layer that overrides the hook', () => {
+  class Counting extends UpdateQueue(Driven) {
+    // @ts-expect-error: the package declares a method of this name
+    get refused(): number {
+      return 7;
+    }
+  }
+  class Replica extends (Counting as unknown as typeof Driven) {
+    protected override preempted(from: string): void {
+      super.preempted(from);
+    }
+  }
+  const { replica } = new OneReplica(Replica, ['A']);
+  assert.equal((replica as unknown as Counting).refused, 7);
+});
+
+test('a subclass of WithOldHooks has a hook under both names', () => {
+  class Own extends WithOldHooks {
+    get listeners(): readonly string[] {
+      return ['A'];
+    }
+  }
+  assert.deepEqual([new Own().everybody, new Own().members], [['A'], null]);
+});
+
+test('a leaderless replica still has `readAt`, `reading` and `size`', () => {
+  interface Removed {
+    readonly size: string;
+    readonly reading: number;
+    readAt(requestId: string, place: string, answer: () => void): void;
+  }
+  const Woven = Commands(Reads(Forgetting(Pursuit(Leaderless))));
+  for (const Replica of [LeaderlessReplica, Woven]) {
+    const alone = new OneReplica(Replica, ['A']);
+    alone.replica.start();
+    alone.replica.submit('set a 1');
+    assert.deepEqual([(alone.replica as unknown as Removed).size, alone.replies], ['1 key', []]);
+
+    const one = new OneReplica(Replica, ['A', 'B', 'C']);
+    const replica = one.replica as unknown as Removed;
+    one.replica.start();
+    let answers = 0;
+    replica.readAt('0123456789abcdef-1-1', 'a', () => answers++);
+    assert.deepEqual([answers, replica.reading], [0, 1]);
+    const { instanceNumber, question } = one.lastSent('writers_request');
+    one.replica.receive('B', { type: 'writers', instanceNumber, question, after: [] });
+    assert.deepEqual([answers, replica.reading], [1, 0]);
+  }
+});
+
+test('a layer above Leaderless can answer a peer with `reply`', () => {
+  const progress = { type: 'progress', instanceNumber: 3, latest: [0, 0], snapshot: 0 };
+  const one = new OneReplica(OldLeaderless, ['A', 'B']);
+  (one.replica as unknown as { reply(to: string, message: object): void }).reply('B', progress);
+  assert.deepEqual([one.sentTo, one.sent], [['B'], [progress]]);
+});
+
+test('the `close` hook is not called for a link that the server saw chosen itself', () => {
+  const told: unknown[] = [];
+  class Listening extends UpdateQueue(Driven) {
+    protected override close(links: Parameters<ReplicatedValue['close']>[0]): void {
+      told.push(...links);
+      super.close(links);
+    }
+  }
+  const one = new OneReplica(Listening as never, ['A']);
+  one.replica.start();
+  one.replica.submit('x');
+  assert.equal(one.replica.chain.currentValue, 'x');
+  assert.deepEqual(told, []);
+});
+
+test('a layer above a store can inspect and withhold proposals through `nextLink`', () => {
+  let wanted: Link | null = null;
+  let isHeldBack = true;
+  class Replica extends StoreReplica {
+    protected override nextLink(): Link | null {
+      wanted = isHeldBack ? null : super.nextLink();
+      return wanted;
+    }
+  }
+  const one = new OneReplica(Replica, ['A', 'B', 'C']);
+  one.replica.start();
+  one.replica.submit('add n 1');
+  one.replica.submit('add n 1');
+  assert.ok(!one.sent.some(({ type }) => type === 'prepare'));
+  isHeldBack = false;
+  one.replica.submit('add n 1');
+  const { instanceNumber, proposalId } = one.lastSent('prepare');
+  const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
+  one.replica.receive('B', { type: 'promise', instanceNumber, proposalId, ...nothing });
+  const { proposalValue } = one.lastSent('accept');
+  assert.ok('batch' in proposalValue && proposalValue.batch.length === 3);
+  assert.equal(wanted, proposalValue);
+});
+
+test('old hook names work above a store, and ReplicatedValue stays the same class', () => {
+  const refused: string[] = [];
+  class Replica extends (StoreReplica as unknown as Constructor<UpdateQueue>) {
+    protected override refuse(value: string, why: string): void {
+      refused.push(value);
+      super.refuse(value, why);
+    }
+  }
+  const one = new OneReplica(Replica, ['A']);
+  one.replica.start();
+  one.replica.submit('no command');
+  assert.deepEqual(refused, ['no command']);
+  assert.equal(ReplicatedValue, Today);
+});
+
+test('the old composition of EPaxos layers still serves clients and handles progress', () => {
+  const Answering = Status(Commands(Reads(Forgetting(Pursuit(Leaderless)))));
+  const Batching = Batches(Answering as unknown as Constructor<UpdateQueue>);
+  class Replica extends LockExpiry(Batching as unknown as Constructor<Store>) {}
+  const one = new OneReplica(Replica, ['A']);
+  one.replica.start();
+  const requestId = '0123456789abcdef-1-1';
+  one.replica.receiveFromClient('c', { type: 'request', requestId, value: 'set a 1' });
+  one.replica.receiveFromClient('c', { type: 'query', requestId, query: 'get a', isLocal: false });
+  assert.deepEqual(
+    one.replies.map((reply) => ('found' in reply ? reply.found : reply.type)),
+    ['answered', '1'],
+  );
+  const another = new OneReplica(Replica, ['A', 'B', 'C']);
+  another.replica.start();
+  const progress = { instanceNumber: 3, latest: [0, 0, 0], snapshot: 0 };
+  another.replica.receive('B', { type: 'progress', ...progress });
+  assert.match(JSON.stringify(another.decisions.at(-1)), /I know how far it is/);
+});
+
+test('ClientSession.ask still works as an alias of `inquire`', () => {
+  const sent: string[] = [];
+  const send = (to: string, { type }: { readonly type: string }) => sent.push(`${to} ${type}`);
+  const after = () => ({ cancel: () => {} });
+  const session = new ClientSession('0123456789abcdef', ['A', 'B'], { send, after });
+  session.ask({ type: 'status' }, { server: 'B', timeoutMs: 1_000, mayMove: false }, () => {});
+  assert.deepEqual(sent, ['B status']);
+});
+
+test('the standalone classes of version 1.1 behave as before', async (t) => {
+  t.after(register());
+  writeForwarders();
+  const { resolve } = createRequire(import.meta.url);
+  const load = (path: string) => {
+    return import(pathToFileURL(resolve(`multi-paxos-example/src/${path}.ts`)).href);
+  };
+  const { Alarm } = await load('node/alarm');
+  const fired: string[] = [];
+  new Alarm(setTimeout(() => fired.push('cancelled'), 0)).cancel();
+
+  const { Throttle } = await load('node/throttle');
+  const cancel = () => fired.push('window');
+  const throttle = new Throttle(
+    1,
+    () => ({ cancel }),
+    ({ why }: { why: string }) => fired.push(why),
+  );
+  throttle.report({ why: 'first' });
+  throttle.report({ why: 'second' });
+  throttle.stop();
+  assert.deepEqual(fired, ['first', 'window']);
+
+  const { Locks } = await load('store/locks');
+  const locks = new Locks({ add: () => {}, remove: () => {} });
+  const answers = ['lock job alice 5000', 'renew job 3 9000', 'unlock job 4', 'unlock job 3'];
+  assert.deepEqual(
+    answers.map((line, index) => locks.apply(line.split(' '), 3 + index)),
+    ['token 3', 'ok', 'held by alice, token 3', 'ok'],
+  );
+  locks.apply(['lock', 'job', 'bob', '5000'], 7);
+  assert.equal(locks.expire({ name: 'job', since: 6 }), 'renewed or taken meanwhile');
+  assert.equal(locks.expire({ name: 'job', since: 7 }), 'ok');
+
+  const { Witness } = await load('node/witness');
+  const directory = temporaryDirectory(t);
+  writeFileSync(join(directory, 'A.mark'), 'A state.\n');
+  const [a, b] = [new Witness(directory, 'A'), new Witness(directory, 'B')];
+  const askA = () => {
+    return b.ask(['A'], (_: string, datagram: Uint8Array) => {
+      const { answer } = a.take('B', datagram);
+      b.take('A', answer); // at once, because the question expires in real time
+    });
+  };
+  a.see('B', { type: 'prepare' });
+  assert.equal(await askA(), null);
+  a.see('B', { type: 'promise' });
+  assert.equal(await askA(), 'A');
+
+  const { StoryTeller } = await load('simulation/story');
+  const story = new StoryTeller();
+  for (const command of ['cluster A of stores with members A', 'start A']) story.obey(command);
+  story.request('A', 'c1', 'set color red');
+  story.query('A', 'c2', 'get color');
+  story.quorumQuery('A', 'c3', 'get color');
+  story.read('A', 'c4', ' locally');
+  story.transfer('A', 'c5', 'A');
+  story.change('A', 'c6', 'follow D');
+  const asked = story.events.filter(({ event }: TraceEvent) => event === 'receive');
+  assert.deepEqual(
+    asked.map(({ message }: EventOf<'receive'>) => message.type),
+    ['request', 'query', 'quorum_query', 'read', 'transfer', 'change'],
+  );
+});

@@ -1,0 +1,58 @@
+/**
+ * Tests layers that a reader has added to `server.ts`. These tests run in a separate process,
+ * because importing the package turns every method with an old hook name into a hook.
+ */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { prepareCluster, startProgram } from '../support/processes.ts';
+import { PROJECT } from '../support/project.ts';
+import { loadedWith, textOf } from '../support/sources.ts';
+
+const LAYERS = `
+/** Uses old names for members of its own, below layers that have those hooks. */
+const Own = (Base) => class extends Base {
+  whyLetGo() { return 'taken for a hook'; }
+  get refused() { return 'own getter'; }
+  start() { super.start(); this.names = 'own field'; }
+};
+/** Overrides a hook under its old name. */
+const Old = (Base) => class extends Base {
+  refuse(value, why) { super.refuse(value, why + ' at ' + this.everybody); }
+};
+/** Calls a hook by its old name, and by its current one. */
+const NoShouting = (Base) => class extends Base {
+  preempted(from) { super.preempted(from); }
+  enqueue(link) {
+    if (link.update === 'HELLO') return this.refuse(link.update, this.refused);
+    if (link.update === 'HEY') return this.turnAway(link.update, this.names);
+    super.enqueue(link);
+  }
+};
+`;
+
+test('server.ts runs layers with old hook names, and leaves their own members alone', async (t) => {
+  const cluster = await prepareCluster(t, { uids: ['A'] });
+  const source = textOf('server.ts')
+    .replace(/UpdateQueue\(.*?\(ReplicatedValue\)\)\)/, 'NoShouting(Old(Own($&)))')
+    .replaceAll("'./src/", `'${pathToFileURL(PROJECT)}/src/`);
+  const file = join(cluster.directory, 'server.mts');
+  writeFileSync(file, LAYERS + source);
+  const server = startProgram(t, file, cluster.server('A').commandLine());
+  await server.says(/ start /);
+  await cluster.propose('A', 'HELLO');
+  await server.says(/own getter at A/);
+  await cluster.propose('A', 'HEY');
+  await server.says(/own field at A/);
+  await cluster.propose('A', 'hello');
+  await server.says(/CHOSEN|taken for a hook/);
+  assert.doesNotMatch(server.stdout, /taken for a hook/);
+});
+
+test('the programs that run the simulator load the old hook names too', () => {
+  for (const program of ['src/programs/simulate.ts', 'src/programs/story/story.ts']) {
+    assert.ok(loadedWith(program).includes('src/exports/hook-aliases.ts'), program);
+  }
+});

@@ -1,0 +1,46 @@
+/** Tests that the source paths of each release still resolve, and that old names lead somewhere. */
+import assert from 'node:assert/strict';
+import { createRequire } from 'node:module';
+import { relative, sep } from 'node:path';
+import { test } from 'node:test';
+import { readAliases, writeForwarders } from '../lab/package/forwarders.ts';
+import { PROJECT } from '../support/project.ts';
+import { codeOf, textOf } from '../support/sources.ts';
+
+writeForwarders();
+
+const { resolve } = createRequire(`${PROJECT}/package.json`);
+const PACKED: readonly string[] = JSON.parse(textOf('package.json')).files;
+
+/** Checks that a package path resolves to a file that `npm pack` includes. */
+function isPacked(path: string): boolean {
+  try {
+    const file = relative(PROJECT, resolve(`multi-paxos-example/${path}`)).replaceAll(sep, '/');
+    return PACKED.some((entry) => file.startsWith(`${entry}/`));
+  } catch {
+    return false;
+  }
+}
+
+for (const release of ['627b37e', '80536e9', '3fe5297']) {
+  test(`every source path of ${release} resolves to a file of the package`, () => {
+    const paths = textOf(`test/earlier/${release}/paths.txt`).trim().split('\n');
+    assert.deepEqual(
+      paths.filter((path) => !isPacked(path)),
+      [],
+    );
+  });
+}
+
+test('each alias in old-names.json names an export of the right kind', () => {
+  const wrong = [...readAliases().values()].flat().filter(({ name, file, isType }) => {
+    const kind = isType
+      ? '(?:type|interface)'
+      : '(?:const|(?:abstract )?class|(?:async )?function\\*?)';
+    const declared = new RegExp(`^export ${kind} ${name}\\b`, 'm');
+    const listed = new RegExp(`^export (?:type )?\\{[^}]*\\b${name}\\b`, 'm');
+    const code = codeOf(`src/${file}`);
+    return !declared.test(code) && !listed.test(code);
+  });
+  assert.deepEqual(wrong, []);
+});

@@ -1,0 +1,26 @@
+/** Tests that a `server.ts` with the custom layers from an earlier edition of the book runs. */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { Program, prepareCluster, run } from '../support/processes.ts';
+
+suite('A server with the example layers of the book', () => {
+  for (const release of ['b0a1f58', '627b37e']) {
+    test(`still runs as written for ${release}`, async (t) => {
+      const { clusterFile, stateDirectory } = await prepareCluster(t, { uids: ['A'] });
+      const files = ['--cluster', clusterFile, '--state-dir', stateDirectory];
+      const server = new Program(`test/earlier/${release}/book/server.ts`, ['A', ...files]);
+      t.after(async () => {
+        server.signal('SIGKILL');
+        await server.exited;
+      });
+      const client = (value: string, ...more: string[]) => {
+        return run('client.ts', 'A', value, '--wait', '--cluster', clusterFile, ...more);
+      };
+      assert.match((await client('hello')).stdout, /^chosen in instance 1/);
+      // That release does not mark a refusal as final, so the client retries until it times out.
+      const shouted = await client('HELLO', '--timeout', '5000');
+      assert.match(shouted.stderr, /no need to shout/);
+      assert.match(server.stdout, /NoShouting\(UpdateQueue/);
+    });
+  }
+});

@@ -1,0 +1,150 @@
+/**
+ * Tests the package as installed from the `npm pack` tarball, outside the checkout: other projects
+ * can import it with various compiler settings, and its command runs the programs.
+ */
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  copyFileSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, suite, test } from 'node:test';
+import { promisify } from 'node:util';
+import { freePorts, LOOPBACK } from '../../src/programs/common/free-port.ts';
+import { PROJECT } from '../support/project.ts';
+
+const [TSC = '', TSX = ''] = ['tsc', 'tsx'].map((name) =>
+  join(PROJECT, 'node_modules', '.bin', name),
+);
+const NAME = 'multi-paxos-example';
+/** TypeScript compiler options that consuming projects might use. */
+const SETTINGS = {
+  'no settings': {},
+  'strict settings': { strict: true, module: 'nodenext' },
+  'a bundler': { strict: true, module: 'esnext', moduleResolution: 'bundler', skipLibCheck: true },
+};
+
+let app = '';
+
+/** Runs a command in the directory of the other project, and returns its output. */
+async function run(command: string, ...args: readonly string[]): Promise<string> {
+  const { stdout } = await promisify(execFile)(command, args, { cwd: app });
+  return stdout;
+}
+
+/** Runs a command that must fail, and returns its output. */
+async function runAndExpectFailure(command: string, ...args: readonly string[]): Promise<string> {
+  return run(command, ...args).then(
+    () => assert.fail('it did not fail'),
+    ({ stdout, stderr }) => `${stdout}${stderr}`,
+  );
+}
+
+/** Generates a program that prints the listed names that each module fails to export. */
+function lookFor(modules: readonly (readonly string[])[]): string {
+  return `for (const [path, ...names] of ${JSON.stringify(modules)}) {
+  const found = await import('${NAME}/' + path);
+  const missing = names.filter((name) => !(name in found));
+  if (missing.length > 0) console.log(path, missing);
+}`;
+}
+
+suite('The package', () => {
+  before(async () => {
+    app = mkdtempSync(join(tmpdir(), 'paxos-app-'));
+    writeFileSync(join(app, 'package.json'), '{"type": "module"}');
+    const pack = ['pack', '--silent', '--pack-destination', app];
+    const { stdout } = await promisify(execFile)('npm', pack, { cwd: PROJECT });
+    const file = stdout.trim().split('\n').at(-1) ?? '';
+    // As with other package managers, a package can import only its declared dependencies.
+    const apart = '--install-strategy=linked';
+    await run('npm', 'install', apart, '--prefer-offline', '--no-audit', '--no-fund', `./${file}`);
+  });
+  after(() => rmSync(app, { recursive: true, force: true }));
+
+  for (const [what, compilerOptions] of Object.entries(SETTINGS)) {
+    test(`has types for a project with ${what}`, async () => {
+      copyFileSync(join(PROJECT, 'test/support/three-replicas.ts'), join(app, 'three.ts'));
+      const config = { compilerOptions: { ...compilerOptions, noEmit: true }, files: ['three.ts'] };
+      writeFileSync(join(app, 'tsconfig.json'), JSON.stringify(config));
+      assert.equal(await run(TSC), '');
+      const wrong = readFileSync(join(app, 'three.ts'), 'utf8').replace(
+        "value: 'hello'",
+        'value: 5',
+      );
+      writeFileSync(join(app, 'three.ts'), wrong);
+      assert.match(
+        await runAndExpectFailure(TSC),
+        /^three\.ts.*error TS2322: Type 'number' is not assign/,
+      );
+    });
+  }
+
+  test('runs three replicas in another program', async () => {
+    copyFileSync(join(PROJECT, 'test/support/three-replicas.ts'), join(app, 'three.ts'));
+    assert.deepEqual((await run(TSX, 'three.ts')).trim().split('\n'), [
+      'B knows what is chosen',
+      'C knows what is chosen',
+      'A knows what is chosen',
+      'A: hello',
+      'B: hello',
+      'C: hello',
+    ]);
+  });
+
+  test('still exports every type and value of version 1.0 from the same path', async () => {
+    const names = readFileSync(join(PROJECT, 'test', 'earlier', 'b0a1f58', 'exports.ts'), 'utf8');
+    const paths = names.replaceAll(/'[./]+\/src\/exports\/(.*)\.ts'/g, `'${NAME}/$1'`);
+    writeFileSync(join(app, 'exports.ts'), paths);
+    const config = { compilerOptions: { noEmit: true }, files: ['exports.ts'] };
+    writeFileSync(join(app, 'tsconfig.json'), JSON.stringify(config));
+    assert.equal(await run(TSC), '');
+    assert.equal(await run(TSX, 'exports.ts'), '');
+  });
+
+  for (const release of ['627b37e', '80536e9']) {
+    test(`still exports the values of ${release} from their source paths`, async () => {
+      const imports = join(PROJECT, 'test', 'earlier', release, 'imports.txt');
+      const lines = readFileSync(imports, 'utf8').trim().split('\n');
+      writeFileSync(join(app, 'values.ts'), lookFor(lines.map((line) => line.split(' '))));
+      assert.equal(await run(TSX, 'values.ts'), '');
+    });
+  }
+
+  test('has a command that runs the programs, with state in the current directory', async (t) => {
+    const [port] = await freePorts(1);
+    writeFileSync(join(app, 'one.json'), JSON.stringify({ A: `${LOOPBACK}:${port}` }));
+    const command = join(app, 'node_modules', '.bin', 'multi-paxos');
+    const server = spawn(command, ['server', 'A', '--cluster', 'one.json'], { cwd: app });
+    t.after(() => server.kill('SIGKILL'));
+    const [said] = await once(server.stdout, 'data');
+    assert.match(`${said}`, /^server A listens on .* and keeps .*paxos-app-.*state\/A\.json\n/);
+    const client = ['multi-paxos', 'client', 'A', '--cluster', 'one.json'];
+    assert.match(await run('npx', ...client, 'hello', '--wait'), /^chosen in instance 1, /);
+    server.kill('SIGINT');
+    assert.deepEqual(await once(server, 'close'), [0, null]);
+    assert.ok(existsSync(join(app, 'state', 'A.json')));
+
+    for (const program of ['server', 'client', 'simulate', 'check']) {
+      const help = await run('npx', 'multi-paxos', program, '--help');
+      assert.ok(help.startsWith(`Usage: npx multi-paxos ${program} [`), help);
+      assert.doesNotMatch(help, /npm run|import tsx/);
+    }
+    const story = await run('npx', 'multi-paxos', 'story', 'test/stories/02-duel.txt');
+    assert.match(story, /\n\nstart A B C\n/);
+    assert.match(await run('npx', 'multi-paxos', 'play', '--output', 'page.html'), /page\.html: /);
+    assert.match(await run('npx', 'multi-paxos', 'demo'), /\nAll three servers agree: .*\n$/);
+    assert.match(await run('npx', 'multi-paxos'), /^Usage: multi-paxos PROGRAM .*\n +server, cl/);
+    assert.match(
+      await runAndExpectFailure('npx', 'multi-paxos', 'x'),
+      /^error: there is no program "x"/,
+    );
+  });
+});

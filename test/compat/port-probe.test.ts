@@ -1,0 +1,36 @@
+/** Tests the UDP port probe (`knock`), which detects whether a server listens at an address. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { suite, test } from 'node:test';
+import { isKnock, knock } from '../../src/exports/shell/knock.ts';
+import { openSocket } from '../../src/shell/net/udp-socket.ts';
+import { freePort } from '../support/processes.ts';
+
+const HOST = '127.0.0.1';
+
+suite('The UDP port probe', () => {
+  test('reports that no server listens on a free port', async () => {
+    const port = await freePort();
+    await new Promise<void>((nobody) => {
+      const one = knock({ host: HOST, port }, () => {
+        one.end();
+        nobody();
+      });
+    });
+  });
+
+  test('reaches an open port; on Windows a silent port counts as unused', async (t) => {
+    const socket = await openSocket({ host: HOST, port: 0 });
+    t.after(() => socket.close());
+    const { port } = socket.address();
+    const arrived = once(socket, 'message');
+    const one = knock({ host: HOST, port }, () => assert.fail('somebody is there'), 'linux');
+    const [bytes] = await arrived;
+    one.end();
+    assert.ok(isKnock(bytes));
+    await new Promise<void>((nobody) => {
+      const other = knock({ host: HOST, port }, nobody, 'win32');
+      t.after(() => other.end());
+    });
+  });
+});

@@ -1,0 +1,132 @@
+/** Tests which replica class a server runs, given its flags and the class that it was passed. */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, type TestContext, test } from 'node:test';
+import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import { replicaFor } from '../../src/beyond/shell/replica-for.ts';
+import type { ReplicaClass } from '../../src/beyond/shell/run-server.ts';
+import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
+import {
+  MembersReplica,
+  MembersStoreReplica,
+  StoreReplica,
+} from '../../src/beyond/store/replicas.ts';
+import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import { LOOPBACK } from '../../src/programs/common/free-port.ts';
+import type { Constructor } from '../../src/replicated-value.ts';
+import { transpileText } from '../lab/transpile.ts';
+import { prepareCluster, run, temporaryDirectory } from '../support/processes.ts';
+
+test('replicaFor keeps the given class unless the flags need more features', () => {
+  class OwnStore extends StoreReplica {}
+  class OwnMembers extends MembersStoreReplica {}
+  const chosen = (given: ReplicaClass, ...flags: readonly string[]) =>
+    replicaFor(readServerOptions(['A', ...flags]), given);
+  assert.equal(chosen(PlainReplica), PlainReplica);
+  assert.equal(chosen(OwnStore, '--store'), OwnStore);
+  assert.equal(chosen(OwnMembers, '--store', '--members'), OwnMembers);
+  assert.ok(chosen(PlainReplica, '--store').prototype instanceof StoreReplica);
+  assert.ok(chosen(OwnStore, '--store', '--members').prototype instanceof MembersStoreReplica);
+  assert.equal(chosen(PlainReplica, '--members'), MembersReplica);
+  assert.equal(chosen(PlainReplica, '--leaderless'), LeaderlessReplica);
+});
+
+test('replicaFor refuses to replace a class if a custom layer would be lost', () => {
+  class MyLayer extends PlainReplica {
+    override submit(value: string): void {
+      super.submit(value.toUpperCase());
+    }
+  }
+  class MyReplica extends MyLayer {}
+  const chosen = (...flags: readonly string[]) =>
+    replicaFor(readServerOptions(['A', ...flags]), MyReplica);
+  assert.equal(chosen('--journal'), MyReplica);
+  assert.throws(
+    () => chosen('--store'),
+    /--store .* would lose your MyLayer: make the same change in src\/beyond\/store\/replicas\.ts$/,
+  );
+  assert.throws(() => chosen('--leaderless'), /--leaderless .* would lose your MyLayer/);
+});
+
+test('replicaFor does not mistake a custom layer for a built-in one of the same name', () => {
+  const Log = <TBase extends Constructor<PlainReplica>>(Base: TBase) =>
+    class Log extends Base {
+      override submit(value: string): void {
+        super.submit(value.toUpperCase());
+      }
+    };
+  const options = readServerOptions(['A', '--store']);
+  assert.throws(() => replicaFor(options, Log(PlainReplica)), /would lose your Log/);
+});
+
+/** Writes a copy of `server.ts` with `layers` replaced, and the imports in `needed` added. */
+async function serverWith(
+  t: TestContext,
+  layers: string,
+  woven: string,
+  needed: Readonly<Record<string, string>>,
+): Promise<string> {
+  const text = readFileSync('server.ts', 'utf8');
+  assert.ok(text.includes(layers));
+  const imports = Object.entries(needed).map(([names, path]) => {
+    return `import { ${names} } from './${path}';\n`;
+  });
+  const file = join(temporaryDirectory(t), 'my-server.mjs');
+  await transpileText(`${imports.join('')}${text.replace(layers, woven)}`, file);
+  return file;
+}
+
+/** Writes a copy of `server.ts` with the book's example layer added as the book describes. */
+function serverWithLayer(t: TestContext): Promise<string> {
+  return serverWith(
+    t,
+    'Rejoin(UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue))))',
+    'Rejoin(NoShouting(UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue)))))',
+    { NoShouting: 'test/examples/no-shouting.ts' },
+  );
+}
+
+test("a mistake in a reader's own protocol is not blamed on the state file", async (t) => {
+  const mine = '{ ...protocolOf(PAXOS), quorum: () => 0 }';
+  const { directory, ...cluster } = await prepareCluster(t, { uids: ['A'] });
+  const file = await serverWith(
+    t,
+    'CatchUp(ReplicatedValue)',
+    `CatchUp(ByMyRules(ReplicatedValue, ${mine}))`,
+    {
+      'PAXOS, protocolOf': 'src/learn/invent/choices.ts',
+      ByMyRules: 'test/examples/by-my-rules.ts',
+    },
+  );
+  const args = ['A', '--cluster', cluster.clusterFile, '--state-dir', join(directory, 'state')];
+  const { code, stderr } = await run(file, ...args);
+  assert.equal(code, 1);
+  assert.equal(stderr, 'error: server A stops: quorum returns 0, not a number from 1 to 1\n');
+});
+
+suite('A server with the example layer of the book', { concurrency: 2 }, () => {
+  for (const flags of [[], ['--journal'], ['--verbose'], ['--listen', 'its own address']]) {
+    test(`keeps the layer${flags.length > 0 ? ` with ${flags[0]}` : ''}`, async (t) => {
+      const cluster = await prepareCluster(t, { uids: ['A'] });
+      const server = cluster.server('A');
+      server.file = await serverWithLayer(t);
+      const own = `${LOOPBACK}:${server.port}`;
+      await server.start(...flags.map((flag) => (flag.startsWith('-') ? flag : own)));
+      const start = await server.waitForEvent('start', ({ event }) => event === 'start');
+      assert.ok(start.event === 'start' && start.layers.includes('NoShouting'));
+      const exit = await run('client.ts', 'A', 'HELLO', '--wait', '--cluster', cluster.clusterFile);
+      assert.match(exit.stderr, /refused permanently: A says: no need to shout/);
+    });
+  }
+  for (const flag of ['--store', '--members', '--leaderless']) {
+    test(`refuses to start with ${flag}, which would drop the layer`, async (t) => {
+      const { directory, ...cluster } = await prepareCluster(t, { uids: ['A'] });
+      const args = ['A', '--cluster', cluster.clusterFile, '--state-dir', join(directory, 'state')];
+      const { code, stderr } = await run(await serverWithLayer(t), ...args, flag);
+      assert.equal(code, 2);
+      assert.match(stderr, new RegExp(`^error: ${flag} .* would lose your NoShouting: `));
+      assert.deepEqual(readdirSync(directory).includes('state'), false);
+    });
+  }
+});

@@ -1,0 +1,66 @@
+/** Fuzzes the diagram page in a browser, with random runs and random key presses. */
+import assert from 'node:assert/strict';
+import { after, before, suite, type TestContext, test } from 'node:test';
+import type { Page } from 'playwright-core';
+import { diagramOf } from '../../src/learn/diagram/diagram.ts';
+import { pageOf } from '../../src/learn/diagram/page.ts';
+import { Random } from '../../src/learn/simulation/random.ts';
+import { run } from '../../src/learn/simulation/run.ts';
+import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+import {
+  assertHasItsPlaces,
+  closeBrowser,
+  load,
+  openBrowser,
+  openPage,
+  skip,
+} from '../support/browser.ts';
+
+const SLICE_MS = 30_000;
+const KEYS = ['j', 'k', 'n', 'p', 'x', 'ArrowDown', 'ArrowUp', 'Home', 'End', 'Escape', 'Tab'];
+const KEYS_IN_A_ROW = 50;
+
+suite('A random diagram in a browser', { skip }, () => {
+  before(openBrowser);
+  after(closeBrowser);
+
+  test('has every text in its lane, and throws no error on random key presses', async (t) => {
+    const firstSeed = Math.floor(Math.random() * 1e9);
+    const page = await openPage(t);
+    const errors: string[] = [];
+    page.on('pageerror', (error) => errors.push(error.message));
+    const startedMs = performance.now();
+    let seed = firstSeed;
+    do {
+      try {
+        await lookAndPlay(t, page, seed);
+      } catch (error) {
+        throw new Error(`seed ${seed}`, { cause: error });
+      }
+      assert.deepEqual(errors, [], `seed ${seed}`);
+      seed += 1;
+    } while (performance.now() - startedMs < SLICE_MS);
+    t.diagnostic(`${seed - firstSeed} seeds from ${firstSeed} on`);
+  });
+});
+
+async function lookAndPlay(t: TestContext, page: Page, seed: number): Promise<void> {
+  const random = new Random(seed, 'browser');
+  const diagram = diagramOf(anyEvents(random, seed));
+  await load(t, page, pageOf(diagram));
+  await assertHasItsPlaces(page, diagram); // before scrolling moves text under the headers
+  for (let count = 0; count < KEYS_IN_A_ROW; count += 1) {
+    await page.keyboard.press(random.pick(KEYS));
+  }
+}
+
+/** Returns the first events of a run with random faults and one to nine servers. */
+function anyEvents(random: Random, seed: number): readonly TraceEvent[] {
+  const events: TraceEvent[] = [];
+  const servers = 1 + random.below(9);
+  const leases = random.chance(0.5);
+  const most = 1 + random.below(400);
+  run(drawSchedule(seed, servers, 10, null), { leases }, (event) => events.push(event));
+  return events.slice(0, most);
+}

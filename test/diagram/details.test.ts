@@ -1,0 +1,226 @@
+/** Tests details of the space-time diagram: labels, arrow routing, filters, size and colours. */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { type Diagram, diagramOf } from '../../src/learn/diagram/diagram.ts';
+import { kindOf, without } from '../../src/learn/diagram/hiding.ts';
+import {
+  type Lane,
+  layOut,
+  type PlacedLine,
+  type Point,
+  styleOf,
+  timeOf,
+} from '../../src/learn/diagram/layout.ts';
+import { ABSENT, type Standing, standingAfter } from '../../src/learn/diagram/lives.ts';
+import { pageOf } from '../../src/learn/diagram/page.ts';
+import { literalPaints, THEMES } from '../../src/learn/diagram/palette.ts';
+import { svgOf } from '../../src/learn/diagram/picture.ts';
+import { textOf, widthOf } from '../../src/learn/diagram/text.ts';
+import { drawOverview } from '../../src/learn/diagram/top.ts';
+import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { contrast, leastDistance } from '../support/colour-vision.ts';
+import { eventsOfStory, simulatedEvents } from '../support/drawn-runs.ts';
+import { HandMadeRun, id, update } from '../support/hand-made-run.ts';
+
+function whole(diagram: Diagram) {
+  return layOut(diagram, { from: 1, to: diagram.rows.length });
+}
+
+function saidIn({ rows }: Diagram): string[] {
+  return rows.flatMap(({ phrases }) => phrases.map(({ words }) => textOf(words, 40)));
+}
+
+/**
+ * A story with two masters: C is cut off, and a broken rule makes it assume a lease that it has
+ * only requested.
+ */
+const TWO_MASTERS = [
+  'cluster A B C with leases',
+  'break lease-from-attempt',
+  'start A B C',
+  'deliver all',
+  'wait 600',
+  'deliver all',
+  'cut C',
+  ...[10_600, 1_000, 1_000].flatMap((ms) => [`wait ${ms}`, 'deliver all']),
+].join('\n');
+
+/** Returns whether the segment from `from` to `to` crosses the x-height band of a text line. */
+function crosses(from: Point, to: Point, line: PlacedLine, { side }: Lane, sizePx: number) {
+  const width = widthOf(line.text, styleOf(line, sizePx));
+  const left = side === 'left' ? line.x - width : line.x;
+  return Array.from({ length: 101 }, (_, hundredths) => hundredths / 100).some((part) => {
+    const x = from.x + (to.x - from.x) * part;
+    const y = from.y + (to.y - from.y) * part;
+    return x > left && x < left + width && Math.abs(y - line.y) < sizePx / 3;
+  });
+}
+
+suite('A diagram', () => {
+  test('shows the role that a replica assumes, if known, even when that is wrong', () => {
+    const { events, beliefs, violations } = tellStory(TWO_MASTERS);
+    assert.ok(violations.some(({ invariant }) => invariant === 8));
+    const told = diagramOf(events, { violations });
+    const believed = diagramOf(events, { violations, beliefs });
+    assert.ok(saidIn(told).includes('lease over: MASTER NO MORE'));
+    assert.ok(!saidIn(believed).includes('lease over: MASTER NO MORE'));
+    assert.ok(saidIn(believed).includes('lease over, and it goes on as MASTER'));
+    const row = believed.violations[0]?.row ?? 0;
+    const masters = believed.stretches.filter(
+      ({ condition, fromRow, toRow }) => condition === 'master' && fromRow <= row && row < toRow,
+    );
+    assert.equal(masters.length, 2);
+  });
+
+  test('routes no arrow through the labels at its ends, even in narrow lanes', () => {
+    let round = 0;
+    for (const events of [eventsOfStory('02-duel'), simulatedEvents(5, 4), simulatedEvents(9, 3)]) {
+      const { arrows, rows, sizePx } = whole(diagramOf(events));
+      for (const { arrow, x1, y1, x2, y2, bends } of arrows) {
+        const { from, to, fromRow, toRow } = arrow;
+        if (from === null || to === null) continue;
+        round += bends.length > 0 ? 1 : 0;
+        const points = [{ x: x1, y: y1 }, ...bends, { x: x2, y: y2 }];
+        const ends = rows.filter(
+          ({ row, lane }) => [fromRow, toRow].includes(row.number) && [from, to].includes(lane.uid),
+        );
+        for (const [index, point] of points.slice(1).entries()) {
+          const before = points[index] as Point;
+          const isClear = ends.every(({ lane, lines }) =>
+            lines.every((line) => !crosses(before, point, line, lane, sizePx)),
+          );
+          assert.ok(isClear, JSON.stringify(arrow));
+        }
+      }
+    }
+    assert.ok(round > 50);
+  });
+
+  test('has an overview strip that spans exactly the time of the part shown', () => {
+    const events = simulatedEvents(3, 8);
+    const middle = events.slice(events.length / 2);
+    const past = { startMs: events[0]?.at ?? 0, standings: new Map(), chosenUpTo: 0 };
+    const piece = diagramOf(middle, { past, uids: ['A', 'B', 'C'] });
+    assert.ok(piece.endMs > piece.durationMs && piece.durationMs > 1_000);
+    const layout = whole(piece);
+    const { svg } = drawOverview(layout, literalPaints(THEMES.light));
+    const numbersIn = (pattern: RegExp) =>
+      [...svg.matchAll(pattern)].map(([, number]) => Number(number));
+    const places = numbersIn(/(?:\bx="|translate\(|<path d="M)([0-9.-]+)(?![0-9.-]* -)/g);
+    assert.ok(places.length > 10);
+    for (const x of places) assert.ok(x >= 62 && x <= layout.width - 24, `${x}`);
+    const ticksMs = numbersIn(/>([0-9.]+) s</g).map((seconds) => seconds * 1_000);
+    assert.ok(ticksMs.length >= 2);
+    const startMs = piece.endMs - piece.durationMs;
+    for (const ms of ticksMs) assert.ok(ms >= startMs && ms <= piece.endMs, `${ms}`);
+  });
+
+  test('can hide kinds of arrows and servers, and rows keep their numbers', () => {
+    const diagram = diagramOf(eventsOfStory('02-duel'));
+    const less = without(diagram, { kinds: new Set(['phase 1']), servers: new Set(['C']) });
+    assert.ok(less.arrows.length > 0);
+    for (const { type, from, to } of less.arrows) {
+      assert.ok(kindOf(type) !== 'phase 1' && from !== 'C' && to !== 'C');
+    }
+    const { rows, lanes } = whole(less);
+    assert.equal(lanes.length, 2);
+    for (const { row } of rows) assert.equal(row, diagram.rows[row.number - 1]);
+  });
+
+  test('keeps leaderless messages between servers when client messages are hidden', () => {
+    const diagram = diagramOf(eventsOfStory('70-one-round-trip-anywhere'));
+    const less = without(diagram, { kinds: new Set(['clients']), servers: new Set() });
+    const between = diagram.arrows.filter(({ from, to }) => from !== null && to !== null);
+    assert.deepEqual(less.arrows, between);
+    const { arrows } = without(diagram, { kinds: new Set(['phase 1']), servers: new Set() });
+    assert.ok(arrows.every(({ type }) => type !== 'pre_accept' && type !== 'pre_accepted'));
+  });
+
+  test('fits nine servers into 1,400 pixels', () => {
+    assert.ok(whole(diagramOf(simulatedEvents(9, 4))).width <= 1_400);
+  });
+
+  test('has readable times after an hour, and room for them', () => {
+    const { events } = new HandMadeRun().startAll().wait(3_723_004).tell('A', { event: 'stop' });
+    const diagram = diagramOf(events);
+    const late = timeOf(diagram, diagram.durationMs);
+    assert.match(late, /^1:02:03\.0/);
+    assert.match(svgOf(diagram, THEMES.light), new RegExp(`>${late}<`));
+    assert.ok(whole(diagram).timesTo > 60);
+    assert.match(svgOf(diagram, THEMES.light), />62 min of silence</);
+  });
+
+  test("keeps its times monotonic if the servers' clocks differ, and warns about it", () => {
+    const run = new HandMadeRun(['A', 'B']).startAll().wait(7_200_000).tell('A', { event: 'stop' });
+    const last = { ...run.last, at: 500, server: 'B' };
+    const diagram = diagramOf([...run.events, last]);
+    const times = diagram.rows.map(({ atMs }) => atMs);
+    assert.ok(times.every((ms, index) => ms >= (times[index - 1] ?? 0)));
+    assert.ok(diagram.clocksDifferMs > 7_000_000);
+    assert.match(pageOf(diagram), /Clocks of these servers differ by 1:59:59/);
+    const late = { ...last, at: run.last.at - 500 };
+    assert.equal(diagramOf([...run.events, late]).clocksDifferMs, 0);
+    assert.doesNotMatch(pageOf(diagramOf(run.events)), /Clocks of these servers differ/);
+  });
+
+  test('shows round, promises, queue and lease on its cards', () => {
+    const page = pageOf(diagramOf(eventsOfStory('11-lease-granted-renewed-handed-back')));
+    for (const words of ['"round":"2.', '1 promised', '"queue":"empty"', '"leaseUntil":9']) {
+      assert.ok(page.includes(words), words);
+    }
+  });
+
+  test('keeps plum apart from black, and the greys from each other, on white', () => {
+    const { hues, ink, quiet, down, paleDown, background } = THEMES.light;
+    const [, , plum = '', brown = ''] = hues;
+    assert.ok(leastDistance(plum, ink) >= 29);
+    assert.ok(leastDistance(down, paleDown) >= 20 && leastDistance(down, quiet) >= 25);
+    assert.ok(leastDistance(brown, down) >= 20 && leastDistance(brown, quiet) >= 20);
+    assert.ok(contrast(brown, background) >= 3);
+  });
+});
+
+test('standingAfter updates the displayed state of a server for each kind of event', () => {
+  const [ballot, x] = [id(2, 'A'), update('x')];
+  const noRound = { round: null, promises: 0, leads: false };
+  const open = { promisedId: null, acceptedId: null, acceptedValue: null };
+  const lease = { event: 'lease', instanceNumber: 2, lastsMs: 9_000 } as const;
+  const counted = { instanceNumber: 1, proposalId: ballot, servers: 3 } as const;
+  const steps: readonly [(run: HandMadeRun) => HandMadeRun, Partial<Standing>][] = [
+    [(run) => run.start('A'), { condition: 'idle', ...noRound, ...open }],
+    [(run) => run.ask('A', x), { condition: 'idle', waiting: 1 }],
+    [
+      (run) => run.prepare('A', ballot),
+      { condition: 'candidate', ...noRound, round: ballot, ...open, promisedId: ballot },
+    ],
+    [
+      (run) => run.tell('A', { event: 'count', of: 'promise', count: 2, ...counted }),
+      { promises: 2 },
+    ],
+    [(run) => run.lead('A', ballot), { promises: 2, leads: true }],
+    [
+      (run) => run.vote('A', ballot, x),
+      { promisedId: ballot, acceptedId: ballot, acceptedValue: x },
+    ],
+    [
+      (run) => run.tell('A', { event: 'count', of: 'accepted', count: 1, ...counted }),
+      { promises: 2 },
+    ],
+    [
+      (run) => run.learn('A', ballot, x),
+      { condition: 'idle', instanceNumber: 2, ...noRound, ...open },
+    ],
+    [
+      (run) => run.tell('A', { ...lease, what: 'ours', holder: 'A' }),
+      { condition: 'master', leaseUntilMs: 9_015 },
+    ],
+    [(run) => run.tell('A', { ...lease, what: 'theirs', holder: 'B' }), { leaseUntilMs: null }],
+    [(run) => run.tell('A', { event: 'stop' }), { condition: 'down', holder: null, waiting: 0 }],
+  ];
+  const run = new HandMadeRun();
+  let standing = ABSENT;
+  for (const [act, expected] of steps) {
+    for (const event of act(run).events.splice(0)) standing = standingAfter(standing, event);
+    assert.deepEqual({ ...standing, ...expected }, standing);
+  }
+});

@@ -1,0 +1,358 @@
+/**
+ * Tests how the space-time diagram is built from the events of a run, without a browser.
+ * `REWRITE=1` regenerates the expected images in `diagrams/*.svg`; review them afterwards.
+ */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, type TestContext, test } from 'node:test';
+import type { Uid } from '../../src/composable-paxos.ts';
+import { type Diagram, diagramOf, type Row } from '../../src/learn/diagram/diagram.ts';
+import { pageOf } from '../../src/learn/diagram/page.ts';
+import { literalPaints, MOST_HUES, THEMES } from '../../src/learn/diagram/palette.ts';
+import { defaultWindow, MOST_ROWS, noticeOf, svgOf } from '../../src/learn/diagram/picture.ts';
+import { fitLine, fitWords, textOf, widthOf, wrap } from '../../src/learn/diagram/text.ts';
+import type { PeerMessage } from '../../src/messages.ts';
+import { pieceOf } from '../../src/programs/common/piece-of-traces.ts';
+import { TraceStream } from '../../src/programs/common/read-traces.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+import { contrast, leastDistanceWithin } from '../support/colour-vision.ts';
+import { eventsOfStory, STORY_NAMES, simulatedEvents } from '../support/drawn-runs.ts';
+import { HandMadeRun, id, update } from '../support/hand-made-run.ts';
+import { run, temporaryDirectory } from '../support/processes.ts';
+import { PROJECT, projectUrl } from '../support/project.ts';
+import { tracesOf, writeFiles } from '../support/trace-files.ts';
+
+const X = update('x');
+const NASTY = '</text></script><script>alert(1)</script>&"\'\u001b[2J\u202e\uffff';
+
+function prepare(number: number): PeerMessage {
+  return { type: 'prepare', instanceNumber: 1, proposalId: id(number, 'A') };
+}
+
+/** Returns a run in which A and B have started. */
+function twoServers(): HandMadeRun {
+  return new HandMadeRun(['A', 'B']).startAll();
+}
+
+/** Returns a run with a violation: A advances by a link that was never chosen. */
+function wrongRun(): HandMadeRun {
+  const wrong = { event: 'advance', instanceNumber: 9, link: X, chain: null } as const;
+  return twoServers().tell('A', { ...wrong, digest: '00000000' });
+}
+
+/** Formats the arrows compactly: `A2>B4 prepare arrived` goes from row 2 of A to row 4 of B. */
+function arrowsOf({ arrows }: Diagram): string[] {
+  return arrows.map(({ from, fromRow, to, toRow, type, end }) => {
+    return `${from ?? 'client'}${fromRow}>${to}${toRow} ${type} ${end}`;
+  });
+}
+
+function wordsOf({ phrases }: Row): string {
+  return phrases.map(({ words }) => textOf(words, 40)).join('; ');
+}
+
+/** Returns the stories whose diagrams the book shows. These also need a dark variant. */
+function shownInBook(): string[] {
+  const project = PROJECT;
+  const pages = ['src', 'test'].flatMap((name) =>
+    readdirSync(join(project, name), { recursive: true, encoding: 'utf8' })
+      .filter((path) => path.endsWith('README.adoc'))
+      .map((path) => join(name, path)),
+  );
+  const book = ['README.adoc', ...pages].map((path) => readFileSync(join(project, path), 'utf8'));
+  return STORY_NAMES.filter((name) => book.some((text) => text.includes(`${name}-dark.svg`)));
+}
+
+suite('The SVG diagram', () => {
+  const shown = shownInBook();
+  const isRewritten = process.env['REWRITE'] === '1';
+  /** A sample of the stories. `golden-files.long.ts` compares all of them. */
+  const drawn = STORY_NAMES.filter((name, index) => {
+    return isRewritten || shown.includes(name) || index % 6 === 0;
+  });
+  for (const name of drawn) {
+    test(`of story ${name} matches the stored file`, () => {
+      const diagram = diagramOf(eventsOfStory(name));
+      assertIsCompleteSvg(svgOf(diagram, THEMES.light), !EDITED.includes(name));
+      for (const theme of ['light', 'dark'] as const) {
+        if (theme === 'dark' && !shown.includes(name)) continue;
+        const file = projectUrl(`test/diagrams/${name}-${theme}.svg`);
+        const svg = svgOf(diagram, THEMES[theme]);
+        if (isRewritten) writeFileSync(file, svg);
+        else assert.equal(svg, readFileSync(file, 'utf8'));
+      }
+    });
+  }
+
+  test('files in diagrams/ all belong to an existing story', () => {
+    const pictures = readdirSync(projectUrl('test/diagrams/'));
+    const others = pictures.filter((it) => !STORY_NAMES.includes(it.replace(/-\w+\.svg$/, '')));
+    assert.deepEqual(others, []);
+  });
+
+  test('can have one to nine servers', () => {
+    for (const servers of [1, 2, 9]) {
+      assertIsCompleteSvg(svgOf(diagramOf(simulatedEvents(servers, 5)), THEMES.light));
+    }
+  });
+});
+
+/** Stories in which a state file is edited by hand, so that a violation is expected. */
+const EDITED = ['48-a-state-of-its-own', '82-two-wrong-of-five'];
+
+/**
+ * Asserts that an SVG has no missing values or external references, and a violation only if
+ * expected.
+ */
+function assertIsCompleteSvg(svg: string, isRight = true): void {
+  assert.doesNotMatch(svg, /NaN|undefined|null|Infinity/);
+  assert.doesNotMatch(svg.replace('http://www.w3.org/2000/svg', ''), /https?:|var\(|class="[^a]/);
+  assert.doesNotMatch(svg, /url\((?!#)|<style|<script|href/);
+  assert.equal(svg.includes('VIOLATES'), !isRight);
+}
+
+suite('An arrow in a diagram', () => {
+  const message = (number: number) => ({ seq: 1, message: prepare(number) });
+  const sent = (number: number, ...to: Uid[]) =>
+    ({ event: 'send', to, ...message(number) }) as const;
+  const got = (number: number) => ({ event: 'receive', from: 'A', ...message(number) }) as const;
+  const question = { type: 'sync_request', instanceNumber: 1, digest: '01234567' } as const;
+
+  const cases: readonly [what: string, act: (run: HandMadeRun) => void, arrows: string[]][] = [
+    [
+      'leads from where a datagram was sent to each place where a copy arrived',
+      (run) =>
+        run
+          .tell('A', sent(2, 'B', 'C'))
+          .tell('C', got(2))
+          .tell('B', got(2))
+          .tell('B', got(2)),
+      ['A4>C5 prepare arrived', 'A4>B6 prepare arrived', 'A4>B7 prepare arrived'],
+    ],
+    [
+      'starts at the latest matching send if its sender has restarted',
+      (run) => {
+        run.tell('A', sent(2, 'B')).tell('B', got(2)).tell('A', { event: 'stop' }).start('A');
+        run.tell('A', sent(3, 'B')).tell('B', got(3)).tell('B', got(9));
+      },
+      ['A4>B5 prepare arrived', 'A8>B9 prepare arrived', 'A10>B10 prepare cut'],
+    ],
+    [
+      'ends at a cross if the datagram is lost, below the rows in between',
+      (run) => {
+        run.tell('A', sent(2, 'B')).tell('B', { event: 'stop' });
+        run.tell('A', { event: 'lost', to: ['B'], seq: 1, why: 'nobody listens' });
+      },
+      ['A4>B5 prepare lost'],
+    ],
+    [
+      'is lost if its receiver is down, and is a stub if no trace records its fate',
+      (run) => run.tell('B', { event: 'stop' }).tell('A', sent(2, 'B', 'C')),
+      ['A5>B5 prepare lost', 'A5>C5 prepare unknown'],
+    ],
+    [
+      'is drawn for each retransmission, even if only one recipient gets them',
+      (run) => {
+        for (const seq of [1, 2, 3, 4]) run.tell('A', { ...sent(2, 'B', 'C'), seq });
+        for (const seq of [1, 2, 3, 4]) run.tell('B', { ...got(2), seq });
+      },
+      [
+        ...['A4>B8', 'A5>B9', 'A6>B10', 'A7>B11'].map((places) => `${places} prepare arrived`),
+        ...['A4>C4', 'A5>C5', 'A6>C6', 'A7>C7'].map((places) => `${places} prepare unknown`),
+      ],
+    ],
+    [
+      'is drawn from a client, although no trace records the send',
+      (run) => run.tell('A', { ...got(2), from: null, message: { type: 'propose', value: 'x' } }),
+      ['client4>A4 propose arrived'],
+    ],
+    [
+      'is omitted for sync requests between servers at the same instance',
+      (run) => {
+        run.tell('A', { ...sent(2, 'B'), message: question });
+        run.tell('B', { ...got(2), message: question });
+      },
+      [],
+    ],
+  ];
+  for (const [what, act, arrows] of cases) {
+    test(what, () => {
+      const run = new HandMadeRun().startAll();
+      act(run);
+      assert.deepEqual(arrowsOf(diagramOf(run.events)), arrows);
+    });
+  }
+});
+
+suite('The diagram of part of a run', () => {
+  /** Writes the events to a trace file, and returns the part between these times. */
+  function partOf(t: TestContext, events: readonly TraceEvent[], fromMs: number, toMs: number) {
+    return pieceOf(new TraceStream(writeFiles(t, events)), fromMs, toMs);
+  }
+
+  test('has the same rows as in the whole run', (t) => {
+    const events = simulatedEvents(3, 30);
+    const [fromMs, toMs] = [12_000, 20_000];
+    const told = ({ rows }: Diagram) =>
+      rows
+        .filter(({ atMs }) => atMs >= fromMs && atMs <= toMs)
+        .map((row) => `${row.uid} ${row.atMs.toFixed(3)} ${wordsOf(row)}`);
+    const whole = diagramOf(events);
+    const piece = partOf(t, events, fromMs, toMs);
+    assert.ok(piece.events.length < events.length / 2);
+    const drawn = diagramOf(piece.events, piece.options);
+    assert.ok(told(whole).length > 20);
+    assert.deepEqual(told(drawn), told(whole));
+    assert.deepEqual([drawn.uids, piece.earlier], [whole.uids, []]);
+  });
+
+  test('reports the violations that occurred before that part', (t) => {
+    const { events } = wrongRun();
+    const later = events.map((event) => ({ ...event, at: event.at + 60_000 }));
+    const part = partOf(t, [...events, ...later], 59_000, 70_000);
+    assert.deepEqual([part.earlier.length, part.events.length], [1, later.length]);
+  });
+});
+
+suite('A row in a diagram', () => {
+  test('marks violations in the run', () => {
+    const diagram = diagramOf(wrongRun().events);
+    const [violated] = diagram.violations;
+    assert.match(wordsOf(diagram.rows[(violated?.row ?? 0) - 1] as Row), /VIOLATES \d+: /);
+    assert.match(pageOf(diagram), /An invariant is violated/);
+  });
+
+  test('shows a server as killed from the first datagram that it misses', () => {
+    const { events } = twoServers()
+      .tell('A', { event: 'send', to: ['B'], seq: 1, message: prepare(2) })
+      .tell('A', { event: 'stop' })
+      .start('B');
+    const diagram = diagramOf(events);
+    const lives = diagram.stretches.flatMap(({ uid, condition }) => (uid === 'B' ? condition : []));
+    assert.deepEqual(lives, ['idle', 'down', 'idle']);
+    assert.match(wordsOf(diagram.rows[3] as Row), /^KILLED/);
+    assert.deepEqual(arrowsOf(diagram), ['A3>B3 prepare lost']);
+  });
+});
+
+suite('Text from the network', () => {
+  const message = { type: 'propose', value: NASTY } as const;
+  const refused = { event: 'update', what: 'refused', value: NASTY, id: null, waiting: 0 } as const;
+  const run = twoServers().tell('A', { event: 'receive', from: null, seq: 1, message });
+  const diagram = diagramOf(run.tell('A', { ...refused, why: NASTY }).events);
+
+  test('is escaped in the SVG', () => {
+    const svg = svgOf(diagram, THEMES.light);
+    assert.doesNotMatch(svg, /<script|\p{Cc}(?<!\n)|\u202e|\uffff|<\/text><\//u);
+    assert.match(svg, /&lt;\/text&gt;/);
+    assert.equal(svg.match(/<text/g)?.length, svg.match(/<\/text>/g)?.length);
+  });
+
+  test('is escaped in the HTML page', () => {
+    const page = pageOf(diagram);
+    assert.equal(page.match(/<script/g)?.length, 2);
+    assert.equal(page.match(/<\/script>/g)?.length, 2);
+    assert.doesNotMatch(page, /alert\(1\)<\/script|\p{Cc}(?<!\n)|\u202e/u);
+  });
+
+  test('is wrapped or truncated to the available width', () => {
+    const style = { sizePx: 12, isBold: false };
+    for (const value of ['w'.repeat(32_000), '漢'.repeat(500), 'a b '.repeat(500), NASTY]) {
+      const lines = fitWords({ before: 'accepts #1 ', value }, 120, style);
+      assert.ok(lines.length <= 4);
+      for (const line of lines) assert.ok(widthOf(line, style) <= 120, line);
+      assert.ok(widthOf(fitLine({ value, after: '?' }, 76, style), style) <= 76);
+    }
+    assert.deepEqual(wrap('one two', 1_000, style), ['one two']);
+  });
+});
+
+suite('A diagram page', () => {
+  const page = pageOf(diagramOf(eventsOfStory('09-cut-off-master')));
+
+  test('refers to no external resource', () => {
+    assert.doesNotMatch(page, /https?:|\bsrc=|@import|url\((?!#)|href="(?!#|data:,")/);
+    assert.match(page, /default-src 'none'/);
+  });
+
+  test('is light or dark as its reader prefers, or as its option says', () => {
+    assert.match(page, /prefers-color-scheme: dark/);
+    assert.match(page, new RegExp(`--background: ${THEMES.light.background}`));
+    assert.match(page, new RegExp(`--background: ${THEMES.dark.background}`));
+    const dark = pageOf(diagramOf(eventsOfStory('01-first-round')), 'dark');
+    assert.doesNotMatch(dark, /prefers-color-scheme|--background: #ffffff/);
+  });
+});
+
+suite('A large diagram', () => {
+  const rows = Array.from({ length: 5_000 }, (_, index): Row => {
+    const nothing = { silenceMs: 0, repeats: 0, late: null, phrases: [], asked: null };
+    return { number: index + 1, uid: 'A', turn: index + 1, atMs: index, ...nothing };
+  });
+  const diagram: Diagram = { ...diagramOf(twoServers().events), rows };
+
+  test('is limited to 2,000 rows, with a notice', () => {
+    const window = defaultWindow(diagram);
+    assert.deepEqual(window, { from: 1, to: MOST_ROWS });
+    assert.equal(noticeOf(diagram, window), 'rows 1 to 2000 of 5000');
+    assert.equal(noticeOf(diagram, { from: 1, to: 5_000 }), null);
+    assert.match(svgOf(diagram, THEMES.light), />rows 1 to 2000 of 5000</);
+  });
+
+  test('chooses a default window that includes the violation', () => {
+    const violation = { invariant: 1, sentence: 's', event: null, why: 'w' };
+    for (const row of [1, 1_500, 3_000, 5_000]) {
+      const { from, to } = defaultWindow({ ...diagram, violations: [{ row, violation }] });
+      assert.ok(from >= 1 && to <= 5_000 && to - from === MOST_ROWS - 1);
+      assert.ok(from <= row && row <= to);
+    }
+  });
+});
+
+suite('The server colours of a diagram', () => {
+  test('go to all servers or, if there are many, to the owners of the most proposals', () => {
+    assert.deepEqual(diagramOf(simulatedEvents(3, 5)).hued, ['A', 'B', 'C']);
+    const { uids, hued, arrows } = diagramOf(simulatedEvents(9, 5));
+    const owned = (uid: Uid) => arrows.filter(({ owner }) => owner === uid).length;
+    const others = uids.filter((uid) => !hued.includes(uid));
+    assert.ok(hued.length > 0 && hued.length <= MOST_HUES);
+    assert.ok(Math.min(...hued.map(owned)) > 0);
+    assert.ok(Math.min(...hued.map(owned)) >= Math.max(...others.map(owned)));
+  });
+
+  for (const theme of ['light', 'dark'] as const) {
+    const { hues, background, ink, quiet, trouble } = THEMES[theme];
+
+    test(`are distinguishable with every type of colour blindness: ${theme}`, () => {
+      assert.equal(hues.length, MOST_HUES);
+      assert.ok(leastDistanceWithin(hues) >= 40);
+    });
+
+    test(`and its text have enough contrast against the background: ${theme}`, () => {
+      for (const hue of hues) assert.ok(contrast(hue, background) >= 3, hue);
+      for (const text of [ink, quiet, trouble]) assert.ok(contrast(text, background) >= 4.5, text);
+      const { onHue } = literalPaints(THEMES[theme]);
+      for (const [index, hue] of hues.entries()) assert.ok(contrast(hue, onHue(index)) >= 3, hue);
+    });
+  }
+});
+
+suite('npm run diagram', () => {
+  test('writes HTML or SVG, for a whole run or a range of rows', async (t) => {
+    const directory = temporaryDirectory(t);
+    const files = writeFiles(t, ...tracesOf(simulatedEvents(3, 5)));
+    const draw = (...args: readonly string[]) => run('src/programs/diagram.ts', ...files, ...args);
+    const [page, picture] = [join(directory, 'run.html'), join(directory, 'run.svg')];
+    const whole = await draw('-o', page);
+    assert.deepEqual([whole.code, whole.stderr], [0, '']);
+    assert.match(whole.stdout, /^the diagram is in .*run\.html: all \d+ rows\n$/);
+    assert.match(readFileSync(page, 'utf8'), /^<!doctype html>/);
+
+    const part = ['--from', '10', '--to', '4s', '--theme', 'dark'];
+    const { code, stdout } = await draw(...part, '-o', picture);
+    assert.equal(code, 0);
+    assert.match(stdout, /run\.svg: rows 10 to \d+ of \d+\n$/);
+    assert.ok(readFileSync(picture, 'utf8').includes(THEMES.dark.background));
+  });
+});

@@ -1,0 +1,102 @@
+/**
+ * Tests the book's "Break it" exercises, in which the reader changes one line and runs a story.
+ * Each change must match exactly one place in the source. The story must then print what the book
+ * shows, and end with a violation.
+ */
+import assert from 'node:assert/strict';
+import { basename, join } from 'node:path';
+import { after, suite, test } from 'node:test';
+import { runInThisContext } from 'node:vm';
+import { context, type PluginBuild } from 'esbuild';
+import type { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { verdictOf } from '../../src/learn/simulation/story/verdict.ts';
+import { CHANGED, missingIn, partsOf, textOf } from '../support/book.ts';
+import { PROJECT } from '../support/project.ts';
+
+const CHANGE =
+  /^Break it: (?:in `(\S+)`, )?(?:delete|change) (the line with )?`(.+?)`(?: to `(.+)`)?$/;
+
+/**
+ * Returns the source of the functions, classes and constants with this name, without doc comments.
+ */
+function partsNamed(name: string, source: string): string[] {
+  const starts = source.matchAll(new RegExp(`^( *)(?:[a-z]+ )*#?${name}\\b[^;]*?[{};]$`, 'gm'));
+  return [...starts].map(({ index, 0: start, 1: indent }) => {
+    if (!start.endsWith('{')) return start;
+    return source.slice(index, source.indexOf(`\n${indent}}`, index));
+  });
+}
+
+/** Applies the change that a listing's title describes. Asserts that it matches exactly once. */
+function changed(source: string, title: string): string {
+  const words = CHANGE.exec(title.replaceAll(/`\+(.+?)\+`/g, '`$1`'));
+  assert.ok(words !== null, `what is to be changed? ${title}`);
+  const [, place, isLine, text = '', by = ''] = words;
+  const parts = place === undefined ? [source] : partsNamed(place, source);
+  const [part = '', ...others] = parts.filter((part) => part.includes(text));
+  const [before = '', after = '', ...more] = part.split(text);
+  assert.deepEqual([...others, ...more], [], `${text} is there more than once`);
+  assert.notEqual(part, '', `${text} is not there`);
+  const [head, tail] = [before.lastIndexOf('\n'), after.indexOf('\n')];
+  const now = isLine ? `${before.slice(0, head)}${after.slice(tail)}` : `${before}${by}${after}`;
+  return source.replace(part, () => now);
+}
+
+/** Rebuilds the story runner with esbuild, each time with one modified source file. */
+class StoryRunnerBuilder {
+  readonly #context: ReturnType<typeof context>;
+  #instead = { path: '', contents: '' };
+
+  /** `names` are the files that may be modified. Only they pass through the slow JS plugin. */
+  constructor(names: readonly string[]) {
+    const filter = new RegExp(`(?:${names.join('|')})$`);
+    const setup = ({ onLoad }: PluginBuild) =>
+      onLoad({ filter }, ({ path }) => {
+        const { path: changed, contents } = this.#instead;
+        return path === changed ? { contents, loader: 'ts' } : null;
+      });
+    this.#context = context({
+      entryPoints: [join(PROJECT, 'src/learn/simulation/story/story.ts')],
+      write: false,
+      bundle: true,
+      format: 'iife',
+      globalName: 'story',
+      footer: { js: 'story;' },
+      keepNames: true, // layers report their names
+      plugins: [{ name: 'instead', setup }],
+    });
+  }
+
+  async tellerWith(path: string, contents: string): Promise<typeof tellStory> {
+    this.#instead = { path: join(PROJECT, path), contents };
+    const { outputFiles = [] } = await (await this.#context).rebuild();
+    return runInThisContext(outputFiles[0]?.text ?? '').tellStory;
+  }
+
+  async end(): Promise<void> {
+    await (await this.#context).dispose();
+  }
+}
+
+const BREAKS = CHANGED.map(({ title, text }) => {
+  const [, story = '', said = '', path = ''] =
+    /^\$ npm run story -- (\S+)\n(.*)\n\$ git checkout (\S+)$/s.exec(text) ?? [];
+  return { title, story, said, path };
+});
+
+suite('After a "Break it" change, the story prints what the book shows', () => {
+  const tellers = new StoryRunnerBuilder(BREAKS.map(({ path }) => basename(path)));
+  after(() => tellers.end());
+
+  for (const { title, story, said, path } of BREAKS) {
+    test(`${path}: ${title}`, async () => {
+      const tell = await tellers.tellerWith(path, changed(textOf(path), title));
+      const told = tell(textOf(story));
+      const verdict = verdictOf(told);
+      assert.match(verdict[0] ?? '', /^✗ /, 'the verdict says that something broke');
+      const now = [told.text, ...verdict].join('\n');
+      assert.deepEqual(missingIn(now, partsOf(said)), [], now);
+      assert.notDeepEqual(missingIn(textOf(story), partsOf(said)), [], 'it says so anyway');
+    });
+  }
+});

@@ -1,0 +1,109 @@
+/**
+ * Checks the book's figures, `pictures/*.svg`, which are edited by hand. The light and the dark
+ * version of a figure may differ only in their colours, and both must agree with the code.
+ */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { after, before, suite, test } from 'node:test';
+import { THEMES } from '../../src/learn/diagram/palette.ts';
+import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
+import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS, RENEW_AFTER_MS } from '../../src/master-strategy.ts';
+import {
+  assertApart,
+  assertWithin,
+  boxesOf,
+  closeBrowser,
+  load,
+  openBrowser,
+  openPage,
+  skip,
+} from '../support/browser.ts';
+import { projectUrl } from '../support/project.ts';
+
+const PICTURES = projectUrl('test/pictures/');
+const textOf = (file: string) => readFileSync(new URL(file, PICTURES), 'utf8');
+const FILES = readdirSync(PICTURES);
+
+/** Returns the contents of the `<text>` elements. */
+function wordsIn(svg: string): string[] {
+  return [...svg.matchAll(/<text[^>]*>([^<]*)<\/text>/g)].map(([, text = '']) => text);
+}
+
+for (const file of FILES.filter((name) => name.endsWith('-light.svg'))) {
+  test(`light and dark figures differ only in their literal colours: ${file}`, () => {
+    const [light, dark] = [textOf(file), textOf(file.replace('light', 'dark'))];
+    assert.match(light, new RegExp(`fill="${THEMES.light.background}"`));
+    assert.match(dark, new RegExp(`fill="${THEMES.dark.background}"`));
+    const colourless = (svg: string) => svg.replaceAll(/#[0-9a-f]{6}/g, '#');
+    assert.equal(colourless(dark), colourless(light));
+    const inside = light.replace('http://www.w3.org/2000/svg', '');
+    assert.doesNotMatch(inside, /https?:|var\(|url\(|<style|<script|href|NaN|undefined/);
+  });
+}
+
+test('the lease figure shows the durations that the code uses', () => {
+  const said = wordsIn(textOf('lease-light.svg')).join(' ');
+  for (const ms of [HOLDER_WINDOW_MS, LEASE_WINDOW_MS, RENEW_AFTER_MS]) {
+    assert.match(said, new RegExp(`\\b${ms / 1_000} s`));
+  }
+});
+
+/** The calls in the layers figure, left to right: method, calling layer, calling method. */
+const CALLS = [
+  ['submit', '', ''],
+  ['whyNot', 'UpdateQueue', 'submit'],
+  ['enqueue', 'UpdateQueue', 'submit'],
+  ['pursue', 'UpdateQueue', 'enqueue'],
+  ['drive', 'BackoffResolution', 'pursue'],
+  ['prepare', 'BackoffResolution', 'drive'],
+  ['ask', 'ReplicatedValue', 'prepare'],
+] as const;
+
+test('the layers figure shows the layers of a master, with a dot for each override', () => {
+  const svg = textOf('layers-light.svg');
+  const server = readFileSync(projectUrl('server.ts'), 'utf8');
+  const layers = new Map<string, object>();
+  for (let at: object = MasterReplica.prototype; at !== Object.prototype; ) {
+    layers.set(at.constructor.name, at);
+    at = Object.getPrototypeOf(at);
+  }
+  const described = [...server.matchAll(/^ \* {3}- `(\w+)` +(.+)$/gm)].reverse();
+  const names = described.map(([, name = '']) => name);
+  const said = wordsIn(svg).join(' ');
+  assert.ok(said.startsWith(described.map(([, name, does]) => `${name} ${does}`).join(' ')));
+  assert.deepEqual(
+    [...layers.keys()].filter((name) => names.includes(name)),
+    names,
+  );
+  const hooks = Object.getPrototypeOf(layers.get('ReplicatedValue'));
+  const hasMethod = (name: string, method: string) =>
+    Object.hasOwn(layers.get(name) ?? {}, method) ||
+    (name === 'ReplicatedValue' && Object.hasOwn(hooks, method));
+  const dots = [...svg.matchAll(/<circle cx="([0-9.]+)" cy="([0-9.]+)"/g)].map(String);
+  for (const [column, [call, by, method]] of CALLS.entries()) {
+    for (const [row, name] of names.entries()) {
+      const dot = `cx="${328 + 67 * column}" cy="${128 + 48 * row}"`;
+      const hasDot = dots.some((one) => one.includes(dot));
+      assert.equal(hasDot, hasMethod(name, call), `${call} in ${name}`);
+    }
+    if (by === '') continue;
+    const made = Object.getOwnPropertyDescriptor(layers.get(by), method)?.value;
+    assert.ok(String(made).includes(`this.${call}(`), `${by}.${method}: ${call}`);
+  }
+});
+
+suite('A figure in a browser', { skip }, () => {
+  before(openBrowser);
+  after(closeBrowser);
+
+  for (const file of FILES) {
+    test(`has no overlapping or clipped text: ${file}`, async (t) => {
+      const page = await openPage(t);
+      await load(t, page, `<!doctype html><meta charset="utf-8">${textOf(file)}`);
+      const boxes = await boxesOf(page);
+      assert.equal(boxes.length, wordsIn(textOf(file)).length);
+      assertApart(boxes);
+      await assertWithin(page);
+    });
+  }
+});

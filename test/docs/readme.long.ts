@@ -1,0 +1,64 @@
+/** Checks that the terminal lines shown in the book are lines that servers really print. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import { run as simulate } from '../../src/learn/simulation/run.ts';
+import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import { World } from '../../src/learn/simulation/world.ts';
+import { ConsoleLines, plainPaint } from '../../src/trace/console.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+import { NoShouting } from '../examples/no-shouting.ts';
+import { Tally } from '../examples/tally.ts';
+import { CHANGED, LISTINGS, textOf } from '../support/book.ts';
+import { STORY_NAMES } from '../support/drawn-runs.ts';
+
+const TERMINAL_LINE = /^[0-9]{2}:[0-9]{2}\.[0-9]{3} [A-Z] /;
+
+/** Normalizes a terminal line by masking times, values, server names and numbers. */
+function wordingOf(line: string): string {
+  return line
+    .replace(/^[0-9:.]+ /, '')
+    .replaceAll(/"[^"]*"/g, 'VALUE')
+    .replaceAll(/\b[A-Z]{1,3}\b/g, 'UID')
+    .replaceAll(/[0-9]+/g, '0')
+    .replaceAll(/ +/g, ' ');
+}
+
+/** Returns the lines that a terminal would show for the events of `run`. */
+function saidIn(run: (trace: (event: TraceEvent) => void) => void): string[] {
+  const lines: string[] = [];
+  const write = (line: string) => lines.push(line);
+  const uids = ['A', 'B', 'C'];
+  const console = new ConsoleLines({ uids, verbose: true, paint: plainPaint, write });
+  run((event) => console.show(event));
+  console.endTurn();
+  return lines;
+}
+
+/** Simulates a server with the example layers of the book. */
+function runOwnLayers(trace: (event: TraceEvent) => void): void {
+  const wrong = (_: number, why: string) => assert.fail(why);
+  const replicaClass = Tally(NoShouting(PlainReplica));
+  const world = new World({ uids: ['A'], seed: 1, replicaClass, trace, wrong });
+  for (const machine of world.machines.values()) machine.start();
+  for (const value of ['HELLO', 'hello']) world.submit('A', value);
+  world.runUntil(6_000);
+}
+
+test('every terminal line in the book matches one that servers print', () => {
+  const stories = STORY_NAMES.flatMap((name) => textOf(`test/stories/${name}.txt`).split('\n'));
+  const wordings = new Set([...stories, ...saidIn(runOwnLayers)].map(wordingOf));
+  for (let seed = 1; seed <= 20; seed += 1) {
+    for (const leases of [true, false]) {
+      const run = saidIn((trace) => simulate(drawSchedule(seed, 3, 60, null), { leases }, trace));
+      for (const line of run) wordings.add(wordingOf(line));
+    }
+  }
+  // Output after a deliberate source change is checked by `broken-by-hand.test.ts` instead.
+  const unchanged = LISTINGS.filter((listing) => !CHANGED.includes(listing));
+  const shown = unchanged.flatMap(({ text }) => text.split('\n'));
+  const unknown = shown.filter((line) => {
+    return TERMINAL_LINE.test(line) && !wordings.has(wordingOf(line));
+  });
+  assert.deepEqual(unknown, []);
+});

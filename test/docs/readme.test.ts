@@ -1,0 +1,226 @@
+/**
+ * The facts in the book are right: its listings match the files, its links work, and the files,
+ * names, options and commands that it mentions exist. This test does not check the wording.
+ *
+ * If the source of a listing has changed, `REWRITE=1` updates the listing:
+ *
+ *     REWRITE=1 node --import tsx --test test/docs/readme.test.ts
+ */
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { test } from 'node:test';
+import { convert, LoggerManager, MemoryLogger } from '@asciidoctor/core';
+import { GOALS } from '../../src/learn/playground/goals.ts';
+import { ALL_BREAKS } from '../../src/learn/simulation/broken/all.ts';
+import { wrongInEvent } from '../../src/trace/events.ts';
+import {
+  CHAPTERS,
+  commandsIn,
+  LISTINGS,
+  type Listing,
+  missingIn,
+  PROSE,
+  parseCommand,
+  partsOf,
+  QUOTES,
+  refreshed,
+  textOf,
+} from '../support/book.ts';
+import { STORY_NAMES } from '../support/drawn-runs.ts';
+import { PROJECT } from '../support/project.ts';
+
+const isFile = (path: string) => path !== '' && existsSync(join(PROJECT, path));
+const SOURCES = ['.', 'src', 'test'].flatMap((directory) => {
+  const options = { recursive: directory !== '.', encoding: 'utf8' } as const;
+  const names = readdirSync(join(PROJECT, directory), options);
+  return names.filter((name) => name.endsWith('.ts')).map((name) => posix.join(directory, name));
+});
+
+// Listings.
+
+test('a listing titled with a file name matches the contents of that file', () => {
+  const named = LISTINGS.filter(({ title }) => isFile(title));
+  const stale = named.flatMap((listing) => {
+    const gone = missingIn(textOf(listing.title), partsOf(listing.text));
+    return gone.filter((part) => process.env['REWRITE'] !== '1' || !refresh(listing, part));
+  });
+  const advice = 'the file no longer contains these lines of the book (see the top of this test)';
+  assert.equal(stale.join('\n…\n'), '', advice);
+});
+
+/** Updates a listing from its source file. Returns false if its position cannot be found. */
+function refresh({ chapter, title, text }: Listing, part: string): boolean {
+  const now = refreshed(part, textOf(title));
+  if (now === null) return false;
+  const changed = textOf(chapter).replace(
+    `\n${text}\n`,
+    () => `\n${text.replace(part, () => now)}\n`,
+  );
+  writeFileSync(join(PROJECT, chapter), changed);
+  return true;
+}
+
+test('refreshed finds the new text of a listing after its source has changed', () => {
+  const text = 'a\nb {\n  c\n  d\n}\n\nx {\n}\n';
+  assert.equal(refreshed('b {\n  c\n  old\n}', text), 'b {\n  c\n  d\n}');
+  assert.equal(refreshed('old {\n  c\n  d\n}', text), 'b {\n  c\n  d\n}');
+  assert.equal(refreshed('b {\n  c\n}', text), 'b {\n  c\n  d\n}');
+  assert.equal(refreshed('was\nhere\nonce\n}', text), null);
+});
+
+test('a TypeScript listing titled with a path names a file that exists', () => {
+  for (const { language, title, chapter } of LISTINGS) {
+    const isPath = /^\S+\/\S+\.ts$/.test(title);
+    assert.ok(language !== 'ts' || !isPath || isFile(title), `${chapter} shows ${title}`);
+  }
+});
+
+test('the trace events shown in the book are valid', () => {
+  for (const line of LISTINGS.flatMap(({ text }) => text.split('\n'))) {
+    if (/^\{"at":.*\}$/.test(line)) assert.equal(wrongInEvent(JSON.parse(line)), null, line);
+  }
+});
+
+// Links.
+
+/** Two ways to render a chapter: with Asciidoctor itself, and as a code host such as GitHub. */
+const HOSTS = {
+  Asciidoctor: { safe: 'safe', standalone: true, attributes: {} },
+  'a code host': {
+    safe: 'secure',
+    standalone: false,
+    attributes: { showtitle: '', idprefix: '', idseparator: '-', 'env-github': '' },
+  },
+} as const;
+
+for (const [host, options] of Object.entries(HOSTS)) {
+  test(`${host} renders the book without a warning, and all links work`, async () => {
+    const log = MemoryLogger.create();
+    LoggerManager.logger = log;
+    const pages = new Map<string, string>();
+    for (const chapter of CHAPTERS) {
+      pages.set(chapter, String(await convert(textOf(chapter), options)));
+    }
+    const said = log.getMessages().map((said) => `${said.getSeverity()} ${said.getText()}`);
+    assert.deepEqual(said, []);
+
+    const linked = new Set(['README.adoc']);
+    for (const [chapter, page] of pages) {
+      const ids = valuesOf(page, 'id');
+      assert.equal(new Set(ids).size, ids.length, `${chapter} has an id twice`);
+      const links = [
+        ...valuesOf(page, 'href'),
+        ...valuesOf(page, 'src'),
+        ...valuesOf(page, 'srcset'),
+      ];
+      for (const link of links.filter((link) => !/^(?:https?|data):/.test(link))) {
+        const [path = '', id = ''] = link.split('#');
+        const file = path === '' ? chapter : posix.join(posix.dirname(chapter), path);
+        assert.ok(isFile(file), `${chapter}: ${link}`);
+        const there = valuesOf(pages.get(file) ?? '', 'id');
+        assert.ok(id === '' || there.includes(id), `${chapter}: ${link}`);
+        linked.add(file);
+      }
+    }
+    assert.deepEqual(
+      CHAPTERS.filter((chapter) => !linked.has(chapter)),
+      [],
+      'no link leads there',
+    );
+  });
+}
+
+/** The values of all attributes with this name on a page. */
+function valuesOf(page: string, attribute: string): string[] {
+  const found = page.matchAll(new RegExp(` ${attribute}="([^"]*)"`, 'g'));
+  return [...found].map(([, value = '']) => value);
+}
+
+test('no inline command in the book is altered by typographic replacements', () => {
+  for (const [, quote = ''] of PROSE.matchAll(/(?<!\+)`([^`+]+)`/g)) {
+    assert.doesNotMatch(quote, / -- |->/, `needs marks like this: \`+${quote}+\``);
+  }
+});
+
+test('the book contains no machine-specific paths', () => {
+  const text = CHAPTERS.map(textOf).join('\n');
+  assert.doesNotMatch(text, /\/(?:work|root|tmp|home|Users)\//);
+});
+
+// Names.
+
+test('the files and names in the book exist', () => {
+  const paths = PROSE.match(/\b(?:src|test)\/[\w./-]*[\w/]/g) ?? [];
+  assert.deepEqual(
+    paths.filter((path) => !isFile(path)),
+    [],
+    'no such files',
+  );
+
+  const code = [...SOURCES, 'tsconfig.json', 'tsconfig.build.json', 'package.json'].map(textOf);
+  const all = new Set(code.join('\n').toLowerCase().match(/#?\w+/g));
+  const names = QUOTES.filter((quote) => /^#?(?:[a-z]+[A-Z]\w*|[A-Z]+[a-z]\w*)$/.test(quote));
+  assert.deepEqual(
+    names.filter((name) => !all.has(name.toLowerCase())),
+    [],
+    'no source has such names',
+  );
+});
+
+test('the pages of parts II and III name all of their files', () => {
+  for (const folder of ['src/beyond/store', 'src/beyond/leaderless']) {
+    const names = readdirSync(join(PROJECT, folder)).filter((name) => name.endsWith('.ts'));
+    const page = textOf(`${folder}/README.adoc`);
+    assert.deepEqual(
+      names.filter((name) => !page.includes(`\`${name}\``)),
+      [],
+      `no row in ${folder}/README.adoc`,
+    );
+  }
+});
+
+test('the goals, stories and broken rules in the book exist', () => {
+  const breaks = ALL_BREAKS.map(({ name }) => name);
+  const known = { goal: GOALS.map(({ name }) => name), at: STORY_NAMES, break: breaks };
+  const commands = LISTINGS.flatMap(({ text }) => commandsIn(text));
+  for (const text of [...QUOTES, ...commands]) {
+    const found = text.matchAll(/(?:^#|--)(goal|at|break)[= ]([a-z0-9-]+)/g);
+    for (const [, kind, name = ''] of found) {
+      assert.ok(known[kind as keyof typeof known].includes(name), text);
+    }
+  }
+});
+
+// Commands.
+
+/** Returns the source of a program, followed by that of all project files it imports. */
+function programText(path: string, seen = new Set<string>()): string {
+  if (seen.has(path) || !isFile(path)) return '';
+  seen.add(path);
+  const text = textOf(path);
+  const imports = [...text.matchAll(/\b(?:from |import\()'(\.[^']+)'/g)];
+  return (
+    text +
+    imports.map(([, to = '']) => programText(posix.join(posix.dirname(path), to), seen)).join('')
+  );
+}
+
+test('every command in the book exists, and so do its options', () => {
+  const shown = LISTINGS.flatMap(({ text }) => commandsIn(text));
+  const quoted = QUOTES.filter((quote) => /^(?:npm run|npx tsx|node) /.test(quote));
+  const texts = new Map<string, string>();
+  for (const line of [...shown, ...quoted]) {
+    const command = parseCommand(line);
+    if (command === null) continue;
+    const { file, args } = command;
+    assert.ok(isFile(file), line);
+    if (!texts.has(file)) texts.set(file, programText(file));
+    // The words after -- are a command of their own.
+    const own = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
+    for (const option of own.filter((arg) => /^--[a-z]/.test(arg))) {
+      const isKnown = new RegExp(`[\\s'\`"]${option}\\b(?!-)`).test(texts.get(file) ?? '');
+      assert.ok(isKnown, `${file} has no option ${option}: ${line}`);
+    }
+  }
+});

@@ -1,0 +1,267 @@
+/**
+ * Tests how the HTTP server handles malformed, slow, oversized, ambiguous and pipelined requests.
+ */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { suite, test } from 'node:test';
+import { type DoorInTest, openDoor } from '../support/http-server.ts';
+
+const HOST = 'host: localhost\r\n';
+const CHUNKED = 'transfer-encoding: chunked\r\n';
+/** The beginnings of requests that read and change a key. */
+const GET_A = `GET /kv/a HTTP/1.1\r\n${HOST}`;
+const PUT_A = `PUT /kv/a HTTP/1.1\r\n${HOST}`;
+const TUNNEL = 'CONNECT localhost:1 HTTP/1.1\r\n\r\n';
+const ONE_BYTE = 'content-length: 1\r\n\r\nx';
+const LAST = `GET /health HTTP/1.1\r\n${HOST}connection: close\r\n\r\n`;
+
+function put(key: string, value: string, headers = ''): string {
+  const length = `content-length: ${value.length}`;
+  return `PUT /kv/${key} HTTP/1.1\r\n${HOST}${headers}${length}\r\n\r\n${value}`;
+}
+
+/** The statuses in the answers, in order. */
+function statusesIn(text: string): number[] {
+  return [...text.matchAll(/HTTP\/1\.1 ([0-9]{3}) /g)].map(([, status]) => Number(status));
+}
+
+/** Asserts that the server still answers, and that the store contains exactly `stored`. */
+async function assertStoreContains(at: DoorInTest, stored: Readonly<Record<string, string>> = {}) {
+  const { status, json } = await at.ask('GET', '/kv');
+  assert.equal(status, 200);
+  const keys: readonly { readonly key: string; readonly value: string }[] = json.keys;
+  assert.deepEqual(Object.fromEntries(keys.map(({ key, value }) => [key, value])), stored);
+}
+
+suite('invalid HTTP', () => {
+  const wrong: Readonly<Record<string, readonly [status: number, text: string | Buffer]>> = {
+    'no request line': [400, 'hello\r\n\r\n'],
+    'binary garbage': [400, Buffer.from([0, 1, 2, 255, 13, 10, 13, 10])],
+    TLS: [400, Buffer.from('160301020001000001fc0303', 'hex')],
+    'HTTP/2': [400, 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'],
+    'HTTP/0.9': [400, 'GET /kv/a\r\n'],
+    'an unknown HTTP version': [400, `GET /kv/a HTTP/3.7\r\n${HOST}\r\n`],
+    'an unknown method': [501, `BREW /kv/a HTTP/1.1\r\n${HOST}\r\n`],
+    'a NUL in the target': [400, `GET /kv/a\0b HTTP/1.1\r\n${HOST}\r\n`],
+    'a NUL in a header': [400, `${GET_A}x: \0\r\n\r\n`],
+    'a space in the target': [400, `GET /kv/a b HTTP/1.1\r\n${HOST}\r\n`],
+    'a header without a name': [400, `${GET_A}: x\r\n\r\n`],
+    'a space before a colon': [400, `${PUT_A}content-length : 1\r\n\r\nx`],
+    'a folded header': [400, `${PUT_A}x: y\r\n ${CHUNKED}\r\n`],
+    'a lone CR': [400, `${GET_A}x: a\rcontent-length: 5\r\n\r\n`],
+    'no host': [400, 'GET /kv/a HTTP/1.1\r\n\r\n'],
+    'two hosts': [400, `${GET_A}${HOST}\r\n`],
+    'a length and chunks': [400, `${PUT_A}content-length: 4\r\n${CHUNKED}\r\n0\r\n\r\n`],
+    'chunks and a length': [400, `${PUT_A}${CHUNKED}content-length: 4\r\n\r\n0\r\n\r\n`],
+    'two lengths': [400, `${PUT_A}content-length: 1\r\ncontent-length: 2\r\n\r\nxy`],
+    'a length twice': [400, `${PUT_A}content-length: 1, 1\r\n\r\nx`],
+    'a negative length': [400, `${PUT_A}content-length: -1\r\n\r\nx`],
+    'a length with a sign': [400, `${PUT_A}content-length: +1\r\n\r\nx`],
+    'a hexadecimal length': [400, `${PUT_A}content-length: 0x1\r\n\r\nx`],
+    'a length beyond all limits': [400, `${PUT_A}content-length: 99999999999999999999\r\n\r\nx`],
+    'an encoding other than chunked': [501, `${PUT_A}transfer-encoding: xchunked\r\n\r\n0\r\n\r\n`],
+    'chunked, then identity': [
+      400,
+      `${PUT_A}transfer-encoding: chunked, identity\r\n\r\n0\r\n\r\n`,
+    ],
+    'gzip, then chunked': [501, `${PUT_A}transfer-encoding: gzip, chunked\r\n\r\n0\r\n\r\n`],
+    'chunks in HTTP/1.0': [
+      400,
+      `PUT /kv/a HTTP/1.0\r\n${HOST}connection: keep-alive\r\n${CHUNKED}\r\n0\r\n\r\n`,
+    ],
+    'HTTP/2.0 in the request line': [505, `GET /kv/a HTTP/2.0\r\n${HOST}\r\n`],
+    'HTTP/0.9 in the request line': [505, `GET /kv/a HTTP/0.9\r\n${HOST}\r\n`],
+    'a PUT with Content-Range': [400, `${PUT_A}content-range: bytes 0-0/5\r\n${ONE_BYTE}`],
+    'an unknown expectation': [417, `${PUT_A}expect: x\r\n${ONE_BYTE}`],
+    'one expectation too many': [417, `${PUT_A}expect: 100-continue, x\r\n${ONE_BYTE}`],
+    'a CONNECT request': [405, TUNNEL],
+    'a chunk that is longer than announced': [400, `${PUT_A}${CHUNKED}\r\n1\r\nxy\r\n0\r\n\r\n`],
+    'a chunk without a length': [400, `${PUT_A}${CHUNKED}\r\nz\r\nx\r\n0\r\n\r\n`],
+    'headers that are too long': [431, `${GET_A}x: ${'y'.repeat(9_000)}\r\n\r\n`],
+    'a target that is too long': [431, `GET /kv/${'a'.repeat(9_000)} HTTP/1.1\r\n${HOST}\r\n`],
+    'too many headers': [431, `${GET_A}${'x: y\r\n'.repeat(5_000)}\r\n`],
+    'a body that is announced as too long': [413, `${PUT_A}content-length: 40000\r\n\r\n`],
+    'an oversized body with Expect: 100-continue': [
+      413,
+      `${PUT_A}expect: 100-continue\r\ncontent-length: 40000\r\n\r\n`,
+    ],
+    'a chunked body that is too long': [413, `${PUT_A}${CHUNKED}\r\n9000\r\n${'x'.repeat(0x9000)}`],
+    'chunks with long extensions': [413, `${PUT_A}${CHUNKED}\r\n1;${'x'.repeat(20_000)}\r\nx\r\n`],
+  };
+
+  for (const [what, [status, text]] of Object.entries(wrong)) {
+    test(`${what} gets ${status}, and the connection is closed`, async (t) => {
+      const at = await openDoor(t);
+      const answer = await at.raw(text, put('smuggled', 'x'), LAST);
+      assert.deepEqual(statusesIn(answer), [status], answer);
+      assert.match(answer, /\r\ncontent-type: application\/problem\+json\r\n/);
+      assert.match(answer, /\r\nconnection: close\r\n/i);
+      assert.match(answer, /\r\ndate: .* GMT\r\n/i); // Node does not add it to every response
+      await assertStoreContains(at);
+    });
+  }
+});
+
+suite('slow and incomplete requests', () => {
+  const limits = { headersMs: 200, requestMs: 400, lookEveryMs: 50 };
+
+  for (const [what, start, drip] of [
+    ['a silent client', '', ''],
+    ['headers byte by byte', 'GET /kv/a HTTP/1.1\r\nx: ', 'x'],
+    ['a body byte by byte', `${PUT_A}content-length: 1000\r\n\r\n`, 'x'],
+    ['a chunked body byte by byte', `${PUT_A}${CHUNKED}\r\n`, '1\r\nx\r\n'],
+  ] as const) {
+    test(`the server times out with 408 on ${what}`, async (t) => {
+      const at = await openDoor(t, { limits });
+      const { socket, closed } = at.connect();
+      socket.write(start);
+      const timer = setInterval(() => socket.write(drip), 20);
+      assert.deepEqual(statusesIn(await closed), [408]);
+      clearInterval(timer);
+      await assertStoreContains(at);
+    });
+  }
+
+  test('a truncated request has no effect', async (t) => {
+    const at = await openDoor(t);
+    const whole = put('a', 'value');
+    for (let bytes = 1; bytes < whole.length; bytes += 7) {
+      const { socket, closed } = at.connect();
+      socket.end(whole.slice(0, bytes));
+      await closed;
+    }
+    await assertStoreContains(at);
+  });
+
+  test('a connection is closed if its client does not read the response', async (t) => {
+    const at = await openDoor(t, { limits: { idleMs: 2_000 } });
+    for (let number = 1; number <= 40; number += 1) await at.set(['a', 'x'.repeat(32_000)]);
+    const many = `GET /log?limit=1000 HTTP/1.1\r\n${HOST}\r\n`.repeat(20);
+    // Node's HTTP server stops managing a connection after a CONNECT request.
+    const deaf = [many, `${many}${TUNNEL}`].map((sent) => {
+      const { socket } = at.connect();
+      socket.pause().write(sent);
+      return socket;
+    });
+    await at.metrics(/^paxos_http_connections 1$/m);
+    for (const socket of deaf) socket.destroy();
+  });
+});
+
+suite('HTTP request and connection limits', () => {
+  test('too many pipelined requests get 503', async (t) => {
+    const at = await openDoor(t, { limits: { pipelined: 3 } });
+    const one = `GET /health HTTP/1.1\r\n${HOST}\r\n`;
+    const answer = await at.raw(one.repeat(500));
+    const statuses = statusesIn(answer);
+    assert.deepEqual([statuses.at(-1), statuses.length < 10], [503, true]);
+    assert.match(answer, /too many pending requests on this connection/);
+  });
+
+  test('sequential requests on one connection do not count as pipelined', async (t) => {
+    const at = await openDoor(t, { limits: { pipelined: 3 } });
+    const { socket, closed } = at.connect();
+    for (let time = 0; time < 6; time += 1) {
+      socket.write(`${GET_A}\r\n`);
+      await once(socket, 'data');
+    }
+    socket.write(LAST);
+    assert.deepEqual(statusesIn(await closed), [...Array(6).fill(404), 200]);
+  });
+
+  test('a connection above the limit gets 503, and a closed one frees its place', async (t) => {
+    const at = await openDoor(t, { limits: { connections: 3 } });
+    const held = [at.connect(), at.connect(), at.connect()];
+    for (const { socket } of held) socket.write(`${GET_A}\r\n`);
+    await Promise.all(held.map(({ socket }) => once(socket, 'data')));
+    const { status, headers, json } = await at.ask('PUT', '/kv/a', {}, 'refused');
+    assert.deepEqual([status, headers['retry-after'], json.outcome], [503, '1', 'no effect']);
+    assert.match(at.rejects.join(), /HTTP: too many connections: 3 are allowed;/);
+    for (const { socket } of held) socket.write(LAST);
+    await Promise.all(held.map(({ closed }) => closed));
+    let answer = await at.ask('GET', '/kv/a');
+    // The server may notice the closed connections later than their clients do.
+    while (answer.status === 503) answer = await at.ask('GET', '/kv/a');
+    assert.equal(answer.status, 404);
+  });
+
+  test('watchers get at most half of the connections', async (t) => {
+    const at = await openDoor(t, { limits: { connections: 4 } });
+    const watch = async () => (await at.open('GET', '/watch')).on('error', () => {}).statusCode;
+    assert.deepEqual([await watch(), await watch(), await watch()], [200, 200, 503]);
+    await at.talk(['PUT /kv/a 1', 201]);
+  });
+
+  test('a connection that pipelines requests behind a watch stream is closed', async (t) => {
+    const at = await openDoor(t);
+    const one = `GET /health HTTP/1.1\r\n${HOST}\r\n`;
+    await at.raw(`GET /watch HTTP/1.1\r\n${HOST}\r\n`, one.repeat(10_000));
+    await at.metrics(/^paxos_http_connections 1$/m);
+    // The closed connection's requests no longer count, so a smaller burst still gets its 503.
+    assert.equal(statusesIn(await at.raw(one.repeat(100))).at(-1), 503);
+  });
+});
+
+suite('pipelined HTTP requests', () => {
+  const [one, two, other] = [put('a', '1'), put('a', '2'), put('b', '3')];
+  const closing = put('a', '1', 'connection: close\r\n');
+  const upgrade = put('a', '1', 'connection: upgrade\r\nupgrade: h2c\r\n');
+  const local = `GET /kv/a?local HTTP/1.1\r\n${HOST}\r\n`;
+  const proxied = `GET http://localhost/kv/a HTTP/1.1\r\n${HOST}\r\n`;
+  const noLength = `${PUT_A}content-length: x\r\n\r\n`;
+  const unread = `PUT /kv/%ZZ HTTP/1.1\r\n${HOST}${ONE_BYTE}`;
+  const chunks = `${PUT_A}${CHUNKED}\r\n1\r\nx\r\n2;e=1\r\nyz\r\n0\r\nt: u\r\n\r\n`;
+  /**
+   * For each case: the bytes sent, the expected statuses, and the final value of the only key, `a`.
+   */
+  const cases: Readonly<Record<string, readonly [string, readonly number[], string]>> = {
+    'continue after an error': [`${GET_A}\r\n${one}${LAST}`, [404, 201, 200], '1'],
+    'read what was set before': [`${one}${local}${LAST}`, [201, 200, 200], '1'],
+    'can have an absolute URL, as from a proxy': [`${one}${proxied}${LAST}`, [201, 200, 200], '1'],
+    'can have chunks and trailers': [`${chunks}${LAST}`, [201, 200], 'xyz'],
+    'stop at a malformed request': [`${one}${two}x\r\n\r\n${other}`, [201, 200, 400], '2'],
+    'stop at an invalid Content-Length': [`${one}${two}${noLength}${other}`, [201, 200, 400], '2'],
+    'stop at a CONNECT request': [`${one}${two}${TUNNEL}${other}`, [201, 200, 405], '2'],
+    'stop after a request whose body was not read': [`${one}${unread}${other}`, [201, 400], '1'],
+    'stop after Connection: close': [`${closing}${other}`, [201], '1'],
+    'stop after an Upgrade request': [`${upgrade}${other}`, [201], '1'],
+    'stop after an HTTP/1.0 request': [`${one}GET /kv/a HTTP/1.0\r\n\r\n${other}`, [201, 200], '1'],
+  };
+  for (const [what, [sent, statuses, a]] of Object.entries(cases)) {
+    test(what, async (t) => {
+      const at = await openDoor(t);
+      assert.deepEqual(statusesIn(await at.raw(sent)), statuses);
+      await assertStoreContains(at, { a });
+    });
+  }
+
+  test('take effect in their order', async (t) => {
+    const at = await openDoor(t);
+    const values = Array.from({ length: 20 }, (_, index) => `${index}`);
+    const answer = await at.raw(`${values.map((value) => put('a', value)).join('')}${LAST}`);
+    assert.deepEqual(statusesIn(answer), [201, ...Array(20).fill(200)]);
+    const { json } = await at.ask('GET', '/log');
+    const updates = json.links.map(({ link }: { link: { update: string } }) => link.update);
+    assert.equal(updates.join(), values.map((value) => `set a ${value}`).join());
+  });
+});
+
+test('the HTTP server supports Expect: 100-continue', async (t) => {
+  const at = await openDoor(t);
+  const { socket, closed } = at.connect();
+  socket.write(`${PUT_A}expect: 100-continue\r\ncontent-length: 2\r\n\r\n`);
+  await once(socket, 'data');
+  socket.write(`hi${LAST}`);
+  assert.deepEqual(statusesIn(await closed), [100, 201, 200]);
+  await assertStoreContains(at, { a: 'hi' });
+});
+
+test('reports of rejected requests are rate-limited and printable ASCII', async (t) => {
+  const at = await openDoor(t);
+  await at.ask('GET', '/', { host: 'a\u00a0b' });
+  const startMs = performance.now();
+  await Promise.all(Array.from({ length: 100 }, () => at.raw('\u001b[2J\r\n\r\n')));
+  const seconds = Math.ceil((performance.now() - startMs) / 1_000);
+  assert.ok(at.rejects.length <= 12 * (seconds + 1), `${at.rejects.length} in ${seconds} s`);
+  for (const why of at.rejects) assert.match(why, /^[ -~]+$/);
+});

@@ -1,0 +1,773 @@
+/**
+ * Tests every HTTP route with valid and invalid requests, and checks them against `openapi.json`.
+ */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { InnerClients } from '../../src/beyond/http/inner-clients.ts';
+import { ROUTES } from '../../src/beyond/http/routes.ts';
+import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import type { ClientMessage } from '../../src/messages.ts';
+import { wrongInEvent } from '../../src/trace/events.ts';
+import {
+  keeping,
+  openDoor,
+  SEEN,
+  SmallWatchedStore,
+  type Turn,
+  WatchedStore,
+} from '../support/http-server.ts';
+import { DESCRIPTION, resolved } from '../support/openapi-check.ts';
+
+/** Options for one server of three whose peers are unreachable. */
+const ALONE = { uids: ['A', 'B', 'C'], limits: { patienceMs: 600 } };
+const ID = { 'request-id': '00000000000000aa-1-1' };
+
+function take(owner: string): string {
+  return `POST /locks/job?owner=${owner}&ms=30000`;
+}
+
+const MOVE = [
+  { key: 'from', value: '70', if: '1' },
+  { key: 'to', value: '30', if: '2' },
+  { key: 'old', value: null },
+  { key: '..', value: 'a "b"', if: 'none' },
+  { key: 'rate', if: 'none' },
+];
+
+/**
+ * Sequences of requests by test title. Each runs on a new server, so instance numbers are known.
+ */
+const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
+  'a key is set, read and deleted; its ETag is the instance of its latest change': [
+    ['GET /kv/color', '404 there is no such key'],
+    ['PUT /kv/color dark "blue"\n', /^201 "1" {"key":"color","instance":1,"version":"1",/],
+    ['GET /kv/color', '200 "1" dark "blue"\n'],
+    ['GET /kv/color?local', '200 "1" dark "blue"\n'],
+    ['HEAD /kv/color', '200 "1"'],
+    ['PUT /kv/color red', /^200 "2" /],
+    ['DELETE /kv/color', /^200 {"key":"color","instance":3,"version":null,/],
+    ['DELETE /kv/color', 404],
+    ['GET /kv/color?local=true', 404],
+  ],
+  'a conditional PUT or DELETE takes effect only if its precondition holds': [
+    ['PUT /kv/a x', { 'if-match': '*' }, 412],
+    ['PUT /kv/a x', { 'if-match': '"1"' }, '412 there is no such key'],
+    ['PUT /kv/a x', { 'if-none-match': '*' }, /^201 "3"/],
+    ['PUT /kv/a x', { 'if-none-match': '*' }, '412 it was changed in 3'],
+    ['PUT /kv/a x', { 'if-match': '"3"' }, /^200 "5"/],
+    ['PUT /kv/a x', { 'if-match': '"3"' }, '412 it was changed in 5'],
+    ['PUT /kv/a x', { 'if-match': 'W/"5"' }, /^412 .* has a weak tag/],
+    ['PUT /kv/a x', { 'if-match': '"x"' }, '412 If-Match does not contain a valid version'],
+    ['DELETE /kv/a', { 'if-match': '""' }, '412 If-Match does not contain a valid version'],
+    ['DELETE /kv/a', { 'if-match': '"3"' }, 412],
+    ['PUT /kv/a x', { 'if-match': '"x,y", ,"3" ,"5",' }, /^200 "8"/],
+    ['DELETE /kv/a', { 'if-match': '"8"' }, 200],
+    ['DELETE /kv/a', { 'if-match': '*' }, 404],
+  ],
+  'a conditional GET of a key returns 304 or 412 according to its ETag': [
+    ['PUT /kv/a x', 201],
+    ['GET /kv/a', { 'if-none-match': '"1"' }, '304 "1"'],
+    ['GET /kv/a', { 'if-none-match': '"0", W/"1"' }, '304 "1"'],
+    ['GET /kv/a', { 'if-none-match': '*' }, '304 "1"'],
+    ['GET /kv/a', { 'if-none-match': '"0"' }, '200 "1" x'],
+    ['GET /kv/a', { 'if-match': '"1"' }, '200 "1" x'],
+    ['GET /kv/a', { 'if-match': '*' }, '200 "1" x'],
+    ['GET /kv/a', { 'if-match': '"0"' }, '412 it was changed in 1'],
+    ['GET /kv/a', { 'if-match': 'W/"1"' }, /^412 .* has a weak tag/],
+    ['GET /kv/b', { 'if-match': '*' }, 404],
+  ],
+  'a lock is acquired, renewed and released; its ETag is the fencing token': [
+    ['GET /locks/job', 404],
+    [take('alice'), /^201 "1" {"name":"job","owner":"alice","token":1,"ms":30000,"since":1,/],
+    [take('alice'), /^200 "1" .*"since":2,/],
+    [take('bob'), /^409 .*"detail":"held by alice, token 1",.*"owner":"alice","token":1/],
+    [
+      'POST /locks/job?ms=5000',
+      { 'if-match': '"1"' },
+      /^200 "1" {"name":"job","token":1,"ms":5000/,
+    ],
+    ['GET /locks/job', /^200 W\/"1" {"name":"job","owner":"alice","token":1,"ms":5000,"since":4}/],
+    ['POST /locks/job?ms=5000', { 'if-match': '"999"' }, 412],
+    ['DELETE /locks/job', { 'if-match': '"999"' }, 412],
+    ['DELETE /locks/job', { 'if-match': '"1"' }, 200],
+    ['DELETE /locks/job', { 'if-match': '"1"' }, 404],
+    [take('bob'), /^201 "9"/],
+  ],
+  'conditional requests on a lock compare ETags with its token': [
+    [take('alice'), { 'if-none-match': '*', ...ID }, /^201 "1"/],
+    [take('alice'), { 'if-none-match': '*', ...ID }, /^201 "1"/],
+    ['GET /locks/job', { 'if-none-match': 'W/"1"' }, '304 W/"1"'],
+    ['GET /locks/job', { 'if-none-match': '"0", "1"' }, 304],
+    ['GET /locks/job', { 'if-none-match': '"0"' }, 200],
+    ['GET /locks/job', { 'if-match': '"1"' }, 200],
+    ['GET /locks/job', { 'if-match': '*' }, 200],
+    ['GET /locks/job', { 'if-match': 'W/"1"' }, 412],
+    ['GET /locks/job', { 'if-match': '"0"' }, '412 held by alice, token 1'],
+    // Acquiring one's own lock again renews it, unless If-None-Match asks for a new lock.
+    [take('alice'), { 'if-none-match': '*' }, /^412 .*"token":1/],
+    [take('bob'), { 'if-none-match': '*' }, 409],
+    ['GET /locks/job', /"since":1}/],
+    [take('alice'), 200],
+    // For writes, the weak ETag that GET returns is accepted as the token.
+    ['POST /locks/job?ms=5000', { 'if-match': 'W/"1"' }, 200],
+    ['DELETE /locks/job', { 'if-match': '"1"', 'if-none-match': '*' }, 400],
+    ['DELETE /locks/job', { 'if-match': 'W/"1"' }, 200],
+  ],
+  'a write guarded by a lock needs the current fencing token': [
+    ['PUT /kv/a 1', 201],
+    [take('alice'), 201],
+    ['PUT /kv/b?lock=job&token=2 2', 201],
+    ['PUT /kv/b?lock=job&token=1 1', '412 held by alice, token 2'],
+    ['DELETE /kv/b?lock=other&token=2', 412],
+    ['GET /kv/b', '200 "3" 2'],
+    ['DELETE /kv/b?lock=job&token=2', 200],
+    ['POST /kv?lock=job&token=1 [{"key":"b","value":"1"}]', /^412 (?!.*"change")/],
+    ['POST /kv?lock=job&token=2 [{"key":"b","value":"2"}]', 200],
+    ['POST /kv?lock=job&token=2 [{"key":"b","if":"none"}]', /^412 .*"change":1}/],
+  ],
+  'POST /kv applies several changes atomically': [
+    ['PUT /kv/from 100', 201],
+    ['PUT /kv/to 0', 201],
+    ['PUT /kv/old x', 201],
+    [`POST /kv ${JSON.stringify(MOVE)}`, /^200 {"instance":4,/],
+    [`POST /kv ${JSON.stringify(MOVE)}`, /^412 .*"it was changed in 4",.*"change":1}/],
+    ['GET /kv?prefix=.', /"keys":\[{"key":"\.\.","version":"4","value":"a \\"b\\""}\]/],
+    ['GET /kv/from', '200 "4" 70'],
+    ['GET /kv/to', '200 "4" 30'],
+    ['GET /kv/old', 404],
+    ['POST /kv [{"key":"a","value":"1"},{"key":"old","value":null}]', /^412 .*"change":2}/],
+    ['POST /kv [{"key":"a","value":"1"},{"key":"to","if":"none"}]', /^412 .*"change":2}/],
+    ['GET /kv/a', 404],
+    ['POST /kv [{"key":"b","value":"1"}]', ID, /^200 {"instance":8,/],
+    ['POST /kv [{"key":"b","value":"1"}]', ID, /^200 {"instance":8,/],
+    ['POST /kv [{"key":"b","value":"2"}]', ID, 409],
+  ],
+  'OPTIONS lists the methods that a path allows': [
+    ['OPTIONS /kv/a', '204 GET, HEAD, PUT, DELETE, OPTIONS'],
+    ['OPTIONS /locks/a', '204 GET, HEAD, POST, DELETE, OPTIONS'],
+    ['OPTIONS /watch', '204 GET, HEAD, OPTIONS'],
+    ['OPTIONS *', '204 GET, HEAD, PUT, POST, DELETE, OPTIONS'],
+    ['PUT /watch', /^405 GET, HEAD, OPTIONS .*"this path allows GET, HEAD, OPTIONS"/],
+  ],
+  'a retry gets the same response, and reusing its Request-Id otherwise gets 409': [
+    ['PUT /kv/a 1', ID, /^201 "1"/],
+    ['PUT /kv/a 2', 200],
+    ['PUT /kv/a 1', ID, /^201 "1"/],
+    ['GET /kv/a', '200 "2" 2'],
+    ['DELETE /kv/a', ID, 409],
+    [take('alice'), ID, 409],
+    ['DELETE /locks/job', { ...ID, 'if-match': '"1"' }, 409],
+  ],
+};
+
+for (const [what, turns] of Object.entries(CONVERSATIONS)) {
+  test(what, async (t) => (await openDoor(t)).talk(...turns));
+}
+
+const LONG = 'x'.repeat(201);
+/** Invalid requests and their expected errors. */
+const INVALID_REQUESTS: readonly Turn[] = [
+  [
+    'GET /',
+    /^404 {"title":"Not Found","status":404,"detail":"unknown path: see \/openapi.json"}\n$/,
+  ],
+  ['GET /KV/a', 404],
+  ['PUT //kv/a x', 404],
+  ['OPTIONS /x', 404],
+  ['GET /kv/a/b', '404 unknown path; in a key, write / as %2F'],
+  ['GET /kv/', /^400 .* 1 to 200 characters; for the keys \. and \.\. use \/kv"/],
+  [`PUT /kv/${LONG} x`, /^400 .* 1 to 200 characters"/],
+  [`DELETE /kv/${LONG}`, /^400 .* 1 to 200 characters"/],
+  ['GET /kv/%ZZ', /^400 .* a % escape that is malformed/],
+  ['GET /kv/%C3', /^400 .* a % escape that is malformed/],
+  ['GET /kv/%ED%A0%80', /^400 .* a % escape that is malformed/],
+  ['GET /kv?prefix=%', /^400 .* a % escape that is malformed/],
+  ['GET /kv/a#b', /^400 .* printable ASCII/],
+  ['GET /kv/\u00e9', '400 the request is not valid HTTP'],
+  ['GET /kv/a?local&local', '400 duplicate parameter "local"'],
+  ['GET /kv/a?local=no', '400 local must be true or false'],
+  ['GET /kv/a?x=1', '400 this path takes local, not "x"'],
+  ['PUT /kv/a?local x', '400 this path takes lock, token, not "local"'],
+  ['GET /status?x', '400 this path takes no parameters, not "x"'],
+  ['GET /kv?limit=0', '400 limit must be a whole number from 1 to 1000'],
+  ['GET /kv?limit=1001', 400],
+  ['GET /kv?limit=1e2', 400],
+  ['GET /log?from=0', '400 from must be an instance number, 1 or higher'],
+  ['GET /log?from=999999999999999999', 400],
+  ['GET /watch?from=-1', /^400 .*"from must be an instance number/],
+  ['GET /watch', { 'last-event-id': 'x' }, /^400 .*"Last-Event-ID must be an instance number/],
+  ['PUT /kv/a x', { 'if-match': '*', 'if-none-match': '*' }, /^400 .*either If-Match or If-None/],
+  ['PUT /kv/a x', { 'if-none-match': '"1"' }, /^400 .*If-None-Match must be \*/],
+  ['PUT /kv/a x', { 'if-match': '1' }, '400 If-Match must be * or quoted ETags, like "17"'],
+  ['PUT /kv/a x', { 'if-match': '"1" "2"' }, 400],
+  ['PUT /kv/a x', { 'if-match': '"1", "' }, 400],
+  ['PUT /kv/a x', { 'if-match': ', ,' }, 400],
+  ['GET /kv/a', { 'if-none-match': 'x' }, /^400 .*If-None-Match must be \* or quoted ETags/],
+  ['DELETE /kv/a', { 'if-none-match': '*' }, '400 a key that does not exist cannot be deleted'],
+  ['PUT /kv/a x', { 'request-id': 'x' }, /^400 .*Request-Id must be like .*16 hexadecimal/],
+  ['GET /kv/a x', { 'content-length': '1' }, '400 GET takes no body here'],
+  ['GET /kv/a x', { 'transfer-encoding': 'chunked' }, '400 GET takes no body here'],
+  ['DELETE /kv/a x', { 'content-length': '1' }, '400 DELETE takes no body here'],
+  ['PATCH /kv/a x', /^501 .*unsupported method PATCH/],
+  ['PROPFIND /kv', 501],
+  [`PUT /kv/a ${'x'.repeat(32_769)}`, '413 the request body must be at most 32768 bytes'],
+  [`PUT /kv/a ${' '.repeat(32_768)}`, /^413 .*command has 32780 bytes/],
+  ['PUT /kv/a x', { 'content-encoding': 'gzip' }, /^415 .*send the value unencoded/],
+  ['PUT /kv/a x', { 'content-type': 'a/b; charset=utf-16' }, /^415 .*unsupported charset utf-16/],
+  ['POST /locks/job?ms=5000', /^400 .*has 1 to 64 printable/],
+  [`POST /locks/${LONG}?owner=a&ms=5000`, /^400 .*has 1 to 64 printable/],
+  ['GET /locks/a%20b', /^400 .*has 1 to 64 printable/],
+  ['POST /locks/job?owner=a', /^400 .*held for 100 to 86400000 ms/],
+  ['POST /locks/job?owner=a&ms=31536000000', /^400 .*held for 100 to 86400000 ms/],
+  ['POST /locks/job?ms=5000', { 'if-match': '*' }, /^400 .*If-Match must be one lock token/],
+  ['DELETE /locks/job', /^400 .*send its token in If-Match/],
+  ['DELETE /locks/a%20b', { 'if-match': '"1"' }, /^400 .*has 1 to 64 printable/],
+  ['DELETE /kv/a?lock=job', /^400 .*lock and token must be given together/],
+  ['DELETE /kv/a?token=1', /^400 .*lock and token must be given together/],
+  ['DELETE /kv/a?lock=job&token=x', /^400 .*a token is the number/],
+  [
+    'DELETE /kv/a?lock=job&token=1',
+    { 'if-match': '"1"' },
+    /^400 .*a version condition or a lock token/,
+  ],
+  ['POST /kv a=1', /^400 .*the body is not JSON/],
+  ['POST /kv {}', /^400 .*must be a non-empty list of changes/],
+  ['POST /kv []', /^400 .*must be a non-empty list of changes/],
+  ['POST /kv [1]', /^400 .*"change 1: expected an object like/],
+  [
+    'POST /kv [{"value":"1"}]',
+    /^400 .*"change 1: \\"key\\" must be a string of 1 to 200 characters/,
+  ],
+  [
+    'POST /kv [{"key":"","value":"1"}]',
+    /^400 .*"change 1: \\"key\\" must be a string of 1 to 200 char/,
+  ],
+  ['POST /kv [{"key":"a","value":1}]', /^400 .*"change 1: \\"value\\" must be a string/],
+  [
+    'POST /kv [{"key":"a","value":"1"},{"key":"b"}]',
+    /^400 .*"change 2: expected \\"value\\", \\"if\\" or both/,
+  ],
+  ['POST /kv [{"key":"a","value":"1","x":1}]', /^400 .*"change 1: unknown field \\"x\\": /],
+  ['POST /kv [{"key":"a","value":"1","if":17}]', /^400 .*"change 1: \\"if\\" must be a version/],
+  ['POST /kv [{"key":"a","value":"1","if":"x"}]', /^400 .*"change 1: \\"if\\" must be a version/],
+  ['POST /kv [{"key":"a\\ud800","value":"1"}]', /^400 .*an unpaired surrogate/],
+  ['POST /kv [{"key":"a","value":"\\udc00"}]', /^400 .*an unpaired surrogate/],
+  ['POST /kv [{"key":"a","value":"1"},{"key":"a","value":null}]', /^400 .*the key \\"a\\" twice/],
+  ['POST /kv []', { 'if-match': '*' }, /^400 .*use \\"if\\" in each change/],
+  ['POST /kv []', { 'if-none-match': '*' }, /^400 .*use \\"if\\" in each change/],
+  // The escaped command is four times as long as the value, and so exceeds the limit.
+  [`POST /kv [{"key":"a","value":"${'\\"'.repeat(10_000)}"}]`, 413],
+];
+
+test('an invalid HTTP request changes nothing, and its response names the error', async (t) => {
+  const at = await openDoor(t);
+  await at.set(['a', '1']);
+  const before = at.replica.digest;
+  await at.talk(...INVALID_REQUESTS);
+  const bad = await at.ask('PUT', '/kv/a', {}, Buffer.from([0xff]));
+  assert.deepEqual([bad.status, bad.json.detail], [400, 'the request body is not valid UTF-8']);
+  const tunnel = await at.raw('CONNECT a:1 HTTP/1.1\r\n\r\n');
+  assert.match(tunnel, /^HTTP\/1.1 405 .*\r\nallow: GET, HEAD, PUT, POST, DELETE, OPTIONS\r\n/s);
+  assert.equal(at.replica.digest, before);
+});
+
+suite('keys over HTTP', () => {
+  test('are served with length, type, instance and cache headers', async (t) => {
+    const at = await openDoor(t);
+    await at.set(['a', 'é'], ['b', '2']);
+    const { headers } = await at.ask('HEAD', '/kv/a');
+    assert.equal(headers['content-length'], '2');
+    assert.equal(headers['content-type'], 'text/plain; charset=utf-8');
+    assert.equal(headers['paxos-instance'], '2');
+    assert.equal(headers['cache-control'], 'no-store');
+  });
+
+  test('and their values can be any text', async (t) => {
+    const at = await openDoor(t);
+    const texts = ['a b', 'a/b', '"', '\\', '__proto__', 'if', 'é☃𝒳', '…', '\0', '%', '\n', '.'];
+    for (const text of [...texts, 'x'.repeat(200), '\0'.repeat(200), '😀'.repeat(200)]) {
+      const key = encodeURIComponent(text);
+      await at.talk([`PUT /kv/${key} ${text}`, 201]);
+      assert.equal((await at.ask('GET', `/kv/${key}`)).text, text);
+      const { json } = await at.ask('GET', `/kv?prefix=${key}`);
+      assert.deepEqual([json.keys[0].key, json.keys[0].value], [text, text]);
+    }
+    await at.talk(['PUT /kv/empty ', 201], ['GET /kv/empty', /^200 "\d+"$/]);
+  });
+
+  test('can be set in the character set that the client names', async (t) => {
+    const at = await openDoor(t);
+    const [latin, greek] = [Buffer.from('caf\u00e9', 'latin1'), Buffer.from([0xe1, 0xe2])];
+    for (const [charset, body, value] of [
+      ['ISO-8859-1', 'blue', 'blue'],
+      ['"iso-8859-1"', latin, 'caf\u00e9'],
+      ['windows-1252', latin, 'caf\u00e9'],
+      ['ISO-8859-7', greek, 'αβ'],
+      ['utf8', 'caf\u00e9', 'caf\u00e9'],
+      ['utf-8', '\ufeffx', '\ufeffx'],
+    ] as const) {
+      const headers = { 'content-type': `text/plain; charset=${charset}` };
+      assert.ok((await at.ask('PUT', '/kv/a', headers, body)).status < 300, charset);
+      assert.equal((await at.ask('GET', '/kv/a')).text, value);
+    }
+  });
+
+  test('are listed page by page', async (t) => {
+    const at = await openDoor(t);
+    await at.set(['b', '1'], ['a b', '2'], ['ba', ''], ['c', '4'], ['…', '…'], ['b!', '6']);
+    for (const [query, instance, keys, next] of [
+      ['', 6, ['a b', 'b', 'b!', 'ba', 'c', '…'], null],
+      ['?prefix=b', 6, ['b', 'b!', 'ba'], null],
+      ['?prefix=a+b', 6, ['a b'], null],
+      ['?prefix=a%20', 6, ['a b'], null],
+      ['?prefix=x', 6, [], null],
+      ['?limit=2', 6, ['a b', 'b'], 'b!since=6'],
+      ['?limit=2&after=b', 6, ['b!', 'ba'], 'ba!since=6'],
+      ['?limit=2&after=c&local', 6, ['…'], null],
+      // The next page reports the first page's instance, so that a watch from there misses no
+      // change.
+      ['?limit=1&after=b!since=5', 5, ['b!'], 'b!!since=5'],
+      ['?limit=1&after=b!%21since%3D5', 5, ['ba'], 'ba!since=5'],
+      // The cursor format of earlier releases.
+      ['?limit=1&after=b%01since=5', 5, ['b!'], 'b!!since=5'],
+    ] as const) {
+      const { json } = await at.ask('GET', `/kv${query}`);
+      const names = json.keys.map(({ key }: { key: string }) => key);
+      assert.deepEqual([json.instance, names, json.next], [instance, keys, next], query);
+    }
+  });
+
+  test('can have the longest value that fits', async (t) => {
+    const at = await openDoor(t);
+    for (const value of ['x'.repeat(32_768 - 8), ' '.repeat(32_768 - 12)]) {
+      assert.ok((await at.ask('PUT', '/kv/a', {}, value)).status < 300);
+      await at.talk([`PUT /kv/a ${value}x`, 413]);
+      assert.equal((await at.ask('GET', '/kv/a')).text, value);
+      assert.equal((await at.ask('GET', '/kv')).json.keys[0].value, value);
+    }
+  });
+
+  test('are refused by a full store, which can still get smaller', async (t) => {
+    const at = await openDoor(t, { memoryBytes: 1_000_000 });
+    const statuses = new Set<number>();
+    for (let key = 0; key < 8; key += 1) {
+      statuses.add((await at.ask('PUT', `/kv/k${key}`, {}, 'x'.repeat(30_000))).status);
+    }
+    assert.deepEqual([...statuses], [201, 507]);
+    await at.talk(
+      ['POST /kv [{"key": "a", "value": "1"}]', /^507 .*"A says: the store is full/],
+      ['GET /kv/k0', 200],
+      ['DELETE /kv/k0', 200],
+      ['DELETE /kv/k1', 200],
+      ['POST /kv [{"key": "a", "value": "1"}]', 200],
+    );
+  });
+});
+
+test('of two concurrent requests for a new lock with one owner, one succeeds', async (t) => {
+  const at = await openDoor(t, { replicaClass: Pairs });
+  const ask = () => at.ask('POST', '/locks/job?owner=alice&ms=30000', { 'if-none-match': '*' });
+  const answers = await Promise.all([ask(), ask()]);
+  assert.deepEqual(answers.map(({ status }) => status).sort(), [201, 412]);
+});
+
+test('reusing a Request-Id gets 409 even after the log has been compacted', async (t) => {
+  const at = await openDoor(t, { replicaClass: SmallWatchedStore });
+  await at.talk([take('alice'), ID, 201]);
+  for (let number = 1; number <= 10; number += 1) await at.set(['a', `${number}`]);
+  await at.talk(
+    [
+      'PUT /kv/a x',
+      ID,
+      /^409 .*"a different request used this id, and was answered: .*"requestId"/,
+    ],
+    ['POST /kv [{"key":"b","value":"1"}]', ID, /^409 .*"requestId"/],
+    ['DELETE /locks/job', { ...ID, 'if-match': '"1"' }, /^409 .*"the lock operation failed: /],
+    ['GET /kv/a', /^200 .* 10$/],
+  );
+});
+
+suite('when the HTTP server cannot complete a request,', () => {
+  test('the status is 503, and a write reports an unknown outcome and its id', async (t) => {
+    const at = await openDoor(t, ALONE);
+    const [put] = await Promise.all([
+      at.ask('PUT', '/kv/a', {}, 'x'),
+      at.talk(['GET /kv/a', /^503 .*"no server could answer the read within 600 ms \(/]),
+      at.talk(['GET /kv', /^503 .*"no server could answer the read within 600 ms \(/]),
+      at.talk(['GET /health', /^503 .*"1 of 3 servers answer, which is not a quorum"/]),
+    ]);
+    const drop = await at.ask('DELETE', '/kv/a');
+    for (const { status, headers, json } of [put, drop]) {
+      assert.deepEqual([status, headers['retry-after'], json.outcome], [503, '1', 'unknown']);
+      assert.match(json.detail, /^after 600 ms the outcome is unknown \(.*\): retry with the same/);
+      assert.equal(headers['request-id'], json.requestId);
+    }
+    // Each write uses its own client id. Otherwise the first one could not be retried.
+    assert.notEqual(drop.json.requestId.slice(0, 16), put.json.requestId.slice(0, 16));
+    // The server still answers local reads, without asking the master.
+    Object.defineProperty(at.replica, 'master', { value: 'B' });
+    await at.talk(['GET /kv/a?local', 404], ['GET /status', /"waiting":[1-9]/]);
+  });
+
+  test('a change that cannot be submitted has no effect, and the answer says so', async (t) => {
+    const at = await openDoor(t, { ...ALONE, limits: { patienceMs: 200 } });
+    const changes = Array.from({ length: 60 }, () => at.ask('PUT', '/kv/a', {}, 'x'));
+    const outcomes = (await Promise.all(changes)).map(({ json }) => json.outcome);
+    assert.ok(outcomes.includes('no effect'));
+  });
+
+  test('a request that may come from an evicted client is not applied', async (t) => {
+    const at = await openDoor(t, { replicaClass: TwoClients, limits: { patienceMs: 500 } });
+    const idOf = (client: string) => ({ 'request-id': `00000000000000${client}-1-1` });
+    await at.talk(
+      ['PUT /kv/a aa', idOf('aa'), 201],
+      ['PUT /kv/a bb', idOf('bb'), 200],
+      ['PUT /kv/a cc', idOf('cc'), 200],
+    );
+    const before = at.replica.digest;
+    // The request of aa was applied earlier, and that of dd never was. Neither is applied now.
+    await at.talk(
+      ['PUT /kv/a aa', idOf('aa'), /^503 .*unknown \(A says: too many later requests were chosen/],
+      ['PUT /kv/a dd', idOf('dd'), /^503 .*"outcome":"unknown","requestId":"00000000000000dd-1-1"/],
+    );
+    assert.equal(at.replica.digest, before);
+    await at.talk(['PUT /kv/a cc', idOf('cc'), 200]);
+  });
+
+  test('a duplicate of a request in flight gets 409', async (t) => {
+    const at = await openDoor(t, ALONE);
+    const ask = () => at.ask('PUT', '/kv/a', ID, '1');
+    const [one, two] = await Promise.all([ask(), ask()]);
+    assert.deepEqual([one.status, two.status].sort(), [409, 503]);
+    assert.equal((await ask()).status, 503);
+  });
+
+  test('a server that has not started yet answers 503', async (t) => {
+    const at = await openDoor(t, { isClosed: true });
+    await at.talk(['GET /kv/a', '503 this server has not started yet']);
+  });
+});
+
+suite('InnerClients', () => {
+  const answer = { type: 'answered', instanceNumber: 1, answer: 'done' } as const;
+  const [first, reached] = [() => 'A', () => 1];
+
+  test('reuses client ids until the members change, to spare the client table', async () => {
+    const names = new Set<string>();
+    let uids = ['A'];
+    const send = (to: Uid, message: ClientMessage) => {
+      const requestId = 'requestId' in message ? message.requestId : '';
+      names.add(requestId.slice(0, 16));
+      queueMicrotask(() => clients.receive(to, { ...answer, requestId }));
+    };
+    const clients = new InnerClients(() => uids, first, reached, send);
+    const ask = () => clients.ask({ type: 'request', value: 'set a 1' }, 1_000);
+    for (const _ of 'ab') await ask();
+    assert.equal(names.size, 1);
+    uids = ['A', 'B']; // the existing client knows only the old members
+    await ask();
+    assert.equal(names.size, 2);
+  });
+
+  test('queues a request if another client id would overflow the client table', async () => {
+    const sent: ClientMessage[] = [];
+    const uids = Array(5_000).fill('A');
+    const send = (_to: Uid, message: ClientMessage) => sent.push(message);
+    const clients = new InnerClients(() => uids, first, reached, send);
+    const ask = () => clients.ask({ type: 'request', value: 'set a 1' }, 100);
+    const [one, two] = await Promise.all([ask(), ask()]);
+    assert.deepEqual([one.outcome, two.outcome], ['unknown', 'not asked']);
+    assert.equal(sent.length, 1);
+  });
+});
+
+test('a leaderless store serves keys and locks, but 501 for /watch and /log', async (t) => {
+  const replicaClass = LeaderlessReplica as unknown as typeof WatchedStore;
+  const at = await openDoor(t, { replicaClass });
+  await at.talk(
+    ['PUT /kv/a 1', ID, 201],
+    ['PUT /kv/a 1', 200],
+    ['DELETE /kv/a', ID, 409],
+    ['GET /kv/a', 200],
+    ['GET /kv', 200],
+    ['GET /watch', 501],
+    ['GET /log', 501],
+    ['PUT /kv/a 2', /"instance":null,"version":"3"/], // no instance numbers here
+    [take('bob'), { 'if-none-match': '*' }, 201],
+    [take('bob'), { 'if-none-match': '*' }, 412],
+  );
+});
+
+test('every GET route answers HEAD with the same headers and no body', async (t) => {
+  const at = await openDoor(t);
+  await at.talk(['PUT /kv/a 1', 201], ['POST /locks/a?owner=b&ms=60000', 201]);
+  const unlike = /^(?:date|connection|keep-alive|content-length|transfer-encoding)$/;
+  const told = (headers: object) => Object.entries(headers).filter(([name]) => !unlike.test(name));
+  for (const { path } of ROUTES.filter(({ method }) => method === 'GET')) {
+    const place = path.replace(/\{\w+\}/, 'a');
+    const get = await at.open('GET', place);
+    get.destroy();
+    const head = await at.ask('HEAD', place);
+    assert.deepEqual([head.status, head.text], [200, ''], path);
+    assert.deepEqual(told(head.headers), told(get.headers), path);
+  }
+});
+
+suite('the HTTP server', () => {
+  test('serves the retained log at /log, and 410 for compacted links', async (t) => {
+    const at = await openDoor(t, { replicaClass: SmallWatchedStore });
+    for (let number = 1; number <= 10; number += 1) await at.set(['a', `${number}`]);
+    const { instanceNumber: open, firstKept } = at.replica;
+    assert.ok(firstKept > 1);
+    const { json } = await at.ask('GET', '/log?limit=1000');
+    assert.deepEqual([json.server, json.firstKept, json.open], ['A', firstKept, open]);
+    assert.equal(json.links.length, open - firstKept);
+    assert.deepEqual(json.links.at(-1).link.update, 'set a 10');
+    const part = await at.ask('GET', `/log?from=${firstKept + 1}&limit=1`);
+    assert.deepEqual(part.json.links, json.links.slice(1, 2));
+    await at.talk(
+      [`GET /log?from=${firstKept - 1}`, new RegExp(`^410 .*"firstKept":${firstKept}}`)],
+      [`GET /log?from=${open + 5}`, /"links":\[\]/],
+    );
+    Object.defineProperty(at.replica, 'linksFrom', { value: null });
+    await at.talk(['GET /log', /^500 .*"internal error: /], ['GET /health', 200]);
+  });
+
+  test('limits a /log response to about 1 MB', async (t) => {
+    const at = await openDoor(t);
+    const value = 'x'.repeat(32_000);
+    for (let number = 1; number <= 40; number += 1) await at.set(['a', value]);
+    const { text, json } = await at.ask('GET', '/log?limit=1000');
+    assert.ok(text.length < 1_100_000 && json.links.length < 35);
+  });
+
+  test('serves /status, /metrics and /health', async (t) => {
+    const at = await openDoor(t);
+    await at.set(['a', '1']);
+    const { json } = await at.ask('GET', '/status');
+    const { instanceNumber, digest } = at.replica;
+    assert.deepEqual(
+      [json.server, json.cluster, json.instanceNumber, json.log.digest, json.log.size],
+      ['A', 'A with a store', instanceNumber, digest, '1 key'],
+    );
+    await at.talk(
+      ['GET /health', '200 {"server":"A","reached":["A"]}\n'],
+      ['GET /health', { host: 'a.example' }, 421],
+    );
+    const { text, headers } = await at.ask('GET', '/metrics');
+    assert.equal(headers['content-type'], 'text/plain; version=0.0.4');
+    const samples = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
+    for (const sample of samples) assert.match(sample, /^[a-z_]+(\{[^ ]*\})? [0-9.]+$/);
+    for (const sample of [
+      `paxos_open_instance ${instanceNumber}`,
+      'paxos_http_requests_total{method="PUT",route="/kv/{key}",status="201"} 1',
+      'paxos_http_connections 1', // this connection
+      'paxos_http_rejected_total 1',
+      'paxos_http_asking 0',
+      'paxos_is_master 0',
+      'paxos_knows_master 0',
+    ]) {
+      assert.ok(samples.includes(sample), sample);
+    }
+  });
+
+  test('is healthy if a quorum of the current voters answers, not of the founders', async (t) => {
+    const at = await openDoor(t, ALONE);
+    const vote = (...uids: Uid[]) =>
+      Object.defineProperty(at.replica, 'uids', { value: uids, configurable: true });
+    vote('A');
+    await at.talk(['GET /health', 200]);
+    vote('D');
+    await at.talk(['GET /health', /^503 .*"0 of 1 servers answer/]);
+  });
+
+  test('traces requests over HTTP like those of clients', async (t) => {
+    const at = await openDoor(t);
+    await at.set(['a', '1']);
+    const told = at.events.flatMap((event) => {
+      if (event.event !== 'receive' && event.event !== 'reply') return [];
+      return [`${event.event} ${event.message.type}`];
+    });
+    assert.deepEqual(told, ['receive reach', 'reply reached', 'receive request', 'reply answered']);
+    for (const event of at.events) assert.equal(wrongInEvent(event), null);
+  });
+});
+
+suite('HTTP access control', () => {
+  const token = 'correct-horse-battery';
+  const right = { authorization: `Bearer ${token}` };
+  const origin = 'https://app.example';
+  const origins = [origin, 'http://localhost:5173'];
+  const asking = { origin, 'access-control-request-method': 'PUT', 'sec-fetch-site': 'cross-site' };
+
+  test('with a token, requires it on every route and accepts any Host', async (t) => {
+    const at = await openDoor(t, { token });
+    for (const authorization of ['', `Bearer ${token}x`, 'Bearer', `Basic ${token}`]) {
+      const { status, headers } = await at.ask('GET', '/health', { authorization });
+      const error = authorization === '' ? '' : ', error="invalid_token"';
+      assert.equal(headers['www-authenticate'], `Bearer realm="paxos"${error}`);
+      assert.equal(status, 401);
+    }
+    await at.talk(
+      ['GET /nowhere', 401],
+      ['GET /watch', 401],
+      ['GET /metrics', 401],
+      ['PUT /kv/a x', 401],
+      ['PUT /kv/a x', right, 201],
+      ['GET /kv/a', { ...right, host: 'a.example', origin: 'http://a.example' }, 200],
+    );
+    assert.ok(at.rejects.some((why) => /^HTTP: a token is needed/.test(why)));
+    assert.ok(!JSON.stringify(at.events).includes(token));
+  });
+
+  test('without a token, accepts only a loopback Host', async (t) => {
+    const at = await openDoor(t);
+    const { port } = at;
+    for (const host of ['localhost', `127.0.0.1:${port}`, `[::1]:${port}`, 'LOCALHOST:1']) {
+      await at.talk(['GET /health', { host }, 200]);
+    }
+    for (const host of ['a.example', '10.0.0.1', 'localhost.a.example:8001', 'localhost@a']) {
+      await at.talk(['GET /health', { host }, /^421 .*must be localhost or a loopback address"/]);
+    }
+    const proxied = `GET http://a.example/health HTTP/1.1\r\nhost: localhost\r\n\r\n${END}`;
+    assert.match(await at.raw(proxied), /^HTTP\/1.1 421 /);
+  });
+
+  test('without a token, rejects cross-site requests with 403', async (t) => {
+    const at = await openDoor(t);
+    const others = ['http://a.example', 'null', 'http://localhost.a.example', 'a:localhost'];
+    for (const other of others) await at.talk([take('page'), { origin: other }, 403]);
+    await at.talk(
+      [take('page'), { 'sec-fetch-site': 'cross-site' }, /^403 {"title":"Forbidden"/],
+      ['GET /watch', { origin: 'null' }, 403],
+    );
+    const why = 'HTTP: without a token, cross-site requests are not allowed';
+    assert.deepEqual(at.rejects, Array(6).fill(why));
+    await at.talk(
+      ['GET /locks/job', 404],
+      ['GET /health', { origin: 'http://[::1]:8001' }, 200],
+      ['GET /health', { origin: 'https://127.0.0.1' }, 200],
+      [take('page'), { origin: 'http://localhost:3000', 'sec-fetch-site': 'same-site' }, 201],
+    );
+  });
+
+  test('answers preflights and sends CORS headers for an allowed origin', async (t) => {
+    for (const own of [{}, right]) {
+      const at = await openDoor(t, { origins, token: own === right ? token : null });
+      const may = await at.ask('OPTIONS', '/kv/a', asking); // browsers send no token with it
+      assert.equal(may.status, 204);
+      assert.equal(may.headers['access-control-allow-origin'], origin);
+      assert.match(`${may.headers['access-control-allow-methods']}`, /\bPUT\b/);
+      assert.match(`${may.headers['access-control-allow-headers']}`, /Authorization.*If-Match/);
+      const page = { ...own, origin, 'sec-fetch-site': 'cross-site' };
+      const put = await at.ask('PUT', '/kv/a', page, '1');
+      assert.equal(put.status, 201);
+      const get = await at.ask('GET', '/kv/b', page);
+      const watching = await at.open('GET', '/watch', page);
+      watching.destroy();
+      for (const { headers } of [put, get, watching]) {
+        assert.equal(headers['access-control-allow-origin'], origin);
+        assert.match(`${headers['access-control-expose-headers']}`, /ETag/);
+        assert.equal(headers['vary'], 'Origin');
+      }
+      // Only the OPTIONS preflight is exempt from the token.
+      await at.talk(['DELETE /kv/a', asking, own === right ? 401 : 200]);
+    }
+  });
+
+  test('rejects other origins, and sends no CORS headers by default', async (t) => {
+    const at = await openDoor(t, { origins });
+    for (const other of ['https://app.example.org', 'http://app.example', 'null']) {
+      await at.talk(['OPTIONS /kv/a', { ...asking, origin: other }, 403]);
+      const { status, headers } = await at.ask('PUT', '/kv/a', { origin: other }, '1');
+      const allowed = headers['access-control-allow-origin'];
+      assert.deepEqual([status, allowed, headers['vary']], [403, undefined, 'Origin']);
+    }
+    const closed = await openDoor(t);
+    const { headers } = await closed.ask('GET', '/kv', { origin: 'http://localhost:5173' });
+    assert.equal(headers['access-control-allow-origin'] ?? headers['vary'], undefined);
+  });
+});
+
+const END = 'GET /health HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n';
+
+suite('openapi.json', () => {
+  const operations = Object.entries(DESCRIPTION.paths).flatMap(
+    ([path, { parameters, ...methods }]) =>
+      Object.entries(methods).map(([method, operation]) => {
+        return { method: method.toUpperCase(), path, ...operation };
+      }),
+  );
+
+  test('names all routes and their query parameters', async (t) => {
+    const at = await openDoor(t);
+    assert.deepEqual((await at.ask('GET', '/openapi.json')).json, DESCRIPTION);
+    const described = operations.map(({ method, path, parameters = [] }) => {
+      const query = parameters.filter((one) => one.in === 'query').map(({ name }) => name);
+      return `${method} ${path} ${query.sort()}`;
+    });
+    const routes = ROUTES.map(({ method, path, query }) => `${method} ${path} ${query.toSorted()}`);
+    assert.deepEqual(described.sort(), routes.sort());
+  });
+
+  test('describes exactly the fields of /status', async (t) => {
+    const { json } = await (await openDoor(t)).ask('GET', '/status');
+    const { Status } = DESCRIPTION.components.schemas;
+    for (const [told, schema] of [
+      [json, Status],
+      [json.log, Status?.properties?.['log']],
+    ]) {
+      const names = Object.keys(told).sort();
+      assert.deepEqual(schema?.required?.toSorted(), names);
+      assert.deepEqual(Object.keys(schema?.properties ?? {}).sort(), names);
+    }
+    assert.ok(!Object.keys(json).some((name) => name in json.log));
+  });
+
+  test('contains no broken reference', () => {
+    const references = JSON.stringify(DESCRIPTION).match(/(?<="\$ref":")[^"]+/g) ?? [];
+    assert.ok(references.length > 20);
+    for (const $ref of references) assert.ok(resolved({ $ref }), $ref);
+  });
+
+  test('names exactly the statuses that the tests have seen', async (t) => {
+    const at = await openDoor(t, { replicaClass: keeping(1) });
+    await at.set(['a', '1'], ['a', '2']);
+    await at.talk(['GET /watch?from=0', 410]);
+    (await at.open('GET', '/watch')).destroy();
+    const described = operations.flatMap(({ method, path, responses }) =>
+      Object.keys(responses).map((status) => `${method} ${path} ${status}`),
+    );
+    const isOfRoute = (seen: string) => !/ none | 405$|^(?:OPTIONS|PATCH|PROPFIND) /.test(seen);
+    for (const seen of [...SEEN].filter(isOfRoute)) assert.ok(described.includes(seen), seen);
+    // Every route may answer with these, so it is enough that some did.
+    const unseen = described.filter(
+      (one) => !SEEN.has(one) && !/ (40[0138]|41[357]|421|431|50[0135])$/.test(one),
+    );
+    assert.deepEqual(unseen, []);
+  });
+});
+
+/** Remembers the requests of only two clients. */
+class TwoClients extends WatchedStore {
+  protected override get mostClients(): number {
+    return 2;
+  }
+}
+
+/** A store that holds back a request until a second one arrives, so that the two race. */
+class Pairs extends WatchedStore {
+  #first: (() => void) | null = null;
+
+  override receiveFromClient(client: string, message: ClientMessage): void {
+    const take = () => super.receiveFromClient(client, message);
+    if (message.type !== 'request') return take();
+    if (this.#first === null) {
+      this.#first = take;
+      return;
+    }
+    this.#first();
+    take();
+  }
+}

@@ -1,0 +1,441 @@
+/**
+ * Tests `GET /watch` (server-sent events): a watcher receives every change exactly once and in
+ * order, wherever it starts or resumes.
+ */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import { endianness } from 'node:os';
+import { suite, test } from 'node:test';
+import { Vanished } from '../../src/beyond/http/dead-connections.ts';
+import { Logged } from '../../src/beyond/store/replicas.ts';
+import { Store } from '../../src/beyond/store/store.ts';
+import { Watch } from '../../src/beyond/store/watch.ts';
+import type { Link } from '../../src/chain.ts';
+import { ClientAnswers } from '../../src/client/answers.ts';
+import type { ClientMessage } from '../../src/messages.ts';
+import { BackoffResolution } from '../../src/resolution-strategy.ts';
+import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
+import { UpdateQueue } from '../../src/update-queue.ts';
+import { watch as watchByFetch } from '../examples/watch.ts';
+import {
+  type DoorInTest,
+  keeping,
+  openDoor,
+  SmallWatchedStore,
+  WatchedStore,
+} from '../support/http-server.ts';
+
+interface Event {
+  readonly id: string;
+  readonly event: string;
+  readonly data: {
+    readonly key?: string;
+    readonly value?: string;
+    readonly lock?: string;
+    readonly version?: string;
+  };
+}
+
+/** A client that parses an event stream and collects its events. */
+class Watcher {
+  readonly events: Event[] = [];
+  /** The instance numbers from `progress` events: all changes up to them have been sent. */
+  readonly progress: number[] = [];
+  /** The latest event id, which a browser would send as `Last-Event-ID`. */
+  lastId = '';
+  readonly ended: Promise<void>;
+  readonly response: IncomingMessage;
+  #rest = '';
+  #look = () => {};
+
+  constructor(response: IncomingMessage) {
+    this.response = response;
+    response.setEncoding('utf8').on('data', (text: string) => this.#read(text));
+    response.on('error', () => {});
+    this.ended = new Promise((done) => response.once('close', () => done()));
+  }
+
+  get told(): string[] {
+    return this.events.map(({ event, data: { key, lock, value } }) =>
+      [event, key ?? lock, value].filter((word) => word !== undefined).join(' '),
+    );
+  }
+
+  /** Waits for as many events as expected, and compares them in the form `set a 1`. */
+  async hears(...expected: readonly string[]): Promise<void> {
+    await this.when(() => this.events.length >= expected.length);
+    assert.deepEqual(this.told, expected);
+  }
+
+  async when(is: () => boolean): Promise<void> {
+    await new Promise<void>((done) => {
+      this.#look = () => is() && done();
+      this.#look();
+    });
+  }
+
+  #read(text: string): void {
+    const blocks = `${this.#rest}${text}`.split('\n\n');
+    this.#rest = blocks.pop() ?? '';
+    for (const block of blocks) {
+      const [, id = ''] = /^id: (.*)$/m.exec(block) ?? [];
+      const [, event, text = ''] = /^event: (.*)\ndata: (.*)$/m.exec(block) ?? [];
+      if (id !== '') this.lastId = id;
+      if (event === undefined) continue;
+      const data = JSON.parse(text);
+      if (event === 'progress') this.progress.push(data.instance);
+      else this.events.push({ id, event, data });
+    }
+    this.#look();
+  }
+}
+
+async function watch(at: DoorInTest, path: string, lastId?: string): Promise<Watcher> {
+  const accept = 'text/event-stream';
+  const headers = lastId === undefined ? { accept } : { accept, 'last-event-id': lastId };
+  const response = await at.open('GET', path, headers);
+  assert.equal(response.statusCode, 200);
+  assert.equal(response.headers['content-type'], 'text/event-stream');
+  assert.equal(response.headers['x-accel-buffering'], 'no'); // otherwise nginx holds events back
+  return new Watcher(response);
+}
+
+/** Returns the log position in an event id, without the suffix that identifies the link. */
+function placeOf(id: string): string {
+  return id.replace(/:[0-9]{11}$/, '');
+}
+
+suite('a watcher', () => {
+  test('receives every change after its start instance, including future ones', async (t) => {
+    const at = await openDoor(t);
+    await at.set(['a', '1'], ['b', '2']);
+    const all = await watch(at, '/watch?from=0');
+    const later = [await watch(at, '/watch?from=2'), await watch(at, '/watch')];
+    await at.talk(
+      ['PUT /kv/a 3', 200],
+      ['DELETE /kv/b', 200],
+      ['PUT /kv/a x', { 'if-match': '"1000"' }, 412],
+      ['PUT /kv/a 5', 200],
+    );
+    await all.hears('set a 1', 'set b 2', 'set a 3', 'delete b', 'set a 5');
+    for (const watcher of later) await watcher.hears('set a 3', 'delete b', 'set a 5');
+    const places = all.events.map(({ id, data }) => `${placeOf(id)} ${data.version}`);
+    assert.deepEqual(places, ['1 1', '2 2', '3 3', '4 4', '6 6']);
+  });
+
+  test('resumes after its Last-Event-ID, even in the middle of an instance', async (t) => {
+    const at = await openDoor(t, { replicaClass: Batched });
+    at.turns.run(() => at.replica.submit('add n 1;add n 1;set m 1;delete m'));
+    at.turns.run(() => at.replica.submit('add n 1;set m 2'));
+    const told = ['set n 1', 'set n 2', 'set m 1', 'delete m', 'set n 3', 'set m 2'];
+    const all = await watch(at, '/watch?from=0');
+    await all.hears(...told);
+    const ids = all.events.map(({ id }) => id);
+    assert.deepEqual(ids.map(placeOf), ['1:1', '1:2', '1:3', '1', '2:1', '2']);
+    at.turns.run(() => at.replica.submit('set end 1'));
+    for (const [index, id] of ids.entries()) {
+      const rest = await watch(at, '/watch?from=0', id);
+      await rest.hears(...told.slice(index + 1), 'set end 1');
+      rest.response.destroy();
+    }
+  });
+
+  test('waits if its server has not yet reached its Last-Event-ID', async (t) => {
+    const at = await openDoor(t, { replicaClass: Ahead });
+    const watcher = await watch(at, '/watch', '3');
+    await at.set(['a', '1'], ['a', '2'], ['a', '3'], ['a', '4']);
+    await watcher.hears('set a 4');
+  });
+
+  test('that disconnects while it waits does not occupy a watcher slot', async (t) => {
+    const at = await openDoor(t, { uids: ['A', 'B', 'C'], limits: { patienceMs: 100 } });
+    const client = new AbortController();
+    const answer = fetch(`${at.door.url}watch?from=1000`, { signal: client.signal });
+    // The server asks a quorum whether the cluster has reached that instance, and gets no answer.
+    await at.received('quorum_query');
+    client.abort();
+    await assert.rejects(answer, /abort/);
+    await at.metrics(/route="\/watch"/);
+    await at.talk(['GET /metrics', /^paxos_http_watchers 0$/m]);
+  });
+
+  test('immediately gets a progress event with an id to resume from', async (t) => {
+    const at = await openDoor(t);
+    await at.set(['a', '1']);
+    const watcher = await watch(at, '/watch');
+    await watcher.when(() => watcher.progress.length > 0);
+    watcher.response.destroy();
+    assert.deepEqual(watcher.progress, [1]);
+    await at.set(['a', '2']);
+    await (await watch(at, '/watch', watcher.lastId)).hears('set a 2');
+  });
+
+  test('that uses plain fetch misses no change if it reconnects before the first', async (t) => {
+    const at = await openDoor(t);
+    await at.set(['a', '1']);
+    const response = await at.open('GET', '/watch');
+    const [first] = await once(response.setEncoding('utf8'), 'data');
+    response.destroy();
+    const [, id] = /^id: (.*)\nevent: progress\ndata: /m.exec(first) ?? [];
+    assert.ok(id !== undefined, first);
+    await at.set(['a', '2']);
+    await (await watch(at, '/watch', id)).hears('set a 2');
+  });
+
+  test('without Accept: text/event-stream gets ids only on changes, as before', async (t) => {
+    const at = await openDoor(t, { limits: { heartbeatMs: 20 } });
+    await at.set(['a', '1']);
+    const begin = async (headers: Record<string, string>) => {
+      const response = await at.open('GET', '/watch?from=0', headers);
+      let text = '';
+      for await (const piece of response.setEncoding('utf8')) {
+        text += piece;
+        if (/event: set.*event: progress.*\n\n$/s.test(text)) break;
+      }
+      return [...text.matchAll(/^id: (\d+).*\n(.*)/gm)].map(([, id, next]) => `${id} ${next}`);
+    };
+    assert.deepEqual(await begin({}), ['1 event: set']);
+    const asBrowsers = (await begin({ accept: 'text/event-stream' })).slice(0, 3);
+    assert.deepEqual(asBrowsers, ['0 event: progress', '1 event: set', '1 event: progress']);
+  });
+
+  test('gets 410 if its event id comes from another cluster history', async (t) => {
+    const before = await openDoor(t);
+    await before.set(['a', '1'], ['a', '2'], ['a', '3']);
+    const watcher = await watch(before, '/watch?from=0');
+    await watcher.hears('set a 1', 'set a 2', 'set a 3');
+    const after = await openDoor(t);
+    for (const value of ['0', '1', '2', '3', '4']) {
+      for (const { id } of watcher.events) {
+        const why = /^410 .*"that event id is from a different history .*: read the keys again"/;
+        await after.talk(['GET /watch', { 'last-event-id': id }, why]);
+      }
+      await after.set(['a', value]);
+    }
+    const own = await watch(after, '/watch?from=2');
+    await own.hears('set a 2', 'set a 3', 'set a 4');
+    await (await watch(after, '/watch', own.events[0]?.id)).hears('set a 3', 'set a 4');
+  });
+
+  test('with a prefix gets 410 from another history with the same positions', async (t) => {
+    const before = await openDoor(t, { replicaClass: Batched });
+    before.turns.run(() => before.replica.submit('set n 1;set m 1'));
+    const watcher = await watch(before, '/watch?from=0&prefix=n');
+    await watcher.hears('set n 1');
+    const after = await openDoor(t, { replicaClass: Batched });
+    after.turns.run(() => after.replica.submit('set n 2;set m 2'));
+    await after.talk(['GET /watch', { 'last-event-id': watcher.lastId }, 410]);
+  });
+
+  test('using examples/watch.ts sends its token, and reconnects by itself', async (t) => {
+    const token = 'x'.repeat(20);
+    const limits = { idleMs: 300, heartbeatMs: 60_000 }; // a silent watcher is cut off
+    const at = await openDoor(t, { token, limits, replicaClass: keeping(3) });
+    const own = { authorization: `Bearer ${token}` };
+    const put = (value: string) => at.ask('PUT', '/kv/a', own, value);
+    const heard: string[] = [];
+    const watching = watchByFetch([at.door.url.slice(0, -1)], token, '0', (event) => {
+      heard.push(...(event.match(/(?<="value":")[^"]+/g) ?? []));
+    });
+    for (const value of ['1', '2']) {
+      await put(value);
+      await at.metrics(/^paxos_http_watchers 1$/m, own);
+      await at.metrics(/^paxos_http_watchers 0$/m, own);
+    }
+    for (const value of ['3', '4', '5', '6']) await put(value); // more than the server keeps
+    await watching;
+    assert.deepEqual(heard, ['1', '2']);
+  });
+
+  test('receives only the keys and locks that match its prefixes', async (t) => {
+    const at = await openDoor(t);
+    const locks = await watch(at, '/watch?from=0&locks=job');
+    const both = await watch(at, '/watch?from=0&locks=&prefix=a');
+    const keys = await watch(at, '/watch?from=0&prefix=a');
+    await at.talk(
+      ['POST /locks/job1?owner=alice&ms=60000', 201],
+      ['PUT /kv/a 1', 201],
+      ['PUT /kv/b 2', 201],
+      ['POST /locks/job1?owner=alice&ms=60000', 200], // this only renews it
+      ['POST /locks/other?owner=bob&ms=60000', 201],
+      ['DELETE /locks/job1', { 'if-match': '"1"' }, 200],
+      ['PUT /kv/ab 3', 201],
+    );
+    await keys.hears('set a 1', 'set ab 3');
+    await both.hears('lock job1', 'set a 1', 'lock other', 'unlock job1', 'set ab 3');
+    await locks.hears('lock job1', 'unlock job1');
+    const given = { lock: 'job1', owner: 'alice', token: 1, instance: 6 };
+    assert.deepEqual(locks.events[1]?.data, given);
+  });
+
+  test('gets heartbeats, which also advance its event id', async (t) => {
+    const at = await openDoor(t, { limits: { heartbeatMs: 20 } });
+    const watcher = await watch(at, '/watch?prefix=x');
+    await at.talk(['PUT /kv/a 1', 201], ['DELETE /kv/b', 404]); // this one changes nothing
+    await watcher.when(() => watcher.progress.at(-1) === 2);
+    assert.deepEqual([placeOf(watcher.lastId), watcher.events], ['2', []]);
+    await at.talk(['GET /watch?from=1000', 410]);
+  });
+
+  test('gets 410 if the changes that it asks for have been discarded', async (t) => {
+    const at = await openDoor(t, { replicaClass: keeping(3) });
+    for (let number = 1; number <= 10; number += 1) await at.set(['a', `${number}`]);
+    await at.talk(
+      ['GET /watch?from=0', /^410 .*"watchableFrom":8}/],
+      ['GET /watch?from=6', 410],
+      ['GET /watch', { 'last-event-id': '7:1' }, 410],
+    );
+    await (await watch(at, '/watch?from=7')).hears('set a 8', 'set a 9', 'set a 10');
+  });
+
+  test('can find every retained change while the oldest ones are discarded', async (t) => {
+    const kept = 40; // large enough that discarded changes stay in the list for a while
+    const at = await openDoor(t, { replicaClass: keeping(kept) });
+    for (let number = 1; number <= 2 * kept; number += 1) {
+      await at.set(['a', `${number}`]);
+      const oldest = Math.max(1, number - kept + 1);
+      assert.equal(at.replica.changesFrom(0)?.instanceNumber, oldest);
+      assert.equal(at.replica.changesFrom(number)?.instanceNumber, number);
+    }
+  });
+
+  test('gets a gone event and is disconnected if its server skips instances', async (t) => {
+    const limits = { idleMs: 2_000 };
+    const at = await openDoor(t, { uids: ['A', 'B', 'C'], replicaClass: Jumping, limits });
+    const watcher = await watch(at, '/watch?from=0');
+    at.turns.run(() => (at.replica as Jumping).jumpTo(100));
+    await watcher.ended;
+    assert.deepEqual(watcher.told, ['gone']);
+    await at.talk(['GET /watch', { 'last-event-id': '98' }, 410]);
+  });
+
+  test('that falls too far behind is disconnected, without a gap in its events', async (t) => {
+    const at = await openDoor(t, { replicaClass: keeping(3), limits: { idleMs: 1_000 } });
+    const slow = await at.open('GET', '/watch?from=0');
+    const value = 'x'.repeat(30_000);
+    const quick = await watch(at, '/watch?from=0');
+    for (let number = 1; number <= 400; number += 1) {
+      await at.set([`${number}`, value]);
+      await quick.when(() => quick.events.length === number);
+    }
+    const watcher = new Watcher(slow);
+    await watcher.ended;
+    const keys = watcher.events.flatMap(({ data }) => data.key ?? []);
+    assert.ok(keys.length < 400);
+    const all = Array.from({ length: 400 }, (_, index) => `${index + 1}`);
+    assert.equal(quick.events.map(({ data }) => data.key).join(), all.join());
+    assert.deepEqual(keys, all.slice(0, keys.length)); // no gap up to its end
+    // The connection may have closed before the `gone` event was sent.
+    assert.ok(['gone', 'set'].includes(`${watcher.events.at(-1)?.event}`));
+  });
+
+  test('gets 503 above the watcher limit, and frees its slot when it disconnects', async (t) => {
+    const at = await openDoor(t, { limits: { watchers: 2 } });
+    const [one] = [await watch(at, '/watch'), await watch(at, '/watch')];
+    assert.equal((await at.ask('GET', '/watch')).status, 503);
+    one.response.destroy();
+    await one.ended;
+    await at.metrics(/^paxos_http_watchers 1$/m);
+    await watch(at, '/watch');
+  });
+
+  test('sees a clean end of stream on a graceful shutdown', { timeout: 10_000 }, async (t) => {
+    const at = await openDoor(t);
+    const watcher = await watch(at, '/watch');
+    at.door.retire();
+    await watcher.ended;
+    assert.ok(watcher.response.complete, 'it was not just cut off');
+  });
+});
+
+suite('a dead watcher connection', () => {
+  /** Builds a line of `/proc/net/tcp`, whose addresses are 32-bit words in host byte order. */
+  const row = (localPort: number, host: string, port: number, repeated: number, asked = 0) => {
+    const words = Buffer.from(host, 'hex');
+    if (endianness() === 'LE') words.swap32();
+    const hex = (number: number) => number.toString(16).toUpperCase().padStart(4, '0');
+    const own = `${'0'.repeat(host.length)}:${hex(localPort)}`;
+    const to = `${words.toString('hex').toUpperCase()}:${hex(port)}`;
+    const times = `0000${hex(repeated)}     0        ${asked}`;
+    return `   7: ${own} ${to} 01 00000010:00000000 01:00000019 ${times} 1 2 3\n`;
+  };
+
+  test('is closed, while live connections stay open', async (t) => {
+    let text = '';
+    const limits = { idleMs: 1_000, heartbeatMs: 50 };
+    const at = await openDoor(t, { limits: { ...limits, watchers: 2 }, table: () => text });
+    const [gone, there] = [await watch(at, '/watch'), await watch(at, '/watch')];
+    const portOf = ({ response }: Watcher) => response.socket.localPort ?? 0;
+    text = [
+      row(at.port, '7f000001', portOf(gone), 3),
+      row(at.port, '7f000001', portOf(there), 0),
+    ].join('');
+    await gone.ended;
+    await at.metrics(/^paxos_http_watchers 1$/m);
+    assert.equal(there.response.destroyed, false);
+  });
+
+  test('is detected only if its peer has been silent for the whole timeout', () => {
+    let text = '';
+    const vanished = new Vanished(() => text);
+    const hosts = [
+      ['192.0.2.7', 'c0000207'],
+      ['2001:db8::7', '20010db8000000000000000000000007'],
+      ['::ffff:192.0.2.7', '00000000000000000000ffffc0000207'],
+    ] as const;
+    const sockets = hosts.map(([remoteAddress], index) => {
+      return { localPort: 8_001, remoteAddress, remotePort: 40_000 + index } as Socket;
+    });
+    const rows = (...times: readonly (readonly [repeated: number, asked: number])[]) =>
+      hosts
+        .map(([, host], index) => row(8_001, host, 40_000 + index, ...(times[index] ?? [0, 0])))
+        .join('');
+    const foundAt = (seconds: number) =>
+      vanished.among(sockets, seconds * 1_000, 60_000).map((one) => sockets.indexOf(one));
+    text = rows([1, 0], [0, 2], [1, 0]);
+    assert.deepEqual(foundAt(0), []);
+    text = rows([2, 0], [0, 0], [2, 0]); // the second has answered
+    assert.deepEqual(foundAt(30), []);
+    text = rows([3, 0], [0, 1], [3, 0]);
+    assert.deepEqual([foundAt(59), foundAt(60), foundAt(118)], [[], [0, 2], [0, 2]]);
+    assert.deepEqual(foundAt(119), [0, 1, 2]);
+    text = ''; // as on systems without /proc/net/tcp
+    assert.deepEqual(foundAt(500), []);
+  });
+});
+
+/** A store whose quorum reads report that the cluster is far ahead, at instance 99. */
+class Ahead extends WatchedStore {
+  override receiveFromClient(client: string, message: ClientMessage): void {
+    if (message.type !== 'quorum_query') return super.receiveFromClient(client, message);
+    const { requestId } = message;
+    const found = { found: '', instanceNumber: 99, isCurrent: true };
+    this.reply(client, { type: 'found', requestId, ...found });
+  }
+}
+
+/** A store that can skip to a later instance, as it would when catching up by snapshot. */
+class Jumping extends SmallWatchedStore {
+  jumpTo(instanceNumber: number): void {
+    this.jump(instanceNumber, this.chain);
+  }
+}
+
+/** A store that splits a value at `;`, to simulate a batch of commands in one link. */
+class Split extends Store(ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(Logged))))) {
+  override submit(value: string): void {
+    this.enqueue({ update: value, id: this.newLinkId() });
+    this.pursue();
+  }
+
+  protected override apply(link: Link, instanceNumber: number): void {
+    if (!('update' in link)) return super.apply(link, instanceNumber);
+    for (const update of link.update.split(';')) {
+      super.apply({ ...link, update }, instanceNumber);
+    }
+  }
+}
+
+class Batched extends Watch(Split) {}

@@ -1,0 +1,40 @@
+/** Checks that simulated EPaxos runs exercise compaction and detect broken compaction rules. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { FORGETTING_BREAKS } from '../../src/learn/simulation/broken/forgetting.ts';
+import { drawLeaderlessSchedule } from '../../src/learn/simulation/leaderless-schedule.ts';
+import {
+  LEADERLESS_SITUATIONS,
+  LeaderlessSituations,
+} from '../../src/learn/simulation/leaderless-situations.ts';
+import { run } from '../../src/learn/simulation/run.ts';
+
+const SECONDS = 20;
+/** The first seed is one whose run reaches every situation. */
+const [FIRST_SEED, LAST_SEED] = [3, 40];
+
+for (const one of FORGETTING_BREAKS) {
+  test(`a few simulated EPaxos runs detect a broken compaction rule: ${one.name}`, () => {
+    for (let seed = FIRST_SEED; seed <= LAST_SEED; seed += 1) {
+      const { violation } = run(drawLeaderlessSchedule(seed, 3, SECONDS), one);
+      if (violation === null) continue;
+      assert.ok(one.invariants.includes(violation.invariant), violation.why);
+      return;
+    }
+    assert.fail('it was not noticed');
+  });
+}
+
+test('a few simulated EPaxos runs reach every compaction situation', () => {
+  const reached = new Set<string>();
+  for (let seed = FIRST_SEED; reached.size < LEADERLESS_SITUATIONS.length; seed += 1) {
+    assert.ok(seed <= LAST_SEED, `only ${[...reached]}`);
+    const schedule = drawLeaderlessSchedule(seed, 3, SECONDS);
+    const situations = new LeaderlessSituations(schedule.uids);
+    const { violation } = run(schedule, { leases: false, leaderless: true }, (event) =>
+      situations.observe(event),
+    );
+    assert.equal(violation, null, `seed ${seed}`);
+    for (const name of situations.counts.keys()) reached.add(name);
+  }
+});

@@ -1,0 +1,37 @@
+/** Tests the EPaxos model checker on two commands, where the state space is small. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LEADERLESS_RULES } from '../../src/learn/simulation/broken/leaderless.ts';
+import { exploreLeaderless } from '../../src/learn/simulation/explorer/leaderless.ts';
+import { run } from '../support/processes.ts';
+
+const KEYS = ['a', 'a', null];
+const RECOVERED = { by: ['C'], instances: [1] };
+
+test('two conflicting commands are ordered in every message delivery order', () => {
+  const { states, isComplete, violation, carriedOut } = exploreLeaderless({ keys: KEYS });
+  assert.deepEqual([states, isComplete, violation], [947, true, null]);
+  assert.ok(carriedOut > 0);
+});
+
+for (const [name, why] of [
+  ['names-nothing', /^neither of #1 and #2 comes after the other one$/],
+  ['proposes-what-it-saw', /^#1 chosen \[null,\[\]\], and it was \[\{"update":"set a A"/],
+] as const) {
+  test(`the explorer finds a short counterexample for a broken rule: ${name}`, () => {
+    const breaking = LEADERLESS_RULES.find((rule) => rule.name === name)?.breaking;
+    assert.ok(breaking !== undefined);
+    const { violation } = exploreLeaderless({ keys: KEYS, recovered: RECOVERED, breaking });
+    assert.match(violation?.why ?? '', why);
+    assert.ok((violation?.steps.length ?? 0) <= 8);
+  });
+}
+
+test('explore --leaderless rejects --servers, since its scenarios are fixed', async () => {
+  const { code, stderr } = await run(
+    'src/programs/explore/explore.ts',
+    ...['--leaderless', '--servers', '5'],
+  );
+  assert.equal(code, 2);
+  assert.match(stderr, /^error: --leaderless cannot be combined with --servers: /);
+});

@@ -1,0 +1,61 @@
+/** Slow EPaxos tests: exhaustive exploration of two commands, and very many open instances. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { MAX_AFTER } from '../../src/beyond/leaderless/messages.ts';
+import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import { LEADERLESS_RULES } from '../../src/learn/simulation/broken/leaderless.ts';
+import { exploreLeaderless } from '../../src/learn/simulation/explorer/leaderless.ts';
+import { worldsOf } from '../../src/programs/explore/leaderless.ts';
+import { Cluster, forged } from '../support/leaderless-cluster.ts';
+
+for (const [name, world] of worldsOf(1)) {
+  test(`exhaustive EPaxos exploration finds no violation: ${name}`, () => {
+    const { isComplete, violation } = exploreLeaderless(world);
+    assert.deepEqual([isComplete, violation], [true, null]);
+  });
+}
+
+const DYING = { keys: ['a', 'a', null], mortal: ['A'], recovered: { by: ['B'], instances: [1] } };
+
+for (const name of ['owner-goes-on', 'unsaved-choice', 'unsaved-answers']) {
+  test(`exploring a crash and a recovery detects a broken EPaxos rule: ${name}`, () => {
+    const breaking = LEADERLESS_RULES.find((rule) => rule.name === name)?.breaking;
+    assert.ok(breaking !== undefined);
+    assert.notEqual(exploreLeaderless({ ...DYING, breaking }).violation, null);
+  });
+}
+
+test('EPaxos recovers ten thousand open instances while it answers clients', () => {
+  const cluster = new Cluster();
+  cluster.run(100);
+  cluster.forge('C', 'A', forged([29_997]));
+  cluster.ask('A', 'request', 'set a 2');
+  cluster.ask('B', 'request', 'set b 2');
+  cluster.run(5_000);
+  assert.deepEqual(cluster.answers, ['ok', 'ok']);
+  cluster.ask('B', 'query', 'size');
+  cluster.run(30_000);
+  assert.deepEqual(cluster.answers, ['ok', 'ok', '2']);
+});
+
+test('three of five EPaxos servers finish a command with too many merged dependencies', () => {
+  const cluster = new Cluster(LeaderlessReplica, ['A', 'B', 'C', 'D', 'E']);
+  const keys = Array.from({ length: Math.ceil((MAX_AFTER + 1) / 3) }, (_, index) => `k${index}`);
+  // Each of the three reports a different dependency per key, so the union exceeds MAX_AFTER.
+  for (const [turn, uid] of ['A', 'B', 'C'].entries()) {
+    cluster.cutOff(['A', 'B'].slice(0, turn));
+    for (const key of keys) {
+      cluster.ask(uid, 'request', `set ${key} ${uid}`);
+      cluster.run(30);
+    }
+  }
+  assert.equal(cluster.answers.length, 3 * keys.length);
+  for (const uid of ['D', 'E']) cluster.world.machine(uid).crash('now', false);
+  cluster.cutOff([]);
+  cluster.answers.length = 0;
+  cluster.ask('A', 'request', `all ${keys.map((key) => `"set ${key} all"`).join(' ')}`);
+  cluster.run(10_000);
+  cluster.ask('B', 'query', 'get k1');
+  cluster.run(1_000);
+  assert.deepEqual(cluster.answers, ['ok', 'all']);
+});

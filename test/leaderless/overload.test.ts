@@ -1,0 +1,185 @@
+/** EPaxos under overload: admission control, and the limits on recoveries. */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { Recoveries } from '../../src/beyond/leaderless/recoveries.ts';
+import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import { WANTED_FOR_MS } from '../../src/client/answers.ts';
+import type { PeerMessage } from '../../src/messages.ts';
+import { MAX_WAITING } from '../../src/update-queue.ts';
+import { Cluster } from '../support/leaderless-cluster.ts';
+import { OneReplica } from '../support/replica-harness.ts';
+
+/** Returns server A of three. The others are silent unless the test speaks for them. */
+function startedServer(): OneReplica {
+  const server = new OneReplica(LeaderlessReplica, ['A', 'B', 'C']);
+  server.replica.start();
+  return server;
+}
+
+/** Returns the instances about which messages of this type were sent. */
+function instancesIn(sent: readonly PeerMessage[], type: PeerMessage['type']): number[] {
+  return [...new Set(sent.filter((one) => one.type === type).map((one) => one.instanceNumber))];
+}
+
+function query(server: OneReplica, client: number, line: string): void {
+  const requestId = `${client.toString(16).padStart(16, '0')}-1-1`;
+  server.replica.receiveFromClient('c', { type: 'query', requestId, query: line, isLocal: false });
+}
+
+suite('A server without a leader and without a quorum', () => {
+  test('begins no instance while one is overdue, and then sends its queue as one batch', () => {
+    const cluster = new Cluster();
+    cluster.cutOff(['A']);
+    for (let count = 0; count < 10; count += 1) {
+      cluster.ask('A', 'request', 'add n 1');
+      cluster.run(count === 0 ? 1_100 : 500);
+    }
+    cluster.cutOff([]);
+    cluster.run(1_100);
+    assert.equal(cluster.answers.at(-1), '10');
+    assert.deepEqual([...cluster.chosen], [1, 4]);
+  });
+
+  test('begins fewer instances the slower its disk is', () => {
+    const begun = [1, 15, 100].map((saveTakesMs) => {
+      const server = Object.assign(startedServer(), { saveTakesMs });
+      while (server.nowMs < 900) {
+        server.replica.submit('add n 1');
+        server.wait(10);
+      }
+      return instancesIn(server.sent, 'pre_accept').length;
+    });
+    assert.deepEqual(begun, [16, 4, 1]);
+  });
+
+  test('does not begin an instance for each retry of a lock expiry', () => {
+    const cluster = new Cluster();
+    cluster.ask('A', 'request', 'lock door me 1000');
+    cluster.run(100);
+    cluster.cutOff(cluster.uids);
+    cluster.run(20_000);
+    for (const uid of cluster.uids) {
+      assert.ok((cluster.world.machine(uid).replica?.waiting ?? 0) <= 3, uid);
+    }
+    cluster.cutOff([]);
+    cluster.run(2_000);
+    cluster.ask('B', 'request', 'lock door you 1000');
+    cluster.run(100);
+    assert.match(cluster.answers.at(-1) ?? '', /^token /);
+  });
+
+  test('answers all waiting queries of all keys with two instances once a quorum is back', () => {
+    const cluster = new Cluster();
+    cluster.cutOff(['A']);
+    for (let count = 0; count < 100; count += 1) cluster.ask('A', 'query', 'size');
+    cluster.cutOff([]);
+    cluster.run(1_000);
+    assert.deepEqual(cluster.answers, Array(100).fill('0'));
+    assert.deepEqual([...cluster.chosen], [1, 4]);
+  });
+
+  for (const line of ['size', 'get color']) {
+    test(`refuses "${line}" at the limit of the queue, and drops abandoned queries`, () => {
+      const server = startedServer();
+      let clients = 0;
+      for (; server.replica.waiting < MAX_WAITING; clients += 1) {
+        assert.ok(clients < MAX_WAITING, 'every query counts as waiting');
+        query(server, clients, line);
+      }
+      query(server, 0, line); // a retry takes no room
+      assert.equal(server.replies.length, 0);
+      query(server, clients, line);
+      const [refusal] = server.replies;
+      assert.equal(
+        refusal?.type === 'refused' && refusal.why,
+        `${MAX_WAITING} requests are already waiting`,
+      );
+      server.wait(WANTED_FOR_MS + 3_000);
+      assert.ok(server.replica.waiting <= 2, 'at most the open moment and its query are left');
+    });
+  }
+});
+
+suite('A server without a leader that has missed 100 instances', () => {
+  function laggard(): OneReplica {
+    const server = startedServer();
+    const latest = [0, 299, 0];
+    server.replica.receive('B', { type: 'progress', instanceNumber: 299, latest, snapshot: 0 });
+    return server;
+  }
+
+  test('recovers only two at a time while nobody answers', () => {
+    assert.deepEqual(instancesIn(laggard().wait(30_000), 'prepare'), [2, 5]);
+  });
+
+  test('learns all of them with a few saves when answers come in time', () => {
+    const server = laggard();
+    let saves = 0;
+    server.onSave = () => {
+      saves += 1;
+    };
+    while (server.nowMs < 1_200) {
+      for (const instanceNumber of instancesIn(server.wait(10), 'prepare')) {
+        const link = { placed: null, after: [], id: 'B-00000000-1' };
+        server.replica.receive('B', { type: 'commit', instanceNumber, link });
+      }
+    }
+    assert.equal(instancesIn(server.sent, 'prepare').length, 100);
+    assert.ok(saves < 10, `${saves} saves`);
+  });
+});
+
+test('a server without a leader waits twice as long after each refused recovery, up to 8 s', () => {
+  const server = startedServer();
+  server.replica.receive('B', { type: 'progress', instanceNumber: 2, latest: [2], snapshot: 0 });
+  const waits = Array.from({ length: 5 }, () => {
+    const sinceMs = server.nowMs;
+    while (instancesIn(server.wait(10), 'prepare').length === 0) assert.ok(server.nowMs < 60_000);
+    const { instanceNumber, proposalId } = server.lastSent('prepare');
+    const promisedProposalId = { number: proposalId.number + 1, uid: 'C' };
+    for (const from of ['B', 'C']) {
+      server.replica.receive(from, {
+        type: 'nack',
+        instanceNumber,
+        proposalId,
+        promisedProposalId,
+      });
+    }
+    return Math.round((server.nowMs - sinceMs) / 1_000);
+  });
+  assert.deepEqual(waits, [1, 2, 4, 8, 8]);
+});
+
+test('the window of recoveries grows with success, halves once per late round, and resets', () => {
+  const recoveries = new Recoveries();
+  for (let number = 1; number <= 14; number += 1) {
+    recoveries.begin(number);
+    recoveries.end(number);
+  }
+  assert.equal(recoveries.room, 16);
+  recoveries.begin(15);
+  recoveries.late(15);
+  recoveries.late(15);
+  recoveries.rest();
+  assert.equal(recoveries.room, 7);
+  recoveries.end(15);
+  assert.equal(recoveries.room, 8);
+  recoveries.rest();
+  assert.equal(recoveries.room, 2);
+});
+
+test('a query of all keys sees a confirmed write even if an older barrier is still open', () => {
+  const cluster = new Cluster();
+  // B and C answer A's barrier, but A hears nothing. Then B confirms a write after that barrier.
+  cluster.ask('A', 'query', 'size');
+  cluster.run(0.5);
+  cluster.cutOff(['A']);
+  cluster.run(10);
+  cluster.ask('B', 'request', 'set a 1');
+  cluster.run(5_000);
+  assert.deepEqual(cluster.answers, ['ok']);
+  cluster.ask('A', 'query', 'size');
+  cluster.cutOff([]);
+  cluster.run(4_000);
+  assert.deepEqual(cluster.answers, ['ok', '0', '1']);
+});

@@ -1,0 +1,142 @@
+/** Tests recovering the keys of an EPaxos cluster from its surviving disks. */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { keysWithoutLeader } from '../../src/beyond/leaderless/remains.ts';
+import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import { FAIR_WEATHER } from '../../src/learn/simulation/network.ts';
+import { Random } from '../../src/learn/simulation/random.ts';
+import { SmallLeaderlessReplica } from '../../src/learn/simulation/replicas.ts';
+import { World } from '../../src/learn/simulation/world.ts';
+
+/** A simulated cluster that records which commands were acknowledged to clients. */
+class Cluster {
+  readonly answered: string[] = [];
+  readonly world: World;
+  #asked = 0;
+
+  constructor(uids: readonly Uid[], seed: string, replicaClass: ReplicaClass) {
+    this.world = new World({
+      ...{ uids, seed, replicaClass, trace: () => {} },
+      wrong: (_, why) => assert.fail(why),
+    });
+    for (const uid of uids) this.world.machine(uid).start();
+  }
+
+  run(ms: number): void {
+    this.world.runUntil(this.world.nowMs + ms);
+  }
+
+  /** Sends a command to server `to` from a new client. */
+  ask(to: Uid, value: string): void {
+    this.#asked += 1;
+    const client = `${this.#asked}`;
+    const requestId = `${client.padStart(16, '0')}-1-1`;
+    this.world.addClient(client, (_, { type }) => {
+      if (type === 'answered') this.answered.push(value);
+    });
+    this.world.ask(client, to, { type: 'request', requestId, value });
+  }
+
+  /** Drops the `commit` messages that server `uid` sends for these instances. */
+  loseCommits(uid: Uid, instances: readonly number[]): void {
+    const carry = this.world.carry.bind(this.world);
+    this.world.carry = (datagram) => {
+      const { from, message } = datagram;
+      const isLost = message.type === 'commit' && instances.includes(message.instanceNumber);
+      if (from !== uid || !isLost) carry(datagram);
+    };
+  }
+
+  /** Returns the keys rescued from these servers' disks, and the note on what may be missing. */
+  left(...uids: readonly Uid[]) {
+    const { commands, doubt } = keysWithoutLeader(
+      uids.map((uid) => this.world.machine(uid).disk.synced),
+    );
+    return { keys: [...commands].sort(), doubt };
+  }
+}
+
+suite('Rescue from EPaxos disks', () => {
+  /**
+   * Returns a cluster in which C acknowledged two writes, but the commits of `unknown` were lost.
+   */
+  function afterTwoChanges(unknown: readonly number[]): Cluster {
+    const cluster = new Cluster(['A', 'B', 'C'], 'rescue', LeaderlessReplica as ReplicaClass);
+    cluster.loseCommits('C', unknown);
+    for (const value of ['set k one', 'set k two']) {
+      cluster.ask('C', value);
+      cluster.run(200);
+    }
+    assert.equal(cluster.answered.length, 2);
+    return cluster;
+  }
+
+  test('finds acknowledged writes even if some or all commit messages were lost', () => {
+    for (const unknown of [[3], [3, 6]]) {
+      const cluster = afterTwoChanges(unknown);
+      for (const disks of ['AB', 'BA', 'BC', 'ABC']) {
+        const { keys, doubt } = cluster.left(...disks);
+        assert.deepEqual(keys, ['set k two'], `${unknown} unknown, disks of ${disks}`);
+        assert.match(doubt, /^nothing is missing: /);
+      }
+    }
+  });
+
+  test('reports what may be missing if only one disk is left', () => {
+    const { keys, doubt } = afterTwoChanges([3, 6]).left('B');
+    assert.deepEqual(keys, ['set k two']);
+    assert.match(
+      doubt,
+      /^commands known only to A and C are missing, .* may never have been chosen$/,
+    );
+  });
+
+  test('leaves out a write that no quorum can have chosen', () => {
+    const cluster = new Cluster(['A', 'B', 'C'], 'rescue', LeaderlessReplica as ReplicaClass);
+    cluster.ask('B', 'set j one');
+    cluster.run(200);
+    const carry = cluster.world.carry.bind(cluster.world);
+    cluster.world.carry = (datagram) => {
+      if (datagram.from === null) carry(datagram); // drop all messages between servers
+    };
+    cluster.ask('A', 'set k one');
+    cluster.run(50);
+    assert.deepEqual(cluster.left('A', 'B').keys, ['set j one']);
+    assert.deepEqual(cluster.left('A').keys, ['set j one', 'set k one']);
+  });
+
+  test('finds every acknowledged write on any quorum, whenever the power fails', () => {
+    for (let seed = 1; seed <= SEEDS; seed += 1) checkQuorums(`${seed}`, seed % 2 === 0 ? 3 : 5);
+  });
+});
+
+const SEEDS = 3;
+
+/** Runs writes with lost and reordered datagrams, and periodically checks each quorum of disks. */
+function checkQuorums(seed: string, servers: number): void {
+  const uids = ['A', 'B', 'C', 'D', 'E'].slice(0, servers);
+  const cluster = new Cluster(uids, seed, SmallLeaderlessReplica as ReplicaClass);
+  cluster.world.network.conditions = { ...FAIR_WEATHER, drop: 0.2, maxDelayMs: 20 };
+  const random = new Random(`rescue/${seed}`);
+  const pairs = uids.flatMap((one, index) => uids.slice(index + 1).map((other) => [one, other]));
+  for (let number = 1; number <= 150; number += 1) {
+    const value = number % 2 === 0 ? 'add total 1' : `set key${number} 1`;
+    cluster.ask(random.pick(uids), value);
+    cluster.run(random.between(0, 20));
+    if (number % 30 > 0) continue;
+    for (const lost of pairs) {
+      const disks = servers === 3 ? lost : uids.filter((uid) => !lost.includes(uid));
+      const { keys } = cluster.left(...disks);
+      const where = `seed ${seed}, command ${number}, disks of ${disks.join(' ')}`;
+      const sets = cluster.answered.filter((one) => one.startsWith('set'));
+      for (const one of sets) assert.ok(keys.includes(one), `${where}: ${one} is missing`);
+      const total = Number(
+        /\d+$/.exec(keys.find((key) => key.startsWith('set total')) ?? '0')?.[0],
+      );
+      const isRight = total >= cluster.answered.length - sets.length && total <= number / 2;
+      assert.ok(isRight, `${where}: the total is ${total}`);
+    }
+  }
+}

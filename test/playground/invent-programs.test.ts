@@ -1,0 +1,87 @@
+/** Tests how `npm run invent` reports mistakes in the reader's file, and invalid arguments. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, type TestContext, test } from 'node:test';
+import 'tsx'; // a reader writes TypeScript
+import { judge } from '../../src/programs/invent/judge.ts';
+import { type News, PROGRESS } from '../../src/programs/invent/news.ts';
+import { TEMPLATE } from '../../src/programs/invent/template.ts';
+import { checkFile } from '../../src/programs/invent/worker.ts';
+import { changed } from '../support/own-protocol.ts';
+import { run, temporaryDirectory } from '../support/processes.ts';
+
+const INVENT = 'src/programs/invent/invent.ts';
+/** The timeout for detecting an endless loop. A normal call takes about a thousandth of this. */
+const CALL_TIMEOUT_MS = 1_500;
+
+function fileWith(t: TestContext, text: string, name = 'mine.ts'): string {
+  const path = join(temporaryDirectory(t), name);
+  writeFileSync(path, text);
+  return path;
+}
+
+/** Matches code that must run in a worker thread: endless loops, exits and syntax errors. */
+const NEEDS_THREAD = /for|exit|\.\./;
+
+/** Checks a file with this text in a worker thread, and returns the reports. */
+async function checkInWorker(t: TestContext, text: string): Promise<News[]> {
+  const path = fileWith(t, text);
+  const all: News[] = [];
+  await judge(path, (news) => all.push(news), new AbortController().signal, CALL_TIMEOUT_MS);
+  return all;
+}
+
+/** Like `checkInWorker`, but in the current thread. */
+async function checked(t: TestContext, text: string): Promise<News[]> {
+  const all: News[] = [];
+  const path = fileWith(t, text, 'mine.mts');
+  await checkFile(path, new Int32Array(PROGRESS.length), (news) => all.push(news));
+  return all;
+}
+
+/** Mistakes as [original code, replacement, expected line number, expected message]. */
+const MISTAKES: readonly (readonly [string, string, number | null, RegExp])[] = [
+  ['return memory;', 'return memory.accepted!.id ? memory : null;', 22, /^Cannot read prop.* null/],
+  ['return memory;', 'return memory..x;', 22, /^Expected identifier/],
+  ['return memory;', 'return true as never;', 21, /^prepare returns true, neither null nor /],
+  ['return memory;', 'for (;;);', 21, /^prepare does not terminate$/],
+  ['return memory;', 'process.exit(3);', null, /^it ends the program that checks it$/],
+  ['return 1;', 'return 0;', 31, /^quorum returns 0, not a number from 1 to 3$/],
+  ['return own;', 'throw "no idea";', 36, /^no idea$/],
+  ['return own;', 'return "x";', 36, /^propose returns "x", neither its own value nor one /],
+  ['export function quorum', 'function quorum', 31, /^quorum is missing: /],
+  ['export function quorum', 'export async function quorum', 31, /^quorum returns a promise, /],
+];
+
+suite('npm run invent reports the mistake in', () => {
+  for (const [before, after, line, why] of MISTAKES) {
+    test(after, async (t: TestContext) => {
+      const text = changed({ [before]: after });
+      const [news, ...others] = await (NEEDS_THREAD.test(after) ? checkInWorker : checked)(t, text);
+      assert.ok(news?.kind === 'error' && others.length === 0);
+      assert.equal(news.line, line);
+      assert.match(news.why, why);
+    });
+  }
+});
+
+test('an endless loop in a file that has been removed is reported without a line', async (t) => {
+  const removed = "process.getBuiltinModule('fs').rmSync(new URL(import.meta.url)); for (;;);";
+  const [news] = await checkInWorker(t, changed({ 'return own;': removed }));
+  const why = 'propose does not terminate';
+  assert.deepEqual(news, { kind: 'error', line: null, why });
+});
+
+test('a timer in the checked file does not keep the check from finishing', async (t) => {
+  const news = await checkInWorker(t, `${TEMPLATE}setInterval(() => {}, 1_000);\n`);
+  assert.equal(news.length, 1);
+});
+
+test('npm run invent reports an unwritable path, and rejects an unknown flag', async (t) => {
+  const nowhere = join(temporaryDirectory(t), 'none', 'my-paxos.ts');
+  const failed = await run(INVENT, nowhere);
+  assert.equal(failed.code, 1);
+  assert.match(failed.stderr, /^error: .* cannot be written: no such file or directory .*\n$/);
+  assert.equal((await run(INVENT, '--twice')).code, 2);
+});

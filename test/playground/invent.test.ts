@@ -1,0 +1,284 @@
+/**
+ * Tests "Invent it": which of its 108 protocols are correct, its hints, and that its
+ * counterexamples replay on the real Paxos roles.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  type AcceptMessage,
+  PaxosInstance,
+  type Uid,
+  UNTOUCHED,
+} from '../../src/composable-paxos.ts';
+import { blameFor, objectionTo } from '../../src/learn/invent/blame.ts';
+import { type Accepted, type Protocol, SERVERS, WISHES } from '../../src/learn/invent/checker.ts';
+import {
+  ALL_CHOICES,
+  type Choice,
+  type Decision,
+  formatChoice,
+  PAXOS,
+  PLAIN_VOTE,
+  parseChoice,
+  protocolOf,
+  QUESTIONS,
+} from '../../src/learn/invent/choices.ts';
+import { momentsOf } from '../../src/learn/invent/moments.ts';
+import { ownProtocol } from '../../src/learn/invent/own-protocol.ts';
+import { rolesOf } from '../../src/learn/invent/roles.ts';
+import {
+  attempt,
+  attemptAll,
+  type Fault,
+  type Outcome,
+  TRIALS,
+} from '../../src/learn/invent/trials.ts';
+import { faultText, formatSaid, formatSchedule, linesOf } from '../../src/learn/invent/words.ts';
+import { LISTINGS, missingIn, partsOf } from '../support/book.ts';
+
+const OUTCOMES = ALL_CHOICES.map((choice) => {
+  return { choice, outcome: [...attemptAll(protocolOf(choice))].at(-1) as Outcome };
+});
+const FAULTS = OUTCOMES.flatMap(({ choice, outcome: { fault } }) =>
+  fault === null ? [] : [{ choice, fault }],
+);
+
+test('of the 108 protocols, only Paxos passes all trials', () => {
+  assert.equal(new Set(ALL_CHOICES.map(formatChoice)).size, 108);
+  const holding = OUTCOMES.filter(({ outcome }) => outcome.fault === null);
+  assert.deepEqual(
+    holding.map(({ choice }) => choice),
+    [PAXOS],
+  );
+  assert.equal(holding[0]?.outcome.trial.name, 'four rounds');
+});
+
+function faultOf(choice: Choice): Fault | null {
+  const address = formatChoice(choice);
+  const found = OUTCOMES.find((one) => formatChoice(one.choice) === address);
+  assert.ok(found !== undefined);
+  return found.outcome.fault;
+}
+
+/** The number of protocols that fail, by trial, length of the schedule and kind of failure. */
+const FAILURE_COUNTS = {
+  'two rounds, 4 steps, two values': 36,
+  'two rounds, 6 steps, two values': 14,
+  'two rounds, 8 steps, two values': 14,
+  'a server is down, 0 steps, stuck': 22,
+  'a server is down, 1 steps, stuck': 12,
+  'a server is down, 2 steps, stuck': 2,
+  'a server is down, 4 steps, stuck': 4,
+  'three rounds, 8 steps, two values': 3,
+};
+
+test('the other 107 protocols fail within eight steps', () => {
+  const falls: Record<string, number> = {};
+  for (const { outcome } of OUTCOMES) {
+    if (outcome.fault === null) continue;
+    const { schedule, down } = outcome.fault;
+    const kind = down === null ? 'two values' : 'stuck';
+    const fall = `${outcome.trial.name}, ${schedule.length} steps, ${kind}`;
+    falls[fall] = (falls[fall] ?? 0) + 1;
+  }
+  assert.deepEqual(falls, FAILURE_COUNTS);
+});
+
+/**
+ * The chapter's sequence of protocols from a plain vote to Paxos, with each counterexample's
+ * length.
+ */
+const PATH_TO_PAXOS: readonly (readonly [string, number])[] = [
+  ['yes,always,one,own', 4],
+  ['yes,always,majority,own', 6],
+  ['yes,first,majority,own', 2],
+  ['yes,always,majority,accepted', 6],
+  ['promise,unless,majority,accepted', 8],
+  ['promise,unless,majority,highest', 8],
+];
+
+test('a custom protocol may mutate the memory object that it is given', () => {
+  const changing = ownProtocol({
+    prepare(memory: { promised: number }, id: number) {
+      if (id < memory.promised) return null;
+      memory.promised = id;
+      return memory;
+    },
+    accept(memory: { promised: number; accepted: unknown }, id: number, value: string) {
+      if (id < memory.promised) return null;
+      memory.promised = id;
+      memory.accepted = { id, value };
+      return memory;
+    },
+    quorum: () => 2,
+    propose: (own: string, accepted: Accepted[]) =>
+      accepted.sort((a, b) => a.id - b.id).pop()?.value ?? own,
+  });
+  for (const trial of TRIALS.slice(0, -1)) {
+    assert.deepEqual(attempt(changing, trial), attempt(protocolOf(PAXOS), trial));
+  }
+});
+
+test('an id that belongs to no proposal is shown as a plain number', () => {
+  const accept: Protocol['accept'] = (memory, _id, value) => {
+    return { ...memory, accepted: { id: memory.promised, value } };
+  };
+  const outcome = [...attemptAll({ ...protocolOf(PLAIN_VOTE), accept })].at(-1);
+  assert.ok(outcome?.fault);
+  const words = linesOf(outcome.fault).flatMap((lines) => lines.map((line) => line.words));
+  assert.ok(words.includes('yes: I have accepted "plum" under 0'));
+});
+
+test('the counterexamples for the protocols in the chapter have the expected lengths', () => {
+  for (const [address, steps] of PATH_TO_PAXOS) {
+    const choice = parseChoice(address);
+    assert.ok(choice !== null);
+    assert.equal(faultOf(choice)?.schedule.length, steps, address);
+  }
+  assert.deepEqual(parseChoice('yes,always,one,own'), PLAIN_VOTE);
+  for (const wrong of ['', 'yes', 'yes,always,one,own,own', 'yes,always,one,toString']) {
+    assert.equal(parseChoice(wrong), null, wrong);
+  }
+});
+
+type Create = (uid: Uid) => PaxosInstance<string>;
+
+/**
+ * Replays a counterexample with these roles until they deviate from it. Returns the number of
+ * completed steps, and the values that the learners announced.
+ */
+function playWithRoles(create: Create, { world, schedule }: Fault) {
+  const servers = Object.fromEntries(SERVERS.map((uid) => [uid, create(uid)]));
+  const serverOf = (uid: Uid) => servers[uid] as PaxosInstance<string>;
+  // A learner announces one value only, so each round is counted by a learner of its own.
+  const learners = [...world.proposers].map(() => create('A').learner);
+  const proposals = new Map<number, AcceptMessage<string>>();
+  const announced: string[] = [];
+
+  for (const [index, { step, state }] of schedule.entries()) {
+    const { number, uid } = world.idOf(step.round);
+    if ('asked' in step) {
+      const { proposer } = serverOf(uid);
+      // A proposer has heard of every earlier round, as after a nack.
+      proposer.observe({ number: number - 1, uid });
+      const prepare = proposer.prepare();
+      assert.deepEqual(prepare.proposalId, { number, uid });
+      for (const server of step.asked) {
+        const answer = serverOf(server).receivePrepare(prepare);
+        if (answer.type === 'promise') proposer.receivePromise(server, answer);
+      }
+      const accept = proposer.state.leading ? proposer.accept(WISHES[uid] as string) : null;
+      const value = state.rounds[step.round]?.value;
+      if (accept === null || accept.proposalValue !== value) return { steps: index, announced };
+      proposals.set(step.round, accept);
+    } else {
+      const accept = proposals.get(step.round) as AcceptMessage<string>;
+      const answer = serverOf(step.acceptor).receiveAccept(accept);
+      if (answer.type === 'nack') return { steps: index, announced };
+      const isChosen = learners[step.round]?.receiveAccepted(step.acceptor, answer);
+      if (isChosen) announced.push(answer.proposalValue);
+    }
+  }
+  return { steps: schedule.length, announced };
+}
+
+test('every counterexample replays on the real roles, and chooses the same values', () => {
+  for (const { choice, fault } of FAULTS) {
+    const protocol = protocolOf(choice);
+    const create: Create = (uid) => rolesOf(protocol, uid, SERVERS, UNTOUCHED);
+    const { steps, announced } = playWithRoles(create, fault);
+    assert.equal(steps, fault.schedule.length, formatChoice(choice));
+    assert.deepEqual([...new Set(announced)], fault.chosen, formatChoice(choice));
+  }
+});
+
+test('unmodified Paxos departs from each counterexample before it disagrees', () => {
+  for (const { choice, fault } of FAULTS.filter(({ fault }) => fault.down === null)) {
+    const create: Create = (uid) => PaxosInstance.restore(uid, 2, UNTOUCHED);
+    const { steps, announced } = playWithRoles(create, fault);
+    assert.ok(steps < fault.schedule.length, formatChoice(choice));
+    assert.ok(announced.length <= 1, formatChoice(choice));
+  }
+});
+
+test('every counterexample can be shown on the stage, one message at a time', () => {
+  for (const { choice, fault } of FAULTS) {
+    const moments = momentsOf(fault);
+    const last = moments.at(-1);
+    assert.equal(last?.next, null);
+    assert.equal(last.steps, linesOf(fault).length, formatChoice(choice));
+    for (const [index, { scene, told, next }] of moments.entries()) {
+      assert.equal(told === '', index === 0);
+      assert.equal(next === null, index === moments.length - 1);
+      const arriving = scene.messages.filter(({ name }) => name === scene.next);
+      assert.equal(arriving.length, scene.next === null ? 0 : 1);
+      for (const { from, to } of scene.messages) assert.notEqual(from, to);
+    }
+    const quorums = last.scene.groups.filter(({ isQuorum }) => isQuorum);
+    assert.equal(quorums.length, fault.down === null ? 2 : 0, formatChoice(choice));
+  }
+});
+
+test('the chapter shows the shortest schedule of each protocol on the way to Paxos', () => {
+  const shown = LISTINGS.filter(({ title }) => title.startsWith('`#invent='));
+  assert.deepEqual(
+    shown.map(({ title }) => title.slice('`#invent='.length, title.indexOf('`', 1))),
+    PATH_TO_PAXOS.map(([address]) => address),
+  );
+  for (const { title, text } of shown) {
+    const [, address = '', what = ''] = /^`#invent=(.*)`: (.*)$/.exec(title) ?? [];
+    const fault = faultOf(parseChoice(address) ?? PAXOS);
+    assert.ok(fault !== null);
+    assert.equal(what, faultText(fault));
+    const lines = linesOf(fault).map((step) => step.map(formatSaid));
+    assert.deepEqual(missingIn(formatSchedule(lines).join('\n'), partsOf(text)), []);
+  }
+});
+
+test('each failure is blamed on at most two answers, each with an explanation', () => {
+  for (const { choice, fault } of FAULTS) {
+    const { decisions, step } = blameFor(choice, fault);
+    assert.ok(decisions.length <= 2 && step < linesOf(fault).length, formatChoice(choice));
+    for (const decision of decisions) assert.notEqual(objectionTo(choice, decision), '');
+  }
+});
+
+/** Counts the changes needed to reach Paxos if the blamed answer is always the one replaced. */
+function changesFrom(start: Choice, replace: (choice: Choice, decision: Decision) => Choice) {
+  let choice = start;
+  let changes = 0;
+  for (let fault = faultOf(choice); fault !== null; fault = faultOf(choice)) {
+    const [decision] = blameFor(choice, fault).decisions;
+    assert.ok(decision !== undefined && changes < 10, formatChoice(start));
+    choice = replace(choice, decision);
+    changes += 1;
+  }
+  assert.deepEqual(choice, PAXOS);
+  return changes;
+}
+
+test('an answer is blamed at the step where Paxos would have acted differently', () => {
+  const choice = parseChoice('promise,unless,majority,highest') as Choice;
+  // C has accepted under 3.B, and now accepts the older 2.A.
+  const blame = blameFor(choice, faultOf(choice) as Fault);
+  assert.deepEqual(blame, { decisions: ['accept'], step: 4 });
+});
+
+test('from any protocol, hints lead to Paxos in four changes at most', () => {
+  for (const start of ALL_CHOICES) {
+    const changes = changesFrom(start, (choice, decision) => {
+      return { ...choice, [decision]: PAXOS[decision] };
+    });
+    assert.ok(changes <= 4);
+  }
+});
+
+test('without hints, trying the next answer reaches Paxos within nine changes', () => {
+  const next = (choice: Choice, decision: Decision): Choice => {
+    const answers = QUESTIONS.find((question) => question.decision === decision)?.answers ?? [];
+    const place = answers.findIndex(({ key }) => key === choice[decision]);
+    return { ...choice, [decision]: answers[(place + 1) % answers.length]?.key ?? '' };
+  };
+  assert.equal(changesFrom(PLAIN_VOTE, next), 8);
+  for (const start of ALL_CHOICES) assert.ok(changesFrom(start, next) <= 9);
+});

@@ -1,0 +1,293 @@
+/** Tests the lessons in a browser: mouse, keyboard, touch, and accessibility (axe-core). */
+import assert from 'node:assert/strict';
+import { after, before, suite, test } from 'node:test';
+import type { Page } from 'playwright-core';
+import { AFTERWARDS } from '../../src/learn/playground/after-lessons.ts';
+import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
+import { key, openPlayground, storyIn, violationsOfAxe } from '../support/playground-page.ts';
+
+const LESSONS = Object.keys(AFTERWARDS).length;
+const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
+const LAPTOP = { viewport: { width: 1280, height: 720 } };
+/** The time limit for animating one message and showing the next. */
+const MAX_MOTION_MS = 500;
+
+async function heading(page: Page): Promise<string> {
+  return page.innerText('#lesson-text h2');
+}
+
+/** Records the expression `noted` in `window.moved` for each animation from now on. */
+async function recordAnimations(page: Page, noted: string): Promise<void> {
+  await page.evaluate(`{
+    const { animate } = Element.prototype;
+    window.moved = [];
+    Element.prototype.animate = function (frames, options) {
+      window.moved.push(${noted});
+      return animate.call(this, frames, options);
+    };
+  }`);
+}
+
+suite('The lessons in a browser', { skip }, () => {
+  before(openBrowser);
+  after(closeBrowser);
+
+  test('open directly, and one button steps through all of them', async (t) => {
+    const { page } = await openPlayground(t, { hash: '#lessons', reducedMotion: 'reduce' });
+    assert.equal(await heading(page), 'Three servers, one value');
+    assert.match(await page.innerText(key('press')), /^Deliver the “prepare”/);
+    const seen = new Set<string>();
+    for (let press = 0; press < 150; press += 1) {
+      seen.add(await page.evaluate('location.hash'));
+      if ((await page.innerText(key('press'))).startsWith('Free play')) break;
+      await page.click(key('press'));
+    }
+    const lessons = new Set([...seen].map((address) => address.split(':')[0]));
+    assert.equal(lessons.size, LESSONS);
+    await page.click(key('press'));
+    await page.waitForSelector(key('ask A'));
+    assert.equal(await page.locator('.pips .done, .pips .here').count(), LESSONS);
+  });
+
+  test('accept an answer from the keyboard, and show the solution next', async (t) => {
+    const { page } = await openPlayground(t, { hash: '#lesson=orphan:4', reducedMotion: 'reduce' });
+    await page.keyboard.press('1');
+    assert.equal(await page.getAttribute(key('answer 1'), 'aria-pressed'), 'true');
+    await page.keyboard.press('ArrowRight');
+    assert.match(await page.innerText('.verdict'), /^✗ Not quite\. .*“orphan”/s);
+    await page.keyboard.press('ArrowLeft');
+    await page.keyboard.press('2');
+    await page.focus(key('press'));
+    await page.keyboard.press('Enter');
+    assert.match(await page.innerText('.verdict'), /^✓ You were right\./);
+    assert.equal(await page.evaluate('document.activeElement.dataset.key'), 'press');
+  });
+
+  test('do not say "quorum" before the first lesson has explained it', async (t) => {
+    const options = { hash: '#lesson=first-round:1', reducedMotion: 'reduce' } as const;
+    const { page } = await openPlayground(t, options);
+    assert.match(await page.innerText('#lesson-stage'), /promised 2\.A: A B$/m);
+    await page.click(key('press'));
+    assert.match(await page.innerText('#lesson-text'), /called a quorum/);
+    await page.click(key('press'));
+    assert.match(await page.innerText('#lesson-stage'), /accepted “hello”: A B, a quorum$/m);
+  });
+
+  test('fit a phone: stage above the text, with the button in view', async (t) => {
+    const { page } = await openPlayground(t, { ...PHONE, hash: '#lesson=orphan:4' });
+    const topOf = async (selector: string) => (await page.locator(selector).boundingBox())?.y ?? 0;
+    const top = await topOf('#lesson-stage');
+    assert.ok((await topOf('#lesson-text')) > top);
+    const button = await page.locator(key('press')).boundingBox();
+    assert.ok(button !== null && button.y + button.height <= PHONE.viewport.height);
+    assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
+    await page.tap(key('answer 2'));
+    await page.tap(key('press'));
+    await page.waitForSelector('.verdict.right');
+    assert.equal(await topOf('#lesson-stage'), top, 'the picture stays where it is');
+  });
+
+  test('animate a message in under half a second, and miss no key press', async (t) => {
+    const { page } = await openPlayground(t, { hash: '#lessons', reducedMotion: 'no-preference' });
+    await recordAnimations(page, 'options.duration');
+    await page.click(key('press'));
+    await page.waitForSelector('text=B makes a promise');
+    const moved = (await page.evaluate('window.moved')) as number[];
+    assert.equal(moved.length, 2);
+    assert.ok(moved[0] !== undefined && moved[1] !== undefined);
+    assert.ok(moved[0] + moved[1] < MAX_MOTION_MS, `${moved}`);
+    for (let press = 0; press < 4; press += 1) await page.keyboard.press('ArrowRight');
+    await page.waitForSelector('text=All three know it');
+  });
+
+  test('let the reader navigate away during an animation', async (t) => {
+    const hash = '#lesson=orphan:4';
+    const elsewhere = {
+      '#lesson=orphan:4': `document.querySelector('[data-key=lesson-back]').click()`,
+      '#lesson=a-master:0': `location.hash = '#lesson=a-master'`,
+      '#play': `document.querySelector('[data-key=free]').click()`,
+    };
+    for (const [address, act] of Object.entries(elsewhere)) {
+      const { page } = await openPlayground(t, { hash, reducedMotion: 'no-preference' });
+      // Do both in one event-loop turn, then wait until the animation would have ended.
+      await page.evaluate(`document.querySelector('[data-key=press]').click(); ${act}`);
+      const still = `new Promise((done) => setTimeout(done, ${MAX_MOTION_MS}))`;
+      await page.evaluate(still);
+      assert.equal(await page.evaluate('location.hash'), address);
+    }
+  });
+
+  test('show no animation if the reader prefers reduced motion', async (t) => {
+    const { page } = await openPlayground(t, { hash: '#lessons', reducedMotion: 'reduce' });
+    await page.click(key('press'));
+    const running = 'document.getAnimations().filter((it) => it.playState === "running").length';
+    assert.equal(await page.evaluate(running), 0);
+  });
+
+  test('never overlap servers or messages, on a laptop or a phone', async (t) => {
+    for (const options of [LAPTOP, PHONE]) {
+      const { page } = await openPlayground(t, {
+        ...options,
+        hash: '#lessons',
+        reducedMotion: 'reduce',
+      });
+      for (let press = 0; press < 60; press += 1) {
+        const covered = await page.evaluate(`(() => {
+          const things = '#lesson-stage :is(.server, .letter, .alarm)';
+          const boxes = [...document.querySelectorAll(things)].map((element) => {
+            return { element, box: element.getBoundingClientRect() };
+          });
+          return boxes.flatMap(({ element, box }, index) => boxes.slice(index + 1)
+            .filter(({ box: other }) => box.left < other.right && other.left < box.right &&
+              box.top < other.bottom && other.top < box.bottom)
+            .map((other) => element.textContent + ' / ' + other.element.textContent));
+        })()`);
+        assert.deepEqual(covered, [], await page.evaluate('location.hash'));
+        await page.keyboard.press('ArrowRight');
+      }
+    }
+  });
+
+  test('pass the accessibility checks in light and dark mode', async (t) => {
+    for (const colorScheme of ['light', 'dark'] as const) {
+      for (const hash of ['#lesson=orphan:4', '#lesson=a-forgotten-promise:6']) {
+        const { page } = await openPlayground(t, { hash, colorScheme, reducedMotion: 'reduce' });
+        assert.deepEqual(await violationsOfAxe(page), [], `${hash} ${colorScheme}`);
+      }
+    }
+  });
+
+  test('switch to free play and the expert view at the current step', async (t) => {
+    const { page } = await openPlayground(t, { hash: '#lesson=orphan:4' });
+    await page.click(key('free'));
+    await page.waitForSelector('.chip.promise.next');
+    await page.click(key('free'));
+    await page.waitForSelector('#stage .chip.promise');
+    assert.match(
+      await storyIn(page),
+      /^# story format 2\n[\s\S]*crash A[\s\S]*deliver C->B prepare/,
+    );
+    await page.click(key('lessons'));
+    assert.equal(await heading(page), 'A is dead. What becomes of its value?');
+  });
+
+  test('animate the remaining messages; a second press skips that', async (t) => {
+    const hash = '#lesson=first-round:4';
+    const { page } = await openPlayground(t, { hash, reducedMotion: 'no-preference' });
+    await recordAnimations(page, 'this.textContent');
+    await page.click(key('press'));
+    await page.waitForSelector('text=All three know it');
+    const moved = (await page.evaluate('window.moved')) as string[];
+    for (const kind of ['A → C  prepare', 'C → B  accepted']) {
+      assert.ok(
+        moved.some((words) => words.startsWith(kind)),
+        `${kind}: ${moved}`,
+      );
+    }
+    await page.evaluate('window.moved = []');
+    await page.keyboard.press('ArrowLeft');
+    await page.evaluate(`{
+      const press = () => document.querySelector('[data-key=press]').click();
+      press();
+      press();
+    }`);
+    await page.waitForSelector('text=All three know it');
+    assert.ok(Number(await page.evaluate('window.moved.length')) < 4);
+  });
+
+  test('resume where the reader left off; Back goes to the last lesson', async (t) => {
+    const { page } = await openPlayground(t, { hash: '#lesson=orphan:2', reducedMotion: 'reduce' });
+    await page.keyboard.press('PageDown');
+    await page.selectOption(key('lesson'), '6');
+    assert.equal(await page.evaluate('location.hash'), '#lesson=the-next-value:0');
+    await page.goBack();
+    await page.waitForSelector('text=C knows nothing of this');
+    await page.goto(String(await page.evaluate("location.href.split('#')[0]")));
+    await page.reload();
+    await page.waitForSelector('text=C knows nothing of this');
+  });
+
+  test('show a notice and the first lesson if the URL names an unknown one', async (t) => {
+    for (const name of ['gone:7', 'orphan:x', '<b>']) {
+      const { page } = await openPlayground(t, { hash: `#lesson=${name}` });
+      assert.match(
+        await page.innerText('#lesson-text .notice'),
+        /^There is no lesson ".*": this is/,
+      );
+      assert.equal(await heading(page), 'Three servers, one value');
+      await page.click(key('press'));
+      await page.waitForSelector('#lesson-text .notice', { state: 'detached' });
+    }
+  });
+});
+
+suite('The exercises in a browser', { skip }, () => {
+  before(openBrowser);
+  after(closeBrowser);
+
+  test('can be solved by clicking on the stage, and survive a reload', async (t) => {
+    const hash = '#exercise=broken-word';
+    const { page } = await openPlayground(t, { hash, reducedMotion: 'reduce' });
+    const deliver = async (name: string) => {
+      await page.click(key(`flight ${name} 1st`));
+      await page.click(key('press'));
+    };
+    await page.click(key('ask A'));
+    await deliver('A->C prepare');
+    await deliver('C->A promise');
+    await page.click(key('ask B'));
+    await deliver('B->C prepare');
+    assert.match(await page.innerText('.verdict'), /^C promises B to ignore all ids below 2\.B/);
+    await page.reload();
+    await page.waitForSelector(key('flight C->B promise 1st'));
+    await page.click(key('server C'));
+    await page.click(key('server C'));
+    await deliver('A->C accept');
+    await deliver('C->B promise');
+    await deliver('B->C accept');
+    assert.match(await page.innerText('.verdict.right'), /You made Paxos lie in 10 moves/);
+    assert.deepEqual(await violationsOfAxe(page), []);
+
+    await page.click(key('share-lie'));
+    const address = await page.inputValue(key('address'));
+    const told = address.slice(address.indexOf('#'));
+    const { page: other } = await openPlayground(t, { hash: told, reducedMotion: 'reduce' });
+    assert.equal(await heading(other), 'I made Paxos lie in 10 moves');
+    for (let press = 0; press < 10; press += 1) await other.keyboard.press('ArrowRight');
+    assert.match(await other.innerText('.alarm'), /^✗ Agreement: .*“apple” and now “pear”/);
+  });
+
+  test('keep the run of the expert view across a reload', async (t) => {
+    const { page } = await openPlayground(t, { hash: '#goal=refused' });
+    await page.click(key('ask A'));
+    const story = await storyIn(page);
+    await page.reload();
+    await page.waitForSelector('#stage .chip.prepare');
+    assert.equal(await storyIn(page), story);
+    assert.equal(await page.inputValue(key('goals')), 'refused');
+  });
+
+  test('label the server buttons on a phone, and keep the layout stable', async (t) => {
+    const { page } = await openPlayground(t, { ...PHONE, hash: '#exercise=orphan' });
+    assert.ok(await page.isVisible('text=a client gives “apple” to'));
+    const before = await page.locator(key('press')).boundingBox();
+    await page.tap(key('ask A'));
+    await page.waitForSelector(key('lose'));
+    assert.deepEqual(await page.locator(key('press')).boundingBox(), before);
+  });
+
+  test('work with the keyboard, and report when the goal is unreachable', async (t) => {
+    const { page } = await openPlayground(t, { hash: '#exercise=without-one' });
+    await page.focus(key('ask A'));
+    await page.keyboard.press('Enter');
+    await page.focus(key('flight A->E prepare 1st'));
+    await page.keyboard.press('Enter');
+    await page.keyboard.press('ArrowRight');
+    await page.waitForSelector('text=/^✗ E has heard something of it/');
+    await page.keyboard.press('ArrowLeft');
+    await page.waitForSelector('.verdict.wrong', { state: 'detached' });
+    await page.focus(key('link AB'));
+    await page.keyboard.press('Enter');
+    assert.equal(await page.locator('.link.cut').count(), 1);
+  });
+});

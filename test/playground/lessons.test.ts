@@ -1,0 +1,343 @@
+/**
+ * Tests that the lessons show the servers' current output, and that the output confirms the answer
+ * to every question. `REWRITE=1` regenerates the files in `stories/lessons/`.
+ */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { suite, test } from 'node:test';
+import { AFTERWARDS, addressOf } from '../../src/learn/playground/after-lessons.ts';
+import { GOALS } from '../../src/learn/playground/goals.ts';
+import { checkLesson, Lesson } from '../../src/learn/playground/lesson.ts';
+import { labelOfStep, nextFlight } from '../../src/learn/playground/lesson-words.ts';
+import {
+  quorumsIn,
+  type Scene,
+  type ServerOnStage,
+  sharedServers,
+} from '../../src/learn/playground/scene.ts';
+import { sceneOf } from '../../src/learn/playground/scene-of-run.ts';
+import { readScript, writeScript } from '../../src/learn/playground/script.ts';
+import { wantedIn } from '../../src/learn/playground/share.ts';
+import { sketchOf } from '../../src/learn/playground/sketch.ts';
+import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { projectUrl } from '../support/project.ts';
+
+const DIRECTORY = projectUrl('test/stories/lessons/');
+const EARLIER = projectUrl('test/earlier/b0a1f58/');
+const LESSONS = readdirSync(DIRECTORY).map((file) => {
+  return {
+    name: file.replace(/\.txt$/, ''),
+    story: readFileSync(new URL(file, DIRECTORY), 'utf8'),
+  };
+});
+/** The lessons that disable a rule, and the invariants that they then violate. */
+const VIOLATED: Readonly<Record<string, readonly number[]>> = {
+  'a-forgotten-promise': [5, 1, 2, 9],
+};
+
+function lessonOf(name: string): Lesson {
+  const found = LESSONS.find((lesson) => addressOf(lesson.name) === name);
+  return new Lesson(found?.story ?? '');
+}
+
+function sceneIn({ session, nextCommands }: Lesson): Scene {
+  const scene = sceneOf(session, nextFlight(nextCommands, session.stage));
+  assert.ok(scene !== null);
+  return scene;
+}
+
+/** Formats a server's chain, for example `#1 ★ bread | #2 milk 2.A`. */
+function chainOn({ chain }: ServerOnStage): string {
+  const words = chain.map(({ number, isChosen, value, id }) =>
+    [`#${number}`, isChosen ? '★' : '', value, id].filter((word) => word !== '').join(' '),
+  );
+  return words.join(' | ');
+}
+
+suite('Each lesson', () => {
+  for (const { name, story } of LESSONS) {
+    test(`${name} matches the servers' output, and has valid steps and answers`, () => {
+      const { text, violations } = tellStory(story);
+      if (process.env['REWRITE'] === '1') writeFileSync(new URL(`${name}.txt`, DIRECTORY), text);
+      else assert.equal(text, story);
+      const expected = VIOLATED[addressOf(name)] ?? [];
+      assert.deepEqual(
+        violations.map(({ invariant }) => invariant),
+        expected,
+      );
+      checkLesson(story);
+      assert.deepEqual(readScript(writeScript(readScript(story))), readScript(story));
+    });
+
+    test(`${name} shows something new after every press, and names the next step`, () => {
+      const lesson = new Lesson(story);
+      const headings = new Set<string>();
+      for (let pressed = 0; pressed <= lesson.presses; pressed += 1) {
+        lesson.goTo(pressed);
+        headings.add(lesson.page.heading);
+        assert.ok(lesson.page.paragraphs.length > 0, lesson.page.heading);
+        if (lesson.isOver) continue;
+        const why = `lesson-words.ts has no label for ${lesson.nextCommands.join(', ')}`;
+        assert.notEqual(labelOfStep(lesson.nextCommands), 'Go on', why);
+      }
+      assert.equal(headings.size, lesson.presses + 1);
+    });
+
+    test(`${name} links to its own goal and to a section of the book`, () => {
+      const after = AFTERWARDS[addressOf(name)];
+      assert.ok(after !== undefined, `add ${addressOf(name)} to after-lessons.ts`);
+      assert.ok(GOALS.some(({ name: known }) => known === after.goal));
+      const leading = Object.values(AFTERWARDS).filter(({ goal }) => goal === after.goal);
+      assert.equal(leading.length, 1, `another lesson has the goal ${after.goal}`);
+      const [page = '', id] = after.section.split('#');
+      const text = readFileSync(projectUrl(`${page}`), 'utf8');
+      const [, heading] = text.split(`[#${id}]\n`);
+      assert.ok(heading?.split('\n')[0]?.endsWith(after.heading), after.section);
+    });
+  }
+
+  test('is listed in the book with its URL', () => {
+    const chapter = readFileSync(projectUrl('src/learn/playground/README.adoc'), 'utf8');
+    const listed = [...chapter.matchAll(/`#lesson=([\w-]+)`/g)].map(([, name]) => name);
+    assert.deepEqual(listed, Object.keys(AFTERWARDS));
+  });
+
+  test('has an entry in AFTERWARDS, in the same order', () => {
+    assert.deepEqual(
+      LESSONS.map(({ name }) => addressOf(name)),
+      Object.keys(AFTERWARDS),
+    );
+  });
+});
+
+suite('The lesson "orphan"', () => {
+  test('takes an answer before the step, and shows the solution after it', () => {
+    const lesson = lessonOf('orphan');
+    lesson.goTo(4);
+    const { asked } = lesson.page;
+    assert.equal(asked?.text, 'What will C propose?');
+    const before = lesson.verdict;
+    assert.equal(before, null);
+    lesson.choose(0);
+    lesson.choose(7);
+    assert.equal(lesson.answer, 0);
+    lesson.goTo(5);
+    assert.equal(lesson.verdict?.chosen, asked?.answers[0]);
+    assert.equal(lesson.verdict?.right, asked?.answers[1]);
+    lesson.goTo(4);
+    assert.deepEqual([lesson.answer, lesson.pressed], [0, 4]);
+  });
+
+  test('shows the promises, the disks, and the next message', () => {
+    const lesson = lessonOf('orphan');
+    lesson.goTo(4);
+    const { stage, events } = lesson.session;
+    assert.ok(stage !== null);
+    const next = nextFlight(lesson.nextCommands, stage);
+    assert.equal(next?.name, 'B->C promise 1st');
+    const scene = sceneIn(lesson);
+    const [a, b, c] = scene.servers;
+    assert.deepEqual(scene.servers.map(chainOn), ['#1 orphan 2.A', '#1 orphan 2.A', '#1']);
+    assert.deepEqual([a?.headline, a?.notes], ['crashed', ['this is on its disk']]);
+    assert.deepEqual([b?.headline, b?.notes], ['has promised', ['promised 2.C']]);
+    assert.deepEqual([c?.votes?.by, c?.votes?.missing], [['C'], 1]);
+    const { rows, lines } = sketchOf(events, next);
+    assert.deepEqual(
+      rows.flatMap(({ uid, words }) => (words === '' ? [] : [`${uid} ${words}`])),
+      ['B accepts “orphan”', 'A ✗ crashes'],
+    );
+    assert.deepEqual(lines.at(-1), {
+      ...{ type: 'promise', from: 'B', to: 'C', owner: 'C' },
+      ...{ fromRow: rows.length - 1, toRow: null },
+    });
+  });
+});
+
+/**
+ * Claims that lesson texts make about a server, each with a check against the stage at that step. A
+ * pattern's first group captures one or two server names, and its second group a value.
+ */
+const CLAIMS: readonly (readonly [
+  claim: RegExp,
+  isTrue: (server: ServerOnStage, value: string) => boolean,
+])[] = [
+  [
+    /\b([A-C](?: and [A-C])?) (?:accepts|has accepted|have accepted|have both saved) "(\w+)"/g,
+    ({ chain }, value) => chain.some((instance) => instance.value === value),
+  ],
+  [
+    /(?<!that )\b([A-C]) has accepted (nothing)/g,
+    ({ chain }) => chain.at(-1)?.isChosen === false && chain.at(-1)?.value === '',
+  ],
+  [
+    /\b([A-C]) is sure of "(\w+)"/g,
+    ({ chain }, value) => chain.some((it) => it.isChosen && it.value === value),
+  ],
+  [
+    /\b([A-C] and [A-C]) have closed #1 and opened #2/g,
+    ({ chain }) => chain[0]?.isChosen === true && chain.at(-1)?.number === 2,
+  ],
+  [
+    /\b([A-C]) (?:leads|has two promises)/g,
+    ({ headline, role }) => headline === 'asks to accept' && role === 'busy',
+  ],
+  [/\b([A-C]) steps down/g, ({ role }) => role === 'calm'],
+  [/(?<!")\b([A-C]) is master/g, ({ role, leaseLeft }) => role === 'master' && leaseLeft > 0],
+  [
+    /\b([A-C]) (?:crashes|has crashed|is (?:still )?down|stays down|is dead)(?! and com)/g,
+    ({ condition }) => condition === 'down',
+  ],
+  [/\b([A-C]) (?:is back|crashes and comes back)/g, ({ condition }) => condition === 'running'],
+];
+/** The minimum number of matches, so that the test fails if the patterns go stale. */
+const MIN_CLAIMS = 30;
+
+test('every claim that a lesson makes about a server matches the stage', () => {
+  let claims = 0;
+  for (const { name, story } of LESSONS) {
+    const lesson = new Lesson(story);
+    for (let pressed = 0; pressed <= lesson.presses; pressed += 1) {
+      lesson.goTo(pressed);
+      const { heading, paragraphs } = lesson.page;
+      const { servers } = sceneIn(lesson);
+      for (const [pattern, isTrue] of CLAIMS) {
+        for (const [claim, uids = '', value = ''] of [heading, ...paragraphs]
+          .join('. ')
+          .matchAll(pattern)) {
+          claims += 1;
+          for (const server of servers.filter(({ uid }) => uids.split(' and ').includes(uid))) {
+            assert.ok(isTrue(server, value), `${name}:${pressed}: ${claim}: ${chainOn(server)}`);
+          }
+        }
+      }
+    }
+  }
+  assert.ok(claims >= MIN_CLAIMS, `${claims}`);
+});
+
+suite('The groups of servers on a lesson stage', () => {
+  /** Returns the groups, such as `accepted “hello”: A B`, then the servers that they share. */
+  function groupsAt(name: string, pressed: number): readonly string[] {
+    const lesson = lessonOf(name);
+    lesson.goTo(pressed);
+    const scene = sceneIn(lesson);
+    const groups = scene.groups.map(({ label, uids }) => `${label}: ${uids.toSorted().join(' ')}`);
+    return [...groups, sharedServers(scene).join(' ')];
+  }
+
+  test('show that any two quorums share a server', () => {
+    const hello = 'accepted “hello”: A B';
+    assert.deepEqual(groupsAt('why-it-stays-chosen', 1), [hello, 'promised 2.C: A C', 'A']);
+    assert.deepEqual(groupsAt('why-it-stays-chosen', 4), [hello, 'promised 3.C: B C', 'B']);
+    assert.deepEqual(groupsAt('why-it-stays-chosen', 7), [hello, 'promised 4.B: A B', 'A B']);
+  });
+
+  test('show that every quorum has a server that knows the chosen value', () => {
+    const lesson = lessonOf('why-it-stays-chosen');
+    lesson.goTo(4);
+    const quorums = quorumsIn(sceneIn(lesson)).map(({ uids, know, isNow }) => [
+      uids.join(''),
+      know.join(''),
+      isNow,
+    ]);
+    assert.deepEqual(quorums, [
+      ['AB', 'AB', false],
+      ['AC', 'A', false],
+      ['BC', 'B', true],
+    ]);
+  });
+
+  test('show how two values are chosen if a promise is forgotten', () => {
+    const groups = ['accepted “apple”: A C', 'accepted “banana”: B C', 'C'];
+    assert.deepEqual(groupsAt('a-forgotten-promise', 6), groups);
+  });
+
+  test('remain until a server takes part in the next instance', () => {
+    assert.deepEqual(groupsAt('orphan', 7), ['accepted “orphan”: A B C', '']);
+    assert.deepEqual(groupsAt('the-next-value', 1), ['promised 2.B: B', '']);
+  });
+});
+
+suite('The lesson "nobody-leads"', () => {
+  const lesson = lessonOf('nobody-leads');
+  const serversAt = (pressed: number) => {
+    lesson.goTo(pressed);
+    return sceneIn(lesson).servers;
+  };
+
+  test('shows which commands are open, and which servers have replied', () => {
+    const [a, b, c] = serversAt(8);
+    assert.ok(a !== undefined && b !== undefined && c !== undefined);
+    assert.match(chainOn(a), /\| #4 ★ set lamp on \| #5 set lamp off$/);
+    assert.match(chainOn(c), /\| #4 set lamp on \| #5 set lamp off$/);
+    assert.deepEqual(b.votes, { label: '#5 answered by', by: ['B'], servers: 3, missing: 1 });
+    const [, again] = serversAt(9);
+    const votes = { label: '#5 accepted after #4 by', by: ['B'], servers: 3, missing: 1 };
+    assert.deepEqual(again?.votes, votes);
+  });
+
+  test('ends with the same command order on every server', () => {
+    const order = '#2 ★ set fan 3 | #4 ★ set lamp on | #5 ★ set lamp off';
+    assert.deepEqual(serversAt(lesson.presses).map(chainOn), [order, order, order]);
+  });
+});
+
+suite('Lesson validation', () => {
+  const question = ['# ? Who?', '# - A => No.', '# + B => Yes.', '# ! with a new state'];
+  const storyOf = (...lines: readonly string[]) =>
+    ['# story format 2', '', 'cluster A B', '', ...lines, '', 'start A B', ''].join('\n');
+
+  test('accepts a valid lesson', () => checkLesson(storyOf(...question)));
+
+  const wrong: readonly (readonly [RegExp, readonly string[]])[] = [
+    [
+      /^line 5: the question "Who\?" has no right answer/,
+      ['# ? Who?', '# - A => No.', '# - B => No.'],
+    ],
+    [/^line 5: .* has 2 right answers/, ['# ? Who?', '# + A => Yes.', '# + B => Yes.']],
+    [/^line 5: .* needs two answers at least/, ['# ? Who?', '# + A => Yes.']],
+    [/^line 5: .* says nothing to the answer "A"/, ['# ? Who?', '# + A', '# - B => No.']],
+    [/^line 5: .* has no proof/, question.slice(0, 3)],
+    [
+      /^line 5: the step after this question does not print "never"$/,
+      [...question.slice(0, 3), '# ! never'],
+    ],
+    [/^line 10: this step has a question already/, [...question, '#', ...question]],
+    [/^line 5: there is nothing here for "deliver A->B accept"$/, ['deliver A->B accept']],
+  ];
+  for (const [message, lines] of wrong) {
+    test(`rejects an invalid lesson with ${message}`, () => {
+      assert.throws(() => checkLesson(storyOf(...lines)), { message });
+    });
+  }
+
+  test('rejects a question that comes before the cluster line', () => {
+    const story = ['# story format 2', '', ...question, '', 'cluster A B', '', 'start A B', ''];
+    assert.throws(() => checkLesson(story.join('\n')), { message: /^line 3: a question comes/ });
+  });
+
+  test('reports a newer story format as newer', () => {
+    const story = '# story format 3\n\ncluster A B\n';
+    assert.throws(() => readScript(story), {
+      message: /^this story is of format 3, .* use a newer version/,
+    });
+  });
+});
+
+suite('Playground data written by version 1.0', () => {
+  const story = readFileSync(new URL('story.txt', EARLIER), 'utf8');
+
+  test('a story opens, and its prose is not parsed as a question', () => {
+    assert.equal(tellStory(story).text, story);
+    const [heading, words] = readScript(story);
+    assert.deepEqual(heading, { kind: 'paragraph', text: "A heading of somebody's own" });
+    assert.ok(words !== undefined && !('question' in words));
+  });
+
+  test('a shared URL opens as the same story', async () => {
+    const address = readFileSync(new URL('playground-address.txt', EARLIER), 'utf8').trim();
+    const wanted = await wantedIn(address.slice(1));
+    assert.ok(wanted?.kind === 'story');
+    assert.deepEqual(readScript(wanted.text), readScript(story));
+  });
+});

@@ -1,0 +1,120 @@
+/** End-to-end tests of `npm run play` and `npm run story`. */
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { PassThrough, Readable } from 'node:stream';
+import { text as textOf } from 'node:stream/consumers';
+import { suite, type TestContext, test } from 'node:test';
+import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { promptForCommands } from '../../src/programs/story/prompt.ts';
+import { tellAndAsk } from '../../src/programs/story/quiz.ts';
+import { run, temporaryDirectory } from '../support/processes.ts';
+
+const STORY = 'src/programs/story/story.ts';
+const PLAY = 'src/programs/play/play.ts';
+const DUEL = 'test/stories/02-duel.txt';
+
+/** Types these lines at the story prompt, and returns its output. */
+async function prompted(...lines: readonly string[]): Promise<string> {
+  const output = new PassThrough();
+  const said = textOf(output);
+  await promptForCommands(Readable.from(`${lines.join('\n')}\n`), output);
+  output.end();
+  return said;
+}
+
+suite('npm run story', { concurrency: true }, () => {
+  test('replays a story, and draws its diagram', async (t: TestContext) => {
+    const picture = join(temporaryDirectory(t), 'duel.svg');
+    const { code, stdout } = await run(STORY, DUEL, '--diagram', picture);
+    assert.deepEqual([code, stdout], [0, readFileSync(DUEL, 'utf8')]);
+    assert.match(readFileSync(picture, 'utf8'), /^<svg /);
+  });
+
+  test('reads commands at a prompt, with undo, redo and save', async (t: TestContext) => {
+    const file = join(temporaryDirectory(t), 'mine.txt');
+    const lines = ['cluster A B', 'start A B', 'dance', 'submit A x', 'undo', 'redo', 'help'];
+    const more = [`save ${file}/below`, 'save', 'save takes 5 at A', 'undo'];
+    const said = await prompted(...lines, `save ${file}`, `save ${file}`, 'redo', ...more);
+    assert.match(said, /"dance" is not a story command/);
+    assert.match(said, /A ←cl propose[\s\S]*back before: submit A x[\s\S]*A ←cl propose/);
+    assert.ok(said.includes(`the story is in ${file}`));
+    assert.ok(said.includes(`${file} exists: choose another name`));
+    assert.ok(said.includes(`the story cannot be written to ${file}/below: `));
+    assert.match(said, /save it where\? "save FILE"/);
+    assert.match(said, /there is nothing to redo/);
+    const saved = readFileSync(file, 'utf8');
+    assert.match(saved, /^submit A x$/m);
+    assert.equal(tellStory(saved).text, saved);
+  });
+});
+
+suite('a lesson in a terminal', () => {
+  const orphan = readFileSync('test/stories/lessons/04-orphan.txt', 'utf8');
+  const told = async (typed: string) => {
+    const output = new PassThrough();
+    const said = textOf(output);
+    await tellAndAsk(orphan, Readable.from(typed === '' ? [] : [typed]), output);
+    output.end();
+    return said;
+  };
+
+  test('asks, shows the step, and then says whether the answer was right', async () => {
+    const said = await told('2\n');
+    const order = ['What will C propose?', '1 to 3? ', 'bound to "orphan"', 'You were right.'];
+    const places = order.map((words) => said.indexOf(words));
+    assert.ok(
+      places.every((place, index) => place > (places[index - 1] ?? 0)),
+      `${places}`,
+    );
+  });
+
+  test('rejects a number that is no answer, and continues at the end of input', async () => {
+    assert.match(await told('7\n1\n'), /Type the number of an answer[\s\S]*Not quite\. Then/);
+    assert.match(
+      await told(''),
+      /1 to 3\? [\s\S]*The answer is: "orphan"[\s\S]*Both values are chosen/,
+    );
+  });
+});
+
+suite('npm run play', { concurrency: true }, () => {
+  test('writes the playground as a single HTML file', async (t: TestContext) => {
+    const file = join(temporaryDirectory(t), 'playground.html');
+    const { code, stdout } = await run(PLAY, '--output', file);
+    assert.equal(code, 0);
+    assert.match(stdout, /^the playground is in .*playground\.html: [0-9]+ kB$/m);
+    assert.match(readFileSync(file, 'utf8'), /^<!doctype html>\n/);
+    assert.doesNotMatch(readFileSync(file, 'utf8'), /og:image/);
+    const addresses = [
+      '--picture',
+      'https://example.org/a.png?b=1&c="',
+      '--book',
+      'https://b.org/m',
+    ];
+    const shared = ['--output', file, ...addresses];
+    const again = await run(PLAY, ...shared);
+    assert.equal(again.code, 0);
+    assert.match(again.stdout, / kB \(replaced the earlier file\)$/m);
+    const image = '<meta property="og:image" content="https://example.org/a.png?b=1&amp;c=&quot;">';
+    assert.ok(readFileSync(file, 'utf8').includes(image));
+    assert.match(
+      readFileSync(file, 'utf8'),
+      /^<body data-mode="invent" data-book="https:\/\/b.org\/m">$/m,
+    );
+    assert.equal((await run(PLAY, '--picture', 'a.png')).code, 2);
+    const nowhere = join(file, 'below');
+    const failed = await run(PLAY, '--output', nowhere);
+    assert.deepEqual([failed.code, existsSync(nowhere)], [1, false]);
+    assert.match(failed.stderr, /^error: the playground .* cannot be written: /);
+  });
+
+  test('overwrites no file except an earlier playground', async (t: TestContext) => {
+    const file = join(temporaryDirectory(t), 'index.html');
+    writeFileSync(file, '<!doctype html>\n<title>My own page</title>\n');
+    const { code, stderr } = await run(PLAY, '--output', file);
+    assert.equal(code, 1);
+    assert.match(stderr, /index\.html exists, and is not the playground of an earlier run/);
+    assert.match(readFileSync(file, 'utf8'), /My own page/);
+  });
+});

@@ -1,0 +1,306 @@
+/** Tests the playground without a browser: autoplay, command completion, URLs and goals. */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { suite, test } from 'node:test';
+import { deflateRawSync } from 'node:zlib';
+import { Autopilot, STOPS, stopIn } from '../../src/learn/playground/autopilot.ts';
+import { choiceIn, commandsOf } from '../../src/learn/playground/choice.ts';
+import { commandsNow } from '../../src/learn/playground/completion.ts';
+import { trySeed } from '../../src/learn/playground/find.ts';
+import { GOALS } from '../../src/learn/playground/goals.ts';
+import { readScript, writeScript } from '../../src/learn/playground/script.ts';
+import { fragmentOf, wantedIn } from '../../src/learn/playground/share.ts';
+import { StorySession } from '../../src/learn/playground/story-session.ts';
+import { breakNamed } from '../../src/learn/simulation/broken/all.ts';
+import { Random } from '../../src/learn/simulation/random.ts';
+import { COMMANDS } from '../../src/learn/simulation/story/story.ts';
+import { projectUrl } from '../support/project.ts';
+import { begun, doAll, playAll } from '../support/replayed-story.ts';
+import { SOLUTIONS, TOO_CHEAP } from '../support/solutions.ts';
+
+/** A seed whose violation needs a permanent fault, so it cannot be turned into a story. */
+const UNTOLD_SEED = 33;
+const DIRECTORY = projectUrl('test/stories/');
+const STORIES = readdirSync(DIRECTORY).filter((name) => name.endsWith('.txt'));
+
+function playBy(autopilot: Autopilot, session: StorySession, steps: number): void {
+  for (let step = 0; step < steps && session.stage !== null; step += 1) {
+    for (const command of autopilot.next(session.stage)) session.do(command);
+  }
+}
+
+test('the card of an EPaxos server lists the instances that it knows to be open', () => {
+  const session = begun('cluster A B C without a leader', 'start A B C', 'request A c1 set a 1');
+  const open = () => session.stage?.cards.map(({ unfinished }) => unfinished);
+  assert.deepEqual(open(), [[1], [], []]);
+  session.do('deliver all');
+  assert.deepEqual(open(), [[], [], []]);
+});
+
+suite('Playground autoplay', () => {
+  test('is deterministic for a seed, and its commands replay as a story', () => {
+    const play = (seed: number) => {
+      const session = begun('cluster A B C with leases', 'start A B C', 'submit A hello');
+      playBy(new Autopilot(seed), session, 120);
+      return session;
+    };
+    const [one, again, other] = [play(1), play(1), play(2)];
+    assert.deepEqual(one.script, again.script);
+    assert.notDeepEqual(one.script, other.script);
+    assert.ok(one.events.some(({ event }) => event === 'chosen'));
+    assert.deepEqual(playAll(StorySession.ofStory(one.story())).events, one.events);
+  });
+
+  test('delivers every message within the maximum delay', () => {
+    const session = begun('cluster A B C', 'start A B C');
+    const autopilot = new Autopilot('delays');
+    const sentMs = new Map<string, number>();
+    for (let step = 0; step < 60; step += 1) {
+      const { flights = [], nowMs = 0 } = session.stage ?? {};
+      const keys = flights.map(({ from, to, seq }) => `${from}${to}${seq}`);
+      for (const key of keys) sentMs.set(key, sentMs.get(key) ?? nowMs);
+      for (const key of keys) assert.ok(nowMs - (sentMs.get(key) ?? 0) <= 80);
+      if (step === 20) session.do('submit B x');
+      playBy(autopilot, session, 1);
+    }
+    assert.ok(sentMs.size > 10);
+  });
+
+  test('repeats the same run for a seed after an undo', () => {
+    const session = begun('cluster A B C seed 7', 'start A B C', 'deliver all', 'submit A hello');
+    const place = session.place;
+    const play = () => {
+      playBy(new Autopilot('7'), session, 30);
+      return session.script;
+    };
+    const first = play();
+    session.goTo(place);
+    session.do('drop A->C prepare');
+    session.undo();
+    const again = play();
+    assert.deepEqual(again, first);
+  });
+
+  test('keeps the seed and the cluster settings in the story', () => {
+    const plain = { servers: 3, store: false, leases: false, members: false };
+    const choices = [
+      { ...plain, seed: null, broken: null },
+      { ...plain, servers: 5, leases: true, seed: '7', broken: null },
+      { ...plain, store: true, members: true, seed: '12', broken: null },
+      ...['quorum-of-one', 'said-before-sync', 'lease-ends-with-member', 'applies-twice'].map(
+        (name) => {
+          const broken = breakNamed(name);
+          assert.ok(broken !== null);
+          const { servers, store = false, leases, members = false } = broken;
+          return { servers, store, leases, members, seed: null, broken };
+        },
+      ),
+    ];
+    for (const choice of choices) {
+      const session = begun(...commandsOf(choice));
+      assert.deepEqual(choiceIn(session.script), choice);
+      assert.ok(session.stage?.cards.every(({ condition }) => condition === 'running'));
+      assert.equal(session.stage?.hasMembers, choice.members);
+    }
+    assert.match(commandsOf(choices[1] as (typeof choices)[0])[0] ?? '', / seed 7$/);
+  });
+
+  test('issues no command if there is nothing to do', () => {
+    assert.deepEqual(new Autopilot(1).next(begun('cluster A B C').stage as never), []);
+  });
+
+  test('can stop at a selected kind of event', () => {
+    const session = begun('cluster A B C with leases', 'start A B C');
+    playBy(new Autopilot(3), session, 100);
+    assert.equal(stopIn(session.events, new Set(['master']))?.stop, 'master');
+    assert.equal(stopIn(session.events, new Set()), null);
+    assert.ok(STOPS.length === 4);
+  });
+});
+
+suite('Command completion', () => {
+  const KINDS = ['of stores with leases', 'with members A B C', 'with journals', 'with leases'];
+  const STATES = [['submit A hello', 'keep A->C prepare'], ['crash A'], ['pause B'], ['sleep C']];
+  // The commands for a server's condition do not depend on the kind of cluster.
+  const sessions = KINDS.flatMap((kind, index) =>
+    STATES.slice(0, index === 0 ? STATES.length : 1).map((commands) =>
+      begun(`cluster A B C ${kind}`, 'start A B C', 'cut A->B', ...commands),
+    ),
+  );
+
+  test('offers only commands that can be executed', () => {
+    for (const session of sessions) {
+      const { place, stage } = session;
+      // Servers in the same condition are equivalent, so trying one of them is enough.
+      const stateOf = (uid: string) => stage?.cards.find((it) => it.uid === uid)?.condition ?? uid;
+      const alike = (command: string) => command.replace(/\b[A-C]\b/g, stateOf);
+      const commands = new Map(commandsNow(stage).map((command) => [alike(command), command]));
+      for (const command of commands.values()) {
+        session.do(command.replace('…', 'hello'));
+        session.goTo(place);
+      }
+    }
+  });
+
+  test('covers every story command', () => {
+    const known = [null, ...sessions.map(({ stage }) => stage)].flatMap(commandsNow);
+    const usages = COMMANDS.flatMap(([usage]) => usage.replace(' / plain', '').split(' / '));
+    const verbs = usages
+      .map((usage) => /^[a-z-]+(?: [a-z]+)*/.exec(usage)?.[0] ?? '')
+      .map((words) => words.replace(/ (?:hello|all)$/, ''));
+    assert.ok(verbs.length > 40);
+    const missing = verbs.filter((verb) => !known.some((command) => command.startsWith(verb)));
+    assert.deepEqual(missing, []);
+  });
+});
+
+suite('A playground URL', () => {
+  for (const name of STORIES) {
+    test(`round-trips the story ${name}`, async () => {
+      const text = writeScript(readScript(readFileSync(new URL(name, DIRECTORY), 'utf8')));
+      const fragment = await fragmentOf(text);
+      assert.deepEqual(await wantedIn(fragment), { kind: 'story', text });
+      assert.ok(fragment.length < 2_500);
+    });
+  }
+
+  test('holds two hundred commands in 8,000 characters', async () => {
+    const random = new Random('commands');
+    const commands = Array.from({ length: 200 }, () => {
+      const [from, to] = [random.pick([...'ABCDE']), random.pick([...'ABCDE'])];
+      const types = ['prepare', 'promise', 'accept', 'accepted', 'nack'];
+      const verb = random.pick(['deliver', 'drop', 'hold back', 'repeat']);
+      return `${verb} ${from}->${to} ${random.pick(types)} ${1 + random.below(9)}th`;
+    });
+    assert.ok((await fragmentOf(commands.join('\n\n'))).length < 8_000);
+  });
+
+  test('can name an exercise, a goal, a lesson or a position in a story', async () => {
+    assert.deepEqual(await wantedIn('break=quorum-of-one'), {
+      kind: 'break',
+      name: 'quorum-of-one',
+    });
+    assert.deepEqual(await wantedIn('goal=first-value'), { kind: 'goal', name: 'first-value' });
+    assert.deepEqual(await wantedIn('at=02-duel'), { kind: 'at', name: '02-duel', item: null });
+    assert.deepEqual(await wantedIn('at=02-duel:12'), { kind: 'at', name: '02-duel', item: 12 });
+    assert.deepEqual(await wantedIn('exercise=refused'), { kind: 'exercise', name: 'refused' });
+    assert.deepEqual(await wantedIn('play'), { kind: 'play' });
+    assert.deepEqual(await wantedIn('free'), { kind: 'free' });
+    assert.equal(await wantedIn(''), null);
+    // Chat programs and mail filters percent-encode URLs, sometimes repeatedly.
+    const lesson = { kind: 'lesson', name: 'orphan', pressed: 3 };
+    for (const fragment of [
+      'lesson=orphan:3',
+      'lesson%3Dorphan%3a3',
+      'lesson%253Dorphan%25253A3',
+    ]) {
+      assert.deepEqual(await wantedIn(fragment), lesson);
+    }
+  });
+
+  test('is rejected with a message if it is truncated, corrupt, hostile or huge', async () => {
+    const good = await fragmentOf('cluster A B C\n\nstart A B C\n');
+    for (let length = 7; length < good.length; length += 1) {
+      await assert.rejects(wantedIn(good.slice(0, length)), /cut off or damaged/);
+    }
+    const random = new Random('hostile');
+    for (let i = 0; i < 200; i += 1) {
+      const place = 6 + random.below(good.length - 6);
+      const bad = `${good.slice(0, place)}${random.pick([...'AZaz09-_'])}${good.slice(place + 1)}`;
+      await wantedIn(bad).catch((error: Error) =>
+        assert.match(error.message, /cut off or damaged/),
+      );
+    }
+    for (const bad of [
+      'story=',
+      'story=<script>',
+      'goal=../../x y',
+      'at=02-duel:x',
+      'at=a:1:2',
+      'nonsense',
+      '%00',
+      'break=',
+    ]) {
+      await assert.rejects(wantedIn(bad), /^Error: the (?:URL|story) in the address bar/);
+    }
+    await assert.rejects(wantedIn('lie=AZ'), /cut off or damaged/);
+    const bomb = deflateRawSync(Buffer.alloc(50_000_000, 'a')).toString('base64url');
+    await assert.rejects(wantedIn(`story=${bomb}`), /too long to be played/);
+  });
+});
+
+suite('The search for a violation', () => {
+  test('also reports a violation that cannot be turned into a story', () => {
+    const rule = breakNamed('repetition-is-news');
+    assert.ok(rule !== null);
+    const found = trySeed(rule, UNTOLD_SEED);
+    assert.deepEqual([found?.invariant, found?.story], [10, null]);
+  });
+
+  test('returns nothing for a seed that violates no invariant', () => {
+    const rule = breakNamed('promises-to-anybody');
+    assert.ok(rule !== null);
+    assert.ok([1, 2, 3, 4, 5].some((seed) => trySeed(rule, seed) === null));
+  });
+});
+
+suite('The cluster of a story', () => {
+  test('may have clocks that run at wrong rates, without causing a violation', () => {
+    const clocks = 'clocks A 0.25 C 2';
+    const commands = ['start A B C', 'deliver all', 'wait 1500', 'deliver all'];
+    const session = begun(`cluster A B C with leases ${clocks}`, ...commands);
+    const timers = session.events.filter(({ event }) => event === 'timer');
+    assert.equal(timers[0]?.server, 'C'); // the fastest clock fires first
+    assert.deepEqual(session.violations, []);
+  });
+
+  test('rejects invalid clock rates, and broken rules that do not fit it', () => {
+    const wrong: [readonly string[], RegExp][] = [
+      [['cluster A B clocks C 2'], /^there is no server C$/],
+      [['cluster A B clocks A 0'], /^a clock runs at 0\.1 to 10 times the true rate, not 0$/],
+      [['cluster A B clocks A ..'], /not \.\.$/],
+      [['cluster A B clocks'], /is not a story command/],
+      [['cluster A B', 'break applies-twice'], /in a cluster of stores without leases only$/],
+      [['cluster A B of stores', 'break first-value'], /of servers without leases only$/],
+    ];
+    for (const [commands, why] of wrong) assert.throws(() => begun(...commands), { message: why });
+  });
+});
+
+suite('Goals', () => {
+  const begunGoal = (name: string) => {
+    const goal = GOALS.find((known) => known.name === name);
+    assert.ok(goal !== undefined, name);
+    return { goal, session: playAll(StorySession.ofStory(goal.story)) };
+  };
+
+  test('number at least twelve, are sorted by difficulty, and have hints', () => {
+    assert.ok(GOALS.length >= 12);
+    assert.equal(new Set(GOALS.map(({ name }) => name)).size, GOALS.length);
+    const levels = GOALS.map(({ level }) => level);
+    assert.deepEqual(levels, levels.toSorted());
+    for (const { hints, task, lesson } of GOALS) {
+      assert.ok(hints.length >= 2 && task !== '' && lesson !== '');
+    }
+    const solved = SOLUTIONS.map(({ goal }) => goal);
+    assert.deepEqual(solved.toSorted(), GOALS.map(({ name }) => name).toSorted());
+  });
+
+  for (const { goal: name, commands } of SOLUTIONS) {
+    test(`${name} is reached by the last command of its solution, and not before`, () => {
+      const { goal, session } = begunGoal(name);
+      for (const command of commands) {
+        assert.equal(goal.isReached(session), false, `before ${command}`);
+        session.do(command);
+      }
+      assert.equal(goal.isReached(session), true, session.story());
+    });
+  }
+
+  for (const { goal: name, why, commands } of TOO_CHEAP) {
+    test(`${name} is not reached if ${why}`, () => {
+      const { goal, session } = begunGoal(name);
+      assert.equal(goal.isReached(doAll(session, ...commands)), false, session.story());
+    });
+  }
+});

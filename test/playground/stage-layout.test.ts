@@ -1,0 +1,287 @@
+/** Tests the layout of the playground's stage: no element overlaps another. */
+
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { suite, test } from 'node:test';
+import { beliefOf, membersChanges, severalChanges } from '../../src/learn/playground/labels.ts';
+import { Lesson } from '../../src/learn/playground/lesson.ts';
+import { nextFlight } from '../../src/learn/playground/lesson-words.ts';
+import { messageOf } from '../../src/learn/playground/message-words.ts';
+import { type Piles, pilesOn } from '../../src/learn/playground/piles.ts';
+import {
+  type Box,
+  cardSize,
+  placeCards,
+  placeMenu,
+  type Size,
+} from '../../src/learn/playground/places.ts';
+import { type MessageOnStage, wordsOn } from '../../src/learn/playground/scene.ts';
+import { sceneOf } from '../../src/learn/playground/scene-of-run.ts';
+import { placesOf, roomOf } from '../../src/learn/playground/scene-places.ts';
+import type { Card, Membership } from '../../src/learn/playground/stage.ts';
+import type { StorySession } from '../../src/learn/playground/story-session.ts';
+import { Random } from '../../src/learn/simulation/random.ts';
+import type { Message } from '../../src/messages.ts';
+import { projectUrl } from '../support/project.ts';
+import { begun, doAll } from '../support/replayed-story.ts';
+
+/** Stage sizes for windows of 1280×720 and 1440×900, a phone of 360×640, and a smaller one. */
+const STAGES: readonly Size[] = [
+  { width: 515, height: 455 },
+  { width: 590, height: 610 },
+  { width: 360, height: 520 },
+  { width: 400, height: 340 },
+];
+const SERVERS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
+
+function uidsOf(servers: number): readonly string[] {
+  return [...'ABCDEFGHI'].slice(0, servers);
+}
+
+/** Builds a message with a proposal id. An `accept` carries a long value. */
+function sent(type: 'prepare' | 'nack' | 'accept', uid: string): Message {
+  const of = { seq: 1, instanceNumber: 12, proposalId: { number: 12, uid } };
+  if (type === 'prepare') return { type, ...of } as Message;
+  if (type === 'nack') return { type, ...of, promisedProposalId: { number: 99, uid } } as Message;
+  const proposalValue = { update: 'a rather long value', id: `${uid}-1` };
+  return { type, ...of, proposalValue } as Message;
+}
+
+/** Generates random in-flight messages and cut connections. */
+function busyLinks(servers: number, flights: number, seed: number) {
+  const random = new Random('stage', servers, seed);
+  const uids = uidsOf(servers);
+  const links = uids.flatMap((a) => uids.filter((b) => b !== a).map((b) => [a, b] as const));
+  const some = Array.from(
+    { length: links.length === 0 ? 0 : flights },
+    (_, seq): MessageOnStage => {
+      const [from, to] = random.pick(links);
+      const type = random.pick(['prepare', 'nack', 'accept'] as const);
+      return messageOf({ from, to, seq, message: sent(type, from), name: `${from}->${to} ${seq}` });
+    },
+  );
+  return { uids, flights: some, cuts: links.filter(() => random.chance(0.2)) };
+}
+
+/** Lays out a random stage, and returns its named boxes. */
+function placedOn(stage: Size, servers: number, flights: number, seed: number) {
+  const { uids, flights: some, cuts } = busyLinks(servers, flights, seed);
+  const { width, height } = cardSize(servers, stage);
+  const places = placeCards(uids, stage, { width, height });
+  const piles = pilesOn(some, cuts, places, { width, height }, stage);
+  const cards = [...places].map(([uid, at]) => ({ name: uid, ...at, width, height }));
+  return { cards, piles, labels: labelsOf(piles), flights: some };
+}
+
+function labelsOf({ piles, others, cuts }: Piles): readonly (Box & { readonly name: string })[] {
+  return [
+    ...piles.map((pile) => ({ ...pile, name: `pile ${pile.from}${pile.to}` })),
+    ...(others === null ? [] : [{ ...others.at, name: 'others' }]),
+    ...[...cuts].map(([ends, box]) => ({ ...box, name: `cut ${ends}` })),
+  ];
+}
+
+/** Asserts that all boxes are inside the stage, and that no two overlap. */
+function assertApart(boxes: readonly (Box & { readonly name: string })[], stage: Size, where = '') {
+  for (const [index, box] of boxes.entries()) {
+    const [across, down] = [box.width / 2, box.height / 2];
+    const isInside =
+      box.x >= across &&
+      box.x <= stage.width - across &&
+      box.y >= down &&
+      box.y <= stage.height - down;
+    assert.ok(isInside, `${where}: ${box.name} is not on the stage`);
+    for (const other of boxes.slice(0, index)) {
+      const isApart =
+        Math.abs(box.x - other.x) >= across + other.width / 2 ||
+        Math.abs(box.y - other.y) >= down + other.height / 2;
+      assert.ok(isApart, `${where}: ${box.name} is upon ${other.name}`);
+    }
+  }
+}
+
+suite('The stage layout', () => {
+  for (const servers of SERVERS) {
+    test(`has no overlaps and omits no message with ${servers} servers`, () => {
+      for (const stage of STAGES) {
+        for (const many of [3, 20, 100]) {
+          const { cards, piles, labels, flights } = placedOn(stage, servers, many, many);
+          assertApart([...cards, ...labels], stage);
+          // Each message is shown, counted in its pile, or counted among the others.
+          const inPiles = piles.piles.flatMap(({ shown, rest }) => [...shown, ...rest]);
+          const all = [...inPiles, ...(piles.others?.messages ?? [])].map(({ name }) => name);
+          assert.deepEqual(all.toSorted(), flights.map(({ name }) => name).toSorted());
+        }
+      }
+    });
+  }
+
+  test('shows every message with its contents if there is room', () => {
+    const { piles } = placedOn(STAGES[0] as Size, 3, 4, 1);
+    assert.deepEqual([piles.isBrief, piles.others], [false, null]);
+    assert.ok(piles.piles.every(({ rest }) => rest.length === 0));
+  });
+
+  test('shows the oldest message of every connection with three servers', () => {
+    for (const stage of STAGES.slice(0, 3)) {
+      const { piles, flights } = placedOn(stage, 3, 60, 2);
+      assert.equal(piles.others, null);
+      for (const { from, to, shown } of piles.piles) {
+        const oldest = flights.find((flight) => flight.from === from && flight.to === to);
+        assert.equal(shown[0], oldest);
+      }
+    }
+  });
+
+  test('puts a message near its connection if nothing is in the way', () => {
+    const { cards, piles } = placedOn(STAGES[1] as Size, 3, 1, 3);
+    const [pile] = piles.piles;
+    const [from, to] = [pile?.from, pile?.to].map((uid) => cards.find(({ name }) => name === uid));
+    assert.ok(pile !== undefined && from !== undefined && to !== undefined);
+    const middle = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
+    assert.ok(Math.hypot(pile.x - middle.x, pile.y - middle.y) < 120);
+  });
+
+  test('keeps a menu inside the stage, and clear of servers if possible', () => {
+    const menu = { width: 246, height: 122 };
+    for (const stage of STAGES) {
+      const { cards, piles } = placedOn(stage, 5, 6, 4);
+      for (const owner of [...cards, ...piles.piles]) {
+        assertApart([{ ...placeMenu(menu, owner, cards, stage), name: 'menu' }], stage);
+      }
+    }
+    const stage = { width: 800, height: 600 };
+    const owner = { x: 400, y: 300, width: 130, height: 26 };
+    const size = { width: 178, height: 132 };
+    const [below, above, right] = [
+      { x: 400, y: 400, ...size },
+      { x: 400, y: 200, ...size },
+      { x: 600, y: 300, ...size },
+    ];
+    const sideOf = (cards: readonly Box[]) => {
+      const { x, y } = placeMenu(menu, owner, cards, stage);
+      return [Math.sign(x - owner.x), Math.sign(y - owner.y)];
+    };
+    assert.deepEqual(sideOf([]), [0, 1]);
+    assert.deepEqual(sideOf([below]), [0, -1]);
+    assert.deepEqual(sideOf([below, above]), [1, 0]);
+    assert.deepEqual(sideOf([below, above, right]), [-1, 0]);
+  });
+
+  test('labels a message with its sender and its receiver', () => {
+    const flight = { from: 'A', to: 'B', seq: 1, message: sent('accept', 'A'), name: '' };
+    const message = messageOf(flight);
+    assert.equal(wordsOn(message), 'A → B accept 12.A #12 "a rather long…"');
+    assert.equal(wordsOn(message, true), 'A → B accept 12.A');
+  });
+});
+
+/** The size of a lesson's stage, by window size. */
+const LESSON_STAGES = {
+  '1440×900': { width: 756, height: 760 },
+  '1920×1080': { width: 775, height: 680 },
+  '1280×720': { width: 676, height: 580 },
+  'a tablet, 820×1180': { width: 820, height: 574 },
+  'a phone, 390×844': { width: 390, height: 400 },
+  'a phone held sideways, 844×390': { width: 544, height: 286 },
+  'a small phone, 360×640': { width: 360, height: 290 },
+};
+
+suite('The stage of each lesson', () => {
+  const directory = projectUrl('test/stories/lessons/');
+  /** The scene after each step of each lesson. */
+  const scenes = readdirSync(directory).flatMap((file) => {
+    const lesson = new Lesson(readFileSync(new URL(file, directory), 'utf8'));
+    return Array.from({ length: lesson.presses + 1 }, (_, pressed) => {
+      lesson.goTo(pressed);
+      const { session, nextCommands } = lesson;
+      const scene = sceneOf(session, nextFlight(nextCommands, session.stage));
+      assert.ok(scene !== null);
+      return { where: `${file}:${pressed}`, scene };
+    });
+  });
+
+  for (const [screen, stage] of Object.entries(LESSON_STAGES)) {
+    test(`fits without overlaps on ${screen}`, () => {
+      for (const { where, scene } of scenes) {
+        const room = roomOf(scene, stage, 'calm');
+        const { cards, letter } = placesOf(scene, room, 'calm');
+        assert.equal(letter?.message.name ?? null, scene.next, where);
+        const boxes = [...cards].map(([name, card]) => ({ name, ...card }));
+        const next = letter === null ? [] : [{ ...letter, name: 'the next message' }];
+        assertApart([...boxes, ...next], room, where);
+      }
+    });
+  }
+});
+
+suite('Membership on the stage', () => {
+  function played(): StorySession {
+    return begun('cluster A B C D with members A B C', 'start A B C D', 'deliver all');
+  }
+
+  function cardIn({ stage }: StorySession, uid: string): Card {
+    const card = stage?.cards.find((it) => it.uid === uid);
+    assert.ok(card !== undefined);
+    return card;
+  }
+
+  test('a server without a vote is marked', () => {
+    const card = cardIn(played(), 'A');
+    const said = (membership: Membership, condition: Card['condition']) =>
+      beliefOf({ ...card, membership, condition }, 3);
+    assert.equal(said('voting', 'running'), 'idle');
+    assert.equal(said('passive', 'running'), 'no vote');
+    assert.equal(said('unknown', 'running'), 'no member');
+    assert.equal(said('removed', 'down'), 'down, removed');
+    assert.equal(said('unknown', 'absent'), 'not started, no member');
+  });
+
+  test('membership changes are sent to the master, if there is one', () => {
+    const session = begun('cluster A B C D with leases with members A B C', 'start A B C D');
+    doAll(session, 'deliver all', 'wait 600', 'deliver all');
+    assert.ok(session.stage !== null);
+    const master = session.stage.cards.find(({ isMaster }) => isMaster)?.uid ?? '';
+    assert.ok(/^[BC]$/.test(master), `A would be asked anyway, not ${master}`);
+    const changes = membersChanges(session.stage, cardIn(session, 'D'));
+    for (const { command } of changes) assert.match(command, new RegExp(`^change ${master} c4 `));
+    assert.match(severalChanges(session.stage), new RegExp(`^change ${master} c4 `));
+  });
+
+  test('the suggested multi-server change fits the servers of the cluster', () => {
+    const several = (cluster: string) => {
+      const uids = cluster.split(' with')[0] ?? '';
+      const session = begun(`cluster ${cluster}`, `start ${uids}`);
+      assert.ok(session.stage !== null);
+      const command = severalChanges(session.stage);
+      session.do(command);
+      return command;
+    };
+    assert.equal(several('A B C D E with members A B C'), 'change A c4 remove B C, vote D E');
+    assert.equal(several('A B C D E with members D E'), 'change D c4 remove D E, vote A B C');
+    assert.equal(several('A B C with members A B C'), 'change A c4 remove C');
+  });
+
+  test('the menu of a server can let it join, give it a vote, and remove it', () => {
+    const session = played();
+    const change = (label: RegExp) => {
+      assert.ok(session.stage !== null);
+      const changes = membersChanges(session.stage, cardIn(session, 'D'));
+      const found = changes.find((it) => label.test(it.label));
+      assert.ok(found !== undefined, `${label} of ${changes.map((it) => it.label).join(', ')}`);
+      doAll(session, found.command, 'deliver all', 'submit A news', 'deliver all');
+    };
+    change(/^Let it join \(client c4 asks A\)$/);
+    assert.equal(cardIn(session, 'D').membership, 'passive');
+    change(/^Give it a vote/);
+    assert.equal(cardIn(session, 'D').membership, 'voting');
+    change(/^Remove it/);
+    assert.equal(cardIn(session, 'D').membership, 'removed');
+    assert.ok(session.stage !== null);
+    assert.deepEqual(membersChanges(session.stage, cardIn(session, 'D')), []);
+    assert.deepEqual(
+      membersChanges({ ...session.stage, hasMembers: false }, cardIn(session, 'A')),
+      [],
+    );
+  });
+});

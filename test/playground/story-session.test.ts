@@ -1,0 +1,457 @@
+/** Tests `StorySession`: replaying, seeking, branching, undo, and writing the story back. */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { landmarkAfter } from '../../src/learn/playground/landmarks.ts';
+import {
+  commentOf,
+  MOST_COMMANDS,
+  readScript,
+  writeScript,
+} from '../../src/learn/playground/script.ts';
+import { ordinal } from '../../src/learn/playground/stage.ts';
+import { StorySession, UNCUT } from '../../src/learn/playground/story-session.ts';
+import { Random } from '../../src/learn/simulation/random.ts';
+import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { writtenValue } from '../../src/learn/simulation/story/text.ts';
+import { printable } from '../../src/trace/printable.ts';
+import {
+  assertReplayed,
+  begun,
+  doAll,
+  END,
+  playAll,
+  STORIES,
+  seen,
+  storyOf,
+} from '../support/replayed-story.ts';
+
+/** Returns a session with a running cluster and no messages in flight. */
+function quietCluster(uids = 'A B C', leases = ''): StorySession {
+  return begun(`cluster ${uids}${leases}`, `start ${uids}`, 'deliver all');
+}
+
+/** Characters that a value may contain, and texts that could be mistaken for something else. */
+const NASTY = [
+  '\u202e',
+  '\0',
+  '\\',
+  '\\\\',
+  '\\u202e',
+  '\\x0',
+  'a',
+  ' ',
+  '\t',
+  '\n',
+  '\u2028',
+  '\ufeff',
+];
+NASTY.push('\ud800', '\u{e0001}', '#', '----', 'u{41}', '"', '\u00a0', '\x1b[2J', '\r');
+
+suite('A value in a story', () => {
+  const valuesIn = ({ events }: Pick<StorySession, 'events'>) =>
+    events.flatMap((event) => {
+      const isAsked = event.event === 'receive' && event.message.type === 'propose';
+      return isAsked && event.message.type === 'propose' ? [event.message.value] : [];
+    });
+
+  test('is unchanged when its story is played again, whatever it contains', () => {
+    const random = new Random('values');
+    for (let time = 0; time < 80; time += 1) {
+      const value = Array.from({ length: 1 + random.below(6) }, () => random.pick(NASTY)).join('');
+      const story = `cluster A B\n\nstart A\n\nsubmit A ${writtenValue(value)}\n`;
+      const told = tellStory(story);
+      assert.deepEqual(valuesIn(told), [value]);
+      assert.equal(printable(told.text.replaceAll('\n', '')), told.text.replaceAll('\n', ''));
+      assert.deepEqual(readScript(told.text), readScript(story));
+      assert.equal(tellStory(told.text).text, told.text);
+      assert.equal(playAll(StorySession.ofStory(story)).story(), told.text);
+    }
+  });
+
+  test('is shown safely if it is written raw, in a command or in a paragraph', () => {
+    const random = new Random('raw');
+    for (let time = 0; time < 80; time += 1) {
+      const nasty = Array.from({ length: 1 + random.below(6) }, () => random.pick(NASTY)).join('');
+      const raw = `a${nasty.replaceAll(/\r?\n/g, '')}z`;
+      const story = `# ${raw}\n\ncluster A B\n\nstart A\n\nsubmit A ${raw}\n`;
+      const printed = tellStory(story).text.split('\n').map(printable).join('\n');
+      assert.deepEqual(readScript(printed), readScript(story));
+      assert.deepEqual(valuesIn(tellStory(printed)), valuesIn(tellStory(story)));
+      const session = quietCluster('A B');
+      session.do(`submit A ${raw}`);
+      assert.deepEqual(valuesIn(session), valuesIn(tellStory(story)));
+    }
+  });
+});
+
+suite('A story script', () => {
+  test('round-trips through writeScript and readScript, for every story', () => {
+    for (const name of STORIES) {
+      const script = readScript(storyOf(name));
+      assert.deepEqual(readScript(writeScript(script)), script, name);
+    }
+  });
+
+  test('wraps long paragraphs into comment lines', () => {
+    const long = Array.from({ length: 60 }, (_, index) => `word${index}`).join(' ');
+    const lines = commentOf(long).split('\n');
+    assert.ok(lines.length > 1 && lines.every((line) => /^# .{1,97}$/.test(line)));
+    assert.equal(lines.map((line) => line.slice(2)).join(' '), long);
+  });
+
+  test('is rejected if it has no command, or too many', () => {
+    assert.throws(
+      () => readScript('# only words\n'),
+      /^Error: this text contains no story commands$/,
+    );
+    assert.throws(() => readScript(''), /no story commands/);
+    const long = 'wait 1\n\n'.repeat(MOST_COMMANDS + 1);
+    assert.throws(() => readScript(long), /10001 commands, and at most 10000 are played/);
+  });
+});
+
+suite('StorySession', () => {
+  for (const name of STORIES.filter((_, index) => index % 6 === 0)) {
+    test(`replays ${name}, and seeks backwards and forwards`, () => {
+      assertReplayed(name);
+    });
+  }
+
+  test('records commands as a story, with undo and next', () => {
+    const session = quietCluster();
+    session.do('submit A hello');
+    assert.equal(session.stage?.flights.length, 2);
+    assert.deepEqual(
+      session.stage?.flights.map(({ name }) => name),
+      ['A->B prepare 1st', 'A->C prepare 1st'],
+    );
+    const before = seen(session);
+    session.do('deliver A->B prepare 1st');
+    const after = seen(session);
+    assert.ok(session.undo());
+    assert.deepEqual({ ...seen(session), script: [] }, { ...before, script: [] });
+    assert.ok(session.hasNext && session.known.length === session.steps.length + 1);
+    session.next();
+    assert.deepEqual(seen(session), after);
+    assert.match(session.story(), /deliver A->B prepare 1st\n----\n.*B ←A {2}prepare/);
+  });
+
+  test('is left unchanged by a command that fails', () => {
+    const session = quietCluster();
+    const before = seen(session);
+    for (const command of ['start B Z', 'dance', 'deliver !', 'crash A at noon', 'break nothing']) {
+      assert.throws(() => session.do(command), Error);
+      assert.deepEqual(seen(session), before);
+    }
+    assert.throws(
+      () => new StorySession().do('start A'),
+      /^Error: a story must begin with `cluster`$/,
+    );
+  });
+
+  test('keeps the old script as a branch if a command is given in the middle', () => {
+    const session = playAll(StorySession.ofStory(storyOf('02-duel.txt')));
+    const { script } = session;
+    const end = seen(session);
+    session.goTo({ item: 8, moment: END });
+    session.do('submit C mine');
+    assert.equal(session.script.length, 9);
+    const mine = seen(session);
+    const [branch] = session.branches;
+    assert.ok(branch !== undefined);
+    assert.deepEqual(branch.script, script);
+    session.switchTo(branch);
+    assert.deepEqual(seen(session), end);
+    assert.deepEqual(session.script, script);
+    const [other] = session.branches;
+    assert.ok(other !== undefined && session.branches.length === 1);
+    session.switchTo(other);
+    assert.deepEqual(seen(session), mine);
+  });
+
+  test('keeps all branches when the script is forked again at an earlier point', () => {
+    const story = readScript(storyOf('03-orphan.txt'));
+    const session = playAll(new StorySession(story));
+    const end = seen(session);
+    const own = [12, 5].map((item) => {
+      session.goTo({ item, moment: END });
+      doAll(session, `submit C after ${item}`, 'drop all');
+      return session.script;
+    });
+    const [first] = session.branches;
+    assert.ok(first !== undefined);
+    session.switchTo(first);
+    assert.deepEqual(seen(session), end);
+
+    const scripts = () => session.branches.map(({ script }) => script);
+    for (let time = 0; time < 2; time += 1) {
+      session.goTo({ item: 3, moment: 0 });
+      session.do(`submit B time ${time}`);
+      own.push(session.script);
+      session.switchTo({ script: story, place: { item: 3, moment: END } });
+      assert.deepEqual([session.script, session.place.item], [story, 3]);
+      assert.deepEqual(scripts(), own);
+    }
+    assert.deepEqual(seen(playAll(session)), end);
+  });
+
+  test('passes branches made by the reader to the next session, but not given stories', () => {
+    const given = readScript(storyOf('02-duel.txt'));
+    const first = new StorySession(given, true);
+    first.goTo({ item: 8, moment: END });
+    assert.deepEqual(first.own, []);
+    first.do('submit C mine');
+    const mine = first.script;
+    const [story] = first.branches;
+    assert.ok(story !== undefined);
+    first.switchTo(story);
+
+    const second = new StorySession(readScript('cluster A B\n\nstart A B\n'), true);
+    second.inherit(first);
+    const third = quietCluster();
+    third.inherit(second);
+    const scripts = ({ branches }: StorySession) => branches.map(({ script }) => script);
+    assert.deepEqual([scripts(second), scripts(third)], [[mine], [mine]]);
+
+    const fourth = new StorySession(given, true);
+    fourth.inherit(third);
+    assert.deepEqual(scripts(fourth), [mine, third.script]);
+    const [branch] = fourth.branches;
+    assert.ok(branch !== undefined);
+    fourth.switchTo(branch);
+    assert.equal(fourth.stage?.cards.length, 3);
+    assert.deepEqual(fourth.script, mine);
+    // An equal branch is not listed twice.
+    const fifth = new StorySession(mine);
+    fifth.inherit(fourth);
+    assert.deepEqual(scripts(fifth), [third.script]);
+  });
+
+  test('is left unchanged if the branch to switch to cannot be executed', () => {
+    const session = quietCluster();
+    const before = seen(session);
+    const script = readScript('cluster A B\n\ndance\n');
+    assert.throws(() => session.switchTo({ script, place: { item: 2, moment: 0 } }), /"dance"/);
+    assert.deepEqual(seen(session), before);
+    assert.deepEqual(session.branches, []);
+  });
+
+  test('can show every moment within a command, and continue from it', () => {
+    const session = doAll(quietCluster(), 'submit A hello', 'deliver all');
+    const { item } = session.place;
+    const all = session.steps.at(-1)?.moments.length ?? 0;
+    assert.ok(all > 6, `${all} moments`);
+    for (let moment = 0; moment < all - 1; moment += 1) {
+      session.goTo({ item, moment });
+      const shown = session.stage;
+      const copy = new StorySession(readScript(session.story()));
+      playAll(copy);
+      assert.deepEqual(copy.stage, shown, `moment ${moment}`);
+    }
+    session.goTo({ item, moment: 2 });
+    const { flights } = session.stage ?? { flights: [] };
+    session.do('drop all');
+    assert.equal(session.stage?.flights.length, 0);
+    assert.ok(flights.length > 0 && session.script.length === item + 3);
+  });
+
+  test('keeps stage, lines, events and story consistent in the middle of a command', () => {
+    const session = doAll(quietCluster(), 'submit A hello', 'deliver all');
+    const { item } = session.place;
+    const all = session.lines;
+    const counts = (session.steps.at(-1)?.moments ?? []).map((_, moment) => {
+      session.goTo({ item, moment });
+      const told = tellStory(session.story());
+      assert.deepEqual(told.events, session.events);
+      const printed = session.lines.map(({ text }) => text);
+      assert.deepEqual(
+        told.text.split('\n').filter((line) => printed.includes(line)),
+        printed,
+      );
+      return printed.length;
+    });
+    assert.ok(new Set(counts).size > 6 && counts.at(-1) === all.length, counts.join());
+  });
+
+  test('can undo back into the middle of a command, and redo from there', () => {
+    for (const between of [[], ['wait 5', 'submit B later']]) {
+      const session = doAll(quietCluster(), 'submit A hello', 'deliver all');
+      session.goTo({ item: session.place.item, moment: 2 });
+      const before = seen(session);
+      const known = session.known.length;
+      doAll(session, 'drop all', ...between);
+      const after = seen(session);
+      for (let time = 0; time < 2; time += 1) {
+        for (const _ of ['', ...between]) assert.ok(session.undo());
+        assert.deepEqual([seen(session), session.known.length], [before, known]);
+        for (const _ of ['', ...between]) session.redo();
+        assert.deepEqual(seen(session), after);
+      }
+    }
+  });
+
+  test('redoes the command that was just undone, not an older one at the same place', () => {
+    const session = quietCluster();
+    const { place } = session;
+    session.do('submit A hello');
+    session.goTo(place);
+    session.do('submit B other');
+    session.undo();
+    session.goTo({ ...place, item: place.item - 1 });
+    doAll(session, 'deliver all', 'submit A hello');
+    const after = seen(session);
+    session.undo();
+    session.redo();
+    assert.deepEqual(seen(session), after);
+  });
+
+  test('has no story before the first command', () => {
+    const session = StorySession.ofStory('# Words.\n\ncluster A\n');
+    session.next();
+    assert.throws(() => session.story(), { message: 'nothing is done yet' });
+  });
+
+  test('finishes a command that cannot be split before it runs the next one', () => {
+    const commands = ['submit A hello', 'pause B', 'deliver all', 'submit B mine'];
+    const session = doAll(quietCluster(), ...commands, 'resume B');
+    const [end, { item }] = [seen(session), session.place];
+    assert.ok((session.steps.at(-1)?.moments.length ?? 0) > 2);
+    for (const act of [() => session.do('crash B'), () => session.story(), () => session.done()]) {
+      session.goTo({ item, moment: 0 });
+      assert.ok(session.events.length < end.events.length);
+      assert.throws(act, { message: UNCUT });
+      assert.deepEqual(seen(session), end);
+    }
+    session.do('crash B');
+    assert.equal(tellStory(session.story()).text, session.story());
+    session.undo();
+    assert.deepEqual({ ...seen(session), script: [] }, { ...end, script: [] });
+  });
+
+  test('waits until a timer has an effect, and records that as a wait command', () => {
+    const session = quietCluster('A B C', ' with leases');
+    const events = session.moment.events;
+    const step = session.waitForTimer();
+    assert.match(step?.item.text ?? '', /^wait [0-9]+$/);
+    assert.ok(session.moment.events > events);
+    const copy = playAll(StorySession.ofStory(session.story()));
+    assert.deepEqual(copy.events, session.events);
+    assert.equal(quietCluster('A', '').waitForTimer(), null);
+  });
+
+  test('keeps only the first thousand moments of a very long command, and its last', () => {
+    const session = quietCluster('A B C', ' with leases');
+    const step = session.do('wait 3600000');
+    assert.equal(step.moments.length, 1_001);
+    assert.equal(session.moment.events, session.allEvents.length);
+    assert.match(session.lines.at(-1)?.text ?? '', /^\([0-9]+ datagrams are in flight: no time/);
+    // Two timers fire at the same instant, so no `wait` can end between them.
+    const { item } = session.place;
+    const { moments } = step;
+    const first = moments.findIndex(
+      ({ stage }, index) => stage?.nowMs === moments[index + 1]?.stage?.nowMs,
+    );
+    session.goTo({ item, moment: first });
+    assert.throws(() => session.do('drop all'), { message: UNCUT });
+    const { moment } = session.place;
+    assert.ok(moment > first && moment < first + 5);
+    const { events } = session.moment;
+    session.do('in flight');
+    assert.equal(session.moment.events, events);
+    session.undo();
+    assert.deepEqual(session.place, { item, moment });
+  });
+
+  test('can replay up to the current place incrementally before an action', () => {
+    const session = playAll(StorySession.ofStory(storyOf('02-duel.txt')));
+    assert.deepEqual([...session.prepare()], []);
+    session.goTo({ item: 8, moment: END });
+    assert.deepEqual([...session.prepare()], [1, 2, 3, 4, 5, 6, 7, 8]);
+    assert.deepEqual([...session.prepare()], []);
+    session.do('submit C mine');
+    const branch = session.undone;
+    assert.equal(branch?.place.item, 8);
+    assert.deepEqual([...session.prepare(branch)], []); // that branch needs no replay
+    const copy = playAll(StorySession.ofStory(session.story()));
+    assert.deepEqual(copy.events, session.events);
+  });
+
+  test('jumps to the next chosen value or instance, wrapping around at the end', () => {
+    const session = playAll(StorySession.ofStory(storyOf('14-retransmission.txt')));
+    session.goTo({ item: 0, moment: 0 });
+    const visited = ['chosen', 'chosen', 'chosen', 'instance', 'instance'] as const;
+    const places = visited.map((landmark) => {
+      const place = landmarkAfter(session, landmark);
+      assert.ok(place !== null);
+      session.goTo(place);
+      return session.events.filter(({ event }) => event === 'chosen').length;
+    });
+    const [first, second, around] = places;
+    assert.ok(first !== undefined && second !== undefined && first < second);
+    assert.equal(around, first);
+    assert.equal(landmarkAfter(session, 'violation'), null);
+  });
+
+  test('turns a moment in the middle of a wait into a shorter wait', () => {
+    const session = quietCluster('A B C', ' with leases');
+    session.do('wait 2000');
+    const { item } = session.place;
+    session.goTo({ item, moment: 0 });
+    const shown = session.moment.events;
+    session.do('in flight');
+    assert.equal(session.moment.events, shown);
+    assert.match(session.script.at(-2)?.text ?? '', /^wait [0-9.]+$/);
+  });
+
+  test('shows a broken rule and its violation, and so does its story when played again', () => {
+    const session = begun('cluster A B C', 'break quorum-of-one', 'start A B C', 'deliver all');
+    doAll(session, 'submit A x', 'submit B y', 'deliver all');
+    assert.ok(session.violations.some(({ invariant }) => invariant === 1));
+    assert.match(session.story(), /^✗ violates 1\. Agreement: .+$/m);
+    assert.equal(playAll(StorySession.ofStory(session.story())).story(), session.story());
+  });
+
+  test('shows when the state of a server is not yet durable', () => {
+    const session = begun('cluster A B C', 'break no-directory-sync', 'start A B C', 'deliver all');
+    session.do('submit A x');
+    const card = session.stage?.cards[0];
+    assert.deepEqual(card?.promisedId, { number: 2, uid: 'A' });
+    assert.equal(card?.isDurable, false);
+    assert.ok(quietCluster().stage?.cards.every(({ isDurable }) => isDurable));
+  });
+
+  test('shows the membership role of each server, as that server knows it', () => {
+    const membersIn = ({ stage }: StorySession) =>
+      stage?.cards.map(({ uid, membership }) => `${uid} ${membership}`).join(', ');
+    const session = quietCluster('A B C D', ' with members A B C');
+    assert.equal(session.stage?.hasMembers, true);
+    assert.equal(membersIn(session), 'A voting, B voting, C voting, D unknown');
+    const change = (words: string) => doAll(session, `change A c1 ${words}`, 'deliver all');
+    change('follow D');
+    assert.equal(membersIn(session), 'A voting, B voting, C voting, D unknown');
+    doAll(session, 'submit A news', 'deliver all');
+    assert.equal(membersIn(session), 'A voting, B voting, C voting, D passive');
+    change('remove C');
+    assert.equal(membersIn(session), 'A voting, B voting, C removed, D passive');
+    assert.equal(quietCluster().stage?.hasMembers, false);
+  });
+
+  test('can hold back, drop and bring back one of two identical messages', () => {
+    const session = doAll(quietCluster(), 'submit A x', 'repeat A->B prepare');
+    const names = () => session.stage?.flights.map(({ name }) => name);
+    assert.deepEqual(names(), ['A->B prepare 1st', 'A->C prepare 1st', 'A->B prepare 2nd']);
+    session.do('hold back A->B prepare 2nd');
+    assert.deepEqual(
+      session.stage?.kept.map(({ name }) => name),
+      ['A->B prepare 1st'],
+    );
+    session.do('drop A->B prepare 1st');
+    assert.deepEqual(names(), ['A->C prepare 1st']);
+    session.do('bring back A->B prepare 1st');
+    assert.deepEqual(names(), ['A->C prepare 1st', 'A->B prepare 1st']);
+    assert.deepEqual(
+      [1, 2, 3, 4, 11, 12, 21, 112].map(ordinal).join(' '),
+      '1st 2nd 3rd 4th 11th 12th 21st 112th',
+    );
+  });
+});

@@ -1,0 +1,113 @@
+/** Tests `client.ts --on-change` with real commands and a fake store. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, test } from 'node:test';
+import { KeyValue } from '../../src/beyond/store/key-value.ts';
+import type { Outcome } from '../../src/client/session.ts';
+import type { Ask } from '../../src/programs/client/hold.ts';
+import { onChange } from '../../src/programs/client/on-change.ts';
+import { readClientOptions } from '../../src/programs/client/options.ts';
+import type { Held } from '../../src/programs/client/words.ts';
+import { NEEDS_SH } from '../support/platform.ts';
+import { temporaryDirectory } from '../support/processes.ts';
+
+const refusal: Outcome = { outcome: 'refused', lastWord: 'A says: not so' };
+
+/**
+ * Returns a fake store that applies the next line at each query; a `null` line makes that query
+ * time out. The returned signal aborts after the last line.
+ */
+function played(lines: readonly (string | null)[], way: 'quorum_query' | 'query') {
+  const machine = new KeyValue();
+  const end = new AbortController();
+  const left = [...lines];
+  let instanceNumber = 0;
+  const ask: Ask = async (inquiry) => {
+    if (inquiry.type !== way || !('query' in inquiry)) return refusal;
+    if (left.length === 0) end.abort();
+    const line = left.shift();
+    if (line === null) return { outcome: 'unknown', lastWord: 'no server has answered' };
+    instanceNumber += 1;
+    if (line !== undefined) machine.apply(line, instanceNumber);
+    const of = { requestId: '0000000000000001-1-1', instanceNumber };
+    const found = machine.query(inquiry.query);
+    const reply = { type: 'found', ...of, found, isCurrent: true } as const;
+    return { outcome: 'answered', server: 'A', reply };
+  };
+  return { ask, signal: end.signal };
+}
+
+suite('A key watched with --on-change', () => {
+  const lines = ['set other x', 'set "a b" "dark blue"', 'set other y', 'delete "a b"'];
+
+  for (const way of ['quorum_query', 'query'] as const) {
+    test(`is printed at the start and after each change, using ${way}`, async () => {
+      const shown: Held[] = [];
+      const { ask, signal } = played(lines, way);
+      await onChange(ask, { key: 'a b', command: [] }, (held) => shown.push(held), signal);
+      const none = { key: 'a b', value: null, version: null };
+      assert.deepEqual(shown, [none, { key: 'a b', value: 'dark blue', version: '2' }, none]);
+    });
+  }
+
+  test('runs the command for each value, even if the command fails', NEEDS_SH, async (t) => {
+    const said: string[] = [];
+    t.mock.method(console, 'error', (line: string) => said.push(line));
+    const file = join(temporaryDirectory(t), 'out');
+    writeFileSync(file, '');
+    const script =
+      'echo "$KEY_NAME=$(printenv KEY_VALUE || echo none) $KEY_VERSION" >> "$0"; exit 3';
+    const { ask, signal } = played(['set k 1', null, 'set k "2 3"', 'delete k'], 'query');
+    const command = ['sh', '-c', script, file];
+    await onChange(ask, { key: 'k', command }, () => assert.fail('it is not printed'), signal);
+    assert.equal(readFileSync(file, 'utf8'), 'k=1 1\nk=2 3 2\nk=none \n');
+    const ended = 'error: sh ended with 3';
+    assert.deepEqual(said, [
+      ended,
+      'cannot read the current value of k: no server answers',
+      ended,
+      ended,
+    ]);
+  });
+
+  test('is refused by servers without a store', async () => {
+    const ask: Ask = async () => refusal;
+    const watching = onChange(
+      ask,
+      { key: 'k', command: [] },
+      () => {},
+      new AbortController().signal,
+    );
+    await assert.rejects(watching, /refused permanently: A says: not so/);
+  });
+});
+
+test('--on-change parses valid options and rejects invalid ones', () => {
+  const read = (...args: string[]) => readClientOptions(args, 'keys').task;
+  assert.deepEqual(read('A', '--on-change', 'k'), { kind: 'on change', key: 'k', command: [] });
+  assert.deepEqual(read('--any', '--on-change=k', '--', 'ls', '-la'), {
+    kind: 'on change',
+    key: 'k',
+    command: ['ls', '-la'],
+  });
+  const long = '🔑'.repeat(200);
+  assert.deepEqual(read('A', '--on-change', long), { kind: 'on change', key: long, command: [] });
+  const wrong: readonly [RegExp, ...string[]][] = [
+    [/put its command after --/, 'A', '--on-change', 'k', 'ls'],
+    [
+      /--hold cannot be combined with --on-change/,
+      'A',
+      '--on-change',
+      'k',
+      '--hold',
+      'job',
+      '--',
+      'ls',
+    ],
+    [/1 to 200 characters/, 'A', '--on-change', 'x'.repeat(201)],
+    [/no server is named/, '--on-change', 'k'],
+    [/until Ctrl-C: leave out --timeout/, 'A', '--on-change', 'k', '--timeout', '5'],
+  ];
+  for (const [why, ...args] of wrong) assert.throws(() => read(...args), why);
+});

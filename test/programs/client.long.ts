@@ -1,0 +1,287 @@
+/** Tests `client.ts` with masters, earlier releases and failures, against real and fake servers. */
+
+import assert from 'node:assert/strict';
+import { createSocket, type Socket } from 'node:dgram';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, type TestContext, test } from 'node:test';
+import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import type { ClientMessage, Reply } from '../../src/messages.ts';
+import { LOOPBACK } from '../../src/programs/common/free-port.ts';
+import { MAX_VALUE_BYTES } from '../../src/wire/fields.ts';
+import {
+  assertPrints,
+  type Cluster,
+  type Exit,
+  type Program,
+  prepareCluster,
+  run,
+  client as runClient,
+  type Server,
+  startCluster,
+  startProgram,
+  temporaryDirectory,
+} from '../support/processes.ts';
+
+test('A client of servers with a master', async (t) => {
+  const cluster = await startCluster(t, { master: true });
+  const master = await cluster.waitFor('a master', () => cluster.servers.find(isMaster));
+  const other = cluster.servers.find((server) => server !== master)?.uid ?? '';
+  const client = (...args: string[]) => runClient(cluster, ...args);
+  const isKnown = new RegExp(`\n {2}master +${master.uid}, since instance [0-9]+,`);
+
+  await t.test('is redirected to the master by the other servers', async () => {
+    const answered = new RegExp(`, answered by ${master.uid}\n$`);
+    const exits = [client(other, 'hello', '--wait'), client(other, '--read')];
+    for (const exit of await Promise.all(exits)) assertPrints(exit, answered);
+    const refusals = cluster.server(other).events.filter((event) => {
+      return event.event === 'reply' && event.message.type === 'refused';
+    });
+    assert.ok(refusals.length >= 2);
+  });
+
+  await t.test('finds the master without being given a server', async () => {
+    assertPrints(await client('--any', 'fired'), /^$/);
+    await cluster.waitFor('the fired value', () => cluster.agreesOn('fired'));
+  });
+
+  await t.test('learns which server is master, and for how long', async () => {
+    const reign =
+      / {2}master +itself, for [0-9.]+ s more, since instance [0-9]+, for [0-9.]+ s or longer\n/;
+    assertPrints(await client(master.uid, '--status'), reign);
+    assertPrints(await client(other, '--status'), isKnown);
+  });
+
+  await t.test('moves the lease to the named server with --transfer', async () => {
+    const isMasterNow = new RegExp(`^${other} is master, for [0-9.]+ s`);
+    assertPrints(await client(master.uid, '--transfer', other), isMasterNow);
+    const named = new RegExp(isKnown.source.replace(master.uid, other));
+    assertPrints(await client(master.uid, '--status'), named);
+  });
+});
+
+suite('A client of an earlier release', () => {
+  for (const release of ['627b37e', 'b0a1f58']) {
+    test(`writes, reads, gets a status and reports refusals: ${release}`, async (t) => {
+      const file = `test/earlier/${release}/client.mjs`;
+      const cluster = await startCluster(t, { uids: ['A'] });
+      const client = (...args: string[]) => run(file, ...args, '--cluster', cluster.clusterFile);
+      assertPrints(await client('A', 'hello', '--wait'), /^chosen in instance 1, answered by A\n$/);
+      assertPrints(await client('A', '--read'), /^"hello" is the value, answered by A\n$/);
+      assertPrints(await client('A', '--status'), /^server A\n(.*\n)* +value +"hello"\n/);
+
+      const lonely = await prepareCluster(t, { master: true });
+      await lonely.server('B').start();
+      const place = ['--cluster', lonely.clusterFile, '--timeout', '3000'];
+      const refused = await run(file, 'B', 'x', '--wait', ...place);
+      assertFails(refused, 1, /\(B says: there is no master yet\)\n$/);
+    });
+  }
+});
+
+suite('A client that times out', () => {
+  test('reports what is unknown or unsent if no server is up', async (t) => {
+    const cluster = await prepareCluster(t);
+    for (const [args, says] of [
+      [['hello', '--wait'], /no server has answered within 100 ms: the request was not sent/],
+      [['--read'], /after 100 ms the value is unknown/],
+      [['--status'], /server A has not answered within 100 ms/],
+    ] as const) {
+      assertFails(await runClient(cluster, 'A', ...args, '--timeout', '100'), 1, says);
+    }
+  });
+
+  test('reports the missing quorum if only one server is up', async (t) => {
+    const cluster = await prepareCluster(t);
+    await cluster.server('B').start();
+    const few = /\(only B is up, but a quorum is 2 of 3 servers\)\n$/;
+    for (const args of [
+      ['B', 'hello', '--wait'],
+      ['--any', '--read'],
+    ]) {
+      assertFails(await runClient(cluster, ...args, '--timeout', '2000'), 1, few);
+    }
+  });
+});
+
+suite('A client of fake servers', () => {
+  const answers: Answers = {
+    reach: (told) => ({ type: 'reached', ...told }),
+    request: (told) => ({ type: 'chosen', ...told }),
+  };
+  const said = 'chosen in instance 3, answered by B\n';
+
+  test('sends the next value to the server that answered last', async (t) => {
+    const { client, heard } = await fakeServers(t, answers);
+    const exit = await client(['A', '--wait'], 'one\n\ntwo\nthree\n');
+    assert.deepEqual(exit, { code: 0, signal: null, stdout: said.repeat(3), stderr: '' });
+    const asked = heard.flatMap(([uid, it]) => (it.type === 'request' ? [uid + it.value] : []));
+    // A server that is slow to answer is asked again.
+    assert.deepEqual([...new Set(asked)], ['Aone', 'Bone', 'Btwo', 'Bthree']);
+  });
+
+  test('ignores answers that do not come from a server', async (t) => {
+    const { client } = await fakeServers(t, answers);
+    const { code, stdout, stderr } = await client(['B', 'hello', '--wait', '-v'], '');
+    assert.deepEqual([code, stdout], [0, said]);
+    assert.match(stderr, /^ignored: 127\.0\.0\.1:[0-9]+ is not the address of a server\n/);
+    assert.match(stderr, /\nignored 2 datagrams in all\n$/);
+  });
+
+  test('exits immediately with the reason after a final refusal', async (t) => {
+    const never = {
+      type: 'refused',
+      master: null,
+      why: 'no need to shout',
+      isFinal: true,
+    } as const;
+    const { client } = await fakeServers(t, {
+      ...answers,
+      request: ({ requestId }) => ({ ...never, requestId }),
+    });
+    const exit = await client(['B', 'HELLO', '--wait', '--timeout', '600000'], '');
+    assertFails(exit, 1, /^error: refused permanently: B says: no need to shout\n$/);
+  });
+
+  test('reads values from stdin, and reports the number of an invalid line', async (t) => {
+    const { client, heard } = await fakeServers(t, {});
+    const long = 'x'.repeat(MAX_VALUE_BYTES);
+    const exit = await client(['B', '-'], `one\r\ntwo\n${long}\nthree\n`);
+    assertFails(exit, 1, /^error: line 3: the value takes 32770 .*; what follows was not sent\n$/);
+    assert.deepEqual(
+      heard.map(([, message]) => message),
+      ['one', 'two'].map((value) => ({ type: 'propose', value })),
+    );
+    const none = /^error: there is no value, and standard input has none: /;
+    assertFails(await client(['B'], ''), 2, none);
+  });
+});
+
+suite("At the client's prompt,", () => {
+  const unknown = 'the outcome is unknown: "two" may have been chosen, or may be later';
+
+  test('Ctrl-D ends the client when every line has its answer', async (t) => {
+    const cluster = await startCluster(t, { uids: ['A'] });
+    // In the second run, the input has more lines than the client reads ahead.
+    for (const empty of ['', '\r'.repeat(1_500)]) {
+      const exit = await (await typeAtPrompt(t, cluster, `one\r${empty}\u0004`)).end();
+      assertPrints(exit, /^value> one\s+chosen in instance [12], answered by A\n/);
+      assert.doesNotMatch(exit.stdout, /answered by A\n(.*\n)*value>/, 'no prompt follows');
+    }
+  });
+
+  test('Ctrl-C exits immediately, and reports unknown outcomes and unsent values', async (t) => {
+    const client = await typeAtPrompt(t, await prepareCluster(t), 'two\rthree\r');
+    await client.says(/two\r?\nthree\r?\n/);
+    client.type('\u0003');
+    const { code, stderr } = await client.end();
+    const unsent = 'values that were typed but not sent: 1';
+    assert.deepEqual([code, stderr], [1, `error: given up: ${unknown}; ${unsent}\n`]);
+  });
+
+  test('Ctrl-C exits immediately even after Ctrl-D', async (t) => {
+    const client = await typeAtPrompt(t, await prepareCluster(t), 'two\r\u0004');
+    await client.says(/two\r?\n\n/);
+    client.signal('SIGINT'); // stdin is no longer read, so Ctrl-C arrives as a signal
+    const { code, stderr } = await client.end();
+    assert.deepEqual([code, stderr], [1, `error: given up: ${unknown}\n`]);
+  });
+
+  test('Ctrl-D exits after the timeout if no server answers', async (t) => {
+    const keys = 'two\rthree\rfour\r\u0004';
+    const client = await typeAtPrompt(t, await prepareCluster(t), keys, '--timeout', '500');
+    const { code, stderr } = await client.end();
+    assert.equal(code, 1);
+    assert.match(stderr, /^error: no server has answered within 500 ms: the request was not sent/);
+    assert.match(stderr, /; values that were typed but not sent: 2\n$/);
+  });
+
+  test('Ctrl-C and Ctrl-D exit without an error if nothing was typed', async (t) => {
+    const cluster = await prepareCluster(t);
+    for (const key of ['\u0003', '\u0004']) {
+      assertPrints(await (await typeAtPrompt(t, cluster, key)).end(), /^value> \n$/);
+    }
+  });
+});
+
+/**
+ * A preload script that makes pipes look like a TTY, which keeps a process alive only while read.
+ */
+const TERMINAL = `
+  process.env.TERM = 'dumb';
+  for (const at of ['stdin', 'stdout']) process[at].isTTY = true;
+  process.stdin.on('pause', () => process.stdin.unref()).on('resume', () => process.stdin.ref());
+`;
+
+/** Starts a client and types `keys` at its prompt. Its stdin stays open, as on a terminal. */
+async function typeAtPrompt(
+  t: TestContext,
+  { clusterFile }: Cluster,
+  keys: string,
+  ...flags: readonly string[]
+): Promise<Program> {
+  const terminal = `data:text/javascript,${encodeURIComponent(TERMINAL)}`;
+  const options = { node: [process.execPath, '--import', terminal], hasInput: true };
+  const client = startProgram(t, 'client.ts', ['A', '--cluster', clusterFile, ...flags], options);
+  await client.says(/value> /);
+  client.type(keys);
+  return client;
+}
+
+function assertFails({ code, stdout, stderr }: Exit, exitCode: number, says: RegExp): void {
+  assert.deepEqual([code, stdout], [exitCode, ''], stderr);
+  assert.match(stderr, says);
+  assert.match(stderr, /^error: [^\n]+\n$/, 'one sentence, and nothing else');
+}
+
+function isMaster({ events }: Server): boolean {
+  return events.some((event) => event.event === 'lease' && event.what === 'ours');
+}
+
+type Told = { readonly requestId: string; readonly instanceNumber: number };
+type Answers = Partial<Record<ClientMessage['type'], (told: Told) => Reply>>;
+
+/**
+ * Sets up two fake servers and a client runner. A never answers, and B replies with `answers`.
+ * Before each reply of B, a socket outside the cluster sends the same reply.
+ */
+async function fakeServers(t: TestContext, answers: Answers) {
+  const heard: [Uid, ClientMessage][] = [];
+  const [a, b, stranger] = [await openSocket(t), await openSocket(t), await openSocket(t)];
+  for (const [uid, socket] of [['A', a] as const, ['B', b] as const]) {
+    socket.on('message', async (bytes, { port }) => {
+      const decoded = decodeDatagram(bytes, ['A', 'B']);
+      // Skips the client's announcement that it supports fragments, as older servers do.
+      if (!('message' in decoded)) return;
+      const message = decoded.message as ClientMessage;
+      heard.push([uid, message]);
+      if (uid !== 'B' || !('requestId' in message)) return;
+      const reply = answers[message.type]?.({ requestId: message.requestId, instanceNumber: 3 });
+      if (reply === undefined) return;
+      const answer = encodeDatagram(1, reply);
+      await new Promise((sent) => stranger.send(answer, port, LOOPBACK, sent));
+      b.send(answer, port, LOOPBACK);
+    });
+  }
+  const file = join(temporaryDirectory(t), 'cluster.json');
+  const addressOf = (socket: Socket) => `${LOOPBACK}:${socket.address().port}`;
+  writeFileSync(file, JSON.stringify({ A: addressOf(a), B: addressOf(b) }));
+  const client = async (args: string[], input: string): Promise<Exit> => {
+    const all = [...args, '--cluster', file];
+    const program = startProgram(t, 'client.ts', all, { hasInput: true });
+    program.type(input);
+    program.endInput();
+    return program.end();
+  };
+  return { client, heard };
+}
+
+async function openSocket(t: TestContext): Promise<Socket> {
+  const socket = createSocket('udp4');
+  t.after(() => socket.close());
+  socket.bind(0, LOOPBACK);
+  await once(socket, 'listening');
+  return socket;
+}

@@ -1,0 +1,319 @@
+/** Tests `client.ts`: its arguments, prompt and output, and its use with real server processes. */
+
+import assert from 'node:assert/strict';
+import { getEventListeners } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { suite, test } from 'node:test';
+import type { StatusReply } from '../../src/beyond/store/messages.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import type { Reply } from '../../src/messages.ts';
+import { readClientOptions } from '../../src/programs/client/options.ts';
+import { promptForValues } from '../../src/programs/client/prompt.ts';
+import { WaitingLine } from '../../src/programs/client/waiting-line.ts';
+import { watch } from '../../src/programs/client/watch.ts';
+import { answerJson, type Report, sayAnswer } from '../../src/programs/client/words.ts';
+import { LOOPBACK } from '../../src/programs/common/free-port.ts';
+import { openSocket } from '../../src/shell/net/udp-socket.ts';
+import { UsageError } from '../../src/shell/runtime/failure.ts';
+import { MAX_VALUE_BYTES } from '../../src/wire/fields.ts';
+import { NEEDS_SIGNALS } from '../support/platform.ts';
+import {
+  assertPrints,
+  type Cluster,
+  Program,
+  run,
+  client as runClient,
+  startCluster,
+} from '../support/processes.ts';
+import { writtenTo } from '../support/read-stream.ts';
+
+const UIDS = ['A', 'B', 'C'];
+const requestId = '0123456789abcdef-1-1';
+
+test('A client writes and reads a long value although large datagrams are dropped', async (t) => {
+  const cluster = await startCluster(t, { uids: ['A'], flags: ['--store'] });
+  const { port } = cluster.server('A');
+  const relay = await openSocket({ host: LOOPBACK, port: 0 });
+  t.after(() => relay.close());
+  let client = 0;
+  relay.on('message', (bytes, from) => {
+    if (from.port !== port) client = from.port;
+    if (bytes.length <= 1_472) relay.send(bytes, from.port === port ? client : port, LOOPBACK);
+  });
+  const behind = join(cluster.directory, 'behind.json');
+  writeFileSync(behind, JSON.stringify({ A: `${LOOPBACK}:${relay.address().port}` }));
+  const value = 'x'.repeat(20_000);
+  const set = await run('client.ts', '--cluster', behind, 'A', `set long ${value}`, '--wait');
+  assertPrints(set, /^"ok", chosen in instance 1, answered by A\n$/);
+  const read = await run('client.ts', '--cluster', behind, 'A', '--read', 'get long');
+  assertPrints(read, /^"x{20000}", answered by A\n$/);
+});
+
+test('A client of servers without a master', async (t) => {
+  const cluster = await startCluster(t);
+  const client = (...args: string[]) => runClient(cluster, ...args);
+
+  await t.test('waits until its value is chosen, and says in which instance', async () => {
+    assertPrints(
+      await client('A', 'hello', '--wait'),
+      /^chosen in instance 1, answered by [ABC]\n$/,
+    );
+  });
+
+  await t.test('reads the current value, and the value that one server has', async () => {
+    assertPrints(await client('C', '--read'), /^"hello" is the value, answered by [ABC]\n$/);
+    const local = /^"hello" is the value at B, in instance [0-9]+; it may be stale\n$/;
+    assertPrints(await client('B', '--read', '--local'), local);
+  });
+
+  await t.test('prints the status of a server, as text and as JSON', async () => {
+    await cluster.waitFor('B to rest', () => cluster.server('B').state?.promisedId === null);
+    const person = await client('B', '--status');
+    assertPrints(person, /^server B\n(.*\n)* +value +"hello"\n(.*\n)* +heard +A /);
+    const program = await client('B', '--status', '--json');
+    assertPrints(program, /^\{.*\}\n$/);
+    const { uptimeMs, heardMs, instanceNumber, ...rest } = JSON.parse(program.stdout);
+    assert.deepEqual(rest, {
+      ...{ server: 'B', isAnswered: true, value: 'hello', promisedId: null, acceptedId: null },
+      ...{ hasLeases: false, master: null, leaseLeftMs: 0, reign: null, waiting: 0, log: null },
+    });
+    assert.ok(instanceNumber >= 2 && uptimeMs > 0);
+    assert.deepEqual(Object.keys(heardMs), ['A', 'C']);
+  });
+
+  await t.test('picks a server itself, whether it waits for the answer or not', async () => {
+    const answered = /^chosen in instance [0-9]+, answered by [ABC]\n$/;
+    assertPrints(await client('--any', 'any', '--wait'), answered);
+    assertPrints(await client('--any', 'fired'), /^$/);
+    await cluster.waitFor('the fired value', () => cluster.agreesOn('fired'));
+  });
+
+  await t.test('escapes control characters in a value', async () => {
+    const nasty = '\u001b[2J\u009b\u202e\u2028';
+    await cluster.propose('A', nasty);
+    await cluster.waitFor('agreement', () => cluster.agreesOn(nasty));
+    for (const args of [['--read'], ['--status', '--json']]) {
+      const exit = await client('A', ...args);
+      assertPrints(exit, /\\(x1b|u001b)\[2J/);
+      assert.doesNotMatch(exit.stdout, /[^\n -~]/);
+    }
+  });
+
+  await t.test('watches all servers, or one, until Ctrl-C', NEEDS_SIGNALS, async () => {
+    const all = /^A #[0-9]+ "[^|]+" \| B #[0-9]+ [^|]+ \| C #[0-9]+ [^|]+\n/m;
+    await watchUntil(all, cluster);
+    await watchUntil(/^B #[0-9]+ "[^|]+\n/m, cluster, 'B');
+  });
+
+  await t.test('asks the next server when one is down', async () => {
+    await cluster.server('B').kill();
+    assertPrints(await client('B', 'without B', '--wait'), /^chosen in .*, answered by [AC]\n$/);
+    await cluster.server('B').start();
+  });
+});
+
+test('The client escapes special characters of a value in both text and JSON output', () => {
+  const value = 'say "hi" \\ to\u2028all';
+  const reply: Reply = { type: 'value', requestId, instanceNumber: 3, value, isCurrent: true };
+  const said = 'say \\"hi\\" \\\\ to\\u2028all';
+  assert.equal(sayAnswer('A', reply), `"${said}" is the value, answered by A`);
+  assert.equal(
+    answerJson('A', reply),
+    `{"server":"A","instanceNumber":3,"value":"${said}","isCurrent":true}`,
+  );
+});
+
+test('On a terminal the client shows which server it waits for, and then removes that line', () => {
+  const screen = Object.assign(new PassThrough({ encoding: 'utf8' }), { isTTY: true });
+  const line = new WaitingLine(screen);
+  line.clear();
+  line.show('A', { type: 'reach', requestId });
+  line.show('B', { type: 'request', requestId, value: 'x' });
+  line.clear();
+  line.clear();
+  const gone = '\u001b[1G\u001b[2K';
+  const shown = `asking for the latest instance …${gone}waiting for B …${gone}`;
+  assert.equal(writtenTo(screen), shown);
+});
+
+test('Without a terminal, the client prints one notice that it is still waiting', () => {
+  const file = new PassThrough({ encoding: 'utf8' });
+  let nowMs = 0;
+  const line = new WaitingLine(file, () => nowMs);
+  const ask = () => line.show('B', { type: 'reach', requestId });
+  ask();
+  nowMs = 2_900;
+  ask();
+  line.clear();
+  nowMs = 5_000;
+  ask();
+  assert.equal(file.read(), null, 'it got an answer in between');
+  nowMs = 8_000;
+  ask();
+  ask();
+  assert.equal(writtenTo(file), 'still waiting for an answer, now from B …\n');
+});
+
+suite('The command line of the client', () => {
+  test('is rejected with advice if arguments are missing, misplaced or in conflict', () => {
+    const wrong: [string[], RegExp][] = [
+      [['A'], /there is no value/],
+      [['A', '--wait'], /there is no value/],
+      [['A', 'x', '--local'], /--local requires --read/],
+      [['A', 'x', '--json'], /--json prints answers, .* --wait/],
+      [['A', 'x', '--timeout', '5'], /--timeout requires --wait/],
+      [['A', '--read', '--timeout', '1.5'], /--timeout must be a whole number/],
+      [['A', 'x', '--any'], /--any picks the server/],
+      [['A', '--status', '--any'], /--any picks the server itself.*: leave out "A"/],
+      [['A', 'x', '--read', '--any'], /--any picks the server/],
+      [['--watch', '--any'], /--watch shows all servers.*: leave out --any/],
+      [['--read'], /no server is named/],
+      [['--transfer', 'A'], /no server is named/],
+      [['A', '--transfer', 'xy'], /a server name must be like D or D2, not "xy"/],
+      [['hello'], /name must be like D or D2, not "hello"; to send it as a value, .* A hello$/],
+      [['A', 'set', 'color', 'blue'], /needs quotes; try: .* A "set color blue"$/],
+      [['A', 'it', 'costs', '$5', '--wait'], /needs quotes; try: .* A 'it costs \$5' --wait$/],
+      [['A', 'do', 'not', 'wait'], /needs quotes; try: .* A "do not wait"$/],
+      [['A', 'hello', 'wait'], /try: .* A hello --wait$/],
+      [['hello', 'b'], /name a server first: .* b hello$/],
+      [['status'], /try: .* A --status$/],
+      [['A', '--foo', '--wait'], /if it is the value.* A --wait -- --foo$/],
+      [['A', '--', '--foo', '--wait'], /flags go before --.* A --wait -- --foo$/],
+      [['A', '--status', '--bar'], /unknown option '--bar'; see --help$/],
+      [['A', '--hold', 'x', '--fro', '5', '--', 'ls', '-l'], /unknown option '--fro'/],
+      [['A', '--hold', 'x', '--timout', '5', '--', 'ls'], /A --hold x --timeout 5 -- ls$/],
+      [['A', '--read', '--wait'], /--wait waits for a value: leave it out/],
+      [['A', '--transfer', 'B', '--read'], /--transfer cannot be combined with --read/],
+      [['A', 'x', '--transfer', 'B'], /a value cannot be combined with another action/],
+      [['A', '--transfer', 'B', '--wait'], /--wait waits for a value/],
+      [['X02', '--read'], /a server name must be like D or D2, not "X02"/],
+      [['A', '--wait', 'x'.repeat(MAX_VALUE_BYTES)], /the limit is 32768 bytes/],
+    ];
+    for (const [args, says] of wrong) {
+      assert.throws(
+        () => readClientOptions(args, 'unseen keys'),
+        (error) => error instanceof UsageError && says.test(error.message),
+        args.join(' '),
+      );
+    }
+    const withTime = ['A', '-', '--timeout', '5'];
+    assert.throws(() => readClientOptions(withTime, 'lines'), /--timeout requires --wait/);
+    assert.equal(readClientOptions([...withTime, '--wait'], 'lines').timeoutMs, 5);
+  });
+
+  test('selects the task, and accepts --any or a lower-case server name', () => {
+    const lines = { kind: 'lines', waits: false };
+    for (const [args, input, task] of [
+      [['A'], 'keys', { kind: 'prompt' }],
+      [['A'], 'lines', lines],
+      [['A', '-'], 'keys', lines],
+      [['--any', '-', '--wait'], 'keys', { ...lines, waits: true }],
+      [['A', '-5'], 'keys', { kind: 'fire', value: '-5' }],
+      [['A', '--', '--foo'], 'keys', { kind: 'fire', value: '--foo' }],
+      [['a ', ' x '], 'keys', { kind: 'fire', value: ' x ' }],
+      [['--any', 'B'], 'keys', { kind: 'fire', value: 'B' }],
+      [['--any', '--', 'B'], 'keys', { kind: 'fire', value: 'B' }],
+      [['a', '--transfer', 'b2'], 'keys', { kind: 'transfer', to: 'B2' }],
+    ] as const) {
+      assert.deepEqual(readClientOptions(args, input).task, task);
+    }
+    assert.equal(readClientOptions(['a', 'x'], 'keys').server, 'A');
+  });
+
+  test('is explained with examples by --help all', async () => {
+    const { stdout, code } = await run('client.ts', '--help', 'all');
+    assert.equal(code, 0);
+    const asking = ['--read', '--local', '--status', '--watch', '--json', '--transfer'];
+    for (const flag of ['--wait', '--any', ...asking]) {
+      assert.match(stdout, new RegExp(`node --import tsx client.ts .*${flag}`), flag);
+    }
+  });
+});
+
+test("At the client's prompt, help prints help, and exit and quit end the session", async () => {
+  for (const word of ['exit', 'quit']) {
+    const [input, output] = [new PassThrough(), new PassThrough({ encoding: 'utf8' })];
+    const asked: string[] = [];
+    input.write(`one\nhelp\n${word}\n`); // the input stays open
+    await promptForValues(input, output, async (value) => {
+      asked.push(value);
+      return 'chosen';
+    });
+    assert.deepEqual(asked, ['one']);
+    assert.match(writtenTo(output), /chosen\n[^\n]*Each line is a value\. Ctrl-D, exit/);
+  }
+});
+
+test('The prompt shows the outcome of each value until its input ends', async () => {
+  const input = new PassThrough();
+  const output = new PassThrough();
+  input.end(`hello\n\n${'x'.repeat(MAX_VALUE_BYTES)}\ntwo words\n`);
+  const asked: string[] = [];
+  await promptForValues(input, output, async (value) => {
+    asked.push(value);
+    return `chosen in instance ${asked.length}`;
+  });
+  assert.deepEqual(asked, ['hello', 'two words']);
+  const shown = writtenTo(output).replaceAll('value> ', '').trim().split('\n');
+  assert.match(shown[1] ?? '', /the limit is 32768 bytes/);
+  assert.deepEqual([shown[0], shown[2]], ['chosen in instance 1', 'chosen in instance 2']);
+});
+
+test('On a terminal, --watch updates the list of servers in place', async () => {
+  const nobody: readonly Report[] = UIDS.map((uid) => [uid, null]);
+  const frame = `Ctrl-C ends\n${UIDS.map((uid) => `${uid}  does not answer\n`).join('')}`;
+  const shown = await watchOn({ columns: 60 }, nobody, 2);
+  assert.equal(shown, `${frame}\u001b[4A\u001b[1G\u001b[0J${frame}`);
+});
+
+test('--watch works on a terminal that does not report its width', async () => {
+  for (const size of [{ columns: 0 }, {}]) {
+    const shown = await watchOn(size, [['A', STATUS]], 1);
+    assert.match(shown, /^Ctrl-C ends\nA {2}#7 .{50,75}\n$/);
+  }
+});
+
+const STATUS: StatusReply = {
+  type: 'status_report',
+  requestId,
+  instanceNumber: 7,
+  value: 'hello',
+  promisedId: null,
+  acceptedId: null,
+  hasLeases: true,
+  master: null,
+  leaseLeftMs: 0,
+  reign: null,
+  waiting: 0,
+  uptimeMs: 1_000,
+  heardMs: {},
+  log: null,
+};
+
+/** Runs `watch` for `rounds` refreshes on a fake terminal of this size, and returns its output. */
+async function watchOn(
+  size: { readonly columns?: number },
+  reports: readonly Report[],
+  rounds: number,
+): Promise<string> {
+  const screen = Object.assign(new PassThrough(), { isTTY: true, ...size });
+  const end = new AbortController();
+  let round = 0;
+  const ask = async () => {
+    round += 1;
+    assert.ok(getEventListeners(end.signal, 'abort').length <= 2, 'a listener for each round');
+    if (round === rounds) setImmediate(() => end.abort());
+    return reports;
+  };
+  await watch(ask, screen, false, end.signal);
+  return writtenTo(screen);
+}
+
+/** Watches until the output matches, and then presses Ctrl-C. */
+async function watchUntil(says: RegExp, { clusterFile }: Cluster, ...uids: readonly Uid[]) {
+  const program = new Program('client.ts', [...uids, '--watch', '--cluster', clusterFile]);
+  program.onText(() => says.test(program.stdout) && program.signal('SIGINT'));
+  assertPrints(await program.end(), says);
+}

@@ -1,0 +1,232 @@
+/** Tests `npm run cluster` with partitions, persistent directories, signals and a real terminal. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, type TestContext, test } from 'node:test';
+import { diagramOf } from '../../src/learn/diagram/diagram.ts';
+import { checkTraces } from '../../src/programs/check/traces.ts';
+import { readTraces } from '../../src/programs/common/read-traces.ts';
+import { Bell, TraceReader } from '../../src/programs/common/trace-reader.ts';
+import {
+  assertNoFilesLeft,
+  PATIENCE_MS,
+  type Program,
+  run,
+  startProgram,
+  temporaryDirectory,
+} from '../support/processes.ts';
+
+const CLUSTER = 'src/programs/cluster/cluster.ts';
+const UIDS = ['A', 'B', 'C'];
+
+function startCluster(t: TestContext, ...args: readonly string[]): Program {
+  return startProgram(t, CLUSTER, args, { hasInput: true });
+}
+
+/** Waits for the program to exit with code 0, and returns its stdout. */
+async function waitForOutput(cluster: Program): Promise<string> {
+  const { code, stdout, stderr } = await cluster.exited;
+  assert.equal(code, 0, `${stdout}${stderr}`);
+  return stdout;
+}
+
+/**
+ * Restarts the cluster in `directory`, types `lines` and returns stdout. Retries if a port is busy.
+ */
+async function restartAndRun(t: TestContext, directory: string, lines: string): Promise<string> {
+  for (;;) {
+    const cluster = startCluster(t, '--directory', directory);
+    cluster.type(lines);
+    const { code, stdout, stderr } = await cluster.exited;
+    if (code === 0) return stdout;
+    assert.match(stderr, /is in use/);
+  }
+}
+
+/** Reads the traces in `directory`, and asserts that they violate no invariant. */
+function checkedTraces(directory: string) {
+  const traces = readTraces(UIDS.map((uid) => join(directory, `${uid}.ndjson`)));
+  assert.equal(checkTraces(traces, false).violation, null);
+  return traces;
+}
+
+/** The last event that this server has traced in this directory. */
+function lastOf(uid: string, directory: string) {
+  return new TraceReader(join(directory, `${uid}.ndjson`)).read().at(-1);
+}
+
+suite('npm run cluster', { concurrency: true }, () => {
+  test('"cut" isolates a server until "mend"', async (t) => {
+    const directory = temporaryDirectory(t);
+    const cluster = startCluster(t, '--directory', directory);
+    cluster.type('cut A\nset B hello\nread A local\nmend\nset A there\nquit\n');
+    const told = await waitForOutput(cluster);
+    assert.match(told, /^-- hello: chosen in instance 1, answered by B$/m);
+    assert.match(told, /^-- there is no value yet at A, in instance 1; it may be stale$/m);
+    assert.match(told, /^-- there: chosen in instance \d, answered by A$/m);
+    checkedTraces(directory);
+  });
+
+  test('a paused server answers nothing until it is resumed, and can be stopped', async (t) => {
+    const cluster = startCluster(t);
+    cluster.type('pause B\nstatus B\nset A hello\nresume B\nset B there\npause B\nstop B\n');
+    cluster.type('pause B\npause C\nquit\n');
+    const told = (await waitForOutput(cluster)).match(/^-- .*$/gm);
+    assert.deepEqual(
+      told?.map((line) => line.replace(/ by [ABC]$/, '')),
+      [
+        '-- server B is paused; "resume B" resumes it',
+        '-- B  does not answer',
+        '-- hello: chosen in instance 1, answered',
+        '-- server B has resumed',
+        '-- there: chosen in instance 2, answered',
+        '-- server B is paused; "resume B" resumes it',
+        '-- server B has stopped',
+        '-- server B is not running; "start B" starts it',
+        '-- server C is paused; "resume C" resumes it',
+      ],
+    );
+  });
+
+  test('keeps a --directory on exit, and lets only one cluster use it at a time', async (t) => {
+    const directory = join(temporaryDirectory(t), 'run');
+    const first = startCluster(t, '--directory', directory, '--servers', '3');
+    first.type('set A hello\n');
+    await first.says(/^-- hello: chosen/m);
+    const beside = await run(CLUSTER, '--directory', directory);
+    assert.equal(beside.code, 1);
+    assert.match(beside.stderr, /^error: .* is in use: is this cluster already running\?\n$/);
+    first.endInput();
+    await waitForOutput(first);
+
+    const again = await restartAndRun(t, directory, 'read B\nquit\n');
+    assert.match(again, /^-- "hello" is the value, answered by [A-C]$/m);
+    const larger = await run(CLUSTER, '--directory', directory, '-n', '5');
+    assert.equal(larger.code, 2);
+    assert.match(
+      larger.stderr,
+      /cluster of A B C: choose another directory, or use --servers 3\n$/,
+    );
+    assert.ok(readdirSync(directory).includes('A.ndjson'));
+  });
+
+  test('its servers do not outlive it, even if it is killed', async (t) => {
+    const directory = temporaryDirectory(t);
+    const cluster = startCluster(t, '--directory', directory);
+    cluster.type('status\n');
+    await cluster.says(/^-- C /m);
+    cluster.signal('SIGKILL');
+    const bell = new Bell();
+    t.after(() => bell.close());
+    bell.watch(directory);
+    for (const uid of UIDS) {
+      const hasStopped = () => lastOf(uid, directory)?.event === 'stop';
+      await bell.waitFor(`${uid} to stop`, hasStopped, () => '', PATIENCE_MS);
+    }
+    await cluster.exited; // surviving servers would keep its output pipes open
+  });
+
+  test('records a crash in the trace as soon as a server is killed', async (t) => {
+    const directory = temporaryDirectory(t);
+    const cluster = startCluster(t, '--directory', directory);
+    cluster.type('set A hello\nkill B\nstatus A\n');
+    await cluster.says(/^-- server A$/m);
+    const last = lastOf('B', directory);
+    assert.deepEqual([last?.event, last?.server], ['crash', 'B']);
+    cluster.type('start B\nset B there\nquit\n');
+    await waitForOutput(cluster);
+    const { events } = checkedTraces(directory);
+    assert.deepEqual(
+      events.filter(({ event }) => event === 'crash'),
+      [last],
+    );
+    const downs = diagramOf(events).stretches.filter(({ condition }) => condition === 'down');
+    assert.equal(downs.filter(({ uid }) => uid === 'B').length, 2); // once killed, once stopped
+  });
+
+  test('Ctrl-C stops its servers cleanly, even while a client waits', async (t) => {
+    const directory = temporaryDirectory(t);
+    const cluster = startCluster(t, '--directory', directory, '-n', '3');
+    cluster.type('cut A\nset A hello\n');
+    await cluster.says(/A ←cl +request/);
+    cluster.signal('SIGINT');
+    await waitForOutput(cluster);
+    assert.equal(lastOf('A', directory)?.event, 'stop');
+  });
+
+  test('rejects invalid arguments with a one-line error', async () => {
+    for (const [args, why] of [
+      [['-n', '10'], /^error: --servers must be .*\n$/],
+      [['-n', '0'], /^error: --servers must be .*\n$/],
+      [['A'], /^error: too many arguments.*\n$/],
+      [
+        ['--directory', '/dev/null/x'],
+        /^error: the directory \/dev\/null\/x cannot be used: .*\n$/,
+      ],
+    ] as const) {
+      const { code, stderr } = await run(CLUSTER, ...args);
+      assert.ok(code === 1 || code === 2);
+      assert.match(stderr, why);
+    }
+    assert.match((await run(CLUSTER, '--help')).stdout, /Examples:\n {2}npm run cluster\n/);
+  });
+});
+
+/**
+ * A Python script that runs a command on a pseudo-terminal. It forwards its stdin to the terminal,
+ * and closes the terminal at end of input.
+ */
+const ON_A_TERMINAL = `
+import os, pty, select, sys
+pid, terminal = pty.fork()
+if pid == 0: os.execvp(sys.argv[1], sys.argv[1:])
+while True:
+    ready, _, _ = select.select([0, terminal], [], [])
+    try:
+        if terminal in ready: os.write(1, os.read(terminal, 65536))
+    except OSError: break
+    if 0 not in ready: continue
+    data = os.read(0, 1000)
+    if not data: break
+    os.write(terminal, data)
+os.close(terminal)
+_, status = os.waitpid(pid, 0)
+print('ended with', os.waitstatus_to_exitcode(status), flush=True)
+`;
+const { status } = spawnSync('python3', ['-c', 'import pty, os; os.waitstatus_to_exitcode']);
+const skip = status === 0 ? false : 'there is no python3 to make terminals';
+
+function onTerminal(t: TestContext, ...args: readonly string[]): Program {
+  const node = ['python3', '-c', ON_A_TERMINAL, process.execPath];
+  return startProgram(t, CLUSTER, args, { node, hasInput: true });
+}
+
+suite('A cluster on a terminal', { skip, concurrency: true }, () => {
+  test('has a prompt with completion while a client waits, and ends with Ctrl-C', async (t) => {
+    const cluster = onTerminal(t);
+    await cluster.says(/cluster> /);
+    cluster.type('cut A\nset A hello\n');
+    await cluster.says(/A .*←cl .*request/);
+    cluster.type('men\t');
+    await cluster.says(/cluster> mend/); // shown again below the lines of A
+    cluster.type('\n');
+    await cluster.says(/-- all connections are restored/);
+    await cluster.says(/-- hello: chosen in instance 1/);
+    cluster.type('\u0003');
+    await cluster.says(/ended with 0\r?\n/);
+    assert.ok(cluster.stdout.includes('\u001b'), 'it is coloured');
+    assertNoFilesLeft(cluster);
+  });
+
+  test('ends with all its servers when the terminal is closed', async (t) => {
+    const directory = temporaryDirectory(t);
+    const cluster = onTerminal(t, '--directory', directory);
+    await cluster.says(/cluster> /);
+    cluster.type('status\n');
+    await cluster.says(/-- C /);
+    cluster.endInput();
+    await cluster.says(/ended with -1\r?\n/); // SIGHUP, but after a clean shutdown
+    for (const uid of UIDS) assert.equal(lastOf(uid, directory)?.event, 'stop');
+  });
+});

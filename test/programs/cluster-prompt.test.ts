@@ -1,0 +1,154 @@
+/** Tests the prompt of `npm run cluster`: parsing, completion, execution and cleanup. */
+import assert from 'node:assert/strict';
+import { PassThrough } from 'node:stream';
+import { suite, test } from 'node:test';
+import { COMMANDS, completionsOf, readCommand } from '../../src/programs/cluster/commands.ts';
+import { ClusterPrompt } from '../../src/programs/cluster/prompt.ts';
+import { assertNoFilesLeft, startProgram } from '../support/processes.ts';
+import { writtenTo } from '../support/read-stream.ts';
+
+const UIDS = ['A', 'B', 'C'];
+
+suite('The cluster prompt', () => {
+  test('parses each command and its aliases', () => {
+    for (const [line, command] of [
+      ['fire A hello', { kind: 'fire', server: 'A', value: 'hello' }],
+      ['  set B two  words ', { kind: 'set', server: 'B', value: 'two  words' }],
+      ['set B "a \\"b\\""', { kind: 'set', server: 'B', value: 'a "b"' }],
+      ['set B "a" "b"', { kind: 'set', server: 'B', value: '"a" "b"' }],
+      ['request C x', { kind: 'set', server: 'C', value: 'x' }],
+      ['read A', { kind: 'read', server: 'A', isLocal: false }],
+      ['read A local', { kind: 'read', server: 'A', isLocal: true }],
+      ['status', { kind: 'status', server: null }],
+      ['status B', { kind: 'status', server: 'B' }],
+      ['kill B', { kind: 'kill', server: 'B' }],
+      ['restart B', { kind: 'restart', server: 'B' }],
+      ['cut A->BC', { kind: 'cut', directions: ['AB', 'AC'] }],
+      ['cut A | B', { kind: 'cut', directions: ['AB', 'BA'] }],
+      ['cut A', { kind: 'cut', directions: ['AB', 'AC', 'BA', 'CA'] }],
+      ['mend', { kind: 'mend' }],
+      ['mend A->BC', { kind: 'mend', directions: ['AB', 'AC'] }],
+      ['pause B', { kind: 'pause', server: 'B' }],
+      ['crash B', { kind: 'kill', server: 'B' }], // as in stories
+      ['submit A hello', { kind: 'fire', server: 'A', value: 'hello' }],
+      ['loss 0.2', { kind: 'loss', probability: 0.2 }],
+      ['loss .5', { kind: 'loss', probability: 0.5 }],
+      ['wait 1000', { kind: 'wait', ms: 1_000 }],
+      ['KILL b', { kind: 'kill', server: 'B' }],
+      ['set a hello', { kind: 'set', server: 'A', value: 'hello' }],
+      ['read c', { kind: 'read', server: 'C', isLocal: false }],
+      ['cut a->b', { kind: 'cut', directions: ['AB'] }],
+      ['mend all', { kind: 'mend' }],
+      ['quit', { kind: 'quit' }],
+    ] as const) {
+      const read = readCommand(line, UIDS);
+      assert.ok(typeof read !== 'string', `${line}: ${read}`);
+      const links = 'directions' in read ? read.directions?.map((it) => it.join('')) : undefined;
+      assert.deepEqual(links === undefined ? read : { ...read, directions: links }, command);
+    }
+  });
+
+  test('rejects an invalid command with a one-line reason', () => {
+    for (const [line, why] of [
+      ['hello', 'there is no command "hello"; "help" lists the commands'],
+      ['fire', '"fire" needs a server, like "fire A"'],
+      ['fire D x', 'there is no server "D" in this cluster, only A, B, C'],
+      ['set A', '"set A" needs a value, like "set A hello"'],
+      [`set A ${'x'.repeat(70_000)}`, /^the value takes 70002 bytes, and the limit is /],
+      ['read A B', '"read" takes a server and optionally "local", like "read A local"'],
+      ['stauts', 'there is no command "stauts"; did you mean "status"?'],
+      ['kill d', 'there is no server "d" in this cluster, only A, B, C'],
+      ['cut', '"cut" must be followed by A, A->BC or A|BC'],
+      ['cut A|D', 'there is no server "D" in this cluster, only A, B, C'],
+      ['cut A|AB', 'a cut may name each server only once'],
+      ['loss 1.1', '"loss" must be followed by a probability from 0 to 1, like 0.2'],
+      ['loss', '"loss" must be followed by a probability from 0 to 1, like 0.2'],
+      ['mend ?', '"mend" must be followed by A, A->BC or A|BC'],
+      ['wait 1e9', '"wait" must be followed by milliseconds, 3600000 at most'],
+      ['help me', '"help" takes no arguments'],
+    ] as const) {
+      const read = String(readCommand(line, UIDS));
+      if (typeof why === 'string') assert.equal(read, why);
+      else assert.match(read, why);
+    }
+  });
+
+  test('accepts every command that its help lists', () => {
+    for (const [usage] of COMMANDS) {
+      const read = readCommand(usage.replaceAll(/[[\]]/g, ''), UIDS);
+      assert.equal(typeof read, 'object', usage);
+    }
+  });
+
+  test('completes a line to a valid command on Tab', () => {
+    assert.deepEqual(completionsOf('re', UIDS), ['request ', 'read ', 'restart ', 'resume ']);
+    assert.deepEqual(completionsOf('kill ', UIDS), ['kill A', 'kill B', 'kill C']);
+    assert.deepEqual(completionsOf('set B', UIDS), ['set B ']);
+    assert.deepEqual(completionsOf('cut B', UIDS), ['cut B|AC', 'cut B->AC']);
+    assert.deepEqual(completionsOf('read A ', UIDS), ['read A local']);
+    assert.deepEqual(completionsOf('hello ', UIDS), []);
+    const words = completionsOf('', UIDS);
+    assert.equal(words.length, new Set(words).size);
+    for (const word of words) {
+      for (const line of word.endsWith(' ') ? completionsOf(word, UIDS) : [word]) {
+        const isWhole = !/^(?:fire|submit|set|request) /.test(line);
+        assert.equal(typeof readCommand(isWhole ? line : `${line}x`, UIDS), 'object', line);
+      }
+    }
+  });
+
+  test('runs piped lines one after another, and can be interrupted', async () => {
+    const [input, output] = [new PassThrough(), new PassThrough()];
+    const done: string[] = [];
+    const prompt = new ClusterPrompt({ input, output, isTerminal: false, complete: () => [] });
+    const end = new AbortController();
+    const running = prompt.run(async (line) => {
+      if (line === 'never') {
+        setImmediate(() => end.abort());
+        await new Promise(() => {});
+      }
+      await new Promise((soon) => setImmediate(soon));
+      done.push(line);
+      prompt.say(`did ${line}`);
+    }, end.signal);
+    input.end('one\n\ntwo\nnever\nthree\n');
+    await running;
+    assert.deepEqual(done, ['one', 'two']);
+    assert.equal(writtenTo(output), 'did one\ndid two\n');
+  });
+});
+
+suite('npm run cluster', { concurrency: true }, () => {
+  test('executes a script of commands, and removes its files on exit', async (t) => {
+    const cluster = startProgram(t, 'src/programs/cluster/cluster.ts', [], { hasInput: true });
+    cluster.type('set A hello\nkill B\nkill B\nset C there\nread A\nfly\n');
+    cluster.type('cut A->B\nmend A\nloss 0.5\nmend\nstart B\nstop C\nstatus\n');
+    cluster.type('fire A x\nset A "two  words"\nquit\n');
+    const { code, stdout } = await cluster.exited;
+    assert.equal(code, 0, stdout);
+    const told = stdout.match(/^-- .*$/gm)?.filter((line) => !/^-- [A-C] {2}/.test(line));
+    // The answering server depends on timing, since the client leaves slow servers.
+    const anywhere = told?.map((line) =>
+      line.replace(/instance \d+/, 'instance N').replace(/by [ABC]$/, 'by one'),
+    );
+    assert.deepEqual(anywhere, [
+      '-- hello: chosen in instance N, answered by one',
+      '-- server B was killed',
+      '-- server B is not running; "start B" starts it',
+      '-- there: chosen in instance N, answered by one',
+      '-- "there" is the value, answered by one',
+      '-- there is no command "fly"; "help" lists the commands',
+      '-- cut; "mend" restores the connection',
+      '-- these connections are restored',
+      '-- datagrams between servers are lost with probability 0.5',
+      '-- all connections are restored, and no datagrams are dropped',
+      '-- server C has stopped',
+      '-- two  words: chosen in instance N, answered by one',
+    ]);
+    assert.match(stdout, /^-- A {2}#\d .*"there"$/m);
+    assert.match(stdout, /^-- C {2}does not answer$/m);
+    assert.match(stdout, /^the diagram is at http:\/\/127\.0\.0\.1:\d+\/$/m);
+    assert.ok(!stdout.includes('\u001b'));
+    assertNoFilesLeft(cluster);
+  });
+});

@@ -1,0 +1,60 @@
+/**
+ * Tests `npm run demo` with `--store` and `--leaderless`, and its handling of SIGINT and arguments.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { assertNoFilesLeft, LONG_PATIENCE_MS, run, startProgram } from '../support/processes.ts';
+
+const DEMO = 'src/programs/demo/demo.ts';
+
+test('the store demo ends with the same log and state on all three disks', async (t) => {
+  const { code, stdout, stderr } = await startProgram(t, DEMO, ['--store']).end(LONG_PATIENCE_MS);
+  assert.deepEqual([code, stderr], [0, ''], stdout);
+  const last = stdout.trimEnd().split('\n').at(-1) ?? '';
+  assert.match(last, /^A, B, C have the same log and the same state: .*, digest [0-9a-f]{8}\.$/);
+  assert.equal(stdout.match(/^== [0-9]+\. .* ==$/gm)?.length, 8);
+  assert.match(stdout, /^-- \$ curl http:.*\/kv\/color\ndark blue$/m);
+  assert.match(stdout, /^-- \$ curl http:.*\/kv\/color\ngreen$/m);
+  assert.match(stdout, /^"it is something else by now", chosen in instance [0-9]+, /m);
+  assert.match(
+    stdout,
+    /^-- it took over the snapshot of [AB], of all before [0-9]+, in [0-9]+ par/m,
+  );
+  assert.equal(stdout.match(/^-- it read [0-9]+ links, one after the other$/gm)?.length, 2);
+  assert.equal(stdout.match(/^-- C caught up [0-9]+ ms after its start$/gm)?.length, 2);
+});
+
+test('the leaderless demo reports the round trips of each server', async (t) => {
+  const { code, stdout, stderr } = await startProgram(t, DEMO, ['--leaderless']).end(
+    LONG_PATIENCE_MS,
+  );
+  assert.deepEqual([code, stderr], [0, ''], stdout);
+  const last = stdout.trimEnd().split('\n').at(-1) ?? '';
+  // A busy machine may let a client ask a second server, or a master lose its lease.
+  assert.match(last, /^Round trips without a leader: A \d, B \d, C \d; with: A \d, B \d, C \d\.$/);
+  assert.match(stdout, /^-- the client of A had its answer after 1 round trip$/m);
+  assert.match(stdout, /^"5", answered by [ABC]$/m);
+});
+
+test('the store and leaderless demos reject --diagram', async () => {
+  for (const flag of ['--store', '--leaderless']) {
+    const { code, stderr } = await run(DEMO, flag, '--diagram', 'demo.svg');
+    assert.equal(code, 2);
+    assert.ok(stderr.startsWith(`error: --diagram cannot be combined with ${flag}: `), stderr);
+  }
+});
+
+test('the demo exits on SIGINT and removes its files', async (t) => {
+  const demo = startProgram(t, DEMO, []);
+  await demo.says(/"hello" is CHOSEN/);
+  demo.signal('SIGINT');
+  const { code, stderr } = await demo.end();
+  assert.deepEqual([code, stderr], [130, 'error: the demo ends early, by SIGINT\n']);
+  assertNoFilesLeft(demo);
+});
+
+test('the demo takes no arguments', async () => {
+  const { code, stderr } = await run(DEMO, 'quickly');
+  assert.equal(code, 2);
+  assert.match(stderr, /^error: too many arguments/);
+});

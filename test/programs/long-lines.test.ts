@@ -1,0 +1,118 @@
+/** Tests that every line reader rejects a line above its limit, without echoing the line. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { PassThrough, Readable } from 'node:stream';
+import { text as textOf } from 'node:stream/consumers';
+import { test } from 'node:test';
+import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { promptForValues } from '../../src/programs/client/prompt.ts';
+import { ClusterPrompt } from '../../src/programs/cluster/prompt.ts';
+import { openLines, whyTooLong } from '../../src/programs/common/line-input.ts';
+import { readHistory } from '../../src/programs/common/read-history.ts';
+import { readTraces } from '../../src/programs/common/read-traces.ts';
+import { promptForCommands } from '../../src/programs/story/prompt.ts';
+import { linesOf } from '../../src/shell/runtime/text-file.ts';
+import { run, temporaryDirectory } from '../support/processes.ts';
+
+const LONG = 'x'.repeat(2_000_000);
+
+async function allOf(lines: AsyncIterable<string>): Promise<string[]> {
+  const all: string[] = [];
+  for await (const line of lines) all.push(line);
+  return all;
+}
+
+/** Runs a prompt on this input, and returns what it has printed. */
+async function outputOf(
+  typed: string,
+  prompt: (input: Readable, output: PassThrough) => Promise<void>,
+): Promise<string> {
+  const output = new PassThrough();
+  const printed = textOf(output);
+  await prompt(Readable.from([typed]), output);
+  output.end();
+  return printed;
+}
+
+test('linesOf stops reading an endless line at the limit', async () => {
+  let chunks = 0;
+  async function* endless(): AsyncGenerator<Uint8Array> {
+    yield Buffer.from('first\n');
+    for (; chunks < 1_000; chunks += 1) yield Buffer.from('xxxx');
+  }
+  await assert.rejects(allOf(linesOf(endless(), 10)), /^Error: line 2 .* limit of 10 bytes/);
+  assert.equal(chunks, 2);
+});
+
+test('linesOf counts bytes of UTF-8 without the line end, in any encoding', async () => {
+  for (const encoding of ['utf8', 'utf16le'] as const) {
+    const read = (text: string) =>
+      allOf(linesOf(Readable.from([Buffer.from(`\ufeff${text}`, encoding)]), 6));
+    assert.deepEqual(await read('€€\r\nsix666'), ['€€', 'six666']);
+    await assert.rejects(read('€€x\n'), /line 1 is longer/);
+  }
+});
+
+test('openLines truncates a long line and continues, however the input is split', async () => {
+  const bytes = Buffer.from(`€€\r\nseven77\n${'€'.repeat(99)}\nlast`);
+  for (const chunks of [[bytes], [...bytes].map((byte) => Buffer.of(byte))]) {
+    const lines = await allOf(openLines({ input: Readable.from(chunks) }, 6));
+    const accepted = lines.map((line) => (whyTooLong(line, 6) === null ? line : null));
+    assert.deepEqual(accepted, ['€€', null, null, 'last']);
+    assert.ok(lines.every((line) => line.length < 50));
+  }
+});
+
+test('openLines in a terminal obeys Ctrl-U after a long paste, and restores the mode', async () => {
+  const modes: boolean[] = [];
+  const input = Object.assign(Readable.from([`${LONG}\x15short\r`]), {
+    setRawMode: (isRaw: boolean) => modes.push(isRaw),
+  });
+  const lines = openLines({ input, output: new PassThrough().resume(), terminal: true }, 6);
+  assert.deepEqual(await allOf(lines), ['short']);
+  assert.deepEqual(modes, [true, false]);
+});
+
+test('the prompts reject an over-long line, and accept the next one', async () => {
+  const taken: string[] = [];
+  const take = async (line: string) => `${taken.push(line)}`;
+  const outputs = [
+    await outputOf(`${LONG}\nvalue\n`, (input, output) => promptForValues(input, output, take)),
+    await outputOf(`set A ${LONG}\nstatus\n`, (input, output) => {
+      const prompt = new ClusterPrompt({ input, output, isTerminal: false, complete: () => [] });
+      return prompt.run(async (line) => void take(line), new AbortController().signal);
+    }),
+    await outputOf(`cluster A\nsubmit A ${LONG}\nshow\n`, promptForCommands),
+  ];
+  assert.deepEqual(taken, ['value', 'status']);
+  assert.match(outputs[2] ?? '', /A is down/);
+  for (const output of outputs) {
+    assert.match(output, /the line is longer than the limit of [0-9]+ bytes/);
+    assert.doesNotMatch(output, /xxx/);
+  }
+});
+
+test('a long line in a trace, history or story is reported with its line number', async (t) => {
+  const path = join(temporaryDirectory(t), 'long');
+  for (const end of ['', '\n']) {
+    writeFileSync(path, `\n${LONG}${end}`);
+    const why = /long:2 is longer than the limit of 1048576 bytes: expected [ a-zA-Z]+$/;
+    assert.throws(() => readTraces([path]), why);
+    assert.throws(() => readHistory([path]), why);
+  }
+  const { code, stderr } = await run('src/programs/story/story.ts', path);
+  assert.equal(code, 1);
+  assert.match(stderr, /line 2 is longer than the limit of 1048576 bytes; [ a-z]+\n$/);
+});
+
+test('an error in a story quotes only the ends of a long command', () => {
+  for (const command of ['', 'deliver !', 'break ', 'crash A at ']) {
+    const story = `cluster A\n${command}${'x'.repeat(9_999)}`;
+    assert.throws(() => tellStory(story), /^Error: line 2: .{1,300}$/);
+  }
+});
+
+test('a story refuses a long list of servers before it creates them', () => {
+  assert.throws(() => tellStory(`cluster${' A'.repeat(101)}`), /at most 100 servers, not 101$/);
+});

@@ -1,0 +1,115 @@
+/** Tests the programs under the real npm, in a copy of the project that uses free ports. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { freePorts } from '../../src/programs/common/free-port.ts';
+import { scriptOf } from '../../src/programs/common/own-program.ts';
+import { SCRIPTS } from '../support/book.ts';
+import { prepareCluster, run, temporaryDirectory } from '../support/processes.ts';
+import { PROJECT } from '../support/project.ts';
+
+/** bash replaces itself with the program, so npm forwards signals to the program itself. */
+const SHELL = '/bin/bash';
+const skip = !existsSync(SHELL) && 'it needs bash and process groups';
+
+const fileOf = (script: string) => /^node --import tsx (\S+\.ts)$/.exec(SCRIPTS[script] ?? '')?.[1];
+
+/** Returns a directory with the scripts `start`, `server` and `client`. */
+async function projectCopy(t: TestContext): Promise<string> {
+  const directory = temporaryDirectory(t);
+  const ports = await freePorts(3);
+  const scripts = ['start', 'server', 'client'].map((name) => {
+    const bundle = readFileSync(scriptOf(fileOf(name) ?? ''), 'utf8');
+    const moved = bundle.replaceAll(
+      /(?<="127\.0\.0\.1:)123([4-6])"/g,
+      (_, n) => `${ports[n - 4]}"`,
+    );
+    assert.ok(moved.includes(`127.0.0.1:${ports[0]}`), 'config.ts is part of the bundle');
+    writeFileSync(join(directory, `${name}.mjs`), moved);
+    return [name, `node ${name}.mjs`];
+  });
+  const manifest = { scripts: Object.fromEntries(scripts) };
+  writeFileSync(join(directory, 'package.json'), JSON.stringify(manifest));
+  symlinkSync(join(PROJECT, 'node_modules'), join(directory, 'node_modules'));
+  return directory;
+}
+
+/** Runs npm in its own process group, as a terminal does. */
+function npm(t: TestContext, cwd: string, ...args: string[]) {
+  const child = spawn('npm', ['--loglevel=error', `--script-shell=${SHELL}`, ...args], {
+    cwd,
+    detached: true,
+  });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
+  const closed = once(child, 'close');
+  const signalGroup = (signal: NodeJS.Signals) => {
+    const isRunning = child.exitCode === null && child.signalCode === null;
+    if (child.pid !== undefined && isRunning) process.kill(-child.pid, signal);
+  };
+  t.after(() => signalGroup('SIGKILL'));
+  return {
+    ended: closed.then(([code]) => ({ code, output })),
+    pressCtrlC: () => signalGroup('SIGINT'),
+    async prints(pattern: RegExp): Promise<void> {
+      const failed = closed.then(() => assert.match(output, pattern));
+      while (!pattern.test(output)) await Promise.race([once(child.stdout, 'data'), failed]);
+    },
+  };
+}
+
+test('npm run client reaches the cluster of npm start, which Ctrl-C stops', { skip }, async (t) => {
+  const project = await projectCopy(t);
+  const cluster = npm(t, project, 'start');
+  await cluster.prints(/try: npm run client A hello\n(?:[\s\S]*?listens on){3}/);
+  const fired = await npm(t, project, 'run', 'client', 'A', 'hello').ended;
+  assert.equal(fired.code, 0, fired.output);
+  await cluster.prints(/"hello"/);
+
+  const second = npm(t, project, 'start');
+  await second.prints(/not at the addresses of config.ts.* --cluster [\s\S]*listens on/);
+  for (const program of [second, cluster]) {
+    program.pressCtrlC();
+    assert.equal((await program.ended).code, 0);
+  }
+});
+
+test('one Ctrl-C stops npm run server cleanly', { skip }, async (t) => {
+  const server = npm(t, await projectCopy(t), 'run', 'server', 'a', '--', '--master');
+  await server.prints(/with a new state/);
+  server.pressCtrlC();
+  const { code, output } = await server.ended;
+  assert.match(output, /stop +in good order/);
+  assert.equal(code, 0);
+});
+
+test('npm run client fails if a flag is given without --', { skip }, async (t) => {
+  // Only this package's own scripts get the hint, so it runs in the project itself.
+  const { clusterFile } = await prepareCluster(t);
+  const typed = ['A', 'hello', '--wait', '--', '--cluster', clusterFile];
+  const client = npm(t, PROJECT, 'run', 'client', ...typed);
+  const { code, output } = await client.ended;
+  assert.notEqual(code, 0);
+  // From version 12 on, npm refuses the flag itself.
+  assert.match(output, /npm run client -- A hello --cluster \S+ --wait\n|EUNKNOWNCONFIG/);
+});
+
+test('the help of every program has a description and an example', async () => {
+  const files = Object.keys(SCRIPTS).flatMap((script) => fileOf(script) ?? []);
+  for (const file of files.filter((name) => name !== 'test/long.ts')) {
+    const { code, stdout } = await run(file, '--help');
+    assert.equal(code, 0, file);
+    assert.match(stdout, /^Usage: .*\n\n?[A-Z].*\.\n/, file);
+    assert.match(stdout, /^Examples?:\s+.*(?:npm|node) /m, file);
+  }
+});
+
+test('multi-paxos prints its version, and suggests a fix for a mistyped program', async () => {
+  const command = 'src/programs/multi-paxos.ts';
+  assert.match((await run(command, '--version')).stdout, /^\d+\.\d+\.\d+\n$/);
+  const { code, stderr } = await run(command, 'sever', 'A');
+  assert.deepEqual([code, stderr.split('; ')[1]], [2, 'try: multi-paxos server A\n']);
+});

@@ -1,0 +1,19 @@
+/** Tests watching a directory of traces for changes. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { sep } from 'node:path';
+import { test } from 'node:test';
+import { Bell } from '../../src/programs/common/trace-reader.ts';
+import { temporaryDirectory } from '../support/processes.ts';
+
+test('Bell.watch passes the canonical path of a directory to fs.watch', (t) => {
+  const directory = temporaryDirectory(t);
+  const watch = t.mock.method(fs, 'watch');
+  syncBuiltinESMExports();
+  const bell = new Bell();
+  t.after(() => bell.close());
+
+  bell.watch(`${directory}${sep}.`);
+  assert.equal(watch.mock.calls[0]?.arguments[0], directory);
+});

@@ -1,0 +1,37 @@
+/** A smoke test of the live diagram page. `watch-browser.long.ts` has the full tests. */
+import assert from 'node:assert/strict';
+import { after, before, suite, test } from 'node:test';
+import type { Page } from 'playwright-core';
+import { diagramOf } from '../../src/learn/diagram/diagram.ts';
+import { pageOf } from '../../src/learn/diagram/page.ts';
+import {
+  assertHasItsPlaces,
+  closeBrowser,
+  load,
+  openBrowser,
+  openPage,
+  skip,
+} from '../support/browser.ts';
+import { eventsOfStory } from '../support/drawn-runs.ts';
+import { Show } from '../support/live-show.ts';
+
+suite('The live page in a browser', { skip }, () => {
+  before(openBrowser);
+  after(closeBrowser);
+
+  test('shows the same as the static diagram of the run', async (t) => {
+    const events = eventsOfStory('02-duel');
+    const show = await Show.open(t);
+    for (let from = 0; from < events.length; from += 20) {
+      await show.take(events.slice(from, from + 20));
+    }
+    const diagram = diagramOf(events);
+    await show.page.evaluate('window.scrollTo(0, 0)');
+    await assertHasItsPlaces(show.page, diagram);
+
+    const still = await openPage(t);
+    await load(t, still, pageOf(diagram));
+    const textsOf = (page: Page) => page.locator('#rows text, #heads text').allInnerTexts();
+    assert.deepEqual(await textsOf(show.page), await textsOf(still));
+  });
+});

@@ -1,0 +1,353 @@
+/**
+ * The rules of the code: which files may import which, what the protocol may use, how the code is
+ * laid out, and that layers in a wrong order do not compile.
+ */
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, join, posix } from 'node:path';
+import { test } from 'node:test';
+import { Batches } from '../../src/beyond/store/batches.ts';
+import { Log } from '../../src/beyond/store/log.ts';
+import { LogSender } from '../../src/beyond/store/log-sender.ts';
+import { Store } from '../../src/beyond/store/store.ts';
+import { Watch } from '../../src/beyond/store/watch.ts';
+import { ClientAnswers } from '../../src/client/answers.ts';
+import { MasterLeases } from '../../src/master-strategy.ts';
+import { ReplicatedValue } from '../../src/replicated-value.ts';
+import { BackoffResolution } from '../../src/resolution-strategy.ts';
+import { CatchUp } from '../../src/sync-strategy.ts';
+import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
+import { UpdateQueue } from '../../src/update-queue.ts';
+import { PROJECT } from '../support/project.ts';
+import { codeOf, loadedWith, textOf } from '../support/sources.ts';
+
+/** The layers, each with the other layers that must be below it. */
+const LAYERS: Readonly<Record<string, readonly string[]>> = {
+  'src/sync-strategy.ts': [],
+  'src/resolution-strategy.ts': [],
+  'src/update-queue.ts': ['src/resolution-strategy.ts'],
+  'src/master-strategy.ts': ['src/update-queue.ts'],
+};
+const PROGRAMS = ['server.ts', 'client.ts'];
+
+/** The sources directly in this directory of the project, as paths from the project. */
+function sourcesIn(directory: string): string[] {
+  const names = readdirSync(join(PROJECT, directory));
+  return names.filter((name) => name.endsWith('.ts')).map((name) => posix.join(directory, name));
+}
+
+/** The sources anywhere below this directory of the project. */
+function sourcesBelow(directory: string): string[] {
+  const entries = readdirSync(join(PROJECT, directory), { withFileTypes: true });
+  const folders = entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
+  const below = folders.toSorted().flatMap((name) => sourcesBelow(posix.join(directory, name)));
+  return [...sourcesIn(directory), ...below];
+}
+
+/**
+ * Forwarders: files at old paths, kept for servers that were written against an earlier release.
+ */
+const FORWARDERS = sourcesBelow('src').filter(isForwarder);
+const PROTOCOL = sourcesIn('src').filter((path) => !isForwarder(path));
+const SOURCE_TREE = sourcesBelow('src').filter((path) => !isForwarder(path));
+/** Files that earlier releases wrote are kept as they were. */
+const TESTS = sourcesBelow('test').filter((path) => !path.startsWith('test/earlier/'));
+const ALL = [...SOURCE_TREE, ...TESTS, ...sourcesIn('.')];
+/** The folders that do real I/O. All other code must also run in a browser. */
+const REAL = /^src\/(?:(?:exports\/)?(?:shell|programs)|beyond\/(?:http|shell))\//;
+const PORTABLE = SOURCE_TREE.filter((path) => !REAL.test(path));
+/** The folders that use browser APIs. Their code may be async, and needs a browser to test. */
+const BROWSER = /^src\/learn\/(?:app|(?:playground|invent)\/page)\//;
+
+/**
+ * The tiers of the source tree, lowest first. A file imports only from its own tier or from lower
+ * ones. The first tier contains part I and its foundations.
+ */
+const TIERS: readonly (readonly string[])[] = [
+  ['src', 'src/wire', 'src/time', 'src/trouble'],
+  ['src/client'],
+  ['src/beyond/store'],
+  ['src/beyond/leaderless'],
+  ['src/beyond'],
+  ['src/trace'],
+  ['src/learn/checker'],
+  ['src/learn/simulation', 'src/learn/diagram', 'src/shell', 'src/beyond/shell', 'src/beyond/http'],
+  ['src/learn/invent', 'src/learn/playground', 'src/exports'],
+  ['src/learn/app'],
+  ['src/programs'],
+];
+/**
+ * Returns the folder that decides a file's tier: `src`, `src/X`, `src/learn/X` or `src/beyond/X`.
+ */
+function folderOf(path: string): string {
+  if (path.startsWith('src/exports/programs/')) return 'src/programs';
+  const depth = /^src\/(?:learn|beyond)\//.test(path) ? 3 : 2;
+  return path.split('/').slice(0, -1).slice(0, depth).join('/');
+}
+
+/** Returns whether a file only re-exports other files. */
+function isForwarder(path: string): boolean {
+  const isOnlyThat = /^\s*(?:export \* from '[^']+';\s*)+$/.test(codeOf(path));
+  return isOnlyThat && !path.startsWith('src/exports/');
+}
+
+/** All that a source imports or re-exports, including types: packages by name, files by path. */
+function importsOf(path: string): string[] {
+  const found = codeOf(path).matchAll(/\b(?:from|import)\s*\(?\s*'([^'\n]+)'/g);
+  return [...found].map(([, name = '']) => {
+    return name.startsWith('.') ? posix.join(posix.dirname(path), name) : name;
+  });
+}
+
+/** Asserts that no line of these files matches `isWrong`. A failure lists all that do. */
+function assertNoLine(paths: readonly string[], isWrong: (line: string) => boolean, what: string) {
+  const wrong = paths.flatMap((path) =>
+    textOf(path)
+      .split('\n')
+      .flatMap((line, index) => (isWrong(line) ? [`${path}:${index + 1}: ${line.trim()}`] : [])),
+  );
+  assert.deepEqual(wrong, [], what);
+}
+
+test('the import scanner finds the sources, and every imported file exists', () => {
+  assert.ok(PROTOCOL.length >= 10 && PORTABLE.length > PROTOCOL.length);
+  assert.ok(importsOf('src/trace/words.ts').includes('src/chain.ts'));
+  assert.ok(importsOf('src/shell/output/chalk-paint.ts').includes('chalk'));
+  assert.ok(importsOf('src/replicated-value.ts').includes('src/environment.ts'));
+  for (const path of ALL) {
+    for (const name of importsOf(path)) {
+      assert.ok(!name.endsWith('.ts') || existsSync(join(PROJECT, name)), `${path}: ${name}`);
+    }
+  }
+});
+
+test('portable code imports no package, Node module or folder that does I/O', () => {
+  for (const path of PORTABLE) {
+    for (const name of importsOf(path)) {
+      assert.ok(name.startsWith('src/') && !REAL.test(name), `${path} imports ${name}`);
+    }
+  }
+});
+
+test('no file imports from a higher tier of the source tree', () => {
+  const tierOf = (path: string) => TIERS.findIndex((folders) => folders.includes(folderOf(path)));
+  for (const path of SOURCE_TREE) {
+    assert.ok(tierOf(path) >= 0, `${path} is in no tier`);
+    const above = importsOf(path).filter((name) => tierOf(name) > tierOf(path));
+    assert.deepEqual(above, [], path);
+  }
+});
+
+test('no file imports itself, directly or indirectly', () => {
+  const done = new Set<string>();
+  const visit = (path: string, way: readonly string[]): void => {
+    assert.ok(!way.includes(path), [...way, path].join(' -> '));
+    if (done.has(path)) return;
+    for (const name of importsOf(path)) if (ALL.includes(name)) visit(name, [...way, path]);
+    done.add(path);
+  };
+  for (const path of ALL) visit(path, []);
+  assert.equal(done.size, ALL.length);
+});
+
+test('the core imports nothing, and the protocol only itself, trouble/, wire/ and time/', () => {
+  assert.deepEqual(importsOf('src/composable-paxos.ts'), []);
+  for (const path of PROTOCOL) {
+    for (const name of importsOf(path)) {
+      const isItsOwn = PROTOCOL.includes(name) || /^src\/(?:trouble|wire|time)\//.test(name);
+      assert.ok(isItsOwn, `${path} imports ${name}`);
+    }
+  }
+});
+
+test('a layer imports the base and the layers below it, and nothing else imports a layer', () => {
+  const layers = PROTOCOL.filter((path) => textOf(path).includes('<TBase extends Constructor<'));
+  assert.deepEqual(layers.toSorted(), Object.keys(LAYERS).toSorted());
+  for (const path of PROTOCOL) {
+    const imported = importsOf(path).filter((name) => name in LAYERS);
+    assert.deepEqual(imported, LAYERS[path] ?? [], path);
+    if (path in LAYERS) assert.ok(importsOf(path).includes('src/replicated-value.ts'), path);
+  }
+});
+
+/**
+ * The files that `server.ts` and `client.ts` load when no flag of part II or III is given: all that
+ * a learner has to read or copy. A new file here needs a good reason.
+ */
+const READING_LISTS: Readonly<Record<string, string>> = {
+  'server.ts': `
+    .: config server
+    src: chain composable-paxos hooks master-strategy messages replicated-value resolution-strategy
+      state sync-strategy update-queue
+    src/client: answers forwarding messages tracking
+    src/exports: hook-aliases
+    src/shell/config: argument-values cluster npm-flags typos
+    src/shell/net: loopback-messenger loopback-transport storage-id-exchange udp-socket
+    src/shell/output: chalk-paint terminal
+    src/shell: plain-options plain-server program system-environment
+    src/shell/runtime: alarm check-node-version failure heap-limit invocation throttle turns
+    src/shell/storage: json-state-file retry-while-locked state-directory storage-id-file
+    src/time: steady-wall-clock suspend-aware-clock
+    src/trace: console line message-words printable recent retransmissions saying words
+    src/trouble: cluster-check divergence-check plausibility rejoin-strategy storage-ids
+    src/wire: claims datagrams digest fields legacy-replies mismatch shapes version words
+  `,
+  'client.ts': `
+    .: client config
+    src: chain messages
+    src/shell/config: argument-values cluster npm-flags typos
+    src/shell/net: fire-and-forget udp-socket
+    src/shell: program
+    src/shell/runtime: check-node-version failure invocation
+    src/trace: printable
+    src/trouble: cluster-check
+    src/wire: datagrams fields legacy-replies mismatch shapes version
+  `,
+};
+
+/** Formats the paths as one line per folder. */
+function byFolder(paths: readonly string[]): string[] {
+  const folders = [...new Set(paths.map(posix.dirname))];
+  return folders.map((folder) => {
+    const names = paths
+      .filter((path) => posix.dirname(path) === folder)
+      .map((path) => basename(path, '.ts'));
+    return `${folder}: ${names.join(' ')}`;
+  });
+}
+
+for (const [program, list] of Object.entries(READING_LISTS)) {
+  test(`the imports of ${program} are the reading list`, () => {
+    const lines = list.trim().split(/\n(?! {6})/);
+    const listed = lines.map((line) => line.trim().replaceAll(/\s+/g, ' '));
+    const loaded = loadedWith(program);
+    assert.deepEqual(byFolder(loaded), listed);
+    // Not even types are imported from these folders. The only entry point is `import('…')`.
+    for (const path of loaded) {
+      const isElsewhere = /\bfrom '[./]+\/(?:beyond|learn|programs|exports)\//;
+      assert.doesNotMatch(codeOf(path), isElsewhere, path);
+    }
+  });
+}
+
+test('no file imports server.ts, client.ts or a forwarder', () => {
+  for (const path of ALL) {
+    for (const other of [...PROGRAMS, ...FORWARDERS]) {
+      assert.ok(!importsOf(path).includes(other), path);
+    }
+  }
+});
+
+test('portable code uses no clock, randomness, timer or process API', () => {
+  const names = 'Date|performance|process|console\\.(log|warn|error|info)|Math\\.random|crypto';
+  const calls = 'setTimeout|setInterval|setImmediate|queueMicrotask|fetch|require';
+  const forbidden = new RegExp(`(?<![.#\\w])(?:(?:${names})\\b(?![:'])|(?:${calls})\\()`);
+  assert.match('const now = Date.now();', forbidden);
+  assert.match('const now = new Date();', forbidden);
+  assert.match('setTimeout(act, 5);', forbidden);
+  /** Formatting a given time is arithmetic, and reads no clock. */
+  const withoutArithmetic = (line: string) => line.replaceAll(/\bnew Date\((?=\w)/g, '(');
+  for (const path of PORTABLE.filter((path) => !BROWSER.test(path))) {
+    const wrong = codeOf(path)
+      .split('\n')
+      .filter((line) => forbidden.test(withoutArithmetic(line)));
+    assert.deepEqual(wrong, [], path);
+  }
+});
+
+test('the protocol uses neither async nor await', () => {
+  for (const path of PROTOCOL) assert.doesNotMatch(codeOf(path), /\b(?:async|await)\b/, path);
+});
+
+test('lines have at most 100 columns', () => {
+  assertNoLine(ALL, (line) => Array.from(line).length > 100, 'too long');
+});
+
+test('no work is left for later, and no test is skipped', () => {
+  // Split up, so that this file does not match itself.
+  const later = new RegExp(['\\bTO', 'DO\\b|\\bFIX', 'ME\\b|\\bX', 'XX\\b'].join(''));
+  const left = new RegExp(['\\.(?:sk', 'ip|on', 'ly|to', 'do)\\('].join(''));
+  const option = new RegExp(['\\b(?:sk', 'ip|on', 'ly|to', 'do): true'].join(''));
+  const isWrong = (line: string) => [later, left, option].some((pattern) => pattern.test(line));
+  assertNoLine(ALL, isWrong, 'left for later');
+});
+
+test('functions have less than 70 lines', () => {
+  const long = ALL.flatMap((path) => {
+    const lines = textOf(path).split('\n');
+    return lines.flatMap((line, index) => {
+      const length = functionLength(lines, index);
+      return length < 70 ? [] : [`${path}:${index + 1}: ${length} lines: ${line.trim()}`];
+    });
+  });
+  assert.deepEqual(long, []);
+});
+
+/** The length of the function that begins in this line, as biome lays it out; 0 if none begins. */
+function functionLength(lines: readonly string[], start: number): number {
+  const line = lines[start] ?? '';
+  const isFunction = /^\s*(?:export )?(?:async )?function\b/.test(line);
+  const isMethod =
+    /^\s+(?:(?:override|protected|private|static|async|get|set) )*#?\w+(?:<.*>)?\(.*\{$/.test(
+      line,
+    ) && !/^\s+(?:if|for|while|switch|catch)\b/.test(line);
+  // A suite is a list of tests, not a long function.
+  if (/^\s*suite\(/.test(line)) return 0;
+  const isArrow = /=> \{$/.test(line);
+  // A layer is a class that a function returns.
+  const isLayer = /^\s*return (?:abstract )?class\b/.test(lines[start + 1] ?? '');
+  if (isLayer || !(isFunction || isMethod || isArrow)) return 0;
+
+  const indent = line.slice(0, line.length - line.trimStart().length);
+  const end = lines.findIndex((later, index) => index > start && later.startsWith(`${indent}}`));
+  return end - start + 1;
+}
+
+test('the length of functions is measured correctly', () => {
+  const lines = ['  get x() {', '    if (y) {', '    }', '  }', 'function f(', '  a,', ') {', '}'];
+  assert.equal(functionLength(lines, 0), 4);
+  assert.equal(functionLength(lines, 1), 0);
+  assert.equal(functionLength(lines, 4), 4);
+  assert.equal(functionLength(['export function L(B) {', '  return class extends B {'], 0), 0);
+});
+
+test('layers in a wrong order do not compile', () => {
+  // `tsc` fails if one of the lines below an expectation has no error.
+  const Driven = BackoffResolution(CatchUp(ReplicatedValue));
+  const wrong = [
+    // @ts-expect-error a queue needs a layer that drives
+    UpdateQueue(ReplicatedValue),
+    // @ts-expect-error catching up is not driving
+    UpdateQueue(CatchUp(ReplicatedValue)),
+    // @ts-expect-error a master holds back the head of a queue
+    MasterLeases(Driven),
+    // @ts-expect-error answers need a queue
+    ClientAnswers(Driven),
+    // @ts-expect-error a server without a vote refuses values, and only a queue does that
+    Rejoin(Driven),
+    // @ts-expect-error nothing is below the base
+    CatchUp(class {}),
+    // @ts-expect-error links need a layer that knows which servers are behind
+    LogSender(Log(ReplicatedValue)),
+    // @ts-expect-error a store needs every link
+    Store(ClientAnswers(UpdateQueue(Driven))),
+    // @ts-expect-error a store needs answers
+    Store(UpdateQueue(BackoffResolution(Log(CatchUp(ReplicatedValue))))),
+    // @ts-expect-error only a store has changes to watch
+    Watch(ClientAnswers(UpdateQueue(BackoffResolution(Log(CatchUp(ReplicatedValue)))))),
+    // @ts-expect-error a batch is taken from a queue
+    Batches(Driven),
+    // @ts-expect-error … and the queue must be below it
+    UpdateQueue(Batches(ReplicatedValue)),
+  ];
+  const Queued = UpdateQueue(Driven);
+  const right = [
+    Rejoin(Queued),
+    ClientAnswers(MasterLeases(Queued)),
+    ClientAnswers(Queued),
+    MasterLeases(Batches(Queued)),
+    Batches(MasterLeases(Queued)),
+    Queued,
+  ];
+  for (const layers of [...wrong, ...right]) assert.equal(typeof layers, 'function');
+});

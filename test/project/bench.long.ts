@@ -1,0 +1,129 @@
+/** Runs `npm run bench` with minimal sizes. Checks what it reports, not how fast anything is. */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { CROWDS, type Report, SUBJECTS } from '../lab/bench/report.ts';
+import { STORE_CROWDS, type StoreReport } from '../lab/bench/store-report.ts';
+import { run, temporaryDirectory } from '../support/processes.ts';
+
+const BENCH = 'test/lab/bench/bench.ts';
+
+/**
+ * Runs the benchmark, and returns its output and a function that reads its JSON report. Asserts
+ * that it leaves no state files behind.
+ */
+async function measured(t: TestContext, flags: string) {
+  const directory = temporaryDirectory(t);
+  const [states, out] = [join(directory, 'state'), join(directory, 'bench.json')];
+  const places = flags.includes('--rounds') ? ['--out', out] : [];
+  const keepsStates = /--(?:rounds|restart|saves)/.test(flags);
+  if (keepsStates) places.push('--state-dir', states);
+  const { code, stdout, stderr } = await run(BENCH, ...flags.split(' '), ...places);
+  assert.deepEqual([code, stderr], [0, '']);
+  if (keepsStates) assert.deepEqual(readdirSync(states), []);
+  return { stdout, report: () => JSON.parse(readFileSync(out, 'utf8')).reports[0] };
+}
+
+/** Benchmark modes: a description, the flags, and the lines that the output must contain. */
+const PARTS: readonly (readonly [what: string, flags: string, lines: readonly RegExp[]])[] = [
+  [
+    'catch-up, with one and with several datagrams in flight',
+    '--catch-up --keys 1000 --value-length 100 --delay 5',
+    ['links', 'a snapshot'].flatMap((way) => [
+      new RegExp(`^by ${way}, one datagram at a time( +[0-9.]+){4} ms$`, 'm'),
+      new RegExp(`^by ${way}( +[0-9.]+){4} times +[0-9.]+ ms$`, 'm'),
+    ]),
+  ],
+  [
+    'the restart time of a small store',
+    '--restart --links 1000',
+    [
+      /^1,000 links kept, 1,000 keys +[0-9.]+ MB( +[0-9]+ ms){3}$/m,
+      /^1,000 keys +[0-9.]+ MB( +[0-9]+ ms){3}$/m,
+    ],
+  ],
+  [
+    'the cost of an update with a long and with a short log',
+    '--long-run --links 2000',
+    [
+      /^ +[0-9.]+ MB in use at +1000 links$/m,
+      /^one update after +2000 links +[0-9.]+ µs of the processor, 99 % within/m,
+      /^after 2000 links \/ after 1000: [0-9.]+ {2}to reach: 0\.9 to 1\.1$/m,
+    ],
+  ],
+  [
+    'saves in isolation, to state files and to journals',
+    '--saves --updates 10 --no-memory',
+    [/^a store with 10,000 links +[0-9]+ +[0-9]+ +[0-9]+\.[0-9]$/m],
+  ],
+  [
+    'throughput with network delay, and its theoretical bound',
+    '--store --delay 1 --rounds 1',
+    [
+      /^one update in a link \(part I\)( +[0-9.]+){5}$/m,
+      /^as many as wait in a link( +[0-9.]+){5}$/m,
+      /^the bound, with however many open +32000$/m,
+    ],
+  ],
+];
+
+for (const [what, flags, lines] of PARTS) {
+  test(`the benchmark measures ${what}`, async (t) => {
+    const { stdout } = await measured(t, flags);
+    for (const line of lines) assert.match(stdout, line);
+  });
+}
+
+test('the benchmark measures the event-loop turns of a small store', async (t) => {
+  const { stdout } = await measured(t, '--turns --keys 1000 --value-length 10');
+  assert.match(stdout, /^B catches up by 1000 links$/m);
+  assert.match(stdout, /^C reads a snapshot, while A and B serve$/m);
+  assert.equal(stdout.match(/( +[0-9]+\.[0-9]{2}){3}$/gm)?.length, 13);
+});
+
+test('the benchmark reports latency and throughput for every subject', async (t) => {
+  const { stdout, report } = await measured(t, '--rounds 1 --updates 2 --no-memory');
+  assert.equal(stdout.match(/to reach: at most/g)?.length, 3);
+  const { subjects, ratios } = report() as Report;
+  for (const subject of SUBJECTS) {
+    const { p50Ms, p99Ms, perSecond } = subjects[subject];
+    assert.ok(p50Ms > 0 && p99Ms >= p50Ms, subject);
+    const crowds = subject === 'echo' || subject === 'read' ? [1] : CROWDS;
+    for (const crowd of crowds) assert.ok((perSecond[crowd] ?? 0) > 0, subject);
+  }
+  assert.ok(ratios.every(({ ratio }) => ratio > 0));
+});
+
+test('the store benchmark reports latency, throughput, memory and restart time', async (t) => {
+  const size = '--store --rounds 1 --updates 2 --no-memory --links 1000 --fill 300';
+  const { stdout, report } = await measured(t, size);
+  for (const line of [
+    /^memory of the master while it made 300 more updates: [0-9]+, [0-9]+, [0-9]+ MB$/m,
+    /^a store killed at instance [0-9]+ has answered [0-9]+ ms after /m,
+    /^one update after +1000 links +[0-9.]+ µs of the processor, /m,
+  ]) {
+    assert.match(stdout, line);
+  }
+  const { subjects } = report() as StoreReport;
+  for (const subject of ['floor', 'store', 'store http', 'read', 'read http'] as const) {
+    const figures = subjects[subject] ?? [];
+    const crowds = figures.map(({ crowd }) => crowd);
+    assert.deepEqual(crowds, STORE_CROWDS);
+    for (const { p50Ms, p99Ms, perSecond } of figures) {
+      assert.ok(p50Ms > 0 && p99Ms >= p50Ms && perSecond > 0, subject);
+    }
+  }
+  assert.equal(subjects.etcd, undefined);
+});
+
+test('the benchmark rejects incompatible flags', async () => {
+  for (const [flags, why] of [
+    ['--against etcd', '--against supports only etcd, and requires --store'],
+    ['--store --against zookeeper', '--against supports only etcd, and requires --store'],
+    ['--delay 20', '--delay requires --store or --catch-up'],
+  ] as const) {
+    const { code, stderr } = await run(BENCH, ...flags.split(' '));
+    assert.deepEqual([code, stderr], [2, `error: ${why}\n`]);
+  }
+});

@@ -1,0 +1,133 @@
+/**
+ * Runs `npm run chaos` for 30 s per configuration with random seeds, and tests its failure modes.
+ */
+import assert from 'node:assert/strict';
+import { appendFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, test } from 'node:test';
+import { findContradiction } from '../../src/learn/checker/register-history.ts';
+import { readHistory } from '../../src/programs/common/read-history.ts';
+import {
+  assertEndsBy,
+  CHAOS,
+  directoryOf,
+  startChaos,
+  untilKilled,
+} from '../support/chaos-program.ts';
+import { LONG_PATIENCE_MS, run, startProgram } from '../support/processes.ts';
+
+const SECONDS = '30';
+
+suite('A chaos run of 30 seconds', () => {
+  for (const flags of [
+    [],
+    ['--master'],
+    ['--servers', '5'],
+    ['--servers', '5', '--master'],
+    ['--store', '--journal'],
+    ['--store', '--master'],
+    ['--members'],
+    ['--members', '--store', '--master'],
+    ['--leaderless'],
+  ]) {
+    test(`finds no violation ${flags.join(' ')}`, async (t) => {
+      const chaos = startProgram(t, CHAOS, ['--seconds', SECONDS, ...flags]);
+      const { code, stdout, stderr } = await chaos.end(LONG_PATIENCE_MS);
+      t.diagnostic(stdout.split('\n')[0] ?? '');
+      assert.deepEqual([code, stderr], [0, ''], stdout);
+      assert.match(stdout, /\nno violation\n$/);
+      if (flags.includes('--members')) {
+        assert.match(stdout, /^ *[1-9][0-9]* {2}changes of members$/m);
+        return;
+      }
+      if (!flags.includes('--store')) return;
+      assert.match(stdout, /: the answers are those of one store\n/);
+      assert.match(stdout, /^as told: A, B, C have /m);
+      assert.match(stdout, /^on disk: A, B, C have /m);
+    });
+  }
+});
+
+suite('A chaos run that fails or is interrupted', () => {
+  test('reports a store answer that is not linearizable', async (t) => {
+    const chaos = startChaos(t, '--servers', '1', '--seconds', '1', '--store');
+    const directory = await directoryOf(t, chaos);
+    const lie = { client: 'liar', line: 'add n0 1', answer: '-7', call: 1e9, return: 1e9 };
+    const history = join(directory, 'history.ndjson');
+    appendFileSync(history, `${JSON.stringify({ ...lie, outcome: 'ok' })}\n`);
+    const { code, stdout } = await chaos.end();
+    assert.equal(code, 1);
+    assert.match(stdout, /: the answers are not those of one store\ninvariant 9 is violated\. /);
+    assert.match(
+      stdout,
+      /\n {2}for key "n0", the answer "-7" to "add n0 1" by liar .* is impossible: /,
+    );
+  });
+
+  test('fails when a server refuses to restart', async (t) => {
+    const { chaos, directory } = await untilKilled(t);
+    writeFileSync(join(directory, 'state', 'A.json'), 'not a state');
+    const { code, stdout, stderr } = await chaos.end();
+    assert.equal(code, 1);
+    assert.match(stderr, /^error: server A exited unexpectedly with 1: error: .* cannot be used/);
+    assert.doesNotMatch(stdout, /no violation/);
+    assert.ok(existsSync(join(directory, 'A.ndjson')));
+  });
+
+  test('leaves nothing behind after SIGTERM', async (t) => {
+    await assertEndsBy(t, 'SIGTERM', 143);
+  });
+
+  test('reports the invariant, event, seed and files after a server loses its state', async (t) => {
+    const { chaos, directory, seed } = await untilKilled(t);
+    for (const name of ['A.json', 'A.mark']) {
+      rmSync(join(directory, 'state', name)); // the server loses its promises without noticing
+    }
+    const { code, stdout } = await chaos.end();
+    assert.equal(code, 1);
+    assert.match(
+      stdout,
+      /\ninvariant 7 is violated\. The chain only grows: .*\n.*A\.ndjson:[0-9]+: /,
+    );
+    assert.match(stdout, /\n {2}.*\.ndjson:[0-9]+: server A, instance [0-9]+, at .*: start\n/);
+    assert.match(stdout, new RegExp(`kept in ${directory}; .* --seed ${seed} `));
+    assert.ok(existsSync(join(directory, 'A.ndjson')));
+  });
+
+  test('reports a read that is not linearizable, and keeps the history', async (t) => {
+    const chaos = startChaos(t, '--servers', '1', '--seconds', '1');
+    const directory = await directoryOf(t, chaos);
+    const history = join(directory, 'history.ndjson');
+    const late = 1e9; // later than everything else in the history
+    const lie = {
+      client: 'liar',
+      op: 'read',
+      value: null,
+      call: late,
+      return: late,
+      outcome: 'ok',
+    };
+    appendFileSync(history, `${JSON.stringify(lie)}\n`);
+    const { code, stdout } = await chaos.end();
+    assert.equal(code, 1);
+    assert.match(stdout, /: the answers are not those of one register\ninvariant 9 is violated\. /);
+    assert.match(stdout, /\n {2}the read of nothing by liar .* cannot come after the /);
+    assert.doesNotMatch(stdout, /no violation/);
+
+    assert.match(stdout, / npm run check -- .*A\.ndjson --history .*history\.ndjson\n/);
+    const { operations } = readHistory([history]);
+    assert.match(findContradiction(operations) ?? '', /^the read of nothing by liar /);
+  });
+
+  test('leaves nothing behind after SIGINT', async (t) => {
+    await assertEndsBy(t, 'SIGINT', 130);
+  });
+
+  test('rejects invalid options', async () => {
+    for (const args of [['--seconds', '0'], ['--servers', '10'], ['--seed', 'x'], ['--what']]) {
+      const { code, stderr } = await run(CHAOS, ...args);
+      assert.equal(code, 2);
+      assert.match(stderr, /^error: .*\n$/);
+    }
+  });
+});

@@ -1,0 +1,147 @@
+/** Tests the parts of `npm run chaos`: the fault plan, the UDP relay and membership tracking. */
+import assert from 'node:assert/strict';
+import { createSocket, type Socket } from 'node:dgram';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, type TestContext, test } from 'node:test';
+import { Random } from '../../src/learn/simulation/random.ts';
+import { freePorts, LOOPBACK } from '../../src/programs/common/free-port.ts';
+import { FAIR_WEATHER, UdpRelay } from '../../src/programs/common/udp-relay.ts';
+import { lostState } from '../../src/state.ts';
+import { ChaosCluster } from '../lab/chaos/cluster.ts';
+import { MembersChaos } from '../lab/chaos/members.ts';
+import { drawPlan } from '../lab/chaos/plan.ts';
+import { UIDS } from '../support/chaos-program.ts';
+
+test('a chaos run takes the members from the newest state file, not a stale one', async (t) => {
+  const random = new Random(1, 'members');
+  const calm = { drop: 0, duplicate: 0, minDelayMs: 0, maxDelayMs: 0 };
+  const cluster = await ChaosCluster.prepare(['A', 'B', 'C'], ['--members'], calm, random);
+  t.after(() => {
+    cluster.relay.close();
+    cluster.clear(false);
+  });
+  const ears = { tell: () => {}, count: () => {}, joined: () => {} };
+  const members = await MembersChaos.open(cluster, random, ears);
+  t.after(() => members.leave());
+  const keep = (uid: string, instanceNumber: number, voters: readonly string[]) => {
+    const member = { address: `${LOOPBACK}:1`, role: 'voting' } as const;
+    const roster = Object.fromEntries(voters.map((voter) => [voter, member]));
+    const membership = { since: instanceNumber - 1, used: [], by: '', members: roster };
+    const state = { ...lostState(uid, ['A', 'B', 'C']), instanceNumber, membership };
+    writeFileSync(join(cluster.directory, 'state', `${uid}.json`), JSON.stringify(state));
+  };
+  const left = () => cluster.servers.map(({ uid }) => uid);
+
+  assert.deepEqual(await members.settle(0), []);
+  assert.deepEqual(left(), ['A', 'B', 'C']); // nothing has changed so far
+  keep('A', 190, ['A', 'C']);
+  keep('B', 307, ['B', 'C']);
+  keep('C', 200, ['A', 'C']);
+  assert.deepEqual(await members.settle(0), []);
+  assert.deepEqual(left(), ['B', 'C']);
+  keep('C', 308, ['C']);
+  members.forgetWhoLeft();
+  assert.deepEqual(left(), ['C']);
+});
+
+suite('The plan of a chaos run', () => {
+  const draw = (seed: number) => drawPlan(seed, UIDS, 60_000, true);
+
+  test('is the same for the same seed, and differs for another one', () => {
+    assert.deepEqual(draw(7), draw(7));
+    assert.notDeepEqual(draw(7), draw(8));
+  });
+
+  test('kills, partitions and pauses a master once each, the last two beyond the lease', () => {
+    for (let seed = 1; seed <= 100; seed += 1) {
+      const { faults } = draw(seed);
+      const pieces = faults.filter(({ needsMaster }) => needsMaster);
+      assert.deepEqual(pieces.map(({ action }) => action.do).sort(), ['crash', 'cut', 'pause']);
+      for (const { action, forMs } of pieces) assert.ok(action.do === 'crash' || forMs > 11_000);
+    }
+  });
+
+  test('contains no network faults if there is only one server', () => {
+    const { faults } = drawPlan(7, ['A'], 60_000, false);
+    const kinds = new Set(faults.map(({ action }) => action.do));
+    assert.deepEqual([...kinds].sort(), ['crash', 'pause', 'stop', 'switch']);
+  });
+
+  test('has faults until its end, even if no connection can be cut', () => {
+    for (const hasLeases of [false, true]) {
+      for (let seed = 1; seed <= 30; seed += 1) {
+        const { faults } = drawPlan(seed, UIDS, 60_000, hasLeases, false);
+        const kinds = new Set(faults.map(({ action }) => action.do));
+        assert.deepEqual([...kinds].sort(), ['crash', 'pause', 'stop', 'switch']);
+        const lastMs = faults.reduce((sum, { afterMs }) => sum + afterMs, 0);
+        assert.ok(lastMs > 40_000, `${seed}: ${lastMs}`);
+      }
+    }
+  });
+});
+
+suite('UdpRelay', () => {
+  test('passes datagrams between two servers, and cuts each direction separately', async (t) => {
+    const [a, b] = [await openSocket(t), await openSocket(t)];
+    const ports = new Map([
+      ['A', a.address().port],
+      ['B', b.address().port],
+    ]);
+    const relay = await UdpRelay.open(ports, new Random('a test'));
+    t.after(() => relay.close());
+    const whereAFindsB = portIn(relay.clusterOf('A')['B']);
+    const whereBFindsA = portIn(relay.clusterOf('B')['A']);
+    assert.equal(portIn(relay.clusterOf('A')['A']), ports.get('A'));
+
+    a.send('one', whereAFindsB, LOOPBACK);
+    assert.deepEqual(await arrival(b), ['one', whereBFindsA]);
+    relay.cut([['A', 'B']]);
+    a.send('lost', whereAFindsB, LOOPBACK);
+    b.send('two', whereBFindsA, LOOPBACK);
+    assert.deepEqual(await arrival(a), ['two', whereAFindsB]);
+    assert.equal(relay.lost, 1);
+    relay.mend([['A', 'B']]);
+    const inA = await openSocket(t); // a client in the process of A
+    inA.send('asked', whereAFindsB, LOOPBACK);
+    const [asked, door] = await arrival(b);
+    assert.equal(asked, 'asked');
+    b.send('answered', door, LOOPBACK);
+    assert.deepEqual(await arrival(inA), ['answered', whereAFindsB]);
+    relay.weather = { ...FAIR_WEATHER, duplicate: 1, maxDelayMs: 1 };
+    const copies = [arrival(b), arrival(b, 2)];
+    a.send('three', whereAFindsB, LOOPBACK);
+    assert.deepEqual(await Promise.all(copies), [
+      ['three', whereBFindsA],
+      ['three', whereBFindsA],
+    ]);
+  });
+});
+
+async function openSocket(t: TestContext): Promise<Socket> {
+  const [port] = await freePorts(1);
+  const socket = createSocket('udp4');
+  t.after(() => socket.close());
+  socket.bind(port, LOOPBACK);
+  await once(socket, 'listening');
+  return socket;
+}
+
+/** Waits for the `nth` datagram from now, and returns its text and source port. */
+async function arrival(socket: Socket, nth = 1): Promise<[string, number]> {
+  return await new Promise((arrived) => {
+    let left = nth;
+    const count = (bytes: Buffer, { port }: { port: number }) => {
+      left -= 1;
+      if (left > 0) return;
+      socket.off('message', count);
+      arrived([bytes.toString(), port]);
+    };
+    socket.on('message', count);
+  });
+}
+
+function portIn(address: string | undefined): number {
+  return Number(address?.split(':')[1]);
+}

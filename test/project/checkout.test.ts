@@ -1,0 +1,70 @@
+/** Tests that a checkout installs and starts with different Node versions and package managers. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { copyFileSync, readFileSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { buildSync } from 'esbuild';
+import { argumentsFor, temporaryDirectory } from '../support/processes.ts';
+import { PROJECT } from '../support/project.ts';
+
+const manifest = JSON.parse(textOf('package.json'));
+
+function textOf(path: string): string {
+  return readFileSync(join(PROJECT, path), 'utf8');
+}
+
+test('the server, client and journal programs print the package version with --version', () => {
+  const lock = JSON.parse(textOf('package-lock.json'));
+  assert.deepEqual([lock.version, lock.packages[''].version], [manifest.version, manifest.version]);
+  const programs = ['client.ts', 'src/programs/journal.ts'].map(argumentsFor);
+  // Recent releases of Node run TypeScript without tsx.
+  const direct = Reflect.get(process.features, 'typescript') ? [['server.ts'], ['client.ts']] : [];
+  for (const program of [['--import', 'tsx', 'server.ts'], ...direct, ...programs]) {
+    const { stdout, stderr } = spawnSync(process.execPath, [...program, '--version'], {
+      cwd: PROJECT,
+      encoding: 'utf8',
+    });
+    assert.deepEqual([stdout, stderr], [`${manifest.version}\n`, '']);
+  }
+});
+
+test('npm run prepare succeeds in a directory without the sources', (t) => {
+  const directory = temporaryDirectory(t);
+  copyFileSync(join(PROJECT, 'package.json'), join(directory, 'package.json'));
+  symlinkSync(join(PROJECT, 'node_modules'), join(directory, 'node_modules'), 'junction');
+  const options = { cwd: directory, encoding: 'utf8', shell: true } as const;
+  const { status, stderr } = spawnSync('npm run prepare', options);
+  assert.equal(status, 0, stderr);
+});
+
+test('on an unsupported Node version, the server prints the required version and exits', () => {
+  const { outputFiles } = buildSync({
+    entryPoints: [join(PROJECT, 'server.ts')],
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    packages: 'external',
+    write: false,
+    define: { 'import.meta.dirname': 'undefined' }, // as in Node 18
+  });
+  const input = outputFiles[0]?.text ?? '';
+  const node = [process.execPath, ['--input-type=module', '-', '--help']] as const;
+  const { status, stderr } = spawnSync(...node, { cwd: PROJECT, input, encoding: 'utf8' });
+  assert.match(stderr, /^error: this needs Node 20\.19 or later, and you run v.*\n$/);
+  assert.equal(status, 1);
+  assert.equal(manifest.engines.node, '>=20.19');
+});
+
+test('pnpm and npm have the same settings for install scripts', () => {
+  const [, listed = ''] =
+    /^allowBuilds:\n((?: {2}.*\n)*)/m.exec(textOf('pnpm-workspace.yaml')) ?? [];
+  const entries = listed.trim().split('\n');
+  const allowed = entries.map((line) => line.trim().split(': '));
+  assert.deepEqual(Object.fromEntries(allowed), { esbuild: 'false' });
+  assert.deepEqual(manifest.allowScripts, { esbuild: false });
+});
+
+test('.gitattributes enforces LF line endings, also on Windows', () => {
+  assert.match(textOf('.gitattributes'), /^\* text=auto eol=lf$/m);
+});

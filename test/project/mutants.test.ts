@@ -1,0 +1,106 @@
+/** Tests the generation of mutants, and the list of surviving ones in `mutants.txt`. */
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { SLOW } from '../lab/mutate/checks.ts';
+import { applied, formatSurvivors, parseSurvivors, placed } from '../lab/mutate/mutants.ts';
+import { mutantsOf } from '../lab/mutate/operators.ts';
+import { PROJECT } from '../support/project.ts';
+
+const LIST = readFileSync(join(PROJECT, 'test/lab/mutate/survivors.txt'), 'utf8');
+const SURVIVORS = parseSurvivors(LIST);
+
+test('each surviving mutant in mutants.txt has a reason', () => {
+  for (const { reason, before } of SURVIVORS) {
+    assert.ok(reason.length > 10, `${before.join(' ')}: why may that be so?`);
+  }
+});
+
+test('mutants.txt has the format that `npm run mutate -- --write` writes', () => {
+  assert.equal(formatSurvivors(SURVIVORS), LIST);
+});
+
+test('every file in the list of slow mutation checks exists', () => {
+  const gone = SLOW.filter((name) => !existsSync(join(PROJECT, name)));
+  assert.deepEqual(gone, []);
+});
+
+/** Returns the changed lines of each mutant of this source text. */
+function changesOf(text: string): readonly string[] {
+  return mutantsOf('a.ts', text).map(({ before, after }) => {
+    const isNew = (line: string, index: number) => line !== before[index];
+    return after.filter(isNew).join(' ').trim();
+  });
+}
+
+test('placed finds a mutant whose lines have moved, and reports one whose lines are gone', () => {
+  const mutantOf = (file: string, line: string) => ({ file, before: [line], after: [''] });
+  const mutants = [mutantOf('a.ts', 'f();'), mutantOf('a.ts', 'g();'), mutantOf('b.ts', 'h();')];
+  const sources = new Map([
+    ['a.ts', 'f();\n'],
+    ['c.ts', '  f();\n  g();\n'],
+  ]);
+  const { found, lost } = placed(mutants, sources);
+  assert.deepEqual(found, [mutants[0], { ...mutants[1], file: 'c.ts' }]);
+  assert.deepEqual(lost, [mutants[2]]);
+});
+
+test('mutantsOf forces, shortens and inverts conditions', () => {
+  const text = 'function f(a: number, b: boolean) {\n  if (a < 5 && !b) return a;\n  g();\n}\n';
+  assert.deepEqual(changesOf(text).toSorted(), [
+    '',
+    '',
+    'g(); if (a < 5 && !b) return a;',
+    'if (!b) return a;',
+    'if (a < 5 && b) return a;',
+    'if (a < 5 || !b) return a;',
+    'if (a < 5) return a;',
+    'if (a <= 5 && !b) return a;',
+    'if (true) return a;',
+  ]);
+});
+
+test('mutantsOf forces a ternary either way, and makes a function return early', () => {
+  assert.deepEqual(changesOf('export const f = (a: boolean) => (a ? g() : h());\n'), [
+    'export const f = (a: boolean) => ( true ? g() : h());',
+    'export const f = (a: boolean) => ( false ? g() : h());',
+  ]);
+  const bodies = changesOf('export function f(): boolean {\n  return g();\n}\n');
+  assert.ok(bodies.includes('export function f(): boolean { return true;'));
+});
+
+test('mutantsOf replaces a field validator with one that accepts everything', () => {
+  assert.deepEqual(changesOf('export const f = { a: isUid, b: orNull(isLink) };\n'), [
+    'export const f = { a: () => true, b: orNull(isLink) };',
+    'export const f = { a: isUid, b: orNull(() => true) };',
+  ]);
+});
+
+test('mutantsOf leaves comments, strings and types alone', () => {
+  const text = [
+    '// a < b',
+    "type A = 'x < y' | 0;",
+    'interface B {',
+    '  readonly c: 1 | 2;',
+    '}',
+    "const d = 'a === b';",
+    '',
+  ];
+  assert.deepEqual(mutantsOf('a.ts', text.join('\n')), []);
+});
+
+test('a mutant of a repeated line is identified by its neighbouring lines', () => {
+  const text = 'function f() {\n  g();\n  h();\n  g();\n}\n';
+  const mutants = mutantsOf('a.ts', text);
+  assert.deepEqual(
+    mutants.map((mutant) =>
+      applied(mutant, text)
+        .match(/[gh](?=\(\))/g)
+        ?.join(''),
+    ),
+    ['hgg', 'hg', 'ggh', 'gg', 'gh'],
+  );
+  assert.throws(() => applied({ file: 'a.ts', before: ['g();'], after: [''] }, text), /2 times/);
+  assert.throws(() => applied({ file: 'a.ts', before: ['i();'], after: [''] }, text), /nowhere/);
+});

@@ -1,0 +1,47 @@
+/** Tests that `server.ts` runs from a copy of only the files that it loads at startup. */
+import assert from 'node:assert/strict';
+import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, type TestContext, test } from 'node:test';
+import { freePort, Program, sendBytes, temporaryDirectory } from '../support/processes.ts';
+import { PROJECT } from '../support/project.ts';
+import { loadedWith } from '../support/sources.ts';
+
+suite('A server with only the files that server.ts loads at startup', () => {
+  /** Copies those files, and configures a cluster of the single server A. */
+  async function copy(t: TestContext) {
+    const directory = temporaryDirectory(t);
+    for (const path of ['package.json', ...loadedWith('server.ts')]) {
+      cpSync(join(PROJECT, path), join(directory, path));
+    }
+    symlinkSync(join(PROJECT, 'node_modules'), join(directory, 'node_modules'), 'junction');
+    const port = await freePort();
+    const cluster = `export const DEFAULT_CLUSTER = { A: '127.0.0.1:${port}' };`;
+    const state = `export const DEFAULT_STATE_DIR = ${JSON.stringify(directory)};`;
+    writeFileSync(join(directory, 'config.ts'), `${cluster}\n${state}\n`);
+    return { directory, port, start: () => new Program(join(directory, 'server.ts'), ['A']) };
+  }
+
+  test('keeps running after a message that only parts II and III understand', async (t) => {
+    const { port, start } = await copy(t);
+    const server = start();
+    await server.says(/with a new state/);
+    for (const strange of ['no JSON', '{"type":"query","seq":1}']) await sendBytes(port, strange);
+    await server.says(/reject /);
+    await sendBytes(port, '{"type":"propose","seq":1,"value":"hello"}');
+    await server.says(/"hello"/);
+    server.signal('SIGKILL');
+    await server.exited;
+  });
+
+  test('still explains why it cannot start if its state file is missing', async (t) => {
+    const { directory, start } = await copy(t);
+    writeFileSync(join(directory, 'A.mark'), 'A state.\n');
+    const { code, stderr } = await start().exited;
+    assert.equal(code, 1);
+    assert.match(
+      stderr,
+      /^error: server A stops: it is missing, and with it all that was promised/,
+    );
+  });
+});

@@ -1,0 +1,70 @@
+/** Tests the chain's deduplication of requests, including evicted clients, and its digest. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { applyLink, digestOf } from '../../src/beyond/store/links.ts';
+import {
+  type ChainState,
+  EMPTY_CHAIN,
+  MAX_REMEMBERED_CLIENTS,
+  type RequestId,
+  standingOf,
+} from '../../src/chain.ts';
+
+function idOf(client: number, since: number, number = 1): RequestId {
+  return `${client.toString(16).padStart(16, '0')}-${since}-${number}`;
+}
+
+/** Returns the chain's state after `request` is chosen in instance `open`. */
+function chosen(chain: ChainState, open: number, request: RequestId): ChainState {
+  return applyLink(chain, { update: `value ${open}`, id: `A-00000001-${open}`, request }, open);
+}
+
+test('a request does not take effect if a later one of its client is already chosen', () => {
+  const chain = chosen(EMPTY_CHAIN, 1, idOf(1, 1, 2));
+  assert.equal(standingOf(chain, idOf(1, 1, 1)), 'overtaken');
+  assert.equal(chosen(chain, 2, idOf(1, 1, 1)).currentValue, 'value 1');
+  assert.equal(chosen(chain, 2, idOf(1, 2, 3)).currentValue, 'value 2');
+});
+
+test('a request does not take effect a second time after its client is forgotten', () => {
+  let chain = EMPTY_CHAIN;
+  for (let open = 1; open <= MAX_REMEMBERED_CLIENTS + 1; open += 1) {
+    chain = chosen(chain, open, idOf(open, open));
+  }
+  assert.equal(standingOf(chain, idOf(1, 1)), 'forgotten');
+  assert.equal(chosen(chain, 200, idOf(1, 1)).currentValue, chain.currentValue);
+  assert.equal(standingOf(chain, idOf(2, 2)), 2);
+});
+
+test('equal chain states have the same digest, and different states have different ones', () => {
+  const state: ChainState = {
+    currentValue: 'x',
+    lease: { holder: 'A', id: 'A-00000001-1' },
+    latestUpdateIds: { A: 'A-00000001-2', B: 'B-00000001-1' },
+    requests: [{ client: '0123456789abcdef', number: 1, instanceNumber: 2 }],
+    forgottenUpTo: 0,
+  };
+  const { A = '', B = '' } = state.latestUpdateIds;
+  assert.equal(digestOf({ ...state, latestUpdateIds: { B, A } }), digestOf(state));
+  assert.equal(digestOf(state), '6c5e9acf', 'servers of other versions must come to the same');
+  assert.equal(digestOf(EMPTY_CHAIN), '5645545f');
+  assert.equal(digestOf(JSON.parse(JSON.stringify(state))), digestOf(state));
+  const [request] = state.requests;
+  assert.ok(request);
+  const others: Partial<ChainState>[] = [
+    { currentValue: 'y' },
+    { currentValue: '' },
+    { currentValue: null },
+    { lease: null },
+    { lease: { holder: 'B', id: 'A-00000001-1' } },
+    { latestUpdateIds: { A } },
+    { latestUpdateIds: { A, B: 'B-00000001-2' } },
+    { requests: [] },
+    { requests: [{ ...request, number: 2 }] },
+    { requests: [{ ...request, instanceNumber: 2 ** 40 }] },
+    { requests: [request, { ...request, client: 'fedcba9876543210' }] },
+    { forgottenUpTo: 1 },
+  ];
+  const digests = others.map((other) => digestOf({ ...state, ...other }));
+  assert.equal(new Set([digestOf(state), ...digests]).size, others.length + 1);
+});

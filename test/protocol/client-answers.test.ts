@@ -1,0 +1,331 @@
+/**
+ * Tests how a server answers waiting clients when it skips instances by catching up, when another
+ * server's value is chosen first, or when the client stops retrying.
+ */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { type ChainState, EMPTY_CHAIN } from '../../src/chain.ts';
+import { WANTED_FOR_MS } from '../../src/client/answers.ts';
+import { LONGEST_ASK_AGAIN_MS } from '../../src/client/session.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import type { ClientMessage, PeerMessage, Reply } from '../../src/messages.ts';
+import { lostState } from '../../src/state.ts';
+import { MAX_WAITING } from '../../src/update-queue.ts';
+import { OneReplica } from '../support/replica-harness.ts';
+
+const CLIENT = 'ffffffffffffffff';
+const OTHER = '0123456789abcdef';
+const UIDS = ['C', 'A', 'B'];
+
+/** A test harness around server C. The test plays the other servers and the clients. */
+class Harness extends OneReplica {
+  constructor(replicaClass: ReplicaClass = PlainReplica, chain: Partial<ChainState> | null = null) {
+    const saved = { ...lostState('C', UIDS), instanceNumber: 3, votesFrom: 1, ...chain };
+    super(replicaClass, UIDS, chain === null ? null : saved);
+    this.replica.start();
+  }
+
+  get waiting(): number {
+    return this.replica.waiting;
+  }
+
+  /** Each answer and the client that got it, in order. */
+  get told(): readonly (readonly [string, Reply])[] {
+    return this.replies.map((reply, index) => [this.repliedTo[index] ?? '', reply]);
+  }
+
+  /** The reasons for which the server has dropped requests. */
+  get whys(): readonly string[] {
+    return this.decisions.flatMap((it) => {
+      return it.event === 'update' && it.what === 'dropped' ? [it.why] : [];
+    });
+  }
+
+  pass(ms: number): this {
+    this.wait(ms);
+    return this;
+  }
+
+  ask(client: string, message: ClientMessage): this {
+    this.replica.receiveFromClient(client, message);
+    return this;
+  }
+
+  read(client: string, number = 1): this {
+    const id = `${client.padStart(16, '0')}-1-${number}`;
+    return this.ask(client, { type: 'read', requestId: id, isLocal: false });
+  }
+
+  hear(message: PeerMessage, from: Uid = 'A'): this {
+    this.replica.receive(from, message);
+    return this;
+  }
+
+  /** Delivers a catch-up message from A, which moves C to `instanceNumber`. */
+  jump(instanceNumber: number, chain: Partial<ChainState>): this {
+    return this.hear({ type: 'catchup', instanceNumber, ...EMPTY_CHAIN, ...chain });
+  }
+
+  /** Delivers A's promise for C's latest prepare. */
+  promise(): this {
+    const { instanceNumber, proposalId } = this.lastSent('prepare');
+    const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
+    return this.hear({ type: 'promise', instanceNumber, proposalId, ...nothing });
+  }
+
+  /** Delivers A's `accepted` for C's latest proposal. */
+  accept(): this {
+    return this.hear({ ...this.lastSent('accept'), type: 'accepted' });
+  }
+
+  /** Gets another server's value chosen in `instanceNumber`, which must be C's open instance. */
+  choose(instanceNumber: number): this {
+    const proposalValue = { update: 'other', id: `A-00000000-${instanceNumber}` };
+    const proposalId = { number: 9, uid: 'A' };
+    const accepted = { type: 'accepted', instanceNumber, proposalId, proposalValue } as const;
+    return this.hear(accepted).hear(accepted, 'B');
+  }
+}
+
+/** Starts C from a saved state with this chain. It has not heard from any other server. */
+const alone = (chain: Partial<ChainState> = {}) => new Harness(PlainReplica, chain);
+
+const requestId = `${CLIENT}-3-1`;
+const request = { type: 'request', requestId, value: 'x' } as const;
+
+suite('After a server has skipped instances by catching up,', () => {
+  test('a request that was chosen in a skipped instance is answered', () => {
+    const chosen = { client: CLIENT, number: 1, instanceNumber: 4 };
+    const scene = alone()
+      .ask('c1', request)
+      .jump(9, { requests: [chosen] });
+    assert.deepEqual(scene.replies, [{ type: 'chosen', requestId, instanceNumber: 4 }]);
+    assert.deepEqual(scene.whys, ['it was chosen in instance 4']);
+  });
+
+  test('a request whose client may have been evicted is refused as outcome unknown', () => {
+    const scene = alone().ask('c1', request).jump(200, { forgottenUpTo: 99 });
+    assert.equal(scene.replies.length, 1);
+    assert.match(JSON.stringify(scene.replies), /"refused".*is no longer known/);
+    assert.deepEqual(scene.whys, ['it may have been chosen: nobody knows any more']);
+  });
+
+  test('a request that is newer than all evicted clients keeps waiting', () => {
+    const scene = alone().ask('c1', request).jump(9, { forgottenUpTo: 2 });
+    assert.deepEqual([scene.replies, scene.waiting], [[], 1]);
+  });
+});
+
+const newRequest = { type: 'request', requestId: `${CLIENT}-1-1`, value: 'x' } as const;
+const valueTo = (client: string, instanceNumber: number, value: string | null) => {
+  const requestId = `${client.padStart(16, '0')}-1-1`;
+  return [client, { type: 'value', requestId, instanceNumber, value, isCurrent: true }];
+};
+
+suite('A waiting request', () => {
+  test('leaves the queue when a later request of its client is chosen', () => {
+    const requests = [{ client: CLIENT, number: 2, instanceNumber: 4 }];
+    const scene = alone().ask('c1', request).jump(9, { requests });
+    assert.deepEqual([scene.replies, scene.waiting], [[], 0]);
+    assert.deepEqual(scene.whys, ['its client has gone on to something else']);
+  });
+
+  test('leaves the queue if its client stops retrying', () => {
+    const talk = new Harness().ask('c1', newRequest).pass(WANTED_FOR_MS);
+    talk.ask('c1', newRequest).pass(WANTED_FOR_MS).choose(1);
+    assert.deepEqual([talk.told, talk.waiting], [[], 1], 'it waits for that long');
+    talk.pass(1).choose(2);
+    assert.equal(talk.waiting, 0);
+    assert.equal(talk.told.length, 1);
+    assert.match(JSON.stringify(talk.told[0]), /refused.*nobody has asked for it for long/);
+    assert.equal(talk.ask('c1', newRequest).waiting, 1, 'a client that comes back waits again');
+  });
+
+  test('is kept for more than two retry intervals, so it survives one lost datagram', () => {
+    assert.ok(WANTED_FOR_MS > 2 * LONGEST_ASK_AGAIN_MS);
+  });
+});
+
+suite('A read', () => {
+  test('that is repeated is answered once, at the address of its latest copy', () => {
+    const talk = new Harness().read('1').read('1').promise().read('1').accept();
+    assert.deepEqual(talk.told, [valueTo('1', 2, null)]);
+    assert.equal(talk.waiting, 0);
+    assert.equal(talk.read('1').waiting, 1, 'a copy that comes after the answer waits again');
+  });
+
+  test('that is retried does not let other reads share its already proposed link', () => {
+    const talk = new Harness().read('1').promise().read('1').read('2');
+    assert.equal(talk.waiting, 2);
+    talk.accept();
+    assert.deepEqual(talk.told, [valueTo('1', 2, null)]);
+  });
+
+  test('sees a fire-and-forget update that was queued before it', () => {
+    const talk = new Harness().read('1').read('2').ask('3', { type: 'propose', value: 'fired' });
+    talk.read('4').promise().accept();
+    assert.equal(talk.told.length, 2);
+    talk.promise().accept();
+    assert.equal(talk.told.length, 2);
+    talk.promise().accept();
+    assert.deepEqual(talk.told.slice(2), [valueTo('4', 4, 'fired')]);
+  });
+
+  test('stays queued only while some client that shares its link keeps retrying', () => {
+    const talk = new Harness().read('1').read('2').pass(WANTED_FOR_MS).read('2').pass(1).choose(1);
+    assert.deepEqual([talk.told, talk.waiting], [[], 1]);
+    talk.pass(WANTED_FOR_MS).choose(2);
+    assert.deepEqual([talk.told.length, talk.waiting], [2, 0]);
+    talk.read('3').promise().accept();
+    assert.deepEqual(talk.told.slice(2), [valueTo('3', 4, 'other')], 'with a link of its own');
+  });
+
+  test('is refused when too many reads already share its link', () => {
+    const talk = new Harness();
+    for (let n = 1; n <= MAX_WAITING; n += 1) talk.read(n.toString(16));
+    assert.deepEqual([talk.waiting, talk.told], [1, []]);
+    talk.read('fffff');
+    assert.match(JSON.stringify(talk.told), /^\[\["fffff",.*10000 reads are already waiting/);
+    assert.equal(talk.promise().accept().told.length, MAX_WAITING + 1);
+  });
+});
+
+suite('A master', () => {
+  const granted = () => {
+    const talk = new Harness(MasterReplica as unknown as ReplicaClass)
+      .pass(1_000)
+      .promise()
+      .accept();
+    assert.ok(talk.replica.isMaster);
+    return talk;
+  };
+
+  test('confirms a transfer to itself, and hands its lease over to another server', () => {
+    const transfer = (to: string) => ({ type: 'transfer', requestId, to }) as const;
+    const talk = granted().ask('c1', transfer('C'));
+    const [[, first] = []] = talk.told;
+    assert.ok(first?.type === 'transferred' && first.leaseLeftMs > 8_000);
+    talk.ask('c1', { type: 'read', requestId, isLocal: false });
+    assert.match(JSON.stringify(talk.told[1]), /"value".*"isCurrent":true/);
+    talk.ask('c1', transfer('A')).ask('c2', transfer('C'));
+    assert.match(JSON.stringify(talk.told[2]), /"c2".*"refused".*it stands for master/);
+    talk.ask('c3', newRequest).promise().accept();
+    assert.match(JSON.stringify(talk.told[3]), /"c3".*"refused".*hands its lease over/);
+    const why = 'the lease is handed back';
+    const refused = { type: 'refused', requestId, why, master: 'A', isFinal: false };
+    assert.deepEqual(talk.told.slice(4), [['c1', refused]]);
+  });
+
+  test('keeps its lease if the transfer target is silent, or has failed to take over', () => {
+    const transfer = { type: 'transfer', requestId, to: 'A' } as const;
+    // A accepts C's lease renewals, and B stays silent.
+    const talk = granted().pass(5_000).accept().pass(5_000).accept().pass(1_000);
+    talk.ask('c1', { ...transfer, to: 'B' });
+    assert.match(JSON.stringify(talk.told), /"B has been silent for 1[12] s: .*"isFinal":true/);
+
+    const again = granted().ask('c1', transfer).promise().accept();
+    assert.match(JSON.stringify(again.told), /the lease is handed back/);
+    again.pass(2_000).promise().accept();
+    assert.ok(again.replica.isMaster);
+    again.ask('c1', transfer);
+    assert.match(JSON.stringify(again.told.at(-1)), /"A did not take the lease.*"isFinal":true/);
+    assert.ok(again.replica.isMaster);
+  });
+
+  test('confirms no request after its lease expires: the next master may not know it', () => {
+    const talk = granted().ask('c1', newRequest).pass(9_500);
+    assert.equal(talk.replica.isMaster, false);
+    const proposalValue = { update: 'x', id: 'A-00000000-1', request: newRequest.requestId };
+    const proposalId = { number: 9, uid: 'A' };
+    const accepted = { type: 'accepted', instanceNumber: 2, proposalId, proposalValue } as const;
+    talk.hear({ ...accepted, type: 'accept' }).hear(accepted);
+    const { requestId } = newRequest;
+    const why = 'there is no master yet';
+    const refused = { type: 'refused', requestId, why, master: null, isFinal: false };
+    assert.deepEqual(talk.told, [['c1', refused]]);
+  });
+});
+
+test('A server answers a reach message immediately with its instance number', () => {
+  const requestId = `${CLIENT}-1-1`;
+  const scene = alone().ask('c1', { type: 'reach', requestId });
+  assert.deepEqual(scene.replies, [{ type: 'reached', requestId, instanceNumber: 3 }]);
+});
+
+test('A transfer request is refused if the cluster runs without --master', () => {
+  const scene = alone().ask('c1', { type: 'transfer', requestId, to: 'C' });
+  const why = 'this cluster has no master: start all servers with --master';
+  assert.deepEqual(scene.replies, [
+    { type: 'refused', requestId, why, master: null, isFinal: true },
+  ]);
+});
+
+test('A request that needs a missing layer gets a final refusal', () => {
+  const requestId = `${CLIENT}-1-1`;
+  const change = { remove: ['B'], vote: {}, join: {}, follow: {}, isForced: false };
+  const questions: readonly (readonly [RegExp, ClientMessage])[] = [
+    [/is not a store: .*--store,/, { type: 'query', requestId, query: 'get x', isLocal: false }],
+    [/is not a store: .*--store,/, { type: 'quorum_query', requestId, query: 'get x' }],
+    [/never change: .*--members"/, { type: 'members', requestId }],
+    [/never change: .*--members"/, { type: 'change', requestId, ...change }],
+  ];
+  for (const [why, question] of questions) {
+    const [reply, ...others] = alone().ask('c1', question).replies;
+    assert.match(JSON.stringify(reply), why);
+    assert.ok(reply?.type === 'refused' && reply.isFinal);
+    assert.deepEqual(others, []);
+  }
+});
+
+test('A refusal with an unknown outcome is not final, since the request may be chosen', () => {
+  const scene = alone({ forgottenUpTo: 99 }).ask('c1', request);
+  assert.match(JSON.stringify(scene.replies), /is no longer known.*"isFinal":false/);
+});
+
+test('A read can still be shared while the value before it in the queue is proposed', () => {
+  const talk = new Harness()
+    .ask('1', { type: 'propose', value: 'x' })
+    .read('2')
+    .promise()
+    .read('3');
+  assert.ok(talk.lastSent('accept'));
+  assert.equal(talk.waiting, 2);
+});
+
+test('A single-server cluster answers each read immediately', () => {
+  const one = new OneReplica(PlainReplica, ['A']);
+  one.replica.start();
+  for (const [number, isLocal] of [true, false, false].entries()) {
+    const requestId = `${OTHER}-1-${number + 1}`;
+    one.replica.receiveFromClient('a client', { type: 'read', requestId, isLocal });
+  }
+  assert.deepEqual(
+    one.replies.map((reply) => reply.type === 'value' && reply.isCurrent),
+    [false, true, true],
+  );
+});
+
+test('A status report includes the uptime and the time since each peer was last heard', () => {
+  const one = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  one.nowMs = 1_000;
+  one.replica.start();
+  one.wait(200);
+  one.saveTakesMs = 7; // B was heard before the save
+  const proposalId = { number: 3, uid: 'B' };
+  const proposalValue = { update: 'x', id: 'B-00000001-1' };
+  one.replica.receive('B', { type: 'accept', instanceNumber: 1, proposalId, proposalValue });
+  one.saveTakesMs = 0;
+  one.wait(50);
+  one.replica.submit('y');
+  one.replica.receiveFromClient('a client', { type: 'status', requestId });
+  const { acceptedId, promisedId } = one.replica.acceptorState;
+  assert.deepEqual(one.replies, [
+    {
+      ...{ type: 'status_report', requestId, instanceNumber: 1, value: null },
+      ...{ promisedId, acceptedId, hasLeases: false, master: null, leaseLeftMs: 0, waiting: 1 },
+      ...{ reign: null, uptimeMs: 257, heardMs: { B: 57, C: null }, log: null },
+    },
+  ]);
+});

@@ -1,0 +1,297 @@
+/** A value that is fired at a server other than the master is forwarded, and chosen once. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { MasterStoreReplica } from '../../src/beyond/store/replicas.ts';
+import { isUpdate, type Standing } from '../../src/chain.ts';
+import {
+  FORWARD_AGAIN_AFTER_MS,
+  Forwarder,
+  MAX_FORWARD_ATTEMPTS,
+} from '../../src/client/forwarding.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import type { Environment } from '../../src/environment.ts';
+import type { Machine, ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
+import { World } from '../../src/learn/simulation/world.ts';
+import type { PeerMessage } from '../../src/messages.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+import { MAX_WAITING } from '../../src/update-queue.ts';
+import { NoShouting } from '../examples/no-shouting.ts';
+import { OneReplica } from '../support/replica-harness.ts';
+
+const UIDS = ['A', 'B', 'C'];
+/** Long enough for a dead master's lease to end, and for an election. */
+const FAILOVER_MS = 25_000;
+
+/** Starts the servers, and runs them until one is master. */
+function cluster(replicaClass: ReplicaClass = MasterReplica, seed = 1, uids = UIDS) {
+  const events: TraceEvent[] = [];
+  const trace = (event: TraceEvent) => events.push(event);
+  const wrong = (_: number, why: string) => assert.fail(why);
+  const world = new World({ uids, seed, replicaClass, trace, wrong });
+  for (const uid of uids) world.machine(uid).start();
+  const wait = (ms: number) => world.runUntil(world.nowMs + ms);
+  wait(1_000);
+  const machines = [...world.machines.values()];
+  const master = machines.find(({ replica }) => replica?.isMaster) as Machine;
+  const follower = machines.find((machine) => machine !== master) as Machine;
+  return {
+    world,
+    wait,
+    master,
+    follower,
+    fire: (value: string) => follower.turn(() => follower.replica?.submit(value)),
+    forwards: () => events.filter((it) => it.event === 'send' && it.message.type === 'forward'),
+    outcomes: () => events.filter((it) => it.event === 'forward').filter(({ to }) => to === null),
+    /** The values in the chain, in order. */
+    chosen: () => {
+      const chosen = events.filter((event) => event.event === 'chosen');
+      const links = new Map(chosen.map(({ instanceNumber, value }) => [instanceNumber, value]));
+      return [...links.values()].filter(isUpdate).map(({ update }) => update);
+    },
+  };
+}
+
+test('forwarded values are chosen in order, and equal values once each', () => {
+  const { fire, wait, chosen, follower } = cluster();
+  for (const value of ['x', 'y', 'x', 'x']) fire(value);
+  wait(1_000);
+  assert.deepEqual(chosen(), ['x', 'y', 'x', 'x']);
+  assert.equal(follower.replica?.waiting, 0);
+});
+
+test('a late copy of a forward has no effect at any server, even after all have restarted', () => {
+  const { world, fire, wait, chosen, forwards, follower } = cluster();
+  fire('x');
+  wait(1_000);
+  const [sent] = forwards();
+  assert.ok(sent?.event === 'send');
+  for (const machine of world.machines.values()) {
+    machine.crash('now', true);
+    machine.start();
+  }
+  wait(FAILOVER_MS);
+  for (const machine of world.machines.values()) {
+    machine.turn(() => machine.replica?.receive(follower.uid, sent.message));
+  }
+  fire('y');
+  wait(1_000);
+  assert.deepEqual(chosen(), ['x', 'y']);
+});
+
+test('a value that is forwarded to a dead master is chosen under the next one', () => {
+  const { fire, wait, chosen, master } = cluster();
+  master.crash('now', false);
+  fire('x');
+  wait(FAILOVER_MS);
+  assert.deepEqual(chosen(), ['x']);
+});
+
+test('a server that has missed the choice of its value catches up at its next attempt', () => {
+  const { world, fire, wait, chosen, follower } = cluster();
+  world.network.cut(UIDS.map((uid) => [uid, follower.uid]));
+  fire('x');
+  fire('y');
+  wait(100);
+  world.network.cut([]);
+  wait(FORWARD_AGAIN_AFTER_MS);
+  assert.deepEqual(chosen(), ['x', 'y']);
+});
+
+test('a server that is not master does not pass a forwarded value on', () => {
+  const { wait, chosen, forwards, follower, master } = cluster();
+  const requestId = '0123456789abcdef-1-1';
+  const message = { type: 'forward', instanceNumber: 2, requestId, value: 'x' } as const;
+  follower.turn(() => follower.replica?.receive(master.uid, message));
+  wait(FAILOVER_MS);
+  assert.deepEqual([chosen(), forwards()], [[], []]);
+});
+
+test('a value that the master refuses is reported, and does not delay the next one', () => {
+  const { fire, wait, chosen, outcomes } = cluster(NoShouting(MasterReplica));
+  fire('HELLO');
+  fire('hello');
+  wait(100);
+  assert.deepEqual(chosen(), ['hello']);
+  const refused = outcomes().find(({ what }) => what === 'refused');
+  assert.deepEqual([refused?.value, refused?.why], ['HELLO', 'no need to shout']);
+});
+
+test('a server gives up on a master that does not know the message, and says so', () => {
+  class OlderReplica extends MasterReplica {
+    override receive(from: Uid, message: PeerMessage): void {
+      if (message.type !== 'forward') super.receive(from, message);
+    }
+  }
+  const { fire, wait, forwards, outcomes, master } = cluster(OlderReplica);
+  fire('x');
+  fire('y');
+  wait(2 * MAX_FORWARD_ATTEMPTS * FORWARD_AGAIN_AFTER_MS);
+  assert.equal(forwards().length, MAX_FORWARD_ATTEMPTS);
+  const [, first, second] = outcomes();
+  assert.deepEqual([first?.what, second?.what], ['abandoned', 'lost']);
+  assert.match(first?.why ?? '', new RegExp(`older release: ask ${master.uid}$`));
+});
+
+test('without a master, a server holds a limited number of values until it stops', () => {
+  const { replica, decisions, timers } = new OneReplica(MasterReplica, UIDS);
+  replica.start();
+  for (let n = 0; n <= MAX_WAITING; n += 1) replica.submit('x');
+  assert.equal(replica.waiting, MAX_WAITING);
+  const last = decisions.at(-1);
+  assert.ok(last?.event === 'update' && last.what === 'refused');
+  replica.stop();
+  const lost = decisions.filter((it) => it.event === 'forward' && it.what === 'lost');
+  assert.deepEqual([lost.length, timers.size], [MAX_WAITING, 0]);
+});
+
+/** Returns the same replica in a changed environment. */
+function withEnvironment(Base: ReplicaClass, change: (given: Environment) => Environment) {
+  return class extends Base {
+    constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
+      super(uid, uids, change(environment));
+    }
+  };
+}
+
+test('a server that has had no master for 30 seconds drops its values, and says so', () => {
+  const { world, fire, wait, chosen, outcomes, follower } = cluster();
+  world.network.cut(
+    UIDS.flatMap(
+      (uid) =>
+        [
+          [uid, follower.uid],
+          [follower.uid, uid],
+        ] as const,
+    ),
+  );
+  wait(FAILOVER_MS);
+  fire('stale');
+  wait(MAX_FORWARD_ATTEMPTS * FORWARD_AGAIN_AFTER_MS + 1);
+  assert.equal(outcomes().at(-1)?.what, 'lost');
+  world.network.cut([]);
+  wait(FAILOVER_MS);
+  assert.deepEqual(chosen(), []);
+});
+
+test('a clean stop waits until the forwarded values are chosen', () => {
+  const { fire, wait, chosen, follower } = cluster();
+  for (const value of ['x', 'y', 'z']) fire(value);
+  follower.retire();
+  fire('too late');
+  wait(100);
+  assert.deepEqual([chosen(), follower.replica], [['x', 'y', 'z'], null]);
+});
+
+test('a new master queues the values that it held, in order and without forwarding them', () => {
+  const { world, wait, chosen, outcomes, master } = cluster();
+  master.crash('now', false);
+  const others = [...world.machines.values()].filter((machine) => machine !== master);
+  for (const machine of others) {
+    for (const n of [1, 2, 3]) machine.turn(() => machine.replica?.submit(`${machine.uid}${n}`));
+  }
+  wait(FAILOVER_MS);
+  for (const { uid, replica } of others) {
+    const own = chosen().filter((value) => value.startsWith(uid));
+    assert.deepEqual(own, [`${uid}1`, `${uid}2`, `${uid}3`]);
+    const forwarded = outcomes().filter(({ server, what }) => server === uid && what === 'chosen');
+    assert.equal(forwarded.length, replica?.isMaster ? 1 : 3);
+  }
+});
+
+test('a value that is too long for the master is refused, and does not delay the next one', () => {
+  const { fire, wait, chosen } = cluster(
+    withEnvironment(MasterReplica, (given) => {
+      const canCarry = (link: object) => JSON.stringify(link).length < 500;
+      return { ...given, messenger: { ...given.messenger, canCarry } };
+    }),
+  );
+  fire('x'.repeat(500));
+  fire('short');
+  wait(100);
+  assert.deepEqual(chosen(), ['short']);
+});
+
+test('a nearly full store takes values held during a failover, until it is full', () => {
+  const small = withEnvironment(MasterStoreReplica, (given) => ({
+    ...given,
+    memoryBytes: 800_000,
+  }));
+  const { world, wait, outcomes, master } = cluster(small);
+  for (let n = 0; n < 9; n += 1) world.submit(master.uid, `set k${n} ${'x'.repeat(10_000)}`);
+  wait(1_000);
+  master.crash('now', false);
+  const others = UIDS.filter((uid) => uid !== master.uid);
+  for (const uid of others) {
+    for (const n of [1, 2, 3, 4, 5, 6, 7, 8])
+      world.submit(uid, `set ${uid}${n} ${'y'.repeat(4_000)}`);
+  }
+  wait(FAILOVER_MS);
+  assert.deepEqual(
+    others.map((uid) => world.machine(uid).replica?.waiting),
+    [0, 0],
+  );
+  assert.ok(outcomes().some(({ what }) => what === 'chosen'));
+  assert.ok(outcomes().some(({ what, why }) => what === 'refused' && why.includes('full')));
+});
+
+test('a server bounds the bytes that it holds, and frees them when values leave', () => {
+  const small = withEnvironment(MasterReplica, (given) => ({ ...given, memoryBytes: 8_000 }));
+  const { fire, wait, chosen } = cluster(small);
+  for (const round of ['a', 'b']) {
+    for (const n of [1, 2, 3]) fire(`${round}${n}`.padEnd(300));
+    wait(100);
+  }
+  assert.deepEqual(
+    chosen().map((value) => value.trim()),
+    ['a1', 'a2', 'b1', 'b2'],
+  );
+});
+
+test('a duplicate of a refusal does not drop the next value', () => {
+  const { world, fire, wait, chosen } = cluster(NoShouting(MasterReplica));
+  world.network.conditions = { ...world.network.conditions, duplicate: 1 };
+  for (const value of ['HELLO', 'x', 'y']) fire(value);
+  wait(100);
+  assert.deepEqual(chosen(), ['x', 'y']);
+});
+
+test('a stopping server that wins the lease while it forwards hands the lease back', () => {
+  for (let seed = 1; seed <= 8; seed += 1) {
+    const { world, fire, wait, master, follower } = cluster(MasterReplica, seed, [...'ABCDE']);
+    for (const value of ['x', 'y', 'z']) fire(value);
+    follower.retire();
+    master.retire();
+    wait(4_000);
+    assert.ok(
+      [...world.machines.values()].some(({ replica }) => replica?.isMaster),
+      `${seed}`,
+    );
+  }
+});
+
+test('the remaining values expire if the first one is chosen while there is no master', () => {
+  const outcomes: string[] = [];
+  const one = new OneReplica(MasterReplica, UIDS);
+  let master: Uid | null = 'B';
+  let standing: Standing = 'new';
+  const forwarder = new Forwarder({
+    environment: {
+      ...one.environment,
+      trace: (it) => void outcomes.push('what' in it ? it.what : ''),
+    },
+    instanceNumber: () => 1,
+    master: () => master,
+    isMaster: () => false,
+    newLinkId: () => 'A-00000000-1',
+    standingOf: () => standing,
+    send: () => {},
+    submit: () => {},
+  });
+  for (const value of ['first', 'stale']) forwarder.add(value);
+  master = null;
+  standing = 1;
+  forwarder.advanced();
+  one.wait((MAX_FORWARD_ATTEMPTS + 1) * FORWARD_AGAIN_AFTER_MS);
+  assert.deepEqual(outcomes, ['sent', 'held', 'chosen', 'lost']);
+});

@@ -1,0 +1,140 @@
+/** Tests `LeaderTracking`, which reports since when the current master has led without a gap. */
+
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import type { ReignReport } from '../../src/client/messages.ts';
+import { LeaderTracking } from '../../src/client/tracking.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import { MasterReplica, SmallMasterStoreReplica } from '../../src/learn/simulation/replicas.ts';
+import { World } from '../../src/learn/simulation/world.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+
+const UIDS = ['A', 'B', 'C'];
+const MINUTE_MS = 60_000;
+const SHORT_WHILE_MS = 50;
+
+class TrackingReplica extends LeaderTracking(MasterReplica) {}
+class TrackingStore extends LeaderTracking(SmallMasterStoreReplica) {}
+
+function begin(seed: number, replicaClass: typeof TrackingReplica | typeof TrackingStore) {
+  /** The holder, instance and time of each lease. */
+  const leases: { holder: Uid; instance: number; atMs: number }[] = [];
+  const world: World = new World({
+    ...{ uids: UIDS, replicaClass, seed },
+    trace: (event) => {
+      if (event.event !== 'lease' || event.what !== 'ours') return;
+      leases.push({ holder: event.server, instance: event.instanceNumber - 1, atMs: world.nowMs });
+    },
+    wrong: (_invariant, why) => assert.fail(why),
+  });
+  for (const uid of UIDS) world.machine(uid).start();
+  const reignAt = (uid: Uid): ReignReport | null => {
+    const { replica } = world.machine(uid);
+    assert.ok(replica instanceof TrackingReplica || replica instanceof TrackingStore);
+    return replica.reign;
+  };
+  return { world, leases, reignAt };
+}
+
+/** Returns the first lease of the latest unbroken run of leases with the same holder. */
+function beginningOf<Lease extends { holder: Uid }>(leases: readonly Lease[]): Lease {
+  const last = leases.at(-1);
+  const before = leases.findLastIndex(({ holder }) => holder !== last?.holder);
+  const first = leases[before + 1];
+  assert.ok(first !== undefined);
+  return first;
+}
+
+for (const replicaClass of [TrackingReplica, TrackingStore]) {
+  suite(`The start of the current leadership, in ${replicaClass.name}`, () => {
+    test('is unknown before there is a master', () => {
+      const { reignAt } = begin(1, replicaClass);
+      for (const uid of UIDS) assert.equal(reignAt(uid), null);
+    });
+
+    test('is the same at all servers, and a renewed lease does not change it', () => {
+      const { world, leases, reignAt } = begin(1, replicaClass);
+      world.runUntil(MINUTE_MS);
+      assert.ok(leases.length > 5);
+      const { instance, atMs } = beginningOf(leases);
+      for (const uid of UIDS) {
+        const { since, forMs = 0 } = reignAt(uid) ?? {};
+        assert.equal(since, instance);
+        assert.ok(Math.abs(world.nowMs - forMs - atMs) < SHORT_WHILE_MS);
+      }
+    });
+
+    test('is reset by a new master, or by the same one after a gap', () => {
+      for (const isSame of [false, true]) {
+        const { world, leases, reignAt } = begin(2, replicaClass);
+        world.runUntil(MINUTE_MS);
+        const first = leases.at(-1)?.holder ?? '';
+        for (const uid of isSame ? UIDS : [first]) world.machine(uid).crash('now', false);
+        world.runUntil(1.5 * MINUTE_MS);
+        if (isSame) world.machine(first).start();
+        world.runUntil(2 * MINUTE_MS);
+        for (const uid of UIDS.filter((one) => isSame && one !== first)) world.machine(uid).start();
+        world.runUntil(3 * MINUTE_MS);
+        const { holder, instance, atMs } = leases.findLast(
+          (lease, index) => lease.atMs - (leases[index - 1]?.atMs ?? 0) > 10_000,
+        ) ?? { holder: '', instance: 0, atMs: 0 };
+        assert.equal(leases.at(-1)?.holder, holder);
+        const { since, forMs = 0 } = reignAt(holder) ?? {};
+        assert.equal(since, instance);
+        assert.ok(Math.abs(world.nowMs - forMs - atMs) < SHORT_WHILE_MS);
+      }
+    });
+  });
+}
+
+test('a server that missed the start of a leadership reports a lower bound', () => {
+  const { world, leases, reignAt } = begin(3, TrackingReplica);
+  world.runUntil(MINUTE_MS);
+  const other = UIDS.find((uid) => uid !== leases.at(-1)?.holder) ?? '';
+  world.machine(other).crash('now', false);
+  world.runUntil(1.5 * MINUTE_MS);
+  world.machine(other).start();
+  world.runUntil(2 * MINUTE_MS);
+  const { since, forMs = 0 } = reignAt(other) ?? {};
+  assert.equal(since, null);
+  assert.ok(forMs > 25_000 && forMs <= MINUTE_MS / 2);
+});
+
+for (const replicaClass of [TrackingReplica, TrackingStore]) {
+  test(`a paused server reports a lower bound for the leadership: ${replicaClass.name}`, () => {
+    const { world, leases, reignAt } = begin(3, replicaClass);
+    world.runUntil(MINUTE_MS);
+    const holder = leases.at(-1)?.holder;
+    const other = UIDS.find((uid) => uid !== holder) ?? '';
+    world.machine(other).pause();
+    world.runUntil(1.25 * MINUTE_MS);
+    world.machine(other).resume();
+    world.runUntil(1.5 * MINUTE_MS);
+    assert.equal(leases.at(-1)?.holder, holder);
+    const { since, forMs = 0 } = reignAt(other) ?? {};
+    assert.equal(since, null);
+    assert.ok(forMs > 0 && forMs <= MINUTE_MS / 4 + SHORT_WHILE_MS, `${forMs}`);
+    assert.equal(reignAt(holder ?? '')?.since, beginningOf(leases).instance);
+  });
+}
+
+test('an idle master costs twelve links a minute, and no extra kind of message', () => {
+  const events: TraceEvent[] = [];
+  const world = new World({
+    ...{ uids: UIDS, replicaClass: TrackingReplica, seed: 4 },
+    trace: (event) => events.push(event),
+    wrong: (_invariant, why) => assert.fail(why),
+  });
+  for (const uid of UIDS) world.machine(uid).start();
+  world.runUntil(MINUTE_MS / 2);
+  events.length = 0;
+  world.runUntil(1.5 * MINUTE_MS);
+  const sent = events.flatMap((event) => (event.event === 'send' ? [event.message.type] : []));
+  const count = (type: string) => sent.filter((one) => one === type).length;
+  // In the worst order an acceptor learns that the link is chosen before it is asked to accept it.
+  assert.equal(count('accept'), 12);
+  assert.ok(count('accepted') >= 24 && count('accepted') <= 36, `${count('accepted')}`);
+  const rest = sent.filter((type) => type !== 'accept' && type !== 'accepted');
+  assert.ok(rest.every((type) => type === 'sync_request' || type === 'catchup'));
+  assert.ok(rest.length <= 3 * 8, `${rest.length}: the questions of CatchUp`);
+});

@@ -1,0 +1,86 @@
+/** Tests the suspend-aware lease clock, and leases when one server's clock runs too fast. */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import type { Uid } from '../../src/composable-paxos.ts';
+import { BREAKS } from '../../src/learn/simulation/broken/layers.ts';
+import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
+import { World } from '../../src/learn/simulation/world.ts';
+import { SleeplessClock } from '../../src/time/suspend-aware-clock.ts';
+
+suite('SleeplessClock', () => {
+  /** Builds a `SleeplessClock` on a monotonic and a wall clock that the test controls. */
+  function twoClocks() {
+    const hands = { nowMs: 1_000, wallMs: 1_700_000_000_000 };
+    const clock = new SleeplessClock({
+      now: () => hands.nowMs,
+      wallNow: () => hands.wallMs,
+    });
+    const startedMs = clock.now();
+    const passes = (byNowMs: number, byWallMs: number) => {
+      hands.nowMs += byNowMs;
+      hands.wallMs += byWallMs;
+      return Math.round(clock.now() - startedMs);
+    };
+    return { hands, clock, startedMs, passes };
+  }
+
+  test('advances if either the monotonic clock or the wall clock does', () => {
+    const { passes } = twoClocks();
+    assert.equal(passes(100, 100), 100);
+    assert.equal(passes(0, 5_000), 5_100, 'the machine has slept');
+    assert.equal(passes(50, 0), 5_150, 'the wall clock was held');
+    assert.equal(passes(10, 10), 5_160);
+  });
+
+  test('never goes back, and counts a suspend after the wall clock was set back', () => {
+    const { passes } = twoClocks();
+    assert.equal(passes(50, -2_500), 50);
+    assert.equal(passes(50, 50), 100);
+    assert.ok(Math.abs(passes(0, 8_000) - 8_100) <= 2);
+  });
+
+  test('loses only the amount that the wall clock is set back during a suspend', () => {
+    const { passes } = twoClocks();
+    assert.equal(passes(0, 8_000 - 2_500), 5_500);
+  });
+
+  test('does not mistake the coarse steps of a wall clock for a suspend', () => {
+    const { hands, clock, startedMs } = twoClocks();
+    for (let look = 0; look < 10_000; look += 1) {
+      hands.nowMs += 0.3;
+      hands.wallMs = 1_700_000_000_000 + Math.floor(hands.nowMs - 1_000);
+      clock.now();
+    }
+    assert.ok(Math.abs(clock.now() - startedMs - 3_000) <= 2);
+  });
+});
+
+test('servers with correct clocks protect a lease from a server with a fast clock', () => {
+  const uids = ['A', 'B', 'C'];
+  const twoMasters = (replicaClass: ReplicaClass) =>
+    Array.from({ length: 10 }, (_, index) => index + 1).filter((seed) => {
+      const wrongs: number[] = [];
+      const world = new World({
+        ...{ uids, seed, replicaClass, clockRates: { A: 1, B: 1, C: 2 }, trace: () => {} },
+        wrong: (invariant) => wrongs.push(invariant),
+      });
+      for (const uid of ['A', 'B']) world.machine(uid).start();
+      world.runUntil(3_000);
+      world.machine('C').start();
+      world.runUntil(8_000 + 61 * seed);
+      const master = uids.find((uid) => world.machine(uid).replica?.isMaster) ?? '';
+      const others = uids.filter((uid) => uid !== master);
+      world.network.cut(
+        others.flatMap((uid): [Uid, Uid][] => [
+          [uid, master],
+          [master, uid],
+        ]),
+      );
+      world.runUntil(world.nowMs + 15_000);
+      return wrongs.includes(8);
+    }).length;
+  const broken = BREAKS.find(({ name }) => name === 'promises-to-anybody');
+  assert.equal(twoMasters(MasterReplica), 0);
+  assert.ok(twoMasters(broken?.replicaClass ?? MasterReplica) > 0);
+});

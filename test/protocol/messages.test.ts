@@ -1,0 +1,612 @@
+/** Tests the message codec: every message round-trips, and every invalid field is rejected. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import {
+  type Decoded,
+  decodeDatagram,
+  encodeDatagram,
+  isPeerMessage,
+  isReply,
+  MAX_DATAGRAM_BYTES,
+  releaseOf,
+  showsState,
+  wrongMessage,
+} from '../../src/beyond/datagrams.ts';
+import type { PlacedLink } from '../../src/beyond/leaderless/links.ts';
+import { MAX_AFTER } from '../../src/beyond/leaderless/messages.ts';
+import type { BatchLink } from '../../src/beyond/store/links.ts';
+import { MAX_BATCH_BYTES, MAX_IN_BATCH, MAX_PART } from '../../src/beyond/store/messages.ts';
+import { type Link, MAX_REMEMBERED_CLIENTS, type RequestedLink } from '../../src/chain.ts';
+import type { ProposalId, Uid } from '../../src/composable-paxos.ts';
+import { clusterName, type Message } from '../../src/messages.ts';
+import { MAX_ENVELOPE_BYTES } from '../../src/shell/net/hmac-envelope.ts';
+import { printable } from '../../src/trace/printable.ts';
+import { highestNumberIn } from '../../src/trouble/plausibility.ts';
+import { encodedBytes, MAX_NUMBER, MAX_VALUE_BYTES } from '../../src/wire/fields.ts';
+import { firstForm } from '../../src/wire/legacy-replies.ts';
+import { projectUrl } from '../support/project.ts';
+
+const UIDS = ['A', 'B', 'C'];
+const DIGEST = '01234567';
+const id = (number: number, uid: Uid): ProposalId => ({ number, uid });
+const update: Link = { update: 'hello', id: 'A-0123abcd-1' };
+const requestId = '0123456789abcdef-1-7';
+const read: Link = { read: null, id: 'A-0123abcd-4' };
+const remembered = { client: '0123456789abcdef', number: 7, instanceNumber: 2 };
+const batch: BatchLink = { batch: [update, { ...read, id: 'A-0123abcd-5' }], id: 'A-0123abcd-6' };
+const placed: PlacedLink = { placed: update, after: [1, 2, 5], id: update.id };
+const round = { instanceNumber: 3, proposalId: id(2, 'A') };
+
+/** One message of each type, with no field null that can have a value. */
+const SAMPLES: { readonly [Type in Message['type']]: Extract<Message, { type: Type }> } = {
+  propose: { type: 'propose', value: 'hello' },
+  prepare: { type: 'prepare', ...round },
+  accepted_id: { type: 'accepted_id', ...round },
+  chosen_id: { type: 'chosen_id', ...round },
+  promise: {
+    type: 'promise',
+    ...round,
+    lastAcceptedId: id(1, 'C'),
+    lastAcceptedValue: update,
+  },
+  nack: { type: 'nack', ...round, promisedProposalId: id(3, 'B') },
+  accept: { type: 'accept', ...round, proposalValue: update },
+  accepted: { type: 'accepted', ...round, proposalValue: update },
+  sync_request: { type: 'sync_request', instanceNumber: 3, digest: DIGEST },
+  rejoin_request: { type: 'rejoin_request', instanceNumber: 1, question: 'C-0123abcd-1' },
+  forward: { type: 'forward', instanceNumber: 3, requestId, value: 'hello' },
+  forward_refused: { type: 'forward_refused', instanceNumber: 3, requestId, why: 'it is full' },
+  rejoin_answer: { type: 'rejoin_answer', instanceNumber: 3, question: 'C-0123abcd-1' },
+  extent_request: { type: 'extent_request', instanceNumber: 3, question: 'C-0123abcd-1' },
+  extent: { type: 'extent', instanceNumber: 3, question: 'C-0123abcd-1' },
+  level_request: { type: 'level_request', instanceNumber: 3, question: 'C-0123abcd-1' },
+  level: { type: 'level', instanceNumber: 3, question: 'C-0123abcd-1' },
+  catchup: {
+    type: 'catchup',
+    instanceNumber: 3,
+    currentValue: 'hello',
+    lease: { holder: 'B', id: 'B-0123abcd-2' },
+    latestUpdateIds: { A: 'A-0123abcd-1', C: 'C-0123abcd-9' },
+    requests: [remembered],
+    forgottenUpTo: 2,
+  },
+  pre_accept: { type: 'pre_accept', instanceNumber: 4, link: placed },
+  pre_accepted: { type: 'pre_accepted', instanceNumber: 4, after: [1, 2, 4, 5] },
+  commit: { type: 'commit', instanceNumber: 4, link: placed },
+  writers_request: {
+    ...{ type: 'writers_request', instanceNumber: 4, question: 'C-0123abcd-1', place: 'key a' },
+  },
+  writers: { type: 'writers', instanceNumber: 4, question: 'C-0123abcd-1', after: [1, 2] },
+  progress: { type: 'progress', instanceNumber: 9, latest: [7, 5, 9], snapshot: 4 },
+  links: { type: 'links', instanceNumber: 5, first: 3, links: [update, read] },
+  snapshot_request: { type: 'snapshot_request', instanceNumber: 3, of: 9, offset: 8_000 },
+  snapshot_chunk: {
+    type: 'snapshot_chunk',
+    instanceNumber: 9,
+    offset: 0,
+    total: 2,
+    text: '[]',
+  },
+  request: { type: 'request', requestId, value: 'hello' },
+  query: { type: 'query', requestId, query: 'get color', isLocal: false },
+  quorum_query: { type: 'quorum_query', requestId, query: 'get color' },
+  answered: { type: 'answered', requestId, instanceNumber: 3, answer: 'ok' },
+  found: { type: 'found', requestId, instanceNumber: 3, found: 'blue', isCurrent: true },
+  read: { type: 'read', requestId, isLocal: false },
+  reach: { type: 'reach', requestId },
+  status: { type: 'status', requestId },
+  transfer: { type: 'transfer', requestId, to: 'B' },
+  transferred: { type: 'transferred', requestId, leaseLeftMs: 8_999.5 },
+  members: { type: 'members', requestId },
+  members_report: {
+    type: 'members_report',
+    requestId,
+    instanceNumber: 3,
+    clusterName: 'A B C with members',
+    members: { A: { address: '10.0.0.1:1234', role: 'voting', open: 3 } },
+  },
+  change: {
+    type: 'change',
+    requestId,
+    remove: ['B'],
+    vote: { D: '10.0.0.4:1234' },
+    join: { E2: '[::1]:1234' },
+    follow: { F: null },
+    isForced: true,
+  },
+  changed: { type: 'changed', requestId, instanceNumber: 3 },
+  chosen: { type: 'chosen', requestId, instanceNumber: 3 },
+  value: { type: 'value', requestId, instanceNumber: 3, value: 'hello', isCurrent: true },
+  reached: { type: 'reached', requestId, instanceNumber: 3 },
+  refused: { type: 'refused', requestId, master: 'B', why: 'the master is B', isFinal: false },
+  status_report: {
+    type: 'status_report',
+    requestId,
+    instanceNumber: 3,
+    value: 'hello',
+    promisedId: id(2, 'A'),
+    acceptedId: id(1, 'C'),
+    hasLeases: true,
+    master: 'B',
+    leaseLeftMs: 1.5,
+    reign: { since: 7, forMs: 2.5 },
+    waiting: 0,
+    uptimeMs: 12_345.678,
+    heardMs: { B: 0, C: null },
+    log: { firstKept: 9, snapshotAt: 12, digest: '0123abcd', size: '3 keys' },
+  },
+};
+const EVERY_SAMPLE: readonly Message[] = Object.values(SAMPLES);
+
+const encode = (text: string) => new TextEncoder().encode(text);
+const decodeText = (text: string) => decodeDatagram(encode(text), UIDS);
+
+/** Asserts that a datagram is refused, with a sentence that is safe to print on a terminal. */
+function assertRejected(decoded: Decoded, hint: string): void {
+  assert.ok('rejected' in decoded, `believed: ${hint}`);
+  assert.match(decoded.rejected, /: (?:expected|did you mean) /, hint);
+  assert.doesNotMatch(decoded.rejected, /a valid value/, 'a check has no description');
+  assert.ok(decoded.rejected.length <= 150, decoded.rejected);
+  assert.equal(decoded.rejected, printable(decoded.rejected), hint);
+}
+
+function rejects(text: string): void {
+  assertRejected(decodeText(text), text.slice(0, 200));
+}
+
+const MARK = '###';
+
+/** The JSON text of a message in which the field at `path` has this raw text. */
+function withField(message: Message, path: readonly string[], raw: string): string {
+  const marker = '@@@';
+  const changed = structuredClone({ seq: 1, ...message }) as Record<string, unknown>;
+  let record = changed;
+  for (const name of path.slice(0, -1)) record = record[name] as Record<string, unknown>;
+  record[path.at(-1) ?? ''] = marker;
+  return JSON.stringify(changed).replace(`"${marker}"`, raw);
+}
+
+/** Fields that need not name every server. */
+const TABLES_OF_SERVERS = ['latestUpdateIds', 'heardMs', 'members', 'vote', 'join', 'follow'];
+
+/** The paths of all fields of a message, and of all fields within them. */
+function pathsOf(record: object, prefix: readonly string[] = []): string[][] {
+  return Object.entries(record).flatMap(([name, value]) => {
+    const path = [...prefix, name];
+    if (typeof value !== 'object' || value === null) return [path];
+    return [path, ...pathsOf(value, path)];
+  });
+}
+
+const OURS = 'A B C';
+const PEER_SAMPLES = EVERY_SAMPLE.filter(isPeerMessage);
+
+test('messages between servers name their cluster, and other messages do not', () => {
+  assert.equal(PEER_SAMPLES.length, 26);
+  for (const message of EVERY_SAMPLE) {
+    const named = encodeDatagram(7, message, OURS);
+    const unnamed = encodeDatagram(7, message);
+    const [right, wrong] = isPeerMessage(message) ? [named, unnamed] : [unnamed, named];
+    assert.deepEqual(decodeDatagram(right, UIDS, OURS), { seq: 7, message });
+    if (isReply(message)) continue; // a reply may have fields that this client does not know
+    assertRejected(decodeDatagram(wrong, UIDS, OURS), message.type);
+    assertRejected(decodeDatagram(named, UIDS), `${message.type} to one that is of no cluster`);
+  }
+});
+
+test('every message between servers says whether its sender has a state on its disk', () => {
+  const ofVoters = ['prepare', 'promise', 'nack', 'accept', 'accepted', 'accepted_id', 'chosen_id'];
+  for (const message of PEER_SAMPLES) {
+    const release = releaseOf(encodeDatagram(7, message, OURS));
+    assert.ok(release > 1, 'only the first release ends in no newline');
+    for (const hasState of [false, true]) {
+      const bytes = encodeDatagram(7, message, OURS, hasState);
+      assert.deepEqual(decodeDatagram(bytes, UIDS, OURS), { seq: 7, message });
+      assert.equal(releaseOf(bytes), release);
+      // An earlier release shows it only by its votes.
+      const isShown = hasState || ofVoters.includes(message.type);
+      assert.equal(showsState(bytes, message), isShown, message.type);
+    }
+  }
+});
+
+test('a server of another cluster is rejected, and the reason says how the two differ', () => {
+  const [plain, masters] = ['A B C with a store', 'A B C with leases with a store'];
+  const noName = /^invalid cluster: expected "A B C", got /;
+  const wrongNames = ['', 'a b c', 'A B C ', 'A,B,C', 'A B C\u001b[2J', '__proto__', 'A B C\n'];
+  const rows: readonly (readonly [theirs: string, ours: string, why: string])[] = [
+    ...['A B', 'A B C D', 'A B with leases', 'C', 'A B C D E F G H I'].map((theirs) => {
+      return [theirs, OURS, `its cluster is ${theirs}, ours is ${OURS}`] as const;
+    }),
+    [masters, plain, 'it was started with --master, we were not'],
+    [plain, masters, 'we were started with --master, it was not'],
+  ];
+  for (const [theirs, ours, rejected] of rows) {
+    for (const message of PEER_SAMPLES) {
+      assert.deepEqual(decodeDatagram(encodeDatagram(7, message, theirs), UIDS, ours), {
+        rejected,
+        isOtherCluster: true,
+      });
+    }
+  }
+  const names = [...wrongNames, 'A '.repeat(10_000)].map((name) => JSON.stringify(name));
+  for (const raw of [...names, 'null', '1', '["A B C"]', '{}', 'true']) {
+    const text = withField({ ...SAMPLES.prepare, cluster: '' } as Message, ['cluster'], raw);
+    const decoded = decodeDatagram(encode(text), UIDS, OURS);
+    assertRejected(decoded, raw);
+    assert.match('rejected' in decoded ? decoded.rejected : '', noName);
+  }
+  // This comes first, whatever else is wrong with the message.
+  const fromD: Message = { type: 'prepare', instanceNumber: 3, proposalId: id(2, 'D') };
+  const rejected = 'its cluster is A B C D, ours is A B C';
+  assert.deepEqual(decodeDatagram(encodeDatagram(7, fromD, 'A B C D'), UIDS, OURS), {
+    rejected,
+    isOtherCluster: true,
+  });
+});
+
+test('the highest number in a message is found, wherever it is', () => {
+  const { prepare, promise, nack, accept } = SAMPLES;
+  const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
+  const high = id(9, 'C');
+  const numbers = [
+    [prepare, 2],
+    [accept, 2],
+    [nack, 3],
+    [{ ...nack, proposalId: high }, 9],
+    [promise, 2],
+    [{ ...promise, ...nothing }, 2],
+    [{ ...promise, lastAcceptedId: high }, 9],
+  ] as const;
+  for (const [message, number] of numbers) assert.equal(highestNumberIn(message), number);
+});
+
+test('only messages of the expected types are accepted', () => {
+  const of = ['prepare', 'toString'];
+  assert.equal(wrongMessage(SAMPLES.prepare, of, UIDS), null);
+  const { instanceNumber: _, ...short } = SAMPLES.prepare;
+  assert.match(wrongMessage(short, of, UIDS) ?? '', /^message: instanceNumber is missing: /);
+  for (const other of [null, 'prepare', [SAMPLES.prepare]]) {
+    assert.match(wrongMessage(other, of, UIDS) ?? '', /^invalid message: expected an object, got /);
+  }
+  for (const other of [SAMPLES.accept, { ...SAMPLES.prepare, type: 'toString' }]) {
+    assert.match(wrongMessage(other, of, UIDS) ?? '', /^invalid message\.type: /);
+  }
+});
+
+test('a missing field is rejected at any depth', () => {
+  for (const message of EVERY_SAMPLE) {
+    for (const path of pathsOf(message)) {
+      if (path.length > 1 && TABLES_OF_SERVERS.includes(path[0] ?? '')) continue;
+      // Answers without these fields come from older servers. They are accepted, see below.
+      if (['reign', 'log', 'isFinal'].includes(path.join())) continue;
+      rejects(JSON.stringify(without({ seq: 1, ...message }, path)));
+    }
+  }
+});
+
+function without(record: object, [name = '', ...rest]: readonly string[]): object {
+  const entries = Object.entries(record).flatMap(([field, value]) => {
+    if (field !== name) return [[field, value]];
+    return rest.length === 0 ? [] : [[field, without(value, rest)]];
+  });
+  return Object.fromEntries(entries);
+}
+
+test('an additional field is rejected at any depth, whatever its name', () => {
+  const names = ['extra', '__proto__', 'constructor', 'toString', 'hasOwnProperty', '', 'seq '];
+  for (const message of EVERY_SAMPLE.filter((message) => !isReply(message))) {
+    const text = JSON.stringify({ seq: 1, ...message });
+    for (const at of [...text.matchAll(/\{/g)].map(({ index }) => index + 1)) {
+      for (const field of names.flatMap((name) => [`"${name}":null,`, `"${name}":{},`])) {
+        const more = text.slice(0, at) + field + text.slice(at);
+        assert.doesNotThrow(() => JSON.parse(more));
+        rejects(more);
+      }
+    }
+  }
+});
+
+test('a reply with unknown fields is accepted, and the fields are dropped', () => {
+  const { refused, status_report, members_report } = SAMPLES;
+  for (const message of EVERY_SAMPLE.filter(isReply)) {
+    for (const name of ['extra', '__proto__', 'toString', 'cluster']) {
+      const text = JSON.stringify({ seq: 1, ...message }).replace('{', `{"${name}":{"x":1},`);
+      assert.deepEqual(decodeText(text), { seq: 1, message }, text);
+    }
+  }
+  const [{ reign, log }, { members }] = [status_report, members_report];
+  for (const message of [
+    { ...status_report, reign: { ...reign, extra: 1 }, log: { ...log, extra: 1 } },
+    { ...members_report, members: { A: { ...members['A'], extra: 1 } } },
+  ]) {
+    assert.ok('message' in decodeText(JSON.stringify({ seq: 1, ...message })));
+  }
+  rejects(JSON.stringify({ seq: 1, ...refused, why: 7, extra: 1 }));
+});
+
+test('replies of the first release are accepted, and its clients can read current ones', () => {
+  const { refused, status_report, chosen, answered } = SAMPLES;
+  const { isFinal: _, ...refusedThen } = refused;
+  assert.deepEqual(decodeText(JSON.stringify({ seq: 1, ...refusedThen })), {
+    seq: 1,
+    message: refused,
+  });
+  assert.deepEqual(firstForm(refused), refusedThen);
+  const { reign: __, log: ___, ...statusThen } = status_report;
+  assert.deepEqual(decodeText(JSON.stringify({ seq: 1, ...statusThen })), {
+    seq: 1,
+    message: { ...statusThen, log: null },
+  });
+  assert.deepEqual(firstForm({ ...status_report, log: null }), statusThen);
+  assert.ok(status_report.log !== null);
+  const log = { ...status_report.log, usedBytes: 1, allowedBytes: 2 };
+  assert.deepEqual(firstForm({ ...status_report, log }), status_report);
+  assert.equal(firstForm(chosen), null, 'it is the same');
+  assert.deepEqual(firstForm({ ...answered, isVersion: true }), answered);
+});
+
+test('a batch may be as long as a value, and not a byte longer', () => {
+  for (const character of WORST_CHARACTERS) {
+    const largest = largestBatch(character);
+    assert.equal(encodedBytes(largest.batch), MAX_BATCH_BYTES);
+    const [first, ...others] = largest.batch as RequestedLink[];
+    const larger = { ...largest, batch: [{ ...first, update: `${first?.update}x` }, ...others] };
+    assert.ok('message' in decodeText(acceptOf(JSON.stringify(largest))));
+    rejects(acceptOf(JSON.stringify(larger)));
+  }
+});
+
+/** The largest batch: as many requests as allowed, the longest ids, and then this character. */
+function largestBatch(character: string): BatchLink {
+  const linkId = (n: number) => `A-ffffffff-${9_000_000_000_000_000 + n}`;
+  const all = Array.from({ length: MAX_IN_BATCH }, (_, n): RequestedLink => {
+    const client = n.toString(16).padStart(16, 'f');
+    return { request: `${client}-${MAX_NUMBER}-${MAX_NUMBER}`, update: '', id: linkId(n) };
+  });
+  const [first, ...others] = all as [RequestedLink, ...RequestedLink[]];
+  const left = MAX_BATCH_BYTES - encodedBytes(all);
+  const text = character.repeat(Math.floor(left / (encodedBytes(character) - 2)));
+  const padding = 'x'.repeat(left - encodedBytes(text) + 2);
+  return { batch: [{ ...first, update: text + padding }, ...others], id: linkId(999) };
+}
+
+/** Each field of each message, with the message's text that has a placeholder for that field. */
+const FIELDS = EVERY_SAMPLE.flatMap((message) =>
+  pathsOf({ seq: 1, ...message })
+    .filter(([name]) => name !== 'type')
+    .map((path) => ({
+      name: path.join('.'),
+      type: message.type,
+      text: withField(message, path, MARK),
+    })),
+);
+
+/** Returns the fields that accept this value, as a bare name if all messages with it agree. */
+function takersOf(raw: string): readonly string[] {
+  const value = raw.replace(/(.)\{([0-9]+)\}/g, (_, one: string, n: string) =>
+    one.repeat(Number(n)),
+  );
+  const taking = FIELDS.filter(({ text, name, type }) => {
+    const decoded = decodeText(text.replace(MARK, () => value));
+    if ('rejected' in decoded) {
+      assertRejected(decoded, `${type}.${name}: ${raw}`);
+      const [field = ''] = name.split('.');
+      const isNamed = decoded.rejected.includes(field) || decoded.rejected.startsWith('not JSON');
+      assert.ok(isNamed, `${type}.${name}: ${decoded.rejected}`);
+    }
+    return 'message' in decoded;
+  });
+  const count = (fields: typeof FIELDS, wanted: string) =>
+    fields.filter(({ name }) => name === wanted).length;
+  return taking.map(({ name, type }) =>
+    count(taking, name) === count(FIELDS, name) ? name : `${type}.${name}`,
+  );
+}
+
+/** Words in lines of 100 columns at most. */
+function wrapped(words: readonly string[], gap: string, indent: string): string {
+  const lines = [''];
+  for (const word of words) {
+    const line = `${lines.at(-1)}${lines.at(-1) === '' ? '' : gap}${word}`;
+    if (line.length <= 98 || lines.at(-1) === '') lines[lines.length - 1] = line;
+    else lines.push(word);
+  }
+  return lines.join(indent);
+}
+
+test('every field accepts exactly the values listed in `odd-values.txt`', () => {
+  const file = projectUrl('test/protocol/odd-values.txt');
+  const before = readFileSync(file, 'utf8');
+  const [comment = '', ...groups] = before.trimEnd().split('\n\n');
+  const valuesOf = (group: string) => (group.split('\n  ')[0] ?? '').split(/ {2}|\n/);
+  const groupsNow = new Map<string, string[]>();
+  for (const value of new Set(groups.flatMap(valuesOf))) {
+    const takers = wrapped([...new Set(takersOf(value))].sort(), ' ', '\n  ');
+    groupsNow.set(takers, [...(groupsNow.get(takers) ?? []), value]);
+  }
+  const now = [...groupsNow].map(([takers, all]) => {
+    return `${wrapped(all, '  ', '\n')}\n  ${takers || 'nobody'}`;
+  });
+  const after = `${[comment, ...now].join('\n\n')}\n`;
+  if (process.env['REWRITE'] === '1') writeFileSync(file, after);
+  else assert.equal(after, before);
+});
+
+test('the number of requests in a chain and of links in a batch is limited', () => {
+  const { catchup } = SAMPLES;
+  const isBelieved = (message: Message) =>
+    'message' in decodeText(JSON.stringify({ seq: 1, ...message }));
+  for (const isTooLong of [false, true]) {
+    const more = isTooLong ? 1 : 0;
+    const requests = Array.from({ length: MAX_REMEMBERED_CLIENTS + more }, (_, index) => {
+      return { ...remembered, client: index.toString(16).padStart(16, '0') };
+    });
+    assert.equal(isBelieved({ ...catchup, requests }), !isTooLong);
+    const links = Array.from({ length: MAX_IN_BATCH + more }, (_, n) => {
+      return { ...update, id: `A-0123abcd-${n + 1}` };
+    });
+    const proposalValue = { ...batch, batch: links } as Link;
+    assert.equal(isBelieved({ ...SAMPLES.accept, proposalValue }), !isTooLong);
+  }
+});
+
+test('only JSON objects with a type are accepted', () => {
+  const whyNot = (text: string) => JSON.stringify(decodeText(text));
+  assert.match(whyNot('{'), /not JSON/);
+  assert.match(whyNot('[]'), /expected an object/);
+  assert.match(whyNot('{"seq":1}'), /type is missing/);
+  const good = JSON.stringify({ seq: 1, ...SAMPLES.prepare });
+  const others = ['', ' ', 'hello', 'null', '1', '[{"type":"prepare"}]', '{"type":', '\0'];
+  const deep = `${'['.repeat(30_000)}${']'.repeat(30_000)}`;
+  for (const text of [...others, deep, `${good}${good}`, `${good},`, good.slice(0, -1)]) {
+    rejects(text);
+  }
+  const types = ['null', '1', '["prepare"]', '{}', '""', '"Prepare"', '"prepare "', '"\\u001b[2J"'];
+  const names = ['"__proto__"', '"constructor"', '"toString"', '"hasOwnProperty"', '"size"'];
+  for (const raw of [...types, ...names, `"${'x'.repeat(9_999)}"`, deep]) {
+    rejects(withField(SAMPLES.prepare, ['type'], raw));
+  }
+  for (const raw of [deep, '{"__proto__":{"polluted":1}}']) {
+    rejects(withField(SAMPLES.catchup, ['latestUpdateIds'], raw));
+  }
+  assert.equal('polluted' in {}, false);
+});
+
+test('bytes that are not UTF-8 are rejected', () => {
+  const good = encode(JSON.stringify({ seq: 1, ...SAMPLES.propose }));
+  const at = new TextDecoder().decode(good).indexOf('hello');
+  for (const bytes of [
+    [0xff],
+    [0xc0, 0xaf],
+    [0xed, 0xa0, 0x80],
+    [0xf4, 0x90, 0x80, 0x80],
+    [0x80],
+  ]) {
+    const bad = new Uint8Array([...good.subarray(0, at), ...bytes, ...good.subarray(at)]);
+    assertRejected(decodeDatagram(bad, UIDS), `${bytes}`);
+  }
+  const utf16 = new Uint8Array([...good].flatMap((byte) => [byte, 0]));
+  assertRejected(decodeDatagram(utf16, UIDS), 'UTF-16');
+  assertRejected(decodeDatagram(good.subarray(0, good.length - 3), UIDS), 'cut off');
+  assertRejected(decodeDatagram(new Uint8Array(), UIDS), 'empty');
+});
+
+test('a byte order mark is ignored before a datagram, and kept within a value', () => {
+  const message: Message = { type: 'propose', value: '\ufeffhello' };
+  const text = JSON.stringify({ seq: 1, ...message });
+  for (const both of [text, `\ufeff${text}`]) {
+    assert.deepEqual(decodeText(both), { seq: 1, message });
+  }
+  rejects(`\ufeff\ufeff${text}`);
+});
+
+test('a datagram that is too long for UDP is rejected', () => {
+  const padding = ' '.repeat(MAX_DATAGRAM_BYTES);
+  const good = JSON.stringify({ seq: 1, ...SAMPLES.prepare });
+  const fits = good + padding.slice(0, MAX_DATAGRAM_BYTES - good.length);
+  assert.ok('message' in decodeText(fits));
+  rejects(`${fits} `);
+});
+
+// Values of the characters that take the most room, as JSON text or as UTF-8.
+const WORST_CHARACTERS = [
+  'x',
+  '"',
+  '\\',
+  '\n',
+  '\0',
+  '\u001f',
+  '\u007f',
+  'ü',
+  '\u2028',
+  '漢',
+  '😀',
+];
+
+/** The longest value of this character alone, filled up to the limit with plain ones. */
+function largestValue(character: string): string {
+  const each = encodedBytes(character) - 2;
+  const value = character.repeat(Math.floor((MAX_VALUE_BYTES - 2) / each));
+  return value + 'x'.repeat(MAX_VALUE_BYTES - encodedBytes(value));
+}
+
+test('a value may have the maximum length, and not a byte more', () => {
+  for (const character of WORST_CHARACTERS) {
+    const largest = largestValue(character);
+    assert.equal(encodedBytes(largest), MAX_VALUE_BYTES);
+    const areBelieved = [largest, `${largest}x`].map((value) => {
+      return 'message' in decodeDatagram(encodeDatagram(1, { type: 'propose', value }), UIDS);
+    });
+    assert.deepEqual(areBelieved, [true, false], character);
+  }
+});
+
+const NINE = [...'ABCDEFGHI'];
+
+test('every message of maximum size fits into an authenticated datagram, and round-trips', () => {
+  for (const character of WORST_CHARACTERS) {
+    const batched = largestMessages('x', largestBatch(character));
+    for (const message of [...largestMessages(largestValue(character)), ...batched]) {
+      const cluster = isPeerMessage(message) ? clusterName(NINE, true) : null;
+      const bytes = encodeDatagram(MAX_NUMBER, message, cluster, true);
+      const isShort = bytes.length + MAX_ENVELOPE_BYTES <= MAX_DATAGRAM_BYTES;
+      assert.ok(isShort, `${message.type} of ${character}`);
+      assert.deepEqual(decodeDatagram(bytes, NINE, cluster), { seq: MAX_NUMBER, message });
+    }
+  }
+});
+
+const LONG_MS = 123_456_789_012_345.67;
+const LARGEST_AFTER = Array.from({ length: MAX_AFTER }, (_, index) => {
+  return MAX_NUMBER - MAX_AFTER + index;
+});
+
+/** The longest message of each type, with this value or this batch. */
+function largestMessages(value: string, batch: BatchLink | null = null): readonly Message[] {
+  const forAll = <T>(of: (uid: Uid) => T) => Object.fromEntries(NINE.map((uid) => [uid, of(uid)]));
+  const linkId = (uid: Uid) => `${uid}-ffffffff-9999999999999999`;
+  const client = (index: number) => index.toString(16).padStart(16, 'f');
+  const requestId = `${client(0)}-${MAX_NUMBER}-${MAX_NUMBER}`;
+  const link = batch ?? { update: value, id: linkId('I'), request: requestId };
+  const placed: PlacedLink = { placed: link, after: LARGEST_AFTER, id: linkId('I') };
+  const addresses = forAll(() => `${'h'.repeat(255)}:12345`);
+  const requests = Array.from({ length: MAX_REMEMBERED_CLIENTS }, (_, index) => {
+    return { client: client(index), number: MAX_NUMBER, instanceNumber: MAX_NUMBER };
+  });
+  /** The largest contents of fields, by their names and by the values that they have in samples. */
+  const byName: Readonly<Record<string, unknown>> = {
+    ...{ requestId, requests, link: placed, links: [link], text: '"'.repeat(MAX_PART) },
+    ...{ question: linkId('I'), id: linkId('I'), latestUpdateIds: forAll(linkId) },
+    ...{ value, currentValue: value, query: value, found: value, place: value },
+    ...{ proposalValue: link, lastAcceptedValue: link, after: LARGEST_AFTER },
+    ...{ remove: NINE, vote: addresses, join: addresses, follow: addresses },
+    ...{ answer: '\0'.repeat(200), why: '\0'.repeat(200), size: 'x'.repeat(200) },
+    ...{ latest: NINE.map(() => MAX_NUMBER), heardMs: forAll(() => LONG_MS) },
+    ...{ of: 2 ** 49, offset: 2 ** 49, total: 2 ** 29 },
+    clusterName: 'A B C D E F G H I with leases with a store with members',
+    members: forAll((uid) => ({ address: addresses[uid], role: 'voting', open: MAX_NUMBER })),
+  };
+  const enlarged = (sample: unknown, name = ''): unknown => {
+    if (sample === null) return null;
+    if (name in byName) return byName[name];
+    if (typeof sample === 'number') return name.endsWith('Ms') ? LONG_MS : MAX_NUMBER;
+    if (typeof sample === 'boolean') return false;
+    if (typeof sample !== 'object') return sample;
+    return Object.fromEntries(
+      Object.entries(sample).map(([field, given]) => [field, enlarged(given, field)]),
+    );
+  };
+  const seen = { link: placed, after: LARGEST_AFTER };
+  const { promise, accept } = SAMPLES;
+  return [
+    ...EVERY_SAMPLE,
+    { ...promise, lastAcceptedId: null, lastAcceptedValue: null, seen },
+    { ...accept, proposalValue: placed },
+  ].map((sample) => enlarged(sample) as Message);
+}
+
+function acceptOf(rawLink: string): string {
+  return withField(SAMPLES.accept, ['proposalValue'], rawLink);
+}

@@ -1,0 +1,28 @@
+/** Model-checks rejoining after disk loss, with more losses or more servers. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { exploreRejoin, type RejoinWorld } from '../lab/rejoin-explorer.ts';
+
+for (const world of [
+  { servers: 3, instances: 3, losses: 1 },
+  { servers: 3, instances: 2, losses: 2 },
+  { servers: 4, instances: 2, losses: 1 },
+]) {
+  const { servers, instances, losses } = world;
+  test(`rejoin is safe: ${servers} servers, ${instances} instances, ${losses} lost disks`, () => {
+    const { returns, violation } = exploreRejoin(world);
+    assert.equal(violation, null);
+    assert.ok(returns > 10_000);
+  });
+}
+
+const broken: readonly [string, Partial<RejoinWorld>, number][] = [
+  ['counts answers from before its disk loss', { oldAnswersCount: true }, 15],
+  ['also accepts answers from a server without a vote', { allAnswer: true }, 12],
+];
+for (const [what, change, steps] of broken) {
+  test(`a rejoining server votes twice if it ${what}, after ${steps} steps`, () => {
+    const { violation } = exploreRejoin({ servers: 3, instances: 3, losses: 2, ...change });
+    assert.equal(violation?.length, steps);
+  });
+}

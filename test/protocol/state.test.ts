@@ -1,0 +1,192 @@
+/** Tests the validation of a server state that is loaded from disk (`readServerState`). */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  type ChainState,
+  EMPTY_CHAIN,
+  type Link,
+  MAX_REMEMBERED_CLIENTS,
+} from '../../src/chain.ts';
+import { type ProposalId, type Uid, UNTOUCHED } from '../../src/composable-paxos.ts';
+import { acceptorOf, lostState, readServerState, type ServerState } from '../../src/state.ts';
+import { printable } from '../../src/trace/printable.ts';
+import { MAX_NUMBER, MAX_VALUE_BYTES, wrongStateField } from '../../src/wire/fields.ts';
+
+const UIDS = ['A', 'B', 'C'];
+const id = (number: number, uid: Uid): ProposalId => ({ number, uid });
+const link: Link = { update: 'x', id: 'B-0123abcd-1' };
+const chain: ChainState = {
+  currentValue: 'hello',
+  lease: { holder: 'C', id: 'C-0123abcd-2' },
+  latestUpdateIds: { A: 'A-0123abcd-1' },
+  requests: [{ client: '0123456789abcdef', number: 3, instanceNumber: 6 }],
+  forgottenUpTo: 0,
+};
+const FRESH: ServerState = {
+  uid: 'A',
+  members: UIDS,
+  instanceNumber: 1,
+  votesFrom: 1,
+  ...EMPTY_CHAIN,
+  ...UNTOUCHED,
+};
+const FULL: ServerState = {
+  uid: 'A',
+  members: UIDS,
+  instanceNumber: 7,
+  votesFrom: 3,
+  ...chain,
+  promisedId: id(5, 'C'),
+  acceptedId: id(4, 'B'),
+  acceptedValue: link,
+};
+
+/** Asserts that this state is rejected with this reason, in a message without control codes. */
+function refuses(stored: unknown, why: RegExp): void {
+  assert.throws(
+    () => readServerState(stored, 'A', UIDS),
+    (error) => {
+      assert.ok(error instanceof Error);
+      assert.match(error.message, why);
+      assert.match(error.message, /^(?:it|its) |: expected /);
+      assert.equal(error.message, printable(error.message));
+      return true;
+    },
+    JSON.stringify(stored),
+  );
+}
+
+test('a server reads the state that it has saved', () => {
+  const promiseOnly = { ...FULL, acceptedId: null, acceptedValue: null };
+  const justAccepted = { ...FULL, promisedId: FULL.acceptedId };
+  const lease = { ...FULL, acceptedValue: { lease: null, id: link.id } };
+  for (const state of [FRESH, FULL, promiseOnly, justAccepted, lease, lostState('A', UIDS)]) {
+    assert.deepEqual(readServerState(JSON.parse(JSON.stringify(state)), 'A', UIDS), state);
+  }
+});
+
+test('an old state without votesFrom votes from the first instance', () => {
+  const { votesFrom: _, ...old } = FULL;
+  assert.deepEqual(readServerState(old, 'A', UIDS), { ...FULL, votesFrom: 1 });
+});
+
+test('the largest state can be read', () => {
+  const uids = [...'ABCDEFGHI'];
+  const value = '\0'.repeat((MAX_VALUE_BYTES - 2) / 6);
+  const linkId = (uid: Uid) => `${uid}-ffffffff-9999999999999999`;
+  const client = (index: number) => index.toString(16).padStart(16, 'f');
+  const number = MAX_NUMBER;
+  const requests = Array.from({ length: MAX_REMEMBERED_CLIENTS }, (_, index) => {
+    return { client: client(index), number, instanceNumber: number };
+  });
+  const state: ServerState = {
+    uid: 'I',
+    members: uids,
+    instanceNumber: number,
+    votesFrom: number,
+    currentValue: value,
+    lease: { holder: 'I', id: linkId('I') },
+    latestUpdateIds: Object.fromEntries(uids.map((uid) => [uid, linkId(uid)])),
+    requests,
+    forgottenUpTo: number,
+    promisedId: id(number, 'I'),
+    acceptedId: id(number, 'I'),
+    acceptedValue: { update: value, id: linkId('I'), request: `${client(0)}-${number}-${number}` },
+  };
+  assert.deepEqual(readServerState(JSON.parse(JSON.stringify(state)), 'I', uids), state);
+});
+
+test('acceptorOf extracts the acceptor fields of a state', () => {
+  const { promisedId, acceptedId, acceptedValue } = FULL;
+  assert.deepEqual(acceptorOf(FULL), { promisedId, acceptedId, acceptedValue });
+  assert.deepEqual(acceptorOf(FRESH), UNTOUCHED);
+});
+
+test('the state of another server is refused', () => {
+  refuses({ ...FULL, uid: 'B' }, /belongs to server "B"/);
+  refuses({ ...FULL, uid: '\u001b[2J' }, /belongs to server/);
+  refuses({ ...FULL, uid: 'x'.repeat(9_999) }, /^.{1,60}$/);
+});
+
+test('a server outside of this cluster is refused', () => {
+  assert.throws(() => readServerState({ ...FULL, uid: 'D' }, 'D', UIDS), /invalid uid/);
+});
+
+test('a state that is not an object is refused', () => {
+  for (const stored of [undefined, null, true, 1, 'A', [], [FULL]]) {
+    refuses(stored, /JSON object/);
+  }
+});
+
+test('a state with a missing or additional field is refused', () => {
+  const given = ['votesFrom', 'members']; // optional: old states lack them
+  for (const name of Object.keys(FULL).filter((known) => !given.includes(known))) {
+    const rest = Object.fromEntries(Object.entries(FULL).filter(([field]) => field !== name));
+    refuses(rest, new RegExp(`${name} is missing`));
+  }
+  for (const name of ['extra', 'constructor', 'toString', '']) {
+    refuses({ ...FULL, [name]: null }, /^unknown field/);
+  }
+  refuses(JSON.parse(JSON.stringify(FULL).replace('{', '{"__proto__":{},')), /^unknown field/);
+});
+
+test('a state with a field of the wrong type is refused', () => {
+  const kinds = [undefined, true, -1, 0, 1.5, 2 ** 52 + 1, '', '\ud800', [], { number: 1 }];
+  for (const name of Object.keys(FULL)) {
+    for (const kind of kinds) {
+      const isText = kind === '' && name === 'currentValue';
+      const isEmptyTable = Array.isArray(kind) && name === 'requests';
+      const isMissing = kind === undefined && name === 'members';
+      const isNone = kind === 0 && name === 'forgottenUpTo';
+      if (isText || isEmptyTable || isNone || isMissing) continue;
+      refuses({ ...FULL, [name]: kind }, /^its|belongs|: expected /);
+    }
+  }
+});
+
+test('a state with an impossible proposal id is refused', () => {
+  const numbers = [0, -1, 1.5, '5', null, 2 ** 52 + 1].map((number) => ({ number, uid: 'C' }));
+  const uids = ['D', 'c', '', 1, null].map((uid) => ({ number: 5, uid }));
+  for (const wrong of [...numbers, ...uids]) {
+    refuses({ ...FULL, promisedId: wrong }, /promisedId.*: expected /);
+    refuses({ ...FULL, acceptedId: wrong }, /acceptedId.*: expected /);
+  }
+  const largest = { ...FULL, promisedId: id(2 ** 52, 'C') };
+  assert.deepEqual(readServerState(largest, 'A', UIDS), largest);
+});
+
+test('the state of another cluster is refused, whether that is larger or smaller', () => {
+  for (const members of [['A'], ['A', 'B'], [...UIDS, 'D'], ['A', 'B', 'D'], []]) {
+    refuses({ ...FULL, members }, /^its state belongs to cluster .*, not A B C/);
+  }
+  const members = ['A', 'B', 'C', 'D', 'E'];
+  // The cluster mismatch is reported first, even if other fields name foreign servers.
+  refuses({ ...FULL, members, promisedId: id(9, 'E') }, /to cluster A B C D E, not A B C/);
+  for (const wrong of [null, 'A B C', [['A'], 'B', 'C'], ['A', 'B', 1], ['\u001b[2J']]) {
+    refuses(
+      { ...FULL, members: wrong },
+      /^its members are invalid: expected a list of server names$/,
+    );
+  }
+  for (const wrong of [null, 'ABC', { 0: 'A' }, ['A', 'D'], ['A', 1]]) {
+    assert.match(wrongStateField({ ...FULL, members: wrong }, UIDS) ?? '', /^invalid members/);
+  }
+  const reversed = { ...FULL, members: UIDS.toReversed() };
+  assert.deepEqual(readServerState(reversed, 'A', UIDS), reversed);
+});
+
+test('an old state without members adopts the cluster that loads it', () => {
+  const { members: _, ...old } = FULL;
+  assert.deepEqual(readServerState(old, 'A', UIDS), FULL);
+});
+
+test('a promise below the accepted id is refused', () => {
+  for (const promisedId of [null, id(4, 'A'), id(3, 'C')]) {
+    refuses({ ...FULL, promisedId }, /promised id is lower/);
+  }
+});
+
+test('an accepted id without its value is refused, and so is a value without its id', () => {
+  refuses({ ...FULL, acceptedId: null }, /without/);
+  refuses({ ...FULL, acceptedValue: null }, /without/);
+});

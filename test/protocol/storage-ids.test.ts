@@ -1,0 +1,327 @@
+/** The storage id check: its rules, its safety argument and its encoding. */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import fc from 'fast-check';
+import { quorumOf, type Uid } from '../../src/composable-paxos.ts';
+import { drawFor } from '../../src/learn/simulation/draw.ts';
+import { run } from '../../src/learn/simulation/run.ts';
+import { StorageIdExchange } from '../../src/shell/net/storage-id-exchange.ts';
+import {
+  type IdRecord,
+  StorageIdCheck,
+  UNKNOWN_ID,
+  WrongStorageError,
+} from '../../src/trouble/storage-ids.ts';
+import { claimBytesOf, decodeClaim, encodeClaim } from '../../src/wire/claims.ts';
+import { decodeDatagram, encodeDatagram, releaseOf, showsState } from '../../src/wire/datagrams.ts';
+
+let idsDrawn = 0;
+
+/** A server with a disk in memory. It is new, and saves its first state right after its start. */
+class Server {
+  readonly uid: Uid;
+  readonly uids: readonly Uid[];
+  readonly quorum: number;
+  votes = true;
+  votesFrom: number | null = 1;
+  hasState: boolean;
+  record: IdRecord | null = null;
+  saves = 0;
+  check: StorageIdCheck;
+
+  constructor(uid: Uid, { servers = 'ABC', hasState = true, isUpgraded = false } = {}) {
+    this.uid = uid;
+    this.uids = [...servers];
+    this.quorum = quorumOf(servers.length);
+    this.hasState = isUpgraded;
+    this.check = this.restart();
+    this.hasState = hasState;
+  }
+
+  restart(): StorageIdCheck {
+    idsDrawn += 1;
+    this.check = new StorageIdCheck(this, this, () => idsDrawn / 2 ** 32);
+    return this.check;
+  }
+
+  load() {
+    return this.record;
+  }
+
+  save(record: IdRecord) {
+    this.record = record;
+    this.saves += 1;
+  }
+
+  /** Receives a message from `sender`, and returns what the check did with it. */
+  hear(sender: Server, type = 'promise', claim = sender.check.claim()) {
+    try {
+      return this.check.admit(sender.uid, claim, type) === null ? 'counts' : 'drops';
+    } catch (error) {
+      if (error instanceof WrongStorageError) return 'stops';
+      throw error;
+    }
+  }
+}
+
+function rejoined(uid: Uid, votesFrom: number): Server {
+  return Object.assign(new Server(uid), { votesFrom });
+}
+
+suite('StorageIdCheck', () => {
+  test('drops a known peer under another id, also after a restart', () => {
+    const [a, b] = [new Server('A'), new Server('B')];
+    assert.equal(a.hear(b), 'counts');
+    a.restart();
+    b.restart();
+    assert.equal(a.hear(new Server('B')), 'drops');
+    assert.equal(a.hear(new Server('B', { hasState: false }), 'sync_request'), 'drops');
+    assert.equal(a.hear(b), 'counts');
+  });
+
+  test('stops a server whose peer has recorded another id for it', () => {
+    const a = new Server('A');
+    a.hear(new Server('B'));
+    assert.equal(new Server('B').hear(a), 'stops');
+  });
+
+  test('learns the ids of servers that it has never heard from its peers', () => {
+    const [a, c] = [new Server('A'), new Server('C')];
+    a.hear(new Server('B'));
+    c.hear(a);
+    assert.equal(c.hear(new Server('B')), 'drops');
+  });
+
+  test('keeps two servers apart that have counted different states of a third', () => {
+    const [a, c] = [new Server('A'), new Server('C')];
+    a.hear(new Server('B'));
+    c.hear(new Server('B'));
+    assert.deepEqual([a.hear(c), c.hear(a)], ['drops', 'drops']);
+    a.hear(rejoined('B', 5));
+    assert.deepEqual([a.hear(c), c.hear(a)], ['counts', 'counts'], 'a rejoin settles it');
+  });
+
+  test('records nothing from a sender whose address belongs to another server', () => {
+    const [a, b] = [new Server('A'), new Server('B')];
+    assert.match(a.check.admit('C', b.check.claim(), 'promise')?.why ?? '', /it is B/);
+    assert.deepEqual([a.hear(new Server('C')), a.hear(b)], ['counts', 'counts']);
+  });
+
+  test('writes to disk only when it learns something', () => {
+    const [a, b] = [new Server('A'), new Server('B')];
+    a.hear(b);
+    b.hear(a);
+    const saves = [a.saves, b.saves];
+    for (const server of [a, b]) server.restart();
+    assert.deepEqual([a.hear(b), b.hear(a)], ['counts', 'counts']);
+    assert.deepEqual([a.saves, b.saves], saves);
+    assert.equal(a.check.claim(), a.check.claim());
+  });
+
+  test('binds a server without a state by any message except a poll', () => {
+    const [a, b] = [new Server('A'), new Server('B', { hasState: false })];
+    a.hear(new Server('B', { hasState: false }), 'sync_request');
+    a.hear(new Server('B', { hasState: false }), 'progress');
+    assert.equal(a.hear(b, 'sync_request'), 'counts');
+    assert.equal(a.hear(b, 'rejoin_answer'), 'counts');
+    assert.equal(a.hear(new Server('B', { hasState: false }), 'sync_request'), 'drops');
+    b.restart();
+    assert.equal(b.hear(a), 'counts', 'its id survives a restart without a state');
+  });
+
+  test('draws a new id if the state is gone and the record is left', () => {
+    const [a, b] = [new Server('A'), new Server('B')];
+    a.hear(b);
+    b.hasState = false;
+    b.restart();
+    assert.equal(a.hear(b), 'drops');
+  });
+
+  test('lets each rejoin replace the id, and refuses the earlier states', () => {
+    const [a, original] = [new Server('A'), new Server('B')];
+    a.hear(original);
+    const waiting = Object.assign(new Server('B'), { votes: false, votesFrom: null });
+    assert.deepEqual([a.hear(waiting), waiting.hear(a)], ['counts', 'counts']);
+    assert.equal(rejoined('B', 9).hear(a), 'counts');
+    assert.equal(a.hear(rejoined('B', 9)), 'counts');
+    assert.equal(a.hear(rejoined('B', 10)), 'counts');
+    for (const earlier of [original, rejoined('B', 9)]) {
+      assert.deepEqual([a.hear(earlier), earlier.hear(a)], ['drops', 'stops']);
+    }
+  });
+
+  test('checks the id of a server as soon as that server has a vote', () => {
+    const a = new Server('A');
+    a.hear(new Server('B'));
+    const b = Object.assign(new Server('B'), { votes: false });
+    const claim = a.check.claim();
+    for (const _ of [1, 2]) assert.equal(b.hear(a, 'promise', claim), 'counts');
+    b.votes = true;
+    assert.equal(b.hear(a, 'promise', claim), 'stops');
+  });
+
+  test('stops a server from another cluster only when a quorum refuses it', () => {
+    const acquainted = () => {
+      const servers = ['A', 'B', 'C'].map((uid) => new Server(uid));
+      for (const one of servers) for (const other of servers) if (one !== other) one.hear(other);
+      return servers as [Server, Server, Server];
+    };
+    const [a, , c] = acquainted();
+    const [, stray] = acquainted();
+    assert.deepEqual([a.hear(stray), c.hear(stray)], ['drops', 'drops']);
+    assert.deepEqual([stray.hear(a), stray.hear(a), stray.hear(c)], ['drops', 'drops', 'stops']);
+  });
+
+  test('refuses an empty disk, but not an upgraded state, of a peer that sent no id', () => {
+    const [a, c] = [new Server('A'), new Server('C')];
+    a.check.admitWithoutClaim('B', true);
+    a.restart();
+    const wiped = new Server('B', { servers: 'ABCDE' });
+    wiped.check.admitWithoutClaim('D', true); // another older server does not vouch for it
+    c.hear(wiped);
+    assert.equal(a.hear(c), 'counts');
+    const d = new Server('D');
+    d.hear(a);
+    assert.equal(d.record?.peers['B'], undefined, 'a record without an id is not passed on');
+    assert.deepEqual([a.hear(wiped), wiped.hear(a)], ['drops', 'stops']);
+    const upgraded = new Server('B', { isUpgraded: true });
+    assert.deepEqual([upgraded.hear(a), a.hear(upgraded)], ['counts', 'counts']);
+    assert.equal(a.hear(new Server('B', { isUpgraded: true })), 'drops');
+  });
+
+  test('accepts a new state that has voted among servers without ids', () => {
+    const b = new Server('B');
+    b.check.admitWithoutClaim('A', false);
+    const upgraded = new Server('A', { isUpgraded: true });
+    upgraded.check.addOlderPeer('B', true);
+    assert.deepEqual([upgraded.hear(b), b.hear(upgraded)], ['counts', 'counts']);
+  });
+
+  test('never counts an empty disk together with a server that knew the old one', () => {
+    const step = fc.tuple(
+      fc.nat(4),
+      fc.nat(4),
+      fc.nat(),
+      fc.constantFrom('send', 'send', 'restart'),
+    );
+    const steps = fc.array(step, { maxLength: 40, size: 'max' });
+    const property = fc.property(steps, steps, (before, after) => {
+      const servers = [...'ABCDE'].map((uid) => new Server(uid, { servers: 'ABCDE' }));
+      const oldId = servers[1]?.check.claim().id;
+      // Claims are kept, so that any of them can arrive late.
+      const sent = servers.map(() => [] as ReturnType<StorageIdCheck['claim']>[]);
+      const counted = servers.map(() => new Set<string>());
+      const play = ([from, to, choice, what]: (typeof before)[number]) => {
+        const [sender, receiver, claims = []] = [servers[from], servers[to], sent[from]];
+        if (sender === undefined || receiver === undefined || from === to) return;
+        if (what === 'restart') receiver.restart();
+        claims.push(sender.check.claim());
+        const claim = claims[choice % claims.length];
+        if (claim === undefined || receiver.hear(sender, 'promise', claim) !== 'counts') return;
+        if (from === 1 && claim.id !== oldId) counted[to]?.add('new B');
+        if (claim.peers['B'] === oldId) counted[to]?.add('knows old B');
+      };
+      before.forEach(play);
+      servers[1] = new Server('B', { servers: 'ABCDE' });
+      counted[1] = new Set(['new B']);
+      after.forEach(play);
+      for (const [index, kinds] of counted.entries()) {
+        if (servers[index]?.record?.peers['B'] === oldId) kinds.add('knows old B');
+        assert.ok(kinds.size < 2, `server ${index} has counted both`);
+      }
+    });
+    fc.assert(property, { seed: 1, numRuns: 300 });
+  });
+});
+
+suite('A claim in a datagram', () => {
+  const message = {
+    type: 'prepare',
+    instanceNumber: 1,
+    proposalId: { number: 2, uid: 'A' },
+  } as const;
+
+  test('is decoded as it was encoded, and changes nothing for a reader of the JSON', () => {
+    const longest = Object.fromEntries([...'ABCDEFGHI'].map((uid) => [`${uid}9999`, 'ffffffff']));
+    for (const peers of [{}, { B: 'r7', C2: UNKNOWN_ID }, longest]) {
+      for (const [id, hasState] of [
+        [null, true],
+        ['0a1b2c3d', false],
+        ['r12', true],
+      ] as const) {
+        const olderPeers = Object.keys(peers);
+        const claim = { uid: 'D2', id, hasState, predatesId: id === null, olderPeers, peers };
+        const bytes = encodeDatagram(7, message, 'A B C', encodeClaim(claim));
+        assert.deepEqual(decodeClaim(claimBytesOf(bytes)), claim);
+        assert.deepEqual(decodeDatagram(bytes, ['A'], 'A B C'), { seq: 7, message });
+        assert.equal(showsState(bytes, { type: 'propose', value: 'no vote' }), hasState);
+        assert.equal(releaseOf(bytes), releaseOf(encodeDatagram(7, message, 'A B C')));
+      }
+    }
+  });
+
+  test('is not found in ordinary white space', () => {
+    for (const end of ['', '\n', ' \n', '\r\n', ' '.repeat(7), '\t'.repeat(13)]) {
+      assert.equal(decodeClaim(claimBytesOf(Buffer.from(`{}${end}`))), null);
+    }
+  });
+});
+
+suite('StorageIdExchange', () => {
+  function exchangeOf(server: Server) {
+    const sent: Uint8Array[] = [];
+    const send = (_to: Uid, datagram: Uint8Array) => void sent.push(datagram);
+    const options = { check: server.check, storage: server, send, onDisagreement: () => {} };
+    return { exchange: new StorageIdExchange(options), sent };
+  }
+
+  test('answers the query of an older server with whether it has recorded that server', () => {
+    const a = new Server('A');
+    a.hear(new Server('B'));
+    const { exchange, sent } = exchangeOf(a);
+    for (const uid of ['B', 'C']) assert.ok(exchange.receiveControl(uid, Uint8Array.of(4)));
+    assert.deepEqual(
+      sent.map((reply) => [...reply.subarray(0, 2)]),
+      [
+        [5, 1],
+        [5, 0],
+      ],
+    );
+  });
+
+  test('reports a refusal once, even if several peers send one', async () => {
+    const { exchange } = exchangeOf(new Server('B', { hasState: false }));
+    const started = exchange.queryPeers(['A', 'C']);
+    exchange.receiveControl('A', Uint8Array.of(5, 1));
+    await assert.rejects(started, WrongStorageError);
+    assert.doesNotThrow(() => exchange.receiveControl('C', Uint8Array.of(5, 1)));
+  });
+
+  test('ignores the "yes" of an older server once this server has saved a state', async () => {
+    const b = new Server('B', { hasState: false });
+    const { exchange } = exchangeOf(b);
+    const started = exchange.queryPeers(['A']);
+    b.hasState = true;
+    exchange.receiveControl('A', Uint8Array.of(5, 1));
+    await assert.doesNotReject(started);
+  });
+});
+
+suite('The simulator with wiped disks', () => {
+  const KINDS = [{}, { leases: true }, { store: true }, { members: true }, { leaderless: true }];
+  for (const kind of KINDS) {
+    test(`refuses the wiped servers and finds no violation: ${JSON.stringify(kind)}`, () => {
+      const variant = { leases: false, ...kind };
+      let refusals = 0;
+      for (let seed = 1; refusals === 0; seed += 1) {
+        assert.ok(seed < 50, 'no wiped server was refused');
+        const schedule = drawFor(variant, seed, 3, 40, ['wiped disks']);
+        if (!schedule.faults.includes('wiped disks')) continue;
+        const { violation } = run(schedule, variant, (event) => {
+          if (event.event === 'reject' && event.why.includes('another state')) refusals += 1;
+        });
+        assert.equal(violation, null);
+      }
+    });
+  }
+});

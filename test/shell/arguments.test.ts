@@ -1,0 +1,232 @@
+/** Command lines as people type them: mistyped flags, `~` in paths, and flags that npm keeps. */
+import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { suite, type TestContext, test } from 'node:test';
+import { Command } from 'commander';
+import { wholeCommand } from '../../src/beyond/shell/server-options.ts';
+import { OTHER_FLAGS } from '../../src/beyond/shell/short-help.ts';
+import { readClientOptions } from '../../src/programs/client/options.ts';
+import { FLAGS, readPlainOptions } from '../../src/shell/plain-options.ts';
+import { onSignal, parseArguments } from '../../src/shell/program.ts';
+import { UsageError } from '../../src/shell/runtime/failure.ts';
+import { temporaryDirectory } from '../support/processes.ts';
+
+function parse(...args: string[]) {
+  const command = new Command('draw')
+    .argument('[file]')
+    .option('--master')
+    .option('--verbose')
+    .option('--seed <N>')
+    .option('--runs <N>')
+    .option('-o, --output <FILE>')
+    .option('--state-dir <DIR>', '', '~/default');
+  const operands = parseArguments(command, args);
+  return { operands, flags: command.opts() };
+}
+
+/** Returns the message of the `UsageError` that `act` throws. */
+function refusalOf(act: () => unknown): string {
+  try {
+    act();
+  } catch (error) {
+    assert.ok(error instanceof UsageError, String(error));
+    return error.message;
+  }
+  assert.fail('it was accepted');
+}
+
+/** Sets environment variables until the test ends. Removes those of the npm that runs the tests. */
+function setEnvironment(t: TestContext, variables: Readonly<Record<string, string>>): void {
+  const before = { ...process.env };
+  const replace = (values: NodeJS.ProcessEnv) => {
+    for (const name of Object.keys(process.env)) delete process.env[name];
+    Object.assign(process.env, values);
+  };
+  const kept = Object.entries(before).filter(([name]) => !/^npm_/i.test(name));
+  replace({ ...Object.fromEntries(kept), ...variables });
+  t.after(() => replace(before));
+}
+
+/** Pretends that `npm run x` started this process, with these settings. */
+function startByNpm(t: TestContext, settings: Readonly<Record<string, string>> = {}): void {
+  const all = Object.entries({ user_agent: 'npm/11.0.0', ...settings });
+  setEnvironment(t, {
+    npm_lifecycle_event: 'x',
+    npm_package_json: resolve('package.json'),
+    npm_lifecycle_script: `node ${process.argv[1]}`,
+    ...Object.fromEntries(all.map(([name, value]) => [`npm_config_${name}`, value])),
+  });
+}
+
+function captureWarnings(t: TestContext): readonly string[] {
+  const warnings: string[] = [];
+  t.mock.method(console, 'error', (line: string) => warnings.push(line));
+  return warnings;
+}
+
+suite('A mistyped flag', () => {
+  for (const [typed, corrected] of [
+    [['--mastr'], '--master'],
+    [['--matser', '--seed', '5'], '--master --seed 5'],
+    [['-master'], '--master'],
+    [['--MASTER'], '--master'],
+    [['--master=true'], '--master'],
+    [['a.txt', '\u2014master'], 'a.txt --master'],
+    [['a.txt', 'master'], 'a.txt --master'],
+    [['--stateDir=my state'], '--state-dir "my state"'],
+    [['--state', 'x'], '--state-dir x'],
+    [['--seed 5'], '--seed 5'],
+    [['a.txt', '--seed', '=', '5'], 'a.txt --seed 5'],
+    [['-output', 'x.svg'], '--output x.svg'],
+    [['--', 'a.txt', '--master'], 'a.txt --master'],
+  ] as const) {
+    test(`in ${JSON.stringify(typed)} is refused with the corrected command`, () => {
+      const [, advice] = refusalOf(() => parse(...typed)).split('; try: ');
+      assert.equal(advice, `npm run draw -- ${corrected}`);
+    });
+  }
+
+  test('gets no correction that would be refused, too', () => {
+    assert.match(
+      refusalOf(() => parse('--mastr', '--nonsense')),
+      /; see --help$/,
+    );
+    assert.match(
+      refusalOf(() => parse('a', 'b')),
+      /^too many arguments: "b" .*; see --help$/,
+    );
+  });
+
+  test('is not taken for the value of the flag before it', () => {
+    assert.match(
+      refusalOf(() => parse('--state-dir', '--master')),
+      /^--state-dir needs a value/,
+    );
+  });
+
+  test('of another part is recognised by a server of part I', async () => {
+    await assert.rejects(readPlainOptions(['A', 'store']), /try: .* A --store$/);
+    const known = [...Object.values(FLAGS).flat(), ...OTHER_FLAGS].map(([flags]) => flags);
+    const all = wholeCommand().options.map(({ flags }) => flags);
+    assert.deepEqual(known.toSorted(), all.toSorted());
+  });
+});
+
+suite('A value on the command line', () => {
+  test('loses stray whitespace, and so does a flag', () => {
+    const { operands, flags } = parse(' a.txt ', '--seed', ' 5\r', '--master\r');
+    assert.deepEqual([operands, flags['seed'], flags['master']], [['a.txt'], '5', true]);
+  });
+
+  test('has ~ and $HOME expanded if it is a path, also as a default', (t) => {
+    const home = temporaryDirectory(t);
+    setEnvironment(t, { HOME: home, USERPROFILE: home });
+    const { operands, flags } = parse('~', '--output=$HOME/x.svg', '--seed', '~');
+    assert.deepEqual(operands, [home]);
+    const paths = { output: join(home, 'x.svg'), stateDir: join(home, 'default') };
+    assert.deepEqual(flags, { ...paths, seed: '~' });
+    assert.deepEqual(parse('~a.txt').operands, ['~a.txt']);
+    assert.match(
+      refusalOf(() => parse('~bob/a.txt')),
+      /use ~\/ or an absolute path/,
+    );
+  });
+
+  test('is taken literally, with a warning, if that path exists: it may hold state', (t) => {
+    const [before, directory] = [process.cwd(), temporaryDirectory(t)];
+    const warnings = captureWarnings(t);
+    mkdirSync(join(directory, '~', 'paxos'), { recursive: true });
+    process.chdir(directory);
+    try {
+      assert.equal(parse('--state-dir=~/paxos').flags['stateDir'], '~/paxos');
+    } finally {
+      process.chdir(before);
+    }
+    assert.match(
+      warnings.join('\n'),
+      /^warning: "~\/paxos" is taken literally, because .* exists$/,
+    );
+  });
+});
+
+suite('A flag that npm has kept', () => {
+  for (const [settings, args, corrected] of [
+    [{ master: 'true' }, [], '--master'],
+    [{ mastr: 'true' }, ['a.txt'], 'a.txt --master'],
+    [{ seed: '5' }, [], '--seed 5'],
+    [{ seed: 'true', o: 'true' }, ['x.svg', '5'], '--output x.svg --seed 5'],
+    [{ seed: 'true', runs: 'true' }, ['1', '2'], '--runs N --seed N'],
+    [{ o: 'true' }, ['a.txt', 'x.svg'], '… --output FILE'],
+    [{ master: 'true', loglevel: 'verbose' }, [], '--master --verbose'],
+  ] as const) {
+    test(`as ${JSON.stringify(settings)} is refused with the corrected command`, (t) => {
+      startByNpm(t, settings);
+      const [, advice] = refusalOf(() => parse(...args)).split(', as in: ');
+      assert.equal(advice, `npm run x -- ${corrected}`);
+    });
+  }
+
+  for (const [settings, corrected] of [
+    [{ read_only: 'true' }, 'A --read'],
+    [{ replace_registry_host: 'B=D' }, 'A --replace B=D'],
+    [{ all: 'true', yes: 'true' }, 'A --any'],
+    [{ 5: 'true' }, 'A -5'],
+  ] as const) {
+    test(`as ${JSON.stringify(settings)} is recognised by the client`, (t) => {
+      startByNpm(t, settings);
+      assert.ok(refusalOf(() => readClientOptions(['A'], 'keys')).endsWith(`-- ${corrected}`));
+    });
+  }
+
+  test('is recognised by a server of part I if it belongs to another part', async (t) => {
+    startByNpm(t, { store: 'true' });
+    await assert.rejects(readPlainOptions(['A']), /npm run x -- A --store$/);
+  });
+
+  test('gets only a warning if npm has the same flag', (t) => {
+    startByNpm(t, { loglevel: 'verbose' });
+    const warnings = captureWarnings(t);
+    assert.equal(parse().flags['verbose'], undefined);
+    assert.match(warnings.join('\n'), /^warning: npm kept --verbose .* npm run x -- --verbose$/);
+  });
+
+  test('is not confused with a setting in .npmrc, or with a flag that was passed on', (t) => {
+    const userconfig = join(temporaryDirectory(t), 'npmrc');
+    writeFileSync(userconfig, '; settings\nstate-dir = /cache\n');
+    startByNpm(t, { userconfig, state_dir: '/cache', seed: '1' });
+    assert.equal(parse('--seed=2').flags['seed'], '2');
+  });
+
+  test("does not concern a script of the user's own package", (t) => {
+    const manifest = join(temporaryDirectory(t), 'package.json');
+    writeFileSync(manifest, '{}');
+    startByNpm(t, { master: 'true' });
+    process.env['npm_package_json'] = manifest;
+    assert.deepEqual(parse().operands, []);
+  });
+
+  test('does not concern a program that the script has started in turn', (t) => {
+    startByNpm(t, { master: 'true' });
+    process.env['npm_lifecycle_script'] = 'node other.ts';
+    assert.deepEqual(parse().operands, []);
+  });
+});
+
+test('The -- that pnpm passes on is ignored', (t) => {
+  startByNpm(t, { user_agent: 'pnpm/10.0.0' });
+  assert.equal(parse('--', '--master').flags['master'], true);
+});
+
+test('onSignal ignores the copy of a signal that npm forwards, but not a second keypress', (t) => {
+  startByNpm(t);
+  let [nowMs, calls] = [0, 0];
+  t.mock.method(performance, 'now', () => nowMs);
+  t.after(onSignal('SIGWINCH', () => (calls += 1)));
+  const callsAt = (ms: number) => {
+    nowMs = ms;
+    process.emit('SIGWINCH');
+    return calls;
+  };
+  assert.deepEqual([0, 5, 1_000].map(callsAt), [1, 1, 2]);
+});

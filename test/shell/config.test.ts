@@ -1,0 +1,283 @@
+/** Tests the parsing and validation of cluster files and server options. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import { suite, test } from 'node:test';
+import { DEFAULT_CLUSTER } from '../../config.ts';
+import { describeKind, type Kind, TRAITS, whyNoKind } from '../../src/beyond/kinds.ts';
+import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
+import { named } from '../../src/programs/common/named.ts';
+import { addressOf, parseCluster, readClusterFile } from '../../src/shell/config/cluster-file.ts';
+import { whyNotBound } from '../../src/shell/net/udp-socket.ts';
+import { wantsColour } from '../../src/shell/output/terminal.ts';
+import { UsageError } from '../../src/shell/runtime/failure.ts';
+import { temporaryDirectory } from '../support/processes.ts';
+import { projectUrl } from '../support/project.ts';
+
+suite('A cluster', () => {
+  test('from config.ts has three servers on this machine', () => {
+    const cluster = parseCluster(DEFAULT_CLUSTER);
+    assert.deepEqual([...cluster.keys()], ['A', 'B', 'C']);
+    assert.deepEqual(cluster.get('C'), { host: '127.0.0.1', port: 1236 });
+  });
+
+  test('may have one server or nine, with names, IPv4 and IPv6 addresses', () => {
+    assert.equal(parseCluster({ Q: 'three.example:1' }).get('Q')?.host, 'three.example');
+    assert.deepEqual(parseCluster({ Q: '[0:0::1]:65535' }).get('Q'), { host: '::1', port: 65_535 });
+    assert.equal(parseCluster(servers(9)).size, 9);
+    const linkLocal = parseCluster({ Q: '[FE80::0:1%eth0]:1234' }).get('Q');
+    assert.deepEqual(linkLocal, { host: 'fe80::1%eth0', port: 1_234 });
+  });
+
+  test('is parsed from the example in the comment of cluster.ts', () => {
+    const source = readFileSync(projectUrl('src/shell/config/cluster.ts'), 'utf8');
+    const [, example = ''] = /`(\{"A": [^`]+\})`/.exec(source) ?? [];
+    const hosts = [...parseCluster(JSON.parse(example.replaceAll('\n *', ''))).values()];
+    const families = new Set(hosts.map(({ host }) => isIP(host)));
+    assert.deepEqual(families, new Set([4, 0])); // 0 is a host name
+  });
+
+  test('lists its servers in the order of their names, however it is written', () => {
+    assert.deepEqual([...parseCluster({ B: 'b:1', A: 'a:1' }).keys()], ['A', 'B']);
+  });
+
+  test('may have lower-case names and stray whitespace', () => {
+    const cluster = parseCluster({ 'b ': ' b.example: 2 ', a: 'a:1' });
+    assert.deepEqual([...cluster], [...parseCluster({ A: 'a:1', B: 'b.example:2' })]);
+  });
+
+  const bad: [string, unknown, RegExp][] = [
+    ['is not an object', ['127.0.0.1:1234'], /not an object/],
+    ['is null', null, /not an object/],
+    ['is empty', {}, /names no server/],
+    ['has ten servers', servers(10), /10 servers, but the maximum is 9/],
+    ['has a uid of two letters', { AB: 'a:1' }, /invalid server name "AB"/],
+    ['names a server twice', { A: 'a:1', a: 'a:2' }, /it names A twice/],
+    ['has a version that is text', { version: '1.0', A: 'a:1' }, /must be a whole number/],
+    [
+      'has a uid called __proto__',
+      JSON.parse('{"__proto__": "a:1"}'),
+      /invalid server name "__proto__"/,
+    ],
+    ['has a number for an address', { A: 1234 }, /address of A must be .* not 1234/],
+    ['has no port', { A: '10.0.0.1' }, /address of A/],
+    ['has port 0', { A: '10.0.0.1:0' }, /address of A/],
+    ['has a port too high', { A: '10.0.0.1:65536' }, /address of A/],
+    ['has a bare IPv6 address', { A: '::1:1234' }, /address of A/],
+    ['has a bad IPv6 address', { A: '[1::2::3]:1234' }, /address of A/],
+    ['has a zone without a name', { A: '[fe80::1%]:1234' }, /address of A/],
+    ['has a wildcard address', { A: '0.0.0.0:1234' }, /others can send to/],
+    ['has one address twice', { A: '[::1]:1', B: '[0:0::1]:1' }, /A and B have the same address/],
+  ];
+  for (const [what, written, says] of bad) {
+    test(`that ${what} is refused`, () => {
+      assert.throws(() => parseCluster(written), says);
+    });
+  }
+
+  test('lists its servers in the error if an unknown server is requested', () => {
+    const ask = () => addressOf(parseCluster(servers(2)), 'X');
+    assert.throws(ask, /there is no server X in this cluster, only A, B/);
+  });
+});
+
+suite('A cluster file', () => {
+  const refusals: [string, string, RegExp][] = [
+    ['is not JSON', '{"A": ', /cannot be used: line 1 is not JSON/],
+    ['has a bad address', '{\n// "B": "b:1",\n"A": "a:1",\n"B": "b"}', /line 4: the address of B/],
+    ['has an address twice', '{"B": "a:1",\n"A": "a:1"}', /line 2: B and A have the same address/],
+    ['is not a cluster', '[]', /cannot be used: it is not an object/],
+  ];
+  for (const [what, text, says] of refusals) {
+    test(`that ${what} is named in the error`, (t) => {
+      const file = join(temporaryDirectory(t), 'cluster.json');
+      writeFileSync(file, text);
+      assert.throws(() => readClusterFile(file), isUsageError(says));
+      assert.throws(() => readClusterFile(file), /cluster\.json/);
+    });
+  }
+
+  test('that does not exist is a usage error', () => {
+    const read = () => readClusterFile('no-such-file.json');
+    assert.throws(read, isUsageError(/no-such-file\.json .* no such file or directory/));
+  });
+});
+
+suite('The options of a server', () => {
+  test('default to no master, no rejoin, no trace and no injected faults', () => {
+    const options = readServerOptions(['A']);
+    assert.equal(options.uid, 'A');
+    assert.equal(options.isMaster, false);
+    assert.equal(options.rejoins, false);
+    assert.equal(options.traceFile, null);
+    assert.deepEqual(options.faults, { drop: 0, duplicate: 0, minDelayMs: 0, maxDelayMs: 0 });
+  });
+
+  test('may name any address to listen on', () => {
+    assert.equal(readServerOptions(['A']).listen, null);
+    const { listen } = readServerOptions(['A', '--listen', '[::]:1234']);
+    assert.deepEqual(listen, { host: '::', port: 1_234, origin: '--listen' });
+  });
+
+  test('include --master, -v, --no-color and the fault injection flags', () => {
+    const faults = ['--drop', '0.25', '--duplicate', '1', '--delay', '5-50'];
+    const options = readServerOptions(['B', '--master', '-v', '--no-color', ...faults]);
+    assert.deepEqual(options.faults, { drop: 0.25, duplicate: 1, minDelayMs: 5, maxDelayMs: 50 });
+    assert.deepEqual(
+      [options.isMaster, options.isVerbose, options.isColoured],
+      [true, true, false],
+    );
+  });
+
+  test('turn colour on only on a terminal, unless the user decides', () => {
+    const options = readServerOptions(['A']);
+    assert.equal(wantsColour(options, true, {}), true);
+    assert.equal(wantsColour(options, false, {}), false);
+    assert.equal(wantsColour(options, true, { NO_COLOR: '1' }), false);
+    assert.equal(wantsColour(options, true, { NO_COLOR: '' }), true);
+    assert.equal(wantsColour(options, false, { FORCE_COLOR: '1', NO_COLOR: '1' }), true);
+    assert.equal(wantsColour(options, true, { FORCE_COLOR: '0' }), false);
+    const never = readServerOptions(['A', '--no-color']);
+    assert.equal(wantsColour(never, true, { FORCE_COLOR: '1' }), false);
+  });
+
+  test('let a server rejoin only if the others can be a quorum', (t) => {
+    for (const [count, others] of [
+      [1, /there are none: see /],
+      [2, /there is only one, which is not a quorum: see /],
+      [3, null],
+    ] as const) {
+      const file = join(temporaryDirectory(t), 'cluster.json');
+      writeFileSync(file, JSON.stringify(servers(count)));
+      const read = () => readServerOptions(['A', '--rejoin', '--cluster', file, '--trust-network']);
+      if (others === null) assert.equal(read().rejoins, true);
+      else assert.throws(read, isUsageError(others));
+    }
+  });
+
+  const bad: [string[], RegExp][] = [
+    [[], /missing required argument 'uid'/],
+    [['X'], /no server X in config.ts, only A, B, C/],
+    [['A', 'B'], /too many arguments: start each server in a terminal of its own; try: .* A$/],
+    [['A', '--port', '80'], /address is set in config.ts/],
+    [['A', '--cluster', 'config.ts'], /leave it out to use config.ts/],
+    [['A', '--state-dir', ''], /--state-dir needs a path/],
+    [['A', '--frobnicate'], /unknown option '--frobnicate'/],
+    [['A', '--trace'], /argument missing/],
+    [['A', '--drop', '1.1'], /--drop must be a number from 0 to 1, not "1.1"/],
+    [['A', '--drop=-0.1'], /--drop must be/],
+    [['A', '--drop', ''], /--drop must be/],
+    [['A', '--drop', '0x1'], /--drop must be/],
+    [['A', '--duplicate', 'often'], /--duplicate must be/],
+    [['A', '--listen', '1234'], /--listen must be like 10\.0\.0\.1:1234 or .*, not "1234"/],
+    [['A', '--time', 'long'], /--time must be short or full, not "long"/],
+    [['A', '--keep-links', '9'], /--keep-links requires --store/],
+    [['A', '--store', '--keep-links', '0'], /--keep-links must be .*, not "0"/],
+    [['A', '--store', '--keep-links', 'all'], /--keep-links must be .*, not "all"/],
+    [['A', '--delay', '50'], /--delay must be two whole numbers/],
+    [['A', '--delay', '50-5'], /--delay must be/],
+    [['A', '--delay', '0-60001'], /up to 60000/],
+  ];
+  for (const [args, says] of bad) {
+    test(`reject ${JSON.stringify(args)} with a one-line error`, () => {
+      assert.throws(() => readServerOptions(args), isUsageError(says));
+    });
+  }
+});
+
+function servers(count: number): Record<string, string> {
+  const uids = [...'ABCDEFGHIJ'].slice(0, count);
+  return Object.fromEntries(uids.map((uid, index) => [uid, `10.0.0.1:${index + 1}`]));
+}
+
+function isUsageError(says: RegExp) {
+  return (error: unknown) => {
+    assert.ok(error instanceof UsageError);
+    assert.equal(error.exitCode, 2);
+    assert.match(error.message, says);
+    assert.doesNotMatch(error.message, /\n/);
+    return true;
+  };
+}
+
+test('every option that names a server accepts lower case and stray whitespace', () => {
+  const options = readServerOptions([' a', '--master', '--prefer', 'b ']);
+  assert.deepEqual([options.uid, options.preferred], ['A', 'B']);
+  const joining = readServerOptions(['d', '--join', 'a=127.0.0.1:1', '--listen', '127.0.0.1:2']);
+  assert.deepEqual([joining.uid, joining.join], ['D', 'A']);
+});
+
+test('an error about a server names the place where the cluster is defined', (t) => {
+  const file = join(temporaryDirectory(t), 'five.json');
+  writeFileSync(file, JSON.stringify(servers(5)));
+  assert.throws(() => readServerOptions(['F', '--cluster', file]), /F in the cluster file .*five/);
+  const inUse = Object.assign(new Error(), { code: 'EADDRINUSE' });
+  const advice = (...args: string[]) => {
+    const { listen, cluster } = readServerOptions(['A', ...args]);
+    return whyNotBound(inUse, listen ?? addressOf(cluster, 'A'));
+  };
+  assert.match(advice(), /change it in config\.ts$/);
+  assert.match(advice('--cluster', file), /change it in the cluster file .*five\.json$/);
+  assert.match(advice('--listen', '127.0.0.1:2'), /change it in --listen$/);
+});
+
+test('EACCES is blamed on a privileged port only if the port is below 1024', () => {
+  const denied = Object.assign(new Error(), { code: 'EACCES' });
+  const advice = (port: number) => whyNotBound(denied, { host: '127.0.0.1', port });
+  assert.match(advice(1_023), /choose a port above 1023/);
+  assert.match(advice(1_024), /reserves or blocks 127\.0\.0\.1:1024 .*: choose another port$/);
+});
+
+test('--prefer names a server of the cluster, and needs --master', () => {
+  const options = (...args: string[]) => readServerOptions(['A', ...args]);
+  assert.equal(options('--master', '--prefer', 'B').preferred, 'B');
+  assert.equal(options('--master').preferred, null);
+  assert.throws(() => options('--prefer', 'B'), /^Error: --prefer requires --master/);
+  assert.throws(() => options('--master', '--prefer', 'X'), /X/);
+});
+
+test('a store keeps a journal, and with --journal every server does', () => {
+  const hasJournal = (...args: string[]) => readServerOptions(['A', ...args]).hasJournal;
+  assert.deepEqual(
+    [hasJournal(), hasJournal('--store'), hasJournal('--journal')],
+    [false, true, true],
+  );
+});
+
+test('an unknown name in an option is rejected, with similar names as suggestions', () => {
+  const rows = ['lost disks', 'slow disks', 'loss'].map((name) => ({ name }));
+  assert.equal(named('--faults', 'loss', rows), rows[2]);
+  for (const [name, says] of [
+    ['nothing', /^unknown --faults name "nothing"; see --help$/],
+    [
+      'lost-disk',
+      /^unknown --faults name "lost-disk" \(did you mean lost disks or slow disks\?\); see --help$/,
+    ],
+  ] as const) {
+    assert.throws(() => named('--faults', name, rows), isUsageError(says));
+  }
+});
+
+test('whyNoKind rejects incompatible cluster traits, and describeKind names valid ones', () => {
+  const kinds: readonly (readonly [Kind, says: string])[] = [
+    [{}, 'servers without leases'],
+    [{ leases: true, store: true, members: true }, 'stores with leases, whose members change'],
+    [{ leaderless: true, thrifty: true }, 'servers without a leader, thrifty'],
+  ];
+  for (const [kind, says] of kinds) {
+    assert.equal(whyNoKind(kind), null);
+    assert.equal(describeKind(kind), says);
+  }
+  const leads = '--leaderless cannot be used with --master: a leaderless cluster has no master';
+  assert.equal(whyNoKind({ leases: true, leaderless: true }), leads);
+  const traits = TRAITS.map(({ name }) => name);
+  for (const { needs, excludes = {} } of TRAITS) {
+    const others = [...Object.keys(excludes), ...(needs === undefined ? [] : [needs])];
+    for (const other of others)
+      assert.ok(
+        traits.some((name) => name === other),
+        other,
+      );
+  }
+});

@@ -1,0 +1,535 @@
+/** Tests the terminal line of each event. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { stripVTControlCharacters } from 'node:util';
+import chalk from 'chalk';
+import type { StatusReply } from '../../src/beyond/store/messages.ts';
+import { EMPTY_CHAIN, type Link } from '../../src/chain.ts';
+import type { ChosenReply, ValueReply } from '../../src/client/messages.ts';
+import type { ProposalId, Uid } from '../../src/composable-paxos.ts';
+import type {
+  Accepted,
+  CatchUpMessage,
+  Message,
+  PeerMessage,
+  Promised,
+  Reply,
+} from '../../src/messages.ts';
+import { chalkPaint } from '../../src/shell/output/chalk-paint.ts';
+import { lostState, type ServerState } from '../../src/state.ts';
+import { ConsoleLines, type Paint, plainPaint, type TimeStyle } from '../../src/trace/console.ts';
+import {
+  type Decision,
+  savedEvent,
+  type TraceEvent,
+  type WorldEvent,
+} from '../../src/trace/events.ts';
+import { columnsOf, printable, shorten } from '../../src/trace/printable.ts';
+import { MAX_NUMBER } from '../../src/wire/fields.ts';
+
+type What = Decision | WorldEvent;
+
+interface Options {
+  readonly uids?: readonly Uid[];
+  readonly verbose?: boolean;
+  readonly paint?: Paint;
+  readonly time?: TimeStyle;
+}
+
+/** The lines of server A if all these events happen in one turn. */
+function linesOf(events: readonly What[], options: Options = {}): string[] {
+  const lines: string[] = [];
+  const { uids = ['A', 'B', 'C'], verbose = false, paint = plainPaint, time = 'short' } = options;
+  const write = (line: string) => lines.push(line);
+  const console = new ConsoleLines({ uids, verbose, paint, time, write });
+  for (const event of events) console.show({ at: 61_002.7, server: 'A', turn: 7, ...event });
+  console.endTurn();
+  return lines;
+}
+
+/** The lines without time and server, which are always the same here. */
+function shown(...events: readonly What[]): string[] {
+  return linesOf(events).map((line) => line.slice(12));
+}
+
+const id = (number: number, uid: Uid): ProposalId => ({ number, uid });
+const hello: Link = { update: 'hello', id: 'A-00000000-1' };
+const handedBack: Link = { lease: null, id: 'A-00000000-3' };
+const round = { instanceNumber: 3, proposalId: id(2, 'A') };
+const their = { instanceNumber: 3, proposalId: id(2, 'B') };
+const state: ServerState = { ...lostState('A', ['A']), instanceNumber: 3, votesFrom: 1 };
+
+const receive = (from: Uid | null, message: Message): What => {
+  return { event: 'receive', from, seq: 5, message };
+};
+const send = (to: readonly Uid[], message: PeerMessage): What => {
+  return { event: 'send', to, seq: 6, message };
+};
+const ignore = (why: string, instanceNumber = 3): What => {
+  return { event: 'ignore', instanceNumber, why };
+};
+const count = (of: 'promise' | 'accepted', count: number, servers = 3): What => {
+  return { event: 'count', of, ...round, count, servers };
+};
+const seven: Link = { batch: Array(7).fill(hello), id: 'A-0123abcd-8' };
+const promised = (lastAcceptedValue: Link | null): Promised => {
+  const lastAcceptedId = lastAcceptedValue === null ? null : id(2, 'C');
+  return { type: 'promise', ...round, lastAcceptedId, lastAcceptedValue };
+};
+const accepted: Accepted = { type: 'accepted', ...round, proposalValue: hello };
+const choice = (about: typeof round, value: Link): What => {
+  return { event: 'chosen', ...about, value, count: 2, servers: 3 };
+};
+
+const refusedBy = (from: Uid): What => {
+  return { event: 'refused', from, ...round, promisedId: id(3, 'C') };
+};
+const catchUp: CatchUpMessage = {
+  type: 'catchup',
+  instanceNumber: 9,
+  ...EMPTY_CHAIN,
+  currentValue: 'z',
+};
+
+const sync: PeerMessage = { type: 'sync_request', instanceNumber: 3, digest: '01234567' };
+const requestId = '0123456789abcdef-1-1';
+const CLIENT = '127.0.0.1:5000';
+const reply = (message: Reply): What => ({ event: 'reply', to: CLIENT, seq: 8, message });
+const refusedUpdate: What = {
+  ...{ event: 'update', what: 'refused', value: 'hello', id: null, waiting: 2 },
+  why: 'the master is B',
+};
+
+/** Lines that no story prints. The stories in `stories/` cover all other lines. */
+const WORDS: readonly (readonly [string, readonly What[], readonly string[]])[] = [
+  [
+    'a refusal by its own acceptor',
+    [{ event: 'refuse', to: 'A', ...round, promisedId: id(3, 'C') }, refusedBy('A')],
+    ['·   nack     2.A  #3   my own promise 3.C forbids it'],
+  ],
+  [
+    'a promise that contains a value',
+    [receive('B', promised(hello)), count('promise', 2, 5)],
+    ['←B  promise  2.A  #3   2 of 5: it has accepted "hello" under 2.C'],
+  ],
+  [
+    'a batch that is chosen, and a lease that is handed back',
+    [choice(round, seven), choice(round, handedBack)],
+    [
+      '·   chosen   2.A  #3   2 of 3: ★ a batch of 7: "hello" is CHOSEN',
+      '·   chosen   2.A  #3   2 of 3: ★ lease handed back is CHOSEN',
+    ],
+  ],
+  [
+    'a prepare during a lease',
+    [receive('B', { type: 'prepare', ...their }), ignore('C holds the lease')],
+    ['←B  prepare  2.B  #3   no answer: C holds the lease'],
+  ],
+  [
+    'the end of a lease, of another server and its own',
+    ['B', 'A'].map((holder): What => {
+      return { event: 'lease', what: 'over', holder, instanceNumber: 12, lastsMs: 0 };
+    }),
+    [
+      '·   lease         #12  the lease of B is over',
+      '·   lease         #12  my lease is over: I am not master',
+    ],
+  ],
+  [
+    'a datagram that is lost between the message of a server and its own vote',
+    [
+      { event: 'accept', from: 'A', ...round, value: hello },
+      send(['B', 'C'], accepted),
+      { event: 'lost', to: ['B'], seq: 6, why: 'dropped on purpose' },
+      count('accepted', 1),
+    ],
+    [
+      '→BC accepted 2.A  #3   1 of 3: my own, on disk before I say it',
+      '✗B  accepted 2.A  #3   lost: dropped on purpose',
+    ],
+  ],
+  [
+    'a datagram that is lost at its receiver, which counts differently from its sender',
+    [
+      send(['B'], { type: 'prepare', ...round }),
+      { event: 'lost', to: ['A'], seq: 6, why: 'nobody listens' },
+    ],
+    [
+      '→B  prepare  2.A  #3   will you promise to ignore all below 2.A?',
+      '✗A  lost               datagram 6: nobody listens',
+    ],
+  ],
+  [
+    'messages that are not believed',
+    [
+      { event: 'reject', from: 'B', why: 'it is too long' },
+      { event: 'reject', from: '127.0.0.1:5', why: 'its proposalId is not what it must be' },
+    ],
+    [
+      '←B  reject             it is too long',
+      '←?  reject   127.0.0.1:5: its proposalId is not what it must be',
+    ],
+  ],
+  [
+    'how far the chain is',
+    [
+      receive(null, { type: 'reach', requestId }),
+      reply({ type: 'reached', requestId, instanceNumber: 3 }),
+    ],
+    [
+      '←cl reach              how far is the chain?',
+      '→cl answer        #3   the chain has come this far here',
+    ],
+  ],
+  ['a read', [receive(null, { type: 'read', requestId, isLocal: false })], ['←cl read']],
+  [
+    'a crash, and what a power cut took',
+    [
+      { event: 'crash', where: 'now', lost: null },
+      { event: 'crash', where: 'now', lost: 'nothing' },
+      { event: 'crash', where: 'sync directory', lost: 'save' },
+      { event: 'crash', where: 'sync directory', lost: 'file' },
+    ],
+    [
+      '✗   CRASH              memory is lost, the disk is kept',
+      '✗   CRASH              power cut: memory lost, disk kept',
+      '✗   CRASH    at sync directory: power cut: memory, latest save lost',
+      '✗   CRASH    at sync directory: power cut: memory, whole file lost',
+    ],
+  ],
+  [
+    'a request that is refused',
+    [receive(null, { type: 'request', requestId, value: 'hello' }), refusedUpdate],
+    ['←cl request            no, the master is B: "hello"'],
+  ],
+];
+
+for (const [what, events, lines] of WORDS) {
+  test(`terminal line: ${what}`, () => assert.deepEqual(shown(...events), lines));
+}
+
+const chosen: ChosenReply = { type: 'chosen', requestId, instanceNumber: 3 };
+const report: StatusReply = {
+  ...{ type: 'status_report', requestId, instanceNumber: 3, value: null, promisedId: null },
+  ...{ acceptedId: null, hasLeases: true, master: 'B', leaseLeftMs: 0, waiting: 0, uptimeMs: 1 },
+  reign: null,
+  heardMs: { B: 1, C: null },
+  log: null,
+};
+const valueReply = (value: string | null, isCurrent: boolean): ValueReply => {
+  return { type: 'value', requestId, instanceNumber: 3, value, isCurrent };
+};
+const refusal = (master: Uid | null, why: string): Reply => {
+  return { type: 'refused', requestId, master, why, isFinal: false };
+};
+
+test('a list of recipients that includes a later member stays separated from the verb', () => {
+  const line = shown(send(['B', 'C', 'D'], { type: 'prepare', ...round }))[0] ?? '';
+  assert.match(line, /^→BCD prepare +2\.A +#3 /);
+});
+
+/** Events that are shown only with `--verbose`. */
+const CHATTER: readonly (readonly [string, readonly What[], readonly string[]])[] = [
+  [
+    'a question about the status',
+    [receive(null, { type: 'status', requestId }), reply(report)],
+    ['←cl status', '→cl answer        #3   how I am'],
+  ],
+  [
+    'a question between servers that are equally far',
+    [send(['B'], sync), receive('B', sync), ignore('we are equally far')],
+    ['→B  sync          #3   have I missed anything?', '←B  sync          #3   we are equally far'],
+  ],
+  [
+    'what other lines already report',
+    [
+      { event: 'advance', instanceNumber: 4, link: hello, chain: null, digest: '01234567' },
+      refusedBy('A'),
+    ],
+    [],
+  ],
+];
+
+for (const [what, events, lines] of CHATTER) {
+  test(`only with --verbose: ${what}`, () => {
+    assert.deepEqual(linesOf(events), []);
+    assert.deepEqual(
+      linesOf(events, { verbose: true }).map((line) => line.slice(12)),
+      lines,
+    );
+  });
+}
+
+test('a start shows the restored state, and below it the layers', () => {
+  const layers = ['PlainReplica', 'UpdateQueue', 'CatchUp', 'ReplicatedValue'];
+  const restored = { ...state, promisedId: id(3, 'A') };
+  const accepted = { ...restored, acceptedId: id(2, 'B'), acceptedValue: hello };
+  const words: readonly (readonly [ServerState, boolean, string])[] = [
+    [state, false, 'with a new state: nothing promised yet'],
+    [state, true, 'from disk: there is no value yet'],
+    [{ ...state, currentValue: 'hi' }, true, 'from disk: "hi" is the value'],
+    [{ ...state, currentValue: 'hi', votesFrom: null }, true, 'from disk: "hi" is the value'],
+    [restored, true, 'from disk: promised 3.A, nothing accepted'],
+    [accepted, true, 'from disk: promised 3.A, accepted 2.B'],
+  ];
+  for (const [state, restored, why] of words) {
+    assert.deepEqual(
+      linesOf([{ event: 'start', uids: ['A', 'B', 'C'], layers, restored, state }]),
+      [
+        `01:01.002 A ·   start         #3   ${why}`,
+        '          UpdateQueue(CatchUp(ReplicatedValue))',
+      ],
+    );
+  }
+});
+
+test('a held line is printed at the end of its turn at the latest', () => {
+  const lines: string[] = [];
+  const write = (line: string) => lines.push(line);
+  const console = new ConsoleLines({ uids: ['A', 'B'], verbose: false, paint: plainPaint, write });
+  const prepare = receive('B', { type: 'prepare', ...their });
+  console.show({ at: 0, server: 'A', turn: 1, ...prepare });
+  assert.equal(lines.length, 0);
+  console.show({ at: 0, server: 'B', turn: 1, event: 'stop' });
+  assert.deepEqual(
+    lines.map((line) => line.slice(10, 24)),
+    ['A ←B  prepare ', 'B ·   stop    '],
+  );
+});
+
+function kindsOfStores(
+  value: string,
+  instanceNumber: number,
+): Record<'apply' | 'snapshot' | 'members' | 'seen' | 'heard' | 'told' | 'done', What[]> {
+  const digest = '0123abcd';
+  const link: Link = { update: value, id: hello.id };
+  const placed = { placed: link, after: [1], id: link.id };
+  return {
+    apply: [{ event: 'apply', instanceNumber, requests: [null], answers: [value], digest }],
+    members: (['changed', 'overtaken', 'past', 'removed', 'left'] as const).map((what) => {
+      return { event: 'members', what, instanceNumber, voters: ['A', 'D2'], others: ['E'] };
+    }),
+    seen: [{ event: 'seen', from: 'B', instanceNumber, value: placed, after: [1, 2] }],
+    heard: [{ event: 'heard', instanceNumber, count: 1, servers: 3 }],
+    told: [{ event: 'told', from: 'B', instanceNumber, value: placed }],
+    done: [
+      {
+        event: 'done',
+        instanceNumber,
+        version: 1,
+        value: link,
+        requests: [null],
+        answers: [value],
+      },
+    ],
+    snapshot: (['taken', 'restored', 'reading', 'installed'] as const).map((what) => {
+      const from = what === 'reading' || what === 'installed' ? 'B' : null;
+      return { event: 'snapshot', what, instanceNumber, from, digest };
+    }),
+  };
+}
+
+const FORWARDED = ['held', 'sent', 'refused', 'abandoned', 'lost'] as const;
+
+/** At least one event of every kind. The compiler makes sure that none is missing. */
+function everyKind(value: string, number: number): Record<TraceEvent['event'], readonly What[]> {
+  const round = { instanceNumber: number, proposalId: id(number, 'A') };
+  const link: Link = { update: value, id: hello.id };
+  const promisedId = id(number, 'B');
+  const counted = { ...round, count: 2, servers: 3 };
+  const update = { event: 'update', value, id: null, waiting: 10_000, why: value } as const;
+  const message: PeerMessage = { type: 'accept', ...round, proposalValue: link };
+  const full = { ...state, instanceNumber: number, currentValue: value, promisedId };
+  return {
+    start: [
+      {
+        event: 'start',
+        uids: ['A', 'B', 'C'],
+        layers: [value, value],
+        restored: true,
+        state: full,
+      },
+      { event: 'start', uids: ['A', 'B', 'C'], layers: ['Base'], restored: false, state },
+    ],
+    stop: [{ event: 'stop' }],
+    ...kindsOfStores(value, number),
+    promise: [{ event: 'promise', to: 'B', ...round }],
+    refuse: [{ event: 'refuse', to: 'B', ...round, promisedId }],
+    accept: [{ event: 'accept', from: 'B', ...round, value: link }],
+    count: [
+      { event: 'count', of: 'promise', ...counted, count: 1 },
+      { event: 'count', of: 'accepted', ...counted, count: 0 },
+    ],
+    lead: [{ event: 'lead', ...counted, bound: link }],
+    rest: [{ event: 'rest', ...round }],
+    chosen: [{ event: 'chosen', ...counted, value: link }],
+    advance: [{ event: 'advance', instanceNumber: number, link: null, chain: full, digest: '' }],
+    differs: [{ event: 'differs', from: 'B', instanceNumber: number }],
+    refused: [{ event: 'refused', from: 'B', ...round, promisedId }],
+    backoff: [{ event: 'backoff', instanceNumber: number, delayMs: number }],
+    ignore: [{ event: 'ignore', instanceNumber: number, why: value }],
+    timer: [{ event: 'timer', instanceNumber: number, why: value }],
+    update: (['queued', 'refused', 'chosen', 'lost'] as const).map((what) => ({ ...update, what })),
+    forward: FORWARDED.map((what) => ({ event: 'forward', what, value, to: 'B', why: value })),
+    lease: (['wanted', 'ours', 'theirs', 'unknown', 'over'] as const).map((what) => {
+      return { event: 'lease', what, holder: 'B', instanceNumber: number, lastsMs: number };
+    }),
+    rejoin: (['asking', 'counting', 'waiting', 'voting'] as const).map((what) => {
+      const far = { instanceNumber: number, votesFrom: number };
+      return { event: 'rejoin', what, ...far, answers: number, quorum: number };
+    }),
+    send: [send(['B', 'C'], message), send(['B'], { ...catchUp, currentValue: value })],
+    receive: [
+      receive('B', message),
+      receive(null, { type: 'propose', value }),
+      receive(null, { type: 'request', requestId, value }),
+    ],
+    reply: [
+      reply({ ...chosen, instanceNumber: number }),
+      reply({ ...valueReply(value, true), instanceNumber: number }),
+      reply(refusal('B', value.slice(0, 200))),
+      reply({ ...report, instanceNumber: number, value }),
+    ],
+    reject: [{ event: 'reject', from: value, why: value }],
+    recall: [{ event: 'recall', from: 'B', question: message }],
+    address: [{ event: 'address', peer: 'B', address: null, why: value }],
+    lost: [{ event: 'lost', to: ['B', 'C'], seq: number, why: value }],
+    save: [savedEvent(full)],
+    resume: [{ event: 'resume', uids: ['A'], layers: ['Base'], state: full }],
+    fail: [{ event: 'fail', why: value }],
+    crash: [null, 'disk' as const].map((lost) => ({ event: 'crash', where: value, lost })),
+  };
+}
+
+test('every kind of event has a line, but common ones only with --verbose', () => {
+  const quiet = new Set<string>(['save']);
+  for (const [kind, events] of Object.entries(everyKind('x', 1))) {
+    for (const event of events) {
+      const isQuiet =
+        quiet.has(kind) ||
+        (event.event === 'snapshot' && event.what === 'restored') ||
+        (event.event === 'update' && event.what === 'queued') ||
+        (event.event === 'reply' && event.message.type === 'status_report');
+      assert.equal(linesOf([event]).length > 0, !isQuiet, kind);
+      assert.ok(linesOf([event], { verbose: true }).length > 0, kind);
+    }
+  }
+});
+
+test('errors are shown completely, on as many lines as that takes', () => {
+  const from = '[2001:db8:1234:5678:9abc:def0:1234:5678]:65535';
+  const why = 'only a server may say sync_request, and none is there';
+  const miss = 'the host c.example of server C is not found: unknown node or service (EAI_NONAME)';
+  const lines = linesOf([
+    { event: 'reject', from, why },
+    { event: 'address', peer: 'C', address: null, why: `${miss}; it is looked up again in 4 s` },
+    { event: 'fail', why: 'short' },
+  ]);
+  assert.deepEqual(lines, [
+    `01:01.002 A ←?  reject   ${from}: only a`,
+    '          server may say sync_request, and none is there',
+    '01:01.002 A ·   address  the host c.example of server C is not found: unknown',
+    '          node or service (EAI_NONAME); it is looked up again in 4 s',
+    '01:01.002 A ✗   FAIL               short',
+  ]);
+});
+
+test('a lost catch-up always has a line', () => {
+  const lost = (seq: number): What => ({ event: 'lost', to: ['B'], seq, why: 'too large' });
+  const lines = shown(send(['B'], catchUp), lost(6));
+  assert.equal(lines.at(-1), '✗B  catch-up      #9   lost: too large');
+  assert.deepEqual(shown(send(['B'], sync), lost(6)), []);
+});
+
+test('a full time shows date and time of day, and the rest of the line stays the same', () => {
+  const events = Object.values(everyKind('hello', 4)).flat();
+  const full = linesOf(events, { time: 'full', verbose: true });
+  const short = linesOf(events, { verbose: true });
+  assert.match(full[0] ?? '', /^1970-01-01T00:01:01\.002Z A /);
+  const isFirst = (line: string) => !line.startsWith('  ');
+  const rest = (lines: string[], columns: number) => {
+    return lines.filter(isFirst).map((line) => line.slice(columns));
+  };
+  assert.deepEqual(rest(full, 24), rest(short, 9));
+});
+
+const NASTY = '\u001b[2J\u009b\u202e\ud800漢字👨‍👩‍👧\u0301 '.repeat(40);
+const CLUSTERS = ['A', 'ABC', 'ABCDE', 'ABCDEFGHI'].map((uids) => [...uids]);
+
+test('no line is wider than 80 columns, whatever it contains', () => {
+  for (const uids of CLUSTERS) {
+    for (const [value, number] of [
+      ['', 1],
+      ['hello', 99],
+      [NASTY, MAX_NUMBER],
+      ['漢'.repeat(99), 1_234],
+    ] as const) {
+      const events = Object.values(everyKind(value, number)).flat();
+      for (const line of linesOf(events, { uids, verbose: true })) {
+        assert.ok(columnsOf(line) <= 80, line);
+        assert.equal(line, line.trimEnd());
+        assert.equal(line, printable(line));
+      }
+    }
+  }
+});
+
+test('a coloured line equals the plain one once its colour codes are removed', (t) => {
+  const level = chalk.level;
+  t.after(() => {
+    chalk.level = level;
+  });
+  chalk.level = 3;
+  for (const uids of CLUSTERS) {
+    const events = Object.values(everyKind('hello', 4)).flat();
+    const coloured = linesOf(events, { uids, verbose: true, paint: chalkPaint(uids) });
+    assert.deepEqual(
+      coloured.map(stripVTControlCharacters),
+      linesOf(events, { uids, verbose: true }),
+    );
+    assert.notDeepEqual(coloured, coloured.map(stripVTControlCharacters));
+  }
+});
+
+test('every server has its own colour', (t) => {
+  const level = chalk.level;
+  t.after(() => {
+    chalk.level = level;
+  });
+  chalk.level = 3;
+  const uids = [...'ABCDEFGHI'];
+  const paint = chalkPaint(uids);
+  assert.equal(new Set(uids.map((uid) => paint.id(uid, 'x'))).size, uids.length);
+  assert.equal(new Set(uids.map((uid) => paint.tag(uid, 'x'))).size, uids.length);
+});
+
+test('printable text contains nothing that controls a terminal', () => {
+  const table: readonly (readonly [string, string])[] = [
+    ['plain text, äöü, 漢字, ★', 'plain text, äöü, 漢字, ★'],
+    ['\u0000\u0007\t\r\n\u001b[2J', '\\x00\\x07\\x09\\x0d\\x0a\\x1b[2J'],
+    ['\u007f\u0085\u009b', '\\x7f\\x85\\x9b'],
+    ['\u200e\u200f\u061c', '\\u200e\\u200f\\u061c'],
+    ['\u202a\u202b\u202c\u202d\u202e', '\\u202a\\u202b\\u202c\\u202d\\u202e'],
+    ['\u2066\u2067\u2068\u2069', '\\u2066\\u2067\\u2068\\u2069'],
+    ['\u2028\u2029', '\\u2028\\u2029'],
+    ['\ud800 \udfff', '\\ud800 \\udfff'],
+    ['\u{e0041}', '\\u{e0041}'],
+    ['😀', '😀'],
+  ];
+  for (const [text, expected] of table) assert.equal(printable(text), expected);
+});
+
+test('text is shortened by columns, never in the middle of a character', () => {
+  const table: readonly (readonly [string, number, string])[] = [
+    ['hello', 5, 'hello'],
+    ['hello', 4, 'hel…'],
+    ['hello', 1, '…'],
+    ['hello', 0, ''],
+    ['', 3, ''],
+    ['漢字漢字', 8, '漢字漢字'],
+    ['漢字漢字', 7, '漢字漢…'],
+    ['漢字漢字', 6, '漢字…'],
+    ['😀😀', 3, '😀…'],
+  ];
+  for (const [text, columns, expected] of table) assert.equal(shorten(text, columns), expected);
+});

@@ -1,0 +1,358 @@
+/** Tests datagram authentication (HMAC, handshake, replay protection) and shared key loading. */
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { chmodSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, type TestContext, test } from 'node:test';
+import { LOOPBACK } from '../../src/programs/common/free-port.ts';
+import {
+  type Envelope,
+  isClientName,
+  KEPT_BODIES,
+  keyOf,
+  MAX_ENVELOPE_BYTES,
+  type Opened,
+  SealedDatagrams,
+  sealer,
+  UNSEALED,
+} from '../../src/shell/net/hmac-envelope.ts';
+import { chosenKey, isLoopback } from '../../src/shell/net/shared-key.ts';
+import { NEEDS_FILE_MODES, NEEDS_SPECIAL_FILES, skipOnWindows } from '../support/platform.ts';
+import {
+  assertPrints,
+  client,
+  prepareCluster,
+  run,
+  sendBytes,
+  startCluster,
+  temporaryDirectory,
+} from '../support/processes.ts';
+
+const KEY_TEXT = 'correct horse battery staple';
+const KEY = keyOf(Buffer.from(KEY_TEXT));
+const OTHER_KEY = keyOf(Buffer.from('0123456789abcdef'));
+const BODY = Buffer.from('{"hello":1}');
+const anybody = () => true;
+
+function bodyOf(opened: Opened): string {
+  assert.ok('body' in opened, JSON.stringify(opened));
+  return Buffer.from(opened.body).toString();
+}
+
+function answersOf(opened: Opened): readonly Uint8Array[] {
+  assert.ok('answers' in opened, JSON.stringify(opened));
+  return opened.answers;
+}
+
+function answerOf(opened: Opened): Uint8Array {
+  const [answer, ...others] = answersOf(opened);
+  assert.ok(answer !== undefined && others.length === 0);
+  return answer;
+}
+
+function rejected(opened: Opened): string {
+  assert.ok('rejected' in opened, JSON.stringify(opened));
+  return opened.rejected;
+}
+
+/** Returns the envelopes of A and B after they have completed the handshake. */
+function afterHandshake(): { a: Envelope; b: Envelope } {
+  const a = sealer(KEY, 'A');
+  const b = sealer(KEY, 'B');
+  assert.equal(bodyOf(deliver(a, b, 'A', 'B')), BODY.toString());
+  assert.equal(bodyOf(b.open(a.seal('B', BODY), anybody)), BODY.toString());
+  return { a, b };
+}
+
+/** Sends a body on first contact: the datagram, the receiver's greeting, then the resend. */
+function deliver(from: Envelope, to: Envelope, fromName: string, toName: string): Opened {
+  const greeting = answerOf(to.open(from.seal(toName, BODY), (name) => name === fromName));
+  const again = answerOf(from.open(greeting, (name) => name === toName));
+  return to.open(again, (name) => name === fromName);
+}
+
+suite('An authenticated datagram', () => {
+  test('is delivered after a one-round-trip handshake, and directly from then on', () => {
+    const { a, b } = afterHandshake();
+    assert.deepEqual(a.open(b.seal('A', BODY), anybody), { from: 'B', body: BODY });
+  });
+
+  test('is accepted exactly once, in any order of arrival', () => {
+    const { a, b } = afterHandshake();
+    const sealed = Array.from({ length: 100 }, (_, n) => a.seal('B', Buffer.from(`${n}`)));
+    for (const bytes of sealed.toReversed()) bodyOf(b.open(bytes, anybody));
+    for (const bytes of sealed)
+      assert.equal(rejected(b.open(bytes, anybody)), 'duplicate, or older than the replay window');
+  });
+
+  test('is rejected if it is older than the replay window', () => {
+    const { a, b } = afterHandshake();
+    const late = a.seal('B', BODY);
+    for (let n = 0; n < 300; n += 1) bodyOf(b.open(a.seal('B', BODY), anybody));
+    assert.equal(rejected(b.open(late, anybody)), 'duplicate, or older than the replay window');
+  });
+
+  test('cannot be replayed after its receiver has restarted', () => {
+    const { a, b } = afterHandshake();
+    const kept = a.seal('B', BODY);
+    bodyOf(b.open(kept, anybody));
+    const restarted = sealer(KEY, 'B');
+    const greeting = answerOf(restarted.open(kept, anybody));
+    // A learns the new session, but does not resend what may already have been accepted.
+    assert.deepEqual(answersOf(a.open(greeting, anybody)), []);
+    assert.equal(rejected(a.open(greeting, anybody)), 'duplicate, or older than the replay window');
+    answersOf(restarted.open(kept, anybody));
+    bodyOf(restarted.open(a.seal('B', BODY), anybody));
+  });
+
+  test('cannot be replayed after its sender has restarted', () => {
+    const { a, b } = afterHandshake();
+    const kept = a.seal('B', BODY);
+    bodyOf(b.open(kept, anybody));
+    const restarted = sealer(KEY, 'A');
+    bodyOf(deliver(restarted, b, 'A', 'B'));
+    assert.equal(rejected(b.open(kept, anybody)), 'duplicate, or older than the replay window');
+    // The handshake worked both ways, so the restarted server accepts B's datagrams at once.
+    bodyOf(restarted.open(b.seal('A', BODY), anybody));
+  });
+
+  test('that was delayed while its sender restarted is accepted once', () => {
+    const { a, b } = afterHandshake();
+    const late = a.seal('B', BODY);
+    bodyOf(deliver(sealer(KEY, 'A'), b, 'A', 'B'));
+    bodyOf(b.open(late, anybody));
+    assert.equal(rejected(b.open(late, anybody)), 'duplicate, or older than the replay window');
+  });
+
+  test('sent before the handshake is resent only once, even after two greetings', () => {
+    const a = sealer(KEY, 'A');
+    const b = sealer(KEY, 'B');
+    const first = a.seal('B', BODY);
+    const [greeting, other] = [answerOf(b.open(first, anybody)), answerOf(b.open(first, anybody))];
+    bodyOf(b.open(answerOf(a.open(greeting, anybody)), anybody));
+    assert.deepEqual(answersOf(a.open(other, anybody)), []);
+  });
+
+  test('sent before the handshake is not resent if too many others are pending', () => {
+    const a = sealer(KEY, 'A');
+    const b = sealer(KEY, 'B');
+    const sealed = Array.from({ length: KEPT_BODIES + 1 }, () => a.seal('B', BODY));
+    const greetings = sealed.map((bytes) => answerOf(b.open(bytes, anybody)));
+    const again = greetings.map((greeting) => answersOf(a.open(greeting, anybody)).length);
+    assert.deepEqual(again, [0, ...Array.from({ length: KEPT_BODIES }, () => 1)]);
+  });
+
+  test('is rejected if it is altered, truncated, or made with another key', () => {
+    const { a, b } = afterHandshake();
+    const sealed = a.seal('B', BODY);
+    for (const other of [sealer(OTHER_KEY, 'A').seal('B', BODY), UNSEALED.seal('B', BODY)]) {
+      assert.equal(rejected(b.open(other, anybody)), 'it is not sealed with our key');
+    }
+    for (let index = 0; index < sealed.length; index += 1) {
+      const forged = Uint8Array.from(sealed);
+      forged[index] = (forged[index] ?? 0) ^ 1;
+      assert.equal(rejected(b.open(forged, anybody)), 'it is not sealed with our key');
+      const cut = sealed.subarray(0, index);
+      assert.equal(rejected(b.open(cut, anybody)), 'it is not sealed with our key');
+    }
+    bodyOf(b.open(sealed, anybody));
+  });
+
+  test('cannot be reflected, redirected, or sent from another address', () => {
+    const { a, b } = afterHandshake();
+    const sealed = a.seal('B', BODY);
+    const c = sealer(KEY, 'C');
+    for (const other of [a, c]) {
+      assert.equal(rejected(other.open(sealed, anybody)), 'it is sealed for another receiver');
+    }
+    const fromC = (name: string) => name === 'C';
+    assert.equal(
+      rejected(b.open(sealed, fromC)),
+      'its authenticated sender does not match its source address',
+    );
+    bodyOf(b.open(sealed, anybody)); // the rejected attempts have not consumed it
+  });
+
+  test('triggers a new handshake if the server has evicted the session of its client', () => {
+    const server = new SealedDatagrams(KEY, 'A', 3);
+    const clients = [...'123456'].map((digit) => {
+      const name = digit.repeat(16);
+      return { name, envelope: sealer(KEY, name) };
+    });
+    const [first, , , fourth, fifth, sixth] = clients;
+    assert.ok(first && fourth && fifth && sixth);
+    for (const { envelope, name } of clients.slice(0, 3)) {
+      bodyOf(deliver(envelope, server, name, 'A'));
+    }
+    const kept = first.envelope.seal('A', BODY);
+    bodyOf(server.open(kept, anybody));
+    bodyOf(deliver(fourth.envelope, server, fourth.name, 'A'));
+
+    // The server has evicted the first client, so both must repeat the handshake.
+    answerOf(first.envelope.open(server.seal(first.name, BODY), anybody));
+    const greeting = answerOf(server.open(kept, anybody));
+    assert.deepEqual(answersOf(first.envelope.open(greeting, anybody)), []);
+    bodyOf(server.open(first.envelope.seal('A', BODY), anybody));
+
+    // There is room again: two clients handshake concurrently, and neither evicts the other.
+    const newcomers = [fifth.envelope, sixth.envelope];
+    const greetings = newcomers.map((one) => answerOf(server.open(one.seal('A', BODY), anybody)));
+    for (const [index, one] of newcomers.entries()) {
+      const again = answerOf(one.open(greetings[index] ?? BODY, anybody));
+      bodyOf(server.open(again, anybody));
+    }
+  });
+
+  test('has at most MAX_ENVELOPE_BYTES of overhead, even with the longest names', () => {
+    const sealed = sealer(KEY, '0'.repeat(16)).seal('1'.repeat(16), BODY);
+    assert.ok(sealed.length - BODY.length <= MAX_ENVELOPE_BYTES);
+  });
+});
+
+suite('A shared key', () => {
+  test('is read from a file, else from PAXOS_KEY, and is optional', (t) => {
+    const file = join(temporaryDirectory(t), 'key');
+    assert.equal(chosenKey(undefined, {}), null);
+    for (const end of ['', '\n', '\r\n']) {
+      writeFileSync(file, `${KEY_TEXT}${end}`, { mode: 0o600 });
+      assert.ok(chosenKey(file, {})?.equals(KEY));
+    }
+    assert.ok(chosenKey(undefined, { PAXOS_KEY: KEY_TEXT })?.equals(KEY));
+    assert.ok(chosenKey(file, { PAXOS_KEY: 'another one, and long' })?.equals(KEY));
+  });
+
+  test('must have at least 16 bytes, and never appears in an error', (t) => {
+    const file = join(temporaryDirectory(t), 'key');
+    writeFileSync(file, 'too short\n', { mode: 0o600 });
+    const isTold = ({ message }: Error) =>
+      /cannot be used: it has [0-9]+ bytes, but the minimum is 16/.test(message) &&
+      !message.includes('short');
+    assert.throws(() => chosenKey(file, {}), isTold);
+    assert.throws(() => chosenKey(undefined, { PAXOS_KEY: 'short' }), isTold);
+    assert.throws(() => chosenKey(undefined, { PAXOS_KEY: '' }), isTold);
+    assert.throws(() => chosenKey(`${file}.not`, {}), /no such file/);
+    assert.equal(JSON.stringify({ KEY }).includes('horse'), false);
+  });
+
+  test('must not consist of white space only', (t) => {
+    const blank = ' \t\n\u00a0'.repeat(16);
+    assert.throws(() => chosenKey(keyFile(t, blank), {}), /cannot be used: .* white space$/);
+    assert.throws(() => chosenKey(undefined, { PAXOS_KEY: blank }), /nothing but white space/);
+  });
+
+  test('is not read from a device or a FIFO', NEEDS_SPECIAL_FILES, (t) => {
+    const fifo = join(temporaryDirectory(t), 'fifo');
+    execFileSync('mkfifo', ['-m', '600', fifo]);
+    for (const file of ['/dev/zero', fifo]) {
+      assert.throws(() => chosenKey(file, {}), /cannot be used: it is not a regular file$/, file);
+    }
+  });
+
+  test('is not read from a directory or a large file', (t) => {
+    const directory = temporaryDirectory(t);
+    assert.throws(() => chosenKey(directory, {}), /cannot be used: it is not a regular file$/);
+    const large = keyFile(t, KEY_TEXT.repeat(1_000));
+    assert.throws(() => chosenKey(large, {}), /it has 28001 bytes, but the maximum is 4096$/);
+  });
+
+  test('file must be private, or group-readable like a mounted secret', NEEDS_FILE_MODES, (t) => {
+    const file = keyFile(t);
+    for (const mode of [0o640, 0o604, 0o620, 0o601, 0o444, 0o460]) {
+      chmodSync(file, mode);
+      const hasAdvice = ({ message }: Error) => message.endsWith(`: chmod 600 ${file}`);
+      assert.throws(() => chosenKey(file, {}), hasAdvice, mode.toString(8));
+    }
+    for (const mode of [0o600, 0o400, 0o440]) {
+      chmodSync(file, mode);
+      assert.ok(chosenKey(file, {})?.equals(KEY));
+    }
+  });
+
+  test('is required on a non-loopback address, unless --trust-network is given', async (t) => {
+    for (const host of ['127.0.0.1', '127.9.9.9', '::1']) assert.ok(isLoopback({ host }));
+    // Some systems resolve 127.1 to 127.0.0.1, but only by a lookup, so it does not count.
+    const others = ['10.0.0.1', '::', '1::1', '128.0.0.1', '127.1'];
+    for (const host of others) assert.ok(!isLoopback({ host }));
+
+    const cluster = await prepareCluster(t, { uids: ['A'] });
+    const elsewhere = `192.0.2.1:${cluster.server('A').port}`; // reserved for examples
+    writeFileSync(cluster.clusterFile, JSON.stringify({ A: elsewhere }));
+    const line = cluster.server('A').commandLine();
+    const refused = await run('server.ts', ...line);
+    assert.equal(refused.code, 2);
+    assert.match(refused.stderr, /^error: .*192\.0\.2\.1:\d+.*--key-file.*--trust-network\n$/);
+    const trusting = await run('server.ts', ...line, '--trust-network');
+    assert.match(trusting.stderr, /does not belong to this machine/);
+    const keyed = await run('server.ts', ...line, '--key-file', keyFile(t));
+    assert.match(keyed.stderr, /does not belong to this machine/);
+  });
+
+  test('lets servers and a client with this key agree, even after restarts', async (t) => {
+    const key = ['--key-file', keyFile(t)];
+    const cluster = await startCluster(t, { flags: [...key, '--duplicate', '1'] });
+    const restarted = [cluster.server('A'), cluster.server('B')];
+    for (const value of ['first', 'second']) {
+      assertPrints(await client(cluster, 'A', value, '--wait', ...key), /^chosen in instance /);
+      await cluster.waitFor('agreement', () => cluster.agreesOn(value));
+      await Promise.all(restarted.map((server) => server.kill()));
+      await Promise.all(restarted.map((server) => server.start()));
+    }
+    assert.equal(cluster.server('C').program.stdout.includes('horse'), false);
+  });
+
+  test('lets a client send a value without --wait, even if the handshake is slow', async (t) => {
+    const { server, shared } = await openServer(t);
+    const envelope = sealer(KEY, 'A');
+    const bodies: string[] = [];
+    const end = new Promise<void>((ended) => {
+      server.on('message', (bytes, { port }) => {
+        const opened = envelope.open(bytes, isClientName);
+        if ('rejected' in opened) return ended();
+        if ('body' in opened) return bodies.push(bodyOf(opened));
+        for (const answer of answersOf(opened)) setTimeout(() => server.send(answer, port), 500);
+      });
+    });
+    const { code, stderr } = await run('client.ts', 'A', 'fired', ...shared);
+    assert.deepEqual([code, stderr], [0, '']);
+    await sendBytes(server.address().port, 'the end');
+    await end;
+    assert.equal(bodies.length, 1);
+    assert.match(bodies[0] ?? '', /"propose".*"fired"/);
+  });
+
+  test('lets a client report that the server never answered the handshake', async (t) => {
+    const { shared } = await openServer(t);
+    const { code, stderr } = await run('client.ts', 'A', 'fired', ...shared);
+    assert.equal(code, 1);
+    assert.match(stderr, /^error: server A has not answered .* was not delivered: .*same key\?\n$/);
+  });
+
+  const NEEDS_ICMP = skipOnWindows('Node on Windows does not report a closed UDP port');
+  test('lets a client notice that the port is closed', NEEDS_ICMP, async (t) => {
+    const { server, shared } = await openServer(t);
+    server.close();
+    const dead = await run('client.ts', 'A', 'fired', ...shared);
+    assert.equal(dead.code, 1);
+    assert.match(dead.stderr, /^error: nobody listens on 127\.0\.0\.1:[0-9]+: .*\n$/);
+  });
+});
+
+function keyFile(t: TestContext, text = KEY_TEXT): string {
+  const file = join(temporaryDirectory(t), 'key');
+  writeFileSync(file, `${text}\n`, { mode: 0o600 });
+  return file;
+}
+
+/** Opens a silent mock of server A. Returns its socket, and the flags for its clients. */
+async function openServer(t: TestContext) {
+  const server = createSocket('udp4');
+  t.after(() => server.unref());
+  server.bind(0, LOOPBACK);
+  await once(server, 'listening');
+  const clusterFile = join(temporaryDirectory(t), 'cluster.json');
+  writeFileSync(clusterFile, JSON.stringify({ A: `${LOOPBACK}:${server.address().port}` }));
+  return { server, shared: ['--cluster', clusterFile, '--key-file', keyFile(t)] };
+}

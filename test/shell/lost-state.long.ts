@@ -1,0 +1,114 @@
+/** Real servers of every kind refuse a peer that comes back without its state. */
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import type { Uid } from '../../src/composable-paxos.ts';
+import { type Cluster, client, prepareCluster, run, startProgram } from '../support/processes.ts';
+import { serverOf } from '../support/rolling-upgrade.ts';
+
+const KINDS: readonly (readonly string[])[] = [
+  [],
+  ['--master'],
+  ['--master', '--journal'],
+  ['--store'],
+  ['--store', '--master'],
+  ['--members'],
+  ['--members', '--store', '--master'],
+  ['--leaderless'],
+  ['--leaderless', '--thrifty'],
+];
+
+/** Tests whether this server has recorded all others: by id, or in its marker if it is older. */
+function knowsAll({ stateDirectory, uids }: Cluster, uid: Uid): boolean {
+  const paths = ['ids', 'mark'].map((extension) => join(stateDirectory, `${uid}.${extension}`));
+  const text = paths.filter(existsSync).map((path) => readFileSync(path, 'latin1'));
+  const isRecorded = (peer: Uid) => new RegExp(`"${peer}":"|${peer} has voted`).test(text.join());
+  return uids.every((peer) => peer === uid || isRecorded(peer));
+}
+
+/** Runs the cluster until a value is chosen and all servers know each other, then kills it. */
+async function useOnce(cluster: Cluster, ...key: readonly string[]): Promise<void> {
+  await cluster.start(...key);
+  const exit = await client(cluster, 'A', 'set color blue', '--wait', ...key);
+  assert.equal(exit.code, 0, exit.stderr);
+  for (const uid of cluster.uids) {
+    await cluster.waitFor(`${uid} to know the others`, () => knowsAll(cluster, uid));
+  }
+  await cluster.kill();
+}
+
+/** Starts server `uid` with an empty state directory. */
+function startEmpty(t: TestContext, cluster: Cluster, uid: Uid, ...flags: readonly string[]) {
+  const server = cluster.server(uid);
+  const empty = ['--state-dir', join(cluster.directory, `empty-${uid}`)];
+  return startProgram(t, server.file, server.commandLine(...empty, ...flags));
+}
+
+for (const [index, flags] of KINDS.entries()) {
+  const hasKey = index % 2 === 1;
+  const name = [...flags, ...(hasKey ? ['--key-file'] : [])].join(' ') || 'no flags';
+  test(`a server without its state stops, whether it starts first or last: ${name}`, async (t) => {
+    const cluster = await prepareCluster(t, { flags });
+    const keyFile = join(cluster.directory, 'key');
+    writeFileSync(keyFile, 'a key of more than 16 bytes', { mode: 0o600 });
+    const key = hasKey ? ['--key-file', keyFile] : [];
+    await useOnce(cluster, ...key);
+
+    const first = startEmpty(t, cluster, 'B', ...key);
+    await first.says(/listens/);
+    await cluster.server('C').start(...key);
+    const refusedFirst = await first.end();
+    assert.equal(refusedFirst.code, 1, refusedFirst.stdout);
+    assert.match(refusedFirst.stderr, /^error: server B.* has voted, as C knows/);
+
+    const refusedLast = await startEmpty(t, cluster, 'A', ...key).end();
+    assert.equal(refusedLast.code, 1, refusedLast.stdout);
+    assert.match(refusedLast.stderr, /^error: server A.* has voted, as C knows/);
+  });
+}
+
+const OLD = serverOf('3fe5297');
+const NEW = 'server.ts';
+const MIXED = [
+  { what: 'an older peer', before: [OLD, OLD, OLD], peer: OLD },
+  { what: 'a peer that was upgraded while it was down', before: [OLD, OLD, OLD], peer: NEW },
+  { what: 'a peer that knows it only as an older server', before: [NEW, OLD, NEW], peer: NEW },
+] as const;
+
+for (const { what, before, peer } of MIXED) {
+  test(`a server without its state is refused by ${what}`, async (t) => {
+    const cluster = await prepareCluster(t);
+    for (const [index, server] of cluster.servers.entries()) server.file = before[index] ?? NEW;
+    await useOnce(cluster);
+    cluster.server('A').file = peer;
+    cluster.server('B').file = NEW;
+    await cluster.server('A').start();
+    const { code, stderr } = await startEmpty(t, cluster, 'B').end();
+    assert.equal(code, 1);
+    assert.match(stderr, /has voted, as A knows/);
+  });
+}
+
+test('after a server has rejoined, its earlier state is refused', async (t) => {
+  const cluster = await prepareCluster(t);
+  await useOnce(cluster);
+  const earlier = join(cluster.directory, 'earlier');
+  const b = cluster.server('B');
+  renameSync(cluster.stateDirectory, earlier);
+  await Promise.all(['A', 'C'].map((uid) => cluster.server(uid).start('--state-dir', earlier)));
+  await b.start('--rejoin');
+  await b.waitForEvent(
+    'its answers',
+    (event) => event.event === 'rejoin' && event.what === 'waiting',
+  );
+  for (const value of ['one', 'two']) await client(cluster, 'A', value, '--wait');
+  await b.waitForEvent('its vote', (event) => event.event === 'rejoin' && event.what === 'voting');
+  await cluster.server('C').kill();
+  assert.equal((await client(cluster, 'A', 'three', '--wait')).code, 0, 'A counts the new B');
+
+  await b.kill();
+  const { code, stderr } = await run('server.ts', ...b.commandLine('--state-dir', earlier));
+  assert.equal(code, 1);
+  assert.match(stderr, /^error: server B stops: it has voted, as A knows/);
+});

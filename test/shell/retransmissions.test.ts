@@ -1,0 +1,73 @@
+/** The terminal of a server without a quorum names the missing servers once, then stays quiet. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Kind } from '../../src/beyond/kinds.ts';
+import { describeKind } from '../../src/beyond/kinds.ts';
+import { replicaOfKind } from '../../src/learn/simulation/replicas.ts';
+import { World } from '../../src/learn/simulation/world.ts';
+import { plainPaint } from '../../src/trace/console.ts';
+import { QuietLines } from '../../src/trace/retransmissions.ts';
+
+/** Starts the servers `running` of `names`, each with a terminal, and fires a value at A. */
+function cluster(kind: Kind, names: string, running: string, verbose = false) {
+  const uids = [...names];
+  let lines: string[] = [];
+  const options = { uids, verbose, paint: plainPaint, write: (line: string) => lines.push(line) };
+  const terminals = new Map(uids.map((uid) => [uid, new QuietLines(options)]));
+  const world = new World({
+    uids,
+    seed: 1,
+    replicaClass: replicaOfKind(kind),
+    hasJournals: kind.leaderless === true,
+    trace: (event) => {
+      // A real server does not learn that nothing listens at a port.
+      if (event.event !== 'lost') terminals.get(event.server)?.show(event);
+    },
+    turnEnded: (uid) => terminals.get(uid)?.endTurn(),
+    wrong: (_, why) => assert.fail(why),
+  });
+  for (const uid of running) world.machine(uid).start();
+  world.submit('A', 'set key value');
+  /** Lets time pass, and returns what all terminals print meanwhile. */
+  const wait = (ms: number) => {
+    lines = [];
+    world.runUntil(world.nowMs + ms);
+    return lines.join('\n');
+  };
+  return { world, wait };
+}
+
+for (const kind of [{}, { leases: true }, { leaderless: true }]) {
+  test(`a lone server names the missing servers once: ${describeKind(kind)}`, () => {
+    const { world, wait } = cluster(kind, 'ABC', 'A');
+    assert.equal(wait(5_000).match(/quorum .*no answer from B and C/g)?.length, 1);
+    assert.equal(wait(18_000), ''); // with leases, it drops the value after 30 seconds
+    world.machine('B').start();
+    const after = wait(5_000);
+    assert.equal(after.match(/quorum +back/g)?.length, 1);
+    assert.match(after, /"set key.* is CHOSEN/);
+  });
+}
+
+test('two servers of five both stay quiet, and only the other three are named', () => {
+  const { wait } = cluster({}, 'ABCDE', 'AB');
+  assert.match(wait(2_000), /no answer from C, D and E/);
+  wait(20_000); // B takes over, and finds that it has no quorum either
+  assert.equal(wait(30_000), '');
+});
+
+test('a server that loses its quorum a second time reports it again', () => {
+  const { world, wait } = cluster({}, 'ABC', 'A');
+  wait(3_000);
+  world.machine('B').start();
+  wait(3_000);
+  world.machine('B').crash('now', false);
+  world.submit('A', 'second');
+  assert.match(wait(3_000), /no answer from B and C/);
+});
+
+test('a verbose terminal shows every retransmission', () => {
+  const { wait } = cluster({}, 'ABC', 'A', true);
+  wait(5_500);
+  assert.equal(wait(10_000).match(/→BC prepare/g)?.length, 10);
+});

@@ -1,0 +1,122 @@
+/** The commands that a refused server prints lead to a working cluster when typed as they are. */
+import assert from 'node:assert/strict';
+import { renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import type { Uid } from '../../src/composable-paxos.ts';
+import {
+  type Cluster,
+  client,
+  prepareCluster,
+  run,
+  startCluster,
+  startProgram,
+} from '../support/processes.ts';
+
+/** Returns the commands that follow the line of advice which matches `heading`. */
+function commandsAfter(text: string, heading: RegExp): string[][] {
+  const lines = text.split('\n');
+  const below = lines.slice(lines.findIndex((line) => heading.test(line)) + 1);
+  const commands = below.slice(
+    0,
+    below.findIndex((line) => !line.startsWith('    ')),
+  );
+  assert.notEqual(commands.length, 0, text);
+  return commands.map((line) => line.trim().split(' '));
+}
+
+/** Runs these commands in order. Returns the server that they have started. */
+async function follow(t: TestContext, commands: readonly string[][]) {
+  const started = [];
+  for (const [name, ...words] of commands) {
+    const [file = '', ...args] = words.slice(2); // after `--import tsx`
+    if (name === 'rm') {
+      for (const path of words.filter((word) => word !== '-r')) rmSync(path, { recursive: true });
+    } else if (name === 'mv') {
+      renameSync(words[0] ?? '', words[1] ?? '');
+    } else if (file === 'client.ts') {
+      const exit = await run(file, ...args);
+      assert.equal(exit.code, 0, exit.stderr);
+    } else {
+      const server = startProgram(t, file, args);
+      await server.says(/ start /);
+      started.push(server);
+    }
+  }
+  return started[0] ?? assert.fail('the advice starts no server');
+}
+
+async function set(cluster: Cluster, uid: Uid, value: string): Promise<string> {
+  const exit = await client(cluster, uid, value, '--wait', '--timeout', '120000');
+  assert.equal(exit.code, 0, exit.stderr);
+  return exit.stdout;
+}
+
+async function usedCluster(t: TestContext, ...flags: string[]): Promise<Cluster> {
+  const cluster = await startCluster(t, { flags });
+  for (const uid of cluster.uids) await set(cluster, uid, `by-${uid}`);
+  await cluster.waitFor('all to have it', () => cluster.agreesOn('by-C'));
+  return cluster;
+}
+
+async function refusalOf(cluster: Cluster, uid: Uid): Promise<string> {
+  const { code, stderr } = await run('server.ts', ...cluster.server(uid).commandLine());
+  assert.equal(code, 1);
+  return stderr;
+}
+
+function removeState(cluster: Cluster, uid: Uid, ...extensions: string[]): void {
+  for (const extension of extensions) rmSync(join(cluster.stateDirectory, `${uid}.${extension}`));
+}
+
+test('a server that has lost its files rejoins by following the advice', async (t) => {
+  const cluster = await usedCluster(t);
+  await cluster.server('B').kill();
+  removeState(cluster, 'B', 'json', 'mark');
+  const b = await follow(t, commandsAfter(await refusalOf(cluster, 'B'), /^If it is lost/));
+  await b.says(/I shall vote from/);
+  assert.match((await client(cluster, 'B', '--status')).stdout, /rejoining, and votes from/);
+  for (const value of ['one', 'two']) await set(cluster, 'A', value);
+  await b.says(/VOTE again/);
+  await cluster.server('A').kill();
+  assert.match(await set(cluster, 'B', 'three'), /instance 6/);
+});
+
+test('a member that has lost its state is replaced by following the advice', async (t) => {
+  const cluster = await usedCluster(t, '--members');
+  await cluster.server('B').kill();
+  removeState(cluster, 'B', 'json');
+  await follow(t, commandsAfter(await refusalOf(cluster, 'B'), /^If it is lost/));
+  await cluster.server('C').kill();
+  await set(cluster, 'A', 'with-B2');
+});
+
+test('servers that all wait to rejoin say so, and tell how to start over', async (t) => {
+  const cluster = await usedCluster(t);
+  await cluster.kill();
+  for (const uid of cluster.uids) removeState(cluster, uid, 'json');
+  await cluster.start('--rejoin');
+  const { program } = cluster.server('A');
+  await program.says(/To start over.*\n.*\n.*\n/);
+  assert.match((await client(cluster, 'A', '--status')).stdout, /cannot rejoin/);
+  await cluster.kill();
+  await follow(t, commandsAfter(program.stdout, /^To start over/));
+  await cluster.server('B').start();
+  assert.match(await set(cluster, 'A', 'again'), /instance 1,/);
+});
+
+test('a server tells what to do about a peer that was started with other flags', async (t) => {
+  const cluster = await prepareCluster(t);
+  await cluster.server('B').start();
+  await cluster.server('A').start('--master');
+  await cluster.server('B').program.says(/Server A was started with other flags.*\nRestart all/);
+});
+
+test('a server whose directory is removed while it runs tells how to start over', async (t) => {
+  const cluster = await startCluster(t, { uids: ['A'] });
+  rmSync(cluster.stateDirectory, { recursive: true });
+  await cluster.propose('A', 'hello');
+  const { stderr } = await cluster.server('A').program.end();
+  await follow(t, commandsAfter(stderr, /^To start over/));
+  await set(cluster, 'A', 'again');
+});

@@ -1,0 +1,207 @@
+/** A server that cannot start names harmless causes before it suggests giving up its state. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, type TestContext, test } from 'node:test';
+import { leaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
+import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
+import { databaseReplica } from '../../src/beyond/store/replicas.ts';
+import { silentWorld } from '../../src/beyond/store/rescue.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import { adviceOf } from '../../src/shell/runtime/failure.ts';
+import { whyNoStart, whyNowhere } from '../../src/shell/startup-errors.ts';
+import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
+import { lostState } from '../../src/state.ts';
+import { NEEDS_SPECIAL_FILES, NEEDS_SYMLINKS } from '../support/platform.ts';
+import { temporaryDirectory } from '../support/processes.ts';
+
+const UIDS = ['A', 'B', 'C'];
+/** This advice costs votes if it is followed without need. */
+const HARMFUL = /--rejoin|away|remove|take its place|replace it|new name/;
+
+/** Starts a server with these flags. Returns the error message; empty if it could go on. */
+function start(directory: string, flags: readonly string[], uids: readonly Uid[] = UIDS): string {
+  return failureOf(directory, flags, uids)?.message ?? '';
+}
+
+function failureOf(directory: string, flags: readonly string[], uids: readonly Uid[] = UIDS) {
+  const clusterFile = join(directory, 'cluster.json');
+  const places = uids.map((uid, index) => [uid, `127.0.0.1:${index + 1}`]);
+  writeFileSync(clusterFile, JSON.stringify(Object.fromEntries(places)));
+  const own = ['--cluster', clusterFile, '--state-dir', directory];
+  const options = readServerOptions(['A', ...own, ...flags]);
+  const file = new (options.hasJournal ? JournalFile : JsonStateFile)(directory, 'A');
+  const Replica = leaderlessReplica(options) ?? databaseReplica(options) ?? PlainReplica;
+  const replica = new Replica('A', uids, { ...silentWorld(null), storage: file });
+  try {
+    replica.start();
+    return null;
+  } catch (error) {
+    return whyNoStart(error, file, options);
+  }
+}
+
+suite('A server that cannot start from its state', () => {
+  const state = { ...lostState('A', UIDS), votesFrom: 1, instanceNumber: 3 };
+  const member = (port: number) => ({ address: `a:${port}`, role: 'voting' }) as const;
+  const membership = {
+    ...{ members: { A: member(1), D: member(2) }, used: ['A', 'B', 'C', 'D'] },
+    ...{ by: '0123456789abcdef-1-1', since: 2 },
+  };
+  const save = (directory: string, saved: object = state) =>
+    new JsonStateFile(directory, 'A').save({ ...state, ...saved });
+  const write = (directory: string, text: object | string) =>
+    writeFileSync(join(directory, 'A.json'), JSON.stringify(text));
+  const journal = (directory: string) => {
+    start(directory, ['--store']);
+    new JournalFile(directory, 'A').save(state);
+  };
+
+  const leaderless = (directory: string) => {
+    const kept = { snapshot: null, next: null, instances: {} };
+    new JournalFile(directory, 'A').save({ ...lostState('A', UIDS), votesFrom: 1, kept });
+  };
+
+  /** What it needs, its state, its flags, what it says, and the flags if one does that. */
+  const harmless: readonly [string, (at: string) => void, string[], RegExp, string[]?][] = [
+    [
+      '--members',
+      (at) => save(at, { membership }),
+      [],
+      /: start it with --members$/,
+      ['--members'],
+    ],
+    ['--store', journal, [], /: start it with --journal, or with --store /, ['--journal']],
+    ['no --store', save, ['--store'], /: omit that flag$/, []],
+    ['--leaderless', leaderless, ['--store'], /: start it with --leaderless$/, ['--leaderless']],
+    ['no --leaderless', save, ['--leaderless'], /: omit that flag, /, []],
+    ['its own file', (at) => save(at, { uid: 'B' }), [], /belongs to server "B": start that one/],
+    ['its own old file', (at) => write(at, { ...state, uid: 'B' }), [], /"B": start that one/],
+    ['its cluster file', (at) => save(at, { members: ['A'] }), [], /to cluster A, not A B C$/],
+    ['its version', (at) => write(at, { ...state, version: 9 }), [], /: start that version again$/],
+    [
+      'the file behind a link',
+      (at) => {
+        save(at);
+        renameSync(join(at, 'A.json'), join(at, 'there.json'));
+        symlinkSync(join(at, 'there.json'), join(at, 'A.json'));
+      },
+      [],
+      /it is a symbolic link; put the file itself there/,
+    ],
+    [
+      'the file in place of a pipe',
+      (at) => execFileSync('mkfifo', [join(at, 'A.json')]),
+      [],
+      /it is not a regular file; put the file itself there/,
+    ],
+  ];
+  const options = new Map([
+    ['the file behind a link', NEEDS_SYMLINKS],
+    ['the file in place of a pipe', NEEDS_SPECIAL_FILES],
+  ]);
+  for (const [needs, prepare, flags, says, better] of harmless) {
+    test(`is told that it needs ${needs}, and nothing harmful`, options.get(needs), (t) => {
+      const directory = temporaryDirectory(t);
+      prepare(directory);
+      const why = start(directory, flags);
+      assert.match(why, says);
+      assert.doesNotMatch(why, HARMFUL);
+      if (better !== undefined) assert.equal(start(directory, better), '', 'the advice helps');
+    });
+  }
+
+  test('is told to give a file its own name back, if its owner has no other', (t) => {
+    const directory = temporaryDirectory(t);
+    save(directory, { uid: 'B' });
+    assert.match(start(directory, []), /start that one, and give the file its name back, or/);
+    new JsonStateFile(directory, 'B').save({ ...state, uid: 'B' });
+    assert.match(start(directory, []), /"B": start that one, or choose another --state-dir$/);
+  });
+
+  test('is told the right cause if nobody knows where it listens', () => {
+    const options = readServerOptions(['A', '--members', '--state-dir', 'there']);
+    const why = (known: Parameters<typeof whyNowhere>[0], uid = 'D') =>
+      whyNowhere(known, { ...options, uid }).message;
+    assert.match(
+      why(null),
+      /^server D is not in the cluster file, and it has no state in .*there: /,
+    );
+    assert.equal(
+      why(state),
+      'server D is not in the cluster file: start it with the one of its cluster, A B C',
+    );
+    const left = { ...state, membership: { ...membership, used: ['A', 'B', 'C', 'C2', 'D'] } };
+    assert.match(why(left, 'C'), /^server C was removed .* new name: server\.ts C3 with --join/);
+  });
+
+  /** Returns the advice for server A after the states of the servers in `lost` were removed. */
+  function adviceWithout(t: TestContext, flags: string[], uids = UIDS, lost = ['A']): string {
+    const directory = temporaryDirectory(t);
+    for (const uid of lost) writeFileSync(join(directory, `${uid}.mark`), '');
+    return adviceOf(failureOf(directory, flags, uids)).join('\n');
+  }
+
+  test('is told how to keep the data without its state, in a way that can succeed', (t) => {
+    const cases: readonly [RegExp, string[], string[]?, string[]?][] = [
+      [/let A rejoin them:\n {4}.* --rejoin$/m, []],
+      [
+        /--remove A.*\n.* A2 .*--join B=127.0.0.1:2 --listen 127.0.0.1:1\n.*--add A2/,
+        ['--members'],
+      ],
+      [/--listen 127.0.0.1:1\n/, ['--members', '--listen', '0.0.0.0:1', '--trust-network']],
+      [/"Take the keys elsewhere"/, ['--leaderless']],
+      [/"When a quorum is lost for good"/, [], ['A', 'B']],
+      [/"When a quorum is lost for good"/, [], UIDS, ['A', 'B']],
+    ];
+    for (const [index, [expected, flags, uids, lost]] of cases.entries()) {
+      const advice = adviceWithout(t, flags, uids, lost);
+      assert.match(advice, /^To keep the data, move the file back.*\nTo start over/s);
+      assert.match(advice, expected);
+      assert.equal(advice.includes('--rejoin'), index === 0);
+    }
+  });
+
+  test('is told to rename a damaged state, and to rejoin peers of another file format', (t) => {
+    const directory = temporaryDirectory(t);
+    for (const uid of ['B', 'C']) new JsonStateFile(directory, uid).save({ ...state, uid });
+    writeFileSync(join(directory, 'A.journal'), 'damaged\n'.repeat(3));
+    const advice = adviceOf(failureOf(directory, ['--journal'])).join('\n');
+    assert.match(
+      advice,
+      /rejoin them:\n {4}mv .*A\.journal\S* .*A\.journal\.old\S*\n.* --rejoin\n/,
+    );
+  });
+
+  test('is never told to remove a directory that holds other files', (t) => {
+    const directory = temporaryDirectory(t);
+    mkdirSync(join(directory, 'photos'));
+    for (const name of ['A.mark', 'B.json', 'Budget.json'])
+      writeFileSync(join(directory, name), '');
+    const commands = adviceOf(failureOf(directory, [])).filter((line) => line.includes(' rm '));
+    assert.equal(commands.length, 1);
+    assert.match(commands.join(), /^ {4}rm [^-].*A\.mark\S* .*B\.json\S*$/);
+  });
+
+  test('gets no advice to remove a state of a newer version', (t) => {
+    for (const saved of [
+      { ...state, version: 9 },
+      { ...state, aNewField: 1 },
+    ]) {
+      const directory = temporaryDirectory(t);
+      save(directory, saved);
+      const failure = failureOf(directory, []);
+      assert.match(failure?.message ?? '', /newer version/);
+      assert.deepEqual(adviceOf(failure), []);
+    }
+  });
+
+  test('names the JSON file if the journal that it would keep does not exist yet', (t) => {
+    const directory = temporaryDirectory(t);
+    save(directory);
+    assert.match(start(directory, ['--store']), /^its state file .*A\.json cannot be used/);
+  });
+});

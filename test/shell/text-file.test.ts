@@ -1,0 +1,185 @@
+/** Tests reading text files with byte order marks, UTF-16, CRLF, or a truncated last line. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, test } from 'node:test';
+import { Command } from 'commander';
+import { httpOptionsOf } from '../../src/beyond/http/options.ts';
+import { readHistory } from '../../src/programs/common/read-history.ts';
+import { readClusterFile } from '../../src/shell/config/cluster-file.ts';
+import { chosenKey, unseenIn } from '../../src/shell/net/shared-key.ts';
+import { parseArguments } from '../../src/shell/program.ts';
+import { linesOf, parseJson, textIn } from '../../src/shell/runtime/text-file.ts';
+import { temporaryDirectory } from '../support/processes.ts';
+
+const bigEndian = (text: string) => Buffer.from(text, 'utf16le').swap16();
+/** The same text, as different editors and shells save it. */
+const SAVED: Readonly<Record<string, (text: string) => Buffer>> = {
+  'in plain UTF-8': (text) => Buffer.from(text),
+  'with a byte order mark': (text) => Buffer.from(`\ufeff${text}`),
+  'in UTF-16': (text) => Buffer.from(`\ufeff${text}`, 'utf16le'),
+  'in big-endian UTF-16': (text) => bigEndian(`\ufeff${text}`),
+  'with CRLF': (text) => Buffer.from(text.replaceAll('\n', '\r\n')),
+  'with empty lines at the end': (text) => Buffer.from(`${text}\n \r\n\n`),
+};
+
+async function* piecesOf(bytes: Uint8Array, length: number): AsyncGenerator<Uint8Array> {
+  for (let from = 0; from < bytes.length; from += length) yield bytes.subarray(from, from + length);
+}
+
+async function allOf<T>(values: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = [];
+  for await (const value of values) all.push(value);
+  return all;
+}
+
+suite('A text file', () => {
+  for (const [how, save] of Object.entries(SAVED)) {
+    test(`is parsed the same if it is saved ${how}`, async (t) => {
+      const file = join(temporaryDirectory(t), 'file');
+      writeFileSync(file, save('{"A": "10.0.0.1:1",\n"B": "b.example:2"}\n'));
+      assert.deepEqual([...readClusterFile(file).keys()], ['A', 'B']);
+
+      const times = '"call":1,"return":2,"outcome":"ok"';
+      const line = `{"client":"c1","op":"write","value":"größer",${times}}`;
+      writeFileSync(file, save(`${line}\n${line.replace('c1', 'c2')}\n`));
+      const { operations, remarks } = readHistory([file]);
+      assert.deepEqual(
+        operations.map(({ client, value }) => [client, value]),
+        [
+          ['c1', 'größer'],
+          ['c2', 'größer'],
+        ],
+      );
+      assert.deepEqual(remarks, []);
+
+      const token = '0123456789abcdef';
+      writeFileSync(`${file}-token`, save(`${token}\n`), { mode: 0o600 });
+      assert.equal(httpOptionsOf('8001', `${file}-token`, true)?.token, token);
+    });
+  }
+
+  test('is read line by line, however it is split into chunks', async () => {
+    for (const save of Object.values(SAVED)) {
+      for (const length of [1, 2, 3, 5, 100]) {
+        const lines = await allOf(linesOf(piecesOf(save('größer\n\nb 𝒳\nc'), length)));
+        assert.deepEqual(lines.slice(0, 4), ['größer', '', 'b 𝒳', 'c']);
+        assert.deepEqual(lines.slice(4).join('').trim(), '');
+      }
+    }
+    const classic = Buffer.from('a\rb\r');
+    assert.deepEqual(await allOf(linesOf(piecesOf(classic, 2))), ['a', 'b']);
+  });
+
+  test('with an invalid encoding is rejected with the line number', async () => {
+    assert.throws(() => textIn(Buffer.from('a\nbä', 'latin1')), /^Error: line 2 is not UTF-8/);
+    assert.throws(() => textIn(Buffer.from('a\nb', 'utf16le')), /^Error: line 1 has a zero byte/);
+    for (const length of [4, 100]) {
+      const read: string[] = [];
+      const cut = linesOf(piecesOf(Buffer.from('a\nb\nä\nc', 'latin1'), length));
+      const reading = (async () => {
+        for await (const line of cut) read.push(line);
+      })();
+      await assert.rejects(reading, /^Error: line 3 is not UTF-8/);
+      assert.deepEqual(read, ['a', 'b'], 'and the lines before it are read');
+    }
+  });
+});
+
+test('a history may be a JSON list with comments; a truncated line is reported', (t) => {
+  const file = join(temporaryDirectory(t), 'history.json');
+  const line = '{"client":"c1","op":"write","value":"x","call":1,"return":2,"outcome":"ok"}';
+  writeFileSync(file, `[\n  // by hand\n  ${line},\n${line}\n]\n${line.slice(0, 20)}`);
+  const { operations, remarks } = readHistory([file]);
+  assert.equal(operations.length, 2);
+  assert.match(remarks.join('\n'), /^[^\n]*:6 is not a whole line/);
+  writeFileSync(file, `[\r${line},\r${line}\r]`);
+  assert.equal(readHistory([file]).operations.length, 2, 'and its lines may end with a CR');
+  writeFileSync(file, `${line}\nhello\n`);
+  assert.throws(() => readHistory([file]), /history.json:2 is not JSON$/);
+});
+
+test('JSON may have comments and trailing commas, and an error names the line', () => {
+  assert.deepEqual(
+    { ...(parseJson('{"A": 1, // one\n/* two */ "B": [2,],\n}') as object) },
+    {
+      A: 1,
+      B: [2],
+    },
+  );
+  const wrong: readonly (readonly [string, RegExp])[] = [
+    ['', /it is empty/],
+    ['{"A": 1\n\n"B": 2}', /^Error: line 1 is not JSON: a comma is missing/],
+    ['{\n"A":\n}', /^Error: line 2 is not JSON: a value is missing/],
+    ['{\n"A": 1\n\n\n', /^Error: line 2 is not JSON: the text ends too early/],
+    ['{\n"A": 1\n}\n}', /^Error: line 4 is not JSON: \S/],
+    ['{\n\n“A”: 1}', /^Error: line 3 is not JSON: \S/],
+    ['{"A": 1', /^Error: line 1 is not JSON: \S/],
+    ['{"A": "1\n"}', /^Error: line 1 is not JSON: a string has no closing "/],
+    ['```json\n{"A": 1}\n```', /^Error: line 1 is not JSON: [^\n]+$/],
+    ['{"A": "1",\n"B": {"A": "2:"},\n"A": "2"}', /^Error: line 3 names "A" a second time$/],
+  ];
+  for (const [text, why] of wrong) assert.throws(() => parseJson(text), why, text);
+});
+
+test('JSON that lacks any one quote, colon or comma is reported in the line that lacks it', () => {
+  const text = '{\n\u00a0 "A": "a:1",\n\n  "B": "b:2",\n  "C": "c:3"\n}\n';
+  assert.deepEqual(Object.keys(parseJson(text) as object), ['A', 'B', 'C']);
+  for (const { index } of text.matchAll(/"|: |,/g)) {
+    const line = text.slice(0, index).split('\n').length;
+    const broken = text.slice(0, index) + text.slice(index + 1);
+    assert.throws(() => parseJson(broken), new RegExp(`^Error: line ${line} is not JSON`), broken);
+  }
+});
+
+test('a relative path is resolved from where `npm run` was typed, then from the root', (t) => {
+  const before = { ...process.env };
+  t.after(() => {
+    process.env = before;
+  });
+  const root = process.cwd();
+  const stories = join(root, 'test', 'stories');
+  Object.assign(process.env, { INIT_CWD: stories, npm_package_json: join(root, 'package.json') });
+  const parse = (...args: string[]) => {
+    const command = new Command('x').argument('[file]').option('-o, --output <FILE>', '', 'x.svg');
+    return [...parseArguments(command, args), command.opts()['output']];
+  };
+  const beside = join('test', 'stories', '02-duel.txt');
+  assert.deepEqual(parse('02-duel.txt', '-o', 'new.svg'), [
+    beside,
+    join('test', 'stories', 'new.svg'),
+  ]);
+  for (const path of [beside, '-', join(stories, '02-duel.txt')]) {
+    assert.deepEqual(parse(path), [path, 'x.svg']);
+  }
+  process.env['npm_package_json'] = join(stories, 'package.json');
+  assert.deepEqual(parse('02-duel.txt'), ['02-duel.txt', 'x.svg'], 'npm has not moved it');
+});
+
+test('invisible characters are part of a shared key, and cause a warning', (t) => {
+  const said: string[] = [];
+  t.mock.method(console, 'error', (line: string) => said.push(line));
+  const key = '0123456789abcdef';
+  assert.equal(unseenIn(Buffer.from(key)), null);
+  assert.equal(unseenIn(Buffer.from(`\ufeff${key}`)), 'a byte order mark');
+  assert.equal(unseenIn(Buffer.from(`\ufeff${key}`, 'utf16le')), 'a byte order mark');
+  for (const text of [`${key} `, ` ${key}`, `${key}\n`]) {
+    assert.equal(unseenIn(Buffer.from(text)), 'leading or trailing white space');
+  }
+  assert.equal(unseenIn(Buffer.from([0xff, 0xfe, 1, 2, 3])), null, 'random bytes');
+  assert.equal(unseenIn(Buffer.from([1, 2, 3, 0x20])), null, 'random bytes');
+
+  const file = join(temporaryDirectory(t), 'key');
+  writeFileSync(file, `${key}\r\n`, { mode: 0o600 });
+  assert.equal(chosenKey(file)?.export().toString(), key);
+  assert.deepEqual(said, []);
+  writeFileSync(file, `${key} \n`);
+  assert.equal(chosenKey(file)?.export().toString(), `${key} `);
+  assert.match(
+    said.join('\n'),
+    /^warning: the key file .* has leading .*, which is part of the key: /,
+  );
+
+  assert.equal(chosenKey(undefined, { PAXOS_KEY: file })?.export().toString(), file);
+  assert.match(said.at(-1) ?? '', /^warning: PAXOS_KEY looks like a path.* --key-file$/);
+});

@@ -1,0 +1,496 @@
+/** Tests the UDP messengers on real sockets: validation, fault injection and fragmentation. */
+import assert from 'node:assert/strict';
+import { createSocket, Socket } from 'node:dgram';
+import { EventEmitter, once } from 'node:events';
+import { suite, type TestContext, test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
+import { encodeDatagram } from '../../src/beyond/datagrams.ts';
+import type { PeerMessage, Reply } from '../../src/messages.ts';
+import { type Cluster, parseCluster } from '../../src/shell/config/cluster-file.ts';
+import { UNSEALED } from '../../src/shell/net/envelope.ts';
+import { Parts, SHORT_BYTES } from '../../src/shell/net/fragmentation.ts';
+import { keyOf, sealer } from '../../src/shell/net/hmac-envelope.ts';
+import { LocalMessenger } from '../../src/shell/net/loopback-messenger.ts';
+import {
+  isShortEnough,
+  type MessengerOptions,
+  type NetworkFaults,
+  UdpMessenger,
+} from '../../src/shell/net/udp-messenger.ts';
+import { openSocket, SEND_BUFFER_BYTES } from '../../src/shell/net/udp-socket.ts';
+import { Post } from '../../src/shell/net/udp-transport.ts';
+import { Throttle } from '../../src/shell/runtime/throttle.ts';
+import { Turns } from '../../src/shell/runtime/turns.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+import { freePort, hasIpv6 } from '../support/processes.ts';
+
+const HOST = '127.0.0.1';
+const NOBODY = `${HOST}:9`;
+const NO_FAULTS: NetworkFaults = { drop: 0, duplicate: 0, minDelayMs: 0, maxDelayMs: 0 };
+const DIGEST = '01234567';
+const HELLO: PeerMessage = { type: 'sync_request', instanceNumber: 3, digest: DIGEST };
+const KEY = keyOf(Buffer.from('correct horse battery staple'));
+const NO_KEY = { key: null, trustsNetwork: false };
+const REQUEST_ID = '0123456789abcdef-1-1';
+const CHOSEN: Reply = { type: 'chosen', requestId: REQUEST_ID, instanceNumber: 3 };
+
+for (const Messenger of [LocalMessenger, UdpMessenger]) {
+  suite(`A ${Messenger.name}`, () => {
+    test('sends before it returns, so that no fsync can delay a datagram', async (t) => {
+      const port = await freePort();
+      const flag = new Int32Array(new SharedArrayBuffer(4));
+      const listener = new Worker(LISTENER_SOURCE, { eval: true, workerData: { port, flag } });
+      t.after(() => listener.terminate());
+      await once(listener, 'message'); // it is listening
+      const { messenger } = await openA(t, `${HOST}:${port}`, { Messenger });
+
+      messenger.send(['B'], HELLO);
+      // From here on this thread is blocked, as it would be during an fsync.
+      assert.notEqual(Atomics.wait(flag, 0, 0, 10_000), 'timed-out');
+    });
+
+    test('numbers and traces its messages, and sends the cluster name only to peers', async (t) => {
+      const [peer, client] = [await openPeer(t), await openPeer(t)];
+      const { messenger, events } = await openA(t, `${HOST}:${peer.port}`, { Messenger });
+      const to = `${HOST}:${client.port}`;
+      messenger.send(['B'], HELLO);
+      messenger.send(['B'], HELLO);
+      messenger.reply(to, CHOSEN);
+      const said = [...(await peer.arrivals(2)), ...(await client.arrivals(1))];
+      assert.deepEqual(
+        said.map((text) => JSON.parse(text)),
+        [
+          { seq: 1, cluster: 'A B', ...HELLO },
+          { seq: 2, cluster: 'A B', ...HELLO },
+          { seq: 3, ...CHOSEN },
+        ],
+      );
+      assert.deepEqual(
+        events.map(({ at: _, server: __, turn: ___, ...event }) => event),
+        [
+          { event: 'send', to: ['B'], seq: 1, message: HELLO },
+          { event: 'send', to: ['B'], seq: 2, message: HELLO },
+          { event: 'reply', to, seq: 3, message: CHOSEN },
+        ],
+      );
+    });
+
+    test('recognizes peers by address, and accepts only client messages from others', async (t) => {
+      const peer = await openPeer(t);
+      const client = await openPeer(t);
+      const { port, events, received, seen } = await openA(t, `${HOST}:${peer.port}`, {
+        Messenger,
+      });
+      client.send(port, encodeDatagram(1, HELLO, 'A B'));
+      client.send(port, encodeDatagram(2, CHOSEN));
+      await seen('reject', 2);
+      peer.send(port, encodeDatagram(3, { type: 'propose', value: 'x' }));
+      peer.send(port, encodeDatagram(4, CHOSEN));
+      await seen('reject', 4);
+      client.send(port, encodeDatagram(5, { type: 'propose', value: 'x' }));
+      client.send(port, encodeDatagram(6, { type: 'status', requestId: REQUEST_ID }));
+      peer.send(port, encodeDatagram(7, HELLO, 'A B'));
+      await seen('receive', 3);
+
+      const from = `${HOST}:${client.port}`;
+      const expected = [`${from}: propose`, `${from}: status`, 'B: sync_request'];
+      assert.deepEqual(received.sort(), expected);
+      const rejects = events.flatMap((event) => (event.event === 'reject' ? [event.why] : []));
+      assert.deepEqual(rejects, [
+        'only a server may send sync_request: send it from the address of a server of the cluster',
+        'only a server may send chosen: send it from the address of a server of the cluster',
+        'propose is not a message between servers',
+        'chosen is not a message between servers',
+      ]);
+    });
+
+    test('replies to an unintelligible request only if it comes from a client', async (t) => {
+      const peer = await openPeer(t);
+      const client = await openPeer(t);
+      const { port, received, seen } = await openA(t, `${HOST}:${peer.port}`, { Messenger });
+      const question = { seq: 1, type: 'foresee', requestId: REQUEST_ID };
+      const grown = { ...question, type: 'status', depth: 3 };
+      for (const sent of [question, grown]) {
+        client.send(port, Buffer.from(JSON.stringify(sent)));
+        peer.send(port, Buffer.from(JSON.stringify(sent)));
+      }
+      client.send(port, Buffer.from(JSON.stringify({ ...question, requestId: 'x' })));
+      await seen('reject', 5);
+      const told = (await client.arrivals(4)).map((text) => JSON.parse(text));
+      const whys = [
+        'unknown field "depth": expected only requestId',
+        'unknown type "foresee": expected a type like ' +
+          'propose, prepare, promise, nack, accept, accepted, sync_request, catchup',
+      ];
+      assert.deepEqual(
+        told.flatMap(({ isFinal, why }) => (isFinal === false ? [why] : [])).sort(),
+        whys.map((why) => `this server does not understand the request: ${why}`),
+      );
+      assert.deepEqual(received, []);
+    });
+
+    test('rejects servers of another cluster, whatever their address, and says so', async (t) => {
+      const peer = await openPeer(t);
+      const stranger = await openPeer(t);
+      const { port, events, received, seen } = await openA(t, `${HOST}:${peer.port}`, {
+        Messenger,
+      });
+      for (const [count, from, cluster] of [
+        [1, peer, 'A B C'],
+        [2, stranger, 'A B with leases'],
+        [3, peer, null],
+      ] as const) {
+        from.send(port, encodeDatagram(1, HELLO, cluster));
+        await seen('reject', count);
+      }
+      assert.deepEqual(
+        events.map((event) => event.event === 'reject' && [event.from, event.why]),
+        [
+          ['B', 'its cluster is A B C, ours is A B'],
+          [`${HOST}:${stranger.port}`, 'it was started with --master, we were not'],
+          [
+            'B',
+            'cluster is missing: expected "A B"; ' +
+              'if the sender is an older version, stop all servers, then upgrade all',
+          ],
+        ],
+      );
+      assert.deepEqual(received, []);
+    });
+
+    test('survives a failed send, and traces the datagram as lost', async (t) => {
+      // A broadcast needs a permission that this socket does not have.
+      const nowhere = '255.255.255.255:1';
+      const { messenger, events, seen } = await openA(t, nowhere, { Messenger });
+      for (const client of [`${HOST}:${await freePort()}`, nowhere])
+        messenger.reply(client, CHOSEN);
+      messenger.send(['B'], HELLO);
+      await seen('lost', 2);
+      const lost = events.flatMap((event) =>
+        event.event === 'lost' ? [[event.to, event.seq]] : [],
+      );
+      assert.deepEqual(lost, [
+        [[], 2],
+        [['B'], 3],
+      ]);
+    });
+
+    test('traces a datagram dropped by fault injection as lost', async (t) => {
+      const faults = { ...NO_FAULTS, drop: 1 };
+      const { messenger, events } = await openA(t, NOBODY, { Messenger, faults });
+      messenger.send(['B'], HELLO);
+      assert.deepEqual(
+        events.map(({ event }) => event),
+        ['send', 'lost'],
+      );
+    });
+
+    test('duplicates a datagram if fault injection asks for it', async (t) => {
+      const faults = { drop: 0, duplicate: 1, minDelayMs: 10, maxDelayMs: 20 };
+      const peer = await openPeer(t);
+      const { messenger } = await openA(t, `${HOST}:${peer.port}`, { Messenger, faults });
+      messenger.send(['B'], HELLO);
+      const [first, second] = await peer.arrivals(2);
+      assert.deepEqual(first, second);
+    });
+
+    test('sends no delayed datagram after it is closed', async (t) => {
+      const faults = { ...NO_FAULTS, minDelayMs: 20, maxDelayMs: 20 };
+      const peer = await openPeer(t);
+      const { messenger } = await openA(t, `${HOST}:${peer.port}`, { Messenger, faults });
+      messenger.send(['B'], HELLO);
+      messenger.close();
+      messenger.send(['B'], HELLO);
+      // A datagram that leaves after 20 ms arrives before one that leaves after 60 ms.
+      setTimeout(() => peer.send(peer.port, 'the end'), 60);
+      assert.deepEqual(await peer.arrivals(1), ['the end']);
+    });
+  });
+}
+
+suite('A UdpMessenger', () => {
+  test('lists a peer as unheard until it has learned its protocol version', async (t) => {
+    const port = await freePort();
+    const cluster = parseCluster({ A: `${HOST}:${await freePort()}`, B: `${HOST}:${port}` });
+    const { messenger } = await openCluster(t, cluster);
+    assert.deepEqual(messenger.unheard(), ['B']);
+    await openCluster(t, cluster, {}, 'B');
+    while (messenger.unheard().length > 0) await pause(5);
+    assert.deepEqual(messenger.olderThan(2), []);
+  });
+
+  test('reaches a peer whose host name resolves only after startup', async (t) => {
+    const peer = await openPeer(t);
+    const hosts: string[] = [];
+    const lookup = async (host: string) => {
+      if (host === HOST) return [HOST];
+      if (hosts.length === 0) throw new Error('nobody knows it');
+      return hosts;
+    };
+    const { messenger, events, seen } = await openA(t, `b.example:${peer.port}`, { lookup });
+    messenger.send(['B'], HELLO);
+    await seen('lost', 1);
+    hosts.push(HOST);
+    await seen('address', 1);
+    messenger.send(['B'], HELLO);
+    assert.equal((await peer.arrivals(1)).length, 1);
+    const whys = events.flatMap((event) => ('why' in event ? [event.why] : []));
+    const found = `server B is at ${HOST}:${peer.port}`;
+    assert.deepEqual(whys, ['the host of server B is not resolved', found]);
+  });
+
+  test('accepts a peer at a new address once its host name resolves to it', async (t) => {
+    const peer = await openPeer(t);
+    const hosts = ['192.0.2.1'];
+    const lookup = async (host: string) => (host === HOST ? [HOST] : hosts);
+    const { port, received, seen } = await openA(t, `b.example:${peer.port}`, { lookup });
+    hosts[0] = HOST;
+    peer.send(port, encodeDatagram(1, HELLO, 'A B'));
+    await seen('reject', 1);
+    await seen('address', 1);
+    peer.send(port, encodeDatagram(2, HELLO, 'A B'));
+    await seen('receive', 1);
+    assert.deepEqual(received, ['B: sync_request']);
+  });
+
+  test('reaches a peer of the other address family, or says that it cannot', async (t) => {
+    const [portOfA, portOfB] = [await freePort(), await freePort()];
+    const cluster = parseCluster({ A: `${HOST}:${portOfA}`, B: `[::1]:${portOfB}` });
+    const a = await openCluster(t, cluster);
+    if (!(await hasIpv6())) {
+      a.messenger.send(['B'], HELLO);
+      await a.seen('lost', 1);
+      const lost = a.events.find(({ event }) => event === 'lost');
+      return assert.deepEqual(lost?.event === 'lost' && lost.to, ['B']);
+    }
+    const b = await openCluster(t, cluster, {}, 'B');
+    a.messenger.send(['B'], HELLO);
+    b.messenger.send(['A'], HELLO);
+    await Promise.all([a.seen('receive', 1), b.seen('receive', 1)]);
+    assert.deepEqual([a.received, b.received], [['B: sync_request'], ['A: sync_request']]);
+  });
+
+  test('accepts an authenticated message from any address', async (t) => {
+    const peer = await openPeer(t);
+    const stranger = await openPeer(t);
+    const protection = { key: KEY, trustsNetwork: false };
+    const { port, received, seen, events } = await openA(t, `${HOST}:${peer.port}`, { protection });
+    const envelope = sealer(KEY, 'B');
+    stranger.send(port, envelope.seal('A', encodeDatagram(1, HELLO, 'A B')));
+    const [greeting] = await stranger.datagrams(1);
+    assert.ok(greeting);
+    const opened = envelope.open(greeting, (name) => name === 'A');
+    assert.ok('answers' in opened);
+    for (const answer of opened.answers) stranger.send(port, answer);
+    await seen('receive', 1);
+    assert.deepEqual(received, ['B: sync_request']);
+
+    stranger.send(port, encodeDatagram(2, HELLO, 'A B'));
+    stranger.send(port, sealer(KEY, 'A').seal('A', encodeDatagram(3, HELLO, 'A B')));
+    await seen('reject', 2);
+    const whys = events.flatMap((event) => (event.event === 'reject' ? [event.why] : []));
+    assert.deepEqual(whys, [
+      'it is not sealed with our key',
+      'its authenticated sender does not match its source address',
+    ]);
+  });
+
+  test('listens at the given address, but on all interfaces only with a key', async (t) => {
+    const port = await freePort();
+    const peer = await openPeer(t);
+    const cluster = parseCluster({ A: '192.0.2.1:1', B: `${HOST}:${peer.port}` });
+    const { received, seen } = await openCluster(t, cluster, { listen: { host: HOST, port } });
+    peer.send(port, encodeDatagram(1, HELLO, 'A B'));
+    await seen('receive', 1);
+    assert.deepEqual(received, ['B: sync_request']);
+
+    for (const host of ['0.0.0.0', '::']) {
+      const everywhere = openCluster(t, cluster, { listen: { host, port: 1_024 } });
+      await assert.rejects(everywhere, /any program that reaches .* could change the value/);
+    }
+    const protection = { key: KEY, trustsNetwork: false };
+    const other = { host: '0.0.0.0', port: await freePort() };
+    await openCluster(t, cluster, { listen: other, protection });
+  });
+
+  test('has a send buffer large enough for the largest message', async (t) => {
+    const socket = await openSocket({ host: HOST, port: 0 });
+    t.after(() => socket.close());
+    assert.ok(socket.getSendBufferSize() >= SEND_BUFFER_BYTES);
+  });
+});
+
+suite('Throttle (rate limit)', () => {
+  test('passes on a few reports per window, and counts the rest', () => {
+    const told: string[] = [];
+    let endOfWindow = () => {};
+    const after = (_delayMs: number, act: () => void) => {
+      endOfWindow = act;
+      return { cancel: () => {} };
+    };
+    const throttle = new Throttle<{ why: string }>(2, after, ({ why }) => told.push(why));
+    for (const why of ['1', '2', '3', '4', '5']) throttle.report({ why });
+    assert.deepEqual(told, ['1', '2']);
+    endOfWindow();
+    assert.deepEqual(told, ['1', '2', '5 (and 2 more)']);
+    throttle.report({ why: '6' });
+    assert.equal(told.at(-1), '6');
+    endOfWindow();
+    assert.equal(told.length, 4);
+  });
+});
+
+/**
+ * The source of a worker thread that listens on a port, and sets `flag` when a datagram arrives.
+ */
+const LISTENER_SOURCE = `
+  const { parentPort, workerData } = require('node:worker_threads');
+  const socket = require('node:dgram').createSocket('udp4');
+  socket.on('message', () => {
+    Atomics.store(workerData.flag, 0, 1);
+    Atomics.notify(workerData.flag, 0);
+  });
+  socket.bind(workerData.port, '127.0.0.1', () => parentPort.postMessage('listening'));
+`;
+
+/** Opens a plain UDP socket that stands in for a peer or a client. */
+async function openPeer(t: TestContext) {
+  const socket = createSocket('udp4');
+  t.after(() => socket.close());
+  socket.bind(0, HOST);
+  await once(socket, 'listening');
+  const arrived: Buffer[] = [];
+  socket.on('message', (bytes) => arrived.push(bytes));
+  const datagrams = async (count: number) => {
+    while (arrived.length < count) await once(socket, 'message');
+    return arrived;
+  };
+  return {
+    port: socket.address().port,
+    send: (port: number, bytes: Uint8Array | string) => socket.send(bytes, port, HOST),
+    datagrams,
+    arrivals: async (count: number) => (await datagrams(count)).map(String),
+  };
+}
+
+interface Options extends Partial<MessengerOptions> {
+  readonly Messenger?: Pick<typeof LocalMessenger, 'open'>;
+}
+
+/** Opens the messenger of server A, whose peer B is at this address, and records its events. */
+async function openA(t: TestContext, addressOfB: string, options: Options = {}) {
+  const port = await freePort();
+  const cluster = parseCluster({ A: `${HOST}:${port}`, B: addressOfB });
+  return { port, ...(await openCluster(t, cluster, options)) };
+}
+
+/** Opens the messenger of server `uid` in this cluster, and records its events. */
+async function openCluster(t: TestContext, cluster: Cluster, options: Options = {}, uid = 'A') {
+  const events: TraceEvent[] = [];
+  const news = new EventEmitter();
+  const show = (event: TraceEvent) => {
+    events.push(event);
+    news.emit('event');
+  };
+  const turns = new Turns(uid, [{ show, endTurn: () => {} }], assert.ifError);
+  const { Messenger = UdpMessenger, ...others } = options;
+  const opened = await Messenger.open(uid, cluster, turns, { faults: NO_FAULTS, ...others });
+  const messenger = opened as UdpMessenger;
+  t.after(() => messenger.close());
+
+  const received: string[] = [];
+  messenger.deliverTo({
+    cluster: 'A B',
+    receive: (from, message) => received.push(`${from}: ${message.type}`),
+    receiveFromClient: (client, message) => received.push(`${client}: ${message.type}`),
+  });
+  const seen = async (kind: TraceEvent['event'], count: number) => {
+    while (events.filter(({ event }) => event === kind).length < count) await once(news, 'event');
+  };
+  return { messenger, events, received, seen };
+}
+
+for (const [what, protection] of [
+  ['', NO_KEY],
+  [', with a key', { key: KEY, trustsNetwork: false }],
+] as const) {
+  test(`a long message is fragmented if long datagrams are lost${what}`, async (t) => {
+    const ports = [await freePort(), await freePort()];
+    const cluster = parseCluster({ A: `${HOST}:${ports[0]}`, B: `${HOST}:${ports[1]}` });
+    const a = await openCluster(t, cluster, { protection });
+    const b = await openCluster(t, cluster, { protection }, 'B');
+    const send = Socket.prototype.send as (...args: unknown[]) => void;
+    t.mock.method(Socket.prototype, 'send', function (this: Socket, ...args: unknown[]) {
+      if ((args[0] as Uint8Array).length <= 1_472) send.apply(this, args);
+    });
+    const id = 'A-0123abcd-1';
+    const proposal = { instanceNumber: 3, proposalId: { number: 2, uid: 'A' } };
+    const long = { type: 'accept', ...proposal, proposalValue: { update: 'x'.repeat(30_000), id } };
+    /** Waits until both ends have handled everything that arrived before. */
+    const greetEachOther = async (count: number) => {
+      a.messenger.send(['B'], HELLO);
+      await b.seen('receive', count);
+      b.messenger.send(['A'], HELLO);
+      await a.seen('receive', count);
+    };
+    await greetEachOther(1);
+    a.messenger.send(['B'], long as PeerMessage);
+    await greetEachOther(2);
+    a.messenger.send(['B'], long as PeerMessage);
+    await b.seen('receive', 3);
+    assert.deepEqual(b.received.slice(1), ['A: sync_request', 'A: accept']);
+  });
+}
+
+test('a LocalMessenger reassembles a fragmented message', async (t) => {
+  const peer = await openPeer(t);
+  const { port, seen, received } = await openA(t, `${HOST}:${peer.port}`, {
+    Messenger: LocalMessenger,
+  });
+  const theirs = new Parts(() => 0);
+  const id = 'A-0123abcd-1';
+  const proposal = { instanceNumber: 3, proposalId: { number: 2, uid: 'B' } };
+  const proposalValue = { update: 'x'.repeat(30_000), id };
+  const long: PeerMessage = { type: 'accept', ...proposal, proposalValue };
+  const bytes = encodeDatagram(1, long, 'A B');
+  const { probe } = theirs.cut('A', bytes);
+  assert.ok(probe);
+  peer.send(port, probe);
+  const [answer] = await peer.datagrams(1);
+  assert.deepEqual(theirs.join('A', answer as Buffer).whole, null);
+  const parts = theirs.cut('A', bytes).datagrams;
+  assert.ok(parts.length > 20);
+  for (const part of parts) peer.send(port, part);
+  await seen('receive', 1);
+  assert.deepEqual(received, ['B: accept']);
+});
+
+test('isShortEnough checks that a link fits the maximum datagram size', () => {
+  const id = 'A-0123abcd-1';
+  assert.equal(isShortEnough({ update: 'x'.repeat(8_000), id }, 9_216), true);
+  assert.equal(isShortEnough({ update: 'x'.repeat(9_000), id }, 9_216), false);
+  assert.equal(isShortEnough({ update: '\0'.repeat(2_000), id }, 9_216), false);
+  assert.equal(isShortEnough({ lease: 'A', id }, 100), true);
+});
+
+test('a server fragments replies only for the last 32 clients that sent fragments', async (t) => {
+  const clients = await Promise.all([1, 2, 3].map(() => openSocket({ host: HOST, port: 0 })));
+  const own = [{ host: HOST, port: 0 }];
+  const after = () => assert.fail('it waits for nothing');
+  const ears = { receive: assert.fail, failed: assert.fail, tell: () => {} };
+  const post = new Post(new Map(), { ...ears, own, envelope: UNSEALED, after });
+  t.after(() => [post, ...clients].forEach((one) => void one.close()));
+  await post.openSockets();
+
+  const [stranger = 0, first = 0, second = 0] = clients.map((client) => client.address().port);
+  const [part = new Uint8Array()] = new Parts(() => 0).partsOf(new Uint8Array(2_000));
+  const others = Array.from({ length: 31 }, (_, index) => 1 + index);
+  for (const port of [first, second, ...others]) post.open(part, { host: HOST, port });
+
+  const answers = clients.map((client) => once(client, 'message'));
+  for (const port of [stranger, first, second])
+    post.answer(`${HOST}:${port}`, new Uint8Array(3_000));
+  const lengths = (await Promise.all(answers)).map(([datagram]) => datagram.length);
+  assert.deepEqual(lengths, [3_000, 3_000, SHORT_BYTES]);
+});

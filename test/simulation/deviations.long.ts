@@ -1,0 +1,66 @@
+/**
+ * Runs the deviation-bounded schedule search on complete replicas. A deviation is one departure
+ * from the default schedule, such as a lost message or a crash. The search covers every schedule
+ * with one deviation, and some with two.
+ */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { MembersReplica } from '../../src/beyond/store/replicas.ts';
+import { MEMBERS_BREAKS } from '../../src/learn/simulation/broken/members.ts';
+import { type Scenario, search } from '../../src/learn/simulation/explorer/deviations.ts';
+import { placesOf } from '../../src/learn/simulation/machine.ts';
+import { scenarioOf } from '../../src/programs/explore/deviations.ts';
+
+/** A reconfiguration: C becomes a voting member while A and B are proposing values. */
+const FROM_TWO_TO_THREE: Scenario = {
+  uids: ['A', 'B', 'C'],
+  founders: ['A', 'B'],
+  change: { remove: [], vote: placesOf(['C']), join: {}, follow: {}, isForced: true },
+  replicaClass: MembersReplica,
+  calmMs: 1,
+  askedFirst: [
+    ['A', 'one'],
+    ['B', 'two'],
+  ],
+  steps: 60,
+};
+
+suite('The schedule search', () => {
+  test('finds no violation with one deviation while two members become three', () => {
+    const found = search(FROM_TWO_TO_THREE, 1, 10_000);
+    assert.equal(found.violation, null);
+    assert.deepEqual(found.runs, [1, 548]);
+    assert.ok(found.chosen > 3 * 530);
+    assert.equal(found.completeUpTo, 1);
+  });
+
+  test('finds a violation if quorums are counted among the founding members', () => {
+    const broken = MEMBERS_BREAKS.find(({ name }) => name === 'quorum-of-founders');
+    assert.ok(broken);
+    const { replicaClass } = broken;
+    const grown = { ...FROM_TWO_TO_THREE, founders: ['A'], replicaClass };
+    assert.ok(search(grown, 1, 10_000).violation);
+  });
+
+  for (const leases of [false, true]) {
+    test(`finds no violation with up to two deviations (leases: ${leases})`, () => {
+      const options = { leases, isStore: false, breakName: null, deviations: 2, maxRuns: 3_000 };
+      const found = search(scenarioOf(options), options.deviations, options.maxRuns);
+      assert.equal(found.violation, null);
+      assert.equal(found.completeUpTo, 1);
+      assert.ok(found.chosen > found.runs.reduce((sum, runs) => sum + runs, 0));
+    });
+  }
+
+  for (const leases of [false, true]) {
+    test(`finds no violation in stores with one deviation (leases: ${leases})`, () => {
+      const options = { leases, isStore: true, breakName: null, deviations: 1, maxRuns: 3_000 };
+      const found = search(scenarioOf(options), options.deviations, options.maxRuns);
+      assert.equal(found.violation, null);
+      assert.equal(found.completeUpTo, 1);
+      const [, schedules = 0] = found.runs;
+      assert.ok(schedules > 300, `${schedules}`);
+      assert.ok(found.chosen > 3 * schedules);
+    });
+  }
+});

@@ -1,0 +1,22 @@
+/** The slow explorer tests: exhaustive model checking of configurations with many states. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BROKEN_RULES } from '../../src/learn/simulation/broken/roles.ts';
+import { explore } from '../support/explore.ts';
+
+const WORLD = { servers: 3, proposers: 2, proposals: 1, crashes: 1 };
+
+test('pruning does not change the number of histories (3 servers, 1 crash)', () => {
+  const tidy = explore(WORLD);
+  const untidy = explore({ ...WORLD, isTidy: false });
+  assert.ok(untidy.states > 10 * tidy.states);
+  assert.equal(untidy.histories, tidy.histories);
+  assert.equal(untidy.violation, null);
+});
+
+test('a lax acceptor leads to disagreement in 12 steps', () => {
+  const rules = BROKEN_RULES.find(({ name }) => name === 'lax-acceptor');
+  assert.ok(rules !== undefined);
+  const found = explore({ ...WORLD, proposals: 2, crashes: 0, rules, invariants: [1] });
+  assert.equal(found.violation?.schedule.length, 12);
+});

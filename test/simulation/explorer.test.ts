@@ -1,0 +1,106 @@
+/**
+ * Tests the explorer, which checks every schedule of a small cluster, with correct and broken
+ * rules.
+ */
+import assert from 'node:assert/strict';
+import { describe, it, type TestContext } from 'node:test';
+import { BROKEN_RULES } from '../../src/learn/simulation/broken/roles.ts';
+import {
+  type Exploration,
+  Explorer,
+  type ExplorerOptions,
+} from '../../src/learn/simulation/explorer/explorer.ts';
+import { explore } from '../support/explore.ts';
+
+const SMALL = { servers: 3, proposers: 2, proposals: 1, crashes: 0 };
+
+function tell(t: TestContext, { states, violation }: Exploration): void {
+  t.diagnostic(`${states} states; ${violation?.why}`);
+  for (const [i, [first, ...others]] of (violation?.schedule ?? []).entries()) {
+    t.diagnostic([`${i + 1}. ${first}`, ...others].join(', '));
+  }
+}
+
+/** [options, expected states, expected states with a chosen value] for complete explorations. */
+const WORLDS: readonly [ExplorerOptions, number, number][] = [
+  [SMALL, 431, 241],
+  [{ ...SMALL, crashes: 1 }, 1_630, 738],
+  [{ ...SMALL, crashes: 2 }, 3_109, 1_289],
+];
+
+describe('the explorer, with the correct rules', () => {
+  for (const [options, states, chosen] of WORLDS) {
+    const { proposers, proposals, crashes } = options;
+    it(`finds no violation: ${proposers} × ${proposals} rounds, crashes: ${crashes}`, () => {
+      const exploration = explore(options);
+      assert.equal(exploration.violation, null);
+      assert.equal(exploration.isComplete, true);
+      assert.equal(exploration.states, states);
+      assert.equal(exploration.chosen, chosen);
+    });
+  }
+
+  it('reaches every kind of step', () => {
+    const { sights } = explore({ ...SMALL, crashes: 1 });
+    for (const [sight, steps] of Object.entries(sights)) assert.ok(steps > 0, sight);
+  });
+
+  it('finds the same number of histories with and without pruning', () => {
+    const tidy = explore(SMALL);
+    const untidy = explore({ ...SMALL, isTidy: false });
+    assert.ok(untidy.states > 10 * tidy.states);
+    assert.equal(untidy.histories, tidy.histories);
+    assert.equal(untidy.violation, null);
+  });
+
+  it('stops at maxStates, and reports an incomplete search', () => {
+    const exploration = explore({ ...SMALL, maxStates: 100 });
+    assert.equal(exploration.isComplete, false);
+    assert.equal(exploration.violation, null);
+    assert.ok(exploration.states >= 100 && exploration.frontier > 0);
+  });
+
+  it('throws a RangeError for invalid options', () => {
+    assert.throws(() => new Explorer({ ...SMALL, proposers: 4 }), RangeError);
+    assert.throws(() => new Explorer({ ...SMALL, crashes: Number.NaN }), RangeError);
+  });
+});
+
+/** The broken rules that cause a violation only if a proposer may start a second round. */
+const TWO_ROUNDS = ['reused-id'];
+
+describe('the explorer, with a broken rule', () => {
+  for (const rules of BROKEN_RULES) {
+    // This one needs nearly a million states; the simulator finds it faster.
+    if (rules.name === 'first-value') continue;
+    it(`detects: ${rules.breaks}`, (t) => {
+      const proposals = TWO_ROUNDS.includes(rules.name) ? 2 : 1;
+      const exploration = explore({ ...SMALL, proposals, crashes: 1, rules });
+      tell(t, exploration);
+      assert.equal(exploration.violation?.invariant, rules.invariant);
+    });
+  }
+});
+
+/**
+ * [rule, rounds per proposer, crashes, steps until two values are chosen]. `lax-acceptor` is tested
+ * in `explorer.long.ts`, because its 12 steps take the explorer about ten seconds.
+ */
+const DISAGREEMENTS: readonly [string, number, number, number][] = [
+  ['careless-acceptor', 1, 0, 8],
+  ['forgotten-promise', 1, 1, 9],
+  ['reused-id', 2, 1, 8],
+  ['save-after-sending', 1, 1, 8],
+];
+
+describe('a broken rule leads to disagreement', () => {
+  for (const [name, proposals, crashes, steps] of DISAGREEMENTS) {
+    it(`${name}: in ${steps} steps`, (t) => {
+      const rules = BROKEN_RULES.find((known) => known.name === name);
+      assert.ok(rules !== undefined);
+      const exploration = explore({ ...SMALL, proposals, crashes, rules, invariants: [1] });
+      tell(t, exploration);
+      assert.equal(exploration.violation?.schedule.length, steps);
+    });
+  }
+});

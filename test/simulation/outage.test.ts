@@ -1,0 +1,52 @@
+/** Outage runs find a cluster that does not recover. `outage.long.ts` tries every kind. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Outage, runOutage } from '../../src/learn/simulation/outage.ts';
+import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import type { Question } from '../../src/messages.ts';
+
+const SMALL: Outage = {
+  seed: 1,
+  uids: ['A', 'B', 'C'],
+  saveMs: 50,
+  workload: { clients: 4, keys: null, isMixed: false },
+  cause: 'no network',
+  lastsMs: 3_000,
+};
+
+test('an outage run measures the capacity that the disks allow, and the time to recover', () => {
+  const recovery = runOutage(SMALL, { leases: true });
+  assert.ok('capacity' in recovery, JSON.stringify(recovery));
+  // A master needs one save for each write, and a little time for the network and its lease.
+  assert.ok(recovery.capacity > 18 && recovery.capacity <= 20, `${recovery.capacity} a second`);
+  assert.ok(recovery.resumedMs > 0 && recovery.drainedMs > SMALL.lastsMs / 2);
+});
+
+test('an outage run fails if servers never repeat a lost question', () => {
+  class AsksOnce extends PlainReplica {
+    readonly #asked = new WeakSet<object>();
+
+    protected override sendToPeers(question: Question): void {
+      if (!this.#asked.has(question)) super.sendToPeers(question);
+      this.#asked.add(question);
+    }
+  }
+  const result = runOutage(SMALL, {}, AsksOnce);
+  assert.match('failure' in result ? result.failure : '', /^no write was confirmed within 5 s/);
+});
+
+test('an outage run fails if servers confirm writes again, but too slowly', () => {
+  class StaysSlow extends PlainReplica {
+    #last: object | null = null;
+    #hasRepeated = false;
+
+    protected override sendToPeers(question: Question): void {
+      this.#hasRepeated ||= question === this.#last;
+      this.#last = question;
+      if (this.#hasRepeated) for (let saves = 0; saves < 3; saves += 1) this.save();
+      super.sendToPeers(question);
+    }
+  }
+  const result = runOutage(SMALL, {}, StaysSlow);
+  assert.match('failure' in result ? result.failure : '', /^the backlog was not cleared/);
+});

@@ -1,0 +1,59 @@
+/** The simulator notices a cluster of any kind that does not go quiet. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { describeKind } from '../../src/beyond/kinds.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import type { Environment } from '../../src/environment.ts';
+import { breakNamed } from '../../src/learn/simulation/broken/all.ts';
+import { drawFor } from '../../src/learn/simulation/draw.ts';
+import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import { run, type Variant } from '../../src/learn/simulation/run.ts';
+import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+
+const NOT_QUIET = /still runs rounds or writes to disk/;
+
+/** Returns the same replica, but it also saves its state every 16 seconds. */
+function restless(Right: ReplicaClass): ReplicaClass {
+  return class Restless extends Right {
+    constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
+      super(uid, uids, environment);
+      this.#saveLater();
+    }
+
+    #saveLater(): void {
+      this.environment.clock.after(16_000, () => {
+        this.save();
+        this.#saveLater();
+      });
+    }
+  };
+}
+
+const VARIANTS: readonly Variant[] = [
+  { leases: false },
+  { leases: true },
+  { leases: false, store: true },
+  { leases: false, members: true },
+  { leases: false, leaderless: true },
+];
+
+for (const variant of VARIANTS) {
+  test(`run reports needless disk writes in an idle cluster: ${describeKind(variant)}`, () => {
+    const schedule = { ...drawFor(variant, 1, 3, 20, []), actions: [] };
+    const { violation } = run(schedule, { ...variant, broken: restless });
+    assert.match(violation?.why ?? '', NOT_QUIET);
+  });
+}
+
+test('run reports endless empty rounds after a proposer dies between prepare and accept', () => {
+  const drawn = drawSchedule(1, 3, 60, []);
+  const actions = [
+    { atMs: 1_000, do: 'spoil', uid: 'A', asItLeads: true, how: 'cut off' },
+    { atMs: 2_000, do: 'submit', to: 'A', value: 'v' },
+  ] as const;
+  const schedule = { ...drawn, actions };
+  const broken = breakNamed('empty-rounds');
+  assert.ok(broken);
+  assert.match(run(schedule, broken).violation?.why ?? '', NOT_QUIET);
+  assert.equal(run(schedule, { leases: false }).violation, null);
+});

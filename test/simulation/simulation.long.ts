@@ -1,0 +1,96 @@
+/** Checks that long simulations of every kind of cluster are safe and cover every situation. */
+import { test } from 'node:test';
+import type { Fault } from '../../src/learn/simulation/schedule.ts';
+import {
+  LEASE_SITUATIONS,
+  SITUATIONS,
+  type Situation,
+  Situations,
+} from '../../src/learn/simulation/situations.ts';
+import {
+  STORE_SITUATIONS,
+  type StoreSituation,
+  StoreSituations,
+} from '../../src/learn/simulation/store-situations.ts';
+import {
+  MEMBERS_LEASE_SITUATIONS,
+  MEMBERS_PLAIN_SITUATIONS,
+  MEMBERS_SITUATIONS,
+  MembersSituations,
+} from '../lab/members-situations.ts';
+import { assertReached, situationsIn } from '../support/run-seeds.ts';
+
+/** Situations that are too rare to require, with or without leases. */
+const RARE: readonly Situation[] = [
+  'a backoff of more than 100 ms',
+  'a nack to the reserved number',
+  'a value lost by a stop',
+  'nobody running',
+  'a request let go of, of which nobody knows any more',
+];
+/** Situations that are too rare to require with leases, where proposers hardly ever compete. */
+const RARE_WITH_LEASES: readonly Situation[] = [
+  ...RARE,
+  'a duel of three',
+  'a stale nack',
+  'nothing to propose at quorum',
+  'five values waiting at once',
+  'a master that learns of another',
+  'a read through the chain',
+  'reads that share a link',
+  'a request let go of, chosen by way of another server',
+  'a request let go of, for which nobody asks any more',
+];
+
+/** Faults that make many clients wait at once, and make servers finish each other's proposals. */
+const CROWDED: readonly Fault[] = [
+  ...(['rushes', 'crowds', 'loss', 'lateness', 'crashes', 'cuts'] as const),
+  ...(['transfers', 'switches'] as const),
+];
+/** A situation so rare that it only has to occur in one of all the store runs. */
+const RARE_IN_STORES: StoreSituation = 'the reading of a snapshot started again';
+const ofStores = new Set<string>();
+
+for (const leases of [false, true]) {
+  for (const servers of [3, 5]) {
+    test(`simulations reach every situation: ${servers} servers, leases: ${leases}`, () => {
+      const reached = situationsIn(
+        { leases },
+        servers,
+        { seeds: 200 },
+        (uids) => new Situations(uids),
+        (situations, { history }) => situations.end(history),
+      );
+      const rare = leases ? RARE_WITH_LEASES : RARE;
+      const wanted = [...SITUATIONS, ...(leases ? LEASE_SITUATIONS : [])];
+      assertReached(wanted, new Set([...reached, ...rare]));
+    });
+
+    test(`stores reach every situation: ${servers} servers, leases: ${leases}`, () => {
+      const reached = new Set<string>([RARE_IN_STORES]);
+      for (const seeds of [{ seeds: 40 }, { seeds: 15, faults: CROWDED }]) {
+        const some = situationsIn(
+          { leases, store: true },
+          servers,
+          seeds,
+          (uids) => new StoreSituations(uids),
+          (situations, { storeHistory }) => situations.end(storeHistory),
+        );
+        for (const situation of some) for (const all of [reached, ofStores]) all.add(situation);
+      }
+      assertReached(STORE_SITUATIONS, reached);
+    });
+  }
+
+  for (const store of [false, true]) {
+    test(`simulations cover every membership change: stores: ${store}, leases: ${leases}`, () => {
+      const variant = { leases, store, members: true };
+      const servers = (seed: number) => 1 + (seed % 4);
+      const reached = situationsIn(variant, servers, { seeds: 60 }, () => new MembersSituations());
+      const more = leases ? MEMBERS_LEASE_SITUATIONS : MEMBERS_PLAIN_SITUATIONS;
+      assertReached([...MEMBERS_SITUATIONS, ...more], reached);
+    });
+  }
+}
+
+test('stores also reach the rarest situation', () => assertReached([RARE_IN_STORES], ofStores));

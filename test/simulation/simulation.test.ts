@@ -1,0 +1,185 @@
+/** Tests that the simulator is deterministic, and that its runs violate no invariant. */
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { describeKind, type Kind } from '../../src/beyond/kinds.ts';
+import { type ChainState, EMPTY_CHAIN, isUpdate } from '../../src/chain.ts';
+import { overstayersOf } from '../../src/learn/simulation/clock-promises.ts';
+import { drawFor } from '../../src/learn/simulation/draw.ts';
+import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import { describeAction, sayAction } from '../../src/learn/simulation/nemesis.ts';
+import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import { run, type Variant } from '../../src/learn/simulation/run.ts';
+import { type Action, drawSchedule, FAULTS } from '../../src/learn/simulation/schedule.ts';
+import { GRAMMAR } from '../../src/learn/simulation/story/grammar.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+import { chainAfter } from '../../src/trace/fold.ts';
+import { projectUrl } from '../support/project.ts';
+import { passGuards, runSeeds } from '../support/run-seeds.ts';
+
+const SECONDS = 60;
+
+function eventsOf(seed: number, variant: Variant): TraceEvent[] {
+  const events: TraceEvent[] = [];
+  run(drawSchedule(seed, 3, SECONDS, null), variant, (event) => events.push(event));
+  return events;
+}
+
+for (const leases of [false, true]) {
+  test(`one seed always gives the same run, byte for byte (leases: ${leases})`, () => {
+    const first = JSON.stringify(eventsOf(7, { leases }));
+    assert.equal(JSON.stringify(eventsOf(7, { leases })), first);
+    assert.notEqual(JSON.stringify(eventsOf(8, { leases })), first);
+  });
+}
+
+const OF_STORES = ['answered', 'found', 'links', 'snapshot_chunk'];
+const OF_MEMBERS = ['level_request', 'level', 'changed'];
+const CHANGING = { members: true, store: true };
+const ALONE = { leases: false, leaderless: true };
+
+/** A set of runs. `types` lists the message types that must occur in them. */
+type Runs = readonly [
+  ...[variant: Variant, sizes: readonly number[], seeds: number, seconds: number],
+  types: readonly string[],
+];
+const RUNS: readonly Runs[] = [
+  [{ leases: false }, [3], 20, 60, ['promise', 'nack', 'accepted', 'catchup']],
+  [{ leases: true }, [3], 20, 60, ['accepted', 'refused', 'catchup']],
+  [{ leases: false, store: true }, [5], 3, 60, OF_STORES],
+  [{ leases: true, store: true }, [3, 5], 3, 60, OF_STORES],
+  [{ leases: false, members: true }, [1, 2, 3, 4], 1, 60, OF_MEMBERS],
+  [{ leases: true, members: true }, [1, 2, 3, 4], 1, 60, OF_MEMBERS],
+  [{ leases: false, ...CHANGING }, [1, 2, 3, 4], 1, 60, [...OF_MEMBERS, 'links']],
+  [{ leases: true, ...CHANGING }, [1, 2, 3, 4], 1, 60, [...OF_MEMBERS, 'links']],
+  [ALONE, [1, 2, 3, 5], 2, 20, ['pre_accepted', 'commit', 'accepted', 'answered', 'found']],
+  [{ ...ALONE, thrifty: true }, [2, 3, 5], 1, 10, ['pre_accepted', 'commit', 'answered']],
+];
+
+for (const [variant, sizes, seeds, seconds, types] of RUNS) {
+  test(`simulated runs are safe, and all messages are valid: ${describeKind(variant)}`, () => {
+    const seen = new Set<string>();
+    let asked = 0;
+    for (const servers of sizes) {
+      const first: TraceEvent[] = [];
+      const outcomes = runSeeds(variant, servers, { seeds, seconds }, (seed) => (event) => {
+        if (seed === 1) first.push(event);
+      });
+      for (const type of passGuards(first)) seen.add(type);
+      for (const { history } of outcomes) asked += history.length;
+    }
+    for (const type of types) assert.ok(seen.has(type), type);
+    assert.ok(asked > 25, `${asked}`);
+  });
+}
+
+test('proposing a request that is already in the chain violates no invariant', () => {
+  const careless = (Right: ReplicaClass): ReplicaClass =>
+    class Careless extends (Right as typeof PlainReplica) {
+      protected override reasonToDrop(): string | null {
+        return null;
+      }
+    };
+  let inVain = 0;
+  for (let seed = 1; seed <= 4; seed += 1) {
+    const schedule = drawSchedule(seed, 3, SECONDS, ['loss', 'lateness', 'crowds']);
+    const chains = new Map<string, ChainState>();
+    const { violation } = run(schedule, { leases: false, broken: careless }, (event) => {
+      const chain = chainAfter(chains.get(event.server) ?? EMPTY_CHAIN, event);
+      chains.set(event.server, chain);
+      if (event.event !== 'advance' || event.link === null || !('request' in event.link)) return;
+      if (chain.requests.at(-1)?.instanceNumber !== event.instanceNumber - 1) inVain += 1;
+    });
+    assert.equal(violation, null);
+  }
+  assert.ok(inVain > 5, `${inVain} links without effect`);
+});
+
+test('the simulated replicas have the same layers as those in server.ts', () => {
+  const classLines = (file: string) =>
+    readFileSync(projectUrl(file), 'utf8').match(
+      /class (?:Plain|Master)Replica extends \w+\([^{]+/g,
+    );
+  assert.deepEqual(classLines('src/learn/simulation/replicas.ts'), classLines('server.ts'));
+});
+
+/** Regression seeds: runs that once exposed a bug in a server or an invariant. */
+const REGRESSIONS: readonly (readonly [Kind, number, number, string])[] = [
+  [{}, 3, 169_286_424, 'a server hears of each round too early to begin one, and promises last'],
+  [{ leases: true, store: true }, 3, 6044, 'one store of a cluster with masters has no leases'],
+  [CHANGING, 1, 58_127_185, 'a paused server gets stale answers instead of the new members'],
+  [CHANGING, 3, 719_433_225, 'a change is retried long after its instance was compacted'],
+  [CHANGING, 3, 719_433_246, 'a server was removed while it was away, and knows no member'],
+  [{ members: true }, 5, 257_201_244, 'a removed server asks forever, as its peers have left'],
+  [{ ...CHANGING, leases: true }, 3, 719_433_622, 'a server asks twice to join, and succeeds'],
+];
+
+for (const [kind, servers, seed, what] of REGRESSIONS) {
+  test(`no violation if ${what}`, () => {
+    const schedule = drawFor(kind, seed, servers, SECONDS);
+    assert.equal(run(schedule, { leases: false, ...kind }).violation, null);
+  });
+}
+
+test('without leases, a stale read is a violation even if clocks are wrong', () => {
+  class BrokenReplica extends PlainReplica {
+    protected override get mayReadMemory(): boolean {
+      return true;
+    }
+  }
+  const faults = ['wild clocks', 'delay', 'loss', 'cuts', 'lateness', 'crowds'] as const;
+  const schedule = drawSchedule(1, 3, SECONDS, [...faults]);
+  assert.notEqual(overstayersOf(schedule).size, 0);
+  const { violation } = run(schedule, { leases: false, broken: () => BrokenReplica });
+  assert.equal(violation?.invariant, 9);
+});
+
+test('the actions of a schedule are described as valid story commands', () => {
+  // These have no story command: stories drive the network and the faults step by step.
+  const unsaid: readonly Action['do'][] = ['weather', 'delay', 'switch', 'spoil', 'wipe disk'];
+  // Crowds and rushes use client names that stories do not accept.
+  const faults = FAULTS.filter((fault) => fault !== 'crowds' && fault !== 'rushes');
+  const actions = drawSchedule(1, 3, SECONDS, faults).actions.filter(
+    (action) => !unsaid.includes(action.do),
+  );
+  for (const command of actions.map(sayAction)) {
+    assert.ok(
+      GRAMMAR.some(({ pattern }) => pattern.test(command)),
+      command,
+    );
+  }
+  assert.equal(new Set(actions.map((action) => action.do)).size, 12);
+  const cut = { atMs: 4_500, do: 'cut', forMs: 9_205.4 } as const;
+  const links = (text: string) =>
+    text.split(' ').map((link) => [link[0] ?? '', link[1] ?? ''] as const);
+  for (const [all, written] of [
+    ['AB', 'A->B'],
+    ['BA CA', 'BC->A'],
+    ['AB AC BA CA', 'A|BC'],
+    ['AB BC', 'A->B B->C'],
+  ] as const) {
+    const told = describeAction({ ...cut, links: links(all) });
+    assert.equal(told, `  4.500 s  cut ${written} for 9205 ms`);
+  }
+});
+
+test('the simulator stops all misconfigured servers before it corrects their options', () => {
+  const schedule = drawSchedule(1, 3, SECONDS, ['mixed flags']);
+  const { healMs } = schedule;
+  const master = 'A';
+  const actions: Action[] = [
+    { atMs: healMs - 100, do: 'spoil', uid: master, asItLeads: false, how: 'paused' },
+    { atMs: healMs + 10, do: 'submit', to: 'C', value: 'of a server without leases' },
+  ];
+  let lastsUntilMs = 0;
+  const chosen: string[] = [];
+  const mixed = { ...schedule, mistaken: [master, 'B'], actions };
+  const { violation } = run(mixed, { leases: false }, (event) => {
+    if (event.event === 'lease' && event.what === 'ours') lastsUntilMs = event.at + event.lastsMs;
+    if (event.event === 'chosen' && isUpdate(event.value)) chosen.push(event.value.update);
+  });
+  assert.equal(violation, null);
+  assert.ok(lastsUntilMs > healMs + 1_000, 'a master leads while its options are corrected');
+  assert.ok(chosen.includes('of a server without leases'));
+});

@@ -1,0 +1,61 @@
+/** Tests that the answers to the clients of a story are checked for linearizability. */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { contradictedEvents } from '../../src/learn/playground/contradiction.ts';
+import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { assertTold } from '../support/found-story.ts';
+
+/** "hello" is chosen, but C has not heard of it. */
+const CHOSEN = `
+cluster A B C
+
+BREAK
+
+start A B C
+
+deliver all
+
+request A c1 hello
+
+deliver A->B prepare
+
+deliver B->A promise
+
+deliver A->B accept
+
+deliver B->A accepted
+`;
+
+function told(broken: string | null, ...commands: readonly string[]) {
+  const rule = broken === null ? '' : `break ${broken}\n\n`;
+  const begin = CHOSEN.trim().replace('BREAK\n\n', rule);
+  return tellStory(`${begin}\n\n${commands.join('\n\n')}\n`);
+}
+
+suite('The clients of a story', () => {
+  test('detect a stale value that is reported as current', () => {
+    const { violations, text, events } = told('stale-reads', 'read C c2');
+    assert.equal(violations[0]?.invariant, 9);
+    assert.match(text, /✗ violates 9\. .* the read of nothing by c2 .* cannot come after/);
+    const two = contradictedEvents(violations[0] as never, events);
+    assert.deepEqual(
+      two.map(({ event, server }) => `${event} ${server}`),
+      ['reply A', 'reply C'],
+    );
+  });
+
+  test('accept a stale local read, and a read of the current value', () => {
+    assert.deepEqual(told('stale-reads', 'read C c2 locally').violations, []);
+    assert.deepEqual(told('stale-reads', 'read A c2').violations, []);
+    assert.deepEqual(told(null, 'read C c2', 'deliver all').violations, []);
+  });
+
+  test('accept that a submitted value takes effect at any later time', () => {
+    const { violations } = told('stale-reads', 'submit C fired', 'deliver all', 'read A c2');
+    assert.deepEqual(violations, []);
+  });
+});
+
+test('a violation found by the simulator can be turned into a story', () => {
+  assertTold('forgotten-promise');
+});

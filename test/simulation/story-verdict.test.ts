@@ -1,0 +1,39 @@
+/** Tests the verdict that `npm run story` prints if a run is wrong. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { verdictOf } from '../../src/learn/simulation/story/verdict.ts';
+import { run, temporaryDirectory } from '../support/processes.ts';
+
+const HEALTHY = 'cluster A B C\nstart A B C\nsubmit A x\ndeliver all\nshow';
+const BROKEN = 'cluster A B C\nbreak quorum-of-one\nstart A B C\n\nsubmit A x\nshow';
+
+test('verdictOf is empty for a correct run, with or without recorded output', () => {
+  const told = tellStory(HEALTHY);
+  assert.deepEqual(verdictOf(told), []);
+  assert.deepEqual(verdictOf(tellStory(told.text.replaceAll('\n', ' \r\n'))), []);
+});
+
+test('verdictOf shows output that differs from the recorded one', () => {
+  const edited = tellStory(HEALTHY).text.replace('B #2 "x"', 'B #2 "y"');
+  const line = edited.split('\n').indexOf('show') + 1;
+  assert.deepEqual(verdictOf(tellStory(edited)), [
+    '✗ the output differs from the story (- recorded, + now) in 1 of 5 steps',
+    `  first at step 5 (line ${line}): show`,
+    '    - B #2 "y"',
+    '    + B #2 "x"',
+  ]);
+});
+
+test('story prints a violation on stderr, and keeps its stdout and exit code', async (t) => {
+  const path = join(temporaryDirectory(t), 'broken.txt');
+  writeFileSync(path, BROKEN);
+  const { code, stdout, stderr } = await run('src/programs/story/story.ts', path);
+  assert.deepEqual([code, stdout], [0, tellStory(BROKEN).text]);
+  assert.match(
+    stderr,
+    /^✗ invariant \d+ is violated\. .*\n {2}at step 4 \(line 5\): submit A x\n {2}\S/m,
+  );
+});

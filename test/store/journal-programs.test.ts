@@ -1,0 +1,73 @@
+/** Tests real servers with `--journal`, and `npm run journal`, which prints a journal. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, test } from 'node:test';
+import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
+import { mergeTraces } from '../../src/learn/checker/merge.ts';
+import { checkTraces } from '../../src/programs/check/traces.ts';
+import { type Cluster, run, startCluster, temporaryDirectory } from '../support/processes.ts';
+import { statesOfAStore } from '../support/states-of-a-store.ts';
+
+const PRINTER = 'src/programs/journal.ts';
+
+function journalOf(cluster: Cluster, uid: string): string {
+  return join(cluster.stateDirectory, `${uid}.journal`);
+}
+
+suite('A server with a journal', () => {
+  test('violates no invariant when it is killed during saves and restarted', async (t) => {
+    const cluster = await startCluster(t, { flags: ['--journal'] });
+    for (let round = 1; round <= 4; round += 1) {
+      const from = cluster.server('C').events.length;
+      for (let n = 1; n <= 20; n += 1) await cluster.propose('A', `${round}-${n}`);
+      // Kill C in the middle of a series of saves, a little later in each round.
+      await cluster.server('C').waitFor('some saves', () => {
+        const saves = cluster.server('C').events.slice(from);
+        return saves.filter(({ event }) => event === 'save').length >= 5 * round;
+      });
+      await cluster.server('C').kill();
+      await cluster.server('C').start();
+    }
+    await cluster.propose('B', 'the last');
+    for (const server of cluster.servers) {
+      await server.waitForEvent('the last value', (event) => {
+        return event.event === 'advance' && JSON.stringify(event).includes('the last');
+      });
+    }
+    await cluster.kill();
+    const events = mergeTraces(cluster.servers.map((server) => server.events));
+    const { uids } = cluster;
+    const checked = checkTraces({ uids, traced: uids, resumed: [], events }, false);
+    assert.equal(checked.violation, null);
+    for (const uid of uids) {
+      const { code, stdout } = await run(PRINTER, journalOf(cluster, uid));
+      assert.equal(code, 0);
+      assert.match(stdout, /\n {2}instance {2}[0-9]+ is open\n/);
+      assert.equal(cluster.server(uid).state, null);
+    }
+  });
+});
+
+suite('npm run journal', () => {
+  function journal(t: Parameters<typeof temporaryDirectory>[0]): { path: string; bytes: Buffer } {
+    const file = new JournalFile(temporaryDirectory(t), 'A');
+    for (const state of statesOfAStore(5)) file.save(state);
+    const bytes = readFileSync(file.path);
+    return { path: file.path, bytes: bytes.subarray(0, bytes.indexOf(0)) };
+  }
+
+  test('prints each line, and the resulting state', async (t) => {
+    const { path } = journal(t);
+    const { code, stdout, stderr } = await run(PRINTER, path);
+    assert.deepEqual([code, stderr], [0, '']);
+    const lines = stdout.split('\n');
+    assert.match(lines[1] ?? '', /^ {5}1 +[0-9,]+ +#2 {2}- {9}- +a full state$/);
+    assert.match(
+      lines[2] ?? '',
+      /^ {5}2 +[0-9]+ +#3 +requests \+1, kept\.(?:blocks|links) \+1, currentValue "set key2/,
+    );
+    assert.match(stdout, /\n {2}log {7}a snapshot of instance 1, links 1 to 5\n$/);
+    for (const line of lines) assert.ok([...line].length <= 120, line);
+  });
+});

@@ -1,0 +1,60 @@
+/** End-to-end test of reconfiguration: real processes join, leave, and are killed. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
+import { readTraces } from '../../src/programs/common/read-traces.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+import { assertPrints, client, newcomer, Program, startCluster } from '../support/processes.ts';
+
+test('a cluster keeps working after a join, the removal of its master, and a crash', async (t) => {
+  const flags = ['--store', '--members'];
+  const cluster = await startCluster(t, { master: true, flags });
+  assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"1", chosen/);
+  const d = await newcomer(t, cluster, 'D', '--master', '--store');
+  await cluster.waitFor('D to be a member', () => d.program.stdout.includes('listens on'));
+  assertPrints(await client(cluster, 'B', '--add', 'D'), /^done in instance [0-9]+, and a quorum/);
+  assertPrints(await client(cluster, 'B', '--add', 'D'), /^done in instance [0-9]+, and a quorum/);
+
+  // D has saved its role and its peers' addresses, so it need not join again.
+  d.program.signal('SIGKILL');
+  await d.program.exited;
+  const again = new Program('server.ts', [
+    ...['D', '--members', '--master', '--store', '--cluster', cluster.clusterFile],
+    ...['--trace', d.traceFile, '--state-dir', cluster.stateDirectory],
+  ]);
+  t.after(() => again.signal('SIGKILL'));
+  await cluster.waitFor('D to be there again', () => again.stdout.includes('listens on'));
+  assert.match(again.stdout, new RegExp(`server D listens on 127\\.0\\.0\\.1:${d.port} `));
+  // D is not in the cluster file, but the other servers know its address.
+  assertPrints(await client(cluster, 'D', '--status'), /^server D\n/);
+
+  const master = await cluster.waitFor('a master', () => {
+    return cluster.servers.find(({ events }) => isMasterAfter(events));
+  });
+  assertPrints(await client(cluster, 'A', '--remove', master.uid), /^done in instance/);
+  const exit = await master.program.end();
+  assert.deepEqual([exit.code, exit.stderr], [0, '']);
+  assert.match(exit.stdout, new RegExp(`server ${master.uid} is no longer a member, and ends\n`));
+
+  const [killed, left] = cluster.servers.filter((server) => server !== master);
+  assert.ok(killed !== undefined && left !== undefined);
+  await killed.kill();
+  assertPrints(await client(cluster, left.uid, 'add visits 1', '--wait'), /^"2", chosen/);
+  assertPrints(await client(cluster, left.uid, '--members'), / {2}D {5}voting {3}127\.0\.0\.1:/);
+  again.signal('SIGINT');
+  await again.end();
+  await cluster.kill();
+  checkTraces([...cluster.servers.map(({ traceFile }) => traceFile), d.traceFile]);
+});
+
+function isMasterAfter(events: readonly TraceEvent[]): boolean {
+  const latest = events.findLast(({ event }) => event === 'lease');
+  return latest?.event === 'lease' && latest.what === 'ours';
+}
+
+function checkTraces(files: readonly string[]): void {
+  const { events, uids, traced, resumed } = readTraces(files);
+  assert.deepEqual(uids, ['A', 'B', 'C', 'D']);
+  const invariants = new Invariants(uids, traced, resumed);
+  for (const event of events) assert.equal(invariants.observe(event), null);
+}

@@ -1,0 +1,301 @@
+/** Tests the rules of membership changes (reconfiguration), and every reason for a refusal. */
+
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { applyLink } from '../../src/beyond/store/links.ts';
+import {
+  type MembersLink,
+  membersByVote,
+  type Roster,
+} from '../../src/beyond/store/members-link.ts';
+import { changed, isAlreadySo } from '../../src/beyond/store/membership.ts';
+import type { ChangeMessage } from '../../src/beyond/store/messages.ts';
+import { MembersReplica } from '../../src/beyond/store/replicas.ts';
+import { EMPTY_CHAIN } from '../../src/chain.ts';
+import { OneReplica } from '../support/replica-harness.ts';
+
+const ROSTER: Roster = {
+  A: { address: 'a:1', role: 'voting' },
+  B: { address: 'b:1', role: 'voting' },
+  D: { address: 'd:1', role: 'joining' },
+  E: { address: 'e:1', role: 'passive' },
+};
+const BEFORE = { members: ROSTER, used: ['A', 'B', 'C', 'D', 'E'] };
+
+function change(what: Partial<ChangeMessage>) {
+  const nothing = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
+  const requestId = '0123456789abcdef-1-1';
+  return changed(BEFORE, { type: 'change', requestId, ...nothing, ...what });
+}
+
+test('a member moves from unknown to joining to voting to removed', () => {
+  const joined = change({ join: { F: 'f:1' } });
+  assert.ok(typeof joined !== 'string');
+  assert.deepEqual(joined.members['F'], { address: 'f:1', role: 'joining' });
+  assert.deepEqual(joined.used, ['A', 'B', 'C', 'D', 'E', 'F']);
+
+  const voting = change({ vote: { D: null } });
+  assert.ok(typeof voting !== 'string');
+  assert.deepEqual(voting.members['D'], { address: 'd:1', role: 'voting' });
+
+  const gone = change({ remove: ['B'] });
+  assert.ok(typeof gone !== 'string');
+  assert.deepEqual([Object.keys(gone.members), gone.used], [['A', 'D', 'E'], BEFORE.used]);
+});
+
+test('all members may be replaced in one step, and a new one may take over an old address', () => {
+  const next = change({ remove: ['A', 'B'], vote: { D: null, F: 'a:1' }, isForced: true });
+  assert.ok(typeof next !== 'string');
+  assert.deepEqual(Object.keys(next.members).sort(), ['D', 'E', 'F']);
+});
+
+test('a voting member may change its address', () => {
+  const moved = change({ vote: { B: 'elsewhere:1' } });
+  assert.ok(typeof moved !== 'string');
+  assert.deepEqual(moved.members['B'], { address: 'elsewhere:1', role: 'voting' });
+  assert.deepEqual(moved.used, BEFORE.used);
+});
+
+test('invalid membership changes are refused with a reason', () => {
+  const cases: readonly (readonly [Partial<ChangeMessage>, RegExp])[] = [
+    [{ remove: ['C'] }, /^there is no member C$/],
+    [{ remove: ['A', 'B'] }, /^the last server that votes cannot be removed$/],
+    [{ vote: { B: null } }, /^B votes already$/],
+    [{ vote: { B: 'b:1' } }, /^B votes already$/],
+    [{ vote: { E: null } }, /^E is passive and can never vote/],
+    [{ vote: { D: 'elsewhere:1' } }, /^D is at d:1$/],
+    [{ vote: { F: null } }, /^F has not joined: start it with --join first$/],
+    [{ vote: { F: null }, isForced: true }, /^the address of F is unknown: use F=host:port$/],
+    [{ vote: { F: 'f:1' } }, /^F has not joined/],
+    [{ vote: { C: 'c:1' }, isForced: true }, /^the name C was given before: .* like C2$/],
+    [{ join: { C: 'c:1' } }, /^the name C was given before/],
+    [{ join: { B: 'b:1' } }, /^the name B was given before/],
+    [{ join: { D: 'elsewhere:1' } }, /^the name D was given before/],
+    [{ join: { E: 'e:1' } }, /^the name E was given before/],
+    [{ remove: ['D'], join: { D: 'd:1' } }, /^the name D was given before/],
+    [
+      { follow: { F: 'b:1' } },
+      /^b:1 is the address of B already, and cannot be that of F: if B is gone, remove it first$/,
+    ],
+    [{ vote: many(8), isForced: true }, /^no more than 9 servers may vote$/],
+    [{ join: many(8) }, /^at most 9 members may be non-voting$/],
+  ];
+  for (const [what, says] of cases) {
+    const why = change(what);
+    assert.equal(typeof why, 'string', JSON.stringify(what));
+    assert.match(why as string, says);
+  }
+});
+
+test('a repeated join request succeeds and keeps the same role', () => {
+  assert.deepEqual(change({ join: { D: 'd:1' } }), BEFORE);
+  assert.deepEqual(change({ follow: { E: 'e:1' } }), BEFORE);
+});
+
+test('isAlreadySo recognizes a change that has been applied, even after later ones', () => {
+  const nothing = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
+  const requestId = '0123456789abcdef-1-1';
+  const cases: readonly (readonly [Partial<ChangeMessage>, boolean])[] = [
+    [{ remove: ['C'] }, true],
+    [{ remove: ['C'], vote: { A: null, B: 'b:1' } }, true],
+    [{ remove: ['C', 'B'] }, false],
+    [{ remove: ['F'] }, false],
+    [{ vote: { D: null } }, false],
+    [{ vote: { B: 'elsewhere:1' } }, false],
+    // A join always goes through the chain, even if the server is already listed.
+    [{ join: { D: 'd:1' } }, false],
+    [{ follow: { E: 'e:1' } }, false],
+  ];
+  for (const [what, made] of cases) {
+    const message = { type: 'change', requestId, ...nothing, ...what } as const;
+    assert.equal(isAlreadySo(BEFORE, message), made, JSON.stringify(what));
+  }
+});
+
+function many(count: number): Record<string, string> {
+  return Object.fromEntries(
+    Array.from({ length: count }, (_, index) => [`F${index + 1}`, `f:${index + 1}`]),
+  );
+}
+
+test('only the first of two changes based on the same membership takes effect', () => {
+  const link = (uid: string, of: number): MembersLink => ({
+    members: { [uid]: { address: `${uid}:1`, role: 'voting' } },
+    used: ['A', 'B'],
+    of,
+    by: `0123456789abcdef-1-${of + 1}`,
+    id: 'A-0123abcd-1',
+  });
+  const first = applyLink(EMPTY_CHAIN, link('A', 0), 4);
+  assert.deepEqual(membersByVote(first.membership, ['X']).voters, ['A']);
+  assert.equal(applyLink(first, link('B', 0), 5), first);
+  assert.deepEqual(membersByVote(applyLink(first, link('B', 4), 5).membership, []).voters, ['B']);
+  assert.deepEqual(membersByVote(undefined, ['X']).voters, ['X']);
+});
+
+/** Makes `from` answer the latest `level_request`, reporting this open instance. */
+function answer(one: OneReplica, from: string, instanceNumber = 1): void {
+  const { question } = one.lastSent('level_request');
+  one.replica.receive(from, { type: 'level', instanceNumber, question });
+}
+
+suite('A requested membership change', () => {
+  const nothing = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
+  const requestId = '0123456789abcdef-1-1';
+  const ask = (one: OneReplica, what: Partial<ChangeMessage>) =>
+    one.replica.receiveFromClient('c', { type: 'change', requestId, ...nothing, ...what });
+  function asked(what: Partial<ChangeMessage>, uids = ['A', 'B', 'C']): OneReplica {
+    const one = new OneReplica(MembersReplica, uids);
+    one.replica.start();
+    one.sent.length = 0;
+    ask(one, what);
+    return one;
+  }
+  const proposed = (one: OneReplica) => one.sent.some(({ type }) => type === 'prepare');
+  /** Makes `from` promise. Before refusing a change, a server reads the chain through a round. */
+  function promise(one: OneReplica, from: string): void {
+    const { instanceNumber, proposalId } = one.lastSent('prepare');
+    const found = { lastAcceptedId: null, lastAcceptedValue: null };
+    one.replica.receive(from, { type: 'promise', instanceNumber, proposalId, ...found });
+  }
+  /** Makes `from` accept the link of that read. */
+  function accept(one: OneReplica, from: string): void {
+    const { instanceNumber, proposalId, proposalValue } = one.lastSent('accept');
+    assert.ok('read' in proposalValue);
+    one.replica.receive(from, { type: 'accepted', instanceNumber, proposalId, proposalValue });
+  }
+
+  test('is proposed once a quorum of the new members has answered', () => {
+    const one = asked({ remove: ['C'] });
+    assert.equal(proposed(one), false);
+    answer(one, 'C');
+    assert.equal(proposed(one), false, 'C will have no vote');
+    answer(one, 'B');
+    assert.equal(proposed(one), true);
+  });
+
+  test('is refused, even if forced, when too few of the new members answer', () => {
+    for (const isForced of [false, true]) {
+      const one = asked({ remove: ['C'], isForced });
+      one.wait(1_200);
+      assert.equal(one.replies.length, 0);
+      promise(one, 'B');
+      accept(one, 'B');
+      const refusal = one.replies.at(0);
+      assert.ok(refusal?.type === 'refused' && refusal.isFinal);
+      assert.match(refusal.why, /^B does not answer, .* start B first, or remove it, too$/);
+    }
+  });
+
+  test('waits longer for answers if round trips are slow', () => {
+    const one = new OneReplica(MembersReplica, ['A', 'B', 'C']);
+    one.replica.start();
+    one.replica.submit('x');
+    one.wait(1_500);
+    promise(one, 'B');
+    const { instanceNumber, proposalId, proposalValue } = one.lastSent('accept');
+    one.wait(1_500);
+    one.sent.length = 0;
+    one.replica.receive('B', { type: 'accepted', instanceNumber, proposalId, proposalValue });
+    ask(one, { remove: ['C'] });
+    one.wait(1_500);
+    assert.equal(proposed(one), false, 'no read either, for a refusal');
+    answer(one, 'B', 2);
+    assert.equal(proposed(one), true);
+  });
+
+  test('may be forced for a server that does not answer, as long as a quorum does', () => {
+    const vote = { D: 'd:1' };
+    const one = asked({ vote, isForced: true });
+    answer(one, 'B');
+    assert.equal(proposed(one), false);
+    answer(one, 'C');
+    assert.equal(proposed(one), true);
+  });
+
+  test('of addresses needs a quorum that is reachable at the new addresses', () => {
+    const one = asked({ vote: { B: 'b:2' } });
+    answer(one, 'B');
+    assert.equal(proposed(one), false, 'B answers at its old address, not at its new one');
+    answer(one, 'C');
+    assert.equal(proposed(one), true);
+
+    const both = asked({ vote: { B: 'b:2', C: 'c:2' } });
+    for (const uid of ['B', 'C']) answer(both, uid);
+    assert.equal(proposed(both), false);
+    both.wait(1_200);
+    for (const uid of ['B', 'C']) promise(both, uid);
+    accept(both, 'B');
+    assert.match(JSON.stringify(both.replies), /B and C do not answer/);
+  });
+
+  test('can be retried if it was refused because of an outdated membership', () => {
+    const remove = ['E'];
+    const one = asked({ remove });
+    const member = (port: number) => ({ address: `a:${port}`, role: 'voting' }) as const;
+    const members = { A: member(1), B: member(2), C: member(3), E: member(4) };
+    const rest = { used: Object.keys(members), since: 1, by: '0123456789abcdef-1-2' };
+    const chain = { ...EMPTY_CHAIN, membership: { members, ...rest } };
+    one.replica.receive('B', { type: 'catchup', instanceNumber: 2, ...chain });
+    for (const uid of ['B', 'C']) promise(one, uid);
+    accept(one, 'B');
+    accept(one, 'C');
+    const refusal = one.replies.at(0);
+    assert.ok(refusal?.type === 'refused' && !refusal.isFinal);
+    ask(one, { remove });
+    for (const uid of ['B', 'C']) answer(one, uid, 3);
+    assert.equal(one.lastSent('prepare').instanceNumber, 3);
+  });
+});
+
+test('a removed server asks before it leaves, unless a later instance was chosen', () => {
+  const since = 5;
+  const member = (port: number) => ({ address: `127.0.0.1:${port}`, role: 'voting' }) as const;
+  const membership = {
+    ...{ members: { A: member(1), B: member(2) }, used: ['A', 'B', 'C'] },
+    ...{ of: 0, by: '0123456789abcdef-1-1', since },
+  };
+  for (const [instanceNumber, mayGo] of [
+    [since + 1, false],
+    [since + 2, true],
+  ] as const) {
+    const one = new OneReplica(MembersReplica, ['C', 'A', 'B']);
+    one.replica.start();
+    one.replica.receive('A', { type: 'catchup', instanceNumber, ...EMPTY_CHAIN, membership });
+    const said = one.decisions.flatMap((decision) =>
+      decision.event === 'members' ? [decision.what] : [],
+    );
+    assert.deepEqual(said, mayGo ? ['changed', 'removed', 'left'] : ['changed', 'removed']);
+    assert.equal(
+      one.sent.some(({ type }) => type === 'level_request'),
+      !mayGo,
+    );
+  }
+});
+
+test('a server that skipped the outcome of a change gives no final refusal', () => {
+  const member = (port: number) => ({ address: `127.0.0.1:${port}`, role: 'voting' }) as const;
+  const one = new OneReplica(MembersReplica, ['A', 'B', 'C', 'D']);
+  one.replica.start();
+  const [used, of] = [['A', 'B', 'C', 'D'], 0];
+  const [a, b, c, d] = [1, 2, 3, 4].map(member);
+  const members = (after: object, since: number, number: number) => {
+    const membership = { members: after, used, of, since, by: `0123456789abcdef-1-${number}` };
+    const message = { ...EMPTY_CHAIN, membership } as typeof EMPTY_CHAIN;
+    one.replica.receive('B', { type: 'catchup', instanceNumber: since + 1, ...message });
+  };
+  members({ A: a, B: b, C: c, D: d }, 1, 7);
+  const nothing = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
+  const asked = { type: 'change', requestId: '0123456789abcdef-1-1', ...nothing } as const;
+  one.replica.receiveFromClient('c', { ...asked, remove: ['D'] });
+  answer(one, 'B', 2);
+  assert.equal(one.lastSent('prepare').instanceNumber, 2);
+  // B has learned that the change was chosen, and has since removed C.
+  members({ A: a, B: b }, 3, 8);
+  const [refusal] = one.replies;
+  assert.equal(refusal?.type === 'refused' && refusal.isFinal, false);
+  // The client retries, and is told that the change was applied.
+  one.replica.receiveFromClient('c', { ...asked, remove: ['D'] });
+  answer(one, 'B', 4);
+  assert.equal(one.replies.at(-1)?.type, 'changed');
+});

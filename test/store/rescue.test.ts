@@ -1,0 +1,209 @@
+/** Tests disaster recovery (`npm run rescue`): building a new cluster from surviving disks. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, test } from 'node:test';
+import type { States } from '../../src/beyond/leaderless/instance.ts';
+import { keysWithoutLeader } from '../../src/beyond/leaderless/remains.ts';
+import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
+import { StoreReplica } from '../../src/beyond/store/replicas.ts';
+import { Remains } from '../../src/beyond/store/rescue.ts';
+import { EMPTY_CHAIN, type Link } from '../../src/chain.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import { World } from '../../src/learn/simulation/world.ts';
+import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
+import { stateOnDisk } from '../../src/shell/storage/state-on-disk.ts';
+import { lostState, type ServerState } from '../../src/state.ts';
+import { run, temporaryDirectory } from '../support/processes.ts';
+import { OneReplica } from '../support/replica-harness.ts';
+
+const UIDS = ['A', 'B', 'C'];
+
+function link(number: number, update: string): Link {
+  return { update, id: `A-0123abcd-${number}` };
+}
+
+/** Returns the saved state of a store that chose `commands`, and perhaps accepted one more. */
+function diskOf(uid: Uid, commands: readonly string[], accepted?: readonly [string, number]) {
+  const one = new OneReplica(StoreReplica, [uid, ...UIDS.filter((other) => other !== uid)]);
+  one.replica.start();
+  const links = commands.map((command, index) => link(1 + index, command));
+  const instanceNumber = 1 + links.length;
+  one.replica.receive('B', { type: 'links', instanceNumber, first: 1, links });
+  if (accepted !== undefined) {
+    const [command, number] = accepted;
+    const proposal = { proposalId: { number, uid: 'B' }, proposalValue: link(99, command) };
+    one.replica.receive('B', { type: 'accept', instanceNumber, ...proposal });
+  }
+  one.wait(1_000);
+  return one.saved as ServerState;
+}
+
+/** Starts a server of the new cluster from its rescued state. */
+function started(state: ServerState, replicaClass: ReplicaClass = StoreReplica): OneReplica {
+  const others = state.members.filter((uid) => uid !== state.uid);
+  const one = new OneReplica(replicaClass, [state.uid, ...others], state);
+  one.replica.start();
+  return one;
+}
+
+/** Returns a store's local answer to a query. */
+function read(one: OneReplica, query: string): string | null {
+  const requestId = '0123456789abcdef-1-1';
+  one.replica.receiveFromClient('c', { type: 'query', requestId, query, isLocal: true });
+  const reply = one.replies.at(-1);
+  assert.ok(reply?.type === 'found');
+  return reply.found;
+}
+
+suite('Rescue from surviving disks', () => {
+  const NEW = ['A2', 'D'];
+
+  test('uses the newest state, and reports what may be missing without a quorum', () => {
+    const old = diskOf('A', ['set a 1']);
+    const remains = new Remains([old, diskOf('C', ['set a 1', 'set a 2'])]);
+    assert.deepEqual([remains.newest, remains.instanceNumber], ['C', 3]);
+    assert.match(remains.doubts.join(), /^nothing is missing/, 'two of three are a quorum');
+    const alone = new Remains([old]);
+    assert.match(alone.doubts.join(), /^anything B and C chose from instance 2 on is missing/);
+    const one = started(remains.stateFor('D', NEW));
+    assert.equal(read(one, 'get a'), '2');
+    assert.equal(one.replica.instanceNumber, 3);
+    const other = started(remains.stateFor('A2', NEW));
+    assert.equal(other.replica.digest, one.replica.digest);
+  });
+
+  test('keeps the accepted value with the highest id, which may have been chosen', () => {
+    const disks = [
+      diskOf('A', ['set a 1'], ['set a 2', 5]),
+      diskOf('B', ['set a 1'], ['set a 3', 7]),
+    ];
+    for (const states of [disks, [...disks].reverse()]) {
+      const remains = new Remains(states);
+      assert.match(remains.doubts.at(-1) ?? '', /the last accepted value is kept, but may never/);
+      assert.equal(read(started(remains.stateFor('D', NEW)), 'get a'), '3');
+    }
+  });
+
+  test('counts two copies of a disk once, and a disk that lost its votes not at all', () => {
+    const a = diskOf('A', ['set a 1', 'set a 2']);
+    const old = diskOf('A', ['set a 1']);
+    const relearned = { ...diskOf('C', ['set a 1']), votesFrom: 9 };
+    for (const states of [
+      [a, old],
+      [a, relearned],
+      [a, lostState('B', UIDS)],
+    ]) {
+      assert.match(
+        new Remains(states).doubts.join(),
+        /^anything B and C chose from instance 3 on /,
+      );
+    }
+  });
+
+  test('warns about conflicting states, and rejects states of different clusters', () => {
+    const a = diskOf('A', ['set a 1']);
+    const other = diskOf('B', ['set a 2']);
+    assert.match(new Remains([a, other]).doubts.join(), /states of the same instance differ/);
+    const stranger = { ...lostState('D', ['D']), votesFrom: 1 };
+    assert.throws(() => new Remains([a, stranger]), /of different clusters, A B C and D$/);
+  });
+
+  test('rejects a new server that has the name of an old one', () => {
+    const remains = new Remains([diskOf('A', ['set a 1'])]);
+    const begin = () => remains.stateFor('D', ['B', 'D']);
+    assert.throws(begin, /^Error: the old cluster had a server B, .* a new name, like B2$/);
+  });
+
+  test('keeps the value of a plain server, and rejects a disk that lost its votes', () => {
+    const one = new OneReplica(PlainReplica, UIDS);
+    one.replica.start();
+    one.replica.receive('B', {
+      ...{ type: 'accept', instanceNumber: 1, proposalId: { number: 2, uid: 'B' } },
+      proposalValue: link(1, 'hello'),
+    });
+    const remains = new Remains([one.saved]);
+    const next = started(remains.stateFor('D', NEW), PlainReplica);
+    assert.equal(next.replica.chain.currentValue, 'hello');
+    assert.throws(() => remains.commands, /it is not a store/);
+    assert.throws(() => new Remains([lostState('A', UIDS)]), /had lost its state/);
+  });
+});
+
+test('rescue merges the keys from several EPaxos disks', () => {
+  const world = new World({
+    ...{ uids: UIDS, replicaClass: LeaderlessReplica, seed: 'rescue', hasJournals: true },
+    ...{ trace: () => {}, wrong: (_: number, why: string) => assert.fail(why) },
+  });
+  for (const { uid } of world.machines.values()) world.machine(uid).start();
+  const set = (uid: Uid, key: string) => {
+    world.submit(uid, `set ${key} 1`);
+    world.runUntil(world.nowMs + 500);
+  };
+  const stateOf = (uid: Uid) => world.machine(uid).disk.synced;
+  set('A', 'a');
+  const early = stateOf('C');
+  set('B', 'b');
+  const keys = (...states: unknown[]) => [...keysWithoutLeader(states).commands].sort();
+  assert.deepEqual(keys(early), ['set a 1']);
+  assert.deepEqual(keys(early, stateOf('B')), ['set a 1', 'set b 1']);
+  const { kept, ...rest } = stateOf('B') as ServerState & { kept: { instances: States } };
+  const [page] = Object.values(kept.instances);
+  const halves = Object.entries(page ?? {}).map(([number, instance]) => {
+    return { ...rest, kept: { ...kept, instances: { 0: { [number]: instance } } } };
+  });
+  assert.deepEqual([halves.length, keys(...halves)], [2, ['set a 1', 'set b 1']]);
+});
+
+test('npm run rescue prints the keys, or writes the states of a new cluster', async (t) => {
+  const directory = temporaryDirectory(t);
+  new JournalFile(join(directory, 'old'), 'A').save(
+    diskOf('A', ['set color "dark blue"', String.raw`set "a b" "x\ny"`, 'lock job one 5000']),
+  );
+  const rescue = (...args: string[]) =>
+    run('src/programs/rescue.ts', join(directory, 'old'), ...args);
+  const keys = await rescue('--export');
+  assert.deepEqual(
+    [keys.code, keys.stdout.split('\n').sort()],
+    [0, ['', String.raw`set "a b" "x\ny"`, 'set color "dark blue"']],
+  );
+  const cluster = join(directory, 'new.json');
+  writeFileSync(cluster, '{"A2":"127.0.0.1:1","D":"127.0.0.1:2"}');
+  const to = ['--to', cluster, '--state-dir', join(directory, 'new')];
+  const made = await rescue(...to);
+  assert.deepEqual([made.code, made.stderr.split('\n')[0]], [0, 'the state of A is the newest']);
+  const state = stateOnDisk(join(directory, 'new'), 'D') as ServerState;
+  assert.equal(read(started(state), 'get color'), 'dark blue');
+  const again = await rescue(...to);
+  assert.match(again.stderr, /A2\.journal already exists: choose another --state-dir\n$/);
+  assert.equal(again.code, 1);
+});
+
+test('npm run rescue restores a backup of JSON files, and refuses a damaged one', async (t) => {
+  const directory = temporaryDirectory(t);
+  const backup = join(directory, 'backup');
+  const one = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  one.replica.start();
+  one.replica.receive('B', {
+    type: 'catchup',
+    ...EMPTY_CHAIN,
+    instanceNumber: 5,
+    currentValue: 'v',
+  });
+  one.wait(1_000);
+  new JsonStateFile(backup, 'A').save(one.saved as ServerState);
+  const cluster = join(directory, 'new.json');
+  writeFileSync(cluster, '{"D":"127.0.0.1:1"}');
+  const to = ['--to', cluster, '--state-dir', join(directory, 'new')];
+  const made = await run('src/programs/rescue.ts', backup, ...to);
+  assert.deepEqual([made.code, made.stderr.split('\n')[0]], [0, 'the state of A is the newest']);
+  assert.equal(stateOnDisk(join(directory, 'new'), 'D')?.currentValue, 'v');
+
+  const file = join(backup, 'A.json');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('"v"', '"w"'));
+  const refused = await run('src/programs/rescue.ts', backup, ...to);
+  assert.match(refused.stderr, /A\.json cannot be used: its checksum is wrong/);
+});

@@ -1,0 +1,153 @@
+/**
+ * Parses the book for tests: its chapters (all `*.adoc` files), their listings, and the names that
+ * they set in code font.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { PROJECT } from './project.ts';
+
+export const textOf = (path: string) => readFileSync(join(PROJECT, path), 'utf8');
+
+/** Marks omitted lines in a listing. */
+const ELISION = '…';
+
+/** An AsciiDoc listing block, with the title and language given on the lines above it. */
+export interface Listing {
+  readonly chapter: string;
+  readonly language: string;
+  readonly title: string;
+  readonly text: string;
+}
+
+/** The paths of the README and of all chapters under `src/` and `test/`. */
+export const CHAPTERS = ['README.adoc', ...chaptersBelow('src'), ...chaptersBelow('test')];
+export const LISTINGS = CHAPTERS.flatMap(listingsOf);
+/** The "Break it" listings, which show a story's output after the reader has changed the source. */
+export const CHANGED = LISTINGS.filter(({ title }) => title.startsWith('Break it: '));
+export const PROSE = CHAPTERS.map((chapter) => proseOf(textOf(chapter))).join('\n');
+/** Every text that the prose sets in code font, without the AsciiDoc markup. */
+export const QUOTES = [...PROSE.matchAll(/`\+(.+?)\+`|`([^`]+)`/g)].map(([, a, b]) => a ?? b ?? '');
+
+function chaptersBelow(directory: string): string[] {
+  const paths = readdirSync(join(PROJECT, directory), { recursive: true, encoding: 'utf8' });
+  const chapters = paths.filter((path) => path.endsWith('.adoc')).toSorted();
+  return chapters.map((path) => posix.join(directory, path.replaceAll('\\', '/')));
+}
+
+function listingsOf(chapter: string): Listing[] {
+  const listings: Listing[] = [];
+  const lines = textOf(chapter).split('\n');
+  let [title, language] = ['', ''];
+  for (let index = 0; index < lines.length; index += 1) {
+    const line = lines[index] ?? '';
+    if (/^-{4,}$/.test(line)) {
+      const end = lines.indexOf(line, index + 1);
+      listings.push({ chapter, language, title, text: lines.slice(index + 1, end).join('\n') });
+      index = end;
+    }
+    title = /^\.([^. ].*)/.exec(line)?.[1] ?? (line === '' ? '' : title);
+    language = /^\[source,(\w+)\]/.exec(line)?.[1] ?? (line === '' ? '' : language);
+  }
+  return listings;
+}
+
+/** Returns the text of a chapter without its listings. */
+export function proseOf(text: string): string {
+  let fence = '';
+  const prose = text.split('\n').filter((line) => {
+    const isFence = /^-{4,}$/.test(line) && (fence === '' || fence === line);
+    if (isFence) fence = fence === '' ? line : '';
+    return !isFence && fence === '';
+  });
+  return prose.join('\n');
+}
+
+/** Splits a listing at its elision marks. Each part keeps its indentation. */
+export function partsOf(text: string): string[] {
+  const parts = text.split(new RegExp(`^ *${ELISION}$`, 'm'));
+  return parts.map((part) => part.replace(/^\n+/, '').trimEnd()).filter((part) => part !== '');
+}
+
+/** Returns the parts that `text` does not contain as whole lines and in the given order. */
+export function missingIn(text: string, parts: readonly string[]): readonly string[] {
+  let from = 0;
+  return parts.filter((part) => {
+    const at = `\n${text}\n`.indexOf(`\n${part}\n`, from);
+    if (at !== -1) from = at + 1;
+    return at === -1;
+  });
+}
+
+/**
+ * Finds the current version of an outdated listing part in `text`. Returns everything from the
+ * part's first line to its last. If one of those has changed, returns the surviving lines with as
+ * many lines before and after them as the part had. Returns null if most lines are gone.
+ */
+export function refreshed(part: string, text: string): string | null {
+  const [old, lines] = [part.split('\n'), text.split('\n')];
+  const from = lines.indexOf(old[0] ?? '');
+  const to = from === -1 ? -1 : lines.indexOf(old.at(-1) ?? '', from + 1);
+  if (to !== -1 && to - from < 2 * old.length) return lines.slice(from, to + 1).join('\n');
+
+  let hits: readonly number[] = [];
+  for (let start = 0; start < lines.length; start += 1) {
+    const found = hitsFrom(old, lines, start);
+    if (found.length > hits.length) hits = found;
+  }
+  if (hits.length * 2 < old.length) return null;
+  const [first = 0, last = 0] = [hits[0], hits.at(-1)];
+  const before = old.indexOf(lines[first] ?? '');
+  const after = old.length - 1 - old.lastIndexOf(lines[last] ?? '');
+  return lines.slice(first - before, last + after + 1).join('\n');
+}
+
+/**
+ * Returns the indexes at which the `old` lines occur in `lines`, in order, shortly after `start`.
+ */
+function hitsFrom(old: readonly string[], lines: readonly string[], start: number): number[] {
+  const hits: number[] = [];
+  let next = start;
+  for (const line of old) {
+    const at = lines.slice(next, start + 2 * old.length).indexOf(line);
+    if (at === -1) continue;
+    hits.push(next + at);
+    next += at + 1;
+  }
+  return hits;
+}
+
+/** Returns the commands of a listing: the lines that start with `$`, split at `&&`. */
+export function commandsIn(text: string): string[] {
+  const lines = text.split('\n').filter((line) => line.startsWith('$ '));
+  return lines.flatMap((line) => line.slice(2).split(' && '));
+}
+
+export const SCRIPTS: Readonly<Record<string, string>> = JSON.parse(textOf('package.json')).scripts;
+
+export interface Command {
+  /** A file of this project. */
+  readonly file: string;
+  readonly args: readonly string[];
+}
+
+/** Parses a command line that runs a program of this project; null if it runs something else. */
+export function parseCommand(line: string): Command | null {
+  const words = line.match(/'[^']*'|"[^"]*"|[^\s'"]+/g) ?? [];
+  const [first, second, ...rest] = words
+    .map((word) => word.replaceAll(/^['"]|['"]$/g, ''))
+    .filter((word) => !/^[A-Z_]+=/.test(word));
+  const args = rest.slice(0, rest.findIndex((word) => /^[|>&]/.test(word)) >>> 0);
+  if (first === 'npm' && second === 'run') {
+    const [name = '', ...others] = args.filter((word) => word !== '--silent');
+    const script = SCRIPTS[name];
+    if (name !== '' && script === undefined) throw new Error(`there is no \`npm run ${name}\``);
+    const isPassed = others[0] === '--' || !others.some((word) => word.startsWith('-'));
+    if (!isPassed) throw new Error(`without --, npm would take the options for itself: ${line}`);
+    const file = /(?<= )[\w/.-]+\.ts$/.exec(script ?? '')?.[0];
+    return file === undefined ? null : { file, args: others.slice(others[0] === '--' ? 1 : 0) };
+  }
+  const isNode = first === 'node' && second === '--import' && args[0] === 'tsx';
+  const [file, ...others] = (isNode ? args.slice(1) : args).filter((word) => word !== '--test');
+  const isTsx = first === 'npx' && second === 'tsx';
+  return (isNode || isTsx) && file !== undefined ? { file, args: others } : null;
+}

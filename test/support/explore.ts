@@ -1,0 +1,13 @@
+/** A helper that runs the explorer (the exhaustive model checker) to completion. */
+import {
+  type Exploration,
+  Explorer,
+  type ExplorerOptions,
+} from '../../src/learn/simulation/explorer/explorer.ts';
+
+export function explore(options: ExplorerOptions): Exploration {
+  const exploration = new Explorer(options).explore();
+  let step = exploration.next();
+  while (step.done !== true) step = exploration.next();
+  return step.value;
+}

@@ -1,0 +1,282 @@
+/**
+ * Test support: an in-process HTTP server backed by a real replica, which is either alone in its
+ * cluster or cut off from its peers. Tests can send it requests or raw bytes.
+ */
+import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
+import {
+  Agent,
+  request as httpRequest,
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+} from 'node:http';
+import { connect, type Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
+import type { TestContext } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import type { Served } from '../../src/beyond/http/context.ts';
+import type { TcpTable } from '../../src/beyond/http/dead-connections.ts';
+import { ROUTES } from '../../src/beyond/http/routes.ts';
+import { HttpDoor, LIMITS, type Limits } from '../../src/beyond/http/server.ts';
+import { StoreReplica } from '../../src/beyond/store/replicas.ts';
+import { Watch } from '../../src/beyond/store/watch.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import type { Environment } from '../../src/environment.ts';
+import { SmallStoreReplica } from '../../src/learn/simulation/replicas.ts';
+import { freePort, LOOPBACK } from '../../src/programs/common/free-port.ts';
+import type { ReplicatedValue } from '../../src/replicated-value.ts';
+import { Turns } from '../../src/shell/runtime/turns.ts';
+import type { ServerState } from '../../src/state.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+import { whatIsNotDescribed } from './openapi-check.ts';
+
+/** The replica class that `--http` uses. */
+export class WatchedStore extends Watch(StoreReplica) {}
+
+/** A `WatchedStore` that keeps few links and sends snapshots in small parts. */
+export class SmallWatchedStore extends Watch(SmallStoreReplica) {}
+
+/** Returns a `WatchedStore` class that keeps this many changes for watchers. */
+export function keeping(changes: number): StoreClass {
+  return class extends WatchedStore {
+    protected override get keepChanges(): number {
+      return changes;
+    }
+  };
+}
+
+/** The interval for polling `/metrics`, for conditions that no trace event reports. */
+const POLL_INTERVAL_MS = 20;
+
+type Replica = ReplicatedValue & Served;
+type StoreClass = new (uid: Uid, uids: readonly Uid[], environment: Environment) => Replica;
+
+export interface DoorOptions {
+  readonly uids?: readonly Uid[];
+  readonly token?: string | null;
+  readonly origins?: readonly string[];
+  readonly limits?: Partial<Limits>;
+  readonly replicaClass?: StoreClass;
+  /** The amount of memory that the server may use. */
+  readonly memoryBytes?: number;
+  /** A replacement for the operating system's table of TCP connections. */
+  readonly table?: TcpTable;
+  /** If true, the port is open but no replica is attached yet. */
+  readonly isClosed?: boolean;
+}
+
+export interface Answered {
+  readonly status: number;
+  readonly headers: IncomingMessage['headers'];
+  readonly text: string;
+  /** The parsed text, if it is JSON. */
+  // biome-ignore lint/suspicious/noExplicitAny: whatever the body says
+  readonly json: any;
+}
+
+/**
+ * A request such as `PUT /kv/a value`, optional headers, and the expected response. The latter is a
+ * status, a pattern, or a string such as `200 "17" value`: the status, the `ETag` or `Allow`
+ * header, and the body or the error's `detail`.
+ */
+export type Turn =
+  | readonly [request: string, answer: number | string | RegExp]
+  | readonly [request: string, headers: OutgoingHttpHeaders, answer: number | string | RegExp];
+
+/** Every combination of route and status seen in this process, such as `GET /kv 200`. */
+export const SEEN = new Set<string>();
+
+export class DoorInTest {
+  readonly events: readonly TraceEvent[];
+  readonly door: HttpDoor;
+  readonly replica: Replica;
+  readonly turns: Turns;
+  readonly #traced: EventEmitter;
+
+  constructor(door: HttpDoor, replica: Replica, turns: Turns, traced: EventEmitter) {
+    this.door = door;
+    this.replica = replica;
+    this.turns = turns;
+    this.#traced = traced;
+    const events: TraceEvent[] = [];
+    this.events = events;
+    traced.on('event', (event: TraceEvent) => events.push(event));
+  }
+
+  get port(): number {
+    return Number(new URL(this.door.url).port);
+  }
+
+  /**
+   * Sends a request on a new connection, reads the response, and validates it against
+   * `openapi.json`.
+   */
+  async ask(
+    method: string,
+    path: string,
+    headers: OutgoingHttpHeaders = {},
+    body?: string | Buffer,
+  ): Promise<Answered> {
+    const response = await this.open(method, path, headers, body);
+    let text = '';
+    for await (const piece of response.setEncoding('utf8')) text += piece;
+    const { statusCode: status = 0, headers: told } = response;
+    const isJson = /json$/.test(told['content-type'] ?? '') && text !== '';
+    const json = isJson ? JSON.parse(text) : null;
+    const missing = whatIsNotDescribed(method, templateOf(path), response, json);
+    if (missing.length > 0) throw new Error(`${method} ${path}: openapi.json lacks ${missing}`);
+    assert.equal(told['request-id'], json?.requestId ?? undefined, 'the header names the request');
+    return { status, headers: told, text, json };
+  }
+
+  /** Sends these requests in order, and asserts that each gets the expected response. */
+  async talk(...turns: readonly Turn[]): Promise<void> {
+    for (const turn of turns) {
+      const [request, headers, expected] = turn.length === 3 ? turn : [turn[0], {}, turn[1]];
+      const [, method = '', path = '', body] = /^(\S+) (\S+)(?: (.*))?$/s.exec(request) ?? [];
+      const answer = await this.ask(method, path, headers, body);
+      const { status, text, json } = answer;
+      const { etag, allow } = answer.headers;
+      const said = (what: string) => [status, etag ?? allow, what].filter((part) => part).join(' ');
+      const where = `${request.slice(0, 200)}: ${text.slice(0, 500)}`;
+      if (expected instanceof RegExp) assert.match(said(text), expected, where);
+      else if (typeof expected === 'number') assert.equal(status, expected, where);
+      else assert.equal(said(json?.detail ?? text), expected, where);
+    }
+  }
+
+  /** Sends a request, and returns the response with its body unread. */
+  open(
+    method: string,
+    path: string,
+    headers: OutgoingHttpHeaders = {},
+    body?: string | Buffer,
+    agent: Agent | false = false,
+  ): Promise<IncomingMessage> {
+    return new Promise((done, failed) => {
+      const options = { host: LOOPBACK, port: this.port, method, path, headers, agent };
+      const request = httpRequest(options, (response) => {
+        const route = `${method === 'HEAD' ? 'GET' : method} ${templateOf(path)}`;
+        SEEN.add(`${route} ${response.statusCode}`);
+        done(response);
+      });
+      request.once('error', failed);
+      request.end(body);
+    });
+  }
+
+  /** Waits until the server receives a message of this type. */
+  async received(type: string): Promise<void> {
+    const isIt = (event: TraceEvent) => event.event === 'receive' && event.message.type === type;
+    while (!this.events.some(isIt)) await once(this.#traced, 'event');
+  }
+
+  /** Polls `/metrics` until it matches. Reuses one connection, so as not to run out of ports. */
+  async metrics(pattern: RegExp, headers: OutgoingHttpHeaders = {}): Promise<void> {
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    try {
+      for (let text = ''; !pattern.test(text); ) {
+        text = '';
+        const response = await this.open('GET', '/metrics', headers, undefined, agent);
+        for await (const piece of response.setEncoding('utf8')) text += piece;
+        await setTimeout(POLL_INTERVAL_MS);
+      }
+    } finally {
+      agent.destroy();
+    }
+  }
+
+  /** Sends raw bytes, and returns everything received until the server closes the connection. */
+  raw(...pieces: readonly (string | Buffer)[]): Promise<string> {
+    const { socket, closed } = this.connect();
+    for (const piece of pieces) socket.write(piece);
+    return closed;
+  }
+
+  /** Opens a raw connection. `closed` resolves to everything received on it. */
+  connect(): { readonly socket: Socket; readonly closed: Promise<string> } {
+    const socket = connect(this.port, LOOPBACK).setEncoding('utf8');
+    let text = '';
+    socket.on('data', (piece) => {
+      text += piece;
+    });
+    socket.on('error', () => {}); // the server may close it while we still write
+    return { socket, closed: new Promise((done) => socket.once('close', () => done(text))) };
+  }
+
+  /** Sets these keys one after another, each in its own instance. */
+  async set(...pairs: readonly (readonly [key: string, value: string])[]): Promise<void> {
+    for (const [key, value] of pairs) {
+      const { status } = await this.ask('PUT', `/kv/${encodeURIComponent(key)}`, {}, value);
+      if (status !== 200 && status !== 201) throw new Error(`${status}`);
+    }
+  }
+
+  /** The reasons given in the server's `reject` events. */
+  get rejects(): string[] {
+    return this.events.flatMap((event) => (event.event === 'reject' ? [event.why] : []));
+  }
+}
+
+/** Starts an in-memory store with an HTTP server, and stops both when the test ends. */
+export async function openDoor(
+  t: TestContext,
+  { uids = ['A'], token = null, origins = [], limits = {}, ...rest }: DoorOptions = {},
+): Promise<DoorInTest> {
+  // Tests check for dead connections many times a second, too often to read the real TCP table.
+  const { replicaClass = WatchedStore, isClosed = false, table = () => '', ...memory } = rest;
+  const ports = await Promise.all(uids.map(() => freePort()));
+  const cluster = new Map(
+    uids.map((uid, index) => [uid, { host: LOOPBACK, port: ports[index] ?? 0 }]),
+  );
+  const traced = new EventEmitter();
+  let failure: unknown = null;
+  const sink = { show: (event: TraceEvent) => traced.emit('event', event), endTurn: () => {} };
+  const turns = new Turns('A', [sink], (error) => {
+    failure = error;
+  });
+  const inside = { uid: 'A', cluster, protection: { key: null, trustsNetwork: false }, turns };
+  const address = { host: LOOPBACK, port: 0 };
+  const given = { address, token, origins };
+  const door = await HttpDoor.open(given, inside, { ...LIMITS, ...limits }, table);
+  const replica = new replicaClass('A', uids, { ...environmentOf(door, turns), ...memory });
+  const inTest = new DoorInTest(door, replica, turns, traced);
+  turns.run(() => replica.start());
+  if (!isClosed) door.serve(replica);
+  t.after(() => {
+    turns.run(() => replica.stop());
+    turns.end();
+    door.close();
+    if (failure !== null) throw failure;
+  });
+  return inTest;
+}
+
+/** Returns an environment with in-memory storage and no connection to other servers. */
+function environmentOf(door: HttpDoor, turns: Turns): Environment {
+  let saved: ServerState | null = null;
+  return {
+    clock: {
+      now: () => performance.now(),
+      wallNow: () => Date.now(),
+      after: (delayMs, act) => turns.after(delayMs, act),
+    },
+    random: () => Math.random(),
+    messenger: door.around({ send: () => {}, reply: () => {}, canCarry: () => true }),
+    storage: {
+      load: () => saved,
+      save: (state) => {
+        saved = state;
+      },
+    },
+    trace: (event) => turns.trace(event),
+  };
+}
+
+function templateOf(path: string): string {
+  const [plain = ''] = path.split('?');
+  const template = plain
+    .replace(/^\/kv\/[^/]*$/, '/kv/{key}')
+    .replace(/^\/locks\/[^/]*$/, '/locks/{name}');
+  return ROUTES.some((route) => route.path === template) ? template : 'none';
+}

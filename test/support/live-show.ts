@@ -1,0 +1,64 @@
+/** A fixture for browser tests of the live page that `npm run watch` opens. */
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import type { Page } from 'playwright-core';
+import { LiveRun } from '../../src/learn/diagram/live-run.ts';
+import { livePageOf } from '../../src/learn/diagram/page.ts';
+import { LiveServer } from '../../src/programs/watch/live-server.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+import { openPage } from './browser.ts';
+import { UIDS } from './hand-made-run.ts';
+
+/** A live run, the HTTP server that serves it, and a browser page connected to that server. */
+export class Show {
+  readonly server: LiveServer;
+  readonly page: Page;
+  readonly errors: string[] = [];
+  readonly asked: string[] = [];
+  #live: LiveRun;
+
+  private constructor(server: LiveServer, page: Page, mostEvents?: number) {
+    this.server = server;
+    this.page = page;
+    this.#live = new LiveRun(UIDS, UIDS, [], mostEvents);
+    page.on('pageerror', (error) => this.errors.push(error.message));
+    page.on('console', (line) => line.type() === 'error' && this.errors.push(line.text()));
+    page.on('request', (request) => this.asked.push(request.url()));
+  }
+
+  static async open(t: TestContext, mostEvents?: number, hash = ''): Promise<Show> {
+    const server = await LiveServer.open(0);
+    t.after(() => server.close());
+    const show = new Show(server, await openPage(t), mostEvents);
+    t.after(() => assert.deepEqual(show.errors, []));
+    await show.page.goto(server.address + hash);
+    return show;
+  }
+
+  get rows() {
+    return this.#live.latest().diagram.rows.length;
+  }
+
+  /** Adds these events to the run, and waits until the page shows them. */
+  async take(events: readonly TraceEvent[], news = ''): Promise<void> {
+    for (const event of events) this.#live.observe(event);
+    const page = livePageOf(this.#live.latest(), news);
+    this.server.show(page);
+    const [, height] = /<svg id="rows" width="[0-9.]+" height="([0-9.]+)"/.exec(page) ?? [];
+    await this.has(`#rows[height="${height}"]`);
+  }
+
+  /** Waits until an element matches `selector`. */
+  has(selector: string): Promise<void> {
+    return this.page.locator(selector).waitFor({ state: 'attached' });
+  }
+
+  text(selector: string): Promise<string> {
+    return this.page.locator(selector).innerText();
+  }
+
+  isAtEnd(): Promise<boolean> {
+    const end = 'document.documentElement.scrollHeight';
+    return this.page.evaluate(`innerHeight + scrollY >= ${end} - 2`);
+  }
+}

@@ -1,0 +1,19 @@
+/** Sample protocols for the "Invent it" exercises, derived from the template. */
+import assert from 'node:assert/strict';
+import { TEMPLATE } from '../../src/programs/invent/template.ts';
+
+/** Returns the template with each key of `changes` replaced by its value. */
+export function changed(changes: Readonly<Record<string, string>>): string {
+  return Object.entries(changes).reduce((text, [before, after]) => {
+    assert.ok(text.includes(before), before);
+    return text.replace(before, after);
+  }, TEMPLATE);
+}
+
+export const PAXOS = changed({
+  'return memory;': 'return id < memory.promised ? null : { ...memory, promised: id };',
+  'return { ...memory, accepted: { id, value } };':
+    'return id < memory.promised ? null : { promised: id, accepted: { id, value } };',
+  'return 1;': 'return Math.floor(servers / 2) + 1;',
+  'return own;': 'return accepted.toSorted((a, b) => b.id - a.id)[0]?.value ?? own;',
+});

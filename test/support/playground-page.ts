@@ -1,0 +1,82 @@
+/** Helpers that open and operate the playground page in browser tests. The page is built once. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import axe from 'axe-core';
+import type { Page } from 'playwright-core';
+import { buildPlayground } from '../../src/programs/play/build.ts';
+import { openPage } from './browser.ts';
+import { temporaryDirectory } from './processes.ts';
+
+let built: Promise<string> | null = null;
+
+export interface PageOptions extends NonNullable<Parameters<typeof openPage>[1]> {
+  readonly hash?: string;
+  /** Prepares the page before it is loaded. */
+  readonly prepare?: (page: Page) => void;
+}
+
+/** Opens the page from a file, like a saved copy. Any error or console output fails the test. */
+export async function openPlayground(
+  t: TestContext,
+  { hash = '#free', prepare = () => {}, ...options }: PageOptions = {},
+): Promise<{ readonly page: Page; readonly text: string }> {
+  built ??= buildPlayground();
+  const text = await built;
+  const page = await openPage(t, options);
+  const errors: string[] = [];
+  page.on('pageerror', ({ message }) => errors.push(message));
+  page.on('console', (message) => errors.push(message.text()));
+  t.after(() => assert.deepEqual(errors, []));
+  prepare(page);
+  const file = join(temporaryDirectory(t), 'playground.html');
+  writeFileSync(file, text);
+  await page.goto(`${pathToFileURL(file)}${hash}`);
+  await page.waitForSelector('.invariants, #lesson-text h2, #invent-verdict h3');
+  // Expand all `<details>` elements, so that tests can reach their contents.
+  await page.evaluate('for (const fold of document.querySelectorAll("details")) fold.open = true');
+  return { page, text };
+}
+
+/** Returns the CSS selector of the control with this `data-key`. */
+export function key(name: string): string {
+  return `[data-key="${name}"]`;
+}
+
+export function count(page: Page, selector: string): Promise<number> {
+  return page.locator(selector).count();
+}
+
+/** Returns the current run as story text, from the page's copy dialog. */
+export async function storyIn(page: Page): Promise<string> {
+  await page.click(key('copy'));
+  const story = await page.inputValue('dialog textarea');
+  await page.click(key('close'));
+  return story;
+}
+
+/** Sets the dialog's text at once, like a paste. Typing a long text would be slow. */
+export async function fill(page: Page, story: string): Promise<void> {
+  const text = page.locator('dialog textarea');
+  await text.evaluate((element, value) => {
+    (element as unknown as { value: string }).value = value;
+  }, story);
+  await text.dispatchEvent('input');
+}
+
+/** Pastes a story, and plays it. */
+export async function tell(page: Page, story: string): Promise<void> {
+  await page.click(key('paste'));
+  await fill(page, story);
+  await page.click(key('play-it'));
+}
+
+/** Returns the accessibility violations that axe-core finds on the page. */
+export async function violationsOfAxe(page: Page): Promise<readonly string[]> {
+  await page.evaluate(axe.source);
+  const script = `axe.run().then(({ violations }) => violations.flatMap(({ id, nodes }) =>
+    nodes.map(({ html }) => id + ': ' + html.slice(0, 120))))`;
+  return page.evaluate(script);
+}

@@ -1,0 +1,21 @@
+/** Simulator runs with all faults enabled, in which every server prefers B as master. */
+import assert from 'node:assert/strict';
+import { preferring } from '../../src/beyond/store/preference.ts';
+import { type MasterReplica, replicaOf } from '../../src/learn/simulation/replicas.ts';
+import { run } from '../../src/learn/simulation/run.ts';
+import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+
+export const PREFERRED = 'B';
+
+/** Asserts that the seeds from 1 to `seeds` violate no invariant. */
+export function assertPreferenceIsSafe(isStore: boolean, seeds: number): void {
+  for (let seed = 1; seed <= seeds; seed += 1) {
+    const variant = {
+      leases: true,
+      store: isStore,
+      broken: () => preferring(replicaOf(isStore, true) as typeof MasterReplica, PREFERRED),
+    };
+    const { violation } = run(drawSchedule(seed, 3, 60, null), variant);
+    assert.equal(violation, null, `seed ${seed}`);
+  }
+}

@@ -1,0 +1,504 @@
+/**
+ * Helpers for tests with real processes: a cluster on free local ports, servers that can be killed
+ * and restarted, and their traces.
+ *
+ *     const cluster = await startCluster(t, { master: true, flags: ['--drop', '0.1'] });
+ *     await cluster.propose('A', 'hello');
+ *     await cluster.waitFor('all to have it', () => cluster.agreesOn('hello'));
+ *     await cluster.server('B').kill();
+ *     await cluster.server('B').start();
+ *
+ * Processes and files are removed when the test `t` ends. Nothing here sleeps for a fixed time: a
+ * wait checks its condition again whenever a server has written something.
+ */
+
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
+import { encodeDatagram } from '../../src/beyond/datagrams.ts';
+import { chainOf } from '../../src/beyond/store/links.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import type { Message } from '../../src/messages.ts';
+import { freePort, freePorts, LOOPBACK } from '../../src/programs/common/free-port.ts';
+import { argumentsOf, scriptOf } from '../../src/programs/common/own-program.ts';
+import { Bell, TraceReader } from '../../src/programs/common/trace-reader.ts';
+import { openSocket } from '../../src/shell/net/udp-socket.ts';
+import type { ServerState } from '../../src/state.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+import { transpile } from '../lab/transpile.ts';
+import { IS_WINDOWS } from './platform.ts';
+import { PROJECT } from './project.ts';
+
+export { freePort };
+
+/** The timeout for waits. It is generous, because some machines are many times slower. */
+export const PATIENCE_MS = 300_000;
+/** The timeout for tests that take minutes even on an idle machine. */
+export const LONG_PATIENCE_MS = 6 * PATIENCE_MS;
+
+process.env['PAXOS_BUNDLES'] ??= await transpile();
+
+/** Returns the `node` arguments that run `file`, using its prebuilt bundle if there is one. */
+export function argumentsFor(file: string): readonly string[] {
+  if (existsSync(scriptOf(file))) return argumentsOf(file);
+  return file.endsWith('.mjs') ? [file] : ['--import', 'tsx', file];
+}
+
+export interface Exit {
+  readonly code: number | null;
+  readonly signal: NodeJS.Signals | null;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+export interface ClusterOptions {
+  /** The servers; A, B and C by default. */
+  readonly uids?: readonly Uid[];
+  readonly master?: boolean;
+  /** Additional flags for every server. */
+  readonly flags?: readonly string[];
+}
+
+interface ProgramOptions {
+  /** The command to run instead of `node`. */
+  readonly node?: readonly string[];
+  readonly cwd?: string;
+  /** Whether the test writes to the program's stdin. Otherwise stdin is empty. */
+  readonly hasInput?: boolean;
+}
+
+/** A child process, and the output that it has written so far. */
+export class Program {
+  stdout = '';
+  stderr = '';
+  /** Resolves when the process has exited and all its output has been read. */
+  readonly exited: Promise<Exit>;
+  readonly #child: ChildProcess;
+
+  /** Runs `file`, for example `server.ts`. */
+  constructor(file: string, args: readonly string[], options: ProgramOptions = {}) {
+    const { node = [process.execPath], cwd = PROJECT, hasInput = false } = options;
+    const [command = '', ...first] = [...node, ...argumentsFor(file)];
+    const { NO_COLOR: _no, FORCE_COLOR: _force, ...env } = process.env;
+    this.#child = spawn(command, [...first, ...args], {
+      cwd,
+      env: { ...env, TERM: 'xterm-256color' }, // a dumb terminal has no tab completion
+      stdio: [hasInput ? 'pipe' : 'ignore', 'pipe', 'pipe'],
+      detached: true, // its own process group, so that its children can be killed with it
+    });
+    this.#child.stdin?.on('error', () => {}); // it may exit before it has read its input
+    running.add(this.#child);
+    this.onText((text, from) => {
+      this[from] += text;
+    });
+    this.exited = once(this.#child, 'close').then(([code, signal]) => {
+      running.delete(this.#child);
+      return { code, signal, stdout: this.stdout, stderr: this.stderr };
+    });
+  }
+
+  get hasEnded(): boolean {
+    return this.#child.exitCode !== null || this.#child.signalCode !== null;
+  }
+
+  onText(listener: (text: string, from: 'stdout' | 'stderr') => void): void {
+    for (const from of ['stdout', 'stderr'] as const) {
+      this.#child[from]?.setEncoding('utf8').on('data', (text: string) => listener(text, from));
+    }
+  }
+
+  /** Waits until stdout matches `pattern`. Rejects with the output on exit or on timeout. */
+  says(pattern: RegExp): Promise<RegExpExecArray> {
+    return new Promise((said, failed) => {
+      const look = () => {
+        const found = pattern.exec(this.stdout);
+        if (found !== null) said(found);
+      };
+      const giveUp = () => failed(new Error(`${pattern} is not in ${this.stdout}${this.stderr}`));
+      this.onText(look);
+      void this.exited.then(giveUp);
+      setTimeout(giveUp, PATIENCE_MS).unref();
+      look();
+    });
+  }
+
+  type(text: string): void {
+    this.#child.stdin?.write(text);
+  }
+
+  endInput(): void {
+    this.#child.stdin?.end();
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#child.kill(signal);
+  }
+
+  /**
+   * Waits until the process has exited and all its children have closed their pipes. Kills the
+   * process group after `patienceMs`, so that no test hangs.
+   */
+  async end(patienceMs = PATIENCE_MS): Promise<Exit> {
+    const timeout = setTimeout(() => killGroup(this.#child), patienceMs);
+    const exit = await this.exited;
+    clearTimeout(timeout);
+    return exit;
+  }
+
+  /** Closes the reading end of the program's stdout. */
+  closeStdout(): void {
+    this.#child.stdout?.destroy();
+  }
+}
+
+/** The processes that must not outlive the tests. */
+const running = new Set<ChildProcess>();
+process.once('exit', () => running.forEach(killGroup));
+
+/** Kills a process and its children, which would otherwise survive and keep its pipes open. */
+function killGroup(child: ChildProcess): void {
+  if (child.pid === undefined) return;
+  try {
+    process.kill(-child.pid, 'SIGKILL');
+  } catch {
+    child.kill('SIGKILL'); // the group is gone, or this is Windows, which has no groups
+  }
+}
+
+/** Starts a program, and sends it SIGTERM if it is still running when the test ends. */
+export function startProgram(
+  t: TestContext,
+  file: string,
+  args: readonly string[],
+  options?: ProgramOptions,
+): Program {
+  const program = new Program(file, args, options);
+  t.after(async () => {
+    if (!program.hasEnded) program.signal('SIGTERM');
+    await program.end();
+  });
+  return program;
+}
+
+/** Runs a program of this project until it exits. */
+export function run(file: string, ...args: readonly string[]): Promise<Exit> {
+  return new Program(file, args).end();
+}
+
+/** Runs `client.ts` against this cluster until it exits. */
+export function client(cluster: Cluster, ...args: readonly string[]): Promise<Exit> {
+  return run('client.ts', '--cluster', cluster.clusterFile, ...args);
+}
+
+/** Asserts success and matching output. Ignores "still waiting" notices from a busy machine. */
+export function assertPrints({ code, stdout, stderr }: Exit, says: RegExp): void {
+  assert.deepEqual([code, stderr.replaceAll(/^still waiting for an answer, .*\n/gm, '')], [0, '']);
+  assert.match(stdout, says);
+}
+
+export function assertRefused({ code, stdout, stderr }: Exit, says: RegExp): void {
+  assert.equal(code, 1, stdout);
+  assert.match(stderr, says);
+  assert.match(stderr, /^(?:still waiting .*\n)*error: .*\n(?:To .*\n(?:.+\n)*)?$/, 'one sentence');
+}
+
+/** Starts a server that is not in the cluster file, and asks the first server to let it join. */
+export async function newcomer(t: TestContext, cluster: Cluster, uid: Uid, ...flags: string[]) {
+  const port = await freePort();
+  const [by] = cluster.servers;
+  const traceFile = join(cluster.directory, 'traces', `${uid}.ndjson`);
+  const program = new Program('server.ts', [
+    ...[uid, '--join', `${by?.uid}=${LOOPBACK}:${by?.port}`, '--listen', `${LOOPBACK}:${port}`],
+    ...['--state-dir', cluster.stateDirectory, '--trace', traceFile, ...flags],
+  ]);
+  t.after(() => program.signal('SIGKILL'));
+  return { program, traceFile, port };
+}
+
+/** Checks whether the IPv6 loopback address is available. */
+export async function hasIpv6(): Promise<boolean> {
+  return openSocket({ host: '::1', port: 0 }).then(
+    (socket) => socket.close() !== undefined,
+    () => false,
+  );
+}
+
+/** Creates a directory that is removed when the test ends. */
+export function temporaryDirectory(t: TestContext): string {
+  const directory = createDirectory();
+  t.after(() => removeDirectory(directory));
+  return directory;
+}
+
+/** Returns the real path, as programs report it: on macOS the temporary directory is a link. */
+function createDirectory(): string {
+  return realpathSync.native(mkdtempSync(join(tmpdir(), 'paxos-')));
+}
+
+function removeDirectory(directory: string): void {
+  try {
+    rmSync(directory, { recursive: true, force: true, maxRetries: IS_WINDOWS ? 1 : 20 });
+  } catch (error) {
+    // Windows may refuse while a file in the directory is open, and a journal is never closed.
+    if (!IS_WINDOWS) throw error;
+  }
+}
+
+/** Asserts that a program that started servers has removed their temporary directory. */
+export function assertNoFilesLeft({ stdout }: Program): void {
+  const [, stateFile = ''] = /keeps (\S+)/.exec(stdout) ?? [];
+  const directory = dirname(dirname(stateFile));
+  assert.match(directory, /paxos-(?:demo|cluster)-/);
+  assert.ok(!existsSync(directory), directory);
+}
+
+/** Sends these bytes as one UDP datagram to a loopback port, from an ephemeral port. */
+export async function sendBytes(port: number, bytes: Uint8Array | string): Promise<void> {
+  // A plain socket on macOS sends at most 9,216 bytes; `openSocket` raises that limit.
+  const socket = await openSocket({ host: LOOPBACK, port: 0 });
+  const error = await new Promise((sent) => socket.send(bytes, port, LOOPBACK, sent));
+  socket.close();
+  assert.ifError(error);
+}
+
+/** Prepares a cluster, and starts all of its servers. */
+export async function startCluster(t: TestContext, options: ClusterOptions = {}): Promise<Cluster> {
+  const cluster = await prepareCluster(t, options);
+  await cluster.start();
+  return cluster;
+}
+
+/** Prepares a cluster without starting any server. */
+export async function prepareCluster(
+  t: TestContext,
+  { uids = ['A', 'B', 'C'], master = false, flags = [] }: ClusterOptions = {},
+): Promise<Cluster> {
+  const ports = await freePorts(uids.length);
+  const portOf = new Map(uids.map((uid, index) => [uid, ports[index] ?? 0]));
+  const allFlags = master ? ['--master', ...flags] : flags;
+  const cluster = new Cluster(createDirectory(), portOf, allFlags);
+  t.after(() => cluster.remove());
+  return cluster;
+}
+
+export class Cluster {
+  readonly directory: string;
+  readonly stateDirectory: string;
+  readonly clusterFile: string;
+  readonly servers: readonly Server[];
+  readonly #bell = new Bell();
+
+  constructor(directory: string, ports: ReadonlyMap<Uid, number>, flags: readonly string[]) {
+    this.directory = directory;
+    this.stateDirectory = join(directory, 'state');
+    this.clusterFile = join(directory, 'cluster.json');
+    const addresses = [...ports].map(([uid, port]) => [uid, `${LOOPBACK}:${port}`]);
+    writeFileSync(this.clusterFile, JSON.stringify(Object.fromEntries(addresses)));
+    mkdirSync(join(directory, 'traces'));
+    this.#bell.watch(join(directory, 'traces'));
+    this.servers = [...ports].map(([uid, port]) => {
+      return new Server(this, uid, port, flags, this.#bell);
+    });
+  }
+
+  get uids(): readonly Uid[] {
+    return this.servers.map(({ uid }) => uid);
+  }
+
+  server(uid: Uid): Server {
+    const server = this.servers.find((candidate) => candidate.uid === uid);
+    if (server === undefined) throw new Error(`this cluster has no ${uid}`);
+    return server;
+  }
+
+  /** The contents of the state files, in the order of the servers; null where there is none. */
+  states(): (ServerState | null)[] {
+    return this.servers.map((server) => server.state);
+  }
+
+  /** True if the state files of all servers agree on the chain, and this is the value. */
+  agreesOn(value: string): boolean {
+    const states = this.states();
+    return states[0]?.currentValue === value && haveSameChain(states);
+  }
+
+  /** Starts all servers with these additional flags, and waits until they run. */
+  async start(...flags: readonly string[]): Promise<void> {
+    await Promise.all(this.servers.map((server) => server.start(...flags)));
+  }
+
+  /** Ends all servers at once, as a power cut would. */
+  async kill(): Promise<void> {
+    await Promise.all(this.servers.map((server) => server.kill()));
+  }
+
+  /** Sends a value to a server as a client would, without waiting or starting a process. */
+  propose(uid: Uid, value: string): Promise<void> {
+    return this.send(uid, { type: 'propose', value });
+  }
+
+  /** Sends any message from an address that does not belong to the cluster. */
+  send(uid: Uid, message: Message): Promise<void> {
+    return sendBytes(this.server(uid).port, encodeDatagram(0, message));
+  }
+
+  /** Waits until `condition` returns a result, and returns it. Throws on timeout. */
+  waitFor<T>(
+    what: string,
+    condition: () => T | false | null | undefined,
+    patienceMs = PATIENCE_MS,
+  ): Promise<T> {
+    const hint = () => this.servers.map(recentOutput).join('');
+    return this.#bell.waitFor(what, condition, hint, patienceMs);
+  }
+
+  /** Kills all servers, and removes all that they have written. */
+  async remove(): Promise<void> {
+    await this.kill();
+    // A test may have started other programs that still write into the directory.
+    const others = [...running].filter(({ spawnargs }) =>
+      spawnargs.join().includes(this.directory),
+    );
+    const closed = others.map((child) => once(child, 'close'));
+    others.forEach(killGroup);
+    await Promise.all(closed);
+    this.#bell.close();
+    removeDirectory(this.directory);
+  }
+}
+
+export class Server {
+  readonly uid: Uid;
+  readonly port: number;
+  readonly stateFile: string;
+  readonly traceFile: string;
+  /** The program file that the next `start` runs. */
+  file = 'server.ts';
+  readonly #cluster: Cluster;
+  readonly #flags: readonly string[];
+  readonly #bell: Bell;
+  readonly #trace: TraceReader;
+  #program: Program | null = null;
+
+  constructor(cluster: Cluster, uid: Uid, port: number, flags: readonly string[], bell: Bell) {
+    this.uid = uid;
+    this.port = port;
+    this.stateFile = join(cluster.stateDirectory, `${uid}.json`);
+    this.traceFile = join(cluster.directory, 'traces', `${uid}.ndjson`);
+    this.#cluster = cluster;
+    this.#flags = flags;
+    this.#bell = bell;
+    this.#trace = new TraceReader(this.traceFile);
+  }
+
+  get wasStarted(): boolean {
+    return this.#program !== null;
+  }
+
+  /** The process of the latest `start`. */
+  get program(): Program {
+    if (this.#program === null) throw new Error(`${this.uid} was never started`);
+    return this.#program;
+  }
+
+  /** All events that this server has traced since its first start. */
+  get events(): readonly TraceEvent[] {
+    return this.#trace.read();
+  }
+
+  get state(): ServerState | null {
+    if (!existsSync(this.stateFile)) return null;
+    const state = JSON.parse(readFileSync(this.stateFile, 'utf8'));
+    return 'see' in state ? null : state; // the file only points to the state
+  }
+
+  /** Returns the command line that `start` uses, for tests that expect the start to fail. */
+  commandLine(...flags: readonly string[]): string[] {
+    const { clusterFile, stateDirectory } = this.#cluster;
+    const own = ['--cluster', clusterFile, '--state-dir', stateDirectory];
+    return [this.uid, ...own, '--trace', this.traceFile, ...this.#flags, ...flags];
+  }
+
+  /** Starts or restarts the server, and waits until it runs. Throws its stderr if it exits. */
+  async start(...flags: readonly string[]): Promise<void> {
+    if (this.#program?.hasEnded === false) throw new Error(`${this.uid} runs already`);
+    const before = this.#starts();
+    const program = new Program(this.file, this.commandLine(...flags));
+    this.#program = program;
+    program.onText(() => this.#bell.ring());
+    program.exited.then(() => this.#bell.ring());
+    await this.waitFor('start', () => program.hasEnded || this.#starts() > before);
+    if (!program.hasEnded) return;
+    const { code, stderr } = await program.end();
+    throw new Error(`${this.uid} ended with ${code}: ${stderr}`);
+  }
+
+  /** Kills the server with SIGKILL, and waits until it has exited. */
+  async kill(): Promise<void> {
+    await this.#end('SIGKILL');
+  }
+
+  /** Sends SIGINT (Ctrl-C), and waits until the server has exited. On Windows this kills it. */
+  async interrupt(): Promise<Exit> {
+    const exit = await this.#end('SIGINT');
+    if (exit === null) throw new Error(`${this.uid} was never started`);
+    return exit;
+  }
+
+  /** Waits until `condition` returns a result, and returns it. Throws on timeout. */
+  waitFor<T>(
+    what: string,
+    condition: () => T | false | null | undefined,
+    patienceMs = PATIENCE_MS,
+  ): Promise<T> {
+    const hint = () => recentOutput(this);
+    return this.#bell.waitFor(`${this.uid}: ${what}`, condition, hint, patienceMs);
+  }
+
+  /** Waits for the first event that `matches`, and ignores the first `from` events. */
+  waitForEvent(
+    what: string,
+    matches: (event: TraceEvent) => boolean,
+    from = 0,
+  ): Promise<TraceEvent> {
+    return this.waitFor(what, () => this.events.slice(from).find(matches));
+  }
+
+  async #end(signal: NodeJS.Signals): Promise<Exit | null> {
+    this.#program?.signal(signal);
+    return this.#program?.end() ?? null;
+  }
+
+  #starts(): number {
+    return this.events.filter(({ event }) => event === 'start').length;
+  }
+}
+
+/** Checks that the states agree on what was chosen. Their promises may differ. */
+function haveSameChain([first, ...others]: readonly (ServerState | null)[]): boolean {
+  return others.every((other) => isDeepStrictEqual(chainPart(other), chainPart(first)));
+}
+
+function chainPart(state: ServerState | null | undefined) {
+  return state && { instanceNumber: state.instanceNumber, ...chainOf(state) };
+}
+
+/** Returns a server's last lines of output, for the message of a failed test. */
+function recentOutput(server: Server): string {
+  if (!server.wasStarted) return `\n${server.uid} was never started`;
+  const { stdout, stderr } = server.program;
+  return `\n${server.uid}:\n${stdout.split('\n').slice(-15).join('\n')}${stderr}`;
+}

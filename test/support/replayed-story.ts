@@ -1,0 +1,46 @@
+/** Helpers that play a story in a `StorySession` forwards, backwards and forwards again. */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { StorySession } from '../../src/learn/playground/story-session.ts';
+import { projectUrl } from './project.ts';
+
+const DIRECTORY = projectUrl('test/stories/');
+export const STORIES = readdirSync(DIRECTORY).filter((name) => name.endsWith('.txt'));
+export const END = Number.POSITIVE_INFINITY;
+
+export function storyOf(name: string): string {
+  return readFileSync(new URL(name, DIRECTORY), 'utf8');
+}
+
+export function playAll(session: StorySession): StorySession {
+  while (session.hasNext) session.next();
+  return session;
+}
+
+export function doAll(session: StorySession, ...commands: readonly string[]): StorySession {
+  for (const command of commands) session.do(command);
+  return session;
+}
+
+/** Returns a new session that has executed these commands. */
+export function begun(...commands: readonly string[]): StorySession {
+  return doAll(new StorySession(), ...commands);
+}
+
+/** Returns a deep copy of a session's visible state. */
+export function seen({ place, moment, script, steps, events, violations }: StorySession) {
+  return structuredClone({ place, moment, script, steps, events, violations });
+}
+
+/** Asserts that a story is written back unchanged, and ends the same after seeking around. */
+export function assertReplayed(name: string): void {
+  const story = storyOf(name);
+  const session = playAll(StorySession.ofStory(story));
+  // Its comments may be wrapped differently.
+  const words = (text: string) => text.split(/[\s#]+/);
+  assert.deepEqual(words(session.story()), words(story));
+  const atEnd = seen(session);
+  for (let item = session.script.length; item >= 0; item -= 7) session.goTo({ item, moment: END });
+  session.goTo({ item: session.script.length, moment: END });
+  assert.deepEqual(seen(session), atEnd);
+}

@@ -1,0 +1,100 @@
+/** A test harness for one replica: it records all output, and the test advances its clock. */
+import type { Link } from '../../src/chain.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import type { ClientAddress, Environment } from '../../src/environment.ts';
+import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import type { PeerMessage, Reply } from '../../src/messages.ts';
+import type { ServerState } from '../../src/state.ts';
+import { Agenda, type Entry } from '../../src/time/timer-queue.ts';
+import type { Decision } from '../../src/trace/events.ts';
+
+export class OneReplica {
+  readonly sent: PeerMessage[] = [];
+  /** The recipients of the latest message in `sent`. */
+  sentTo: readonly Uid[] = [];
+  readonly replies: Reply[] = [];
+  /** The recipient of each entry in `replies`. */
+  readonly repliedTo: ClientAddress[] = [];
+  readonly decisions: Decision[] = [];
+  /** The replica's pending timers. */
+  readonly timers = new Set<Entry>();
+  readonly replica: InstanceType<ReplicaClass>;
+  saved: ServerState | null;
+  nowMs = 0;
+  isDiskFull = false;
+  /** Called with every saved state. */
+  onSave = (_state: ServerState): void => {};
+  saveTakesMs = 0;
+  /** The value that `environment.random()` returns. */
+  luck = 0;
+  canCarry = (_link: Link): boolean => true;
+  readonly environment: Environment;
+  readonly #agenda = new Agenda();
+
+  constructor(replicaClass: ReplicaClass, uids: readonly Uid[], saved: ServerState | null = null) {
+    this.saved = saved;
+    this.environment = {
+      clock: {
+        now: () => this.nowMs,
+        wallNow: () => this.nowMs,
+        after: (delayMs, act) => this.#after(delayMs, act),
+      },
+      random: () => this.luck,
+      messenger: {
+        send: (to, message) => {
+          this.sent.push(message);
+          this.sentTo = to;
+        },
+        reply: (client, message) => {
+          this.replies.push(message);
+          this.repliedTo.push(client);
+        },
+        canCarry: (link) => this.canCarry(link),
+      },
+      storage: {
+        load: () => this.saved,
+        save: (state) => {
+          if (this.isDiskFull) throw new Error('no space left');
+          this.saved = state;
+          this.onSave(state);
+          this.nowMs += this.saveTakesMs;
+        },
+      },
+      places: Object.fromEntries(uids.map((uid) => [uid, `${uid}:1`])),
+      trace: (decision) => this.decisions.push(decision),
+    };
+    this.replica = new replicaClass(uids[0] ?? 'A', uids, this.environment);
+  }
+
+  /** Advances the clock by `ms`, firing due timers. Returns the messages sent meanwhile. */
+  wait(ms: number): readonly PeerMessage[] {
+    const before = this.sent.length;
+    const untilMs = this.nowMs + ms;
+    while (this.#agenda.nextAtMs <= untilMs) {
+      const entry = this.#agenda.take() as Entry;
+      this.nowMs = entry.atMs;
+      this.timers.delete(entry);
+      entry.act?.();
+    }
+    this.nowMs = untilMs;
+    return this.sent.slice(before);
+  }
+
+  /** Returns the latest sent message of this type. Throws if there is none. */
+  lastSent<Type extends PeerMessage['type']>(type: Type): PeerMessage & { type: Type } {
+    const found = this.sent.filter((message) => message.type === type).at(-1);
+    if (found === undefined) throw new Error(`no ${type} was sent`);
+    return found as PeerMessage & { type: Type };
+  }
+
+  #after(delayMs: number, act: () => void) {
+    const entry = this.#agenda.add(this.nowMs + delayMs, act);
+    this.timers.add(entry);
+    return {
+      cancel: () => {
+        entry.act = null;
+        this.timers.delete(entry);
+      },
+    };
+  }
+}

@@ -1,0 +1,79 @@
+/** Helpers that run simulator seeds for any kind of cluster. */
+import assert from 'node:assert/strict';
+import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
+import type { Uid } from '../../src/composable-paxos.ts';
+import { drawFor } from '../../src/learn/simulation/draw.ts';
+import { type Outcome, run, type Variant } from '../../src/learn/simulation/run.ts';
+import type { Fault } from '../../src/learn/simulation/schedule.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+import { ANY_UID } from '../../src/wire/shapes.ts';
+
+interface Seeds {
+  /** The number of seeds to run, starting at 1. */
+  readonly seeds: number;
+  readonly seconds?: number;
+  /** The faults to inject. With null, each seed draws its own mix. */
+  readonly faults?: readonly Fault[] | null;
+}
+
+/** The number of servers: fixed, or a function of the seed. */
+type Servers = number | ((seed: number) => number);
+
+/** Runs the seeds and asserts no violation. `begin` returns the event listener for each run. */
+export function runSeeds(
+  variant: Variant,
+  servers: Servers,
+  { seeds, seconds = 60, faults = null }: Seeds,
+  begin: (seed: number, uids: readonly Uid[]) => (event: TraceEvent) => void = () => () => {},
+): readonly Outcome[] {
+  return Array.from({ length: seeds }, (_, index) => {
+    const seed = index + 1;
+    const count = typeof servers === 'number' ? servers : servers(seed);
+    const schedule = drawFor(variant, seed, count, seconds, faults);
+    const outcome = run(schedule, variant, begin(seed, schedule.uids));
+    assert.equal(outcome.violation, null, `seed ${seed}, ${faults}`);
+    return outcome;
+  });
+}
+
+/** Asserts that each sent message survives encoding and validation. Returns the types seen. */
+export function passGuards(events: readonly TraceEvent[]): Set<string> {
+  const types = new Set<string>();
+  for (const event of events) {
+    if (event.event !== 'send' && event.event !== 'reply') continue;
+    const { seq, message } = event;
+    const bytes = encodeDatagram(seq, message, event.event === 'send' ? 'a cluster' : null);
+    assert.deepEqual(decodeDatagram(bytes, ANY_UID, 'a cluster'), { seq, message });
+    types.add(message.type);
+  }
+  return types;
+}
+
+interface Counter {
+  readonly counts: ReadonlyMap<string, number>;
+  observe(event: TraceEvent): void;
+}
+
+/** Returns the situations that these runs reach. `end` passes each outcome to its counter. */
+export function situationsIn<It extends Counter>(
+  variant: Variant,
+  servers: Servers,
+  seeds: Seeds,
+  counterOf: (uids: readonly Uid[]) => It,
+  end: (counter: It, outcome: Outcome) => void = () => {},
+): ReadonlySet<string> {
+  const counters: It[] = [];
+  const outcomes = runSeeds(variant, servers, seeds, (_, uids) => {
+    const counter = counterOf(uids);
+    counters.push(counter);
+    return (event) => counter.observe(event);
+  });
+  for (const [index, outcome] of outcomes.entries()) end(counters[index] as It, outcome);
+  return new Set(counters.flatMap(({ counts }) => [...counts.keys()]));
+}
+
+/** Asserts that all wanted situations were reached. */
+export function assertReached(wanted: readonly string[], reached: ReadonlySet<string>): void {
+  const missed = wanted.filter((situation) => !reached.has(situation));
+  assert.deepEqual(missed, []);
+}

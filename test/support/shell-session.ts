@@ -1,0 +1,203 @@
+/**
+ * Runs the commands of a book page as a reader would: one after the other, in a shell, in a
+ * directory with the programs. Servers keep running. Ports and addresses are replaced by local
+ * ones.
+ */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { freePorts } from '../../src/programs/common/free-port.ts';
+import { scriptOf } from '../../src/programs/common/own-program.ts';
+import { textOf } from './book.ts';
+import { freeTcpPort } from './http-cluster.ts';
+import { LONG_PATIENCE_MS, temporaryDirectory } from './processes.ts';
+import { PROJECT } from './project.ts';
+
+/** Matches commands that run until they are stopped with Ctrl-C. */
+const ENDLESS = new RegExp(
+  [
+    'server\\.ts|--(?:watch|on-change|hold)\\b|curl -N',
+    'npm run (?:cluster|invent|play(?!.*--output)|watch)\\b',
+  ].join('|'),
+);
+const SERVER = /server\.ts (\w+)/;
+/** The number of UDP ports that stand in for the book's addresses: ten on each of two networks. */
+const UDP_PORTS = 20;
+
+export class Desk {
+  readonly #directory: string;
+  readonly #udp: readonly number[];
+  readonly #tcp: readonly number[];
+  readonly #servers = new Map<string, Typed>();
+
+  private constructor(directory: string, udp: readonly number[], tcp: readonly number[]) {
+    this.#directory = directory;
+    this.#udp = udp;
+    this.#tcp = tcp;
+  }
+
+  /** Creates a `Desk` in a new temporary directory that contains the programs. */
+  static async in(t: TestContext): Promise<Desk> {
+    const directory = temporaryDirectory(t);
+    const tcp = [await freeTcpPort(), await freeTcpPort(), await freeTcpPort()];
+    const desk = new Desk(directory, await freePorts(UDP_PORTS), tcp);
+    t.after(() => desk.leave());
+    for (const name of ['node_modules', 'src', 'test']) {
+      symlinkSync(join(PROJECT, name), join(directory, name));
+    }
+    for (const program of ['server.ts', 'client.ts']) {
+      const text = readFileSync(scriptOf(program), 'utf8');
+      writeFileSync(join(directory, program), desk.#here(text));
+    }
+    // Point the npm scripts at the prebuilt JavaScript, which starts faster.
+    const scripts = textOf('package.json').replaceAll(/--import tsx (src\/\S+\.ts)/g, (_, file) => {
+      return scriptOf(file);
+    });
+    writeFileSync(join(directory, 'package.json'), scripts);
+    return desk;
+  }
+
+  /** Stops all servers, as Ctrl-C does. */
+  async leave(): Promise<void> {
+    await Promise.all([...this.#servers.keys()].map((uid) => this.stop(uid, 'SIGINT')));
+  }
+
+  async stop(uid: string, signal: NodeJS.Signals): Promise<void> {
+    const server = this.#servers.get(uid);
+    this.#servers.delete(uid);
+    server?.signal(signal);
+    await server?.ended;
+  }
+
+  /** Runs a command, and asserts that it prints `shown`, the output that the page shows for it. */
+  async type(line: string, shown = ''): Promise<void> {
+    const [, killed] = /^pkill -9 -xf "(.*)"$/.exec(line) ?? [];
+    if (killed !== undefined) {
+      const found = [...this.#servers].find(([, server]) => server.line === killed);
+      assert.ok(found, `no server was started by ${killed}`);
+      return this.stop(found[0], 'SIGKILL');
+    }
+    const [, uid] = SERVER.exec(line) ?? [];
+    if (uid !== undefined) await this.stop(uid, 'SIGINT');
+    const typed = new Typed(line, this.#here(line), this.#directory);
+    if (uid !== undefined) this.#servers.set(uid, typed);
+    const expected = this.#here(shown);
+    const isThere = () => missing(typed.text, expected) === null && typed.text.trim() !== '';
+    if (ENDLESS.test(line)) {
+      await typed.until(isThere);
+      if (uid === undefined) typed.signal('SIGINT');
+    }
+    const isRefused = /^error: /m.test(shown);
+    const goesOn = uid !== undefined && !isRefused && !typed.hasEnded;
+    const code = goesOn ? 0 : await typed.ended;
+    const said = `$ ${line}\n${typed.text}`;
+    assert.equal(missing(typed.text, expected), null, said);
+    const mayFail = uid === undefined && (ENDLESS.test(line) || / --break /.test(line));
+    if (!mayFail) assert.equal(code !== 0, isRefused, said);
+  }
+
+  /** Replaces the book's addresses and paths in `text` by the local ones of this test. */
+  #here(text: string): string {
+    const udp = (index: number) => `127.0.0.1:${this.#udp[index]}`;
+    return text
+      .replaceAll('/srv/paxos', this.#directory)
+      .replaceAll(/\b(?:127\.0\.0\.1|0\.0\.0\.0):123([4-7])\b/g, (_, port) => udp(port - 4))
+      .replaceAll(/\b10\.0\.([01])\.([1-9]):1234\b/g, (_, net, host) => {
+        return udp(10 * Number(net) + Number(host) - 1);
+      })
+      .replaceAll(/(?<=localhost:|--http )800([1-3])\b/g, (_, port) => `${this.#tcp[port - 1]}`)
+      .replaceAll(/\b0\.0\.0\.0:800([1-3])\b/g, (_, port) => `127.0.0.1:${this.#tcp[port - 1]}`)
+      .replaceAll(/--port 8080\b/g, `--port ${this.#tcp[0]}`);
+  }
+}
+
+/** Returns the first part of `shown` that is not in the output `text`, or null if none. */
+function missing(text: string, shown: string): string | null {
+  const said = withoutFigures(text);
+  let from = 0;
+  for (const part of shown.split(/^…$/m).map(withoutFigures)) {
+    const at = said.indexOf(part, from);
+    if (at === -1) return part;
+    from = at + part.length;
+  }
+  return null;
+}
+
+/** Normalizes white space, and masks the numbers and names that differ from run to run. */
+function withoutFigures(text: string): string {
+  return text
+    .replaceAll(/^ +[0-9]+ seeds, .*\n/gm, '') // slow machines also print the progress
+    .replaceAll(/ reached(?: at least 100 times|; more seeds reach more.*)/g, ' reached')
+    .replaceAll(/\b[0-9a-f]{8,16}(?:-[0-9]+-[0-9]+)?\b/g, '0')
+    .replaceAll(/answered by [A-Z]/g, 'answered by a server')
+    .replaceAll(/as [A-Z] knows/g, 'as a server knows')
+    .replaceAll(/[0-9][0-9,.]*/g, '0')
+    .replaceAll(/\s+/g, ' ')
+    .trim();
+}
+
+/** The commands that must not outlive the tests. */
+const running = new Set<Typed>();
+process.once('exit', () => {
+  for (const typed of running) typed.signal('SIGKILL');
+});
+
+/** A running shell command, and its output so far. */
+class Typed {
+  text = '';
+  hasEnded = false;
+  readonly line: string;
+  /** Resolves to its exit code. */
+  readonly ended: Promise<number | null>;
+  readonly #pid: number | undefined;
+  #look = () => {};
+
+  constructor(line: string, command: string, cwd: string) {
+    this.line = line;
+    const { NO_COLOR: _no, FORCE_COLOR: _force, ...env } = process.env;
+    const PATH = [dirname(process.execPath), env['PATH']].join(delimiter);
+    const child = spawn('sh', ['-c', command], {
+      cwd,
+      env: { ...env, PATH, HOME: cwd, npm_config_update_notifier: 'false' },
+      stdio: ['ignore', 'pipe', 'pipe'],
+      detached: true, // its own process group, so that a signal reaches its children
+    });
+    this.#pid = child.pid;
+    running.add(this);
+    for (const output of [child.stdout, child.stderr]) {
+      output.setEncoding('utf8').on('data', (text: string) => {
+        this.text += text;
+        this.#look();
+      });
+    }
+    const patience = setTimeout(() => this.signal('SIGKILL'), LONG_PATIENCE_MS);
+    this.ended = new Promise((resolve) => {
+      child.once('close', (code) => {
+        clearTimeout(patience);
+        running.delete(this);
+        this.hasEnded = true;
+        this.#look();
+        resolve(code);
+      });
+    });
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    if (this.#pid === undefined) return;
+    try {
+      process.kill(-this.#pid, signal);
+    } catch {
+      // It has already exited, as a removed server does.
+    }
+  }
+
+  /** Waits until `isThere` returns true, or the command has exited. */
+  async until(isThere: () => boolean): Promise<void> {
+    await new Promise<void>((done) => {
+      this.#look = () => (this.hasEnded || isThere()) && done();
+      this.#look();
+    });
+  }
+}

@@ -1,0 +1,28 @@
+/** Helpers that read the project's source files, and find those that a program loads. */
+import { readFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { PROJECT } from './project.ts';
+
+export function textOf(path: string): string {
+  return readFileSync(join(PROJECT, path), 'utf8');
+}
+
+/** Returns a file's source without its comments. */
+export function codeOf(path: string): string {
+  return textOf(path)
+    .replaceAll(/\/\*[\s\S]*?\*\//g, '')
+    .replaceAll(/(^|\s)\/\/.*$/gm, '');
+}
+
+/** Returns the files that a program imports statically, directly or indirectly. */
+export function loadedWith(program: string): readonly string[] {
+  const seen = new Set<string>();
+  const visit = (path: string): void => {
+    if (seen.has(path)) return;
+    seen.add(path);
+    const imports = codeOf(path).matchAll(/^(?:import|export)\b(?! type\b)[^;'()]*?'(\.[^']+)'/gm);
+    for (const [, name = ''] of imports) visit(posix.join(posix.dirname(path), name));
+  };
+  visit(program);
+  return [...seen].sort();
+}
