@@ -63,7 +63,10 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   const { uids, traced, resumed } = traces;
   const events = traces.events();
   const run = {
-    ...{ uids, traced, resumed, events },
+    uids,
+    traced,
+    resumed,
+    events,
     get cutAt() {
       return traces.cutAt;
     },

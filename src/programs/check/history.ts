@@ -11,6 +11,7 @@ import { readHistory } from '../common/read-history.ts';
 const INVARIANT = 9;
 
 export interface CheckedHistory extends History {
+  /** Whether the history is linearizable. */
   readonly isRight: boolean;
   /** The report to print, line by line. */
   readonly lines: readonly string[];
@@ -29,8 +30,8 @@ export function checkHistory(paths: readonly string[]): CheckedHistory {
   const lines = [
     ...remarks.map((remark) => `note: ${remark}`),
     `${sizeOf([...operations, ...ofStore])}: ${verdict}`,
-    ...(isRight ? [] : [headlineOf(INVARIANT), `  ${contradiction}`]),
   ];
+  if (!isRight) lines.push(headlineOf(INVARIANT), `  ${contradiction}`);
   return { operations, ofStore, isRight, lines };
 }
 
@@ -40,10 +41,7 @@ function sizeOf(operations: readonly Pick<Operation, 'client' | 'outcome'>[]): s
   const count = (wanted: Operation['outcome']) =>
     operations.filter(({ outcome }) => outcome === wanted).length;
   const refused = count('refused');
-  const outcomes = [
-    `${count('ok')} answered`,
-    `${count('unknown')} unknown`,
-    ...(refused === 0 ? [] : [`${refused} refused`]),
-  ];
+  const outcomes = [`${count('ok')} answered`, `${count('unknown')} unknown`];
+  if (refused > 0) outcomes.push(`${refused} refused`);
   return `${operations.length} operations of ${clients} clients (${outcomes.join(', ')})`;
 }

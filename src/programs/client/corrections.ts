@@ -31,11 +31,9 @@ export function correctValue(
   const { operands, unknown } = sorted;
   const isFlag = (word: string) => findOption(command, word) !== undefined;
   const hasServer = isServer(operands[0] ?? '') && !sorted.options.includes('--any');
-  const server = hasServer
-    ? operands.slice(0, 1)
-    : sorted.options.includes('--any')
-      ? []
-      : ['--any'];
+  let server: readonly string[] = [];
+  if (hasServer) server = operands.slice(0, 1);
+  else if (!sorted.options.includes('--any')) server = ['--any'];
   const words = operands.slice(hasServer ? 1 : 0);
   if (unknown.length === 1 && words.length === 0 && hasServer) {
     if (sorted.options.some((flag) => NO_VALUE.includes(flag) || flag === '--read')) return null;

@@ -13,7 +13,9 @@ import { onSignal } from '../../shell/program.ts';
 import { codeOf, describe } from '../../shell/runtime/failure.ts';
 import { SleeplessClock } from '../../time/suspend-aware-clock.ts';
 
-const [CANNOT_RUN, NOT_FOUND, BY_SIGNAL] = [126, 127, 128];
+const CANNOT_RUN_EXIT_CODE = 126;
+const NOT_FOUND_EXIT_CODE = 127;
+const SIGNAL_EXIT_CODE_BASE = 128;
 const SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** The longest grace period between SIGTERM and SIGKILL. */
@@ -49,6 +51,7 @@ function buildExecLine(environment: NodeJS.ProcessEnv): string {
 export interface Command {
   /** The name of the lock under which the command runs. */
   readonly name: string;
+  /** The lifetime of the lock. */
   readonly forMs: number;
   readonly command: readonly string[];
 }
@@ -81,7 +84,7 @@ export class Running {
       detached,
     });
     const begin = this.#child.stdio[3] as Writable;
-    // its reader has exited
+    // Ignore write errors: they mean that the process that reads the pipe has exited.
     for (const pipe of [this.#watchdog.stdin, begin]) pipe?.on('error', () => {});
     this.#watchdog.once('error', () => {}); // then the command fails too, and reports it
     this.#watchdog.stdin?.write(`${this.#child.pid}\n`, () => begin.end(buildExecLine(env)));
@@ -125,11 +128,11 @@ export class Running {
       this.#child.once('error', (error) => {
         if (this.#child.pid !== undefined) return;
         console.error(`error: cannot start sh to run the command: ${describe(error)}`);
-        end(codeOf(error) === 'ENOENT' ? NOT_FOUND : CANNOT_RUN);
+        end(codeOf(error) === 'ENOENT' ? NOT_FOUND_EXIT_CODE : CANNOT_RUN_EXIT_CODE);
       });
       this.#child.once('exit', (code, signal) => {
         this.#kill('SIGKILL'); // no descendant may keep running without the lock
-        end(code ?? BY_SIGNAL + constants.signals[signal ?? 'SIGKILL']);
+        end(code ?? SIGNAL_EXIT_CODE_BASE + constants.signals[signal ?? 'SIGKILL']);
       });
     });
   }

@@ -187,7 +187,8 @@ function readLinks(kind: 'cut' | 'mend', rest: string, uids: readonly Uid[]): Co
     /^([A-Z][A-Z0-9]*)(?:(\||->)([A-Z][A-Z0-9]*))?$/.exec(normalUid(rest).replaceAll(/\s/g, '')) ??
     [];
   if (left === '') return `"${kind}" must be followed by A, A->BC or A|BC`;
-  const [from, to] = [serversIn(left), serversIn(right)];
+  const from = serversIn(left);
+  const to = serversIn(right);
   const named = [...from, ...to];
   const stranger = named.find((uid) => !uids.includes(uid));
   if (stranger !== undefined) return noServer(kind, stranger, uids);

@@ -45,15 +45,10 @@ export class ClusterPrompt {
   async run(obey: (line: string) => Promise<void>, signal: AbortSignal): Promise<void> {
     const { input, output, isTerminal, complete } = this.#options;
     const completer = (line: string): [string[], string] => [[...complete(line)], line];
-    const lines = openLines(
-      {
-        input,
-        ...(isTerminal ? { output, completer, terminal: true } : {}),
-        prompt: isTerminal ? PROMPT : '',
-        signal,
-      },
-      MAX_COMMAND_BYTES,
-    );
+    const options = isTerminal
+      ? { input, output, completer, terminal: true, prompt: PROMPT, signal }
+      : { input, prompt: '', signal };
+    const lines = openLines(options, MAX_COMMAND_BYTES);
     this.#interface = lines;
     const isOver = new Promise<void>((over) => {
       signal.addEventListener('abort', () => over(), { once: true });

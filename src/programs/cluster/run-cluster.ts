@@ -21,7 +21,7 @@ const EXIT_CODE_OF_INTERRUPTION = 130;
 const FIRST_LETTER = 65;
 
 const HELP = `
-Every server is a process of its own, and their lines appear above the prompt. The address that is
+Every server is a process of its own, and their lines appear above the prompt. The URL that is
 printed first shows a live diagram of the run. Type "help" at the prompt for the
 commands; Tab completes them. Without --directory, everything that the servers write is removed at
 the end. If standard input is not a terminal, each of its lines is a command.
@@ -45,7 +45,8 @@ export async function runClusterProgram(
   args: readonly string[],
   configured: Cluster | null,
 ): Promise<void> {
-  const [count, examples] = configured === null ? ['3', ''] : ['those of config.ts', START_HELP];
+  const count = configured === null ? '3' : 'those of config.ts';
+  const examples = configured === null ? '' : START_HELP;
   const command = withPage(new Command(name))
     .description('Starts a cluster in this terminal, with a prompt for values and faults.')
     .option('-n, --servers <N>', `how many servers, 1 to 9 (default: ${count})`)

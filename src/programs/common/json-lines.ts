@@ -9,7 +9,8 @@ import { isMarked, TextDecoding } from '../../shell/runtime/text-file.ts';
 const CHUNK_BYTES = 1 << 16;
 /** Far more than the longest event or operation, which has a few values of 32 KiB. */
 const MAX_LINE_BYTES = 1 << 20;
-const [NEWLINE, RETURN] = [10, 13];
+const NEWLINE = 10;
+const RETURN = 13;
 /** The prefix of every line of a trace. */
 const TRACE_LINE_PREFIX = '{"at":';
 

@@ -17,9 +17,9 @@ export function named<Row extends { readonly name: string }>(
   const found = rows.find((row) => row.name === name);
   if (found !== undefined) return found;
   const offers = rows
-    .map((row) => ({ name: row.name, likeness: likeness(row.name, name) }))
-    .filter((offer) => offer.likeness >= MIN_SIMILARITY)
-    .sort((a, b) => b.likeness - a.likeness)
+    .map((row) => ({ name: row.name, score: likeness(row.name, name) }))
+    .filter((offer) => offer.score >= MIN_SIMILARITY)
+    .sort((a, b) => b.score - a.score)
     .slice(0, MAX_SUGGESTIONS);
   const names = offers.map((offer) => offer.name).join(' or ');
   const offered = names === '' ? '' : ` (did you mean ${names}?)`;
@@ -28,7 +28,8 @@ export function named<Row extends { readonly name: string }>(
 
 /** Returns the share of letter pairs that two names have in common (Dice coefficient), 0 to 1. */
 function likeness(one: string, other: string): number {
-  const [pairs, others] = [pairsOf(one), pairsOf(other)];
+  const pairs = pairsOf(one);
+  const others = pairsOf(other);
   const shared = [...pairs].filter((pair) => others.has(pair)).length;
   return (2 * shared) / Math.max(1, pairs.size + others.size);
 }

@@ -18,7 +18,8 @@ export interface OutageOptions {
 export function simulateOutages(options: OutageOptions): boolean {
   const { firstSeed, lastSeed, forSeconds, servers, variant } = options;
   const endMs = performance.now() + forSeconds * 1_000;
-  let [seeds, slowestMs] = [0, 0];
+  let seeds = 0;
+  let slowestMs = 0;
   console.log(
     `${servers} ${describeKind(variant)}, an outage at half load, from seed ${firstSeed}`,
   );
@@ -48,7 +49,8 @@ export function simulateOutages(options: OutageOptions): boolean {
 function describeOutage({ saveMs, workload, cause, lastsMs }: Outage): string {
   const { keys, isMixed } = workload;
   const operations = isMixed ? 'mixed operations' : 'writes';
-  const where = keys === null ? '' : ` on ${keys === 1 ? '1 key' : `${keys} keys`}`;
+  const keyCount = keys === 1 ? '1 key' : `${keys} keys`;
+  const where = keys === null ? '' : ` on ${keyCount}`;
   return `${saveMs} ms a save, ${operations}${where}, ${cause} for ${lastsMs / 1_000} s`;
 }
 

@@ -17,6 +17,7 @@ import { LOOPBACK } from './free-port.ts';
 /** Sender and receiver. */
 export type Direction = readonly [Uid, Uid];
 
+/** A perfect network: no loss, duplication or delay. */
 export const FAIR_WEATHER: NetworkFaults = {
   drop: 0,
   duplicate: 0,
@@ -66,6 +67,7 @@ export class UdpRelay {
     for (const [from, to] of directions) this.#countCut(nameOf(from, to), 1);
   }
 
+  /** Undoes one cut in each of these directions. */
   mend(directions: readonly Direction[]): void {
     for (const [from, to] of directions) this.#countCut(nameOf(from, to), -1);
   }

@@ -8,6 +8,7 @@ import { describe, Failure } from '../../shell/runtime/failure.ts';
  */
 export interface Output {
   readonly name: string;
+  /** The signature. */
   readonly sign: string;
 }
 

@@ -9,7 +9,9 @@ import { MAX_OUTPUT_BYTES, openLines } from '../common/line-input.ts';
 
 /** How long a line is buffered. A save takes less, unless the machine is very busy. */
 const WAIT_MS = 300;
-const [HOUR_MS, MINUTE_MS, SECOND_MS] = [3_600_000, 60_000, 1_000];
+const HOUR_MS = 3_600_000;
+const MINUTE_MS = 60_000;
+const SECOND_MS = 1_000;
 const TIME = /^(\d\d):(\d\d\.\d{3}) /;
 
 interface Line {

@@ -111,7 +111,8 @@ export class StoreDemo {
   /** Makes `count` writes from concurrent clients. Returns the instance that the log reached. */
   async #changeMany(server: Uid, count: number): Promise<number> {
     const network = await ClientNetwork.open(this.#stage.addresses, UNSEALED, () => {});
-    const [startMs, until] = [performance.now(), this.#changes + count];
+    const startMs = performance.now();
+    const until = this.#changes + count;
     let reached = 1;
     const change = async () => {
       const asker = new Asker(network);

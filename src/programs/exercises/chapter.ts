@@ -31,7 +31,8 @@ const EXAMPLE = /^={4,}$/;
 export function chapterOf(text: string, path: string): Chapter {
   const lines = text.split(/\r?\n/);
   const exercises: Exercise[] = [];
-  let [title, section] = [path, ''];
+  let title = path;
+  let section = '';
   /** The first line that can belong to the next exercise. */
   let from = 0;
   for (let index = 0; index < lines.length; index += 1) {

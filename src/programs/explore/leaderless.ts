@@ -45,6 +45,7 @@ export function leaderlessOptions(command: Command): LeaderlessOptions {
  * may recover A's command.
  */
 export function* worldsOf(crashes: number): Generator<readonly [string, LeaderlessWorld]> {
+  // The key that each of A, B and C changes; null means that the server has no command.
   const keys = ['a', 'a', null];
   const recovered = (uid: Uid) => ({ by: [uid], instances: [1] });
   yield ['nobody dies, nobody recovers', { keys }];
@@ -64,8 +65,8 @@ export function* worldsOf(crashes: number): Generator<readonly [string, Leaderle
 export function exploreWorlds({ crashes, rule }: LeaderlessOptions): boolean {
   for (const [name, world] of worldsOf(crashes)) {
     const startedMs = performance.now();
-    const breaking = rule === null ? {} : { breaking: rule.breaking };
-    const { states, violation } = exploreLeaderless({ ...world, ...breaking });
+    const scenario = rule === null ? world : { ...world, breaking: rule.breaking };
+    const { states, violation } = exploreLeaderless(scenario);
     const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
     console.log(`${name}: ${states.toLocaleString('en')} states in ${seconds} s`);
     if (violation === null) continue;

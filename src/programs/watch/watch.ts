@@ -8,7 +8,7 @@ import { LiveDiagram } from './live-diagram.ts';
 
 const HELP = `
 Give the traces of all servers of one run (server.ts --trace FILE), which may still grow, or not
-exist yet; or that of a simulated run, which has all servers in one file. Open the address that it
+exist yet; or that of a simulated run, which has all servers in one file. Open the URL that it
 prints: the page follows the run, and scrolls along unless you have scrolled up. Invariants are
 checked as the events come. It keeps the latest part of a long run: the rest is only in the files
 (npm run diagram -- --from 20s --to 25s).
