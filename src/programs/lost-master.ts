@@ -3,8 +3,8 @@ import { Command } from 'commander';
 import { LOSSES, type Loss, masterlessMs } from '../learn/simulation/lost-master.ts';
 import { parseArguments, runProgram, wholeNumber } from '../shell/program.ts';
 
-const SERVERS = [3, 4, 5];
-const COLUMN = 14;
+const CLUSTER_SIZES = [3, 4, 5];
+const COLUMN_WIDTH = 14;
 
 /** Formats the shortest and longest time without a master over `runs` seeds, in seconds. */
 function measure(loss: Loss, servers: number, runs: number): string {
@@ -21,20 +21,20 @@ await runProgram(async (args) => {
   parseArguments(command, args);
   const runs = wholeNumber('--runs', command.opts()['runs'], 1, 10_000);
 
-  const widest = Math.max(...LOSSES.map(({ length }) => length));
-  const row = (name: string, cells: readonly string[]) =>
-    name.padEnd(widest) + cells.map((cell) => cell.padStart(COLUMN)).join('');
+  const labelWidth = Math.max(...LOSSES.map(({ length }) => length));
+  const formatRow = (name: string, cells: readonly string[]) =>
+    name.padEnd(labelWidth) + cells.map((cell) => cell.padStart(COLUMN_WIDTH)).join('');
   console.log(
-    row(
+    formatRow(
       'seconds without a master, if',
-      SERVERS.map((servers) => `${servers} servers`),
+      CLUSTER_SIZES.map((servers) => `${servers} servers`),
     ),
   );
   for (const loss of LOSSES) {
     console.log(
-      row(
+      formatRow(
         loss,
-        SERVERS.map((servers) => measure(loss, servers, runs)),
+        CLUSTER_SIZES.map((servers) => measure(loss, servers, runs)),
       ),
     );
   }

@@ -15,7 +15,7 @@ import { release, shellQuote } from '../shell/runtime/invocation.ts';
 const PROJECT = join(import.meta.dirname, '..', '..');
 
 /** Maps each program name to its source file, from the scripts in `package.json`. */
-function programs(): ReadonlyMap<string, string> {
+function listPrograms(): ReadonlyMap<string, string> {
   const { scripts } = JSON.parse(readFileSync(join(PROJECT, 'package.json'), 'utf8'));
   const files = Object.entries<string>(scripts).map(([name, script]) => {
     const [, file = ''] = /^node --import tsx ((?!test\/)\S+\.ts)$/.exec(script) ?? [];
@@ -24,11 +24,11 @@ function programs(): ReadonlyMap<string, string> {
   return new Map(files.filter(([, file]) => file !== '' && existsSync(join(PROJECT, file))));
 }
 
-const typed = process.argv.slice(2);
-const isHelpForOne = typed[0] === 'help' && typed.length === 2;
-const [name = '--help', ...args] = isHelpForOne ? [...typed.slice(1), '--help'] : typed;
-const known = programs();
-const file = known.get(name);
+const argv = process.argv.slice(2);
+const isProgramHelp = argv[0] === 'help' && argv.length === 2;
+const [name = '--help', ...args] = isProgramHelp ? [...argv.slice(1), '--help'] : argv;
+const programFiles = listPrograms();
+const file = programFiles.get(name);
 if (file !== undefined) {
   const path = join(PROJECT, file);
   process.argv = [process.execPath, path, ...args];
@@ -36,7 +36,7 @@ if (file !== undefined) {
   await import(pathToFileURL(path).href);
 } else if (['--help', '-h', 'help'].includes(name)) {
   console.log(`Usage: multi-paxos PROGRAM [arguments], where PROGRAM is one of
-  ${[...known.keys()].join(', ')}
+  ${[...programFiles.keys()].join(', ')}
 
 An educational Multi-Paxos: run servers, send them values, and watch them agree.
 
@@ -50,9 +50,9 @@ Examples:
 } else if (['--version', '-v', '-V', 'version'].includes(name)) {
   console.log(release());
 } else {
-  const names = [...known.keys()];
-  const meant = closestName(name.replace(/\.ts$/, ''), names);
-  const corrected = ['multi-paxos', meant, ...args.map(shellQuote)].join(' ');
-  const advice = meant === null ? `, only ${names.join(', ')}` : `; try: ${corrected}`;
+  const names = [...programFiles.keys()];
+  const suggestion = closestName(name.replace(/\.ts$/, ''), names);
+  const corrected = ['multi-paxos', suggestion, ...args.map(shellQuote)].join(' ');
+  const advice = suggestion === null ? `, only ${names.join(', ')}` : `; try: ${corrected}`;
   process.exitCode = complain(new UsageError(`there is no program "${name}"${advice}`));
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Cluster, Program, run, startCluster } from '../support/processes.ts';
 
-function holding(t: TestContext, cluster: Cluster, forMs: number, script: string): Program {
+function startHold(t: TestContext, cluster: Cluster, forMs: number, script: string): Program {
   const program = new Program('client.ts', [
     ...['A', '--hold', 'job', '--for', `${forMs}`, '--cluster', cluster.clusterFile],
     ...['--', 'sh', '-c', script],
@@ -15,7 +15,7 @@ function holding(t: TestContext, cluster: Cluster, forMs: number, script: string
 test('--hold acquires and keeps a short lock while the named server is down', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
   await cluster.server('A').kill();
-  const program = holding(t, cluster, 1_500, 'sleep 3; echo ran');
+  const program = startHold(t, cluster, 1_500, 'sleep 3; echo ran');
   await cluster.waitFor('the lock', () => program.stderr.includes('holds job'));
   const { code, stdout } = await program.end();
   assert.deepEqual([code, stdout], [0, 'ran\n']);
@@ -23,20 +23,20 @@ test('--hold acquires and keeps a short lock while the named server is down', as
 
 test('--hold kills its command immediately after a pause that outlasts the lock', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
-  const long = 'trap "" TERM; echo began; sleep 60; sleep 60';
-  const first = holding(t, cluster, 5_000, long);
+  const longScript = 'trap "" TERM; echo began; sleep 60; sleep 60';
+  const first = startHold(t, cluster, 5_000, longScript);
   await cluster.waitFor('the first one', () => first.stdout.includes('began'));
   first.signal('SIGSTOP');
-  const second = holding(t, cluster, 5_000, 'echo "with $LOCK_TOKEN"');
+  const second = startHold(t, cluster, 5_000, 'echo "with $LOCK_TOKEN"');
   const { code, stdout } = await second.end();
   assert.equal(code, 0);
   const token = Number(/token ([0-9]+)/.exec(first.stderr)?.[1]);
   assert.ok(Number(/with ([0-9]+)/.exec(stdout)?.[1]) > token);
   first.signal('SIGCONT');
-  const wentOnMs = performance.now();
+  const resumedAtMs = performance.now();
   assert.equal((await first.end()).code, 124);
   // The lock has expired, so a command that ignores SIGTERM gets no grace period.
-  assert.ok(performance.now() - wentOnMs < 900);
+  assert.ok(performance.now() - resumedAtMs < 900);
   const clusterFile = ['--cluster', cluster.clusterFile];
   const { stderr } = await run('client.ts', 'A', `unlock job ${token}`, '--wait', ...clusterFile);
   assert.equal(stderr, '');

@@ -21,41 +21,53 @@ import { Program, startCluster } from '../support/processes.ts';
 
 const UNKNOWN = { outcome: 'unknown', lastWord: 'no server has answered' } as const;
 
-/** A fake store that answers immediately, but times out on the lines that `silent` selects. */
+/** A fake store that answers immediately, but times out on the lines that `shouldTimeOut` selects. */
 class FakeStore {
   readonly machine = new KeyValue();
   readonly lines: string[] = [];
-  silent: (line: string) => boolean = () => false;
+  shouldTimeOut: (line: string) => boolean = () => false;
 
   /** Whether the store reports that it uses a master. */
   hasLeases = false;
 
-  readonly ask: Ask = async (inquiry: Inquiry, timeoutMs: number): Promise<Outcome> => {
-    if (inquiry.type === 'status') return this.#status;
-    const line = inquiry.type === 'request' ? inquiry.value : 'query' in inquiry && inquiry.query;
+  readonly ask: Ask = async (request: Inquiry, timeoutMs: number): Promise<Outcome> => {
+    if (request.type === 'status') return this.#status;
+    const line = request.type === 'request' ? request.value : 'query' in request && request.query;
     if (line === false) throw new Error('it asks for something else');
     if (line !== 'size') this.lines.push(line); // `size` only asks whether there is a store
-    if (this.silent(line)) {
-      await new Promise((later) => setTimeout(later, timeoutMs));
+    if (this.shouldTimeOut(line)) {
+      await new Promise((resolve) => setTimeout(resolve, timeoutMs));
       return UNKNOWN;
     }
     const instanceNumber = this.lines.length;
-    const of = { requestId: '0000000000000001-1-1', instanceNumber };
-    if (inquiry.type !== 'request') {
+    const header = { requestId: '0000000000000001-1-1', instanceNumber };
+    if (request.type !== 'request') {
       const found = this.machine.query(line);
-      const reply = { type: 'found', ...of, found, isCurrent: false } as const;
+      const reply = { type: 'found', ...header, found, isCurrent: false } as const;
       return { outcome: 'answered', server: 'A', reply };
     }
     const answer = this.machine.apply(line, instanceNumber);
-    return { outcome: 'answered', server: 'A', reply: { type: 'answered', ...of, answer } };
+    return { outcome: 'answered', server: 'A', reply: { type: 'answered', ...header, answer } };
   };
 
   get #status(): Outcome {
-    const of = { requestId: '0000000000000001-1-1', instanceNumber: 1, value: null, waiting: 0 };
+    const header = {
+      requestId: '0000000000000001-1-1',
+      instanceNumber: 1,
+      value: null,
+      waiting: 0,
+    };
     const ids = { promisedId: null, acceptedId: null, master: null };
     const times = { leaseLeftMs: 0, uptimeMs: 0, heardMs: {} };
     const { hasLeases } = this;
-    const reply = { type: 'status_report', ...of, ...ids, ...times, hasLeases, log: null } as const;
+    const reply = {
+      type: 'status_report',
+      ...header,
+      ...ids,
+      ...times,
+      hasLeases,
+      log: null,
+    } as const;
     return { outcome: 'answered', server: 'A', reply };
   }
 
@@ -65,117 +77,117 @@ class FakeStore {
   }
 }
 
-function quiet(t: TestContext): string[] {
-  const said: string[] = [];
-  t.mock.method(console, 'error', (line: string) => said.push(line));
-  return said;
+function captureStderr(t: TestContext): string[] {
+  const stderrLines: string[] = [];
+  t.mock.method(console, 'error', (line: string) => stderrLines.push(line));
+  return stderrLines;
 }
 
 const sh = (script: string) => ['sh', '-c', script];
 
 test('hold passes the fencing token, renews, and returns the exit code', NEEDS_SH, async (t) => {
-  const said = quiet(t);
+  const stderrLines = captureStderr(t);
   const directory = mkdtempSync(join(tmpdir(), 'hold-'));
   t.after(() => rmSync(directory, { recursive: true }));
-  const played = new FakeStore();
+  const store = new FakeStore();
   const file = join(directory, 'out');
   const command = sh(`echo "$LOCK_NAME $LOCK_TOKEN" > ${file}; sleep 1.5; exit 7`);
-  assert.equal(await hold(played.ask, { name: 'job', forMs: 3_000, command }, 5_000), 7);
+  assert.equal(await hold(store.ask, { name: 'job', forMs: 3_000, command }, 5_000), 7);
   assert.equal(readFileSync(file, 'utf8'), 'job 1\n');
-  assert.ok(played.count('renew') >= 1);
-  assert.equal(played.machine.query('lock job'), null);
-  assert.deepEqual(said, ['holds job with token 1']);
+  assert.ok(store.count('renew') >= 1);
+  assert.equal(store.machine.query('lock job'), null);
+  assert.deepEqual(stderrLines, ['holds job with token 1']);
 });
 
 test('hold ends the command and its children if the lock is lost', NEEDS_SH, async (t) => {
-  const said = quiet(t);
-  const played = new FakeStore();
-  played.silent = (line) => {
-    if (line.startsWith('renew')) played.machine.apply(`unlock job 1`, 100);
+  const stderrLines = captureStderr(t);
+  const store = new FakeStore();
+  store.shouldTimeOut = (line) => {
+    if (line.startsWith('renew')) store.machine.apply(`unlock job 1`, 100);
     return false;
   };
-  const holding = { name: 'job', forMs: 3_000, command: sh('sleep 60 & wait') };
-  assert.equal(await hold(played.ask, holding, 5_000), LOST_EXIT_CODE);
-  assert.equal(said.at(-1), 'error: job is lost: the lock is not held');
-  assert.equal(played.count('unlock'), 0);
+  const task = { name: 'job', forMs: 3_000, command: sh('sleep 60 & wait') };
+  assert.equal(await hold(store.ask, task, 5_000), LOST_EXIT_CODE);
+  assert.equal(stderrLines.at(-1), 'error: job is lost: the lock is not held');
+  assert.equal(store.count('unlock'), 0);
 });
 
 test('hold kills a command that ignores SIGTERM if no server answers', NEEDS_SH, async (t) => {
-  const said = quiet(t);
-  const played = new FakeStore();
-  played.silent = (line) => line.startsWith('renew');
-  const beganMs = performance.now();
-  const holding = {
+  const stderrLines = captureStderr(t);
+  const store = new FakeStore();
+  store.shouldTimeOut = (line) => line.startsWith('renew');
+  const startedMs = performance.now();
+  const task = {
     name: 'job',
     forMs: 1_000,
     command: sh('trap "" TERM; sleep 60 & wait; sleep 60'),
   };
-  assert.equal(await hold(played.ask, holding, 5_000), LOST_EXIT_CODE);
-  const tookMs = performance.now() - beganMs;
+  assert.equal(await hold(store.ask, task, 5_000), LOST_EXIT_CODE);
+  const tookMs = performance.now() - startedMs;
   assert.ok(tookMs > 700, `${tookMs}`);
-  assert.match(`${said.at(-1)}`, /it was not renewed in time$/);
+  assert.match(`${stderrLines.at(-1)}`, /it was not renewed in time$/);
 });
 
 test('hold acquires its lock although the first reply is lost', NEEDS_SH, async (t) => {
-  quiet(t);
-  const played = new FakeStore();
-  played.silent = (line) => {
-    const isFirst = line.startsWith('lock') && played.count('lock') === 1;
-    if (isFirst) played.machine.apply(line, 1); // the lock is taken, but the answer is lost
+  captureStderr(t);
+  const store = new FakeStore();
+  store.shouldTimeOut = (line) => {
+    const isFirst = line.startsWith('lock') && store.count('lock') === 1;
+    if (isFirst) store.machine.apply(line, 1); // the lock is taken, but the answer is lost
     return isFirst;
   };
-  const holding = { name: 'job', forMs: 3_000, command: sh('exit 0') };
-  assert.equal(await hold(played.ask, holding, 5_000), 0);
-  assert.equal(played.count('lock'), 2);
-  assert.equal(played.machine.query('lock job'), null);
+  const task = { name: 'job', forMs: 3_000, command: sh('exit 0') };
+  assert.equal(await hold(store.ask, task, 5_000), 0);
+  assert.equal(store.count('lock'), 2);
+  assert.equal(store.machine.query('lock job'), null);
 });
 
 test('hold requests the lock again if the reply comes too late', NEEDS_SH, async (t) => {
-  quiet(t);
-  const played = new FakeStore();
-  played.silent = (line) => {
-    const isFirst = line.startsWith('lock') && played.count('lock') === 1;
-    const untilMs = performance.now() + (isFirst ? 1_100 : 0);
-    while (performance.now() < untilMs); // blocks the event loop
+  captureStderr(t);
+  const store = new FakeStore();
+  store.shouldTimeOut = (line) => {
+    const isFirst = line.startsWith('lock') && store.count('lock') === 1;
+    const blockUntilMs = performance.now() + (isFirst ? 1_100 : 0);
+    while (performance.now() < blockUntilMs); // blocks the event loop
     return false;
   };
-  const holding = { name: 'job', forMs: 3_000, command: sh('exit 0') };
-  assert.equal(await hold(played.ask, holding, 5_000), 0);
-  assert.equal(played.count('lock'), 2);
+  const task = { name: 'job', forMs: 3_000, command: sh('exit 0') };
+  assert.equal(await hold(store.ask, task, 5_000), 0);
+  assert.equal(store.count('lock'), 2);
 });
 
 test('hold ends the processes that a command leaves behind', NEEDS_SH, async (t) => {
-  quiet(t);
+  captureStderr(t);
   const directory = mkdtempSync(join(tmpdir(), 'hold-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const file = join(directory, 'left behind');
   const command = sh(`(sleep 1; touch '${file}') &`);
   assert.equal(await hold(new FakeStore().ask, { name: 'job', forMs: 1_000, command }, 1_000), 0);
-  await new Promise((later) => setTimeout(later, 1_200));
+  await new Promise((resolve) => setTimeout(resolve, 1_200));
   assert.equal(existsSync(file), false);
 });
 
 test('hold waits for a taken lock, and fails if it stays taken', NEEDS_SH, async (t) => {
-  const said = quiet(t);
-  const played = new FakeStore();
-  played.machine.apply('lock job bob 5000', 1);
+  const stderrLines = captureStderr(t);
+  const store = new FakeStore();
+  store.machine.apply('lock job bob 5000', 1);
   const command = sh('exit 0');
-  const never = hold(played.ask, { name: 'job', forMs: 1_000, command }, 400);
-  await assert.rejects(never, {
+  const attempt = hold(store.ask, { name: 'job', forMs: 1_000, command }, 400);
+  await assert.rejects(attempt, {
     exitCode: 125,
     message: /did not get job in time: held by bob, token 1/,
   });
-  assert.equal(said[0], 'waiting for job: held by bob, token 1');
-  setTimeout(() => played.machine.apply('unlock job 1', 1_000), 300);
-  assert.equal(await hold(played.ask, { name: 'job', forMs: 1_000, command }, 5_000), 0);
+  assert.equal(stderrLines[0], 'waiting for job: held by bob, token 1');
+  setTimeout(() => store.machine.apply('unlock job 1', 1_000), 300);
+  assert.equal(await hold(store.ask, { name: 'job', forMs: 1_000, command }, 5_000), 0);
 });
 
 test('hold releases its lock if the command cannot be started', NEEDS_SH, async (t) => {
-  quiet(t);
-  const played = new FakeStore();
-  const holding = { name: 'job', forMs: 1_000, command: ['/there/is/no/such/command'] };
-  assert.equal(await hold(played.ask, holding, 5_000), 127);
-  assert.equal(played.machine.query('lock job'), null);
+  captureStderr(t);
+  const store = new FakeStore();
+  const task = { name: 'job', forMs: 1_000, command: ['/there/is/no/such/command'] };
+  assert.equal(await hold(store.ask, task, 5_000), 127);
+  assert.equal(store.machine.query('lock job'), null);
 });
 
 test('a command does not outlive a client that is killed', NEEDS_SH, async (t) => {
@@ -184,10 +196,10 @@ test('a command does not outlive a client that is killed', NEEDS_SH, async (t) =
     ...['A', '--hold', 'job', '--cluster', cluster.clusterFile],
     ...['--', 'sh', '-c', 'trap "" TERM HUP; echo began; sleep 30; echo went on'],
   ]);
-  const begun = new Promise((begin) => {
-    client.onText(() => client.stdout.includes('began') && begin(null));
+  const started = new Promise((resolve) => {
+    client.onText(() => client.stdout.includes('began') && resolve(null));
   });
-  await Promise.race([begun, client.exited]);
+  await Promise.race([started, client.exited]);
   client.signal('SIGKILL');
   // `end` also waits until the command closes its output: long before it would end by itself.
   const { signal } = await client.end(60_000);
@@ -195,8 +207,8 @@ test('a command does not outlive a client that is killed', NEEDS_SH, async (t) =
 });
 
 test('hold warns if --for is too short to survive a master failover', NEEDS_SH, async (t) => {
-  const said = quiet(t);
-  const played = new FakeStore();
+  const stderrLines = captureStderr(t);
+  const store = new FakeStore();
   const command = sh('exit 0');
   const warning = /^warning: with --for 10000, .*master is lost.*--for 30000 outlasts that$/;
   for (const [hasLeases, forMs, isWarned] of [
@@ -204,10 +216,10 @@ test('hold warns if --for is too short to survive a master failover', NEEDS_SH, 
     [true, SURVIVES_MASTER_MS, false],
     [false, 10_000, false],
   ] as const) {
-    played.hasLeases = hasLeases;
-    assert.equal(await hold(played.ask, { name: 'job', forMs, command }, 1_000), 0);
+    store.hasLeases = hasLeases;
+    assert.equal(await hold(store.ask, { name: 'job', forMs, command }, 1_000), 0);
     assert.equal(
-      said.splice(0).some((line) => warning.test(line)),
+      stderrLines.splice(0).some((line) => warning.test(line)),
       isWarned,
     );
   }
@@ -215,40 +227,40 @@ test('hold warns if --for is too short to survive a master failover', NEEDS_SH, 
 
 test('the recommended --for outlasts a worst-case master failover', () => {
   const [renewedAfterMs, graceMs] = [SURVIVES_MASTER_MS / 3, 2_000];
-  const leftMs = SURVIVES_MASTER_MS - renewedAfterMs - graceMs;
+  const remainingMs = SURVIVES_MASTER_MS - renewedAfterMs - graceMs;
   for (let seed = 1; seed <= 10; seed += 1) {
-    const withoutMs = masterlessMs('it is killed when half of its renewal is sent', 3, seed);
-    assert.ok(withoutMs < leftMs, `${withoutMs}`);
+    const failoverMs = masterlessMs('it is killed when half of its renewal is sent', 3, seed);
+    assert.ok(failoverMs < remainingMs, `${failoverMs}`);
   }
 });
 
 test('hold sends no lock command to a server without a store', async () => {
-  const asked: Inquiry[] = [];
-  const ask: Ask = async (inquiry) => {
-    asked.push(inquiry);
+  const requests: Inquiry[] = [];
+  const ask: Ask = async (request) => {
+    requests.push(request);
     return { outcome: 'refused', lastWord: 'A says: this server is not a store' };
   };
-  const holding = { name: 'job', forMs: 30_000, command: sh('exit 0') };
-  const why = /^refused permanently: A says: this server is not a store$/;
-  await assert.rejects(hold(ask, holding, 5_000), { exitCode: 125, message: why });
-  assert.ok(asked.every(({ type }) => type !== 'request'));
+  const task = { name: 'job', forMs: 30_000, command: sh('exit 0') };
+  const pattern = /^refused permanently: A says: this server is not a store$/;
+  await assert.rejects(hold(ask, task, 5_000), { exitCode: 125, message: pattern });
+  assert.ok(requests.every(({ type }) => type !== 'request'));
 });
 
 test('the client parses the options of --hold, and rejects invalid ones', () => {
-  const read = (...args: string[]) => readClientOptions(args, 'keys').task;
-  assert.deepEqual(read('A', '--hold', 'job', '--', 'echo', '--', '--wait'), {
+  const parseTask = (...args: string[]) => readClientOptions(args, 'keys').task;
+  assert.deepEqual(parseTask('A', '--hold', 'job', '--', 'echo', '--', '--wait'), {
     kind: 'hold',
     name: 'job',
     forMs: 30_000,
     command: ['echo', '--', '--wait'],
   });
-  assert.deepEqual(read('--any', '--hold=job', '--for', '2000', '--', 'true'), {
+  assert.deepEqual(parseTask('--any', '--hold=job', '--for', '2000', '--', 'true'), {
     kind: 'hold',
     name: 'job',
     forMs: 2_000,
     command: ['true'],
   });
-  const wrong: readonly [RegExp, ...string[]][] = [
+  const invalidCases: readonly [RegExp, ...string[]][] = [
     [/needs a command/, 'A', '--hold', 'job'],
     [/needs a command/, 'A', '--hold', 'job', '--'],
     [/takes no value/, 'A', 'value', '--hold', 'job', '--', 'true'],
@@ -260,5 +272,5 @@ test('the client parses the options of --hold, and rejects invalid ones', () => 
     [/--for requires --hold/, 'A', 'value', '--for', '5000'],
     [/no server is named/, '--hold', 'job', '--', 'true'],
   ];
-  for (const [why, ...args] of wrong) assert.throws(() => read(...args), why);
+  for (const [pattern, ...args] of invalidCases) assert.throws(() => parseTask(...args), pattern);
 });

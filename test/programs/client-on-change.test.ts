@@ -18,56 +18,65 @@ const refusal: Outcome = { outcome: 'refused', lastWord: 'A says: not so' };
  * Returns a fake store that applies the next line at each query; a `null` line makes that query
  * time out. The returned signal aborts after the last line.
  */
-function played(lines: readonly (string | null)[], way: 'quorum_query' | 'query') {
+function createFakeStore(lines: readonly (string | null)[], queryType: 'quorum_query' | 'query') {
   const machine = new KeyValue();
-  const end = new AbortController();
-  const left = [...lines];
+  const controller = new AbortController();
+  const remaining = [...lines];
   let instanceNumber = 0;
-  const ask: Ask = async (inquiry) => {
-    if (inquiry.type !== way || !('query' in inquiry)) return refusal;
-    if (left.length === 0) end.abort();
-    const line = left.shift();
+  const ask: Ask = async (request) => {
+    if (request.type !== queryType || !('query' in request)) return refusal;
+    if (remaining.length === 0) controller.abort();
+    const line = remaining.shift();
     if (line === null) return { outcome: 'unknown', lastWord: 'no server has answered' };
     instanceNumber += 1;
     if (line !== undefined) machine.apply(line, instanceNumber);
-    const of = { requestId: '0000000000000001-1-1', instanceNumber };
-    const found = machine.query(inquiry.query);
-    const reply = { type: 'found', ...of, found, isCurrent: true } as const;
+    const header = { requestId: '0000000000000001-1-1', instanceNumber };
+    const found = machine.query(request.query);
+    const reply = { type: 'found', ...header, found, isCurrent: true } as const;
     return { outcome: 'answered', server: 'A', reply };
   };
-  return { ask, signal: end.signal };
+  return { ask, signal: controller.signal };
 }
 
 suite('A key watched with --on-change', () => {
   const lines = ['set other x', 'set "a b" "dark blue"', 'set other y', 'delete "a b"'];
 
-  for (const way of ['quorum_query', 'query'] as const) {
-    test(`is printed at the start and after each change, using ${way}`, async () => {
-      const shown: Held[] = [];
-      const { ask, signal } = played(lines, way);
-      await onChange(ask, { key: 'a b', command: [] }, (held) => shown.push(held), signal);
-      const none = { key: 'a b', value: null, version: null };
-      assert.deepEqual(shown, [none, { key: 'a b', value: 'dark blue', version: '2' }, none]);
+  for (const queryType of ['quorum_query', 'query'] as const) {
+    test(`is printed at the start and after each change, using ${queryType}`, async () => {
+      const reported: Held[] = [];
+      const { ask, signal } = createFakeStore(lines, queryType);
+      await onChange(
+        ask,
+        { key: 'a b', command: [] },
+        (keyState) => reported.push(keyState),
+        signal,
+      );
+      const missingKey = { key: 'a b', value: null, version: null };
+      assert.deepEqual(reported, [
+        missingKey,
+        { key: 'a b', value: 'dark blue', version: '2' },
+        missingKey,
+      ]);
     });
   }
 
   test('runs the command for each value, even if the command fails', NEEDS_SH, async (t) => {
-    const said: string[] = [];
-    t.mock.method(console, 'error', (line: string) => said.push(line));
+    const stderrLines: string[] = [];
+    t.mock.method(console, 'error', (line: string) => stderrLines.push(line));
     const file = join(temporaryDirectory(t), 'out');
     writeFileSync(file, '');
     const script =
       'echo "$KEY_NAME=$(printenv KEY_VALUE || echo none) $KEY_VERSION" >> "$0"; exit 3';
-    const { ask, signal } = played(['set k 1', null, 'set k "2 3"', 'delete k'], 'query');
+    const { ask, signal } = createFakeStore(['set k 1', null, 'set k "2 3"', 'delete k'], 'query');
     const command = ['sh', '-c', script, file];
     await onChange(ask, { key: 'k', command }, () => assert.fail('it is not printed'), signal);
     assert.equal(readFileSync(file, 'utf8'), 'k=1 1\nk=2 3 2\nk=none \n');
-    const ended = 'error: sh ended with 3';
-    assert.deepEqual(said, [
-      ended,
+    const exitMessage = 'error: sh ended with 3';
+    assert.deepEqual(stderrLines, [
+      exitMessage,
       'cannot read the current value of k: no server answers',
-      ended,
-      ended,
+      exitMessage,
+      exitMessage,
     ]);
   });
 
@@ -84,16 +93,24 @@ suite('A key watched with --on-change', () => {
 });
 
 test('--on-change parses valid options and rejects invalid ones', () => {
-  const read = (...args: string[]) => readClientOptions(args, 'keys').task;
-  assert.deepEqual(read('A', '--on-change', 'k'), { kind: 'on change', key: 'k', command: [] });
-  assert.deepEqual(read('--any', '--on-change=k', '--', 'ls', '-la'), {
+  const parseTask = (...args: string[]) => readClientOptions(args, 'keys').task;
+  assert.deepEqual(parseTask('A', '--on-change', 'k'), {
+    kind: 'on change',
+    key: 'k',
+    command: [],
+  });
+  assert.deepEqual(parseTask('--any', '--on-change=k', '--', 'ls', '-la'), {
     kind: 'on change',
     key: 'k',
     command: ['ls', '-la'],
   });
-  const long = '🔑'.repeat(200);
-  assert.deepEqual(read('A', '--on-change', long), { kind: 'on change', key: long, command: [] });
-  const wrong: readonly [RegExp, ...string[]][] = [
+  const longKey = '🔑'.repeat(200);
+  assert.deepEqual(parseTask('A', '--on-change', longKey), {
+    kind: 'on change',
+    key: longKey,
+    command: [],
+  });
+  const invalidCases: readonly [RegExp, ...string[]][] = [
     [/put its command after --/, 'A', '--on-change', 'k', 'ls'],
     [
       /--hold cannot be combined with --on-change/,
@@ -109,5 +126,5 @@ test('--on-change parses valid options and rejects invalid ones', () => {
     [/no server is named/, '--on-change', 'k'],
     [/until Ctrl-C: leave out --timeout/, 'A', '--on-change', 'k', '--timeout', '5'],
   ];
-  for (const [why, ...args] of wrong) assert.throws(() => read(...args), why);
+  for (const [pattern, ...args] of invalidCases) assert.throws(() => parseTask(...args), pattern);
 });

@@ -30,7 +30,7 @@ test('A client of servers with a master', async (t) => {
   const master = await cluster.waitFor('a master', () => cluster.servers.find(isMaster));
   const other = cluster.servers.find((server) => server !== master)?.uid ?? '';
   const client = (...args: string[]) => runClient(cluster, ...args);
-  const isKnown = new RegExp(`\n {2}master +${master.uid}, since instance [0-9]+,`);
+  const masterRow = new RegExp(`\n {2}master +${master.uid}, since instance [0-9]+,`);
 
   await t.test('is redirected to the master by the other servers', async () => {
     const answered = new RegExp(`, answered by ${master.uid}\n$`);
@@ -48,17 +48,17 @@ test('A client of servers with a master', async (t) => {
   });
 
   await t.test('learns which server is master, and for how long', async () => {
-    const reign =
+    const ownMasterRow =
       / {2}master +itself, for [0-9.]+ s more, since instance [0-9]+, for [0-9.]+ s or longer\n/;
-    assertPrints(await client(master.uid, '--status'), reign);
-    assertPrints(await client(other, '--status'), isKnown);
+    assertPrints(await client(master.uid, '--status'), ownMasterRow);
+    assertPrints(await client(other, '--status'), masterRow);
   });
 
   await t.test('moves the lease to the named server with --transfer', async () => {
-    const isMasterNow = new RegExp(`^${other} is master, for [0-9.]+ s`);
-    assertPrints(await client(master.uid, '--transfer', other), isMasterNow);
-    const named = new RegExp(isKnown.source.replace(master.uid, other));
-    assertPrints(await client(master.uid, '--status'), named);
+    const transferredPattern = new RegExp(`^${other} is master, for [0-9.]+ s`);
+    assertPrints(await client(master.uid, '--transfer', other), transferredPattern);
+    const newMasterRow = new RegExp(masterRow.source.replace(master.uid, other));
+    assertPrints(await client(master.uid, '--status'), newMasterRow);
   });
 });
 
@@ -72,10 +72,10 @@ suite('A client of an earlier release', () => {
       assertPrints(await client('A', '--read'), /^"hello" is the value, answered by A\n$/);
       assertPrints(await client('A', '--status'), /^server A\n(.*\n)* +value +"hello"\n/);
 
-      const lonely = await prepareCluster(t, { master: true });
-      await lonely.server('B').start();
-      const place = ['--cluster', lonely.clusterFile, '--timeout', '3000'];
-      const refused = await run(file, 'B', 'x', '--wait', ...place);
+      const minority = await prepareCluster(t, { master: true });
+      await minority.server('B').start();
+      const flags = ['--cluster', minority.clusterFile, '--timeout', '3000'];
+      const refused = await run(file, 'B', 'x', '--wait', ...flags);
       assertFails(refused, 1, /\(B says: there is no master yet\)\n$/);
     });
   }
@@ -84,54 +84,56 @@ suite('A client of an earlier release', () => {
 suite('A client that times out', () => {
   test('reports what is unknown or unsent if no server is up', async (t) => {
     const cluster = await prepareCluster(t);
-    for (const [args, says] of [
+    for (const [args, pattern] of [
       [['hello', '--wait'], /no server has answered within 100 ms: the request was not sent/],
       [['--read'], /after 100 ms the value is unknown/],
       [['--status'], /server A has not answered within 100 ms/],
     ] as const) {
-      assertFails(await runClient(cluster, 'A', ...args, '--timeout', '100'), 1, says);
+      assertFails(await runClient(cluster, 'A', ...args, '--timeout', '100'), 1, pattern);
     }
   });
 
   test('reports the missing quorum if only one server is up', async (t) => {
     const cluster = await prepareCluster(t);
     await cluster.server('B').start();
-    const few = /\(only B is up, but a quorum is 2 of 3 servers\)\n$/;
+    const noQuorumPattern = /\(only B is up, but a quorum is 2 of 3 servers\)\n$/;
     for (const args of [
       ['B', 'hello', '--wait'],
       ['--any', '--read'],
     ]) {
-      assertFails(await runClient(cluster, ...args, '--timeout', '2000'), 1, few);
+      assertFails(await runClient(cluster, ...args, '--timeout', '2000'), 1, noQuorumPattern);
     }
   });
 });
 
 suite('A client of fake servers', () => {
-  const answers: Answers = {
-    reach: (told) => ({ type: 'reached', ...told }),
-    request: (told) => ({ type: 'chosen', ...told }),
+  const answers: ReplyBuilders = {
+    reach: (header) => ({ type: 'reached', ...header }),
+    request: (header) => ({ type: 'chosen', ...header }),
   };
-  const said = 'chosen in instance 3, answered by B\n';
+  const chosenLine = 'chosen in instance 3, answered by B\n';
 
   test('sends the next value to the server that answered last', async (t) => {
-    const { client, heard } = await fakeServers(t, answers);
+    const { client, heard: received } = await fakeServers(t, answers);
     const exit = await client(['A', '--wait'], 'one\n\ntwo\nthree\n');
-    assert.deepEqual(exit, { code: 0, signal: null, stdout: said.repeat(3), stderr: '' });
-    const asked = heard.flatMap(([uid, it]) => (it.type === 'request' ? [uid + it.value] : []));
+    assert.deepEqual(exit, { code: 0, signal: null, stdout: chosenLine.repeat(3), stderr: '' });
+    const requests = received.flatMap(([uid, message]) =>
+      message.type === 'request' ? [uid + message.value] : [],
+    );
     // A server that is slow to answer is asked again.
-    assert.deepEqual([...new Set(asked)], ['Aone', 'Bone', 'Btwo', 'Bthree']);
+    assert.deepEqual([...new Set(requests)], ['Aone', 'Bone', 'Btwo', 'Bthree']);
   });
 
   test('ignores answers that do not come from a server', async (t) => {
     const { client } = await fakeServers(t, answers);
     const { code, stdout, stderr } = await client(['B', 'hello', '--wait', '-v'], '');
-    assert.deepEqual([code, stdout], [0, said]);
+    assert.deepEqual([code, stdout], [0, chosenLine]);
     assert.match(stderr, /^ignored: 127\.0\.0\.1:[0-9]+ is not the address of a server\n/);
     assert.match(stderr, /\nignored 2 datagrams in all\n$/);
   });
 
   test('exits immediately with the reason after a final refusal', async (t) => {
-    const never = {
+    const finalRefusal = {
       type: 'refused',
       master: null,
       why: 'no need to shout',
@@ -139,23 +141,23 @@ suite('A client of fake servers', () => {
     } as const;
     const { client } = await fakeServers(t, {
       ...answers,
-      request: ({ requestId }) => ({ ...never, requestId }),
+      request: ({ requestId }) => ({ ...finalRefusal, requestId }),
     });
     const exit = await client(['B', 'HELLO', '--wait', '--timeout', '600000'], '');
     assertFails(exit, 1, /^error: refused permanently: B says: no need to shout\n$/);
   });
 
   test('reads values from stdin, and reports the number of an invalid line', async (t) => {
-    const { client, heard } = await fakeServers(t, {});
+    const { client, heard: received } = await fakeServers(t, {});
     const long = 'x'.repeat(MAX_VALUE_BYTES);
     const exit = await client(['B', '-'], `one\r\ntwo\n${long}\nthree\n`);
     assertFails(exit, 1, /^error: line 3: the value takes 32770 .*; what follows was not sent\n$/);
     assert.deepEqual(
-      heard.map(([, message]) => message),
+      received.map(([, message]) => message),
       ['one', 'two'].map((value) => ({ type: 'propose', value })),
     );
-    const none = /^error: there is no value, and standard input has none: /;
-    assertFails(await client(['B'], ''), 2, none);
+    const noValuePattern = /^error: there is no value, and standard input has none: /;
+    assertFails(await client(['B'], ''), 2, noValuePattern);
   });
 });
 
@@ -230,9 +232,9 @@ async function typeAtPrompt(
   return client;
 }
 
-function assertFails({ code, stdout, stderr }: Exit, exitCode: number, says: RegExp): void {
+function assertFails({ code, stdout, stderr }: Exit, exitCode: number, pattern: RegExp): void {
   assert.deepEqual([code, stdout], [exitCode, ''], stderr);
-  assert.match(stderr, says);
+  assert.match(stderr, pattern);
   assert.match(stderr, /^error: [^\n]+\n$/, 'one sentence, and nothing else');
 }
 
@@ -240,28 +242,28 @@ function isMaster({ events }: Server): boolean {
   return events.some((event) => event.event === 'lease' && event.what === 'ours');
 }
 
-type Told = { readonly requestId: string; readonly instanceNumber: number };
-type Answers = Partial<Record<ClientMessage['type'], (told: Told) => Reply>>;
+type ReplyHeader = { readonly requestId: string; readonly instanceNumber: number };
+type ReplyBuilders = Partial<Record<ClientMessage['type'], (header: ReplyHeader) => Reply>>;
 
 /**
  * Sets up two fake servers and a client runner. A never answers, and B replies with `answers`.
  * Before each reply of B, a socket outside the cluster sends the same reply.
  */
-async function fakeServers(t: TestContext, answers: Answers) {
-  const heard: [Uid, ClientMessage][] = [];
-  const [a, b, stranger] = [await openSocket(t), await openSocket(t), await openSocket(t)];
+async function fakeServers(t: TestContext, answers: ReplyBuilders) {
+  const received: [Uid, ClientMessage][] = [];
+  const [a, b, outsider] = [await openSocket(t), await openSocket(t), await openSocket(t)];
   for (const [uid, socket] of [['A', a] as const, ['B', b] as const]) {
     socket.on('message', async (bytes, { port }) => {
       const decoded = decodeDatagram(bytes, ['A', 'B']);
       // Skips the client's announcement that it supports fragments, as older servers do.
       if (!('message' in decoded)) return;
       const message = decoded.message as ClientMessage;
-      heard.push([uid, message]);
+      received.push([uid, message]);
       if (uid !== 'B' || !('requestId' in message)) return;
       const reply = answers[message.type]?.({ requestId: message.requestId, instanceNumber: 3 });
       if (reply === undefined) return;
       const answer = encodeDatagram(1, reply);
-      await new Promise((sent) => stranger.send(answer, port, LOOPBACK, sent));
+      await new Promise((resolve) => outsider.send(answer, port, LOOPBACK, resolve));
       b.send(answer, port, LOOPBACK);
     });
   }
@@ -269,13 +271,13 @@ async function fakeServers(t: TestContext, answers: Answers) {
   const addressOf = (socket: Socket) => `${LOOPBACK}:${socket.address().port}`;
   writeFileSync(file, JSON.stringify({ A: addressOf(a), B: addressOf(b) }));
   const client = async (args: string[], input: string): Promise<Exit> => {
-    const all = [...args, '--cluster', file];
-    const program = startProgram(t, 'client.ts', all, { hasInput: true });
+    const allArgs = [...args, '--cluster', file];
+    const program = startProgram(t, 'client.ts', allArgs, { hasInput: true });
     program.type(input);
     program.endInput();
     return program.end();
   };
-  return { client, heard };
+  return { client, heard: received };
 }
 
 async function openSocket(t: TestContext): Promise<Socket> {

@@ -37,17 +37,24 @@ test('A client writes and reads a long value although large datagrams are droppe
   const { port } = cluster.server('A');
   const relay = await openSocket({ host: LOOPBACK, port: 0 });
   t.after(() => relay.close());
-  let client = 0;
+  let clientPort = 0;
   relay.on('message', (bytes, from) => {
-    if (from.port !== port) client = from.port;
-    if (bytes.length <= 1_472) relay.send(bytes, from.port === port ? client : port, LOOPBACK);
+    if (from.port !== port) clientPort = from.port;
+    if (bytes.length <= 1_472) relay.send(bytes, from.port === port ? clientPort : port, LOOPBACK);
   });
-  const behind = join(cluster.directory, 'behind.json');
-  writeFileSync(behind, JSON.stringify({ A: `${LOOPBACK}:${relay.address().port}` }));
+  const relayClusterFile = join(cluster.directory, 'behind.json');
+  writeFileSync(relayClusterFile, JSON.stringify({ A: `${LOOPBACK}:${relay.address().port}` }));
   const value = 'x'.repeat(20_000);
-  const set = await run('client.ts', '--cluster', behind, 'A', `set long ${value}`, '--wait');
+  const set = await run(
+    'client.ts',
+    '--cluster',
+    relayClusterFile,
+    'A',
+    `set long ${value}`,
+    '--wait',
+  );
   assertPrints(set, /^"ok", chosen in instance 1, answered by A\n$/);
-  const read = await run('client.ts', '--cluster', behind, 'A', '--read', 'get long');
+  const read = await run('client.ts', '--cluster', relayClusterFile, 'A', '--read', 'get long');
   assertPrints(read, /^"x{20000}", answered by A\n$/);
 });
 
@@ -70,11 +77,11 @@ test('A client of servers without a master', async (t) => {
 
   await t.test('prints the status of a server, as text and as JSON', async () => {
     await cluster.waitFor('B to rest', () => cluster.server('B').state?.promisedId === null);
-    const person = await client('B', '--status');
-    assertPrints(person, /^server B\n(.*\n)* +value +"hello"\n(.*\n)* +heard +A /);
-    const program = await client('B', '--status', '--json');
-    assertPrints(program, /^\{.*\}\n$/);
-    const { uptimeMs, heardMs, instanceNumber, ...rest } = JSON.parse(program.stdout);
+    const textStatus = await client('B', '--status');
+    assertPrints(textStatus, /^server B\n(.*\n)* +value +"hello"\n(.*\n)* +heard +A /);
+    const jsonStatus = await client('B', '--status', '--json');
+    assertPrints(jsonStatus, /^\{.*\}\n$/);
+    const { uptimeMs, heardMs, instanceNumber, ...rest } = JSON.parse(jsonStatus.stdout);
     assert.deepEqual(rest, {
       ...{ server: 'B', isAnswered: true, value: 'hello', promisedId: null, acceptedId: null },
       ...{ hasLeases: false, master: null, leaseLeftMs: 0, reign: null, waiting: 0, log: null },
@@ -91,9 +98,9 @@ test('A client of servers without a master', async (t) => {
   });
 
   await t.test('escapes control characters in a value', async () => {
-    const nasty = '\u001b[2J\u009b\u202e\u2028';
-    await cluster.propose('A', nasty);
-    await cluster.waitFor('agreement', () => cluster.agreesOn(nasty));
+    const controlCharacters = '\u001b[2J\u009b\u202e\u2028';
+    await cluster.propose('A', controlCharacters);
+    await cluster.waitFor('agreement', () => cluster.agreesOn(controlCharacters));
     for (const args of [['--read'], ['--status', '--json']]) {
       const exit = await client('A', ...args);
       assertPrints(exit, /\\(x1b|u001b)\[2J/);
@@ -102,8 +109,8 @@ test('A client of servers without a master', async (t) => {
   });
 
   await t.test('watches all servers, or one, until Ctrl-C', NEEDS_SIGNALS, async () => {
-    const all = /^A #[0-9]+ "[^|]+" \| B #[0-9]+ [^|]+ \| C #[0-9]+ [^|]+\n/m;
-    await watchUntil(all, cluster);
+    const allServersPattern = /^A #[0-9]+ "[^|]+" \| B #[0-9]+ [^|]+ \| C #[0-9]+ [^|]+\n/m;
+    await watchUntil(allServersPattern, cluster);
     await watchUntil(/^B #[0-9]+ "[^|]+\n/m, cluster, 'B');
   });
 
@@ -117,11 +124,11 @@ test('A client of servers without a master', async (t) => {
 test('The client escapes special characters of a value in both text and JSON output', () => {
   const value = 'say "hi" \\ to\u2028all';
   const reply: Reply = { type: 'value', requestId, instanceNumber: 3, value, isCurrent: true };
-  const said = 'say \\"hi\\" \\\\ to\\u2028all';
-  assert.equal(sayAnswer('A', reply), `"${said}" is the value, answered by A`);
+  const escaped = 'say \\"hi\\" \\\\ to\\u2028all';
+  assert.equal(sayAnswer('A', reply), `"${escaped}" is the value, answered by A`);
   assert.equal(
     answerJson('A', reply),
-    `{"server":"A","instanceNumber":3,"value":"${said}","isCurrent":true}`,
+    `{"server":"A","instanceNumber":3,"value":"${escaped}","isCurrent":true}`,
   );
 });
 
@@ -133,8 +140,8 @@ test('On a terminal the client shows which server it waits for, and then removes
   line.show('B', { type: 'request', requestId, value: 'x' });
   line.clear();
   line.clear();
-  const gone = '\u001b[1G\u001b[2K';
-  const shown = `asking for the latest instance …${gone}waiting for B …${gone}`;
+  const eraseLine = '\u001b[1G\u001b[2K';
+  const shown = `asking for the latest instance …${eraseLine}waiting for B …${eraseLine}`;
   assert.equal(writtenTo(screen), shown);
 });
 
@@ -142,23 +149,23 @@ test('Without a terminal, the client prints one notice that it is still waiting'
   const file = new PassThrough({ encoding: 'utf8' });
   let nowMs = 0;
   const line = new WaitingLine(file, () => nowMs);
-  const ask = () => line.show('B', { type: 'reach', requestId });
-  ask();
+  const showRequest = () => line.show('B', { type: 'reach', requestId });
+  showRequest();
   nowMs = 2_900;
-  ask();
+  showRequest();
   line.clear();
   nowMs = 5_000;
-  ask();
+  showRequest();
   assert.equal(file.read(), null, 'it got an answer in between');
   nowMs = 8_000;
-  ask();
-  ask();
+  showRequest();
+  showRequest();
   assert.equal(writtenTo(file), 'still waiting for an answer, now from B …\n');
 });
 
 suite('The command line of the client', () => {
   test('is rejected with advice if arguments are missing, misplaced or in conflict', () => {
-    const wrong: [string[], RegExp][] = [
+    const invalidCases: [string[], RegExp][] = [
       [['A'], /there is no value/],
       [['A', '--wait'], /there is no value/],
       [['A', 'x', '--local'], /--local requires --read/],
@@ -191,16 +198,16 @@ suite('The command line of the client', () => {
       [['X02', '--read'], /a server name must be like D or D2, not "X02"/],
       [['A', '--wait', 'x'.repeat(MAX_VALUE_BYTES)], /the limit is 32768 bytes/],
     ];
-    for (const [args, says] of wrong) {
+    for (const [args, pattern] of invalidCases) {
       assert.throws(
         () => readClientOptions(args, 'unseen keys'),
-        (error) => error instanceof UsageError && says.test(error.message),
+        (error) => error instanceof UsageError && pattern.test(error.message),
         args.join(' '),
       );
     }
-    const withTime = ['A', '-', '--timeout', '5'];
-    assert.throws(() => readClientOptions(withTime, 'lines'), /--timeout requires --wait/);
-    assert.equal(readClientOptions([...withTime, '--wait'], 'lines').timeoutMs, 5);
+    const withTimeout = ['A', '-', '--timeout', '5'];
+    assert.throws(() => readClientOptions(withTimeout, 'lines'), /--timeout requires --wait/);
+    assert.equal(readClientOptions([...withTimeout, '--wait'], 'lines').timeoutMs, 5);
   });
 
   test('selects the task, and accepts --any or a lower-case server name', () => {
@@ -225,8 +232,8 @@ suite('The command line of the client', () => {
   test('is explained with examples by --help all', async () => {
     const { stdout, code } = await run('client.ts', '--help', 'all');
     assert.equal(code, 0);
-    const asking = ['--read', '--local', '--status', '--watch', '--json', '--transfer'];
-    for (const flag of ['--wait', '--any', ...asking]) {
+    const queryFlags = ['--read', '--local', '--status', '--watch', '--json', '--transfer'];
+    for (const flag of ['--wait', '--any', ...queryFlags]) {
       assert.match(stdout, new RegExp(`node --import tsx client.ts .*${flag}`), flag);
     }
   });
@@ -235,13 +242,13 @@ suite('The command line of the client', () => {
 test("At the client's prompt, help prints help, and exit and quit end the session", async () => {
   for (const word of ['exit', 'quit']) {
     const [input, output] = [new PassThrough(), new PassThrough({ encoding: 'utf8' })];
-    const asked: string[] = [];
+    const values: string[] = [];
     input.write(`one\nhelp\n${word}\n`); // the input stays open
     await promptForValues(input, output, async (value) => {
-      asked.push(value);
+      values.push(value);
       return 'chosen';
     });
-    assert.deepEqual(asked, ['one']);
+    assert.deepEqual(values, ['one']);
     assert.match(writtenTo(output), /chosen\n[^\n]*Each line is a value\. Ctrl-D, exit/);
   }
 });
@@ -250,27 +257,27 @@ test('The prompt shows the outcome of each value until its input ends', async ()
   const input = new PassThrough();
   const output = new PassThrough();
   input.end(`hello\n\n${'x'.repeat(MAX_VALUE_BYTES)}\ntwo words\n`);
-  const asked: string[] = [];
+  const values: string[] = [];
   await promptForValues(input, output, async (value) => {
-    asked.push(value);
-    return `chosen in instance ${asked.length}`;
+    values.push(value);
+    return `chosen in instance ${values.length}`;
   });
-  assert.deepEqual(asked, ['hello', 'two words']);
+  assert.deepEqual(values, ['hello', 'two words']);
   const shown = writtenTo(output).replaceAll('value> ', '').trim().split('\n');
   assert.match(shown[1] ?? '', /the limit is 32768 bytes/);
   assert.deepEqual([shown[0], shown[2]], ['chosen in instance 1', 'chosen in instance 2']);
 });
 
 test('On a terminal, --watch updates the list of servers in place', async () => {
-  const nobody: readonly Report[] = UIDS.map((uid) => [uid, null]);
+  const noReplies: readonly Report[] = UIDS.map((uid) => [uid, null]);
   const frame = `Ctrl-C ends\n${UIDS.map((uid) => `${uid}  does not answer\n`).join('')}`;
-  const shown = await watchOn({ columns: 60 }, nobody, 2);
+  const shown = await runWatch({ columns: 60 }, noReplies, 2);
   assert.equal(shown, `${frame}\u001b[4A\u001b[1G\u001b[0J${frame}`);
 });
 
 test('--watch works on a terminal that does not report its width', async () => {
   for (const size of [{ columns: 0 }, {}]) {
-    const shown = await watchOn(size, [['A', STATUS]], 1);
+    const shown = await runWatch(size, [['A', STATUS]], 1);
     assert.match(shown, /^Ctrl-C ends\nA {2}#7 .{50,75}\n$/);
   }
 });
@@ -293,27 +300,30 @@ const STATUS: StatusReply = {
 };
 
 /** Runs `watch` for `rounds` refreshes on a fake terminal of this size, and returns its output. */
-async function watchOn(
+async function runWatch(
   size: { readonly columns?: number },
   reports: readonly Report[],
   rounds: number,
 ): Promise<string> {
   const screen = Object.assign(new PassThrough(), { isTTY: true, ...size });
-  const end = new AbortController();
+  const controller = new AbortController();
   let round = 0;
-  const ask = async () => {
+  const fetchReports = async () => {
     round += 1;
-    assert.ok(getEventListeners(end.signal, 'abort').length <= 2, 'a listener for each round');
-    if (round === rounds) setImmediate(() => end.abort());
+    assert.ok(
+      getEventListeners(controller.signal, 'abort').length <= 2,
+      'a listener for each round',
+    );
+    if (round === rounds) setImmediate(() => controller.abort());
     return reports;
   };
-  await watch(ask, screen, false, end.signal);
+  await watch(fetchReports, screen, false, controller.signal);
   return writtenTo(screen);
 }
 
 /** Watches until the output matches, and then presses Ctrl-C. */
-async function watchUntil(says: RegExp, { clusterFile }: Cluster, ...uids: readonly Uid[]) {
+async function watchUntil(pattern: RegExp, { clusterFile }: Cluster, ...uids: readonly Uid[]) {
   const program = new Program('client.ts', [...uids, '--watch', '--cluster', clusterFile]);
-  program.onText(() => says.test(program.stdout) && program.signal('SIGINT'));
-  assertPrints(await program.end(), says);
+  program.onText(() => pattern.test(program.stdout) && program.signal('SIGINT'));
+  assertPrints(await program.end(), pattern);
 }

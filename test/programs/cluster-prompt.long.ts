@@ -45,14 +45,14 @@ async function restartAndRun(t: TestContext, directory: string, lines: string): 
 }
 
 /** Reads the traces in `directory`, and asserts that they violate no invariant. */
-function checkedTraces(directory: string) {
+function readAndCheckTraces(directory: string) {
   const traces = readTraces(UIDS.map((uid) => join(directory, `${uid}.ndjson`)));
   assert.equal(checkTraces(traces, false).violation, null);
   return traces;
 }
 
 /** The last event that this server has traced in this directory. */
-function lastOf(uid: string, directory: string) {
+function readLastEvent(uid: string, directory: string) {
   return new TraceReader(join(directory, `${uid}.ndjson`)).read().at(-1);
 }
 
@@ -61,20 +61,20 @@ suite('npm run cluster', { concurrency: true }, () => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory);
     cluster.type('cut A\nset B hello\nread A local\nmend\nset A there\nquit\n');
-    const told = await waitForOutput(cluster);
-    assert.match(told, /^-- hello: chosen in instance 1, answered by B$/m);
-    assert.match(told, /^-- there is no value yet at A, in instance 1; it may be stale$/m);
-    assert.match(told, /^-- there: chosen in instance \d, answered by A$/m);
-    checkedTraces(directory);
+    const output = await waitForOutput(cluster);
+    assert.match(output, /^-- hello: chosen in instance 1, answered by B$/m);
+    assert.match(output, /^-- there is no value yet at A, in instance 1; it may be stale$/m);
+    assert.match(output, /^-- there: chosen in instance \d, answered by A$/m);
+    readAndCheckTraces(directory);
   });
 
   test('a paused server answers nothing until it is resumed, and can be stopped', async (t) => {
     const cluster = startCluster(t);
     cluster.type('pause B\nstatus B\nset A hello\nresume B\nset B there\npause B\nstop B\n');
     cluster.type('pause B\npause C\nquit\n');
-    const told = (await waitForOutput(cluster)).match(/^-- .*$/gm);
+    const output = (await waitForOutput(cluster)).match(/^-- .*$/gm);
     assert.deepEqual(
-      told?.map((line) => line.replace(/ by [ABC]$/, '')),
+      output?.map((line) => line.replace(/ by [ABC]$/, '')),
       [
         '-- server B is paused; "resume B" resumes it',
         '-- B  does not answer',
@@ -94,14 +94,14 @@ suite('npm run cluster', { concurrency: true }, () => {
     const first = startCluster(t, '--directory', directory, '--servers', '3');
     first.type('set A hello\n');
     await first.says(/^-- hello: chosen/m);
-    const beside = await run(CLUSTER, '--directory', directory);
-    assert.equal(beside.code, 1);
-    assert.match(beside.stderr, /^error: .* is in use: is this cluster already running\?\n$/);
+    const concurrent = await run(CLUSTER, '--directory', directory);
+    assert.equal(concurrent.code, 1);
+    assert.match(concurrent.stderr, /^error: .* is in use: is this cluster already running\?\n$/);
     first.endInput();
     await waitForOutput(first);
 
-    const again = await restartAndRun(t, directory, 'read B\nquit\n');
-    assert.match(again, /^-- "hello" is the value, answered by [A-C]$/m);
+    const restartOutput = await restartAndRun(t, directory, 'read B\nquit\n');
+    assert.match(restartOutput, /^-- "hello" is the value, answered by [A-C]$/m);
     const larger = await run(CLUSTER, '--directory', directory, '-n', '5');
     assert.equal(larger.code, 2);
     assert.match(
@@ -117,12 +117,12 @@ suite('npm run cluster', { concurrency: true }, () => {
     cluster.type('status\n');
     await cluster.says(/^-- C /m);
     cluster.signal('SIGKILL');
-    const bell = new Bell();
-    t.after(() => bell.close());
-    bell.watch(directory);
+    const waiter = new Bell();
+    t.after(() => waiter.close());
+    waiter.watch(directory);
     for (const uid of UIDS) {
-      const hasStopped = () => lastOf(uid, directory)?.event === 'stop';
-      await bell.waitFor(`${uid} to stop`, hasStopped, () => '', PATIENCE_MS);
+      const hasStopped = () => readLastEvent(uid, directory)?.event === 'stop';
+      await waiter.waitFor(`${uid} to stop`, hasStopped, () => '', PATIENCE_MS);
     }
     await cluster.exited; // surviving servers would keep its output pipes open
   });
@@ -132,17 +132,17 @@ suite('npm run cluster', { concurrency: true }, () => {
     const cluster = startCluster(t, '--directory', directory);
     cluster.type('set A hello\nkill B\nstatus A\n');
     await cluster.says(/^-- server A$/m);
-    const last = lastOf('B', directory);
+    const last = readLastEvent('B', directory);
     assert.deepEqual([last?.event, last?.server], ['crash', 'B']);
     cluster.type('start B\nset B there\nquit\n');
     await waitForOutput(cluster);
-    const { events } = checkedTraces(directory);
+    const { events } = readAndCheckTraces(directory);
     assert.deepEqual(
       events.filter(({ event }) => event === 'crash'),
       [last],
     );
-    const downs = diagramOf(events).stretches.filter(({ condition }) => condition === 'down');
-    assert.equal(downs.filter(({ uid }) => uid === 'B').length, 2); // once killed, once stopped
+    const downPeriods = diagramOf(events).stretches.filter(({ condition }) => condition === 'down');
+    assert.equal(downPeriods.filter(({ uid }) => uid === 'B').length, 2); // once killed, once stopped
   });
 
   test('Ctrl-C stops its servers cleanly, even while a client waits', async (t) => {
@@ -152,11 +152,11 @@ suite('npm run cluster', { concurrency: true }, () => {
     await cluster.says(/A ←cl +request/);
     cluster.signal('SIGINT');
     await waitForOutput(cluster);
-    assert.equal(lastOf('A', directory)?.event, 'stop');
+    assert.equal(readLastEvent('A', directory)?.event, 'stop');
   });
 
   test('rejects invalid arguments with a one-line error', async () => {
-    for (const [args, why] of [
+    for (const [args, pattern] of [
       [['-n', '10'], /^error: --servers must be .*\n$/],
       [['-n', '0'], /^error: --servers must be .*\n$/],
       [['A'], /^error: too many arguments.*\n$/],
@@ -167,7 +167,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     ] as const) {
       const { code, stderr } = await run(CLUSTER, ...args);
       assert.ok(code === 1 || code === 2);
-      assert.match(stderr, why);
+      assert.match(stderr, pattern);
     }
     assert.match((await run(CLUSTER, '--help')).stdout, /Examples:\n {2}npm run cluster\n/);
   });
@@ -177,7 +177,7 @@ suite('npm run cluster', { concurrency: true }, () => {
  * A Python script that runs a command on a pseudo-terminal. It forwards its stdin to the terminal,
  * and closes the terminal at end of input.
  */
-const ON_A_TERMINAL = `
+const PTY_SCRIPT = `
 import os, pty, select, sys
 pid, terminal = pty.fork()
 if pid == 0: os.execvp(sys.argv[1], sys.argv[1:])
@@ -197,14 +197,14 @@ print('ended with', os.waitstatus_to_exitcode(status), flush=True)
 const { status } = spawnSync('python3', ['-c', 'import pty, os; os.waitstatus_to_exitcode']);
 const skip = status === 0 ? false : 'there is no python3 to make terminals';
 
-function onTerminal(t: TestContext, ...args: readonly string[]): Program {
-  const node = ['python3', '-c', ON_A_TERMINAL, process.execPath];
+function startOnTerminal(t: TestContext, ...args: readonly string[]): Program {
+  const node = ['python3', '-c', PTY_SCRIPT, process.execPath];
   return startProgram(t, CLUSTER, args, { node, hasInput: true });
 }
 
 suite('A cluster on a terminal', { skip, concurrency: true }, () => {
   test('has a prompt with completion while a client waits, and ends with Ctrl-C', async (t) => {
-    const cluster = onTerminal(t);
+    const cluster = startOnTerminal(t);
     await cluster.says(/cluster> /);
     cluster.type('cut A\nset A hello\n');
     await cluster.says(/A .*←cl .*request/);
@@ -221,12 +221,12 @@ suite('A cluster on a terminal', { skip, concurrency: true }, () => {
 
   test('ends with all its servers when the terminal is closed', async (t) => {
     const directory = temporaryDirectory(t);
-    const cluster = onTerminal(t, '--directory', directory);
+    const cluster = startOnTerminal(t, '--directory', directory);
     await cluster.says(/cluster> /);
     cluster.type('status\n');
     await cluster.says(/-- C /);
     cluster.endInput();
     await cluster.says(/ended with -1\r?\n/); // SIGHUP, but after a clean shutdown
-    for (const uid of UIDS) assert.equal(lastOf(uid, directory)?.event, 'stop');
+    for (const uid of UIDS) assert.equal(readLastEvent(uid, directory)?.event, 'stop');
   });
 });

@@ -41,15 +41,18 @@ suite('The cluster prompt', () => {
       ['mend all', { kind: 'mend' }],
       ['quit', { kind: 'quit' }],
     ] as const) {
-      const read = readCommand(line, UIDS);
-      assert.ok(typeof read !== 'string', `${line}: ${read}`);
-      const links = 'directions' in read ? read.directions?.map((it) => it.join('')) : undefined;
-      assert.deepEqual(links === undefined ? read : { ...read, directions: links }, command);
+      const parsed = readCommand(line, UIDS);
+      assert.ok(typeof parsed !== 'string', `${line}: ${parsed}`);
+      const directions =
+        'directions' in parsed
+          ? parsed.directions?.map((direction) => direction.join(''))
+          : undefined;
+      assert.deepEqual(directions === undefined ? parsed : { ...parsed, directions }, command);
     }
   });
 
   test('rejects an invalid command with a one-line reason', () => {
-    for (const [line, why] of [
+    for (const [line, expected] of [
       ['hello', 'there is no command "hello"; "help" lists the commands'],
       ['fire', '"fire" needs a server, like "fire A"'],
       ['fire D x', 'there is no server "D" in this cluster, only A, B, C'],
@@ -67,16 +70,16 @@ suite('The cluster prompt', () => {
       ['wait 1e9', '"wait" must be followed by milliseconds, 3600000 at most'],
       ['help me', '"help" takes no arguments'],
     ] as const) {
-      const read = String(readCommand(line, UIDS));
-      if (typeof why === 'string') assert.equal(read, why);
-      else assert.match(read, why);
+      const parsed = String(readCommand(line, UIDS));
+      if (typeof expected === 'string') assert.equal(parsed, expected);
+      else assert.match(parsed, expected);
     }
   });
 
   test('accepts every command that its help lists', () => {
     for (const [usage] of COMMANDS) {
-      const read = readCommand(usage.replaceAll(/[[\]]/g, ''), UIDS);
-      assert.equal(typeof read, 'object', usage);
+      const parsed = readCommand(usage.replaceAll(/[[\]]/g, ''), UIDS);
+      assert.equal(typeof parsed, 'object', usage);
     }
   });
 
@@ -91,29 +94,29 @@ suite('The cluster prompt', () => {
     assert.equal(words.length, new Set(words).size);
     for (const word of words) {
       for (const line of word.endsWith(' ') ? completionsOf(word, UIDS) : [word]) {
-        const isWhole = !/^(?:fire|submit|set|request) /.test(line);
-        assert.equal(typeof readCommand(isWhole ? line : `${line}x`, UIDS), 'object', line);
+        const isComplete = !/^(?:fire|submit|set|request) /.test(line);
+        assert.equal(typeof readCommand(isComplete ? line : `${line}x`, UIDS), 'object', line);
       }
     }
   });
 
   test('runs piped lines one after another, and can be interrupted', async () => {
     const [input, output] = [new PassThrough(), new PassThrough()];
-    const done: string[] = [];
+    const executed: string[] = [];
     const prompt = new ClusterPrompt({ input, output, isTerminal: false, complete: () => [] });
-    const end = new AbortController();
+    const controller = new AbortController();
     const running = prompt.run(async (line) => {
       if (line === 'never') {
-        setImmediate(() => end.abort());
+        setImmediate(() => controller.abort());
         await new Promise(() => {});
       }
-      await new Promise((soon) => setImmediate(soon));
-      done.push(line);
+      await new Promise((resolve) => setImmediate(resolve));
+      executed.push(line);
       prompt.say(`did ${line}`);
-    }, end.signal);
+    }, controller.signal);
     input.end('one\n\ntwo\nnever\nthree\n');
     await running;
-    assert.deepEqual(done, ['one', 'two']);
+    assert.deepEqual(executed, ['one', 'two']);
     assert.equal(writtenTo(output), 'did one\ndid two\n');
   });
 });
@@ -126,12 +129,12 @@ suite('npm run cluster', { concurrency: true }, () => {
     cluster.type('fire A x\nset A "two  words"\nquit\n');
     const { code, stdout } = await cluster.exited;
     assert.equal(code, 0, stdout);
-    const told = stdout.match(/^-- .*$/gm)?.filter((line) => !/^-- [A-C] {2}/.test(line));
+    const promptLines = stdout.match(/^-- .*$/gm)?.filter((line) => !/^-- [A-C] {2}/.test(line));
     // The answering server depends on timing, since the client leaves slow servers.
-    const anywhere = told?.map((line) =>
+    const normalized = promptLines?.map((line) =>
       line.replace(/instance \d+/, 'instance N').replace(/by [ABC]$/, 'by one'),
     );
-    assert.deepEqual(anywhere, [
+    assert.deepEqual(normalized, [
       '-- hello: chosen in instance N, answered by one',
       '-- server B was killed',
       '-- server B is not running; "start B" starts it',

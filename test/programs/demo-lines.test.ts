@@ -5,25 +5,30 @@ import { test } from 'node:test';
 import { LinesInOrder } from '../../src/programs/demo/lines.ts';
 
 /** Returns the timestamp that a server would print `ms` milliseconds from now. */
-function after(ms: number): string {
+function timestampAfter(ms: number): string {
   return new Date(Date.now() + ms).toISOString().slice(14, 23);
 }
 
 test('LinesInOrder sorts lines by timestamp, whichever process wrote first', async () => {
-  let shown = '';
+  let output = '';
   const lines = new LinesInOrder((text) => {
-    shown += text;
+    output += text;
   });
   const [a, b] = [new PassThrough(), new PassThrough()];
-  const read = [lines.follow(a), lines.follow(b)];
-  const [first, second, third, last] = [after(50), after(60), after(70), after(120)];
+  const following = [lines.follow(a), lines.follow(b)];
+  const [first, second, third, last] = [
+    timestampAfter(50),
+    timestampAfter(60),
+    timestampAfter(70),
+    timestampAfter(120),
+  ];
   a.write(`${second} A second\n  and more of it\n${last} A last\n`);
   b.write(`\u001b[1m${first}\u001b[22m B first\n${third} B third\n`);
   for (const stream of [a, b]) stream.end();
-  await Promise.all(read);
-  assert.equal(shown, '');
+  await Promise.all(following);
+  assert.equal(output, '');
   lines.end();
-  assert.deepEqual(shown.match(/first|second|and more|third|last/g), [
+  assert.deepEqual(output.match(/first|second|and more|third|last/g), [
     'first',
     'second',
     'and more',
@@ -33,6 +38,6 @@ test('LinesInOrder sorts lines by timestamp, whichever process wrote first', asy
 });
 
 test('LinesInOrder prints a buffered line even if no other line follows', async () => {
-  const shown = await new Promise((done) => new LinesInOrder(done).say('hello'));
-  assert.equal(shown, 'hello\n');
+  const output = await new Promise((resolve) => new LinesInOrder(resolve).say('hello'));
+  assert.equal(output, 'hello\n');
 });

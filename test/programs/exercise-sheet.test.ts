@@ -12,17 +12,18 @@ import { PROJECT } from '../support/project.ts';
 const PROGRAM = 'src/programs/exercises/exercises.ts';
 const CHAPTERS = [
   'README.adoc',
-  ...['src', 'test'].flatMap((room) =>
-    readdirSync(join(PROJECT, room), { recursive: true, encoding: 'utf8' })
+  ...['src', 'test'].flatMap((directory) =>
+    readdirSync(join(PROJECT, directory), { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith('.adoc'))
-      .map((name) => join(room, name)),
+      .map((name) => join(directory, name)),
   ),
 ].map((path) => join(PROJECT, path));
-const textOf = (path: string) => readFileSync(path, 'utf8');
-const EXERCISES = CHAPTERS.flatMap((path) => chapterOf(textOf(path), path).exercises);
+const readText = (path: string) => readFileSync(path, 'utf8');
+const EXERCISES = CHAPTERS.flatMap((path) => chapterOf(readText(path), path).exercises);
 
-const sentencesOf = (lines: readonly string[]) => words(plainText(lines, 1_000).join(' '));
-const words = (text: string) => text.replaceAll(/\s+/g, ' ').trim();
+const toPlainLine = (lines: readonly string[]) =>
+  collapseWhitespace(plainText(lines, 1_000).join(' '));
+const collapseWhitespace = (text: string) => text.replaceAll(/\s+/g, ' ').trim();
 
 /** A chapter with two exercises, one of each form. */
 const CHAPTER = `= A chapter
@@ -58,7 +59,7 @@ The second answer.
 ====
 `;
 
-function chapterFile(t: TestContext, text: string): string {
+function writeChapter(t: TestContext, text: string): string {
   const file = join(temporaryDirectory(t), 'chapter.adoc');
   writeFileSync(file, text);
   return file;
@@ -79,22 +80,24 @@ suite('The exercises of a chapter', () => {
   });
 
   test('are rejected with a line number if a question or an answer is malformed', () => {
-    const alone = '= X\n\n*Exercise:* One?\n\n.Answer\n[%collapsible]\n====\nYes.\n====\n\n';
-    assert.equal(chapterOf(alone, 'x').exercises.length, 1);
-    const again = `${alone}.Answer\n[%collapsible]\n====\nNo.\n====\n`;
-    assert.throws(() => chapterOf(again, 'x'), /x:12: this answer has no question/);
-    const open = '.Question: Why?\n[%collapsible]\n====\nBecause.\n';
-    assert.throws(() => chapterOf(open, 'x'), /x:3: this block has no end/);
-    assert.throws(() => chapterOf(`${open}\n----\n`, 'x'), /x:3: this block has no end/);
-    const bare = '.Question: Why?\n[%collapsible]\nBecause.\n';
-    assert.throws(() => chapterOf(bare, 'x'), /x:2: there is no answer between/);
+    const oneExercise = '= X\n\n*Exercise:* One?\n\n.Answer\n[%collapsible]\n====\nYes.\n====\n\n';
+    assert.equal(chapterOf(oneExercise, 'x').exercises.length, 1);
+    const extraAnswer = `${oneExercise}.Answer\n[%collapsible]\n====\nNo.\n====\n`;
+    assert.throws(() => chapterOf(extraAnswer, 'x'), /x:12: this answer has no question/);
+    const unclosed = '.Question: Why?\n[%collapsible]\n====\nBecause.\n';
+    assert.throws(() => chapterOf(unclosed, 'x'), /x:3: this block has no end/);
+    assert.throws(() => chapterOf(`${unclosed}\n----\n`, 'x'), /x:3: this block has no end/);
+    const unfenced = '.Question: Why?\n[%collapsible]\nBecause.\n';
+    assert.throws(() => chapterOf(unfenced, 'x'), /x:2: there is no answer between/);
   });
 
   test('match the collapsible answers in number, across the whole book', () => {
-    const hidden = CHAPTERS.map((path) => textOf(path).match(/^\[%collapsible/gm)?.length ?? 0);
+    const answerCounts = CHAPTERS.map(
+      (path) => readText(path).match(/^\[%collapsible/gm)?.length ?? 0,
+    );
     assert.equal(
       EXERCISES.length,
-      hidden.reduce((sum, count) => sum + count, 0),
+      answerCounts.reduce((sum, count) => sum + count, 0),
     );
   });
 });
@@ -133,11 +136,11 @@ suite('npm run exercises', { concurrency: true }, () => {
       numbers,
       EXERCISES.map((_, index) => index + 1),
     );
-    const sheet = words(stdout);
+    const sheet = collapseWhitespace(stdout);
     for (const { question, answer } of EXERCISES) {
-      const asked = sentencesOf(question).replace(/^(?:Question|Exercise): /, '');
-      assert.ok(sheet.includes(asked), asked);
-      for (const line of sentencesOf(answer).split(/(?<=[.:?;]) /)) {
+      const questionText = toPlainLine(question).replace(/^(?:Question|Exercise): /, '');
+      assert.ok(sheet.includes(questionText), questionText);
+      for (const line of toPlainLine(answer).split(/(?<=[.:?;]) /)) {
         assert.ok(line.length < 12 || !sheet.includes(line), line);
       }
     }
@@ -147,12 +150,12 @@ suite('npm run exercises', { concurrency: true }, () => {
   test('prints the answers with --answers', async () => {
     const { code, stdout } = await run(PROGRAM, '--answers');
     assert.equal(code, 0);
-    const sheet = words(stdout);
-    for (const { answer } of EXERCISES) assert.ok(sheet.includes(sentencesOf(answer)));
+    const sheet = collapseWhitespace(stdout);
+    for (const { answer } of EXERCISES) assert.ok(sheet.includes(toPlainLine(answer)));
   });
 
   test('prints one chapter in readable form', async (t) => {
-    const { stdout } = await run(PROGRAM, chapterFile(t, CHAPTER));
+    const { stdout } = await run(PROGRAM, writeChapter(t, CHAPTER));
     assert.match(
       stdout,
       /^A chapter\n=========\n\nOne section\n-----------\n\n1\. +Why two clocks\?\n/,
@@ -163,7 +166,7 @@ suite('npm run exercises', { concurrency: true }, () => {
     );
     assert.match(stdout, /^ +a listing of the question$/m);
     assert.doesNotMatch(stdout, /answer|42|no part/i);
-    const { stdout: withAnswers } = await run(PROGRAM, '--answers', chapterFile(t, CHAPTER));
+    const { stdout: withAnswers } = await run(PROGRAM, '--answers', writeChapter(t, CHAPTER));
     assert.match(withAnswers, /^ +const answer = 42;$/m);
     assert.match(withAnswers, /^ {4}Answer: The second answer\.$/m);
   });
@@ -177,14 +180,14 @@ suite('npm run exercises', { concurrency: true }, () => {
     // Teachers' scripts print these chapters alone, which fails if one has no exercise.
     for (const name of ['leaderless', 'log', 'simulation', 'store']) {
       const path = join(PROJECT, `${MOVED_CHAPTERS[`src/${name}/README.adoc`]}`);
-      assert.notDeepEqual(chapterOf(textOf(path), path).exercises, [], path);
+      assert.notDeepEqual(chapterOf(readText(path), path).exercises, [], path);
     }
   });
 
   test('reports an empty or missing chapter and an unknown flag, and prints help', async (t) => {
-    const none = await run(PROGRAM, chapterFile(t, '= A chapter\n\nNothing is asked.\n'));
-    assert.deepEqual([none.code, none.stdout], [1, '']);
-    assert.match(none.stderr, /^error: there is no exercise in \S+chapter\.adoc\n$/);
+    const empty = await run(PROGRAM, writeChapter(t, '= A chapter\n\nNothing is asked.\n'));
+    assert.deepEqual([empty.code, empty.stdout], [1, '']);
+    assert.match(empty.stderr, /^error: there is no exercise in \S+chapter\.adoc\n$/);
     const missing = await run(PROGRAM, 'nowhere.adoc');
     assert.equal(missing.code, 1);
     assert.match(missing.stderr, /^error: nowhere\.adoc cannot be read: no such file/);

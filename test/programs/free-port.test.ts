@@ -4,8 +4,10 @@ import { test } from 'node:test';
 import { PortBlocks } from '../../src/programs/common/free-port.ts';
 
 test('PortBlocks never hands out a port twice, even before it is bound', async () => {
-  const programs = Array.from({ length: 20 }, () => new PortBlocks());
-  const all = programs.flatMap((ports) => Array.from({ length: 60 }, () => ports.freePort()));
-  const ports = await Promise.all(all);
+  const allocators = Array.from({ length: 20 }, () => new PortBlocks());
+  const allocations = allocators.flatMap((allocator) =>
+    Array.from({ length: 60 }, () => allocator.freePort()),
+  );
+  const ports = await Promise.all(allocations);
   assert.equal(new Set(ports).size, ports.length);
 });

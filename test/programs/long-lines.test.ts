@@ -15,16 +15,16 @@ import { promptForCommands } from '../../src/programs/story/prompt.ts';
 import { linesOf } from '../../src/shell/runtime/text-file.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 
-const LONG = 'x'.repeat(2_000_000);
+const LONG_LINE = 'x'.repeat(2_000_000);
 
-async function allOf(lines: AsyncIterable<string>): Promise<string[]> {
+async function collectLines(lines: AsyncIterable<string>): Promise<string[]> {
   const all: string[] = [];
   for await (const line of lines) all.push(line);
   return all;
 }
 
 /** Runs a prompt on this input, and returns what it has printed. */
-async function outputOf(
+async function runPrompt(
   typed: string,
   prompt: (input: Readable, output: PassThrough) => Promise<void>,
 ): Promise<string> {
@@ -41,14 +41,14 @@ test('linesOf stops reading an endless line at the limit', async () => {
     yield Buffer.from('first\n');
     for (; chunks < 1_000; chunks += 1) yield Buffer.from('xxxx');
   }
-  await assert.rejects(allOf(linesOf(endless(), 10)), /^Error: line 2 .* limit of 10 bytes/);
+  await assert.rejects(collectLines(linesOf(endless(), 10)), /^Error: line 2 .* limit of 10 bytes/);
   assert.equal(chunks, 2);
 });
 
 test('linesOf counts bytes of UTF-8 without the line end, in any encoding', async () => {
   for (const encoding of ['utf8', 'utf16le'] as const) {
     const read = (text: string) =>
-      allOf(linesOf(Readable.from([Buffer.from(`\ufeff${text}`, encoding)]), 6));
+      collectLines(linesOf(Readable.from([Buffer.from(`\ufeff${text}`, encoding)]), 6));
     assert.deepEqual(await read('€€\r\nsix666'), ['€€', 'six666']);
     await assert.rejects(read('€€x\n'), /line 1 is longer/);
   }
@@ -57,7 +57,7 @@ test('linesOf counts bytes of UTF-8 without the line end, in any encoding', asyn
 test('openLines truncates a long line and continues, however the input is split', async () => {
   const bytes = Buffer.from(`€€\r\nseven77\n${'€'.repeat(99)}\nlast`);
   for (const chunks of [[bytes], [...bytes].map((byte) => Buffer.of(byte))]) {
-    const lines = await allOf(openLines({ input: Readable.from(chunks) }, 6));
+    const lines = await collectLines(openLines({ input: Readable.from(chunks) }, 6));
     const accepted = lines.map((line) => (whyTooLong(line, 6) === null ? line : null));
     assert.deepEqual(accepted, ['€€', null, null, 'last']);
     assert.ok(lines.every((line) => line.length < 50));
@@ -66,26 +66,28 @@ test('openLines truncates a long line and continues, however the input is split'
 
 test('openLines in a terminal obeys Ctrl-U after a long paste, and restores the mode', async () => {
   const modes: boolean[] = [];
-  const input = Object.assign(Readable.from([`${LONG}\x15short\r`]), {
+  const input = Object.assign(Readable.from([`${LONG_LINE}\x15short\r`]), {
     setRawMode: (isRaw: boolean) => modes.push(isRaw),
   });
   const lines = openLines({ input, output: new PassThrough().resume(), terminal: true }, 6);
-  assert.deepEqual(await allOf(lines), ['short']);
+  assert.deepEqual(await collectLines(lines), ['short']);
   assert.deepEqual(modes, [true, false]);
 });
 
 test('the prompts reject an over-long line, and accept the next one', async () => {
-  const taken: string[] = [];
-  const take = async (line: string) => `${taken.push(line)}`;
+  const accepted: string[] = [];
+  const accept = async (line: string) => `${accepted.push(line)}`;
   const outputs = [
-    await outputOf(`${LONG}\nvalue\n`, (input, output) => promptForValues(input, output, take)),
-    await outputOf(`set A ${LONG}\nstatus\n`, (input, output) => {
+    await runPrompt(`${LONG_LINE}\nvalue\n`, (input, output) =>
+      promptForValues(input, output, accept),
+    ),
+    await runPrompt(`set A ${LONG_LINE}\nstatus\n`, (input, output) => {
       const prompt = new ClusterPrompt({ input, output, isTerminal: false, complete: () => [] });
-      return prompt.run(async (line) => void take(line), new AbortController().signal);
+      return prompt.run(async (line) => void accept(line), new AbortController().signal);
     }),
-    await outputOf(`cluster A\nsubmit A ${LONG}\nshow\n`, promptForCommands),
+    await runPrompt(`cluster A\nsubmit A ${LONG_LINE}\nshow\n`, promptForCommands),
   ];
-  assert.deepEqual(taken, ['value', 'status']);
+  assert.deepEqual(accepted, ['value', 'status']);
   assert.match(outputs[2] ?? '', /A is down/);
   for (const output of outputs) {
     assert.match(output, /the line is longer than the limit of [0-9]+ bytes/);
@@ -96,10 +98,10 @@ test('the prompts reject an over-long line, and accept the next one', async () =
 test('a long line in a trace, history or story is reported with its line number', async (t) => {
   const path = join(temporaryDirectory(t), 'long');
   for (const end of ['', '\n']) {
-    writeFileSync(path, `\n${LONG}${end}`);
-    const why = /long:2 is longer than the limit of 1048576 bytes: expected [ a-zA-Z]+$/;
-    assert.throws(() => readTraces([path]), why);
-    assert.throws(() => readHistory([path]), why);
+    writeFileSync(path, `\n${LONG_LINE}${end}`);
+    const pattern = /long:2 is longer than the limit of 1048576 bytes: expected [ a-zA-Z]+$/;
+    assert.throws(() => readTraces([path]), pattern);
+    assert.throws(() => readHistory([path]), pattern);
   }
   const { code, stderr } = await run('src/programs/story/story.ts', path);
   assert.equal(code, 1);

@@ -15,20 +15,21 @@ import { PROJECT } from '../support/project.ts';
 const SHELL = '/bin/bash';
 const skip = !existsSync(SHELL) && 'it needs bash and process groups';
 
-const fileOf = (script: string) => /^node --import tsx (\S+\.ts)$/.exec(SCRIPTS[script] ?? '')?.[1];
+const scriptFile = (script: string) =>
+  /^node --import tsx (\S+\.ts)$/.exec(SCRIPTS[script] ?? '')?.[1];
 
 /** Returns a directory with the scripts `start`, `server` and `client`. */
-async function projectCopy(t: TestContext): Promise<string> {
+async function copyProject(t: TestContext): Promise<string> {
   const directory = temporaryDirectory(t);
   const ports = await freePorts(3);
   const scripts = ['start', 'server', 'client'].map((name) => {
-    const bundle = readFileSync(scriptOf(fileOf(name) ?? ''), 'utf8');
-    const moved = bundle.replaceAll(
+    const bundle = readFileSync(scriptOf(scriptFile(name) ?? ''), 'utf8');
+    const patched = bundle.replaceAll(
       /(?<="127\.0\.0\.1:)123([4-6])"/g,
       (_, n) => `${ports[n - 4]}"`,
     );
-    assert.ok(moved.includes(`127.0.0.1:${ports[0]}`), 'config.ts is part of the bundle');
-    writeFileSync(join(directory, `${name}.mjs`), moved);
+    assert.ok(patched.includes(`127.0.0.1:${ports[0]}`), 'config.ts is part of the bundle');
+    writeFileSync(join(directory, `${name}.mjs`), patched);
     return [name, `node ${name}.mjs`];
   });
   const manifest = { scripts: Object.fromEntries(scripts) };
@@ -62,11 +63,11 @@ function npm(t: TestContext, cwd: string, ...args: string[]) {
 }
 
 test('npm run client reaches the cluster of npm start, which Ctrl-C stops', { skip }, async (t) => {
-  const project = await projectCopy(t);
+  const project = await copyProject(t);
   const cluster = npm(t, project, 'start');
   await cluster.prints(/try: npm run client A hello\n(?:[\s\S]*?listens on){3}/);
-  const fired = await npm(t, project, 'run', 'client', 'A', 'hello').ended;
-  assert.equal(fired.code, 0, fired.output);
+  const clientExit = await npm(t, project, 'run', 'client', 'A', 'hello').ended;
+  assert.equal(clientExit.code, 0, clientExit.output);
   await cluster.prints(/"hello"/);
 
   const second = npm(t, project, 'start');
@@ -78,7 +79,7 @@ test('npm run client reaches the cluster of npm start, which Ctrl-C stops', { sk
 });
 
 test('one Ctrl-C stops npm run server cleanly', { skip }, async (t) => {
-  const server = npm(t, await projectCopy(t), 'run', 'server', 'a', '--', '--master');
+  const server = npm(t, await copyProject(t), 'run', 'server', 'a', '--', '--master');
   await server.prints(/with a new state/);
   server.pressCtrlC();
   const { code, output } = await server.ended;
@@ -89,8 +90,8 @@ test('one Ctrl-C stops npm run server cleanly', { skip }, async (t) => {
 test('npm run client fails if a flag is given without --', { skip }, async (t) => {
   // Only this package's own scripts get the hint, so it runs in the project itself.
   const { clusterFile } = await prepareCluster(t);
-  const typed = ['A', 'hello', '--wait', '--', '--cluster', clusterFile];
-  const client = npm(t, PROJECT, 'run', 'client', ...typed);
+  const args = ['A', 'hello', '--wait', '--', '--cluster', clusterFile];
+  const client = npm(t, PROJECT, 'run', 'client', ...args);
   const { code, output } = await client.ended;
   assert.notEqual(code, 0);
   // From version 12 on, npm refuses the flag itself.
@@ -98,7 +99,7 @@ test('npm run client fails if a flag is given without --', { skip }, async (t) =
 });
 
 test('the help of every program has a description and an example', async () => {
-  const files = Object.keys(SCRIPTS).flatMap((script) => fileOf(script) ?? []);
+  const files = Object.keys(SCRIPTS).flatMap((script) => scriptFile(script) ?? []);
   for (const file of files.filter((name) => name !== 'test/long.ts')) {
     const { code, stdout } = await run(file, '--help');
     assert.equal(code, 0, file);

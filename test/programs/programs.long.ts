@@ -23,9 +23,9 @@ import {
 suite('The client', () => {
   test('sends values with any characters, up to the size limit, intact', async (t) => {
     const cluster = await startCluster(t);
-    const nasty = '\u001b[2J\u0007\n\u202e "quoted" \\ 🦉 __proto__';
-    await client(cluster, 'A', nasty);
-    await cluster.waitFor('agreement', () => cluster.agreesOn(nasty));
+    const specialCharacters = '\u001b[2J\u0007\n\u202e "quoted" \\ 🦉 __proto__';
+    await client(cluster, 'A', specialCharacters);
+    await cluster.waitFor('agreement', () => cluster.agreesOn(specialCharacters));
     const longest = 'x'.repeat(MAX_VALUE_BYTES - 2);
     await client(cluster, 'A', longest);
     await cluster.waitFor('agreement', () => cluster.agreesOn(longest));
@@ -38,18 +38,18 @@ suite('The client', () => {
 
   test('refuses a value that is one byte too long, and names the limit in its help', async () => {
     const exit = await run('client.ts', 'A', 'x'.repeat(MAX_VALUE_BYTES - 1));
-    assertEnds(exit, 2, /32769 bytes.* limit is 32768 bytes/);
+    assertFails(exit, 2, /32769 bytes.* limit is 32768 bytes/);
     assert.match((await run('client.ts', '--help', 'all')).stdout, /32768 bytes/);
   });
 
   test('reports that no server listens', async (t) => {
     const cluster = await prepareCluster(t);
-    assertEnds(await client(cluster, 'A', 'hello'), 1, /nobody listens on 127\.0\.0\.1:/);
+    assertFails(await client(cluster, 'A', 'hello'), 1, /nobody listens on 127\.0\.0\.1:/);
   });
 
   test('names the known servers if one is unknown', async () => {
-    assertEnds(await run('client.ts', 'X', 'hello'), 1, /no server X .* none of A, B, C has said/);
-    assertEnds(await run('client.ts', 'A'), 2, /there is no value/);
+    assertFails(await run('client.ts', 'X', 'hello'), 1, /no server X .* none of A, B, C has said/);
+    assertFails(await run('client.ts', 'A'), 2, /there is no value/);
   });
 });
 
@@ -63,31 +63,31 @@ suite('A server', () => {
   });
 
   test('refuses wrong arguments with exit code 2', async () => {
-    assertEnds(await run('server.ts', 'X'), 2, /no server X .* only A, B, C/);
-    assertEnds(await run('server.ts', 'A', '--drop', '2'), 2, /--drop must be/);
-    assertEnds(await run('server.ts', 'A', '--cluster', 'nowhere'), 2, /nowhere cannot be used/);
-    assertEnds(await run('server.ts', 'A', '--nonsense'), 2, /unknown option '--nonsense'/);
+    assertFails(await run('server.ts', 'X'), 2, /no server X .* only A, B, C/);
+    assertFails(await run('server.ts', 'A', '--drop', '2'), 2, /--drop must be/);
+    assertFails(await run('server.ts', 'A', '--cluster', 'nowhere'), 2, /nowhere cannot be used/);
+    assertFails(await run('server.ts', 'A', '--nonsense'), 2, /unknown option '--nonsense'/);
   });
 
   test('refuses to start twice, and does not touch the state of the running one', async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });
     const second = await run('server.ts', ...cluster.server('A').commandLine());
-    assertEnds(second, 1, /127\.0\.0\.1:[0-9]+ is in use: is this server running already\?/);
+    assertFails(second, 1, /127\.0\.0\.1:[0-9]+ is in use: is this server running already\?/);
     await cluster.propose('A', 'hello');
     await cluster.waitFor('agreement', () => cluster.agreesOn('hello'));
   });
 
   test('refuses to listen on an address that is not local', async (t) => {
     const cluster = await prepareCluster(t, { uids: ['A'] });
-    const elsewhere = `192.0.2.1:${cluster.server('A').port}`; // reserved for examples
-    writeFileSync(cluster.clusterFile, JSON.stringify({ A: elsewhere }));
+    const foreignAddress = `192.0.2.1:${cluster.server('A').port}`; // reserved for examples
+    writeFileSync(cluster.clusterFile, JSON.stringify({ A: foreignAddress }));
     const exit = await run('server.ts', ...cluster.server('A').commandLine('--trust-network'));
-    assertEnds(exit, 1, /192\.0\.2\.1:\d+ does not belong to this machine/);
+    assertFails(exit, 1, /192\.0\.2\.1:\d+ does not belong to this machine/);
   });
 });
 
 suite('A server exits and leaves its state file unchanged if the file is:', () => {
-  const good = {
+  const validState = {
     uid: 'A',
     instanceNumber: 5,
     currentValue: 'old',
@@ -99,40 +99,40 @@ suite('A server exits and leaves its state file unchanged if the file is:', () =
     acceptedId: { number: 7, uid: 'C' },
     acceptedValue: { update: 'x', id: 'C-00000000-1' },
   };
-  const bad: [string, string, RegExp][] = [
+  const invalidStates: [string, string, RegExp][] = [
     ['empty', '', /it is empty/],
-    ['truncated', JSON.stringify(good).slice(0, -20), /it is not JSON/],
+    ['truncated', JSON.stringify(validState).slice(0, -20), /it is not JSON/],
     ['not JSON', 'hello', /it is not JSON/],
     ['null', 'null', /does not hold a JSON object/],
-    ['from another server', JSON.stringify({ ...good, uid: 'B' }), /belongs to server "B"/],
+    ['from another server', JSON.stringify({ ...validState, uid: 'B' }), /belongs to server "B"/],
     [
       'inconsistent: promise below accepted id',
-      JSON.stringify({ ...good, promisedId: { number: 6, uid: 'C' } }),
+      JSON.stringify({ ...validState, promisedId: { number: 6, uid: 'C' } }),
       /its promised id is lower than its accepted id/,
     ],
     [
       'from another cluster',
-      JSON.stringify({ ...good, members: ['A', 'B', 'C', 'D', 'E'] }),
+      JSON.stringify({ ...validState, members: ['A', 'B', 'C', 'D', 'E'] }),
       /its state belongs to cluster A B C D E, not A B C\nTo keep the data, list/,
     ],
     [
       'corrupt: wrong checksum',
-      JSON.stringify({ checksum: '0123456789abcdef', ...good, members: ['A', 'B', 'C'] }),
+      JSON.stringify({ checksum: '0123456789abcdef', ...validState, members: ['A', 'B', 'C'] }),
       /its checksum is wrong: the content changed after it was saved/,
     ],
     [
       'missing its accepted value',
-      JSON.stringify({ ...good, acceptedValue: null }),
+      JSON.stringify({ ...validState, acceptedValue: null }),
       /without a value/,
     ],
-    ['missing a field', JSON.stringify({ ...good, lease: undefined }), /lease is missing/],
+    ['missing a field', JSON.stringify({ ...validState, lease: undefined }), /lease is missing/],
   ];
-  for (const [what, text, says] of bad) {
-    test(what, async (t) => {
+  for (const [title, text, pattern] of invalidStates) {
+    test(title, async (t) => {
       const { server, exit } = await startWithState(await prepareCluster(t), (path) => {
         writeFileSync(path, text);
       });
-      assertEnds(exit, 1, says);
+      assertFails(exit, 1, pattern);
       assert.match(exit.stderr, /A\.json/);
       assert.equal(readFileSync(server.stateFile, 'utf8'), text);
       assert.ok(server.events.some(({ event }) => event === 'fail'));
@@ -142,16 +142,16 @@ suite('A server exits and leaves its state file unchanged if the file is:', () =
   test('a symbolic link', async (t) => {
     const cluster = await prepareCluster(t);
     const target = join(cluster.directory, 'elsewhere.json');
-    writeFileSync(target, JSON.stringify(good));
+    writeFileSync(target, JSON.stringify(validState));
     const { exit } = await startWithState(cluster, (path) => symlinkSync(target, path));
-    assertEnds(exit, 1, /it is a symbolic link/);
-    assert.equal(readFileSync(target, 'utf8'), JSON.stringify(good));
+    assertFails(exit, 1, /it is a symbolic link/);
+    assert.equal(readFileSync(target, 'utf8'), JSON.stringify(validState));
   });
 
   test('(control: the valid file that these cases are derived from is accepted)', async (t) => {
     const cluster = await prepareCluster(t);
     mkdirSync(cluster.stateDirectory);
-    writeFileSync(cluster.server('A').stateFile, JSON.stringify(good));
+    writeFileSync(cluster.server('A').stateFile, JSON.stringify(validState));
     const server = cluster.server('A');
     await server.start();
     // The file is from an early version, without members or checksum. The server adds both.
@@ -166,20 +166,20 @@ suite('Servers that were started with different cluster files', () => {
     const [a, b, c] = cluster.servers;
     assert.ok(a && b && c);
     // This cluster file names only C, which is then a quorum of its own.
-    const alone = join(cluster.directory, 'alone.json');
-    writeFileSync(alone, JSON.stringify({ C: `127.0.0.1:${c.port}` }));
-    await c.start('--cluster', alone);
+    const singleServerFile = join(cluster.directory, 'alone.json');
+    writeFileSync(singleServerFile, JSON.stringify({ C: `127.0.0.1:${c.port}` }));
+    await c.start('--cluster', singleServerFile);
     await cluster.propose('C', 'hallo');
     await c.waitFor('the value', () => c.state?.currentValue === 'hallo');
 
     await Promise.all([a.start(), b.start()]);
     await c.waitForEvent('what A is', (event) => {
-      const isOfA = event.event === 'reject' && event.from === `127.0.0.1:${a.port}`;
-      return isOfA && event.why === 'its cluster is A B C, ours is C';
+      const isFromA = event.event === 'reject' && event.from === `127.0.0.1:${a.port}`;
+      return isFromA && event.why === 'its cluster is A B C, ours is C';
     });
     await c.interrupt();
     const exit = await run('server.ts', ...c.commandLine());
-    assertEnds(
+    assertFails(
       exit,
       1,
       /C\.json cannot be used: its state belongs to cluster C, not A B C\nTo keep the data/,
@@ -192,25 +192,25 @@ suite('A server exits with an error on a disk failure:', () => {
     const cluster = await prepareCluster(t);
     writeFileSync(cluster.stateDirectory, 'a file, not a directory');
     const exit = await run('server.ts', ...cluster.server('A').commandLine());
-    assertEnds(
+    assertFails(
       exit,
       1,
       /state directory .* cannot be used: .*; only a new server may use another --state-dir/,
     );
     const inside = await run('server.ts', 'A', '--state-dir', join(cluster.stateDirectory, 'in'));
-    assertEnds(inside, 1, /not a directory/);
+    assertFails(inside, 1, /not a directory/);
   });
 
   test('a trace file that cannot be opened', async (t) => {
     const cluster = await prepareCluster(t);
     const exit = await run('server.ts', ...cluster.server('A').commandLine('--trace', '/no/such'));
-    assertEnds(exit, 1, /trace file \/no\/such cannot be written: no such file or directory/);
+    assertFails(exit, 1, /trace file \/no\/such cannot be written: no such file or directory/);
   });
 
   test('a trace file that cannot grow', async (t) => {
     const cluster = await prepareCluster(t);
-    const exit = await onFullDisk(cluster.server('A').commandLine()).end();
-    assertEnds(exit, 1, /trace file .*A\.ndjson cannot be written: file too large \(EFBIG\)/);
+    const exit = await startOnFullDisk(cluster.server('A').commandLine()).end();
+    assertFails(exit, 1, /trace file .*A\.ndjson cannot be written: file too large \(EFBIG\)/);
     assert.equal(cluster.server('A').state, null);
   });
 
@@ -220,13 +220,13 @@ suite('A server exits with an error on a disk failure:', () => {
     await cluster.server('A').interrupt();
     await Promise.all([cluster.server('B').start(), cluster.server('C').start()]);
     const flags = ['--cluster', cluster.clusterFile, '--state-dir', cluster.stateDirectory];
-    const program = onFullDisk(['A', ...flags]);
+    const program = startOnFullDisk(['A', ...flags]);
     await cluster.server('B').waitForEvent('A has started', (event) => {
       return event.event === 'receive' && event.from === 'A';
     });
     await cluster.propose('A', 'hello');
     const exit = await program.end();
-    assertEnds(exit, 1, /state file .*A\.json cannot be written: file too large \(EFBIG\)/);
+    assertFails(exit, 1, /state file .*A\.json cannot be written: file too large \(EFBIG\)/);
     assert.doesNotMatch(exit.stdout, /prepare/);
     assert.deepEqual(cluster.states(), [null, null, null]);
   });
@@ -321,7 +321,7 @@ test('simulate --break exits with 1 if no violation is found', async () => {
 
 test('simulate --break suggests the closest name for an unknown rule', async () => {
   const exit = await run('src/programs/simulate.ts', '--break', 'amnesa');
-  assertEnds(
+  assertFails(
     exit,
     2,
     /^error: unknown --break name "amnesa" \(did you mean amnesia\?\); see --help$/m,
@@ -332,7 +332,7 @@ test('simulate refuses to start if its trace would overwrite an unrelated file',
   const cwd = temporaryDirectory(t);
   writeFileSync(join(cwd, 'violation.ndjson'), 'my notes\n');
   const exit = await new Program('src/programs/simulate.ts', ['--seed', '1'], { cwd }).end();
-  assertEnds(exit, 1, /violation\.ndjson exists, and is not the trace of an earlier run/);
+  assertFails(exit, 1, /violation\.ndjson exists, and is not the trace of an earlier run/);
   assert.equal(exit.stdout, '');
 });
 
@@ -343,15 +343,15 @@ test('a program exits by SIGINT when the reader of its stdout goes away', async 
   assert.deepEqual([signal, stderr], ['SIGINT', '']);
 });
 
-function assertEnds({ code, stdout, stderr }: Exit, exitCode: number, says: RegExp): void {
+function assertFails({ code, stdout, stderr }: Exit, exitCode: number, pattern: RegExp): void {
   assert.equal(code, exitCode, stderr);
-  assert.match(stderr, says);
+  assert.match(stderr, pattern);
   assert.match(stderr, /^error: .+\n(?:To .*\n(?:.+\n)*)?$/, 'one sentence, and only advice below');
   assert.doesNotMatch(stdout, /\n {4}at /, 'no stack');
 }
 
 /** Starts a server that cannot write a byte into any file, even as root. */
-function onFullDisk(args: readonly string[]): Program {
+function startOnFullDisk(args: readonly string[]): Program {
   const node = ['bash', '-c', 'trap "" XFSZ; ulimit -f 0; exec "$0" "$@"', process.execPath];
   return new Program('server.ts', args, { node });
 }
@@ -363,10 +363,10 @@ async function startWithState(cluster: Cluster, write: (path: string) => void) {
   return { server, exit: await run('server.ts', ...server.commandLine()) };
 }
 
-function isReign(event: Server['events'][number]): boolean {
+function isOwnLease(event: Server['events'][number]): boolean {
   return event.event === 'lease' && event.what === 'ours';
 }
 
 function isMaster({ events }: Server): boolean {
-  return events.some(isReign);
+  return events.some(isOwnLease);
 }

@@ -48,8 +48,8 @@ suite('A server', () => {
 
   test('without a store refuses a query, and says that it has no store', async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });
-    const ask = ['A', '--read', 'get color', '--cluster', cluster.clusterFile];
-    const { code, stderr } = await run('client.ts', ...ask);
+    const args = ['A', '--read', 'get color', '--cluster', cluster.clusterFile];
+    const { code, stderr } = await run('client.ts', ...args);
     assert.deepEqual([code, /this server is not a store/.test(stderr)], [1, true], stderr);
     assert.match(cluster.server('A').program.stdout, /A ←cl query +"get color"\n/);
   });
@@ -73,7 +73,7 @@ suite('A server', () => {
 });
 
 suite('A message that a server rejects', () => {
-  const lines: [string, string | Uint8Array, RegExp][] = [
+  const invalidDatagrams: [string, string | Uint8Array, RegExp][] = [
     ['not JSON', 'hello', /not JSON/],
     ['an unknown type', '{"type":"toString","seq":1}', /unknown type/],
     [
@@ -87,7 +87,7 @@ suite('A message that a server rejects', () => {
       '{"type":"sync_request","seq":1,"cluster":"A B","instanceNumber":1,"digest":""}',
       /its cluster is A B, ours is A/,
     ],
-    ['a value too long', propose('x'.repeat(MAX_VALUE_BYTES)), /invalid value/],
+    ['a value too long', encodeProposal('x'.repeat(MAX_VALUE_BYTES)), /invalid value/],
     ['a lone surrogate', '{"type":"propose","seq":1,"value":"\\ud800"}', /invalid value/],
     ['deep nesting', '['.repeat(60_000), /not JSON/],
     ['nothing at all', '', /not JSON/],
@@ -96,19 +96,19 @@ suite('A message that a server rejects', () => {
   test('changes nothing, and causes a line and an event', async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });
     const server = cluster.server('A');
-    for (const [, bytes] of lines) await sendBytes(server.port, bytes);
+    for (const [, bytes] of invalidDatagrams) await sendBytes(server.port, bytes);
     await cluster.propose('A', 'the end');
     await cluster.waitFor('the end', () => cluster.agreesOn('the end'));
 
     const rejects = server.events.flatMap((event) => (event.event === 'reject' ? [event.why] : []));
-    assert.equal(rejects.length, lines.length);
-    for (const [what, , says] of lines)
+    assert.equal(rejects.length, invalidDatagrams.length);
+    for (const [description, , pattern] of invalidDatagrams)
       assert.ok(
-        rejects.some((why) => says.test(why)),
-        what,
+        rejects.some((reason) => pattern.test(reason)),
+        description,
       );
     assert.equal(server.state?.instanceNumber, 2);
-    assert.equal(server.program.stdout.match(/reject/g)?.length, lines.length);
+    assert.equal(server.program.stdout.match(/reject/g)?.length, invalidDatagrams.length);
   });
 });
 
@@ -125,8 +125,8 @@ test('a failing program flushes its output to a slow reader', NEEDS_ASYNC_PIPES,
   const args = ['--import', 'tsx', '--input-type=module', '--eval', code];
   const program = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
   const exited = once(program, 'exit');
-  const [complaint] = await once(program.stderr.setEncoding('utf8'), 'data');
-  assert.equal(complaint, 'error: it failed\n');
+  const [errorOutput] = await once(program.stderr.setEncoding('utf8'), 'data');
+  assert.equal(errorOutput, 'error: it failed\n');
   assert.equal((await text(program.stdout)).length, 5_000 * 100); // more than a pipe holds
   assert.deepEqual(await exited, [1, null]);
 });
@@ -140,6 +140,6 @@ suite('Server shutdown', () => {
   });
 });
 
-function propose(value: string): string {
+function encodeProposal(value: string): string {
   return JSON.stringify({ type: 'propose', seq: 0, value });
 }

@@ -11,9 +11,9 @@ test('Bell.watch passes the canonical path of a directory to fs.watch', (t) => {
   const directory = temporaryDirectory(t);
   const watch = t.mock.method(fs, 'watch');
   syncBuiltinESMExports();
-  const bell = new Bell();
-  t.after(() => bell.close());
+  const waiter = new Bell();
+  t.after(() => waiter.close());
 
-  bell.watch(`${directory}${sep}.`);
+  waiter.watch(`${directory}${sep}.`);
   assert.equal(watch.mock.calls[0]?.arguments[0], directory);
 });

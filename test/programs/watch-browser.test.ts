@@ -21,17 +21,17 @@ suite('The live page in a browser', { skip }, () => {
 
   test('shows the same as the static diagram of the run', async (t) => {
     const events = eventsOfStory('02-duel');
-    const show = await Show.open(t);
+    const live = await Show.open(t);
     for (let from = 0; from < events.length; from += 20) {
-      await show.take(events.slice(from, from + 20));
+      await live.take(events.slice(from, from + 20));
     }
     const diagram = diagramOf(events);
-    await show.page.evaluate('window.scrollTo(0, 0)');
-    await assertHasItsPlaces(show.page, diagram);
+    await live.page.evaluate('window.scrollTo(0, 0)');
+    await assertHasItsPlaces(live.page, diagram);
 
-    const still = await openPage(t);
-    await load(t, still, pageOf(diagram));
+    const staticPage = await openPage(t);
+    await load(t, staticPage, pageOf(diagram));
     const textsOf = (page: Page) => page.locator('#rows text, #heads text').allInnerTexts();
-    assert.deepEqual(await textsOf(show.page), await textsOf(still));
+    assert.deepEqual(await textsOf(live.page), await textsOf(staticPage));
   });
 });

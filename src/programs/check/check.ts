@@ -30,7 +30,7 @@ servers must have the same links, and the same state after the same link. Nothin
 The clocks of the machines must agree within half a second.
 
 The invariants:
-${INVARIANTS.map(({ number, name, sentence }) => `  ${number}. ${name}: ${sentence}`).join('\n')}
+${INVARIANTS.map(({ number, name, sentence: summary }) => `  ${number}. ${name}: ${summary}`).join('\n')}
 
 Examples:
   npm run check -- a.ndjson b.ndjson c.ndjson
@@ -52,10 +52,10 @@ await runProgram(async (args) => {
     throw new UsageError("missing required argument 'traces'; see --help");
   }
   const checkFiles = isStore ? checkLogFiles : checkTraceFiles;
-  const isRight =
+  const hasPassed =
     (paths.length === 0 || checkFiles(paths, isHealed)) &&
     (history.length === 0 || checkHistoryFiles(history));
-  process.exitCode = isRight ? 0 : 1;
+  process.exitCode = hasPassed ? 0 : 1;
 });
 
 function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
@@ -71,47 +71,47 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
       return traces.cutAt;
     },
   };
-  const checked = checkTraces(run, isHealed);
-  for (const remark of [...traces.remarks, ...checked.remarks]) say(`note: ${remark}`);
-  if (checked.events === 0) {
+  const result = checkTraces(run, isHealed);
+  for (const remark of [...traces.remarks, ...result.remarks]) print(`note: ${remark}`);
+  if (result.events === 0) {
     const advice = 'start the servers with --trace FILE, and name these files';
     throw new Failure(`nothing was checked: there is no event in ${paths.join(', ')}; ${advice}`);
   }
-  for (const path of traces.silent) say(`note: there is no event in ${path}`);
+  for (const path of traces.silent) print(`note: there is no event in ${path}`);
   const missing = traces.uids.filter((uid) => !traces.traced.includes(uid));
   if (missing.length > 0) {
-    say(
+    print(
       `note: no trace of ${missing.join(', ')}: invariants 1, 2, 3 and 9 are only partly checked`,
     );
   }
-  const { violation } = checked;
+  const { violation } = result;
   if (violation !== null) {
     const lines = describeViolation(violation, (event) => traces.placeOf(event));
-    for (const line of lines) say(line);
+    for (const line of lines) print(line);
     return false;
   }
-  const isWhole = isHealed && traces.cutAt === null;
-  const which = isWhole ? 'all invariants hold' : 'all invariants but 10 hold';
-  say(`${checked.events} events of ${traced.join(', ')}: ${which}`);
+  const isLivenessChecked = isHealed && traces.cutAt === null;
+  const verdict = isLivenessChecked ? 'all invariants hold' : 'all invariants but 10 hold';
+  print(`${result.events} events of ${traced.join(', ')}: ${verdict}`);
   return true;
 }
 
 function checkLogFiles(paths: readonly string[], isHealed: boolean): boolean {
-  const { isSame, isLevel, sentence } = compareLogFiles(paths);
-  say(sentence);
-  return isSame && (isLevel || !isHealed);
+  const { isSame, isLevel: isCaughtUp, sentence: summary } = compareLogFiles(paths);
+  print(summary);
+  return isSame && (isCaughtUp || !isHealed);
 }
 
 function checkHistoryFiles(paths: readonly string[]): boolean {
-  const { isRight, lines, operations, ofStore } = checkHistory(paths);
-  if (operations.length + ofStore.length === 0) {
+  const { isRight: hasPassed, lines, operations, ofStore: storeOperations } = checkHistory(paths);
+  if (operations.length + storeOperations.length === 0) {
     const why = `there is no operation in ${paths.join(', ')}`;
     throw new Failure(`nothing was checked: ${why}; see --help for the format of a history`);
   }
-  for (const line of lines) say(line);
-  return isRight;
+  for (const line of lines) print(line);
+  return hasPassed;
 }
 
-function say(line: string): void {
+function print(line: string): void {
   console.log(printable(line));
 }

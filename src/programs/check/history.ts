@@ -22,24 +22,24 @@ export interface CheckedHistory extends History {
  * input is invalid.
  */
 export function checkHistory(paths: readonly string[]): CheckedHistory {
-  const { operations, ofStore, remarks } = readHistory(paths);
-  const contradiction = contradictionIn({ operations, ofStore });
-  const isRight = contradiction === null;
-  const kind = ofStore.length > 0 ? 'store' : 'register';
-  const verdict = `the answers are ${isRight ? '' : 'not '}those of one ${kind}`;
+  const { operations, ofStore: storeOperations, remarks } = readHistory(paths);
+  const contradiction = contradictionIn({ operations, ofStore: storeOperations });
+  const isLinearizable = contradiction === null;
+  const kind = storeOperations.length > 0 ? 'store' : 'register';
+  const verdict = `the answers are ${isLinearizable ? '' : 'not '}those of one ${kind}`;
   const lines = [
     ...remarks.map((remark) => `note: ${remark}`),
-    `${sizeOf([...operations, ...ofStore])}: ${verdict}`,
+    `${summarizeHistory([...operations, ...storeOperations])}: ${verdict}`,
   ];
-  if (!isRight) lines.push(headlineOf(INVARIANT), `  ${contradiction}`);
-  return { operations, ofStore, isRight, lines };
+  if (!isLinearizable) lines.push(headlineOf(INVARIANT), `  ${contradiction}`);
+  return { operations, ofStore: storeOperations, isRight: isLinearizable, lines };
 }
 
 /** Summarizes a history: "12 operations of 3 clients (10 answered, 2 unknown)". */
-function sizeOf(operations: readonly Pick<Operation, 'client' | 'outcome'>[]): string {
+function summarizeHistory(operations: readonly Pick<Operation, 'client' | 'outcome'>[]): string {
   const clients = new Set(operations.map(({ client }) => client)).size;
-  const count = (wanted: Operation['outcome']) =>
-    operations.filter(({ outcome }) => outcome === wanted).length;
+  const count = (expected: Operation['outcome']) =>
+    operations.filter(({ outcome }) => outcome === expected).length;
   const refused = count('refused');
   const outcomes = [`${count('ok')} answered`, `${count('unknown')} unknown`];
   if (refused > 0) outcomes.push(`${refused} refused`);

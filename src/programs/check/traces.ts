@@ -36,28 +36,28 @@ export function checkTraces(run: Recorded, isHealed: boolean): Checked {
   const invariants = new Invariants(uids, traced, resumed);
   let violation: Violation | null = null;
   let count = 0;
-  let isCut = false;
+  let isPastCutoff = false;
   try {
     for (const event of events) {
       count += 1;
-      isCut ||= event === run.cutAt;
-      if (!isCut) violation ??= invariants.observe(event);
+      isPastCutoff ||= event === run.cutAt;
+      if (!isPastCutoff) violation ??= invariants.observe(event);
     }
   } catch (error) {
     if (violation === null) throw error; // an unreadable line must not hide an earlier violation
   }
-  violation ??= invariants.end(isHealed && !isCut);
+  violation ??= invariants.end(isHealed && !isPastCutoff);
   return { violation, events: count, remarks: invariants.remarks };
 }
 
 /** Formats a violation as lines: the invariant, the position in the run, and the reason. */
 export function describeViolation(
   violation: Violation,
-  placeOf: (event: TraceEvent) => string,
+  locate: (event: TraceEvent) => string,
 ): readonly string[] {
   const { event, why } = violation;
   const place = placeInRun(violation);
   const lines = [headlineOf(violation.invariant)];
-  if (event !== null) lines.push(`  ${placeOf(event)}: ${place}`);
+  if (event !== null) lines.push(`  ${locate(event)}: ${place}`);
   return [...lines, `  ${why}`];
 }

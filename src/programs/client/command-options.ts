@@ -18,13 +18,13 @@ export type CommandTask =
   | ({ readonly kind: 'hold' } & Holding)
   | ({ readonly kind: 'on change' } & Watched);
 
-const DEFAULT_FOR_MS = 30_000;
+const DEFAULT_LOCK_MS = 30_000;
 /** A shorter lock would leave no time to renew it. */
-const MIN_FOR_MS = 1_000;
-const RUNS_COMMAND = /^--(?:hold|on-change)(?:=|$)/;
+const MIN_LOCK_MS = 1_000;
+const COMMAND_FLAG = /^--(?:hold|on-change)(?:=|$)/;
 const HOLD_NEEDS_COMMAND = '--hold needs a command after --, as in --hold job -- ./backup.sh';
 
-export const HOLD_FOR_HELP = `with --hold: how long the lock lasts (default: ${DEFAULT_FOR_MS})`;
+export const HOLD_FOR_HELP = `with --hold: how long the lock lasts (default: ${DEFAULT_LOCK_MS})`;
 
 /**
  * Splits the arguments at the first `--` into the client's own and the command to run. Without
@@ -33,15 +33,15 @@ export const HOLD_FOR_HELP = `with --hold: how long the lock lasts (default: ${D
 export function splitAtCommand(
   args: readonly string[],
 ): readonly [readonly string[], readonly string[] | null] {
-  const at = args.indexOf('--');
-  const before = at < 0 ? args : args.slice(0, at);
-  if (!before.some((arg) => RUNS_COMMAND.test(arg))) return [args, null];
-  const isHelp = before.some((arg) => arg === '--help' || arg === '-h');
+  const separatorIndex = args.indexOf('--');
+  const clientArgs = separatorIndex < 0 ? args : args.slice(0, separatorIndex);
+  if (!clientArgs.some((arg) => COMMAND_FLAG.test(arg))) return [args, null];
+  const isHelp = clientArgs.some((arg) => arg === '--help' || arg === '-h');
   // Check this before parsing, which would report the command's flags as unknown options.
-  if (at < 0 && !isHelp && before.some((arg) => /^--hold/.test(arg))) {
+  if (separatorIndex < 0 && !isHelp && clientArgs.some((arg) => /^--hold/.test(arg))) {
     throw new UsageError(HOLD_NEEDS_COMMAND);
   }
-  return [before, at < 0 ? [] : args.slice(at + 1)];
+  return [clientArgs, separatorIndex < 0 ? [] : args.slice(separatorIndex + 1)];
 }
 
 /**
@@ -49,17 +49,18 @@ export function splitAtCommand(
  * `UsageError` if the flags are invalid.
  */
 export function commandTaskOf(
-  { hold: name, for: forMs, onChange: key, wait }: CommandFlags,
+  { hold: name, for: lifetimeText, onChange: key, wait }: CommandFlags,
   command: readonly string[] | null,
   value: string | undefined,
-  isQuestion: boolean,
+  hasOtherAction: boolean,
 ): CommandTask | null {
-  if (name === undefined && forMs !== undefined) throw new UsageError('--for requires --hold');
+  if (name === undefined && lifetimeText !== undefined)
+    throw new UsageError('--for requires --hold');
   if (name === undefined && key === undefined) return null;
   if (name !== undefined && key !== undefined) {
     throw new UsageError('--hold cannot be combined with --on-change');
   }
-  if (value !== undefined || wait || isQuestion) {
+  if (value !== undefined || wait || hasOtherAction) {
     const flag = name === undefined ? '--on-change' : '--hold';
     throw new UsageError(`${flag} takes no value and no other action; put its command after --`);
   }
@@ -68,19 +69,21 @@ export function commandTaskOf(
     throw new UsageError(`a key must have 1 to ${MAX_KEY_LENGTH} characters`);
   }
   if (command === null || command.length === 0) throw new UsageError(HOLD_NEEDS_COMMAND);
-  return holdTask(name ?? '', forMs, command);
+  return parseHoldTask(name ?? '', lifetimeText, command);
 }
 
-function holdTask(
+function parseHoldTask(
   name: string,
-  forMs: string | undefined,
+  lifetimeText: string | undefined,
   command: readonly string[],
 ): CommandTask {
   if (!isLockName(name)) {
     const why = 'a lock name must be 1 to 64 printable ASCII characters, without spaces or quotes';
     throw new UsageError(`${why}, not ${JSON.stringify(name)}`);
   }
-  const ms =
-    forMs === undefined ? DEFAULT_FOR_MS : wholeNumber('--for', forMs, MIN_FOR_MS, MOST_LOCK_MS);
-  return { kind: 'hold', name, forMs: ms, command };
+  const lifetimeMs =
+    lifetimeText === undefined
+      ? DEFAULT_LOCK_MS
+      : wholeNumber('--for', lifetimeText, MIN_LOCK_MS, MOST_LOCK_MS);
+  return { kind: 'hold', name, forMs: lifetimeMs, command };
 }

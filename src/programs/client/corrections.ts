@@ -8,49 +8,50 @@ import { commandLine } from '../../shell/runtime/invocation.ts';
 import { UID } from '../../wire/shapes.ts';
 
 /** Flags that make a complete request without a further argument. */
-const QUESTIONS = ['--status', '--watch', '--members', '--read'];
+const QUERY_FLAGS = ['--status', '--watch', '--members', '--read'];
 /** Flags with which the client takes neither a value nor a query. */
-const NO_VALUE = '--status --watch --members --transfer --add --remove --replace --on-change'.split(
-  ' ',
-);
+const NO_VALUE_FLAGS =
+  '--status --watch --members --transfer --add --remove --replace --on-change'.split(' ');
 
 const isServer = (word: string) => UID.test(normalUid(word));
 
 /**
- * Corrects a value that lacks its quotes, or that starts with a dash. `meant` is `typed` with its
+ * Corrects a value that lacks its quotes, or that starts with a dash. `suggestedOperands` is `typedArgs` with its
  * flags respelled. Returns null if the value is not the problem.
  */
 export function correctValue(
   command: Command,
-  typed: readonly string[],
-  meant: readonly string[],
+  typedArgs: readonly string[],
+  respelledArgs: readonly string[],
 ): Correction | null {
   // In `A hello wait` the last word is a flag. In `A do not wait here` it is not.
-  const isRespelled = classify(command, meant).operands.length <= 2;
-  const sorted = classify(command, isRespelled ? meant : typed);
-  const { operands, unknown } = sorted;
+  const isRespelled = classify(command, respelledArgs).operands.length <= 2;
+  const classified = classify(command, isRespelled ? respelledArgs : typedArgs);
+  const { operands, unknown } = classified;
   const isFlag = (word: string) => findOption(command, word) !== undefined;
-  const hasServer = isServer(operands[0] ?? '') && !sorted.options.includes('--any');
-  let server: readonly string[] = [];
-  if (hasServer) server = operands.slice(0, 1);
-  else if (!sorted.options.includes('--any')) server = ['--any'];
+  const hasServer = isServer(operands[0] ?? '') && !classified.options.includes('--any');
+  let serverArgs: readonly string[] = [];
+  if (hasServer) serverArgs = operands.slice(0, 1);
+  else if (!classified.options.includes('--any')) serverArgs = ['--any'];
   const words = operands.slice(hasServer ? 1 : 0);
   if (unknown.length === 1 && words.length === 0 && hasServer) {
-    if (sorted.options.some((flag) => NO_VALUE.includes(flag) || flag === '--read')) return null;
+    if (classified.options.some((flag) => NO_VALUE_FLAGS.includes(flag) || flag === '--read'))
+      return null;
     const why = `unknown option '${unknown[0]}' (see --help); if it is the value, it goes after --`;
-    return { why, args: [...server, ...sorted.options, '--', ...unknown] };
+    return { why, args: [...serverArgs, ...classified.options, '--', ...unknown] };
   }
   const [first = '', ...others] = words;
   if (unknown.length > 0 || operands.length <= 2 || isFlag(first)) return null;
   if (first.startsWith('-') && isFlag(others[0] ?? '')) {
     const why = 'too many arguments: flags go before --, and only the value after it';
-    return { why, args: [...server, ...sorted.options, ...others, '--', first] };
+    return { why, args: [...serverArgs, ...classified.options, ...others, '--', first] };
   }
-  if (others.some(isFlag) || sorted.options.some((flag) => NO_VALUE.includes(flag))) return null;
+  if (others.some(isFlag) || classified.options.some((flag) => NO_VALUE_FLAGS.includes(flag)))
+    return null;
   const value = words.join(' ');
   const args = value.startsWith('-')
-    ? [...server, ...sorted.options, '--', value]
-    : [...server, value, ...sorted.options];
+    ? [...serverArgs, ...classified.options, '--', value]
+    : [...serverArgs, value, ...classified.options];
   return { why: 'a value of several words needs quotes', args };
 }
 
@@ -69,21 +70,23 @@ export function serverNamed(
     if (args.includes('--')) throw new UsageError(`${describe(error)}; see --help`);
     const [server = 'A'] = chosenCluster(command.opts()['cluster']).keys();
     const { options } = classify(command, respelled(command, args));
-    const takesNoValue = options.some((flag) => NO_VALUE.includes(flag));
-    const meant = takesNoValue ? [server] : operandsMeant(command, server, first, second);
-    const isValue = meant[1]?.startsWith(first) === true;
+    const takesNoValue = options.some((flag) => NO_VALUE_FLAGS.includes(flag));
+    const suggestedOperands = takesNoValue
+      ? [server]
+      : guessOperands(command, server, first, second);
+    const isValue = suggestedOperands[1]?.startsWith(first) === true;
     const advice = isValue ? 'to send it as a value, name a server first' : 'try';
-    const corrected = commandLine(command.name(), [...meant, ...options]);
+    const corrected = commandLine(command.name(), [...suggestedOperands, ...options]);
     throw new UsageError(`${describe(error)}; ${advice}: ${corrected}`);
   }
 }
 
-function operandsMeant(command: Command, server: Uid, first: string, second?: string): string[] {
+function guessOperands(command: Command, server: Uid, first: string, second?: string): string[] {
   const flag = findOption(command, `--${first}`)?.long ?? '';
   if (flag === '--help') return [flag];
-  const isQuestion = QUESTIONS.includes(flag);
-  const word = isQuestion ? flag : first;
+  const isQueryFlag = QUERY_FLAGS.includes(flag);
+  const word = isQueryFlag ? flag : first;
   if (second === undefined) return [server, word];
   if (isServer(second)) return [second, word];
-  return isQuestion ? [server, word, second] : [server, `${first} ${second}`];
+  return isQueryFlag ? [server, word, second] : [server, `${first} ${second}`];
 }

@@ -23,37 +23,38 @@ export interface Watched {
 }
 
 const POLL_INTERVAL_MS = 500;
-const ANSWER_WITHIN_MS = 5_000;
+const REQUEST_TIMEOUT_MS = 5_000;
 
 /** Polls the key until `signal` aborts. On each change, calls `show` or runs the command. */
 export async function onChange(
-  ask: Ask,
+  sendRequest: Ask,
   { key, command }: Watched,
-  show: (held: Held) => void,
+  show: (keyState: Held) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const query = `entry ${spelled(key)}`;
-  let inquiry: Inquiry = { type: 'quorum_query', query };
+  let request: Inquiry = { type: 'quorum_query', query };
   let latest: string | null | undefined;
-  let isSilent = false;
-  const end = aborted(signal);
+  let isUnreachable = false;
+  const abortion = aborted(signal);
   while (!signal.aborted) {
-    const ended = await Promise.race([ask(inquiry, ANSWER_WITHIN_MS), end]);
-    if (ended === null) return;
-    if (ended.outcome === 'refused') {
-      if (inquiry.type === 'query') throw new Failure(`refused permanently: ${ended.lastWord}`);
-      inquiry = { type: 'query', query, isLocal: false };
+    const result = await Promise.race([sendRequest(request, REQUEST_TIMEOUT_MS), abortion]);
+    if (result === null) return;
+    if (result.outcome === 'refused') {
+      if (request.type === 'query') throw new Failure(`refused permanently: ${result.lastWord}`);
+      request = { type: 'query', query, isLocal: false };
       continue;
     }
-    const found = ended.outcome === 'answered' && ended.reply.type === 'found' ? ended.reply : null;
-    if (found === null && !isSilent)
+    const reply =
+      result.outcome === 'answered' && result.reply.type === 'found' ? result.reply : null;
+    if (reply === null && !isUnreachable)
       console.error(`cannot read the current value of ${printable(key)}: no server answers`);
-    isSilent = found === null;
-    if (found !== null && found.found !== latest) {
-      latest = found.found;
-      const held = parseEntry(key, latest);
-      if (command.length === 0) show(held);
-      else await run(command, held, signal);
+    isUnreachable = reply === null;
+    if (reply !== null && reply.found !== latest) {
+      latest = reply.found;
+      const keyState = parseEntry(key, latest);
+      if (command.length === 0) show(keyState);
+      else await runCommand(command, keyState, signal);
     }
     await pause(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
   }
@@ -65,28 +66,28 @@ function parseEntry(key: string, entry: string | null): Held {
 }
 
 /** Runs the command and waits for it. A failure is printed, and does not stop the polling. */
-function run(
+function runCommand(
   [program = '', ...args]: readonly string[],
   { key, value, version }: Held,
   signal: AbortSignal,
 ): Promise<void> {
   const { KEY_VALUE: _, KEY_VERSION: __, ...inherited } = process.env;
-  const held = value === null ? {} : { KEY_VALUE: value, KEY_VERSION: `${version}` };
-  const env = { ...inherited, KEY_NAME: key, ...held };
-  const complain = (why: string) => console.error(`error: ${program} ${why}`);
-  return new Promise((done) => {
+  const valueEnv = value === null ? {} : { KEY_VALUE: value, KEY_VERSION: `${version}` };
+  const env = { ...inherited, KEY_NAME: key, ...valueEnv };
+  const printError = (why: string) => console.error(`error: ${program} ${why}`);
+  return new Promise((resolve) => {
     if (`${key}${value}`.includes('\0')) {
-      complain('cannot be passed a value that contains a zero byte');
-      return done();
+      printError('cannot be passed a value that contains a zero byte');
+      return resolve();
     }
     const child = spawn(program, args, { stdio: 'inherit', env, signal });
     child.once('error', (error) => {
-      if (!signal.aborted) complain(`cannot be run: ${describe(error)}`);
-      if (child.pid === undefined) done();
+      if (!signal.aborted) printError(`cannot be run: ${describe(error)}`);
+      if (child.pid === undefined) resolve();
     });
-    child.once('exit', (code, killed) => {
-      if (code !== 0 && !signal.aborted) complain(`ended with ${code ?? killed}`);
-      done();
+    child.once('exit', (code, exitSignal) => {
+      if (code !== 0 && !signal.aborted) printError(`ended with ${code ?? exitSignal}`);
+      resolve();
     });
   });
 }

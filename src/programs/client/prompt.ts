@@ -44,7 +44,7 @@ export async function promptForValues(
 class ValuePrompt {
   readonly #lines: Interface;
   readonly #output: NodeJS.WritableStream;
-  readonly #set: SetValue;
+  readonly #setValue: SetValue;
   readonly #interruption: Promise<null>;
   #isOpen = true;
   #isInterrupted = false;
@@ -55,16 +55,16 @@ class ValuePrompt {
   constructor(lines: Interface, output: NodeJS.WritableStream, set: SetValue) {
     this.#lines = lines;
     this.#output = output;
-    this.#set = set;
+    this.#setValue = set;
     lines.once('close', () => {
       this.#isOpen = false;
       output.write('\n');
     });
-    this.#interruption = new Promise((settle) => {
+    this.#interruption = new Promise((resolve) => {
       lines.on('SIGINT', () => {
         this.#isInterrupted = true;
         lines.close();
-        settle(null);
+        resolve(null);
       });
     });
   }
@@ -73,37 +73,37 @@ class ValuePrompt {
     this.#lines.prompt();
     for await (const value of this.#lines) {
       if (EXIT_WORDS.test(value)) break;
-      if (value === 'help') this.#say(HELP);
-      else if (value !== '') await this.#take(value);
+      if (value === 'help') this.#print(HELP);
+      else if (value !== '') await this.#submit(value);
       if (this.#isOpen) this.#lines.prompt();
     }
-    const left = this.#failure === null ? [] : [this.#failure.message];
-    if (this.#unsent > 0) left.push(`values that were typed but not sent: ${this.#unsent}`);
-    if (left.length > 0) throw new Failure(left.join('; '));
+    const problems = this.#failure === null ? [] : [this.#failure.message];
+    if (this.#unsent > 0) problems.push(`values that were typed but not sent: ${this.#unsent}`);
+    if (problems.length > 0) throw new Failure(problems.join('; '));
   }
 
-  async #take(value: string): Promise<void> {
+  async #submit(value: string): Promise<void> {
     if (this.#isInterrupted || this.#failure !== null) {
       this.#unsent += 1;
       return;
     }
     try {
       const refusal = whyTooLong(value, MAX_VALUE_BYTES) ?? whyNoValue(value);
-      this.#say(refusal ?? (await this.#outcomeOf(value)));
+      this.#print(refusal ?? (await this.#setUnlessInterrupted(value)));
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
-      if (this.#isOpen) this.#say(printable(error.message));
+      if (this.#isOpen) this.#print(printable(error.message));
       else this.#failure = error;
     }
   }
 
-  async #outcomeOf(value: string): Promise<string> {
-    const said = await Promise.race([this.#set(value), this.#interruption]);
-    if (said === null) throw new Failure(`given up: ${sayUnknownFate(value)}`);
-    return said;
+  async #setUnlessInterrupted(value: string): Promise<string> {
+    const outcome = await Promise.race([this.#setValue(value), this.#interruption]);
+    if (outcome === null) throw new Failure(`given up: ${sayUnknownFate(value)}`);
+    return outcome;
   }
 
-  #say(words: string): void {
-    this.#output.write(`${words}\n`);
+  #print(text: string): void {
+    this.#output.write(`${text}\n`);
   }
 }

@@ -34,18 +34,20 @@ export function now(): number {
  * that the command has finished. If the client dies first, the operating system closes the pipe and
  * the watchdog kills the group.
  */
-const WATCHDOG = 'read -r group && { read -r all_done || kill -s KILL -- "-$group"; }';
+const WATCHDOG_SCRIPT = 'read -r group && { read -r all_done || kill -s KILL -- "-$group"; }';
 /**
  * The shell script that starts the command. It waits for an `exec` line on file descriptor 3, which
  * the client sends only after it has written the group id to the watchdog.
  */
-const START = 'eval "$(cat <&3)"';
+const START_SCRIPT = 'eval "$(cat <&3)"';
 
 /** Builds the `exec` line. Shells may drop variables with names like `a.b`, so `env` sets those. */
 function buildExecLine(environment: NodeJS.ProcessEnv): string {
-  const strange = Object.entries(environment).filter(([name]) => !/^[A-Za-z_]\w*$/.test(name));
-  const settings = strange.map((pair) => ` '${pair.join('=').replaceAll("'", "'\\''")}'`);
-  return `exec ${strange.length > 0 ? `env --${settings.join('')} ` : ''}"$@" 3<&-`;
+  const nonShellVariables = Object.entries(environment).filter(
+    ([name]) => !/^[A-Za-z_]\w*$/.test(name),
+  );
+  const settings = nonShellVariables.map((pair) => ` '${pair.join('=').replaceAll("'", "'\\''")}'`);
+  return `exec ${nonShellVariables.length > 0 ? `env --${settings.join('')} ` : ''}"$@" 3<&-`;
 }
 
 export interface Command {
@@ -65,7 +67,7 @@ export class Running {
   /** Why the command was stopped early, or null if it was not. */
   whyEnded: string | null = null;
   /** The deadline by which the command must be dead. */
-  #untilMs = Number.POSITIVE_INFINITY;
+  #deadlineMs = Number.POSITIVE_INFINITY;
   /** When to send SIGKILL. Set when SIGTERM is sent. */
   #killAtMs = Number.POSITIVE_INFINITY;
   readonly #pollTimer = setInterval(() => this.#checkDeadline(), POLL_INTERVAL_MS);
@@ -74,65 +76,65 @@ export class Running {
     const env = { ...process.env, LOCK_NAME: name, LOCK_TOKEN: `${token}` };
     this.graceMs = Math.min(MAX_GRACE_MS, forMs / 5);
     const detached = true;
-    this.#watchdog = spawn('sh', ['-c', WATCHDOG], {
+    this.#watchdog = spawn('sh', ['-c', WATCHDOG_SCRIPT], {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached,
     });
-    this.#child = spawn('sh', ['-c', START, 'hold', ...command], {
+    this.#child = spawn('sh', ['-c', START_SCRIPT, 'hold', ...command], {
       stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
       env,
       detached,
     });
-    const begin = this.#child.stdio[3] as Writable;
+    const startPipe = this.#child.stdio[3] as Writable;
     // Ignore write errors: they mean that the process that reads the pipe has exited.
-    for (const pipe of [this.#watchdog.stdin, begin]) pipe?.on('error', () => {});
+    for (const pipe of [this.#watchdog.stdin, startPipe]) pipe?.on('error', () => {});
     this.#watchdog.once('error', () => {}); // then the command fails too, and reports it
-    this.#watchdog.stdin?.write(`${this.#child.pid}\n`, () => begin.end(buildExecLine(env)));
-    this.ended = this.#whenEnded(name);
+    this.#watchdog.stdin?.write(`${this.#child.pid}\n`, () => startPipe.end(buildExecLine(env)));
+    this.ended = this.#waitForExit(name);
   }
 
   /** Sets or moves the deadline by which the command is killed. */
   endBy(atMs: number): void {
-    this.#untilMs = atMs;
+    this.#deadlineMs = atMs;
     this.#checkDeadline();
   }
 
   /** Sends SIGTERM now, and SIGKILL after the grace period or at the deadline. */
-  end(why: string): void {
+  end(reason: string): void {
     if (this.whyEnded !== null) return;
-    this.whyEnded = why;
+    this.whyEnded = reason;
     this.#kill('SIGTERM');
-    this.#killAtMs = Math.min(now() + this.graceMs, this.#untilMs);
+    this.#killAtMs = Math.min(now() + this.graceMs, this.#deadlineMs);
     this.#checkDeadline();
   }
 
   #checkDeadline(): void {
     const nowMs = now();
-    if (nowMs >= this.#untilMs - this.graceMs) this.end('it was not renewed in time');
+    if (nowMs >= this.#deadlineMs - this.graceMs) this.end('it was not renewed in time');
     if (nowMs >= this.#killAtMs) this.#kill('SIGKILL');
   }
 
-  #whenEnded(name: string): Promise<number> {
+  #waitForExit(name: string): Promise<number> {
     const removers = SIGNALS.map((signal) => onSignal(signal, () => this.#kill(signal)));
     // Ignore Ctrl-Z: it would suspend the client, which renews the lock, but not the command.
-    const stay = () => console.error(`Ctrl-Z is ignored while ${name} is held`);
-    process.on('SIGTSTP', stay);
-    return new Promise((ended) => {
-      const end = (code: number) => {
+    const ignoreSuspend = () => console.error(`Ctrl-Z is ignored while ${name} is held`);
+    process.on('SIGTSTP', ignoreSuspend);
+    return new Promise((resolve) => {
+      const finish = (code: number) => {
         clearInterval(this.#pollTimer);
         this.#watchdog.stdin?.end('\n');
         for (const remove of removers) remove();
-        process.off('SIGTSTP', stay);
-        ended(code);
+        process.off('SIGTSTP', ignoreSuspend);
+        resolve(code);
       };
       this.#child.once('error', (error) => {
         if (this.#child.pid !== undefined) return;
         console.error(`error: cannot start sh to run the command: ${describe(error)}`);
-        end(codeOf(error) === 'ENOENT' ? NOT_FOUND_EXIT_CODE : CANNOT_RUN_EXIT_CODE);
+        finish(codeOf(error) === 'ENOENT' ? NOT_FOUND_EXIT_CODE : CANNOT_RUN_EXIT_CODE);
       });
       this.#child.once('exit', (code, signal) => {
         this.#kill('SIGKILL'); // no descendant may keep running without the lock
-        end(code ?? SIGNAL_EXIT_CODE_BASE + constants.signals[signal ?? 'SIGKILL']);
+        finish(code ?? SIGNAL_EXIT_CODE_BASE + constants.signals[signal ?? 'SIGKILL']);
       });
     });
   }

@@ -12,7 +12,7 @@ import type { ClientMessage } from '../../messages.ts';
 const LONG_WAIT_MS = 3_000;
 
 export class WaitingLine {
-  readonly #screen: NodeJS.WritableStream & { readonly isTTY?: boolean };
+  readonly #output: NodeJS.WritableStream & { readonly isTTY?: boolean };
   readonly #now: () => number;
   #isShown = false;
   /** When the current wait began, or null if the client is not waiting. */
@@ -20,19 +20,19 @@ export class WaitingLine {
   #hasPrintedNotice = false;
 
   constructor(
-    screen: NodeJS.WritableStream & { readonly isTTY?: boolean },
+    output: NodeJS.WritableStream & { readonly isTTY?: boolean },
     now = () => performance.now(),
   ) {
-    this.#screen = screen;
+    this.#output = output;
     this.#now = now;
   }
 
   /** Shows the request that the client has just sent. */
   show(to: Uid, { type }: ClientMessage): void {
-    if (this.#screen.isTTY !== true) return this.#noteLongWait(to);
+    if (this.#output.isTTY !== true) return this.#noteLongWait(to);
     this.clear();
     this.#isShown = true;
-    this.#screen.write(
+    this.#output.write(
       type === 'reach' ? 'asking for the latest instance …' : `waiting for ${to} …`,
     );
   }
@@ -42,14 +42,14 @@ export class WaitingLine {
     this.#sinceMs = null;
     if (!this.#isShown) return;
     this.#isShown = false;
-    cursorTo(this.#screen, 0);
-    clearLine(this.#screen, 0);
+    cursorTo(this.#output, 0);
+    clearLine(this.#output, 0);
   }
 
   #noteLongWait(to: Uid): void {
     this.#sinceMs ??= this.#now();
     if (this.#hasPrintedNotice || this.#now() - this.#sinceMs < LONG_WAIT_MS) return;
     this.#hasPrintedNotice = true;
-    this.#screen.write(`still waiting for an answer, now from ${to} …\n`);
+    this.#output.write(`still waiting for an answer, now from ${to} …\n`);
   }
 }

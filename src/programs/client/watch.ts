@@ -5,7 +5,7 @@ import { clearScreenDown, cursorTo, moveCursor } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Report, sayRound, sayStatusLine, statusJson } from './words.ts';
 
-const ROUND_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 /** The output stream, which may be a terminal. */
 export interface Screen {
@@ -14,24 +14,24 @@ export interface Screen {
   readonly columns?: number;
 }
 
-/** Calls `ask` once a second and prints the reports, until `signal` aborts. */
+/** Calls `fetchReports` once a second and prints the reports, until `signal` aborts. */
 export async function watch(
-  ask: () => Promise<readonly Report[]>,
+  fetchReports: () => Promise<readonly Report[]>,
   screen: Screen & NodeJS.WritableStream,
   isJson: boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  const end = aborted(signal);
+  const abortion = aborted(signal);
   let isFirst = true;
   while (!signal.aborted) {
-    const next = pause(ROUND_MS, undefined, { signal }).catch(() => {});
-    const reports = await Promise.race([ask(), end]);
+    const nextRound = pause(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
+    const reports = await Promise.race([fetchReports(), abortion]);
     if (reports === null) return;
     if (isJson) screen.write(`[${reports.map(statusJson).join(',')}]\n`);
     else if (screen.isTTY !== true) screen.write(`${sayRound(reports)}\n`);
     else showInPlace(reports, screen, isFirst);
     isFirst = false;
-    await next;
+    await nextRound;
   }
 }
 
@@ -42,7 +42,7 @@ function showInPlace(
 ): void {
   const lines = [
     'Ctrl-C ends',
-    ...reports.map((report) => sayStatusLine(report, columnsOf(screen))),
+    ...reports.map((report) => sayStatusLine(report, usableColumns(screen))),
   ];
   if (!isFirst) {
     moveCursor(screen, 0, -lines.length);
@@ -56,7 +56,7 @@ function showInPlace(
  * Returns the usable width. The last column stays empty, because some terminals wrap there. A
  * terminal of unknown width reports 0 columns.
  */
-function columnsOf({ columns }: Screen): number {
+function usableColumns({ columns }: Screen): number {
   return (columns || 80) - 1;
 }
 

@@ -26,128 +26,145 @@ export type Command =
 
 const MAX_WAIT_MS = 3_600_000;
 
-interface Row {
+interface CommandSpec {
   /** The command's name and its aliases. */
-  readonly words: readonly string[];
+  readonly names: readonly string[];
   /** The help lines: syntax and description. */
   readonly help: readonly (readonly [usage: string, does: string])[];
   /** Parses the arguments. Returns an error message if they are invalid. */
-  readonly read: (rest: string, uids: readonly Uid[]) => Command | string;
+  readonly parse: (args: string, uids: readonly Uid[]) => Command | string;
   /** Returns the Tab completions of the arguments. Omitted if the command takes none. */
-  readonly offers?: (uids: readonly Uid[]) => readonly string[];
+  readonly completions?: (uids: readonly Uid[]) => readonly string[];
 }
 
-const ROWS: readonly Row[] = [
+const COMMAND_SPECS: readonly CommandSpec[] = [
   {
-    words: ['fire', 'submit'],
+    names: ['fire', 'submit'],
     help: [['fire A hello', 'sends a value to A without waiting (also: submit)']],
-    read: (rest, uids) => readValue('fire', rest, uids),
-    offers: (uids) => uids.map((uid) => `${uid} `),
+    parse: (args, uids) => parseWrite('fire', args, uids),
+    completions: (uids) => uids.map((uid) => `${uid} `),
   },
   {
-    words: ['set', 'request'],
+    names: ['set', 'request'],
     help: [['set A hello', 'the same, and reports when it is chosen (also: request)']],
-    read: (rest, uids) => readValue('set', rest, uids),
-    offers: (uids) => uids.map((uid) => `${uid} `),
+    parse: (args, uids) => parseWrite('set', args, uids),
+    completions: (uids) => uids.map((uid) => `${uid} `),
   },
   {
-    words: ['read'],
+    names: ['read'],
     help: [['read A', 'reads the latest value (read A local: what A has, possibly stale)']],
-    read: readQuestion,
-    offers: (uids) => [...uids, ...uids.map((uid) => `${uid} local`)],
+    parse: parseRead,
+    completions: (uids) => [...uids, ...uids.map((uid) => `${uid} local`)],
   },
   {
-    words: ['status'],
+    names: ['status'],
     help: [['status [A]', 'the status of A, or of all servers']],
-    read: (rest, uids) =>
-      rest === '' ? { kind: 'status', server: null } : onServer('status', rest, uids),
-    offers: (uids) => uids,
+    parse: (args, uids) =>
+      args === '' ? { kind: 'status', server: null } : parseServerArgument('status', args, uids),
+    completions: (uids) => uids,
   },
-  turn('kill', 'ends B with SIGKILL, in the middle of whatever it does (also: crash)', 'crash'),
-  turn('stop', 'stops B gracefully, as Ctrl-C does'),
-  turn('start', 'starts B again, on the state that it has saved'),
-  turn('restart', 'the same, but stops B first if it is running'),
-  turn('pause', 'B is paused, as by Ctrl-Z …'),
-  turn('resume', '… and continues'),
+  serverActionSpec(
+    'kill',
+    'ends B with SIGKILL, in the middle of whatever it does (also: crash)',
+    'crash',
+  ),
+  serverActionSpec('stop', 'stops B gracefully, as Ctrl-C does'),
+  serverActionSpec('start', 'starts B again, on the state that it has saved'),
+  serverActionSpec('restart', 'the same, but stops B first if it is running'),
+  serverActionSpec('pause', 'B is paused, as by Ctrl-Z …'),
+  serverActionSpec('resume', '… and continues'),
   {
-    words: ['cut'],
+    names: ['cut'],
     help: [
       ['cut A', 'from now on A is cut off from its peers; clients still reach A …'],
       ['cut A->BC', '… or nothing gets from A to B or C …'],
       ['cut A|BC', '… or nothing gets from one group to the other; cuts add up'],
     ],
-    read: (rest, uids) => readLinks('cut', rest, uids),
-    offers: offeredLinks,
+    parse: (args, uids) => parseDirections('cut', args, uids),
+    completions: completeDirections,
   },
   {
-    words: ['mend'],
+    names: ['mend'],
     help: [['mend [A->BC]', 'removes all cuts and the packet loss, or only this cut']],
-    read: (rest, uids) =>
-      /^(?:all)?$/i.test(rest) ? { kind: 'mend' } : readLinks('mend', rest, uids),
-    offers: offeredLinks,
+    parse: (args, uids) =>
+      /^(?:all)?$/i.test(args) ? { kind: 'mend' } : parseDirections('mend', args, uids),
+    completions: completeDirections,
   },
   {
-    words: ['loss'],
+    names: ['loss'],
     help: [['loss 0.2', 'every datagram between servers is lost with this probability']],
-    read: readLoss,
-    offers: () => [],
+    parse: parseLoss,
+    completions: () => [],
   },
   {
-    words: ['wait'],
+    names: ['wait'],
     help: [['wait 1000', 'this many milliseconds pass before the next line of a script']],
-    read: readWait,
-    offers: () => [],
+    parse: parseWait,
+    completions: () => [],
   },
-  alone('help', 'lists the commands'),
-  alone('quit', 'ends the servers and this program (also: Ctrl-C, Ctrl-D)'),
+  noArgumentSpec('help', 'lists the commands'),
+  noArgumentSpec('quit', 'ends the servers and this program (also: Ctrl-C, Ctrl-D)'),
 ];
 
 /** The syntax and description of each command, as `help` lists them. */
-export const COMMANDS = ROWS.flatMap(({ help }) => help);
+export const COMMANDS = COMMAND_SPECS.flatMap(({ help }) => help);
 
 /** Parses a line. Returns an error message if it is invalid. */
 export function readCommand(line: string, uids: readonly Uid[]): Command | string {
-  const [, word = '', rest = ''] = /^(\S+)\s*(.*)$/su.exec(line.trim()) ?? [];
-  const row = ROWS.find(({ words }) => words.includes(word.toLowerCase()));
-  if (row !== undefined) return row.read(rest, uids);
-  const meant = closestName(
+  const [, word = '', args = ''] = /^(\S+)\s*(.*)$/su.exec(line.trim()) ?? [];
+  const spec = COMMAND_SPECS.find(({ names }) => names.includes(word.toLowerCase()));
+  if (spec !== undefined) return spec.parse(args, uids);
+  const suggestion = closestName(
     word,
-    ROWS.flatMap(({ words }) => words),
+    COMMAND_SPECS.flatMap(({ names }) => names),
   );
-  const advice = meant === null ? '"help" lists the commands' : `did you mean "${meant}"?`;
+  const advice =
+    suggestion === null ? '"help" lists the commands' : `did you mean "${suggestion}"?`;
   return `there is no command "${word}"; ${advice}`;
 }
 
 /** Returns the Tab completions of a line, each as a whole line. */
 export function completionsOf(line: string, uids: readonly Uid[]): readonly string[] {
-  const [, word = '', gap = '', rest = ''] = /^(\S*)(\s*)(.*)$/su.exec(line) ?? [];
-  if (gap === '') {
-    const all = ROWS.flatMap(({ words, offers }) => {
-      return words.map((one) => (offers === undefined ? one : `${one} `));
+  const [, word = '', separator = '', args = ''] = /^(\S*)(\s*)(.*)$/su.exec(line) ?? [];
+  if (separator === '') {
+    const all = COMMAND_SPECS.flatMap(({ names, completions }) => {
+      return names.map((name) => (completions === undefined ? name : `${name} `));
     });
-    return all.filter((it) => it.startsWith(word));
+    return all.filter((completion) => completion.startsWith(word));
   }
-  const offers = ROWS.find(({ words }) => words.includes(word))?.offers?.(uids) ?? [];
-  return offers.filter((it) => it.startsWith(rest)).map((it) => `${word} ${it}`);
+  const completions =
+    COMMAND_SPECS.find(({ names }) => names.includes(word))?.completions?.(uids) ?? [];
+  return completions
+    .filter((completion) => completion.startsWith(args))
+    .map((completion) => `${word} ${completion}`);
 }
 
-function turn(kind: Turn, does: string, ...others: readonly string[]): Row {
-  const read = (rest: string, uids: readonly Uid[]) => onServer(kind, rest, uids);
-  return { words: [kind, ...others], help: [[`${kind} B`, does]], read, offers: (uids) => uids };
+function serverActionSpec(
+  kind: Turn,
+  description: string,
+  ...aliases: readonly string[]
+): CommandSpec {
+  const parse = (args: string, uids: readonly Uid[]) => parseServerArgument(kind, args, uids);
+  return {
+    names: [kind, ...aliases],
+    help: [[`${kind} B`, description]],
+    parse,
+    completions: (uids) => uids,
+  };
 }
 
-function alone(kind: 'help' | 'quit', does: string): Row {
-  const read = (rest: string) => (rest === '' ? { kind } : `"${kind}" takes no arguments`);
-  return { words: [kind], help: [[kind, does]], read };
+function noArgumentSpec(kind: 'help' | 'quit', description: string): CommandSpec {
+  const parse = (args: string) => (args === '' ? { kind } : `"${kind}" takes no arguments`);
+  return { names: [kind], help: [[kind, description]], parse };
 }
 
-function readValue(kind: 'fire' | 'set', rest: string, uids: readonly Uid[]): Command | string {
-  const [, name = '', value = ''] = /^(\S+)\s*(.*)$/su.exec(rest) ?? [];
+function parseWrite(kind: 'fire' | 'set', args: string, uids: readonly Uid[]): Command | string {
+  const [, name = '', value = ''] = /^(\S+)\s*(.*)$/su.exec(args) ?? [];
   const server = normalUid(name);
-  if (!uids.includes(server)) return noServer(kind, name, uids);
+  if (!uids.includes(server)) return describeBadServer(kind, name, uids);
   if (value === '') return `"${kind} ${server}" needs a value, like "${kind} ${server} hello"`;
-  const meant = withoutQuotes(value);
-  return whyNoValue(meant) ?? { kind, server, value: meant };
+  const unquoted = withoutQuotes(value);
+  return whyNoValue(unquoted) ?? { kind, server, value: unquoted };
 }
 
 /** Removes surrounding double quotes, which shell users put around text with spaces. */
@@ -161,65 +178,76 @@ function withoutQuotes(text: string): string {
   }
 }
 
-function readQuestion(rest: string, uids: readonly Uid[]): Command | string {
-  const [name = '', local, ...more] = rest.split(/\s+/);
+function parseRead(args: string, uids: readonly Uid[]): Command | string {
+  const [name = '', local, ...more] = args.split(/\s+/);
   const server = normalUid(name);
-  if (!uids.includes(server)) return noServer('read', name, uids);
+  if (!uids.includes(server)) return describeBadServer('read', name, uids);
   if (more.length > 0 || (local !== undefined && local !== 'local')) {
     return '"read" takes a server and optionally "local", like "read A local"';
   }
   return { kind: 'read', server, isLocal: local === 'local' };
 }
 
-function onServer<Kind extends 'status' | Turn>(kind: Kind, name: string, uids: readonly Uid[]) {
+function parseServerArgument<Kind extends 'status' | Turn>(
+  kind: Kind,
+  name: string,
+  uids: readonly Uid[],
+) {
   const server = normalUid(name);
-  return uids.includes(server) ? { kind, server } : noServer(kind, name, uids);
+  return uids.includes(server) ? { kind, server } : describeBadServer(kind, name, uids);
 }
 
-function noServer(word: string, server: string, uids: readonly Uid[]): string {
+function describeBadServer(word: string, server: string, uids: readonly Uid[]): string {
   const known = uids.join(', ');
   if (server === '') return `"${word}" needs a server, like "${word} ${uids[0]}"`;
   return `there is no server ${JSON.stringify(server)} in this cluster, only ${known}`;
 }
 
-function readLinks(kind: 'cut' | 'mend', rest: string, uids: readonly Uid[]): Command | string {
-  const [, left = '', sign = '|', right = others(left, uids)] =
-    /^([A-Z][A-Z0-9]*)(?:(\||->)([A-Z][A-Z0-9]*))?$/.exec(normalUid(rest).replaceAll(/\s/g, '')) ??
+function parseDirections(
+  kind: 'cut' | 'mend',
+  args: string,
+  uids: readonly Uid[],
+): Command | string {
+  const [, left = '', operator = '|', right = remainingServers(left, uids)] =
+    /^([A-Z][A-Z0-9]*)(?:(\||->)([A-Z][A-Z0-9]*))?$/.exec(normalUid(args).replaceAll(/\s/g, '')) ??
     [];
   if (left === '') return `"${kind}" must be followed by A, A->BC or A|BC`;
-  const from = serversIn(left);
-  const to = serversIn(right);
-  const named = [...from, ...to];
-  const stranger = named.find((uid) => !uids.includes(uid));
-  if (stranger !== undefined) return noServer(kind, stranger, uids);
-  if (new Set(named).size < named.length) return 'a cut may name each server only once';
-  const there = from.flatMap((a) => to.map((b): Direction => [a, b]));
-  const back = there.map(([a, b]): Direction => [b, a]);
-  return { kind, directions: sign === '->' ? there : [...there, ...back] };
+  const from = splitGroup(left);
+  const to = splitGroup(right);
+  const allServers = [...from, ...to];
+  const unknownUid = allServers.find((uid) => !uids.includes(uid));
+  if (unknownUid !== undefined) return describeBadServer(kind, unknownUid, uids);
+  if (new Set(allServers).size < allServers.length) return 'a cut may name each server only once';
+  const forward = from.flatMap((a) => to.map((b): Direction => [a, b]));
+  const backward = forward.map(([a, b]): Direction => [b, a]);
+  return { kind, directions: operator === '->' ? forward : [...forward, ...backward] };
 }
 
-function offeredLinks(uids: readonly Uid[]): readonly string[] {
+function completeDirections(uids: readonly Uid[]): readonly string[] {
   if (uids.length === 1) return [];
-  return uids.flatMap((uid) => [`${uid}|${others(uid, uids)}`, `${uid}->${others(uid, uids)}`]);
+  return uids.flatMap((uid) => [
+    `${uid}|${remainingServers(uid, uids)}`,
+    `${uid}->${remainingServers(uid, uids)}`,
+  ]);
 }
 
-function others(group: string, uids: readonly Uid[]): string {
-  return uids.filter((uid) => !serversIn(group).includes(uid)).join('');
+function remainingServers(group: string, uids: readonly Uid[]): string {
+  return uids.filter((uid) => !splitGroup(group).includes(uid)).join('');
 }
 
 /** Splits a group like `ABD2` into its servers. */
-function serversIn(group: string): readonly Uid[] {
+function splitGroup(group: string): readonly Uid[] {
   return group.match(/[A-Z][0-9]*/g) ?? [];
 }
 
-function readWait(rest: string): Command | string {
-  const ms = Number(rest);
-  if (/^\d+$/.test(rest) && ms <= MAX_WAIT_MS) return { kind: 'wait', ms };
+function parseWait(args: string): Command | string {
+  const ms = Number(args);
+  if (/^\d+$/.test(args) && ms <= MAX_WAIT_MS) return { kind: 'wait', ms };
   return `"wait" must be followed by milliseconds, ${MAX_WAIT_MS} at most`;
 }
 
-function readLoss(rest: string): Command | string {
-  const probability = Number(rest);
-  if (/^\d*\.?\d+$/.test(rest) && probability <= 1) return { kind: 'loss', probability };
+function parseLoss(args: string): Command | string {
+  const probability = Number(args);
+  if (/^\d*\.?\d+$/.test(args) && probability <= 1) return { kind: 'loss', probability };
   return '"loss" must be followed by a probability from 0 to 1, like 0.2';
 }

@@ -39,10 +39,10 @@ export class ClusterPrompt {
   }
 
   /**
-   * Passes each input line to `obey`, until the input ends or `signal` aborts. In a terminal the
+   * Passes each input line to `execute`, until the input ends or `signal` aborts. In a terminal the
    * prompt returns immediately; in a script each command finishes before the next one starts.
    */
-  async run(obey: (line: string) => Promise<void>, signal: AbortSignal): Promise<void> {
+  async run(execute: (line: string) => Promise<void>, signal: AbortSignal): Promise<void> {
     const { input, output, isTerminal, complete } = this.#options;
     const completer = (line: string): [string[], string] => [[...complete(line)], line];
     const options = isTerminal
@@ -50,13 +50,13 @@ export class ClusterPrompt {
       : { input, prompt: '', signal };
     const lines = openLines(options, MAX_COMMAND_BYTES);
     this.#interface = lines;
-    const isOver = new Promise<void>((over) => {
-      signal.addEventListener('abort', () => over(), { once: true });
+    const aborted = new Promise<void>((resolve) => {
+      signal.addEventListener('abort', () => resolve(), { once: true });
     });
     lines.on('SIGINT', () => lines.close());
-    let isGone = false; // the terminal was closed
+    let isTerminalClosed = false; // the terminal was closed
     input.on('error', () => {
-      isGone = true;
+      isTerminalClosed = true;
     });
     lines.once('close', () => {
       this.#interface = null;
@@ -65,14 +65,14 @@ export class ClusterPrompt {
       if (isTerminal) lines.prompt();
       for await (const line of lines) {
         if (signal.aborted) break;
-        const tooLong = whyTooLong(line, MAX_COMMAND_BYTES);
-        if (tooLong !== null) this.say(`-- ${tooLong}`);
-        const done = tooLong !== null || line.trim() === '' ? null : obey(line);
-        if (!isTerminal) await Promise.race([done, isOver]);
+        const lengthError = whyTooLong(line, MAX_COMMAND_BYTES);
+        if (lengthError !== null) this.say(`-- ${lengthError}`);
+        const execution = lengthError !== null || line.trim() === '' ? null : execute(line);
+        if (!isTerminal) await Promise.race([execution, aborted]);
         else if (this.#interface !== null) lines.prompt();
       }
     } catch (error) {
-      if (!isGone) throw error;
+      if (!isTerminalClosed) throw error;
     } finally {
       lines.close();
     }

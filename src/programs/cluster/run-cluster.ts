@@ -17,8 +17,8 @@ import { LocalCluster } from './local-cluster.ts';
 import { ClusterPrompt } from './prompt.ts';
 
 const MAX_SERVERS = 9;
-const EXIT_CODE_OF_INTERRUPTION = 130;
-const FIRST_LETTER = 65;
+const INTERRUPTED_EXIT_CODE = 130;
+const CHAR_CODE_OF_A = 65;
 
 const HELP = `
 Every server is a process of its own, and their lines appear above the prompt. The URL that is
@@ -45,18 +45,18 @@ export async function runClusterProgram(
   args: readonly string[],
   configured: Cluster | null,
 ): Promise<void> {
-  const count = configured === null ? '3' : 'those of config.ts';
+  const defaultServers = configured === null ? '3' : 'those of config.ts';
   const examples = configured === null ? '' : START_HELP;
   const command = withPage(new Command(name))
     .description('Starts a cluster in this terminal, with a prompt for values and faults.')
-    .option('-n, --servers <N>', `how many servers, 1 to 9 (default: ${count})`)
+    .option('-n, --servers <N>', `how many servers, 1 to 9 (default: ${defaultServers})`)
     .option('--master', 'elect a master, and let only it propose')
     .option('--directory <DIR>', 'where state and traces are kept, also for the next time')
     .option('--no-color', 'no colours')
     .option('-v, --verbose', 'the servers show all events')
     .addHelpText('after', HELP + examples);
-  const correct = (meant: readonly string[]) => {
-    const { operands, options, unknown } = classify(command, meant);
+  const correct = (respelledArgs: readonly string[]) => {
+    const { operands, options, unknown } = classify(command, respelledArgs);
     if (!/^[1-9]$/.test(operands.join(' ')) || unknown.length > 0) return null;
     const why = 'too many arguments: the number of servers follows --servers';
     return { why, args: [...options, '--servers', ...operands] };
@@ -64,42 +64,45 @@ export async function runClusterProgram(
   parseArguments(command, args, { correct });
   const options = command.opts();
   const servers = wholeNumber('--servers', options['servers'] ?? '3', 1, MAX_SERVERS);
-  const place = pageOptionsOf(command);
-  const wanted = options['servers'] === undefined ? configured : null;
+  const listenOptions = pageOptionsOf(command);
+  const preferredAddresses = options['servers'] === undefined ? configured : null;
   const letters = Array.from({ length: servers }, (_, index) => {
-    return String.fromCharCode(FIRST_LETTER + index);
+    return String.fromCharCode(CHAR_CODE_OF_A + index);
   });
-  const uids = wanted === null ? letters : [...wanted.keys()];
+  const uids = preferredAddresses === null ? letters : [...preferredAddresses.keys()];
   const flags = [options['master'] && '--master', options['verbose'] && '--verbose'];
   const isColoured = wantsColour({ isColoured: options['color'] });
   const directory: string | null = options['directory'] ?? null;
-  await runCluster({ uids, wanted, flags: flags.filter(Boolean), directory, isColoured }, place);
+  await runCluster(
+    { uids, wanted: preferredAddresses, flags: flags.filter(Boolean), directory, isColoured },
+    listenOptions,
+  );
 }
 
 async function runCluster(
   options: Parameters<typeof LocalCluster.prepare>[0],
-  place: PageOptions,
+  listenOptions: PageOptions,
 ): Promise<void> {
   const terminals = [0, 1, 2].filter(isatty);
   neverWaitFor(process.stdout, process.stderr);
-  const prompt = promptFor(options.uids);
-  const say = (line: string) => prompt.say(line);
-  const cluster = await LocalCluster.prepare(options, say);
+  const prompt = createPrompt(options.uids);
+  const writeLine = (line: string) => prompt.say(line);
+  const cluster = await LocalCluster.prepare(options, writeLine);
   process.once('exit', () => cluster.closeNow());
-  const end = endOnSignal();
+  const shutdown = abortOnSignal();
   try {
-    const diagram = await LiveDiagram.open(cluster.traceFiles, place, (line) =>
-      say(printable(line)),
+    const diagram = await LiveDiagram.open(cluster.traceFiles, listenOptions, (line) =>
+      writeLine(printable(line)),
     );
-    say(`the diagram is at ${diagram.address}`);
-    say(printable(howToConnect(cluster, options.wanted ?? null)));
+    writeLine(`the diagram is at ${diagram.address}`);
+    writeLine(printable(formatConnectHint(cluster, options.wanted ?? null)));
     await Promise.all(options.uids.map((uid) => cluster.start(uid)));
     const following = diagram.follow().catch((error) => {
-      say(printable(`the diagram has ended: ${describe(error)}`));
+      writeLine(printable(`the diagram has ended: ${describe(error)}`));
     });
-    const director = await Director.join(cluster, say);
-    await prompt.run((line) => director.obey(line, end), end.signal);
-    director.leave();
+    const runner = await Director.join(cluster, writeLine);
+    await prompt.run((line) => runner.obey(line, shutdown), shutdown.signal);
+    runner.leave();
     diagram.close();
     await following;
   } finally {
@@ -110,19 +113,23 @@ async function runCluster(
 }
 
 /** Returns a hint on how to reach this cluster with a client in another terminal. */
-function howToConnect(
+function formatConnectHint(
   { addresses, clusterFile, uids }: LocalCluster,
-  wanted: Cluster | null,
+  preferredAddresses: Cluster | null,
 ): string {
-  const listOf = (cluster: Cluster) => [...cluster.values()].map(formatAddress).join();
-  if (wanted !== null && listOf(wanted) === listOf(addresses)) {
+  const formatAddresses = (cluster: Cluster) => [...cluster.values()].map(formatAddress).join();
+  if (
+    preferredAddresses !== null &&
+    formatAddresses(preferredAddresses) === formatAddresses(addresses)
+  ) {
     return asCalled(`in another terminal, try: npm run client ${uids[0]} hello`);
   }
-  const why = wanted === null ? '' : 'the servers are not at the addresses of config.ts, so ';
+  const why =
+    preferredAddresses === null ? '' : 'the servers are not at the addresses of config.ts, so ';
   return `${why}clients in other terminals need --cluster ${shellQuote(clusterFile)}`;
 }
 
-function promptFor(uids: readonly Uid[]): ClusterPrompt {
+function createPrompt(uids: readonly Uid[]): ClusterPrompt {
   const isTerminal = process.stdin.isTTY === true && process.stdout.isTTY === true;
   const { stdin: input, stdout: output } = process;
   return new ClusterPrompt({
@@ -134,15 +141,15 @@ function promptFor(uids: readonly Uid[]): ClusterPrompt {
 }
 
 /** Returns a controller that the first signal aborts. A second signal exits immediately. */
-function endOnSignal(): AbortController {
-  const end = new AbortController();
-  process.stdout.on('error', () => end.abort()); // the reader of stdout is gone
+function abortOnSignal(): AbortController {
+  const shutdown = new AbortController();
+  process.stdout.on('error', () => shutdown.abort()); // the reader of stdout is gone
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     onSignal(signal, () => {
       // SIGHUP comes twice when a terminal closes: from the terminal and from its shell.
-      if (end.signal.aborted && signal !== 'SIGHUP') process.exit(EXIT_CODE_OF_INTERRUPTION);
-      end.abort();
+      if (shutdown.signal.aborted && signal !== 'SIGHUP') process.exit(INTERRUPTED_EXIT_CODE);
+      shutdown.abort();
     });
   }
-  return end;
+  return shutdown;
 }

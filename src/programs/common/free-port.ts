@@ -17,14 +17,14 @@ export class PortBlocks {
   #next = 0;
   #end = 0;
   /** The reservation in progress, shared by concurrent callers. */
-  #taking: Promise<void> | undefined;
+  #reservation: Promise<void> | undefined;
 
   /** Returns an unused UDP port. Throws if all blocks are reserved. */
   async freePort(): Promise<number> {
     for (;;) {
       while (this.#next === this.#end) {
-        this.#taking ??= this.#takeBlock().finally(() => (this.#taking = undefined));
-        await this.#taking;
+        this.#reservation ??= this.#reserveBlock().finally(() => (this.#reservation = undefined));
+        await this.#reservation;
       }
       const port = this.#next;
       this.#next += 1;
@@ -32,11 +32,11 @@ export class PortBlocks {
     }
   }
 
-  async #takeBlock(): Promise<void> {
+  async #reserveBlock(): Promise<void> {
     const start = Math.floor(Math.random() * BLOCKS);
     for (let offset = 0; offset < BLOCKS; offset += 1) {
       const first = FIRST_PORT + ((start + offset) % BLOCKS) * BLOCK_SIZE;
-      if (!(await hold(first))) continue;
+      if (!(await reserveTcpPort(first))) continue;
       this.#next = first + 1;
       this.#end = first + BLOCK_SIZE;
       return;
@@ -60,19 +60,19 @@ export function freePort(): Promise<number> {
 }
 
 /** Listens on a TCP port until the process exits, without keeping it alive. False if that fails. */
-function hold(port: number): Promise<boolean> {
+function reserveTcpPort(port: number): Promise<boolean> {
   const server = createServer();
-  return new Promise((answer) => {
-    server.once('error', () => answer(false));
-    server.listen(port, LOOPBACK, () => answer(true)).unref();
+  return new Promise((resolve) => {
+    server.once('error', () => resolve(false));
+    server.listen(port, LOOPBACK, () => resolve(true)).unref();
   });
 }
 
 async function isFree(port: number): Promise<boolean> {
   const socket = createSocket('udp4');
-  const free = await new Promise<boolean>((answer) => {
-    socket.once('error', () => answer(false));
-    socket.bind(port, LOOPBACK, () => answer(true));
+  const free = await new Promise<boolean>((resolve) => {
+    socket.once('error', () => resolve(false));
+    socket.bind(port, LOOPBACK, () => resolve(true));
   });
   socket.close();
   return free;

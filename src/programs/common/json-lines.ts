@@ -10,7 +10,7 @@ const CHUNK_BYTES = 1 << 16;
 /** Far more than the longest event or operation, which has a few values of 32 KiB. */
 const MAX_LINE_BYTES = 1 << 20;
 const NEWLINE = 10;
-const RETURN = 13;
+const CARRIAGE_RETURN = 13;
 /** The prefix of every line of a trace. */
 const TRACE_LINE_PREFIX = '{"at":';
 
@@ -40,22 +40,22 @@ export class JsonFile {
   readonly path: string;
   /** Notes about the torn lines that were skipped. */
   readonly remarks: string[] = [];
-  readonly #kind: Kind;
+  readonly #format: Kind;
   #file: number | null = null;
   #bytesRead = 0;
   /** The decoder for a file that an editor saved in another encoding. */
   #decoding: TextDecoding | null = null;
   /** Whether lines end with a lone CR, as on classic Mac OS. Each CR is then read as LF. */
   #hasCrLineEnds = false;
-  /** The read buffer. Its first `#taken` bytes have been consumed. */
+  /** The read buffer. Its first `#consumed` bytes have been consumed. */
   #bytes: Buffer = Buffer.alloc(0);
-  #taken = 0;
-  #number = 0;
+  #consumed = 0;
+  #lineNumber = 0;
   /** The numbers of invalid lines that are not yet known to be torn writes. */
   #suspectLines: number[] = [];
 
-  constructor(kind: Kind, path: string) {
-    this.#kind = kind;
+  constructor(format: Kind, path: string) {
+    this.#format = format;
     this.path = path;
   }
 
@@ -65,18 +65,18 @@ export class JsonFile {
    */
   next(): JsonLine | null {
     for (;;) {
-      const end = this.#bytes.indexOf(NEWLINE, this.#taken);
-      if ((end < 0 ? this.#bytes.length : end) - this.#taken > MAX_LINE_BYTES) {
+      const end = this.#bytes.indexOf(NEWLINE, this.#consumed);
+      if ((end < 0 ? this.#bytes.length : end) - this.#consumed > MAX_LINE_BYTES) {
         const why = `is longer than the limit of ${MAX_LINE_BYTES} bytes`;
         const expected = 'expected one JSON object on each line';
-        throw new Failure(`${this.path}:${this.#number + 1} ${why}: ${expected}`);
+        throw new Failure(`${this.path}:${this.#lineNumber + 1} ${why}: ${expected}`);
       }
       if (end < 0) {
         if (!this.#readChunk()) return null;
         continue;
       }
       const text = this.#textUpTo(end);
-      this.#taken = end + 1;
+      this.#consumed = end + 1;
       const line = this.#parseLine(text);
       if (line !== null) return line;
     }
@@ -85,9 +85,9 @@ export class JsonFile {
   /** Finishes a file that no longer grows. Returns its unterminated last line if that is valid. */
   end(): JsonLine | null {
     const rest = this.#textUpTo(this.#bytes.length);
-    this.#taken = this.#bytes.length;
-    const line = rest === '' || parse(rest) !== undefined ? this.#parseLine(rest) : null;
-    if (rest !== '' && line === null) this.#suspectLines.push(this.#number + 1);
+    this.#consumed = this.#bytes.length;
+    const line = rest === '' || tryParseJson(rest) !== undefined ? this.#parseLine(rest) : null;
+    if (rest !== '' && line === null) this.#suspectLines.push(this.#lineNumber + 1);
     this.#noteTornLines();
     return line;
   }
@@ -110,8 +110,8 @@ export class JsonFile {
 
   /** Whether these stats belong to the open file, and not to a replacement with the same name. */
   is({ ino, dev }: Stats): boolean {
-    const own = this.#withFile(fstatSync);
-    return own.ino === ino && own.dev === dev;
+    const openStats = this.#withFile(fstatSync);
+    return openStats.ino === ino && openStats.dev === dev;
   }
 
   /** Closes the descriptor. A later read reopens the file and continues at the same offset. */
@@ -129,56 +129,58 @@ export class JsonFile {
     const isFirst = this.#bytesRead === 0;
     if (isFirst && isMarked(chunk)) this.#decoding = new TextDecoding();
     this.#bytesRead += chunk.length;
-    const fresh = Buffer.from(this.#withFile(() => this.#decoding?.decode(chunk) ?? chunk));
-    if (isFirst) this.#hasCrLineEnds = fresh.includes(RETURN) && !fresh.includes(NEWLINE);
+    const decoded = Buffer.from(this.#withFile(() => this.#decoding?.decode(chunk) ?? chunk));
+    if (isFirst)
+      this.#hasCrLineEnds = decoded.includes(CARRIAGE_RETURN) && !decoded.includes(NEWLINE);
     if (this.#hasCrLineEnds) {
-      for (const [at, byte] of fresh.entries()) if (byte === RETURN) fresh[at] = NEWLINE;
+      for (const [at, byte] of decoded.entries())
+        if (byte === CARRIAGE_RETURN) decoded[at] = NEWLINE;
     }
-    this.#bytes = Buffer.concat([this.#bytes.subarray(this.#taken), fresh]);
-    this.#taken = 0;
+    this.#bytes = Buffer.concat([this.#bytes.subarray(this.#consumed), decoded]);
+    this.#consumed = 0;
     return true;
   }
 
-  #withFile<T>(act: (file: number) => T): T {
+  #withFile<T>(action: (file: number) => T): T {
     try {
       this.#file ??= openSync(this.path, 'r');
-      return act(this.#file);
+      return action(this.#file);
     } catch (error) {
-      throw new Failure(`${this.#kind.name} ${this.path} cannot be read: ${describe(error)}`);
+      throw new Failure(`${this.#format.name} ${this.path} cannot be read: ${describe(error)}`);
     }
   }
 
   /** Returns the unconsumed text before `end`, without the parts that `passedOver` matches. */
   #textUpTo(end: number): string {
-    const text = this.#bytes.toString('utf8', this.#taken, end);
-    return text.replace(this.#kind.passedOver ?? '', '');
+    const text = this.#bytes.toString('utf8', this.#consumed, end);
+    return text.replace(this.#format.passedOver ?? '', '');
   }
 
   /** Parses a line. Returns null if it is blank or may be torn. */
   #parseLine(text: string): JsonLine | null {
-    this.#number += 1;
-    const { begins } = this.#kind;
+    this.#lineNumber += 1;
+    const { begins } = this.#format;
     if (text.trim() === '') return null;
-    const value = parse(text);
+    const value = tryParseJson(text);
     if (value === undefined) {
-      if (begins === null || !mayBeTorn(text)) throw this.#notJson(this.#number);
-      this.#suspectLines.push(this.#number);
+      if (begins === null || !mayBeTorn(text)) throw this.#invalidJsonError(this.#lineNumber);
+      this.#suspectLines.push(this.#lineNumber);
       return null;
     }
     const [first] = this.#suspectLines;
-    if (first !== undefined && begins?.(value) !== true) throw this.#notJson(first);
+    if (first !== undefined && begins?.(value) !== true) throw this.#invalidJsonError(first);
     this.#noteTornLines();
-    return { value, number: this.#number };
+    return { value, number: this.#lineNumber };
   }
 
   #noteTornLines(): void {
     for (const number of this.#suspectLines.splice(0)) {
-      const killed = `its ${this.#kind.writer} was killed while writing it`;
-      this.remarks.push(`${this.path}:${number} is not a whole line: ${killed}`);
+      const reason = `its ${this.#format.writer} was killed while writing it`;
+      this.remarks.push(`${this.path}:${number} is not a whole line: ${reason}`);
     }
   }
 
-  #notJson(number: number): Failure {
+  #invalidJsonError(number: number): Failure {
     return new Failure(`${this.path}:${number} is not JSON`);
   }
 }
@@ -189,7 +191,7 @@ function mayBeTorn(text: string): boolean {
 }
 
 /** Parses JSON. Returns undefined if the text is invalid. */
-function parse(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

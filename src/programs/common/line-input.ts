@@ -12,7 +12,7 @@ export const MAX_COMMAND_BYTES = 65_536;
 export const MAX_OUTPUT_BYTES = 8_192;
 
 /** Replaces the part of a line that is beyond the limit. */
-const CUT_MARK = '… [cut: the line is too long]';
+const TRUNCATION_MARK = '… [cut: the line is too long]';
 const LINE_END = /([\r\n])/;
 /** In a terminal, the keys that delete text or send a signal must get through as well. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: Ctrl-C, -D, -H, -U, -W, -Z, backspace
@@ -25,9 +25,12 @@ const LINE_END_OR_KEY = /([\r\n\x03\x04\x08\x15\x17\x1a\x7f])/;
 export function openLines(options: ReadLineOptions, maxBytes: number): Interface {
   const source = options.input;
   const isTerminal = options.terminal ?? (options.output as Partial<ReadStream>)?.isTTY === true;
-  const input = Object.assign(lineCutter(maxBytes, isTerminal ? LINE_END_OR_KEY : LINE_END), {
-    setRawMode: (isRaw: boolean) => (source as Partial<ReadStream>).setRawMode?.(isRaw),
-  });
+  const input = Object.assign(
+    createLineTruncator(maxBytes, isTerminal ? LINE_END_OR_KEY : LINE_END),
+    {
+      setRawMode: (isRaw: boolean) => (source as Partial<ReadStream>).setRawMode?.(isRaw),
+    },
+  );
   const lines = createInterface({ ...options, input });
   const forward = (error: Error) => input.emit('error', error);
   source.on('error', forward).pipe(input);
@@ -37,30 +40,30 @@ export function openLines(options: ReadLineOptions, maxBytes: number): Interface
 
 /** Returns the error for a line of `openLines` that exceeds `maxBytes`, or null if it fits. */
 export function whyTooLong(line: string, maxBytes: number): string | null {
-  const fits = Buffer.byteLength(line) <= maxBytes && !line.includes(CUT_MARK);
+  const fits = Buffer.byteLength(line) <= maxBytes && !line.includes(TRUNCATION_MARK);
   return fits ? null : `the line is longer than the limit of ${maxBytes} bytes, and is ignored`;
 }
 
 /** Passes on at most `maxBytes` between two separators. `separator` must capture its match. */
-function lineCutter(maxBytes: number, separator: RegExp): Transform {
+function createLineTruncator(maxBytes: number, separator: RegExp): Transform {
   // In Latin-1 a character is a byte.
-  const mark = Buffer.from(CUT_MARK).toString('latin1');
+  const mark = Buffer.from(TRUNCATION_MARK).toString('latin1');
   let length = 0;
-  const cut = (part: string): string => {
-    const room = maxBytes - length;
+  const truncate = (part: string): string => {
+    const remainingBytes = maxBytes - length;
     length += part.length;
-    if (room < 0) return '';
-    return part.length > room ? part.slice(0, room) + mark : part;
+    if (remainingBytes < 0) return '';
+    return part.length > remainingBytes ? part.slice(0, remainingBytes) + mark : part;
   };
   return new Transform({
     transform(chunk: Buffer, _encoding, done) {
-      let kept = '';
+      let output = '';
       for (const [index, part] of chunk.toString('latin1').split(separator).entries()) {
         const isSeparator = index % 2 === 1;
         if (isSeparator) length = 0;
-        kept += isSeparator ? part : cut(part);
+        output += isSeparator ? part : truncate(part);
       }
-      done(null, kept === '' ? undefined : Buffer.from(kept, 'latin1'));
+      done(null, output === '' ? undefined : Buffer.from(output, 'latin1'));
     },
   });
 }

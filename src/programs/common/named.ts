@@ -16,25 +16,25 @@ export function named<Row extends { readonly name: string }>(
 ): Row {
   const found = rows.find((row) => row.name === name);
   if (found !== undefined) return found;
-  const offers = rows
-    .map((row) => ({ name: row.name, score: likeness(row.name, name) }))
-    .filter((offer) => offer.score >= MIN_SIMILARITY)
+  const suggestions = rows
+    .map((row) => ({ name: row.name, score: similarity(row.name, name) }))
+    .filter((suggestion) => suggestion.score >= MIN_SIMILARITY)
     .sort((a, b) => b.score - a.score)
     .slice(0, MAX_SUGGESTIONS);
-  const names = offers.map((offer) => offer.name).join(' or ');
-  const offered = names === '' ? '' : ` (did you mean ${names}?)`;
-  throw new UsageError(`unknown ${option} name ${JSON.stringify(name)}${offered}; see --help`);
+  const names = suggestions.map((suggestion) => suggestion.name).join(' or ');
+  const hint = names === '' ? '' : ` (did you mean ${names}?)`;
+  throw new UsageError(`unknown ${option} name ${JSON.stringify(name)}${hint}; see --help`);
 }
 
 /** Returns the share of letter pairs that two names have in common (Dice coefficient), 0 to 1. */
-function likeness(one: string, other: string): number {
-  const pairs = pairsOf(one);
-  const others = pairsOf(other);
-  const shared = [...pairs].filter((pair) => others.has(pair)).length;
-  return (2 * shared) / Math.max(1, pairs.size + others.size);
+function similarity(name: string, otherName: string): number {
+  const pairs = letterPairs(name);
+  const otherPairs = letterPairs(otherName);
+  const shared = [...pairs].filter((pair) => otherPairs.has(pair)).length;
+  return (2 * shared) / Math.max(1, pairs.size + otherPairs.size);
 }
 
-function pairsOf(name: string): ReadonlySet<string> {
+function letterPairs(name: string): ReadonlySet<string> {
   const text = name.toLowerCase();
   return new Set(Array.from(text.slice(1), (letter, index) => `${text[index]}${letter}`));
 }

@@ -35,14 +35,14 @@ export function simulateOutages(options: OutageOptions): boolean {
     }
     const { capacity, resumedMs, drainedMs } = recovery;
     console.log(
-      `  capacity ${Math.round(capacity)}/s; first write after ${inSeconds(resumedMs)}, ` +
-        `backlog gone after ${inSeconds(drainedMs)}`,
+      `  capacity ${Math.round(capacity)}/s; first write after ${formatSeconds(resumedMs)}, ` +
+        `backlog gone after ${formatSeconds(drainedMs)}`,
     );
     seeds += 1;
     slowestMs = Math.max(slowestMs, resumedMs);
   }
-  const counted = seeds === 1 ? '1 seed' : `${seeds} seeds`;
-  console.log(`${counted}, no failure: the slowest first write took ${inSeconds(slowestMs)}`);
+  const seedCount = seeds === 1 ? '1 seed' : `${seeds} seeds`;
+  console.log(`${seedCount}, no failure: the slowest first write took ${formatSeconds(slowestMs)}`);
   return true;
 }
 
@@ -54,6 +54,6 @@ function describeOutage({ saveMs, workload, cause, lastsMs }: Outage): string {
   return `${saveMs} ms a save, ${operations}${where}, ${cause} for ${lastsMs / 1_000} s`;
 }
 
-function inSeconds(ms: number): string {
+function formatSeconds(ms: number): string {
   return `${(ms / 1_000).toFixed(1)} s`;
 }

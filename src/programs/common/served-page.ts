@@ -49,9 +49,9 @@ export async function serve(
     const where = host === LOOPBACK ? `port ${port}` : `port ${port} of ${host}`;
     throw new Failure(`${what} cannot be served at ${where}: ${describe(error)}`);
   }
-  const { port: used } = http.address() as AddressInfo;
-  const here = isEverywhere({ host, port }) ? LOOPBACK : host;
-  return `http://${formatAddress({ host: here, port: used })}/`;
+  const { port: boundPort } = http.address() as AddressInfo;
+  const urlHost = isEverywhere({ host, port }) ? LOOPBACK : host;
+  return `http://${formatAddress({ host: urlHost, port: boundPort })}/`;
 }
 
 /**
@@ -68,6 +68,6 @@ export function isOwnHost(
   const name = header.toLowerCase().replace(/:[0-9]+$/, '');
   if (isIP(name.replace(/^\[(.*)\]$/, '$1')) > 0) return true;
   const { CODESPACE_NAME: codespace, GITHUB_CODESPACES_PORT_FORWARDING_DOMAIN: domain } = env;
-  const isOfCodespace = name.replace(/-[0-9]+\./, '.') === `${codespace}.${domain}`.toLowerCase();
-  return name === 'localhost' || name === host.toLowerCase() || isOfCodespace;
+  const isCodespaceHost = name.replace(/-[0-9]+\./, '.') === `${codespace}.${domain}`.toLowerCase();
+  return name === 'localhost' || name === host.toLowerCase() || isCodespaceHost;
 }

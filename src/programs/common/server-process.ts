@@ -6,14 +6,14 @@ import { MAX_OUTPUT_BYTES, openLines } from './line-input.ts';
 import { argumentsOf } from './own-program.ts';
 
 const PROJECT = join(import.meta.dirname, '..', '..', '..');
-const LEASH = 'src/programs/common/leash.ts';
+const EXIT_WITH_PARENT_MODULE = 'src/programs/common/leash.ts';
 
 /** The listener for a server process's output and exit. */
 export interface ServerEars {
-  /** Called for each line of output. `isComplaint` means that it was on stderr. */
-  said(line: string, isComplaint: boolean): void;
+  /** Called for each line of output. `isStderr` means that it was on stderr. */
+  said(line: string, isStderr: boolean): void;
   /** Called with the exit code or signal if the process exits without `kill` or `stop`. */
-  ended(how: number | NodeJS.Signals | null): void;
+  ended(exitStatus: number | NodeJS.Signals | null): void;
 }
 
 export class ServerProcess {
@@ -27,20 +27,20 @@ export class ServerProcess {
   /** `args` are passed to `server.ts`. `env` is added to the environment. */
   constructor(args: readonly string[], listener: ServerEars, env: NodeJS.ProcessEnv = {}) {
     // Drop the shared key: the parent sends these servers unauthenticated datagrams.
-    const { PAXOS_KEY: _none, ...ours } = process.env;
+    const { PAXOS_KEY: _sharedKey, ...inheritedEnv } = process.env;
     this.#args = args;
-    this.#env = { ...ours, ...env };
+    this.#env = { ...inheritedEnv, ...env };
     this.#listener = listener;
   }
 
   get isRunning(): boolean {
-    return this.#child !== null && !hasEnded(this.#child);
+    return this.#child !== null && !hasExited(this.#child);
   }
 
   /** Starts the server with these extra flags, and waits for its first output or its exit. */
   async start(...flags: readonly string[]): Promise<void> {
-    const node = argumentsOf('server.ts', LEASH);
-    const child = spawn(process.execPath, [...node, ...this.#args, ...flags], {
+    const nodeArgs = argumentsOf('server.ts', EXIT_WITH_PARENT_MODULE);
+    const child = spawn(process.execPath, [...nodeArgs, ...this.#args, ...flags], {
       cwd: PROJECT,
       env: this.#env,
       stdio: ['pipe', 'pipe', 'pipe'],
@@ -48,22 +48,22 @@ export class ServerProcess {
     this.#child = child;
     this.#isExitRequested = false;
     const firstOutput = once(child.stdout, 'data');
-    for (const from of ['stdout', 'stderr'] as const) {
-      const lines = openLines({ input: child[from] }, MAX_OUTPUT_BYTES);
-      lines.on('line', (line) => this.#listener.said(line, from === 'stderr'));
+    for (const streamName of ['stdout', 'stderr'] as const) {
+      const lines = openLines({ input: child[streamName] }, MAX_OUTPUT_BYTES);
+      lines.on('line', (line) => this.#listener.said(line, streamName === 'stderr'));
     }
-    const hasClosed = once(child, 'close').then(() => {
+    const closed = once(child, 'close').then(() => {
       if (child === this.#child && !this.#isExitRequested) {
         this.#listener.ended(child.exitCode ?? child.signalCode);
       }
     });
-    await Promise.race([firstOutput, hasClosed]);
+    await Promise.race([firstOutput, closed]);
   }
 
   /** Sends SIGKILL, which also ends a paused process, and waits for the exit. */
   async kill(): Promise<void> {
     this.killNow();
-    if (this.#child !== null) await untilEnded(this.#child);
+    if (this.#child !== null) await waitForExit(this.#child);
   }
 
   /** Sends SIGKILL without waiting. */
@@ -74,17 +74,17 @@ export class ServerProcess {
 
   /**
    * Sends SIGINT, as Ctrl-C does, and returns the exit code or signal. Returns null if the process
-   * is still running after `patienceMs`.
+   * is still running after `timeoutMs`.
    */
-  async stop(patienceMs: number): Promise<number | NodeJS.Signals | null> {
+  async stop(timeoutMs: number): Promise<number | NodeJS.Signals | null> {
     const child = this.#child;
     if (child === null) return 0;
-    if (!hasEnded(child)) {
+    if (!hasExited(child)) {
       this.#isExitRequested = true;
       child.kill('SIGINT');
-      const patience = new AbortController();
-      const timeout = setTimeout(() => patience.abort(), patienceMs);
-      const { signal } = patience;
+      const controller = new AbortController();
+      const timeout = setTimeout(() => controller.abort(), timeoutMs);
+      const { signal } = controller;
       await once(child, 'exit', { signal }).catch(() => {});
       clearTimeout(timeout);
     }
@@ -101,10 +101,10 @@ export class ServerProcess {
   }
 }
 
-function hasEnded(child: ChildProcess): boolean {
+function hasExited(child: ChildProcess): boolean {
   return child.exitCode !== null || child.signalCode !== null;
 }
 
-async function untilEnded(child: ChildProcess): Promise<void> {
-  if (!hasEnded(child)) await once(child, 'exit');
+async function waitForExit(child: ChildProcess): Promise<void> {
+  if (!hasExited(child)) await once(child, 'exit');
 }

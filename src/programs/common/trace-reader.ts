@@ -28,7 +28,7 @@ export class TraceReader {
 
 /** A condition variable: `waitFor` checks its condition again on `ring` or when a file changes. */
 export class Bell {
-  #waiting: (() => void)[] = [];
+  #waiters: (() => void)[] = [];
   #watchers: { close(): void }[] = [];
 
   watch(directory: string): void {
@@ -37,23 +37,23 @@ export class Bell {
   }
 
   ring(): void {
-    for (const wake of this.#waiting.splice(0)) wake();
+    for (const wake of this.#waiters.splice(0)) wake();
   }
 
   async waitFor<T>(
     what: string,
     condition: () => T | false | null | undefined,
     hint: () => string,
-    patienceMs: number,
+    timeoutMs: number,
   ): Promise<T> {
-    const untilMs = performance.now() + patienceMs;
+    const deadlineMs = performance.now() + timeoutMs;
     for (;;) {
       const found = condition();
       if (found !== false && found !== null && found !== undefined) return found;
-      if (performance.now() > untilMs) {
+      if (performance.now() > deadlineMs) {
         throw new Error(`timed out waiting for ${what}${hint()}`);
       }
-      await this.#waitForRing();
+      await this.#waitForNotification();
     }
   }
 
@@ -61,10 +61,10 @@ export class Bell {
     for (const watcher of this.#watchers) watcher.close();
   }
 
-  async #waitForRing(): Promise<void> {
+  async #waitForNotification(): Promise<void> {
     await new Promise<void>((wake) => {
       const timeout = setTimeout(wake, POLL_INTERVAL_MS);
-      this.#waiting.push(() => {
+      this.#waiters.push(() => {
         clearTimeout(timeout);
         wake();
       });

@@ -23,14 +23,14 @@ const TRACE: Kind = {
 export class BadTrace extends Failure {
   readonly path: string;
 
-  constructor(path: string, why: string) {
-    super(why);
+  constructor(path: string, message: string) {
+    super(message);
     this.path = path;
   }
 }
 
 /** The file and line of an event, and the time at which it was read. */
-interface Place {
+interface EventOrigin {
   readonly line: string;
   readonly atMs: number;
 }
@@ -46,15 +46,15 @@ export class Trace implements Iterator<TraceEvent> {
   /** Whether any event has been read. */
   hasBegun = false;
   readonly #now: (() => number) | null;
-  readonly #places = new WeakMap<TraceEvent, Place>();
+  readonly #origins = new WeakMap<TraceEvent, EventOrigin>();
   readonly #reader: EventReader;
-  /** The read-ahead buffer. `next` has returned its first `#taken` events. */
-  #ahead: TraceEvent[] = [];
-  #taken = 0;
+  /** The read-ahead buffer. `next` has returned its first `#consumed` events. */
+  #buffer: TraceEvent[] = [];
+  #consumed = 0;
   /** The files still to read: the rotated file, if any, then the current one. */
   #pendingFiles: string[] | null = null;
   #file: JsonFile | null = null;
-  #isOver = false;
+  #isFinished = false;
   readonly #remarks: string[] = [];
 
   /** If the trace is still growing, pass as `now` the clock that timestamps its events. */
@@ -70,24 +70,24 @@ export class Trace implements Iterator<TraceEvent> {
   }
 
   /** Returns where and when an event was read, or undefined if it is from another trace. */
-  placeOf(event: TraceEvent): Place | undefined {
-    return this.#places.get(event);
+  placeOf(event: TraceEvent): EventOrigin | undefined {
+    return this.#origins.get(event);
   }
 
   /** Returns the next event. Throws a `Failure` that names the line if a line is invalid. */
   next(): IteratorResult<TraceEvent, undefined> {
-    while (this.#taken >= this.#ahead.length) {
+    while (this.#consumed >= this.#buffer.length) {
       if (!this.#readMore()) return { done: true, value: undefined };
     }
-    const value = this.#ahead[this.#taken] as TraceEvent;
-    this.#taken += 1;
+    const value = this.#buffer[this.#consumed] as TraceEvent;
+    this.#consumed += 1;
     return { done: false, value };
   }
 
-  /** Returns up to `most` of the next events without consuming them. */
-  lookAhead(most: number): readonly TraceEvent[] {
-    while (this.#ahead.length - this.#taken < most && this.#readMore());
-    return this.#ahead.slice(this.#taken, this.#taken + most);
+  /** Returns up to `maxEvents` of the next events without consuming them. */
+  lookAhead(maxEvents: number): readonly TraceEvent[] {
+    while (this.#buffer.length - this.#consumed < maxEvents && this.#readMore());
+    return this.#buffer.slice(this.#consumed, this.#consumed + maxEvents);
   }
 
   /** Closes the file. A later read reopens it and continues. */
@@ -97,29 +97,29 @@ export class Trace implements Iterator<TraceEvent> {
 
   /** Reads a line or moves on to the next file. Returns false if there is no more input yet. */
   #readMore(): boolean {
-    if (this.#taken > 0) {
-      this.#ahead = this.#ahead.slice(this.#taken);
-      this.#taken = 0;
+    if (this.#consumed > 0) {
+      this.#buffer = this.#buffer.slice(this.#consumed);
+      this.#consumed = 0;
     }
-    if (this.whyAgain !== null || this.#isOver) return false;
+    if (this.whyAgain !== null || this.#isFinished) return false;
     try {
       if (this.#file === null && !this.#openNext()) return false;
       const line = this.#file?.next() ?? null;
       if (line === null) return this.#handleEndOfFile();
-      this.#take(line);
+      this.#bufferEvent(line);
       return true;
     } catch (error) {
       throw error instanceof Failure ? new BadTrace(this.path, error.message) : error;
     }
   }
 
-  #take(line: JsonLine): void {
-    const place = `${this.#file?.path}:${line.number}`;
+  #bufferEvent(line: JsonLine): void {
+    const location = `${this.#file?.path}:${line.number}`;
     const event = this.#reader.read(line.value);
-    if (typeof event === 'string') throw new BadTrace(this.path, `${place} ${event}`);
+    if (typeof event === 'string') throw new BadTrace(this.path, `${location} ${event}`);
     this.hasBegun = true;
-    this.#places.set(event, { line: place, atMs: this.#now?.() ?? 0 });
-    this.#ahead.push(event);
+    this.#origins.set(event, { line: location, atMs: this.#now?.() ?? 0 });
+    this.#buffer.push(event);
   }
 
   #openNext(): boolean {
@@ -129,7 +129,7 @@ export class Trace implements Iterator<TraceEvent> {
     }
     const path = this.#pendingFiles.shift();
     if (path === undefined) {
-      this.#isOver = true;
+      this.#isFinished = true;
       this.close();
       return false;
     }
@@ -149,20 +149,21 @@ export class Trace implements Iterator<TraceEvent> {
     const isLast = this.#pendingFiles?.length === 0;
     if (isLast && this.#now !== null) {
       if (file.isCutShort()) return this.#requestReread('was cut short');
-      const now = statTrace(this.path);
-      if (now === null || file.is(now)) return false;
-      const moved = statTrace(this.path + OLDER_PIECE);
-      if (moved === null || !file.is(moved)) return this.#requestReread('was replaced');
+      const currentStats = statTrace(this.path);
+      if (currentStats === null || file.is(currentStats)) return false;
+      const rotatedStats = statTrace(this.path + OLDER_PIECE);
+      if (rotatedStats === null || !file.is(rotatedStats))
+        return this.#requestReread('was replaced');
       this.#pendingFiles = [this.path];
     }
     // Lines may have been written between the last read and the rotation.
     const line = file.next() ?? file.end();
-    if (line !== null) this.#take(line);
+    if (line !== null) this.#bufferEvent(line);
     return line !== null || this.#openNext();
   }
 
-  #requestReread(what: string): boolean {
-    this.whyAgain = `${this.path} ${what}: reading it again from the start`;
+  #requestReread(reason: string): boolean {
+    this.whyAgain = `${this.path} ${reason}: reading it again from the start`;
     return false;
   }
 }
@@ -183,11 +184,11 @@ function statTrace(path: string): Stats | null {
  * Lists the files of a trace. The rotated file is included only if the current one continues it.
  */
 function listTraceFiles(path: string): string[] {
-  const older = path + OLDER_PIECE;
-  if (!existsSync(older)) return [path];
+  const rotatedPath = path + OLDER_PIECE;
+  if (!existsSync(rotatedPath)) return [path];
   for (const { value } of new JsonFile(TRACE, path).all()) {
     if (!isRecord(value)) break;
-    if (value['event'] === 'resume' || value['restored'] === true) return [older, path];
+    if (value['event'] === 'resume' || value['restored'] === true) return [rotatedPath, path];
     if (value['event'] === 'start') break;
   }
   return [path];

@@ -64,12 +64,12 @@ export class UdpRelay {
 
   /** Blocks these directions. Cuts are counted: each must be undone by its own call of `mend`. */
   cut(directions: readonly Direction[]): void {
-    for (const [from, to] of directions) this.#countCut(nameOf(from, to), 1);
+    for (const [from, to] of directions) this.#adjustCutCount(directionKey(from, to), 1);
   }
 
   /** Undoes one cut in each of these directions. */
   mend(directions: readonly Direction[]): void {
-    for (const [from, to] of directions) this.#countCut(nameOf(from, to), -1);
+    for (const [from, to] of directions) this.#adjustCutCount(directionKey(from, to), -1);
   }
 
   close(): void {
@@ -85,33 +85,33 @@ export class UdpRelay {
     socket.on('error', () => {}); // same as a lost datagram
     socket.on('message', (bytes, { port }) => {
       if (port === this.#ports.get(uid)) {
-        return this.#pass(uid, peer, () => this.#deliver(uid, peer, bytes));
+        return this.#forward(uid, peer, () => this.#deliver(uid, peer, bytes));
       }
       void this.#clientSocketFor(uid, peer, port).then((clientSocket) => {
         if (this.#isClosed) return;
-        this.#pass(uid, peer, () => this.#send(clientSocket, bytes, this.#ports.get(peer)));
+        this.#forward(uid, peer, () => this.#send(clientSocket, bytes, this.#ports.get(peer)));
       });
     });
-    this.#sockets.set(nameOf(uid, peer), socket);
+    this.#sockets.set(directionKey(uid, peer), socket);
   }
 
   /** Returns the socket that relays between `peer` and a client in the process of `uid`. */
   #clientSocketFor(uid: Uid, peer: Uid, port: number): Promise<Socket> {
-    const name = `${nameOf(uid, peer)} ${port}`;
-    const known = this.#clientSockets.get(name);
-    if (known !== undefined) return known;
+    const key = `${directionKey(uid, peer)} ${port}`;
+    const existing = this.#clientSockets.get(key);
+    if (existing !== undefined) return existing;
     const opened = openSocket({ host: LOOPBACK, port: 0 }).then((clientSocket) => {
       clientSocket.on('error', () => {});
       clientSocket.on('message', (bytes) => {
-        this.#pass(peer, uid, () => this.#send(this.#socket(uid, peer), bytes, port));
+        this.#forward(peer, uid, () => this.#send(this.#socket(uid, peer), bytes, port));
       });
       return clientSocket;
     });
-    this.#clientSockets.set(name, opened);
+    this.#clientSockets.set(key, opened);
     return opened;
   }
 
-  #pass(from: Uid, to: Uid, deliver: () => void): void {
+  #forward(from: Uid, to: Uid, deliver: () => void): void {
     const { drop, duplicate, minDelayMs, maxDelayMs } = this.weather;
     if (this.#isCut(from, to) || this.#random.chance(drop)) {
       this.lost += 1;
@@ -145,20 +145,20 @@ export class UdpRelay {
 
   /** Returns the socket that `uid` uses as the address of `peer`. */
   #socket(uid: Uid, peer: Uid): Socket {
-    const socket = this.#sockets.get(nameOf(uid, peer));
+    const socket = this.#sockets.get(directionKey(uid, peer));
     if (socket === undefined) throw new Error(`there is no relay socket from ${uid} to ${peer}`);
     return socket;
   }
 
   #isCut(from: Uid, to: Uid): boolean {
-    return (this.#cuts.get(nameOf(from, to)) ?? 0) > 0;
+    return (this.#cuts.get(directionKey(from, to)) ?? 0) > 0;
   }
 
-  #countCut(name: string, more: number): void {
-    this.#cuts.set(name, (this.#cuts.get(name) ?? 0) + more);
+  #adjustCutCount(key: string, delta: number): void {
+    this.#cuts.set(key, (this.#cuts.get(key) ?? 0) + delta);
   }
 }
 
-function nameOf(from: Uid, to: Uid): string {
+function directionKey(from: Uid, to: Uid): string {
   return `${from}→${to}`;
 }

@@ -32,7 +32,7 @@ export function writeDiagram(
   const text = isPage
     ? pageOf(diagram, theme, window)
     : svgOf(diagram, THEMES[theme ?? 'light'], window);
-  const replaced = writeOutput(DIAGRAM, path, text);
-  const what = noticeOf(diagram, window) ?? `all ${diagram.rows.length} rows`;
-  return `the diagram is in ${path}: ${what}${replaced}`;
+  const replacedNote = writeOutput(DIAGRAM, path, text);
+  const extent = noticeOf(diagram, window) ?? `all ${diagram.rows.length} rows`;
+  return `the diagram is in ${path}: ${extent}${replacedNote}`;
 }

@@ -12,16 +12,16 @@ export interface Output {
   readonly sign: string;
 }
 
-const FIRST_BYTES = 4_096;
+const HEADER_BYTES = 4_096;
 
 /**
  * Writes a file, replacing an earlier one of the same kind. Returns a suffix for the caller's
  * message that reports the replacement, or ''. Throws a `Failure` if the file cannot be written.
  */
 export function writeOutput(output: Output, path: string, text: string): string {
-  const isThere = checkOutput(output, path);
-  orFail(output, path, () => writeFileSync(path, text));
-  return isThere ? ' (replaced the earlier file)' : '';
+  const exists = checkOutput(output, path);
+  runOrFail(output, path, () => writeFileSync(path, text));
+  return exists ? ' (replaced the earlier file)' : '';
 }
 
 /**
@@ -29,28 +29,28 @@ export function writeOutput(output: Output, path: string, text: string): string 
  * overwritten. Call this before starting long work.
  */
 export function checkOutput(output: Output, path: string): boolean {
-  const isThere = orFail(output, path, () => {
+  const exists = runOrFail(output, path, () => {
     return statSync(path, { throwIfNoEntry: false })?.isFile() === true;
   });
-  if (!isThere || orFail(output, path, () => isReplaceable(output, path))) return isThere;
+  if (!exists || runOrFail(output, path, () => isReplaceable(output, path))) return exists;
   const { name } = output;
   throw new Failure(`${path} exists, and is not ${name} of an earlier run: choose another name`);
 }
 
 /** Whether the file has the signature, or is empty and so safe to overwrite. */
-function isReplaceable({ sign }: Output, path: string): boolean {
+function isReplaceable({ sign: signature }: Output, path: string): boolean {
   const file = openSync(path, 'r');
   try {
-    const first = Buffer.alloc(FIRST_BYTES);
-    return readSync(file, first) === 0 || first.includes(sign);
+    const header = Buffer.alloc(HEADER_BYTES);
+    return readSync(file, header) === 0 || header.includes(signature);
   } finally {
     closeSync(file);
   }
 }
 
-function orFail<T>({ name }: Output, path: string, act: () => T): T {
+function runOrFail<T>({ name }: Output, path: string, action: () => T): T {
   try {
-    return act();
+    return action();
   } catch (error) {
     throw new Failure(`${name} ${path} cannot be written: ${describe(error)}`);
   }

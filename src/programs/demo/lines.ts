@@ -8,11 +8,11 @@ import { stripVTControlCharacters } from 'node:util';
 import { MAX_OUTPUT_BYTES, openLines } from '../common/line-input.ts';
 
 /** How long a line is buffered. A save takes less, unless the machine is very busy. */
-const WAIT_MS = 300;
+const BUFFER_MS = 300;
 const HOUR_MS = 3_600_000;
 const MINUTE_MS = 60_000;
 const SECOND_MS = 1_000;
-const TIME = /^(\d\d):(\d\d\.\d{3}) /;
+const TIMESTAMP = /^(\d\d):(\d\d\.\d{3}) /;
 
 interface Line {
   readonly atMs: number;
@@ -21,7 +21,7 @@ interface Line {
 
 export class LinesInOrder {
   readonly #write: (text: string) => void;
-  #waiting: readonly Line[] = [];
+  #buffered: readonly Line[] = [];
 
   constructor(write: (text: string) => void) {
     this.#write = write;
@@ -29,34 +29,34 @@ export class LinesInOrder {
 
   /** Prints the text after a short delay, behind all lines with earlier timestamps. */
   say(text: string, atMs = Date.now()): void {
-    this.#waiting = [...this.#waiting, { atMs, text }].sort((one, other) => one.atMs - other.atMs);
-    setTimeout(() => this.#showUpTo(atMs), WAIT_MS);
+    this.#buffered = [...this.#buffered, { atMs, text }].sort((a, b) => a.atMs - b.atMs);
+    setTimeout(() => this.#flushUpTo(atMs), BUFFER_MS);
   }
 
   /** Prints a process's output. A line without a timestamp inherits that of the previous line. */
   async follow(stream: Readable): Promise<void> {
     let atMs = Date.now();
     for await (const text of openLines({ input: stream }, MAX_OUTPUT_BYTES)) {
-      atMs = Math.max(atMs, timeIn(text, Date.now()) ?? atMs);
+      atMs = Math.max(atMs, parseTimestamp(text, Date.now()) ?? atMs);
       this.say(text, atMs);
     }
   }
 
   /** Flushes all buffered lines. */
   end(): void {
-    this.#showUpTo(Number.POSITIVE_INFINITY);
+    this.#flushUpTo(Number.POSITIVE_INFINITY);
   }
 
-  #showUpTo(atMs: number): void {
-    const due = this.#waiting.filter((line) => line.atMs <= atMs);
-    this.#waiting = this.#waiting.filter((line) => line.atMs > atMs);
+  #flushUpTo(atMs: number): void {
+    const due = this.#buffered.filter((line) => line.atMs <= atMs);
+    this.#buffered = this.#buffered.filter((line) => line.atMs > atMs);
     for (const { text } of due) this.#write(`${text}\n`);
   }
 }
 
 /** Parses a line's timestamp, or returns null. It has no hour, so the nearest one is assumed. */
-function timeIn(text: string, nowMs: number): number | null {
-  const [, minutes, seconds] = TIME.exec(stripVTControlCharacters(text)) ?? [];
+function parseTimestamp(text: string, nowMs: number): number | null {
+  const [, minutes, seconds] = TIMESTAMP.exec(stripVTControlCharacters(text)) ?? [];
   if (minutes === undefined) return null;
   const inHourMs = Number(minutes) * MINUTE_MS + Number(seconds) * SECOND_MS;
   const hours = Math.round((nowMs - inHourMs) / HOUR_MS);

@@ -56,18 +56,18 @@ export class StoreDemo {
 
     await this.#killAndRestart('C', FEW_CHANGES);
     await this.#killAndRestart('C', MANY_CHANGES);
-    await this.#compare();
+    await this.#compareStateFiles();
   }
 
   /** Kills a server, makes `changes` writes without it, and restarts it. */
-  async #killAndRestart(lost: Uid, changes: number): Promise<void> {
-    const many = changes > FEW_CHANGES ? 'thousands of' : 'some';
-    await heading(`${lost} is killed with SIGKILL; ${many} changes without it`);
-    await this.#stage.kill(lost);
-    const reached = await this.#changeMany('A', changes);
+  async #killAndRestart(uid: Uid, changes: number): Promise<void> {
+    const amount = changes > FEW_CHANGES ? 'thousands of' : 'some';
+    await heading(`${uid} is killed with SIGKILL; ${amount} changes without it`);
+    await this.#stage.kill(uid);
+    const targetInstance = await this.#writeConcurrently('A', changes);
 
-    await heading(`${lost} starts again, hears where the others are, and reads what it has missed`);
-    await this.#startAgain(lost, reached);
+    await heading(`${uid} starts again, hears where the others are, and reads what it has missed`);
+    await this.#restart(uid, targetInstance);
   }
 
   async #start(uid: Uid): Promise<void> {
@@ -91,88 +91,89 @@ export class StoreDemo {
     lines.say(text);
   }
 
-  /** Restarts a server, waits until it is at instance `reached`, and prints how it caught up. */
-  async #startAgain(uid: Uid, reached: number): Promise<void> {
-    const past = this.#stage.eventsOf(uid).length;
+  /** Restarts a server, waits until it is at instance `openInstance`, and prints how it caught up. */
+  async #restart(uid: Uid, targetInstance: number): Promise<void> {
+    const eventCount = this.#stage.eventsOf(uid).length;
     await this.#start(uid);
-    const fresh = () => this.#stage.eventsOf(uid).slice(past);
-    const level = await this.#stage.waitFor(`${uid} to catch up`, () => {
-      return fresh().find((one, index, events) => {
-        if (one.event !== 'advance' || one.instanceNumber < reached) return false;
+    const newEvents = () => this.#stage.eventsOf(uid).slice(eventCount);
+    const caughtUp = await this.#stage.waitFor(`${uid} to catch up`, () => {
+      return newEvents().find((event, index, events) => {
+        if (event.event !== 'advance' || event.instanceNumber < targetInstance) return false;
         // An advance without a link is a jump: wait for the snapshot event that follows it.
-        return one.link !== null || events.slice(index).some(isInstalled);
+        return event.link !== null || events.slice(index).some(isSnapshotInstalled);
       });
     });
-    const [start] = fresh();
-    for (const line of describeCatchUp(uid, fresh())) say(line);
-    say(`${uid} caught up ${Math.ceil(level.at - (start?.at ?? 0))} ms after its start`);
+    const [start] = newEvents();
+    for (const line of describeCatchUp(uid, newEvents())) say(line);
+    say(`${uid} caught up ${Math.ceil(caughtUp.at - (start?.at ?? 0))} ms after its start`);
   }
 
   /** Makes `count` writes from concurrent clients. Returns the instance that the log reached. */
-  async #changeMany(server: Uid, count: number): Promise<number> {
+  async #writeConcurrently(server: Uid, count: number): Promise<number> {
     const network = await ClientNetwork.open(this.#stage.addresses, UNSEALED, () => {});
     const startMs = performance.now();
-    const until = this.#changes + count;
-    let reached = 1;
-    const change = async () => {
-      const asker = new Asker(network);
-      while (this.#changes < until) {
+    const lastChange = this.#changes + count;
+    let openInstance = 1;
+    const runWriter = async () => {
+      const client = new Asker(network);
+      while (this.#changes < lastChange) {
         this.#changes += 1;
         const value = `set key-${this.#changes % KEYS} ${this.#changes}`;
         const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
-        const ended = await asker.ask({ type: 'request', value }, options);
-        if (ended.outcome !== 'answered') throw new Failure(`no answer: ${ended.lastWord}`);
-        const { reply } = ended;
-        if (reply.type === 'answered') reached = Math.max(reached, reply.instanceNumber + 1);
+        const result = await client.ask({ type: 'request', value }, options);
+        if (result.outcome !== 'answered') throw new Failure(`no answer: ${result.lastWord}`);
+        const { reply } = result;
+        if (reply.type === 'answered')
+          openInstance = Math.max(openInstance, reply.instanceNumber + 1);
       }
     };
     try {
-      await Promise.all(Array.from({ length: CLIENTS }, change));
+      await Promise.all(Array.from({ length: CLIENTS }, runWriter));
     } finally {
       network.close();
     }
     const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
     const speed = Math.round((1_000 * count) / (performance.now() - startMs));
     say(`${CLIENTS} clients have changed ${count} keys in ${seconds} s, ${speed} a second`);
-    say(`the log is at instance ${reached}`);
-    return reached;
+    say(`the log is at instance ${openInstance}`);
+    return openInstance;
   }
 
   /** The last step: checks that the servers' state files agree. */
-  async #compare(): Promise<void> {
+  async #compareStateFiles(): Promise<void> {
     await heading('What the three have on their disks, side by side');
-    let { sentence, isLevel } = compareLogFiles([this.#stage.stateDirectory]);
-    const untilMs = performance.now() + TIMEOUT_MS;
-    while (!isLevel && performance.now() < untilMs) {
+    let { sentence: summary, isLevel: isCaughtUp } = compareLogFiles([this.#stage.stateDirectory]);
+    const deadlineMs = performance.now() + TIMEOUT_MS;
+    while (!isCaughtUp && performance.now() < deadlineMs) {
       await pause(POLL_INTERVAL_MS);
-      ({ sentence, isLevel } = compareLogFiles([this.#stage.stateDirectory]));
+      ({ sentence: summary, isLevel: isCaughtUp } = compareLogFiles([this.#stage.stateDirectory]));
     }
     await this.#stage.clear();
-    if (!isLevel) throw new Failure(`the stores have not converged: ${sentence}`);
-    lines.say(bold(`${sentence}.`));
+    if (!isCaughtUp) throw new Failure(`the stores have not converged: ${summary}`);
+    lines.say(bold(`${summary}.`));
   }
 }
 
-function isInstalled(event: TraceEvent): boolean {
+function isSnapshotInstalled(event: TraceEvent): boolean {
   return event.event === 'snapshot' && event.what === 'installed';
 }
 
 /** Describes from its trace how a server caught up: by snapshot, by links, or both. */
 function describeCatchUp(uid: Uid, events: readonly TraceEvent[]): string[] {
-  const came: string[] = [];
+  const steps: string[] = [];
   let links = 0;
-  let parts = 0;
+  let chunks = 0;
   for (const event of events) {
     if (event.event === 'advance' && event.link !== null) links += 1;
-    if (event.event === 'receive' && event.message.type === 'snapshot_chunk') parts += 1;
+    if (event.event === 'receive' && event.message.type === 'snapshot_chunk') chunks += 1;
     if (event.event !== 'snapshot') continue;
     const { what, instanceNumber, from } = event;
     if (what === 'restored')
-      came.push(`${uid} had on its disk all before instance ${instanceNumber}`);
+      steps.push(`${uid} had on its disk all before instance ${instanceNumber}`);
     if (what !== 'installed') continue;
     const snapshot = `it took over the snapshot of ${from}, of all before ${instanceNumber}`;
-    came.push(`${snapshot}, in ${parts} part${parts === 1 ? '' : 's'}`);
+    steps.push(`${snapshot}, in ${chunks} part${chunks === 1 ? '' : 's'}`);
     links = 0;
   }
-  return [...came, `it read ${links} links, one after the other`];
+  return [...steps, `it read ${links} links, one after the other`];
 }

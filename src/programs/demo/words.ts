@@ -11,12 +11,12 @@ const PAUSE_MS = 700;
 export const lines = new LinesInOrder((text) => process.stdout.write(text));
 process.once('exit', () => lines.end());
 
-let acts = 0;
+let headingCount = 0;
 
 export async function heading(text: string): Promise<void> {
   await pause(PAUSE_MS);
-  acts += 1;
-  lines.say(`\n${bold(`== ${acts}. ${text} ==`)}`);
+  headingCount += 1;
+  lines.say(`\n${bold(`== ${headingCount}. ${text} ==`)}`);
 }
 
 export function say(text: string): void {

@@ -18,14 +18,14 @@ export interface Chapter {
   readonly exercises: readonly Exercise[];
 }
 
-const HIDDEN = /^\[[^\]]*%collapsible/;
+const COLLAPSIBLE = /^\[[^\]]*%collapsible/;
 const ATTRIBUTES = /^\[.*\]$/;
 const TITLE = /^\.(?=[^. ])/;
 const HEADING = /^=+ (?=\S)/;
 /** The start of a question: a paragraph, block title or heading that begins with `Exercise`. */
 const EXERCISE = /^(?:=+ |\.|\*|_)*Exercise\b/;
-const LISTING = /^(?:-{4,}|\.{4,}|\+{4,})$/;
-const EXAMPLE = /^={4,}$/;
+const LISTING_FENCE = /^(?:-{4,}|\.{4,}|\+{4,})$/;
+const EXAMPLE_FENCE = /^={4,}$/;
 
 /** Parses a chapter's title and exercises. Throws a `Failure` if an exercise is malformed. */
 export function chapterOf(text: string, path: string): Chapter {
@@ -37,15 +37,15 @@ export function chapterOf(text: string, path: string): Chapter {
   let from = 0;
   for (let index = 0; index < lines.length; index += 1) {
     const line = lines[index] ?? '';
-    if (LISTING.test(line)) {
-      index = endOf(line, index, lines, path);
+    if (LISTING_FENCE.test(line)) {
+      index = findBlockEnd(line, index, lines, path);
     } else if (HEADING.test(line)) {
-      const words = line.replace(HEADING, '');
-      if (line.startsWith('= ')) title = words;
-      else if (!EXERCISE.test(line)) section = words;
-    } else if (HIDDEN.test(line)) {
-      const { answer, end } = answerAt(index, lines, path);
-      exercises.push({ section, question: questionBefore(index, from, lines, path), answer });
+      const heading = line.replace(HEADING, '');
+      if (line.startsWith('= ')) title = heading;
+      else if (!EXERCISE.test(line)) section = heading;
+    } else if (COLLAPSIBLE.test(line)) {
+      const { answer, end } = parseAnswer(index, lines, path);
+      exercises.push({ section, question: parseQuestion(index, from, lines, path), answer });
       index = end;
       from = end + 1;
     }
@@ -54,24 +54,29 @@ export function chapterOf(text: string, path: string): Chapter {
 }
 
 /** Returns the index of the line that closes the block opened by `fence` at `start`. */
-function endOf(fence: string, start: number, lines: readonly string[], path: string): number {
+function findBlockEnd(
+  fence: string,
+  start: number,
+  lines: readonly string[],
+  path: string,
+): number {
   const end = lines.indexOf(fence, start + 1);
   if (end === -1) throw new Failure(`${path}:${start + 1}: this block has no end`);
   return end;
 }
 
-function answerAt(hidden: number, lines: readonly string[], path: string) {
-  const start = hidden + 1;
+function parseAnswer(markerIndex: number, lines: readonly string[], path: string) {
+  const start = markerIndex + 1;
   const fence = lines[start] ?? '';
-  if (!EXAMPLE.test(fence)) {
-    throw new Failure(`${path}:${hidden + 1}: there is no answer between ==== and ====`);
+  if (!EXAMPLE_FENCE.test(fence)) {
+    throw new Failure(`${path}:${markerIndex + 1}: there is no answer between ==== and ====`);
   }
-  const end = endOf(fence, start, lines, path);
+  const end = findBlockEnd(fence, start, lines, path);
   return { answer: lines.slice(start + 1, end), end };
 }
 
-function questionBefore(hidden: number, from: number, lines: readonly string[], path: string) {
-  let index = hidden - 1;
+function parseQuestion(markerIndex: number, from: number, lines: readonly string[], path: string) {
+  let index = markerIndex - 1;
   while (index >= from && ATTRIBUTES.test(lines[index] ?? '')) index -= 1;
   const title = lines[index] ?? '';
   const isTitled = index >= from && TITLE.test(title);
@@ -79,7 +84,9 @@ function questionBefore(hidden: number, from: number, lines: readonly string[], 
 
   const end = isTitled ? index : index + 1;
   const start = lines.slice(from, end).findLastIndex((line) => EXERCISE.test(line));
-  if (start === -1) throw new Failure(`${path}:${hidden + 1}: this answer has no question`);
-  const question = lines.slice(from + start, end).filter((line) => !EXAMPLE.test(line));
-  return question.map((line, place) => (place === 0 ? line.replace(/^(?:=+ |\.)/, '') : line));
+  if (start === -1) throw new Failure(`${path}:${markerIndex + 1}: this answer has no question`);
+  const question = lines.slice(from + start, end).filter((line) => !EXAMPLE_FENCE.test(line));
+  return question.map((line, position) =>
+    position === 0 ? line.replace(/^(?:=+ |\.)/, '') : line,
+  );
 }

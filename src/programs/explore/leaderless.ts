@@ -25,7 +25,7 @@ const FLAGS = ['leaderless', 'crashes', 'break'];
 const LIVENESS_INVARIANT = 10;
 /** The rules that can be broken here. */
 export const LEADERLESS_BREAKS = LEADERLESS_RULES.filter(({ invariants }) =>
-  invariants.some((one) => one !== LIVENESS_INVARIANT),
+  invariants.some((invariant) => invariant !== LIVENESS_INVARIANT),
 );
 
 export function leaderlessOptions(command: Command): LeaderlessOptions {
@@ -50,13 +50,13 @@ export function* worldsOf(crashes: number): Generator<readonly [string, Leaderle
   const recovered = (uid: Uid) => ({ by: [uid], instances: [1] });
   yield ['nobody dies, nobody recovers', { keys }];
   yield ['C recovers the command of A', { keys, recovered: recovered('C') }];
-  const third = { keys: ['a', 'a', 'a'], late: 'C', told: ['C'] };
-  yield ['C changes the key, too, once it has carried out both', third];
+  const threeCommands = { keys: ['a', 'a', 'a'], late: 'C', told: ['C'] };
+  yield ['C changes the key, too, once it has carried out both', threeCommands];
   if (crashes === 0) return;
-  for (const dies of 'ABC') {
+  for (const crashed of 'ABC') {
     for (const uid of 'ABC') {
-      const name = `${dies} dies and starts again, ${uid} recovers the command of A`;
-      yield [name, { keys, mortal: [dies], recovered: recovered(uid) }];
+      const name = `${crashed} dies and starts again, ${uid} recovers the command of A`;
+      yield [name, { keys, mortal: [crashed], recovered: recovered(uid) }];
     }
   }
 }

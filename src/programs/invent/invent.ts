@@ -10,11 +10,11 @@ import { judge } from './judge.ts';
 import type { News } from './news.ts';
 import { TEMPLATE } from './template.ts';
 
-const FILE = 'my-paxos.ts';
+const DEFAULT_FILE = 'my-paxos.ts';
 const POLL_INTERVAL_MS = 200;
 
 const HELP = `
-It writes four short functions into ${FILE}, unless that file exists. At first they are a plain
+It writes four short functions into ${DEFAULT_FILE}, unless that file exists. At first they are a plain
 vote. Change them until nothing goes wrong: whenever you save, every order of events in a few small
 worlds is tried, and a shortest way to the first mistake is printed.
 
@@ -26,23 +26,23 @@ Examples:
 await runProgram(async (args) => {
   const command = new Command('invent')
     .description('Invent a protocol with which three servers agree on one value.')
-    .argument('[file]', `where your protocol is (default: ${FILE})`)
+    .argument('[file]', `where your protocol is (default: ${DEFAULT_FILE})`)
     .option('--once', 'check it once; the exit code is 1 if something goes wrong')
     .addHelpText('after', HELP);
-  const [file = FILE] = parseArguments(command, args);
-  const isNew = writeNew(file);
-  say(isNew ? `${file} is written: open it in your editor` : `${file} is there already`);
+  const [file = DEFAULT_FILE] = parseArguments(command, args);
+  const isNew = writeTemplate(file);
+  print(isNew ? `${file} is written: open it in your editor` : `${file} is there already`);
   const path = resolve(file);
   if (command.opts()['once'] === true) {
     process.exitCode = (await check(path, new AbortController().signal)) ? 0 : 1;
     return;
   }
-  say('I check it whenever you save it (Ctrl-C ends this).');
+  print('I check it whenever you save it (Ctrl-C ends this).');
   await checkAtEverySave(path);
 });
 
 /** Writes the template. Returns false if the file already exists, and leaves it unchanged. */
-function writeNew(file: string): boolean {
+function writeTemplate(file: string): boolean {
   try {
     writeFileSync(file, TEMPLATE, { flag: 'wx' });
     return true;
@@ -53,26 +53,26 @@ function writeNew(file: string): boolean {
 }
 
 async function checkAtEverySave(path: string): Promise<void> {
-  let running = new AbortController();
-  const begin = () => {
-    running.abort();
-    running = new AbortController();
-    void check(path, running.signal);
+  let controller = new AbortController();
+  const restartCheck = () => {
+    controller.abort();
+    controller = new AbortController();
+    void check(path, controller.signal);
   };
-  watchFile(path, { interval: POLL_INTERVAL_MS }, ({ mtimeMs }, before) => {
-    if (mtimeMs === before.mtimeMs) return;
-    if (mtimeMs !== 0) return begin();
-    running.abort();
-    say('');
-    say(`${basename(path)} is gone: I wait until it is back`);
+  watchFile(path, { interval: POLL_INTERVAL_MS }, ({ mtimeMs }, previous) => {
+    if (mtimeMs === previous.mtimeMs) return;
+    if (mtimeMs !== 0) return restartCheck();
+    controller.abort();
+    print('');
+    print(`${basename(path)} is gone: I wait until it is back`);
   });
-  begin();
-  await new Promise<void>((done) => {
+  restartCheck();
+  await new Promise<void>((resolve) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
       process.once(signal, () => {
-        running.abort();
+        controller.abort();
         unwatchFile(path);
-        done();
+        resolve();
       });
     }
   });
@@ -80,35 +80,36 @@ async function checkAtEverySave(path: string): Promise<void> {
 
 /** Checks the protocol and prints the results. Returns true if it passes. */
 async function check(path: string, signal: AbortSignal): Promise<boolean> {
-  let isRight = false;
-  say('');
+  let hasPassed = false;
+  print('');
   await judge(
     path,
-    (news) => {
+    (result) => {
       if (signal.aborted) return;
-      isRight = news.kind === 'explored' && news.wrong === null;
-      for (const line of linesOf(news, basename(path))) say(line);
+      hasPassed = result.kind === 'explored' && result.wrong === null;
+      for (const line of formatResult(result, basename(path))) print(line);
     },
     signal,
   );
-  return isRight;
+  return hasPassed;
 }
 
-function linesOf(news: News, file: string): string[] {
-  if (news.kind === 'error') {
-    return [`${file}${news.line === null ? '' : `:${news.line}`}: ${news.why}`];
+function formatResult(result: News, file: string): string[] {
+  if (result.kind === 'error') {
+    return [`${file}${result.line === null ? '' : `:${result.line}`}: ${result.why}`];
   }
-  const { states, wrong, schedule } = news;
-  const all = states.toLocaleString('en');
-  const where = news.kind === 'tried' ? news.name : 'two rounds with every message, loss and crash';
-  if (wrong !== null) {
+  const { states, wrong: violation, schedule } = result;
+  const stateCount = states.toLocaleString('en');
+  const scenario =
+    result.kind === 'tried' ? result.name : 'two rounds with every message, loss and crash';
+  if (violation !== null) {
     const question = 'Which of your four functions let it happen?';
-    return [`✗ ${where}: ${wrong}`, '', ...formatSchedule(schedule), '', question];
+    return [`✗ ${scenario}: ${violation}`, '', ...formatSchedule(schedule), '', question];
   }
-  const good = `✓ ${where}: ${all} states, and nothing goes wrong`;
-  if (news.kind === 'tried') return [good];
+  const successLine = `✓ ${scenario}: ${stateCount} states, and nothing goes wrong`;
+  if (result.kind === 'tried') return [successLine];
   return [
-    good,
+    successLine,
     '',
     'This is Paxos, or does the same. With three servers and up to four rounds, every order of',
     'events was tried. That is no proof: you find one in README.adoc, "Why a chosen value stays',
@@ -116,6 +117,6 @@ function linesOf(news: News, file: string): string[] {
   ];
 }
 
-function say(line: string): void {
+function print(line: string): void {
   console.log(printable(line));
 }

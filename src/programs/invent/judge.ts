@@ -16,49 +16,49 @@ const MICROSECONDS_IN_MS = 1_000;
  * imports TypeScript. It registers both the CommonJS and the ESM hook, because a file outside this
  * project may be treated as CommonJS.
  */
-const BOOT = `const { workerData } = require('node:worker_threads');
+const BOOTSTRAP_SCRIPT = `const { workerData } = require('node:worker_threads');
 Promise.all(workerData.tsx.map((half) => import(half))).then((halves) => {
   for (const { register } of halves) register();
   return import(workerData.program);
 });`;
 
 /**
- * Checks the file, passes each result to `tell`, and resolves after the last one. Ends early if
- * `signal` aborts, or if a call of the user's code takes `longestMs` of CPU time.
+ * Checks the file, passes each result to `onResult`, and resolves after the last one. Ends early if
+ * `signal` aborts, or if a call of the user's code takes `maxCallMs` of CPU time.
  */
 export async function judge(
   path: string,
-  tell: (news: News) => void,
+  onResult: (result: News) => void,
   signal: AbortSignal,
-  longestMs = MAX_CALL_MS,
+  maxCallMs = MAX_CALL_MS,
 ): Promise<void> {
   const memory = new SharedArrayBuffer(PROGRESS.length * Int32Array.BYTES_PER_ELEMENT);
-  const worker = new Worker(BOOT, {
+  const worker = new Worker(BOOTSTRAP_SCRIPT, {
     eval: true,
     execArgv: ['--enable-source-maps'],
     workerData: {
       path,
       memory,
-      tsx: ['tsx/cjs/api', 'tsx/esm/api'].map((half) => import.meta.resolve(half)),
+      tsx: ['tsx/cjs/api', 'tsx/esm/api'].map((specifier) => import.meta.resolve(specifier)),
       program: pathToFileURL(scriptOf('src/programs/invent/worker.ts')).href,
     },
   });
-  const end = () => void worker.terminate();
-  signal.addEventListener('abort', end);
-  let isOver = false;
-  const stopWatchdog = startWatchdog(path, new Int32Array(memory), longestMs, (news) => {
-    isOver = true;
-    tell(news);
-    end();
+  const terminate = () => void worker.terminate();
+  signal.addEventListener('abort', terminate);
+  let isFinished = false;
+  const stopWatchdog = startWatchdog(path, new Int32Array(memory), maxCallMs, (result) => {
+    isFinished = true;
+    onResult(result);
+    terminate();
   });
-  worker.on('message', (news: News) => {
-    isOver = news.kind !== 'tried' || news.wrong !== null;
-    tell(news);
-    if (isOver) end(); // a timer in the user's file would keep the thread alive
+  worker.on('message', (result: News) => {
+    isFinished = result.kind !== 'tried' || result.wrong !== null;
+    onResult(result);
+    if (isFinished) terminate(); // a timer in the user's file would keep the thread alive
   });
   const fail = (why: string) => {
-    if (!isOver && !signal.aborted) tell({ kind: 'error', line: null, why });
-    isOver = true;
+    if (!isFinished && !signal.aborted) onResult({ kind: 'error', line: null, why });
+    isFinished = true;
   };
   await new Promise<void>((resolve) => {
     worker.on('error', ({ message }) => fail(`it cannot be checked: ${message}`));
@@ -66,33 +66,33 @@ export async function judge(
   });
   fail('it ends the program that checks it');
   stopWatchdog();
-  signal.removeEventListener('abort', end);
+  signal.removeEventListener('abort', terminate);
 }
 
 /** Starts the watchdog, which reports a call that takes too long. Returns its stop function. */
 function startWatchdog(
   path: string,
   progress: Int32Array,
-  longestMs: number,
-  tell: (news: News) => void,
+  maxCallMs: number,
+  onResult: (result: News) => void,
 ): () => void {
   const cpuMs = () => process.cpuUsage().user / MICROSECONDS_IN_MS;
-  let calls = -1;
+  let previousCalls = -1;
   let sinceMs = cpuMs();
   const timer = setInterval(() => {
-    const doing = progress[PROGRESS.doing] ?? PROGRESS.nothing;
-    const now = progress[PROGRESS.calls] ?? 0;
-    if (now !== calls || doing === PROGRESS.nothing) {
-      calls = now;
+    const activity = progress[PROGRESS.doing] ?? PROGRESS.nothing;
+    const currentCalls = progress[PROGRESS.calls] ?? 0;
+    if (currentCalls !== previousCalls || activity === PROGRESS.nothing) {
+      previousCalls = currentCalls;
       sinceMs = cpuMs();
       return;
     }
-    const isLoading = doing === PROGRESS.loading;
-    if (cpuMs() - sinceMs < (isLoading ? MAX_LOAD_MS : longestMs)) return;
+    const isLoading = activity === PROGRESS.loading;
+    if (cpuMs() - sinceMs < (isLoading ? MAX_LOAD_MS : maxCallMs)) return;
     clearInterval(timer);
-    const decision = DECISIONS[doing];
+    const decision = DECISIONS[activity];
     const line = decision === undefined ? null : lineOf(decision, path);
-    tell({ kind: 'error', line, why: `${decision ?? 'the file'} does not terminate` });
+    onResult({ kind: 'error', line, why: `${decision ?? 'the file'} does not terminate` });
   }, POLL_INTERVAL_MS);
   return () => clearInterval(timer);
 }

@@ -36,8 +36,8 @@ export const PROGRESS = { doing: 0, calls: 1, length: 2, nothing: -1, loading: -
 
 /** Returns the line where the user's file defines this function, or null if it is not found. */
 export function lineOf(decision: DecisionName, path: string): number | null {
-  const isBegin = new RegExp(`\\b(?:function|const|let|var)\\s+${decision}\\b`);
+  const definition = new RegExp(`\\b(?:function|const|let|var)\\s+${decision}\\b`);
   const text = existsSync(path) ? readFileSync(path, 'utf8') : '';
-  const line = text.split('\n').findIndex((one) => isBegin.test(one));
-  return line < 0 ? null : line + 1;
+  const index = text.split('\n').findIndex((sourceLine) => definition.test(sourceLine));
+  return index < 0 ? null : index + 1;
 }

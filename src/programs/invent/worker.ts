@@ -39,27 +39,27 @@ function explore(protocol: Protocol): News {
 }
 
 /** Returns an error's line in the user's file, or else the line of the function that failed. */
-function placeOf(error: unknown, path: string, doing: number): number | null {
+function findErrorLine(error: unknown, path: string, activity: number): number | null {
   const { message = '', stack = '' } = error instanceof Error ? error : {};
-  const place = `${message}\n${stack}`.split(path)[1] ?? '';
-  const [, line] = /^:([0-9]+)/.exec(place) ?? [];
+  const afterPath = `${message}\n${stack}`.split(path)[1] ?? '';
+  const [, line] = /^:([0-9]+)/.exec(afterPath) ?? [];
   if (line !== undefined) return Number(line);
-  const running = DECISIONS[doing];
+  const running = DECISIONS[activity];
   const decision = error instanceof WrongDecision ? error.decision : running;
   return decision === undefined ? null : lineOf(decision, path);
 }
 
 /** Returns an error's message as one line. A tsx compile error has its reason after `ERROR:`. */
-function whyOf(error: unknown): string {
-  const why = describe(error);
-  const [, wrong] = /ERROR: (.*)/.exec(why) ?? [];
-  return wrong ?? why.split('\n')[0] ?? why;
+function summarizeError(error: unknown): string {
+  const message = describe(error);
+  const [, compileError] = /ERROR: (.*)/.exec(message) ?? [];
+  return compileError ?? message.split('\n')[0] ?? message;
 }
 
 export async function checkFile(
   path: string,
   progress: Int32Array,
-  tell: (news: News) => void,
+  onResult: (result: News) => void,
 ): Promise<void> {
   try {
     progress[PROGRESS.doing] = PROGRESS.loading;
@@ -72,24 +72,24 @@ export async function checkFile(
       return answer;
     });
     progress[PROGRESS.doing] = PROGRESS.nothing;
-    let holds = true;
+    let hasPassed = true;
     for (const { trial, states, fault } of attemptAll(protocol)) {
-      const wrong = fault === null ? null : faultText(fault);
+      const violation = fault === null ? null : faultText(fault);
       const schedule = fault === null ? [] : linesOf(fault).map((lines) => lines.map(formatSaid));
-      tell({ kind: 'tried', name: trial.name, states, wrong, schedule });
-      holds = fault === null;
+      onResult({ kind: 'tried', name: trial.name, states, wrong: violation, schedule });
+      hasPassed = fault === null;
     }
-    if (holds) tell(explore(protocol));
+    if (hasPassed) onResult(explore(protocol));
   } catch (error) {
-    tell({
+    onResult({
       kind: 'error',
-      line: placeOf(error, path, progress[PROGRESS.doing] ?? PROGRESS.nothing),
-      why: whyOf(error),
+      line: findErrorLine(error, path, progress[PROGRESS.doing] ?? PROGRESS.nothing),
+      why: summarizeError(error),
     });
   }
 }
 
 if (parentPort !== null) {
   const { path, memory } = workerData as { path: string; memory: SharedArrayBuffer };
-  await checkFile(path, new Int32Array(memory), (news) => parentPort?.postMessage(news));
+  await checkFile(path, new Int32Array(memory), (result) => parentPort?.postMessage(result));
 }

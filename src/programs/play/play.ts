@@ -31,24 +31,24 @@ await runProgram(async (args) => {
     .addHelpText('after', HELP);
   parseArguments(command, args);
   const { output, picture, book } = command.opts<Partial<Record<string, string>>>();
-  for (const [flag, address] of Object.entries({ picture, book })) {
-    if (address === undefined || /^https?:\/\/\S+$/.test(address)) continue;
-    throw new UsageError(`--${flag} must be a URL like https://…, not "${address}"`);
+  for (const [flag, url] of Object.entries({ picture, book })) {
+    if (url === undefined || /^https?:\/\/\S+$/.test(url)) continue;
+    throw new UsageError(`--${flag} must be a URL like https://…, not "${url}"`);
   }
-  const place = pageOptionsOf(command);
+  const listenOptions = pageOptionsOf(command);
   if (output !== undefined) checkOutput(PLAYGROUND, output);
   const page = await buildPlayground(picture, book);
-  if (output !== undefined) return write(output, page);
-  await serveForEver(page, place);
+  if (output !== undefined) return writePage(output, page);
+  await serveUntilInterrupted(page, listenOptions);
 });
 
-function write(output: string, page: string): void {
-  const replaced = writeOutput(PLAYGROUND, output, page);
+function writePage(output: string, page: string): void {
+  const replacedNote = writeOutput(PLAYGROUND, output, page);
   const size = `${Math.round(page.length / 1_000)} kB`;
-  console.log(printable(`the playground is in ${output}: ${size}${replaced}`));
+  console.log(printable(`the playground is in ${output}: ${size}${replacedNote}`));
 }
 
-async function serveForEver(page: string, place: PageOptions): Promise<void> {
+async function serveUntilInterrupted(page: string, listenOptions: PageOptions): Promise<void> {
   const server = createServer((request, response) => {
     const { url = '' } = request;
     // Chat apps and mail filters may encode a URL's # as %23. Redirect to the real fragment.
@@ -65,8 +65,8 @@ async function serveForEver(page: string, place: PageOptions): Promise<void> {
       .writeHead(405, { ...headers, allow: 'GET, HEAD' })
       .end('only GET and HEAD are allowed');
   });
-  const address = await serve('the playground', server, place);
-  console.log(`the playground is at ${address} (Ctrl-C ends it)`);
+  const url = await serve('the playground', server, listenOptions);
+  console.log(`the playground is at ${url} (Ctrl-C ends it)`);
   process.once('SIGINT', () => {
     server.close();
     server.closeAllConnections();

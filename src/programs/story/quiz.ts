@@ -26,36 +26,37 @@ export async function tellAndAsk(
   const script = readScript(story);
   const session = new StorySession(script);
   const lines = openLines({ input }, MAX_ANSWER_BYTES);
-  const answers = lines[Symbol.asyncIterator]();
-  const say = (...said: readonly string[]) => output.write(`${said.map(printable).join('\n')}\n\n`);
+  const inputLines = lines[Symbol.asyncIterator]();
+  const print = (...texts: readonly string[]) =>
+    output.write(`${texts.map(printable).join('\n')}\n\n`);
   let verdict: string | null = null;
   for (const item of script) {
     const { lines: printed } = session.next();
     if (item.kind === 'command') {
-      say(item.text, '----', ...printed.map(({ text }) => text));
+      print(item.text, '----', ...printed.map(({ text }) => text));
       continue;
     }
-    if (verdict !== null) say(verdict);
+    if (verdict !== null) print(verdict);
     verdict = null;
     if (!isQuestion(item)) {
-      say(...commentOf(item.text).split('\n'));
+      print(...commentOf(item.text).split('\n'));
       continue;
     }
     const choices = item.question.answers;
-    say(item.text, ...choices.map(({ text }, index) => `  ${index + 1}. ${text}`));
-    verdict = verdictOn(await choose(choices, answers, output), choices);
+    print(item.text, ...choices.map(({ text }, index) => `  ${index + 1}. ${text}`));
+    verdict = formatVerdict(await readChoice(choices, inputLines, output), choices);
   }
   lines.close();
 }
 
-async function choose(
+async function readChoice(
   choices: readonly Answer[],
-  answers: AsyncIterator<string>,
+  inputLines: AsyncIterator<string>,
   output: NodeJS.WritableStream,
 ): Promise<Answer | null> {
   for (;;) {
     output.write(`1 to ${choices.length}? `);
-    const { done, value } = await answers.next();
+    const { done, value } = await inputLines.next();
     output.write('\n');
     if (done === true || value.trim() === '') return null;
     const chosen = /^[1-9]$/.test(value.trim()) ? choices[Number(value) - 1] : undefined;
@@ -64,9 +65,9 @@ async function choose(
   }
 }
 
-function verdictOn(chosen: Answer | null, choices: readonly Answer[]): string {
-  const right = choices.find(({ isRight }) => isRight);
+function formatVerdict(chosen: Answer | null, choices: readonly Answer[]): string {
+  const correct = choices.find(({ isRight }) => isRight);
   if (chosen?.isRight === true) return `You were right. ${chosen.why}`;
-  const answer = `The answer is: ${right?.text}. ${right?.why}`;
+  const answer = `The answer is: ${correct?.text}. ${correct?.why}`;
   return chosen === null ? answer : `Not quite. ${chosen.why} ${answer}`;
 }

@@ -25,15 +25,15 @@ export interface Follower {
   begin(uids: readonly Uid[], traced: readonly Uid[], resumed: readonly ServerState[]): void;
   /** Called for each event, in the order in which they happened. */
   take(event: TraceEvent): void;
-  note(sentence: string): void;
+  note(message: string): void;
   /** Called when a trace is excluded. Discard all events so far: reading starts over. */
-  leaveOut(sentence: string): void;
+  leaveOut(message: string): void;
 }
 
 /** Why a trace is excluded, and the file's stats at that time. */
-interface LeftOut {
-  readonly sentence: string;
-  readonly was: Stats | null;
+interface Exclusion {
+  readonly message: string;
+  readonly stats: Stats | null;
 }
 
 export class FollowedTraces {
@@ -43,10 +43,10 @@ export class FollowedTraces {
   #stream: TraceStream | null = null;
   /** The servers seen so far. They are kept when a late server makes reading start over. */
   #servers = new Servers();
-  readonly #told = new Set<string>();
-  readonly #leftOut = new Map<string, LeftOut>();
-  #waitsFor = '';
-  #waitsSinceMs = 0;
+  readonly #reportedNotes = new Set<string>();
+  readonly #excluded = new Map<string, Exclusion>();
+  #emptyPaths = '';
+  #emptySinceMs = 0;
 
   /** `now` is the wall clock that timestamps the events. */
   constructor(paths: readonly string[], follower: Follower, now: () => number = Date.now) {
@@ -57,20 +57,20 @@ export class FollowedTraces {
 
   /** The explanation for each excluded trace. */
   get leftOut(): readonly string[] {
-    return [...this.#leftOut.values()].map(({ sentence }) => sentence);
+    return [...this.#excluded.values()].map(({ message }) => message);
   }
 
   /**
-   * Reads up to `most` events, and returns true if there may be more. A bad trace is excluded. If
+   * Reads up to `maxEvents` events, and returns true if there may be more. A bad trace is excluded. If
    * it is the last remaining one, throws a `BadTrace` instead.
    */
-  readOn(most: number): boolean {
+  readOn(maxEvents: number): boolean {
     try {
-      return this.#retryLeftOut() || this.#readEvents(most);
+      return this.#retryExcluded() || this.#readEvents(maxEvents);
     } catch (error) {
       if (!(error instanceof BadTrace)) throw error;
       this.close();
-      if (!(error instanceof LateServer)) this.#leaveOut(error);
+      if (!(error instanceof LateServer)) this.#exclude(error);
       return true;
     }
   }
@@ -80,11 +80,11 @@ export class FollowedTraces {
     this.#stream = null;
   }
 
-  #readEvents(most: number): boolean {
-    const stream = this.#stream ?? this.#begin();
-    this.#tellWaiting(stream.silent);
+  #readEvents(maxEvents: number): boolean {
+    const stream = this.#stream ?? this.#openStream();
+    this.#reportEmptyTraces(stream.silent);
     if (this.#stream === null) return false;
-    for (let count = 0; count < most; count += 1) {
+    for (let count = 0; count < maxEvents; count += 1) {
       const event = stream.next();
       if (stream.whyAgain !== null) {
         this.#follower.note(stream.whyAgain);
@@ -92,7 +92,7 @@ export class FollowedTraces {
         return true;
       }
       if (event === undefined) {
-        this.#tellRemarks(stream.remarks);
+        this.#reportRemarks(stream.remarks);
         return false;
       }
       this.#follower.take(event);
@@ -101,8 +101,8 @@ export class FollowedTraces {
   }
 
   /** Opens all traces at their start. The stream is kept only once some trace has an event. */
-  #begin(): TraceStream {
-    const paths = this.#paths.filter((path) => !this.#leftOut.has(path));
+  #openStream(): TraceStream {
+    const paths = this.#paths.filter((path) => !this.#excluded.has(path));
     const stream = new TraceStream(paths, this.#now, this.#servers);
     const { uids, traced, resumed } = stream;
     if (uids.length > 0) {
@@ -112,31 +112,33 @@ export class FollowedTraces {
     return stream;
   }
 
-  #leaveOut(bad: BadTrace): void {
-    const { path, message } = bad;
-    if (this.#leftOut.size === this.#paths.length - 1) throw bad;
-    const sentence =
+  #exclude(error: BadTrace): void {
+    const { path, message } = error;
+    if (this.#excluded.size === this.#paths.length - 1) throw error;
+    const explanation =
       `${message}: this whole trace is ignored, since a trace with a gap cannot be checked; ` +
       'the others are still followed';
-    this.#leftOut.set(path, { sentence, was: statOrNull(path) });
+    this.#excluded.set(path, { message: explanation, stats: statOrNull(path) });
     this.#reset();
-    this.#follower.leaveOut(sentence);
+    this.#follower.leaveOut(explanation);
   }
 
   /**
    * Retries the excluded traces that were replaced or truncated. Returns whether there were any.
    */
-  #retryLeftOut(): boolean {
-    const back = [...this.#leftOut].filter(([path, { was }]) => {
-      const now = statOrNull(path);
-      return now?.isFile() === true && (was === null || !hasOnlyGrown(now, was));
+  #retryExcluded(): boolean {
+    const replaced = [...this.#excluded].filter(([path, { stats: oldStats }]) => {
+      const newStats = statOrNull(path);
+      return (
+        newStats?.isFile() === true && (oldStats === null || !hasOnlyGrown(newStats, oldStats))
+      );
     });
-    for (const [path] of back) {
-      this.#leftOut.delete(path);
+    for (const [path] of replaced) {
+      this.#excluded.delete(path);
       this.#reset();
       this.#follower.note(`${path} was replaced: reading it again`);
     }
-    return back.length > 0;
+    return replaced.length > 0;
   }
 
   /** Discards the stream and the known servers, so that reading starts over. */
@@ -145,22 +147,23 @@ export class FollowedTraces {
     this.#servers = new Servers();
   }
 
-  #tellWaiting(silent: readonly string[]): void {
-    const waitsFor = silent.join(', ');
-    if (waitsFor !== this.#waitsFor) this.#waitsSinceMs = this.#now();
-    this.#waitsFor = waitsFor;
-    const isLong = this.#now() - this.#waitsSinceMs > EMPTY_NOTICE_AFTER_MS;
-    if (waitsFor !== '' && isLong) this.#tell(`waiting for the first event in ${waitsFor}`);
+  #reportEmptyTraces(paths: readonly string[]): void {
+    const emptyPaths = paths.join(', ');
+    if (emptyPaths !== this.#emptyPaths) this.#emptySinceMs = this.#now();
+    this.#emptyPaths = emptyPaths;
+    const isOverdue = this.#now() - this.#emptySinceMs > EMPTY_NOTICE_AFTER_MS;
+    if (emptyPaths !== '' && isOverdue)
+      this.#reportOnce(`waiting for the first event in ${emptyPaths}`);
   }
 
-  #tellRemarks(remarks: readonly string[]): void {
-    for (const remark of remarks) this.#tell(remark);
+  #reportRemarks(remarks: readonly string[]): void {
+    for (const remark of remarks) this.#reportOnce(remark);
   }
 
   /** Passes a note to the follower, unless it was passed before. */
-  #tell(sentence: string): void {
-    if (!this.#told.has(sentence)) this.#follower.note(sentence);
-    this.#told.add(sentence);
+  #reportOnce(message: string): void {
+    if (!this.#reportedNotes.has(message)) this.#follower.note(message);
+    this.#reportedNotes.add(message);
   }
 }
 
@@ -170,6 +173,8 @@ function statOrNull(path: string): Stats | null {
 }
 
 /** Whether it is still the same file, and has not been truncated. */
-function hasOnlyGrown(now: Stats, then: Stats): boolean {
-  return now.ino === then.ino && now.dev === then.dev && now.size >= then.size;
+function hasOnlyGrown(newStats: Stats, oldStats: Stats): boolean {
+  return (
+    newStats.ino === oldStats.ino && newStats.dev === oldStats.dev && newStats.size >= oldStats.size
+  );
 }

@@ -23,10 +23,12 @@ await runProgram(async (args) => {
     .argument('<traces...>', 'trace files, with one JSON event per line')
     .addHelpText('after', HELP);
   const paths = parseArguments(command, args);
-  const place = pageOptionsOf(command);
+  const listenOptions = pageOptionsOf(command);
   if (new Set(paths).size < paths.length) throw new UsageError('a trace is given twice');
 
-  const diagram = await LiveDiagram.open(paths, place, (line) => console.log(printable(line)));
+  const diagram = await LiveDiagram.open(paths, listenOptions, (line) =>
+    console.log(printable(line)),
+  );
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.once(signal, () => diagram.close());
   }
