@@ -15,41 +15,45 @@ const VISITS = '5';
 const MASTER_FLAGS = ['--store', '--master', '--quiet'] as const;
 
 export class LeaderlessDemo {
-  readonly #stage: Stage;
+  readonly #cluster: Stage;
 
-  constructor(stage: Stage) {
-    this.#stage = stage;
+  constructor(cluster: Stage) {
+    this.#cluster = cluster;
   }
 
   async play(): Promise<void> {
-    const { uids } = this.#stage;
+    const { uids } = this.#cluster;
     await heading('Three servers start, and none of them will ever lead');
-    await Promise.all(uids.map((uid) => this.#stage.start(uid, '--leaderless')));
+    await Promise.all(uids.map((uid) => this.#cluster.start(uid, '--leaderless')));
 
     await heading('Each server takes a change by itself, and asks the others only once');
-    const roundTrips = await writeThroughEach(this.#stage, uids, (uid) => `set from-${uid} hello`);
+    const roundTrips = await writeThroughEach(
+      this.#cluster,
+      uids,
+      (uid) => `set from-${uid} hello`,
+    );
     printRoundTrips(roundTrips);
 
     await heading('All change the same key: each change names those that it comes after');
-    printRoundTrips(await writeThroughEach(this.#stage, uids, () => 'add visits 1'));
-    await this.#stage.runClient('A', '--read', 'get visits');
+    printRoundTrips(await writeThroughEach(this.#cluster, uids, () => 'add visits 1'));
+    await this.#cluster.runClient('A', '--read', 'get visits');
 
     await heading('B is killed with SIGKILL; the others go on at once, with nobody to elect');
-    await this.#stage.kill('B');
-    printRoundTrips(await writeThroughEach(this.#stage, ['A', 'C'], () => 'add visits 1'));
+    await this.#cluster.kill('B');
+    printRoundTrips(await writeThroughEach(this.#cluster, ['A', 'C'], () => 'add visits 1'));
 
     await heading('B starts again, carries out what it has missed, and answers');
-    await this.#stage.start('B', '--leaderless');
-    await this.#stage.waitFor('B to catch up', () =>
-      hasExecuted(this.#stage.eventsOf('B'), VISITS),
+    await this.#cluster.start('B', '--leaderless');
+    await this.#cluster.waitFor('B to catch up', () =>
+      hasExecuted(this.#cluster.eventsOf('B'), VISITS),
     );
-    await this.#stage.runClient('B', '--read', 'get visits');
-    await Promise.all(uids.map((uid) => this.#stage.stop(uid)));
+    await this.#cluster.runClient('B', '--read', 'get visits');
+    await Promise.all(uids.map((uid) => this.#cluster.stop(uid)));
 
     await heading('For comparison, three stores with a master, which print nothing');
     const withMaster = await measureWithMaster(uids);
     printRoundTrips(withMaster);
-    await this.#stage.clear();
+    await this.#cluster.clear();
     const formatCounts = (counts: RoundTrips) =>
       uids.map((uid) => `${uid} ${counts.get(uid)}`).join(', ');
     lines.say(
@@ -69,28 +73,28 @@ function hasExecuted(events: readonly TraceEvent[], answer: string): boolean {
 type RoundTrips = ReadonlyMap<Uid, number>;
 
 async function measureWithMaster(uids: readonly Uid[]): Promise<RoundTrips> {
-  const stage = await Stage.set(uids);
+  const cluster = await Stage.set(uids);
   try {
-    await Promise.all(uids.map((uid) => stage.start(uid, ...MASTER_FLAGS)));
-    await stage.waitFor('a master', () => {
-      return uids.find((uid) => stage.stateOf(uid)?.lease?.holder === uid);
+    await Promise.all(uids.map((uid) => cluster.start(uid, ...MASTER_FLAGS)));
+    await cluster.waitFor('a master', () => {
+      return uids.find((uid) => cluster.stateOf(uid)?.lease?.holder === uid);
     });
-    return await writeThroughEach(stage, uids, (uid) => `set from-${uid} hello`);
+    return await writeThroughEach(cluster, uids, (uid) => `set from-${uid} hello`);
   } finally {
-    await stage.clear();
+    await cluster.clear();
   }
 }
 
 /** Runs one client per server concurrently, each with one write, and counts the round trips. */
 async function writeThroughEach(
-  stage: Stage,
+  cluster: Stage,
   uids: readonly Uid[],
   commandFor: (uid: Uid) => string,
 ): Promise<RoundTrips> {
-  const eventCounts = new Map(stage.uids.map((uid) => [uid, stage.eventsOf(uid).length]));
-  await Promise.all(uids.map((uid) => stage.runClient(uid, commandFor(uid), '--wait')));
-  const events = stage.uids.map((uid) => stage.eventsOf(uid).slice(eventCounts.get(uid)));
-  return new Map(uids.map((uid) => [uid, countRoundTrips(uid, stage.uids, events)]));
+  const eventCounts = new Map(cluster.uids.map((uid) => [uid, cluster.eventsOf(uid).length]));
+  await Promise.all(uids.map((uid) => cluster.runClient(uid, commandFor(uid), '--wait')));
+  const events = cluster.uids.map((uid) => cluster.eventsOf(uid).slice(eventCounts.get(uid)));
+  return new Map(uids.map((uid) => [uid, countRoundTrips(uid, cluster.uids, events)]));
 }
 
 /**

@@ -29,25 +29,25 @@ const TIMEOUT_MS = 60_000;
 const POLL_INTERVAL_MS = 50;
 
 export class StoreDemo {
-  readonly #stage: Stage;
+  readonly #cluster: Stage;
   readonly #httpPorts = new Map<Uid, number>();
   #changes = 0;
 
-  constructor(stage: Stage) {
-    this.#stage = stage;
+  constructor(cluster: Stage) {
+    this.#cluster = cluster;
   }
 
   async play(): Promise<void> {
     await heading('Three stores start, each a process of its own');
-    await Promise.all(this.#stage.uids.map((uid) => this.#start(uid)));
+    await Promise.all(this.#cluster.uids.map((uid) => this.#start(uid)));
 
     await heading('Keys are set through one store, and read through the others');
-    await this.#stage.runClient('A', 'set color "dark blue"', '--wait');
-    await this.#stage.runClient('B', '--read', 'get color');
-    await this.#stage.runClient('C', 'add visits 1', '--wait');
-    await this.#stage.runClient('A', 'add visits 1', '--wait');
-    await this.#stage.runClient('B', 'swap color red green', '--wait');
-    await this.#stage.runClient('C', '--read', 'keys');
+    await this.#cluster.runClient('A', 'set color "dark blue"', '--wait');
+    await this.#cluster.runClient('B', '--read', 'get color');
+    await this.#cluster.runClient('C', 'add visits 1', '--wait');
+    await this.#cluster.runClient('A', 'add visits 1', '--wait');
+    await this.#cluster.runClient('B', 'swap color red green', '--wait');
+    await this.#cluster.runClient('C', '--read', 'keys');
 
     await heading('The same over HTTP: each store has a port for it, and any of them will do');
     await this.#http('A', 'GET', 'color');
@@ -63,7 +63,7 @@ export class StoreDemo {
   async #killAndRestart(uid: Uid, changes: number): Promise<void> {
     const amount = changes > FEW_CHANGES ? 'thousands of' : 'some';
     await heading(`${uid} is killed with SIGKILL; ${amount} changes without it`);
-    await this.#stage.kill(uid);
+    await this.#cluster.kill(uid);
     const targetInstance = await this.#writeConcurrently('A', changes);
 
     await heading(`${uid} starts again, hears where the others are, and reads what it has missed`);
@@ -71,7 +71,7 @@ export class StoreDemo {
   }
 
   async #start(uid: Uid): Promise<void> {
-    await this.#stage.start(uid, ...FLAGS, '--http', `${await this.#httpPortOf(uid)}`);
+    await this.#cluster.start(uid, ...FLAGS, '--http', `${await this.#httpPortOf(uid)}`);
   }
 
   /** Returns a server's HTTP port, which stays the same across restarts. */
@@ -93,10 +93,10 @@ export class StoreDemo {
 
   /** Restarts a server, waits until it is at instance `openInstance`, and prints how it caught up. */
   async #restart(uid: Uid, targetInstance: number): Promise<void> {
-    const eventCount = this.#stage.eventsOf(uid).length;
+    const eventCount = this.#cluster.eventsOf(uid).length;
     await this.#start(uid);
-    const newEvents = () => this.#stage.eventsOf(uid).slice(eventCount);
-    const caughtUp = await this.#stage.waitFor(`${uid} to catch up`, () => {
+    const newEvents = () => this.#cluster.eventsOf(uid).slice(eventCount);
+    const caughtUp = await this.#cluster.waitFor(`${uid} to catch up`, () => {
       return newEvents().find((event, index, events) => {
         if (event.event !== 'advance' || event.instanceNumber < targetInstance) return false;
         // An advance without a link is a jump: wait for the snapshot event that follows it.
@@ -110,7 +110,7 @@ export class StoreDemo {
 
   /** Makes `count` writes from concurrent clients. Returns the instance that the log reached. */
   async #writeConcurrently(server: Uid, count: number): Promise<number> {
-    const network = await ClientNetwork.open(this.#stage.addresses, UNSEALED, () => {});
+    const network = await ClientNetwork.open(this.#cluster.addresses, UNSEALED, () => {});
     const startMs = performance.now();
     const lastChange = this.#changes + count;
     let openInstance = 1;
@@ -142,13 +142,17 @@ export class StoreDemo {
   /** The last step: checks that the servers' state files agree. */
   async #compareStateFiles(): Promise<void> {
     await heading('What the three have on their disks, side by side');
-    let { sentence: summary, isLevel: isCaughtUp } = compareLogFiles([this.#stage.stateDirectory]);
+    let { sentence: summary, isLevel: isCaughtUp } = compareLogFiles([
+      this.#cluster.stateDirectory,
+    ]);
     const deadlineMs = performance.now() + TIMEOUT_MS;
     while (!isCaughtUp && performance.now() < deadlineMs) {
       await pause(POLL_INTERVAL_MS);
-      ({ sentence: summary, isLevel: isCaughtUp } = compareLogFiles([this.#stage.stateDirectory]));
+      ({ sentence: summary, isLevel: isCaughtUp } = compareLogFiles([
+        this.#cluster.stateDirectory,
+      ]));
     }
-    await this.#stage.clear();
+    await this.#cluster.clear();
     if (!isCaughtUp) throw new Failure(`the stores have not converged: ${summary}`);
     lines.say(bold(`${summary}.`));
   }
