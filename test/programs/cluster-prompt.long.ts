@@ -57,10 +57,10 @@ function readLastEvent(uid: string, directory: string) {
 }
 
 suite('npm run cluster', { concurrency: true }, () => {
-  test('"cut" isolates a server until "mend"', async (t) => {
+  test('"cut" isolates a server until "heal"', async (t) => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory);
-    cluster.type('cut A\nset B hello\nread A local\nmend\nset A there\nquit\n');
+    cluster.type('cut A\nset B hello\nread A local\nheal\nset A there\nquit\n');
     const output = await waitForOutput(cluster);
     assert.match(output, /^-- hello: chosen in instance 1, answered by B$/m);
     assert.match(output, /^-- there is no value yet at A, in instance 1; it may be stale$/m);
@@ -208,8 +208,8 @@ suite('A cluster on a terminal', { skip, concurrency: true }, () => {
     await cluster.says(/cluster> /);
     cluster.type('cut A\nset A hello\n');
     await cluster.says(/A .*←cl .*request/);
-    cluster.type('men\t');
-    await cluster.says(/cluster> mend/); // shown again below the lines of A
+    cluster.type('hea\t');
+    await cluster.says(/cluster> heal/); // shown again below the lines of A
     cluster.type('\n');
     await cluster.says(/-- all connections are restored/);
     await cluster.says(/-- hello: chosen in instance 1/);

@@ -26,7 +26,9 @@ suite('The cluster prompt', () => {
       ['cut A->BC', { kind: 'cut', directions: ['AB', 'AC'] }],
       ['cut A | B', { kind: 'cut', directions: ['AB', 'BA'] }],
       ['cut A', { kind: 'cut', directions: ['AB', 'AC', 'BA', 'CA'] }],
-      ['mend', { kind: 'mend' }],
+      ['heal', { kind: 'mend' }],
+      ['heal A->BC', { kind: 'mend', directions: ['AB', 'AC'] }],
+      ['mend', { kind: 'mend' }], // an unlisted alias, as in stories
       ['mend A->BC', { kind: 'mend', directions: ['AB', 'AC'] }],
       ['pause B', { kind: 'pause', server: 'B' }],
       ['crash B', { kind: 'kill', server: 'B' }], // as in stories
@@ -66,7 +68,8 @@ suite('The cluster prompt', () => {
       ['cut A|AB', 'a cut may name each server only once'],
       ['loss 1.1', '"loss" must be followed by a probability from 0 to 1, like 0.2'],
       ['loss', '"loss" must be followed by a probability from 0 to 1, like 0.2'],
-      ['mend ?', '"mend" must be followed by A, A->BC or A|BC'],
+      ['heal ?', '"heal" must be followed by A, A->BC or A|BC'],
+      ['mend ?', '"heal" must be followed by A, A->BC or A|BC'],
       ['wait 1e9', '"wait" must be followed by milliseconds, 3600000 at most'],
       ['help me', '"help" takes no arguments'],
     ] as const) {
@@ -90,6 +93,8 @@ suite('The cluster prompt', () => {
     assert.deepEqual(completionsOf('cut B', UIDS), ['cut B|AC', 'cut B->AC']);
     assert.deepEqual(completionsOf('read A ', UIDS), ['read A local']);
     assert.deepEqual(completionsOf('hello ', UIDS), []);
+    assert.deepEqual(completionsOf('hea', UIDS), ['heal ']);
+    assert.deepEqual(completionsOf('men', UIDS), []);
     const words = completionsOf('', UIDS);
     assert.equal(words.length, new Set(words).size);
     for (const word of words) {
@@ -125,7 +130,7 @@ suite('npm run cluster', { concurrency: true }, () => {
   test('executes a script of commands, and removes its files on exit', async (t) => {
     const cluster = startProgram(t, 'src/programs/cluster/cluster.ts', [], { hasInput: true });
     cluster.type('set A hello\nkill B\nkill B\nset C there\nread A\nfly\n');
-    cluster.type('cut A->B\nmend A\nloss 0.5\nmend\nstart B\nstop C\nstatus\n');
+    cluster.type('cut A->B\nheal A\nloss 0.5\nmend\nstart B\nstop C\nstatus\n');
     cluster.type('fire A x\nset A "two  words"\nquit\n');
     const { code, stdout } = await cluster.exited;
     assert.equal(code, 0, stdout);
@@ -141,7 +146,7 @@ suite('npm run cluster', { concurrency: true }, () => {
       '-- there: chosen in instance N, answered by one',
       '-- "there" is the value, answered by one',
       '-- there is no command "fly"; "help" lists the commands',
-      '-- cut; "mend" restores the connection',
+      '-- cut; "heal" restores the connection',
       '-- these connections are restored',
       '-- datagrams between servers are lost with probability 0.5',
       '-- all connections are restored, and no datagrams are dropped',

@@ -1,6 +1,6 @@
 /**
  * Parses and completes the commands of the cluster prompt, from a table with one row per command.
- * Commands for server and network faults have the same syntax as in stories.
+ * Commands for server and network faults accept the same syntax as in stories.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { normalUid } from '../../shell/config/cluster.ts';
@@ -18,7 +18,7 @@ export type Command =
   | { readonly kind: 'status'; readonly server: Uid | null }
   | { readonly kind: Turn; readonly server: Uid }
   | { readonly kind: 'cut'; readonly directions: readonly Direction[] }
-  /** Without `directions`, all cuts and the packet loss are removed. */
+  /** The command `heal`. Without `directions`, all cuts and the packet loss are removed. */
   | { readonly kind: 'mend'; readonly directions?: readonly Direction[] }
   | { readonly kind: 'loss'; readonly probability: number }
   | { readonly kind: 'wait'; readonly ms: number }
@@ -29,6 +29,8 @@ const MAX_WAIT_MS = 3_600_000;
 interface CommandSpec {
   /** The command's name and its aliases. */
   readonly names: readonly string[];
+  /** A name that is accepted, but neither listed nor completed. */
+  readonly unlistedAlias?: string;
   /** The help lines: syntax and description. */
   readonly help: readonly (readonly [usage: string, does: string])[];
   /** Parses the arguments. Returns an error message if they are invalid. */
@@ -84,8 +86,9 @@ const COMMAND_SPECS: readonly CommandSpec[] = [
     completions: completeDirections,
   },
   {
-    names: ['mend'],
-    help: [['mend [A->BC]', 'removes all cuts and the packet loss, or only this cut']],
+    names: ['heal'],
+    unlistedAlias: 'mend',
+    help: [['heal [A->BC]', 'removes all cuts and the packet loss, or only this cut']],
     parse: (args, uids) =>
       /^(?:all)?$/i.test(args) ? { kind: 'mend' } : parseDirections('mend', args, uids),
     completions: completeDirections,
@@ -112,7 +115,7 @@ export const COMMANDS = COMMAND_SPECS.flatMap(({ help }) => help);
 /** Parses a line. Returns an error message if it is invalid. */
 export function readCommand(line: string, uids: readonly Uid[]): Command | string {
   const [, word = '', args = ''] = /^(\S+)\s*(.*)$/su.exec(line.trim()) ?? [];
-  const spec = COMMAND_SPECS.find(({ names }) => names.includes(word.toLowerCase()));
+  const spec = findSpec(word.toLowerCase());
   if (spec !== undefined) return spec.parse(args, uids);
   const suggestion = closestName(
     word,
@@ -132,11 +135,14 @@ export function completionsOf(line: string, uids: readonly Uid[]): readonly stri
     });
     return all.filter((completion) => completion.startsWith(word));
   }
-  const completions =
-    COMMAND_SPECS.find(({ names }) => names.includes(word))?.completions?.(uids) ?? [];
+  const completions = findSpec(word)?.completions?.(uids) ?? [];
   return completions
     .filter((completion) => completion.startsWith(args))
     .map((completion) => `${word} ${completion}`);
+}
+
+function findSpec(name: string): CommandSpec | undefined {
+  return COMMAND_SPECS.find((spec) => spec.names.includes(name) || spec.unlistedAlias === name);
 }
 
 function serverActionSpec(
@@ -211,12 +217,13 @@ function parseDirections(
   const [, left = '', operator = '|', right = remainingServers(left, uids)] =
     /^([A-Z][A-Z0-9]*)(?:(\||->)([A-Z][A-Z0-9]*))?$/.exec(normalUid(args).replaceAll(/\s/g, '')) ??
     [];
-  if (left === '') return `"${kind}" must be followed by A, A->BC or A|BC`;
+  const name = kind === 'mend' ? 'heal' : kind;
+  if (left === '') return `"${name}" must be followed by A, A->BC or A|BC`;
   const from = splitGroup(left);
   const to = splitGroup(right);
   const allServers = [...from, ...to];
   const unknownUid = allServers.find((uid) => !uids.includes(uid));
-  if (unknownUid !== undefined) return describeBadServer(kind, unknownUid, uids);
+  if (unknownUid !== undefined) return describeBadServer(name, unknownUid, uids);
   if (new Set(allServers).size < allServers.length) return 'a cut may name each server only once';
   const forward = from.flatMap((a) => to.map((b): Direction => [a, b]));
   const backward = forward.map(([a, b]): Direction => [b, a]);
