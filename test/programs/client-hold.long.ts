@@ -4,10 +4,8 @@ import { type TestContext, test } from 'node:test';
 import { type Cluster, Program, run, startCluster } from '../support/processes.ts';
 
 function startHold(t: TestContext, cluster: Cluster, forMs: number, script: string): Program {
-  const program = new Program('client.ts', [
-    ...['A', '--hold', 'job', '--for', `${forMs}`, '--cluster', cluster.clusterFile],
-    ...['--', 'sh', '-c', script],
-  ]);
+  const flags = ['A', '--hold', 'job', '--for', `${forMs}`, '--cluster', cluster.clusterFile];
+  const program = new Program('client.ts', [...flags, '--', 'sh', '-c', script]);
   t.after(() => program.signal('SIGKILL'));
   return program;
 }
@@ -25,7 +23,7 @@ test('--hold kills its command immediately after a pause that outlasts the lock'
   const cluster = await startCluster(t, { flags: ['--store'] });
   const longScript = 'trap "" TERM; echo began; sleep 60; sleep 60';
   const first = startHold(t, cluster, 5_000, longScript);
-  await cluster.waitFor('the first one', () => first.stdout.includes('began'));
+  await cluster.waitFor('the first command to start', () => first.stdout.includes('began'));
   first.signal('SIGSTOP');
   const second = startHold(t, cluster, 5_000, 'echo "with $LOCK_TOKEN"');
   const { code, stdout } = await second.end();

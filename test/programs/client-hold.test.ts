@@ -21,7 +21,9 @@ import { Program, startCluster } from '../support/processes.ts';
 
 const UNKNOWN = { outcome: 'unknown', lastWord: 'no server has answered' } as const;
 
-/** A fake store that answers immediately, but times out on the lines that `shouldTimeOut` selects. */
+/**
+ * A fake store that answers immediately, but times out on the lines that `shouldTimeOut` selects.
+ */
 class FakeStore {
   readonly machine = new KeyValue();
   readonly lines: string[] = [];
@@ -33,7 +35,7 @@ class FakeStore {
   readonly ask: Ask = async (request: Inquiry, timeoutMs: number): Promise<Outcome> => {
     if (request.type === 'status') return this.#status;
     const line = request.type === 'request' ? request.value : 'query' in request && request.query;
-    if (line === false) throw new Error('it asks for something else');
+    if (line === false) throw new Error(`unexpected request type: ${request.type}`);
     if (line !== 'size') this.lines.push(line); // `size` only asks whether there is a store
     if (this.shouldTimeOut(line)) {
       await new Promise((resolve) => setTimeout(resolve, timeoutMs));
@@ -192,10 +194,9 @@ test('hold releases its lock if the command cannot be started', NEEDS_SH, async 
 
 test('a command does not outlive a client that is killed', NEEDS_SH, async (t) => {
   const cluster = await startCluster(t, { uids: ['A'], flags: ['--store'] });
-  const client = new Program('client.ts', [
-    ...['A', '--hold', 'job', '--cluster', cluster.clusterFile],
-    ...['--', 'sh', '-c', 'trap "" TERM HUP; echo began; sleep 30; echo went on'],
-  ]);
+  const flags = ['A', '--hold', 'job', '--cluster', cluster.clusterFile];
+  const script = 'trap "" TERM HUP; echo began; sleep 30; echo went on';
+  const client = new Program('client.ts', [...flags, '--', 'sh', '-c', script]);
   const started = new Promise((resolve) => {
     client.onText(() => client.stdout.includes('began') && resolve(null));
   });
@@ -226,7 +227,8 @@ test('hold warns if --for is too short to survive a master failover', NEEDS_SH, 
 });
 
 test('the recommended --for outlasts a worst-case master failover', () => {
-  const [renewedAfterMs, graceMs] = [SURVIVES_MASTER_MS / 3, 2_000];
+  const renewedAfterMs = SURVIVES_MASTER_MS / 3;
+  const graceMs = 2_000;
   const remainingMs = SURVIVES_MASTER_MS - renewedAfterMs - graceMs;
   for (let seed = 1; seed <= 10; seed += 1) {
     const failoverMs = masterlessMs('it is killed when half of its renewal is sent', 3, seed);

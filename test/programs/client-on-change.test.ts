@@ -69,7 +69,12 @@ suite('A key watched with --on-change', () => {
       'echo "$KEY_NAME=$(printenv KEY_VALUE || echo none) $KEY_VERSION" >> "$0"; exit 3';
     const { ask, signal } = createFakeStore(['set k 1', null, 'set k "2 3"', 'delete k'], 'query');
     const command = ['sh', '-c', script, file];
-    await onChange(ask, { key: 'k', command }, () => assert.fail('it is not printed'), signal);
+    await onChange(
+      ask,
+      { key: 'k', command },
+      () => assert.fail('the value must not be printed'),
+      signal,
+    );
     assert.equal(readFileSync(file, 'utf8'), 'k=1 1\nk=2 3 2\nk=none \n');
     const exitMessage = 'error: sh ended with 3';
     assert.deepEqual(stderrLines, [

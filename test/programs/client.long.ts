@@ -235,7 +235,7 @@ async function typeAtPrompt(
 function assertFails({ code, stdout, stderr }: Exit, exitCode: number, pattern: RegExp): void {
   assert.deepEqual([code, stdout], [exitCode, ''], stderr);
   assert.match(stderr, pattern);
-  assert.match(stderr, /^error: [^\n]+\n$/, 'one sentence, and nothing else');
+  assert.match(stderr, /^error: [^\n]+\n$/, 'expected a single error line');
 }
 
 function isMaster({ events }: Server): boolean {
@@ -251,7 +251,9 @@ type ReplyBuilders = Partial<Record<ClientMessage['type'], (header: ReplyHeader)
  */
 async function fakeServers(t: TestContext, answers: ReplyBuilders) {
   const received: [Uid, ClientMessage][] = [];
-  const [a, b, outsider] = [await openSocket(t), await openSocket(t), await openSocket(t)];
+  const a = await openSocket(t);
+  const b = await openSocket(t);
+  const outsider = await openSocket(t);
   for (const [uid, socket] of [['A', a] as const, ['B', b] as const]) {
     socket.on('message', async (bytes, { port }) => {
       const decoded = decodeDatagram(bytes, ['A', 'B']);

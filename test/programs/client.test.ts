@@ -76,15 +76,24 @@ test('A client of servers without a master', async (t) => {
   });
 
   await t.test('prints the status of a server, as text and as JSON', async () => {
-    await cluster.waitFor('B to rest', () => cluster.server('B').state?.promisedId === null);
+    await cluster.waitFor('B to be idle', () => cluster.server('B').state?.promisedId === null);
     const textStatus = await client('B', '--status');
     assertPrints(textStatus, /^server B\n(.*\n)* +value +"hello"\n(.*\n)* +heard +A /);
     const jsonStatus = await client('B', '--status', '--json');
     assertPrints(jsonStatus, /^\{.*\}\n$/);
     const { uptimeMs, heardMs, instanceNumber, ...rest } = JSON.parse(jsonStatus.stdout);
     assert.deepEqual(rest, {
-      ...{ server: 'B', isAnswered: true, value: 'hello', promisedId: null, acceptedId: null },
-      ...{ hasLeases: false, master: null, leaseLeftMs: 0, reign: null, waiting: 0, log: null },
+      server: 'B',
+      isAnswered: true,
+      value: 'hello',
+      promisedId: null,
+      acceptedId: null,
+      hasLeases: false,
+      master: null,
+      leaseLeftMs: 0,
+      reign: null,
+      waiting: 0,
+      log: null,
     });
     assert.ok(instanceNumber >= 2 && uptimeMs > 0);
     assert.deepEqual(Object.keys(heardMs), ['A', 'C']);
@@ -156,7 +165,7 @@ test('Without a terminal, the client prints one notice that it is still waiting'
   line.clear();
   nowMs = 5_000;
   showRequest();
-  assert.equal(file.read(), null, 'it got an answer in between');
+  assert.equal(file.read(), null, 'an answer restarts the wait, so no notice is due');
   nowMs = 8_000;
   showRequest();
   showRequest();
@@ -241,7 +250,8 @@ suite('The command line of the client', () => {
 
 test("At the client's prompt, help prints help, and exit and quit end the session", async () => {
   for (const word of ['exit', 'quit']) {
-    const [input, output] = [new PassThrough(), new PassThrough({ encoding: 'utf8' })];
+    const input = new PassThrough();
+    const output = new PassThrough({ encoding: 'utf8' });
     const values: string[] = [];
     input.write(`one\nhelp\n${word}\n`); // the input stays open
     await promptForValues(input, output, async (value) => {
@@ -310,10 +320,7 @@ async function runWatch(
   let round = 0;
   const fetchReports = async () => {
     round += 1;
-    assert.ok(
-      getEventListeners(controller.signal, 'abort').length <= 2,
-      'a listener for each round',
-    );
+    assert.ok(getEventListeners(controller.signal, 'abort').length <= 2, 'abort listeners leak');
     if (round === rounds) setImmediate(() => controller.abort());
     return reports;
   };

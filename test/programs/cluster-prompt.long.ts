@@ -142,7 +142,8 @@ suite('npm run cluster', { concurrency: true }, () => {
       [last],
     );
     const downPeriods = diagramOf(events).stretches.filter(({ condition }) => condition === 'down');
-    assert.equal(downPeriods.filter(({ uid }) => uid === 'B').length, 2); // once killed, once stopped
+    // B was killed once and stopped once.
+    assert.equal(downPeriods.filter(({ uid }) => uid === 'B').length, 2);
   });
 
   test('Ctrl-C stops its servers cleanly, even while a client waits', async (t) => {

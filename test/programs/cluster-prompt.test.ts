@@ -106,7 +106,8 @@ suite('The cluster prompt', () => {
   });
 
   test('runs piped lines one after another, and can be interrupted', async () => {
-    const [input, output] = [new PassThrough(), new PassThrough()];
+    const input = new PassThrough();
+    const output = new PassThrough();
     const executed: string[] = [];
     const prompt = new ClusterPrompt({ input, output, isTerminal: false, complete: () => [] });
     const controller = new AbortController();

@@ -14,14 +14,13 @@ test('LinesInOrder sorts lines by timestamp, whichever process wrote first', asy
   const lines = new LinesInOrder((text) => {
     output += text;
   });
-  const [a, b] = [new PassThrough(), new PassThrough()];
+  const a = new PassThrough();
+  const b = new PassThrough();
   const following = [lines.follow(a), lines.follow(b)];
-  const [first, second, third, last] = [
-    timestampAfter(50),
-    timestampAfter(60),
-    timestampAfter(70),
-    timestampAfter(120),
-  ];
+  const first = timestampAfter(50);
+  const second = timestampAfter(60);
+  const third = timestampAfter(70);
+  const last = timestampAfter(120);
   a.write(`${second} A second\n  and more of it\n${last} A last\n`);
   b.write(`\u001b[1m${first}\u001b[22m B first\n${third} B third\n`);
   for (const stream of [a, b]) stream.end();

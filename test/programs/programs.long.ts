@@ -173,7 +173,7 @@ suite('Servers that were started with different cluster files', () => {
     await c.waitFor('the value', () => c.state?.currentValue === 'hallo');
 
     await Promise.all([a.start(), b.start()]);
-    await c.waitForEvent('what A is', (event) => {
+    await c.waitForEvent('the rejection of a message from A', (event) => {
       const isFromA = event.event === 'reject' && event.from === `127.0.0.1:${a.port}`;
       return isFromA && event.why === 'its cluster is A B C, ours is C';
     });
@@ -253,9 +253,11 @@ suite('Server shutdown', () => {
     const server = cluster.server('A');
     await server.start();
     await cluster.propose('A', 'waits for a quorum that is not there');
-    await server.waitForEvent('it has been taken', ({ event }) => event === 'update');
+    await server.waitForEvent('the value to be queued', ({ event }) => event === 'update');
     server.program.signal('SIGINT');
-    await server.waitFor('it says so', () => server.program.stdout.includes('Ctrl-C again'));
+    await server.waitFor('the shutdown notice', () =>
+      server.program.stdout.includes('Ctrl-C again'),
+    );
     const exit = await server.interrupt();
     assert.deepEqual([exit.code, exit.stderr], [130, '']);
   });
@@ -265,7 +267,7 @@ suite('Server shutdown', () => {
     const server = cluster.server('A');
     await server.start();
     await cluster.propose('A', 'waits for a quorum that is not there');
-    await server.waitForEvent('it has been taken', ({ event }) => event === 'update');
+    await server.waitForEvent('the value to be queued', ({ event }) => event === 'update');
     assert.equal((await server.interrupt()).code, 0);
     assert.ok(server.events.some((event) => event.event === 'update' && event.what === 'lost'));
   });
@@ -299,7 +301,7 @@ test('a flood of rejected datagrams is rate-limited in the trace', async (t) => 
   const cluster = await startCluster(t, { uids: ['A'] });
   const server = cluster.server('A');
   for (let sent = 0; sent < 500; sent += 1) await sendBytes(server.port, 'noise');
-  await server.waitForEvent('the count of what it held back', (event) => {
+  await server.waitForEvent('the count of suppressed rejections', (event) => {
     return event.event === 'reject' && /and [0-9]+ more/.test(event.why);
   });
   const rejects = server.events.filter(({ event }) => event === 'reject');
@@ -346,7 +348,7 @@ test('a program exits by SIGINT when the reader of its stdout goes away', async 
 function assertFails({ code, stdout, stderr }: Exit, exitCode: number, pattern: RegExp): void {
   assert.equal(code, exitCode, stderr);
   assert.match(stderr, pattern);
-  assert.match(stderr, /^error: .+\n(?:To .*\n(?:.+\n)*)?$/, 'one sentence, and only advice below');
+  assert.match(stderr, /^error: .+\n(?:To .*\n(?:.+\n)*)?$/, 'expected one error, then advice');
   assert.doesNotMatch(stdout, /\n {4}at /, 'no stack');
 }
 

@@ -71,7 +71,7 @@ function tracePaths(t: TestContext): readonly [string, string, string] {
   return [join(directory, 'A.ndjson'), join(directory, 'B.ndjson'), join(directory, 'C.ndjson')];
 }
 
-/** A starts, and a client asks it for x. */
+/** The events of a run in which A starts, and a client asks it to set the value x. */
 const EVENTS_OF_A = new HandMadeRun(['A']).startAll().ask('A', update('x')).events;
 
 suite('Followed trace files', () => {
@@ -173,7 +173,7 @@ suite('Followed trace files', () => {
       if (event.turn % 5 === 0) reader.readOn();
     }
     const tracedEvents = reader.readOn().events.filter(({ event }) => event !== 'resume');
-    assert.ok(tracedEvents.length < reader.events.length, 'it was moved');
+    assert.ok(tracedEvents.length < reader.events.length, 'the trace was never rotated');
     assert.deepEqual(tracedEvents, events);
     renameSync(path, `${path}.2`);
     assert.deepEqual([reader.readOn().beginCount, reader.notes], [1, []]);
@@ -392,7 +392,7 @@ suite('The HTTP server of the live page', () => {
       sent += chunk;
       if (sent.endsWith('\n\n:\n\n')) return;
     }
-    assert.fail('it ended');
+    assert.fail('the stream ended without a heartbeat');
   });
 
   test('reports that its port is in use', async (t) => {
@@ -437,7 +437,7 @@ async function* readSentEvents(url: string): AsyncGenerator<SentEvent, never> {
       if (name !== undefined && data !== undefined) yield { name, data: JSON.parse(data) };
     }
   }
-  assert.fail('the server sends no more');
+  assert.fail('the event stream ended');
 }
 
 /** Returns the next event that satisfies `predicate`. */
@@ -562,5 +562,5 @@ async function waitForOutput(program: Program, pattern: RegExp): Promise<string>
     if (found() !== undefined) resolve();
     void program.exited.then(() => resolve());
   });
-  return found() ?? assert.fail(`it said ${program.stdout}${program.stderr}`);
+  return found() ?? assert.fail(`no match in the output: ${program.stdout}${program.stderr}`);
 }

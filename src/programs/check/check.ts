@@ -30,7 +30,7 @@ servers must have the same links, and the same state after the same link. Nothin
 The clocks of the machines must agree within half a second.
 
 The invariants:
-${INVARIANTS.map(({ number, name, sentence: summary }) => `  ${number}. ${name}: ${summary}`).join('\n')}
+${INVARIANTS.map(({ number, name, sentence }) => `  ${number}. ${name}: ${sentence}`).join('\n')}
 
 Examples:
   npm run check -- a.ndjson b.ndjson c.ndjson

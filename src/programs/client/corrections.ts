@@ -16,8 +16,8 @@ const NO_VALUE_FLAGS =
 const isServer = (word: string) => UID.test(normalUid(word));
 
 /**
- * Corrects a value that lacks its quotes, or that starts with a dash. `suggestedOperands` is `typedArgs` with its
- * flags respelled. Returns null if the value is not the problem.
+ * Corrects a value that lacks its quotes, or that starts with a dash. `suggestedOperands` is
+ * `typedArgs` with its flags respelled. Returns null if the value is not the problem.
  */
 export function correctValue(
   command: Command,

@@ -96,6 +96,7 @@ export class ServerProcess {
     this.#child?.kill('SIGSTOP');
   }
 
+  /** Resumes a paused process. */
   wake(): void {
     this.#child?.kill('SIGCONT');
   }

@@ -36,10 +36,12 @@ export class Bell {
     this.#watchers.push(watch(realpathSync.native(directory), () => this.ring()));
   }
 
+  /** Wakes all waiters, like `notifyAll`. */
   ring(): void {
     for (const wake of this.#waiters.splice(0)) wake();
   }
 
+  /** Returns the first result of `condition` that is not false or nullish. Throws on timeout. */
   async waitFor<T>(
     what: string,
     condition: () => T | false | null | undefined,

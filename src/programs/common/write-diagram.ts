@@ -10,7 +10,7 @@ import { checkOutput, type Output, writeOutput } from './write-output.ts';
 
 const DIAGRAM: Output = { name: 'the diagram', sign: '<title>Space-time diagram of ' };
 
-/** Throws a `Failure` if the extension is wrong, or the path holds a file that is no diagram. */
+/** Throws a `Failure` if the extension is wrong, or the path holds a file of another kind. */
 export function checkDiagramFile(option: string, path: string): void {
   if (!['.html', '.svg'].includes(extname(path))) {
     throw new UsageError(`${option} must end in .html or .svg, not ${JSON.stringify(path)}`);

@@ -42,7 +42,7 @@ export class LeaderlessDemo {
     await this.#cluster.kill('B');
     printRoundTrips(await writeThroughEach(this.#cluster, ['A', 'C'], () => 'add visits 1'));
 
-    await heading('B starts again, carries out what it has missed, and answers');
+    await heading('B starts again, executes the commands that it missed, and answers');
     await this.#cluster.start('B', '--leaderless');
     await this.#cluster.waitFor('B to catch up', () =>
       hasExecuted(this.#cluster.eventsOf('B'), VISITS),
@@ -56,11 +56,8 @@ export class LeaderlessDemo {
     await this.#cluster.clear();
     const formatCounts = (counts: RoundTrips) =>
       uids.map((uid) => `${uid} ${counts.get(uid)}`).join(', ');
-    lines.say(
-      bold(
-        `Round trips without a leader: ${formatCounts(roundTrips)}; with: ${formatCounts(withMaster)}.`,
-      ),
-    );
+    const comparison = `${formatCounts(roundTrips)}; with: ${formatCounts(withMaster)}`;
+    lines.say(bold(`Round trips without a leader: ${comparison}.`));
   }
 }
 

@@ -91,7 +91,9 @@ export class StoreDemo {
     lines.say(text);
   }
 
-  /** Restarts a server, waits until it is at instance `openInstance`, and prints how it caught up. */
+  /**
+   * Restarts a server, waits until it is at instance `openInstance`, and prints how it caught up.
+   */
   async #restart(uid: Uid, targetInstance: number): Promise<void> {
     const eventCount = this.#cluster.eventsOf(uid).length;
     await this.#start(uid);

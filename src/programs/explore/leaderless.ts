@@ -51,7 +51,7 @@ export function* worldsOf(crashes: number): Generator<readonly [string, Leaderle
   yield ['nobody dies, nobody recovers', { keys }];
   yield ['C recovers the command of A', { keys, recovered: recovered('C') }];
   const threeCommands = { keys: ['a', 'a', 'a'], late: 'C', told: ['C'] };
-  yield ['C changes the key, too, once it has carried out both', threeCommands];
+  yield ['C changes the key, too, once it has executed both', threeCommands];
   if (crashes === 0) return;
   for (const crashed of 'ABC') {
     for (const uid of 'ABC') {

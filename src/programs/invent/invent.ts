@@ -14,9 +14,9 @@ const DEFAULT_FILE = 'my-paxos.ts';
 const POLL_INTERVAL_MS = 200;
 
 const HELP = `
-It writes four short functions into ${DEFAULT_FILE}, unless that file exists. At first they are a plain
-vote. Change them until nothing goes wrong: whenever you save, every order of events in a few small
-worlds is tried, and a shortest way to the first mistake is printed.
+It writes four short functions into ${DEFAULT_FILE}, unless that file exists. At first they are
+a plain vote. Change them until nothing goes wrong: whenever you save, every order of events in a
+few small scenarios is tried, and a shortest schedule that leads to the first violation is printed.
 
 Examples:
   npm run invent

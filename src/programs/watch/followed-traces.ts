@@ -61,8 +61,8 @@ export class FollowedTraces {
   }
 
   /**
-   * Reads up to `maxEvents` events, and returns true if there may be more. A bad trace is excluded. If
-   * it is the last remaining one, throws a `BadTrace` instead.
+   * Reads up to `maxEvents` events, and returns true if there may be more. A bad trace is excluded.
+   * If it is the last remaining one, throws a `BadTrace` instead.
    */
   readOn(maxEvents: number): boolean {
     try {
