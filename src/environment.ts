@@ -24,8 +24,8 @@ export interface Clock {
   now(): number;
   /** Milliseconds of the wall clock. They continue during sleep, and may jump either way. */
   wallNow(): number;
-  /** Calls `act` in a turn of its own, after `delayMs` milliseconds or later. */
-  after(delayMs: number, act: () => void): Timer;
+  /** Calls `callback` in a turn of its own, after `delayMs` milliseconds or later. */
+  after(delayMs: number, callback: () => void): Timer;
 }
 
 /** The source address of a client's message, to which the reply is sent. */

@@ -38,14 +38,14 @@ const MAX_ROUND_TRIP_MS = 5_000;
  * Drives the open instance to its end: it retransmits, backs off when refused, and takes over when
  * other servers fall silent. Needs only the base below it.
  *
- * At any time a server is asking (`#retransmit` is set), waiting after a refusal (`#backoff`),
- * listening to others (`#silence`), or idle. `isBusy` means one of the first two.
+ * At any time a server is asking (`#retransmitTimer` is set), waiting after a refusal (`#backoffTimer`),
+ * listening to others (`#silenceTimer`), or idle. `isBusy` means one of the first two.
  */
 export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class BackoffResolution extends Base {
-    #retransmit: Timer | null = null;
-    #backoff: Timer | null = null;
-    #silence: Timer | null = null;
+    #retransmitTimer: Timer | null = null;
+    #backoffTimer: Timer | null = null;
+    #silenceTimer: Timer | null = null;
     /** Maximum random part of the next wait after a refusal. */
     #backoffMs = FIRST_BACKOFF_MS;
     /** When the current question was first sent. */
@@ -61,7 +61,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
 
     /** True while this server itself works on the open instance. */
     protected get isBusy(): boolean {
-      return this.#retransmit !== null || this.#backoff !== null;
+      return this.#retransmitTimer !== null || this.#backoffTimer !== null;
     }
 
     /** True if a silence in the open instance is a reason to take over. */
@@ -98,7 +98,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
     }
 
     protected override lead(): void {
-      this.#measure();
+      this.#measureRoundTrip();
       super.lead();
     }
 
@@ -111,7 +111,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
     /** Stops asking, and tries again later. Each time the wait may be twice as long. */
     protected override preempted(from: Uid): void {
       super.preempted(from);
-      if (from !== this.uid) this.#measure();
+      if (from !== this.uid) this.#measureRoundTrip();
       this.#cancelAll();
       const { roundTripMs } = this;
       const windowMs = Math.max(this.#backoffMs, roundTripMs);
@@ -119,9 +119,9 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       const delayMs = roundTripMs + this.environment.random() * windowMs;
       this.#backoffMs = Math.min(2 * windowMs, Math.max(MAX_BACKOFF_MS, 4 * roundTripMs));
       this.environment.trace({ event: 'backoff', instanceNumber: this.instanceNumber, delayMs });
-      this.#backoff = this.environment.clock.after(delayMs, () => {
-        this.#backoff = null;
-        this.#say('the wait is over: try again');
+      this.#backoffTimer = this.environment.clock.after(delayMs, () => {
+        this.#backoffTimer = null;
+        this.#traceTimer('the wait is over: try again');
         this.drive();
       });
     }
@@ -136,7 +136,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
 
     /** The same proposers may duel again in the next instance, so the wait shrinks only by half. */
     protected override advanced(link: Link | null): void {
-      this.#measure();
+      this.#measureRoundTrip();
       this.#cancelAll();
       this.#foundNothing = false;
       this.#backoffMs = Math.max(FIRST_BACKOFF_MS, this.#backoffMs / 2);
@@ -150,8 +150,8 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
 
     /** Repeats exactly this question: an id must never carry a second value. */
     #retransmitLater(question: Question): void {
-      this.#retransmit = this.environment.clock.after(this.#retransmitIntervalMs, () => {
-        this.#say(`no quorum has answered: send ${question.type} again`);
+      this.#retransmitTimer = this.environment.clock.after(this.#retransmitIntervalMs, () => {
+        this.#traceTimer(`no quorum has answered: send ${question.type} again`);
         this.#retransmitLater(question);
         this.sendToPeers(question);
       });
@@ -166,33 +166,33 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
      * ask twice, the answer was slow or the question was lost, and we cannot tell which. Then the
      * measure only grows enough to give the next question more time.
      */
-    #measure(): void {
+    #measureRoundTrip(): void {
       if (this.#askedAtMs === null) return;
       const elapsedMs = this.environment.clock.now() - this.#askedAtMs;
-      const mostMs = Math.min(2 * this.#retransmitIntervalMs, MAX_ROUND_TRIP_MS);
-      const tookMs = Math.min(elapsedMs, mostMs);
-      this.#roundTripMs = Math.max(tookMs, (tookMs + this.#roundTripMs) / 2);
+      const maxMs = Math.min(2 * this.#retransmitIntervalMs, MAX_ROUND_TRIP_MS);
+      const sampleMs = Math.min(elapsedMs, maxMs);
+      this.#roundTripMs = Math.max(sampleMs, (sampleMs + this.#roundTripMs) / 2);
     }
 
     #listen(): void {
-      this.#silence?.cancel();
+      this.#silenceTimer?.cancel();
       const silenceMs = Math.max(SILENCE_MS, 2 * this.roundTripMs);
       const delayMs = silenceMs * (1 + this.environment.random());
-      this.#silence = this.environment.clock.after(delayMs, () => {
-        this.#say('silence: finish what the others began');
+      this.#silenceTimer = this.environment.clock.after(delayMs, () => {
+        this.#traceTimer('silence: finish what the others began');
         this.drive();
       });
     }
 
-    #say(why: string): void {
+    #traceTimer(why: string): void {
       this.environment.trace({ event: 'timer', instanceNumber: this.instanceNumber, why });
     }
 
     #cancelAll(): void {
-      this.#retransmit?.cancel();
-      this.#backoff?.cancel();
-      this.#silence?.cancel();
-      this.#retransmit = this.#backoff = this.#silence = this.#askedAtMs = null;
+      this.#retransmitTimer?.cancel();
+      this.#backoffTimer?.cancel();
+      this.#silenceTimer?.cancel();
+      this.#retransmitTimer = this.#backoffTimer = this.#silenceTimer = this.#askedAtMs = null;
     }
   };
 }

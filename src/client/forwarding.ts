@@ -92,7 +92,7 @@ export class Forwarder {
     this.#values.push(value);
     this.#bytes += 2 * value.length;
     if (this.waiting === 1 && this.#server.master() !== null) return this.#send();
-    if (this.waiting === 1) this.#sendIn(FORWARD_AGAIN_AFTER_MS);
+    if (this.waiting === 1) this.#scheduleSend(FORWARD_AGAIN_AFTER_MS);
     this.#trace(
       'held',
       value,
@@ -103,27 +103,27 @@ export class Forwarder {
   /** Continues after the chain has grown: it may contain the value, or name a new master. */
   advanced(): void {
     const sent = this.#inFlight;
-    const standing = sent === null ? 'new' : this.#server.standingOf(sent.request);
-    if (typeof standing === 'number') this.#shift('chosen', 'it is in the chain');
-    else if (standing !== 'new') this.#shift('abandoned', 'the chain has forgotten its request');
+    const status = sent === null ? 'new' : this.#server.standingOf(sent.request);
+    if (typeof status === 'number') this.#removeHead('chosen', 'it is in the chain');
+    else if (status !== 'new') this.#removeHead('abandoned', 'the chain has forgotten its request');
     if (this.waiting === 0) return;
     const master = this.#server.master();
     // In a turn of its own: this server may be the master, and is still applying a link.
-    if (master !== null && master !== this.#inFlight?.master) this.#sendIn(0);
-    else if (standing !== 'new') this.#sendIn(FORWARD_AGAIN_AFTER_MS);
+    if (master !== null && master !== this.#inFlight?.master) this.#scheduleSend(0);
+    else if (status !== 'new') this.#scheduleSend(FORWARD_AGAIN_AFTER_MS);
   }
 
   /** Drops the value of this request, which the master has refused, and goes on to the next. */
   refused(request: RequestId, why: string): void {
     if (request !== this.#inFlight?.request) return;
-    this.#shift('refused', why);
-    if (this.waiting > 0) this.#sendIn(0);
+    this.#removeHead('refused', why);
+    if (this.waiting > 0) this.#scheduleSend(0);
   }
 
   /** Takes no more values, and calls `done` once all are chosen. Without a master, calls it now. */
   retire(done: () => void): void {
     this.#whenEmpty = done;
-    if (this.waiting === 0 || this.#server.master() === null) this.#endRetiring();
+    if (this.waiting === 0 || this.#server.master() === null) this.#finishRetiring();
   }
 
   /** Drops all values, and cancels a clean stop that still waits for them. */
@@ -134,7 +134,7 @@ export class Forwarder {
 
   /** Drops all values. The one in flight may still be chosen. */
   giveUp(why: string): void {
-    while (this.waiting > 0) this.#shift(this.#inFlight === null ? 'lost' : 'abandoned', why);
+    while (this.waiting > 0) this.#removeHead(this.#inFlight === null ? 'lost' : 'abandoned', why);
   }
 
   #send(): void {
@@ -146,25 +146,26 @@ export class Forwarder {
     const isMaster = this.#server.isMaster();
     // A value that has been sent needs its request id: another master may have proposed it.
     if (!isMaster || this.#inFlight !== null) this.#sendRequest(master, value, isMaster);
-    if (isMaster) this.#queueOthers();
+    if (isMaster) this.#queueUnsent();
   }
 
   /** Keeps the timer running: if the same master returns, `advanced` does not resend. */
   #waitForMaster(): void {
     this.#attemptsWithoutMaster += 1;
-    if (this.#attemptsWithoutMaster < MAX_FORWARD_ATTEMPTS) this.#sendIn(FORWARD_AGAIN_AFTER_MS);
+    if (this.#attemptsWithoutMaster < MAX_FORWARD_ATTEMPTS)
+      this.#scheduleSend(FORWARD_AGAIN_AFTER_MS);
     else this.giveUp('there has been no master for too long');
   }
 
   #sendRequest(master: Uid, value: string, isQueuedHere: boolean): void {
-    const before = this.#inFlight;
-    const attempts = before?.master === master ? before.attempts + 1 : 1;
+    const previous = this.#inFlight;
+    const attempts = previous?.master === master ? previous.attempts + 1 : 1;
     if (attempts > MAX_FORWARD_ATTEMPTS) {
       return this.giveUp(`${master} may be overloaded, or an older release: ask ${master}`);
     }
-    const request = before?.request ?? this.#newRequestId();
+    const request = previous?.request ?? this.#newRequestId();
     this.#inFlight = { request, master, attempts, isQueuedHere };
-    this.#sendIn(FORWARD_AGAIN_AFTER_MS);
+    this.#scheduleSend(FORWARD_AGAIN_AFTER_MS);
     this.#trace('sent', value, attempts === 1 ? `the master is ${master}` : NOT_CHOSEN_YET);
     this.#server.send(master, request, value);
   }
@@ -172,22 +173,22 @@ export class Forwarder {
   /**
    * Moves all values that were never sent into this server's own queue, where they can be batched.
    */
-  #queueOthers(): void {
+  #queueUnsent(): void {
     const values = this.#values.splice(this.#inFlight === null ? 0 : 1);
     this.#bytes = 2 * (this.#values[0]?.length ?? 0);
     if (this.waiting === 0) this.#timer?.cancel();
     for (const value of values) this.#server.submit(value);
-    if (this.waiting === 0) this.#endRetiring();
+    if (this.waiting === 0) this.#finishRetiring();
   }
 
-  #endRetiring(): void {
+  #finishRetiring(): void {
     const done = this.#whenEmpty;
     if (done === null) return;
     this.#whenEmpty = () => {};
     done();
   }
 
-  #sendIn(delayMs: number): void {
+  #scheduleSend(delayMs: number): void {
     this.#timer?.cancel();
     this.#timer = this.#server.environment.clock.after(delayMs, () => this.#send());
   }
@@ -199,14 +200,14 @@ export class Forwarder {
     return `${client}-${this.#server.instanceNumber()}-${number}`;
   }
 
-  #shift(what: Decisions['forward']['what'], why: string): void {
+  #removeHead(what: Decisions['forward']['what'], why: string): void {
     const value = this.#values.shift() ?? '';
     this.#bytes -= 2 * value.length;
     this.#inFlight = null;
     this.#timer?.cancel();
     this.#attemptsWithoutMaster = 0;
     this.#trace(what, value, why);
-    if (this.waiting === 0) this.#endRetiring();
+    if (this.waiting === 0) this.#finishRetiring();
   }
 
   #trace(what: Decisions['forward']['what'], value: string, why: string): void {

@@ -18,7 +18,7 @@ import type { Constructor } from '../replicated-value.ts';
 import type { ClientAnswers } from './answers.ts';
 import type { ReignReport } from './messages.ts';
 
-interface Reign {
+interface Term {
   readonly holder: Uid;
   /** When this server first heard of it. It may have begun long before. */
   readonly atMs: number;
@@ -31,32 +31,33 @@ export function LeaderTracking<TBase extends Constructor<MasterLeases & ClientAn
   Base: TBase,
 ) {
   return class LeaderTracking extends Base {
-    #reign: Reign | null = null;
+    #term: Term | null = null;
     /** The latest lease in the chain. */
     #leaseId: LinkId | undefined;
 
     override start(): void {
       super.start();
       this.#leaseId = this.chain.lease?.id;
-      this.#reign = this.#reignSince(null);
+      this.#term = this.#newTerm(null);
     }
 
     protected override advanced(link: Link | null): void {
       const { lease } = this.chain;
-      const isSame = lease?.holder === this.#reign?.holder;
+      const isSameHolder = lease?.holder === this.#term?.holder;
       // The layer below still has the previous lease here.
-      const isInTime = this.binding !== null;
-      const goesOn = isSame && (link === null ? lease?.id === this.#leaseId : isInTime);
+      const isRenewedInTime = this.binding !== null;
+      const termContinues =
+        isSameHolder && (link === null ? lease?.id === this.#leaseId : isRenewedInTime);
       this.#leaseId = lease?.id;
-      const isNews = link === null || isLease(link);
+      const mayChangeLease = link === null || isLease(link);
       super.advanced(link);
-      if (!isNews || goesOn) return;
+      if (!mayChangeLease || termContinues) return;
       // The holder itself knows that its lease had ended.
-      const canTell = link !== null && (!isSame || lease?.holder === this.uid);
-      this.#reign = this.#reignSince(canTell ? this.instanceNumber - 1 : null);
+      const isStartKnown = link !== null && (!isSameHolder || lease?.holder === this.uid);
+      this.#term = this.#newTerm(isStartKnown ? this.instanceNumber - 1 : null);
     }
 
-    #reignSince(since: number | null): Reign | null {
+    #newTerm(since: number | null): Term | null {
       const holder = this.chain.lease?.holder ?? null;
       return holder === null ? null : { holder, since, atMs: this.environment.clock.now() };
     }
@@ -68,8 +69,8 @@ export function LeaderTracking<TBase extends Constructor<MasterLeases & ClientAn
 
     /** The reign of the present master; null if this server knows no master. */
     get reign(): ReignReport | null {
-      if (this.#reign === null || this.master !== this.#reign.holder) return null;
-      const { since, atMs } = this.#reign;
+      if (this.#term === null || this.master !== this.#term.holder) return null;
+      const { since, atMs } = this.#term;
       return { since, forMs: this.environment.clock.now() - atMs };
     }
   };

@@ -13,24 +13,24 @@ const SLOWDOWN_FACTOR = 2;
 export class SteadyWallClock {
   readonly #clock: Pick<Clock, 'now' | 'wallNow'>;
   /** How far the time of day is ahead of the monotonic clock. */
-  #aheadMs: number;
+  #offsetMs: number;
   #lastMs = Number.NEGATIVE_INFINITY;
   #lastAtMs = 0;
 
   /** `originMs` is the time of day at monotonic time 0. Pass it if a precise value is known. */
   constructor(clock: Pick<Clock, 'now' | 'wallNow'>, originMs = clock.wallNow() - clock.now()) {
     this.#clock = clock;
-    this.#aheadMs = originMs;
+    this.#offsetMs = originMs;
   }
 
   /** Returns milliseconds since the Unix epoch. */
   now(): number {
     const atMs = this.#clock.now();
     const wallMs = this.#clock.wallNow();
-    const exactMs = Math.min(Math.max(wallMs, atMs + this.#aheadMs), wallMs + TICK_MS);
-    this.#aheadMs = exactMs - atMs;
-    const leastMs = this.#lastMs + (atMs - this.#lastAtMs) / SLOWDOWN_FACTOR;
-    this.#lastMs = Math.max(exactMs, leastMs);
+    const exactMs = Math.min(Math.max(wallMs, atMs + this.#offsetMs), wallMs + TICK_MS);
+    this.#offsetMs = exactMs - atMs;
+    const minMs = this.#lastMs + (atMs - this.#lastAtMs) / SLOWDOWN_FACTOR;
+    this.#lastMs = Math.max(exactMs, minMs);
     this.#lastAtMs = atMs;
     return this.#lastMs;
   }

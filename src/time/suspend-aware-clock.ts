@@ -1,7 +1,7 @@
 import type { Clock } from '../environment.ts';
 
 /** The wall clock ticks in whole milliseconds, so its offset from the monotonic clock jitters. */
-const RIPPLE_MS = 2;
+const JITTER_MS = 2;
 
 /**
  * A suspend-aware clock: it keeps counting while the machine sleeps. It combines the monotonic
@@ -16,11 +16,11 @@ export class SleeplessClock {
   readonly #clock: Pick<Clock, 'now' | 'wallNow'>;
   #sleptMs = 0;
   /** How far the wall clock is ahead of the monotonic one. */
-  #aheadMs: number;
+  #offsetMs: number;
 
   constructor(clock: Pick<Clock, 'now' | 'wallNow'>) {
     this.#clock = clock;
-    this.#aheadMs = clock.wallNow() - clock.now();
+    this.#offsetMs = clock.wallNow() - clock.now();
   }
 
   /**
@@ -29,9 +29,9 @@ export class SleeplessClock {
    */
   now(): number {
     const nowMs = this.#clock.now();
-    const aheadMs = this.#clock.wallNow() - nowMs;
-    this.#sleptMs += Math.max(0, aheadMs - this.#aheadMs);
-    this.#aheadMs = Math.max(aheadMs, Math.min(this.#aheadMs, aheadMs + RIPPLE_MS));
+    const offsetMs = this.#clock.wallNow() - nowMs;
+    this.#sleptMs += Math.max(0, offsetMs - this.#offsetMs);
+    this.#offsetMs = Math.max(offsetMs, Math.min(this.#offsetMs, offsetMs + JITTER_MS));
     return nowMs + this.#sleptMs;
   }
 }

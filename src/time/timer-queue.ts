@@ -37,31 +37,31 @@ export class Agenda {
 
   #siftUp(from: number, entry: Entry): void {
     const heap = this.#heap;
-    let at = from;
-    while (at > 0) {
-      const parent = (at - 1) >> 1;
-      const above = heap[parent] as Entry;
-      if (!isBefore(entry, above)) break;
-      heap[at] = above;
-      at = parent;
+    let index = from;
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
+      const parentEntry = heap[parent] as Entry;
+      if (!isBefore(entry, parentEntry)) break;
+      heap[index] = parentEntry;
+      index = parent;
     }
-    heap[at] = entry;
+    heap[index] = entry;
   }
 
   #siftDown(entry: Entry): void {
     const heap = this.#heap;
-    let at = 0;
+    let index = 0;
     for (;;) {
-      let child = 2 * at + 1;
+      let child = 2 * index + 1;
       if (child >= heap.length) break;
       const right = heap[child + 1];
       if (right !== undefined && isBefore(right, heap[child] as Entry)) child += 1;
-      const below = heap[child] as Entry;
-      if (!isBefore(below, entry)) break;
-      heap[at] = below;
-      at = child;
+      const childEntry = heap[child] as Entry;
+      if (!isBefore(childEntry, entry)) break;
+      heap[index] = childEntry;
+      index = child;
     }
-    heap[at] = entry;
+    heap[index] = entry;
   }
 }
 

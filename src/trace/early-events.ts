@@ -21,32 +21,34 @@ export function beginsEarly(line: Line): boolean {
 
 /** Converts a line to the current format. `uids` is the cluster. Invalid lines are left as is. */
 export function upgraded(line: Line, uids: readonly Uid[]): Line {
-  const { event, state, chain, message, ...others } = line;
-  const whole = stateIn(state, uids);
-  if (event === 'start' && whole !== null) return { ...others, event, uids, state: whole };
-  if (event === 'save' && whole !== null) {
-    const { instanceNumber, votesFrom, promisedId, acceptedId, acceptedValue } = whole;
+  const { event, state, chain, message, ...fields } = line;
+  const fullState = parseState(state, uids);
+  if (event === 'start' && fullState !== null) return { ...fields, event, uids, state: fullState };
+  if (event === 'save' && fullState !== null) {
+    const { instanceNumber, votesFrom, promisedId, acceptedId, acceptedValue } = fullState;
     const acceptor = { promisedId, acceptedId, acceptedValue };
-    const digest = digestOf(whole);
-    return { ...others, event, instanceNumber, votesFrom, digest, ...acceptor };
+    const digest = digestOf(fullState);
+    return { ...fields, event, instanceNumber, votesFrom, digest, ...acceptor };
   }
   if (event === 'advance' && isRecord(chain)) {
-    const jumped = { instanceNumber: line['instanceNumber'], ...chain };
-    if (wrongField(jumped, CHAIN, ANY_UID) !== null) return line;
-    const digest = digestOf(chainOf(jumped as unknown as ServerState));
-    return { ...others, event, chain: line['link'] === null ? chain : null, digest };
+    const chainFields = { instanceNumber: line['instanceNumber'], ...chain };
+    if (wrongField(chainFields, CHAIN, ANY_UID) !== null) return line;
+    const digest = digestOf(chainOf(chainFields as unknown as ServerState));
+    return { ...fields, event, chain: line['link'] === null ? chain : null, digest };
   }
   if (event === 'crash') return { lost: null, ...line };
-  return isRecord(message) ? { ...line, message: upgradedMessage(message) } : line;
+  return isRecord(message) ? { ...line, message: upgradeMessage(message) } : line;
 }
 
-function stateIn(state: unknown, uids: readonly Uid[]): ServerState | null {
+function parseState(state: unknown, uids: readonly Uid[]): ServerState | null {
   if (!isRecord(state)) return null;
-  const whole = { members: uids, votesFrom: 1, ...state };
-  return wrongStateField(whole, ANY_UID) === null ? (whole as unknown as ServerState) : null;
+  const fullState = { members: uids, votesFrom: 1, ...state };
+  return wrongStateField(fullState, ANY_UID) === null
+    ? (fullState as unknown as ServerState)
+    : null;
 }
 
-function upgradedMessage(message: Line): Line {
+function upgradeMessage(message: Line): Line {
   switch (message['type']) {
     case 'sync_request':
       return { digest: NO_DIGEST, ...message };

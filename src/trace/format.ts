@@ -15,15 +15,15 @@ const VERSION = 3;
 export const IS_NEWER = 'is from a newer version of this program: read it with that version';
 
 export function lineOf(event: TraceEvent): string {
-  const isBeginning = event.event === 'start' || event.event === 'resume';
-  return `${JSON.stringify(isBeginning ? { ...event, version: VERSION } : event)}\n`;
+  const startsRun = event.event === 'start' || event.event === 'resume';
+  return `${JSON.stringify(startsRun ? { ...event, version: VERSION } : event)}\n`;
 }
 
 /** Reads the lines of one file, which may be of several versions. */
 export class EventReader {
   readonly #findCluster: () => readonly Uid[];
   /** The servers whose current run is in the preview format. `#cluster` is their cluster. */
-  readonly #early = new Set<unknown>();
+  readonly #previewServers = new Set<unknown>();
   #cluster: readonly Uid[] = [];
 
   /** `findCluster` looks for all servers in a file whose events do not name them. */
@@ -33,21 +33,22 @@ export class EventReader {
 
   /** Returns the event, or an error text before which the caller puts the line's location. */
   read(line: unknown): TraceEvent | string {
-    let told = line;
+    let event = line;
     if (isRecord(line) && (line['event'] === 'start' || line['event'] === 'resume')) {
-      const { version = 1, ...others } = line;
+      const { version = 1, ...fields } = line;
       if (!isWhole(1, VERSION)(version)) {
         return IS_NEWER;
       }
-      told = others;
-      this.#early.delete(line['server']);
-      if (beginsEarly(others)) {
-        this.#early.add(line['server']);
+      event = fields;
+      this.#previewServers.delete(line['server']);
+      if (beginsEarly(fields)) {
+        this.#previewServers.add(line['server']);
         this.#cluster = this.#findCluster();
       }
     }
-    if (isRecord(told) && this.#early.has(told['server'])) told = upgraded(told, this.#cluster);
-    const wrong = wrongInEvent(told);
-    return wrong === null ? (told as TraceEvent) : `is not an event of a trace: ${wrong}`;
+    if (isRecord(event) && this.#previewServers.has(event['server']))
+      event = upgraded(event, this.#cluster);
+    const problem = wrongInEvent(event);
+    return problem === null ? (event as TraceEvent) : `is not an event of a trace: ${problem}`;
   }
 }

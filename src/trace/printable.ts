@@ -23,15 +23,15 @@ export function printable(text: string): string {
 
 /** The text, cut off with an ellipsis if it would take more than this many columns. */
 export function shorten(text: string, columns: number): string {
-  let kept = '';
+  let prefix = '';
   let used = 0;
   for (const character of text) {
     const width = columnsOfCharacter(character);
-    if (used + width > columns) return withEllipsis(kept, columns);
-    kept += character;
+    if (used + width > columns) return withEllipsis(prefix, columns);
+    prefix += character;
     used += width;
   }
-  return kept;
+  return prefix;
 }
 
 /** How many columns printable text takes, at most: a combining mark is counted as one. */
@@ -48,7 +48,7 @@ function columnsOfCharacter(character: string): number {
 }
 
 function withEllipsis(text: string, columns: number): string {
-  const kept = Array.from(text);
-  while (kept.length > 0 && columnsOf(kept.join('')) >= columns) kept.pop();
-  return columns > 0 ? `${kept.join('')}…` : '';
+  const characters = Array.from(text);
+  while (characters.length > 0 && columnsOf(characters.join('')) >= columns) characters.pop();
+  return columns > 0 ? `${characters.join('')}…` : '';
 }

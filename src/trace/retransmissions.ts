@@ -18,19 +18,19 @@ const ANSWERS: Readonly<Record<string, readonly string[]>> = {
   pre_accept: ['pre_accepted'],
   rejoin_request: ['rejoin_answer'],
 };
-const REPEATED = new Set(Object.entries(ANSWERS).flat(2));
+const RETRANSMITTED_TYPES = new Set(Object.entries(ANSWERS).flat(2));
 /** A turn that has only these events has changed nothing. */
-const ROUTINE = new Set('timer promise accept count heard ignore refuse lost'.split(' '));
+const ROUTINE_EVENTS = new Set('timer promise accept count heard ignore refuse lost'.split(' '));
 /** The messages and events of servers that overtake each other, but are too few for a quorum. */
-const DUEL = new Set('prepare promise nack refused backoff save'.split(' '));
+const DUEL_STEPS = new Set('prepare promise nack refused backoff save'.split(' '));
 /** A message is shown when it is new, and at its first retransmission. */
-const SHOWN_TIMES = 2;
+const MAX_TIMES_SHOWN = 2;
 /** How long a message must go unanswered before its retransmission reports a missing quorum. */
 const NO_QUORUM_AFTER_MS = 900;
 const REMEMBERED_MESSAGES = 4_096;
 
 /** How often one message was sent or received. */
-interface Seen {
+interface MessageCount {
   times: number;
   /** The latest datagram that carried it. A copy that the network made has the same number. */
   seq: number;
@@ -41,7 +41,7 @@ interface Seen {
 export class QuietLines {
   readonly #lines: ConsoleLines;
   readonly #isVerbose: boolean;
-  readonly #seen = new RecentMap<string, Seen>(REMEMBERED_MESSAGES);
+  readonly #counts = new RecentMap<string, MessageCount>(REMEMBERED_MESSAGES);
   /** The events of this turn, as long as it may be nothing but a retransmission. */
   #held: TraceEvent[] | null = [];
   #hasRepeat = false;
@@ -57,21 +57,23 @@ export class QuietLines {
 
   /** Shows an event now, at the end of its turn, or not at all. */
   show(event: TraceEvent): void {
-    const seen = event.event === 'send' || event.event === 'receive' ? this.#count(event) : null;
-    const isRepeat = this.#isFutile(event) || (seen !== null && seen.times > SHOWN_TIMES);
+    const count =
+      event.event === 'send' || event.event === 'receive' ? this.#countMessage(event) : null;
+    const isRepeat = this.#isFutile(event) || (count !== null && count.times > MAX_TIMES_SHOWN);
     this.#hasRepeat ||= isRepeat || (event.event === 'lost' && event.seq === this.#hiddenSeq);
-    if (this.#isVerbose || !(isRepeat || ROUTINE.has(event.event))) this.#release();
+    if (this.#isVerbose || !(isRepeat || ROUTINE_EVENTS.has(event.event))) this.#release();
     if (this.#held === null) this.#lines.show(event);
     else this.#held.push(event);
 
-    if (event.event === 'send' && seen !== null) this.#reportMissing(event, seen);
+    if (event.event === 'send' && count !== null) this.#reportMissing(event, count);
     else if (this.#missing !== null) this.#reportQuorum(event);
   }
 
   /** Ends the turn. The caller must call this after each one. */
   endTurn(): void {
     if (!this.#hasRepeat) this.#release();
-    this.#hiddenSeq = this.#held?.findLast((it) => it.event === 'send')?.seq ?? this.#hiddenSeq;
+    this.#hiddenSeq =
+      this.#held?.findLast((event) => event.event === 'send')?.seq ?? this.#hiddenSeq;
     this.#held = [];
     this.#hasRepeat = false;
     this.#lines.endTurn();
@@ -88,42 +90,43 @@ export class QuietLines {
     if (this.#missing === null) return false;
     // The first message from a missing server is news.
     if (event.event === 'receive' && this.#missing.delete(event.from ?? '')) return false;
-    return DUEL.has('message' in event ? event.message.type : event.event);
+    return DUEL_STEPS.has('message' in event ? event.message.type : event.event);
   }
 
   /** Counts a message. Returns null if it is not of a type that is retransmitted. */
-  #count(event: EventOf<'send' | 'receive'>): Seen | null {
+  #countMessage(event: EventOf<'send' | 'receive'>): MessageCount | null {
     const { message, seq, at } = event;
-    if (!REPEATED.has(message.type)) return null;
+    if (!RETRANSMITTED_TYPES.has(message.type)) return null;
     const key = keyOf(event.event === 'send' ? event.server : event.from, message.type, message);
-    const seen = this.#seen.get(key) ?? { times: 1, seq, firstAtMs: at };
-    if (seen.seq !== seq) seen.times += 1;
-    seen.seq = seq;
-    this.#seen.set(key, seen);
-    return seen;
+    const count = this.#counts.get(key) ?? { times: 1, seq, firstAtMs: at };
+    if (count.seq !== seq) count.times += 1;
+    count.seq = seq;
+    this.#counts.set(key, count);
+    return count;
   }
 
-  #reportMissing(event: EventOf<'send'>, { firstAtMs }: Seen): void {
+  #reportMissing(event: EventOf<'send'>, { firstAtMs }: MessageCount): void {
     const { message, to, at } = event;
     const answers = ANSWERS[message.type];
     if (answers === undefined || this.#missing !== null) return;
     if (at - firstAtMs < NO_QUORUM_AFTER_MS) return;
     const hasAnswered = (uid: Uid) =>
-      answers.some((type) => this.#seen.has(keyOf(uid, type, message)));
+      answers.some((type) => this.#counts.has(keyOf(uid, type, message)));
     const missing = to.filter((uid) => !hasAnswered(uid));
     if (missing.length === 0) return;
     this.#missing = new Set(missing);
     const names = missing.join(', ').replace(/, (?=\w+$)/, ' and ');
-    this.#say(event, `none: no answer from ${names}; I keep asking`, 'trouble');
+    this.#showQuorumLine(event, `none: no answer from ${names}; I keep asking`, 'trouble');
   }
 
   #reportQuorum(event: TraceEvent): void {
-    if (provesQuorum(event)) this.#say(event, 'back: enough servers answer again', 'quorum');
+    if (provesQuorum(event))
+      this.#showQuorumLine(event, 'back: enough servers answer again', 'quorum');
     // After a catch-up the question is obsolete. The next one shows whether there is a quorum.
     if (provesQuorum(event) || event.event === 'advance') this.#missing = null;
   }
 
-  #say(event: TraceEvent, before: string, mood: Mood): void {
+  #showQuorumLine(event: TraceEvent, before: string, mood: Mood): void {
     this.#release();
     this.#lines.say(event, saying('quorum', { words: { before }, mood }));
   }

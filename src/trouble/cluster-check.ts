@@ -9,8 +9,8 @@ export class OtherClusterError extends MustStop {
   /** The servers that the state names, separated by spaces. */
   readonly members: string;
 
-  constructor(members: string, given: string) {
-    super(`its state belongs to cluster ${members}, not ${given}`);
+  constructor(members: string, configured: string) {
+    super(`its state belongs to cluster ${members}, not ${configured}`);
     this.members = members;
   }
 }

@@ -11,32 +11,37 @@ import type { Uid } from '../composable-paxos.ts';
 import { MustStop } from './cluster-check.ts';
 
 /** The minimum interval between reports of one mismatch. It is shorter than the poll interval. */
-const DIFFER_AGAIN_AFTER_MS = 5_000;
+const REPORT_INTERVAL_MS = 5_000;
 
 /** The latest digest from each peer that is at our instance, and when it arrived. */
 export class Digests {
-  readonly #heard = new Map<Uid, { readonly digest: string; readonly atMs: number }>();
+  readonly #latest = new Map<Uid, { readonly digest: string; readonly atMs: number }>();
 
   /** Forgets all digests. Call it when a new instance opens. */
   clear(): void {
-    this.#heard.clear();
+    this.#latest.clear();
   }
 
   /** Records a peer's digest. Returns true if it is new, or is due to be reported again. */
   hear(from: Uid, digest: string, atMs: number): boolean {
-    const last = this.#heard.get(from);
-    this.#heard.set(from, { digest, atMs });
-    return last?.digest !== digest || atMs >= last.atMs + DIFFER_AGAIN_AFTER_MS;
+    const previous = this.#latest.get(from);
+    this.#latest.set(from, { digest, atMs });
+    return previous?.digest !== digest || atMs >= previous.atMs + REPORT_INTERVAL_MS;
   }
 
   /**
-   * Throws `MustStop` if a quorum of `voters` reported the digest `theirs`, which differs from
+   * Throws `MustStop` if a quorum of `voters` reported the digest `peerDigest`, which differs from
    * ours. Quorums intersect, so no quorum can then agree with us.
    */
-  stopIfOutvoted(theirs: string, voters: readonly Uid[], quorum: number, instance: number): void {
-    const others = voters.filter((uid) => this.#heard.get(uid)?.digest === theirs);
-    if (others.length < quorum) return;
-    const where = `${[...others].sort().join(' and ')} in instance ${instance}`;
+  stopIfOutvoted(
+    peerDigest: string,
+    voters: readonly Uid[],
+    quorum: number,
+    instance: number,
+  ): void {
+    const agreeing = voters.filter((uid) => this.#latest.get(uid)?.digest === peerDigest);
+    if (agreeing.length < quorum) return;
+    const where = `${[...agreeing].sort().join(' and ')} in instance ${instance}`;
     const causes =
       'a server was started from the wrong directory or an old copy, or its disk is faulty';
     throw new MustStop(`its state differs from that of ${where}: ${causes}`);

@@ -6,7 +6,7 @@
 import type { ProposalId } from '../composable-paxos.ts';
 import type { PeerMessage } from '../messages.ts';
 
-type OfProposal = Extract<PeerMessage, { readonly proposalId: ProposalId }>;
+type ProposalMessage = Extract<PeerMessage, { readonly proposalId: ProposalId }>;
 
 /**
  * The maximum by which a proposal number may exceed the highest one seen in its instance. A number
@@ -25,7 +25,7 @@ export const MAX_INSTANCE_LEAP = 2 ** 36;
 export const NOT_BELIEVED = 'not believed';
 
 /** Returns the highest proposal number in a message. */
-export function highestNumberIn(message: OfProposal): number {
+export function highestNumberIn(message: ProposalMessage): number {
   const { proposalId } = message;
   if (message.type === 'nack') {
     return Math.max(proposalId.number, message.promisedProposalId.number);
@@ -41,22 +41,22 @@ export class Doubt {
   #exceededLimit = 0;
 
   /**
-   * Returns why a message is implausible, or null if it is plausible. `open` is our open instance.
+   * Returns why a message is implausible, or null if it is plausible. `openInstance` is our open instance.
    *
    * Each rejected proposal number raises the limit by one leap. Forged messages may have pushed a
    * peer's number far above ours. That peer keeps sending requests and nacks, so the limit
    * eventually reaches its number, and the peer is not shut out forever.
    */
-  of(message: PeerMessage, open: number, highestNumber: number): string | null {
-    if (message.instanceNumber > open + MAX_INSTANCE_LEAP) {
+  of(message: PeerMessage, openInstance: number, highestNumber: number): string | null {
+    if (message.instanceNumber > openInstance + MAX_INSTANCE_LEAP) {
       return `${NOT_BELIEVED}: too far an instance`;
     }
-    if (message.instanceNumber !== open || !('proposalId' in message)) return null;
-    if (open !== this.#instanceNumber) this.#exceededLimit = 0;
-    this.#instanceNumber = open;
-    const most = Math.max(highestNumber, this.#exceededLimit) + MAX_NUMBER_LEAP;
-    if (highestNumberIn(message) <= most) return null;
-    this.#exceededLimit = most;
+    if (message.instanceNumber !== openInstance || !('proposalId' in message)) return null;
+    if (openInstance !== this.#instanceNumber) this.#exceededLimit = 0;
+    this.#instanceNumber = openInstance;
+    const limit = Math.max(highestNumber, this.#exceededLimit) + MAX_NUMBER_LEAP;
+    if (highestNumberIn(message) <= limit) return null;
+    this.#exceededLimit = limit;
     return `${NOT_BELIEVED}: too high a number`;
   }
 }

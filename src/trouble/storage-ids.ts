@@ -116,9 +116,9 @@ export class StorageIdCheck {
   /** The latest claim of this server, and what it was made from. */
   #cached: { claim: Claim; record: IdRecord; voters: readonly Uid[] } | null = null;
   /** The latest claim of each peer that has passed. Claims rarely change. */
-  readonly #passed = new Map<Uid, Claim>();
+  readonly #verifiedClaims = new Map<Uid, Claim>();
   /** The peers that refuse this server while it refuses them. */
-  readonly #opponents = new Set<Uid>();
+  readonly #mutuallyRefusing = new Set<Uid>();
 
   /** Loads the record, and writes nothing. `random` returns a number from 0 up to 1. */
   constructor(voter: Voter, storage: IdStorage, random: () => number) {
@@ -171,7 +171,7 @@ export class StorageIdCheck {
    * used may start again from another directory.
    */
   admit(from: Uid, claim: Claim, messageType: string): Conflict | null {
-    if (this.#passed.get(from) === claim) return null;
+    if (this.#verifiedClaims.get(from) === claim) return null;
     const conflict = this.verify(from, claim) ?? this.#conflictAboutOthers(claim);
     if (conflict !== null) return conflict;
 
@@ -179,12 +179,12 @@ export class StorageIdCheck {
     if (claim.id !== null && isBinding) this.#learn(from, claim.id);
     for (const [uid, id] of Object.entries(claim.peers)) {
       // Only a server itself can show that it is the one that was recorded without an id.
-      const isHearsay = id === UNKNOWN_ID || this.#record.peers[uid] === UNKNOWN_ID;
-      if (uid !== this.#voter.uid && !isHearsay) this.#learn(uid, id);
+      const needsOwnClaim = id === UNKNOWN_ID || this.#record.peers[uid] === UNKNOWN_ID;
+      if (uid !== this.#voter.uid && !needsOwnClaim) this.#learn(uid, id);
     }
     this.#save();
     // A server without a vote skips rule 2, and must apply it once it votes.
-    if (isBinding && this.#voter.votes) this.#passed.set(from, claim);
+    if (isBinding && this.#voter.votes) this.#verifiedClaims.set(from, claim);
     return null;
   }
 
@@ -197,17 +197,17 @@ export class StorageIdCheck {
       };
     }
     const { uid, quorum } = this.#voter;
-    const own = { ...this.#record, uid, id: this.#ownId, hasState: this.#storage.hasState };
-    const isRefused = !matches(own, from, claim.peers[uid]);
+    const ownClaim = { ...this.#record, uid, id: this.#ownId, hasState: this.#storage.hasState };
+    const isRefused = !matches(ownClaim, from, claim.peers[uid]);
     if (matches(claim, uid, this.#record.peers[from])) {
       if (isRefused) throw new WrongStorageError(from);
-      this.#opponents.delete(from);
+      this.#mutuallyRefusing.delete(from);
       return null;
     }
     // Two servers that refuse each other come from different clusters with the same names. One
     // stray server must not stop the others, so it takes a quorum to stop a server in this case.
-    if (isRefused) this.#opponents.add(from);
-    if (this.#opponents.size >= quorum) throw new WrongStorageError(from);
+    if (isRefused) this.#mutuallyRefusing.add(from);
+    if (this.#mutuallyRefusing.size >= quorum) throw new WrongStorageError(from);
     return { uid: from, why: 'it has voted before with another state than it has now' };
   }
 
@@ -236,10 +236,11 @@ export class StorageIdCheck {
   }
 
   #conflictAboutOthers({ peers }: Claim): Conflict | null {
-    for (const [uid, theirs] of Object.entries(peers)) {
-      const ours = this.#record.peers[uid] ?? theirs;
-      if (ours === theirs || ours === UNKNOWN_ID || theirs === UNKNOWN_ID) continue;
-      if (generationOf(ours) !== generationOf(theirs)) continue;
+    for (const [uid, claimedId] of Object.entries(peers)) {
+      const recordedId = this.#record.peers[uid] ?? claimedId;
+      if (recordedId === claimedId || recordedId === UNKNOWN_ID || claimedId === UNKNOWN_ID)
+        continue;
+      if (generationOf(recordedId) !== generationOf(claimedId)) continue;
       return { uid, why: `it knows ${uid} with a different state than I do, so I ignore it` };
     }
     return null;
@@ -257,7 +258,7 @@ export class StorageIdCheck {
 
   #update(change: Partial<IdRecord>): void {
     this.#record = { ...this.#record, ...change };
-    this.#passed.clear();
+    this.#verifiedClaims.clear();
   }
 
   #save(): void {

@@ -71,9 +71,9 @@ expecting('the fields of a chain', isChain);
 expecting('the state of a server', isState);
 expecting('a prepare or accept message', isQuestion);
 
-const inInstance = { instanceNumber: isStoredNumber };
-const ofProposal = { ...inInstance, proposalId: isStoredId };
-const counted = { ...ofProposal, count: isCount, servers: isPositive };
+const instanceFields = { instanceNumber: isStoredNumber };
+const proposalFields = { ...instanceFields, proposalId: isStoredId };
+const countFields = { ...proposalFields, count: isCount, servers: isPositive };
 /** The fields of a start event: the cluster, the layers (outermost first) and the stored state. */
 export const BEGUN = { uids: isUids, layers: isListOf<string>(isText), state: isState };
 /** The contents of an acceptor's disk. */
@@ -89,40 +89,40 @@ export const DECISIONS = {
   /** The server has shut down cleanly. */
   stop: {},
   /** Its acceptor promised. */
-  promise: { ...ofProposal, to: isUid },
+  promise: { ...proposalFields, to: isUid },
   /** Its acceptor refused, because of an earlier promise. */
-  refuse: { ...ofProposal, to: isUid, promisedId: isStoredId },
+  refuse: { ...proposalFields, to: isUid, promisedId: isStoredId },
   /** Its acceptor accepted. */
-  accept: { ...ofProposal, from: isUid, value: isLink },
+  accept: { ...proposalFields, from: isUid, value: isLink },
   /** It received a promise or an acceptance that did not complete a quorum. */
-  count: { ...counted, of: isOneOf('promise', 'accepted') },
+  count: { ...countFields, of: isOneOf('promise', 'accepted') },
   /**
    * A quorum promised, or the number is reserved for this server, so now it may ask to accept.
    * `bound` is a value that may be chosen already and must be finished; null if it may propose any
    * value.
    */
-  lead: { ...counted, bound: orNull(isLink) },
+  lead: { ...countFields, bound: orNull(isLink) },
   /** It leads, found nothing to finish, and has nothing to propose. */
-  rest: ofProposal,
+  rest: proposalFields,
   /** A quorum accepted. */
-  chosen: { ...counted, value: isLink },
+  chosen: { ...countFields, value: isLink },
   /** Another server is in the same instance with another state: one of the two is wrong. */
-  differs: { ...inInstance, from: isUid },
+  differs: { ...instanceFields, from: isUid },
   /**
    * It moved to the next instance by a `link`, or further by catch-up to a `chain`. The other is
    * null.
    */
-  advance: { ...inInstance, link: orNull(isLink), chain: orNull(isChain), digest: isDigest },
+  advance: { ...instanceFields, link: orNull(isLink), chain: orNull(isChain), digest: isDigest },
   /** Another server refused its round. */
-  refused: { ...ofProposal, from: isUid, promisedId: isStoredId },
+  refused: { ...proposalFields, from: isUid, promisedId: isStoredId },
   /** It waits before it tries again. */
-  backoff: { ...inInstance, delayMs: isMs },
+  backoff: { ...instanceFields, delayMs: isMs },
   /** A message changed nothing. */
-  ignore: { ...inInstance, why: isText },
+  ignore: { ...instanceFields, why: isText },
   /** It now handles a message that had arrived too early. */
   recall: { from: isUid, question: isQuestion },
   /** A timer ran out. */
-  timer: { ...inInstance, why: isText },
+  timer: { ...instanceFields, why: isText },
   /**
    * What happened to a client's value. `chosen`: it is in the chain. `dropped`: it no longer needs
    * an instance. `lost`: the server stopped. `id` is the id of its link; null if it is never
@@ -151,7 +151,7 @@ export const DECISIONS = {
    * server may be. `unknown`: a server may be, and it cannot tell since when. `over`: none is.
    */
   lease: {
-    ...inInstance,
+    ...instanceFields,
     what: isOneOf('wanted', 'handing back', 'ours', 'theirs', 'unknown', 'over'),
     holder: orNull(isUid),
     lastsMs: isMs,

@@ -22,16 +22,16 @@ export function completed(type: string, fields: object): object {
 /** Converts a reply to the legacy format. Returns null if its type needs no conversion. */
 export function firstForm(reply: AnyReply): object | null {
   if (reply.type === 'refused') {
-    const { isFinal: _, isFull: __, ...known } = reply;
-    return known;
+    const { isFinal: _, isFull: __, ...legacy } = reply;
+    return legacy;
   }
   if (reply.type === 'answered' && reply.isVersion !== undefined) {
-    const { isVersion: _, ...known } = reply;
-    return known;
+    const { isVersion: _, ...legacy } = reply;
+    return legacy;
   }
   if (reply.type === 'members_report' && reply.freeFrom !== undefined) {
-    const { freeFrom: _, ...known } = reply;
-    return known;
+    const { freeFrom: _, ...legacy } = reply;
+    return legacy;
   }
   if (reply.type !== 'status_report') return null;
   const { rejoin: _, ...report } = reply;
@@ -39,6 +39,6 @@ export function firstForm(reply: AnyReply): object | null {
     const { firstKept, snapshotAt, digest, size } = report.log;
     return { ...report, log: { firstKept, snapshotAt, digest, size } };
   }
-  const { reign: __, log: ___, ...known } = report;
-  return known;
+  const { reign: __, log: ___, ...legacy } = report;
+  return legacy;
 }

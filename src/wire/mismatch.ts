@@ -96,14 +96,14 @@ export function excerpt(value: unknown): string {
     nodes += 1;
     return nodes > MAX_EXCERPT_LENGTH ? null : node;
   });
-  const safe = truncate(json, MAX_EXCERPT_LENGTH + 1).replace(UNPRINTABLE, escaped);
+  const safe = truncate(json, MAX_EXCERPT_LENGTH + 1).replace(UNPRINTABLE, escapeCharacter);
   if (safe.length <= MAX_EXCERPT_LENGTH) return safe;
   const start = truncate(safe, MAX_EXCERPT_LENGTH);
   if (typeof value === 'string') return `${start} (${new TextEncoder().encode(json).length} bytes)`;
   return Array.isArray(value) ? `${start} (length ${value.length})` : start;
 }
 
-function escaped(character: string): string {
+function escapeCharacter(character: string): string {
   const units = character.split('').map((unit) => unit.charCodeAt(0).toString(16));
   return units.map((hex) => `\\u${hex.padStart(4, '0')}`).join('');
 }
