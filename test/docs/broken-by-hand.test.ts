@@ -19,7 +19,7 @@ const CHANGE =
 /**
  * Returns the source of the functions, classes and constants with this name, without doc comments.
  */
-function partsNamed(name: string, source: string): string[] {
+function findDeclarations(name: string, source: string): string[] {
   const starts = source.matchAll(new RegExp(`^( *)(?:[a-z]+ )*#?${name}\\b[^;]*?[{};]$`, 'gm'));
   return [...starts].map(({ index, 0: start, 1: indent }) => {
     if (!start.endsWith('{')) return start;
@@ -28,32 +28,34 @@ function partsNamed(name: string, source: string): string[] {
 }
 
 /** Applies the change that a listing's title describes. Asserts that it matches exactly once. */
-function changed(source: string, title: string): string {
-  const words = CHANGE.exec(title.replaceAll(/`\+(.+?)\+`/g, '`$1`'));
-  assert.ok(words !== null, `what is to be changed? ${title}`);
-  const [, place, isLine, text = '', by = ''] = words;
-  const parts = place === undefined ? [source] : partsNamed(place, source);
+function applyChange(source: string, title: string): string {
+  const match = CHANGE.exec(title.replaceAll(/`\+(.+?)\+`/g, '`$1`'));
+  assert.ok(match !== null, `what is to be changed? ${title}`);
+  const [, declaration, isLine, text = '', replacement = ''] = match;
+  const parts = declaration === undefined ? [source] : findDeclarations(declaration, source);
   const [part = '', ...others] = parts.filter((part) => part.includes(text));
   const [before = '', after = '', ...more] = part.split(text);
   assert.deepEqual([...others, ...more], [], `${text} is there more than once`);
   assert.notEqual(part, '', `${text} is not there`);
   const [head, tail] = [before.lastIndexOf('\n'), after.indexOf('\n')];
-  const now = isLine ? `${before.slice(0, head)}${after.slice(tail)}` : `${before}${by}${after}`;
-  return source.replace(part, () => now);
+  const edited = isLine
+    ? `${before.slice(0, head)}${after.slice(tail)}`
+    : `${before}${replacement}${after}`;
+  return source.replace(part, () => edited);
 }
 
 /** Rebuilds the story runner with esbuild, each time with one modified source file. */
 class StoryRunnerBuilder {
   readonly #context: ReturnType<typeof context>;
-  #instead = { path: '', contents: '' };
+  #override = { path: '', contents: '' };
 
   /** `names` are the files that may be modified. Only they pass through the slow JS plugin. */
   constructor(names: readonly string[]) {
     const filter = new RegExp(`(?:${names.join('|')})$`);
     const setup = ({ onLoad }: PluginBuild) =>
       onLoad({ filter }, ({ path }) => {
-        const { path: changed, contents } = this.#instead;
-        return path === changed ? { contents, loader: 'ts' } : null;
+        const { path: changedPath, contents } = this.#override;
+        return path === changedPath ? { contents, loader: 'ts' } : null;
       });
     this.#context = context({
       entryPoints: [join(PROJECT, 'src/learn/simulation/story/story.ts')],
@@ -67,36 +69,36 @@ class StoryRunnerBuilder {
     });
   }
 
-  async tellerWith(path: string, contents: string): Promise<typeof tellStory> {
-    this.#instead = { path: join(PROJECT, path), contents };
+  async buildWith(path: string, contents: string): Promise<typeof tellStory> {
+    this.#override = { path: join(PROJECT, path), contents };
     const { outputFiles = [] } = await (await this.#context).rebuild();
     return runInThisContext(outputFiles[0]?.text ?? '').tellStory;
   }
 
-  async end(): Promise<void> {
+  async dispose(): Promise<void> {
     await (await this.#context).dispose();
   }
 }
 
 const BREAKS = CHANGED.map(({ title, text }) => {
-  const [, story = '', said = '', path = ''] =
+  const [, story = '', expected = '', path = ''] =
     /^\$ npm run story -- (\S+)\n(.*)\n\$ git checkout (\S+)$/s.exec(text) ?? [];
-  return { title, story, said, path };
+  return { title, story, said: expected, path };
 });
 
 suite('After a "Break it" change, the story prints what the book shows', () => {
-  const tellers = new StoryRunnerBuilder(BREAKS.map(({ path }) => basename(path)));
-  after(() => tellers.end());
+  const builder = new StoryRunnerBuilder(BREAKS.map(({ path }) => basename(path)));
+  after(() => builder.dispose());
 
-  for (const { title, story, said, path } of BREAKS) {
+  for (const { title, story, said: expected, path } of BREAKS) {
     test(`${path}: ${title}`, async () => {
-      const tell = await tellers.tellerWith(path, changed(textOf(path), title));
-      const told = tell(textOf(story));
-      const verdict = verdictOf(told);
+      const runStory = await builder.buildWith(path, applyChange(textOf(path), title));
+      const result = runStory(textOf(story));
+      const verdict = verdictOf(result);
       assert.match(verdict[0] ?? '', /^✗ /, 'the verdict says that something broke');
-      const now = [told.text, ...verdict].join('\n');
-      assert.deepEqual(missingIn(now, partsOf(said)), [], now);
-      assert.notDeepEqual(missingIn(textOf(story), partsOf(said)), [], 'it says so anyway');
+      const output = [result.text, ...verdict].join('\n');
+      assert.deepEqual(missingIn(output, partsOf(expected)), [], output);
+      assert.notDeepEqual(missingIn(textOf(story), partsOf(expected)), [], 'it says so anyway');
     });
   }
 });

@@ -30,7 +30,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
 };
 
 /** Replacements that shorten slow commands without changing the form of their output. */
-const LESS_WORK: readonly (readonly [RegExp, string])[] = [
+const SPEEDUPS: readonly (readonly [RegExp, string])[] = [
   [/--seeds 1-[0-9]+/, '--seeds 1-10'],
   [/--seconds (?:20|120)\b/, '--seconds 5'],
   [/--for 600\b/, '--for 5'],
@@ -50,9 +50,9 @@ const start = (uids: string, flags = '') => {
 };
 const client = (rest: string) => `node --import tsx client.ts ${rest}`;
 /** A setup step: stop all servers and use a new directory. Not allowed in `READING_ORDER` pages. */
-const NEW = 'new';
+const NEW_DIRECTORY = 'new';
 /** A setup step: start B and C with the flags that the page gave A, on the next HTTP ports. */
-const LIKE_A = 'like A';
+const START_B_C_LIKE_A = 'like A';
 const START_OVER = 'rm -r state';
 /** Returns the setup steps that stop these servers. */
 const stop = (uids: string) => [...uids].map((uid) => `stop ${uid}`);
@@ -66,32 +66,32 @@ const TRACED = [
 const NEW_KEY = '(umask 077; openssl rand -hex 32 > ~/paxos.key)';
 
 /** The setup steps that a page describes only in prose, by page and by the command they precede. */
-const BEFORE: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
+const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   'src/beyond/http/README.adoc': {
     'curl -X PUT -d "dark blue" localhost:8001/kv/color': [
-      LIKE_A,
+      START_B_C_LIKE_A,
       'curl -f --retry 99 --retry-delay 1 --retry-all-errors localhost:8001/health',
     ],
   },
   'src/beyond/store/README.adoc': {
-    [client('A "set color blue" --wait')]: [LIKE_A],
+    [client('A "set color blue" --wait')]: [START_B_C_LIKE_A],
     [client('--any --hold leader --for 3000 -- sh leader.sh one')]: [
       `echo 'while sleep 1; do echo "$1 leads, token $LOCK_TOKEN"; done' > leader.sh`,
     ],
   },
   'src/beyond/store/keeping-a-cluster.adoc': {
     [client('--watch')]: start('ABC', ' --members'),
-    'node --import tsx server.ts B': [NEW, ...start('AC')],
+    'node --import tsx server.ts B': [NEW_DIRECTORY, ...start('AC')],
     'node --import tsx server.ts B --state-dir other': [client('B hello --wait'), ...stop('B')],
     'node --import tsx server.ts D --join A=10.0.0.1:1234 --listen 10.0.0.4:1234': [
-      NEW,
+      NEW_DIRECTORY,
       ...start('ABC', ' --members'),
     ],
-    [client('B --remove A')]: [NEW, ...start('ABC', ' --members'), ...stop('C')],
-    [client('A --remove B')]: [NEW, ...start('ABC', ' --members')],
+    [client('B --remove A')]: [NEW_DIRECTORY, ...start('ABC', ' --members'), ...stop('C')],
+    [client('A --remove B')]: [NEW_DIRECTORY, ...start('ABC', ' --members')],
     'node --import tsx server.ts B2 --join A=10.0.0.1:1234 --listen 10.0.0.2:1234': stop('B'),
     [`echo '{"D":"10.0.0.4:1234","E":"10.0.0.5:1234"}' > cluster.json`]: [
-      NEW,
+      NEW_DIRECTORY,
       ...start('ABC', ' --members'),
       'node --import tsx server.ts D --join A=10.0.0.1:1234 --listen 10.0.0.4:1234',
       'node --import tsx server.ts E --join A=10.0.0.1:1234 --listen 10.0.0.5:1234',
@@ -99,9 +99,13 @@ const BEFORE: Readonly<Record<string, Readonly<Record<string, readonly string[]>
       client('C --remove C'),
       ...stop('ABC'),
     ],
-    [client('A --add B=10.0.1.2:1234')]: [NEW, ...start('ABC', ' --members'), ...stop('B')],
+    [client('A --add B=10.0.1.2:1234')]: [
+      NEW_DIRECTORY,
+      ...start('ABC', ' --members'),
+      ...stop('B'),
+    ],
     [client('A --add A=10.0.1.1:1234,B=10.0.1.2:1234,C=10.0.1.3:1234')]: [
-      NEW,
+      NEW_DIRECTORY,
       ...start('ABC', ' --members'),
       'node --import tsx server.ts D --join A=10.0.0.1:1234 --listen 10.0.0.4:1234',
       ...stop('ABCD'),
@@ -110,9 +114,9 @@ const BEFORE: Readonly<Record<string, Readonly<Record<string, readonly string[]>
       'sed -i s/127.0.0.1:1236/10.0.1.3:1234/ server.ts client.ts',
       ...start('ABC', ' --members'),
     ],
-    [client('A --transfer B')]: [NEW, ...start('ABC', ' --members --master')],
+    [client('A --transfer B')]: [NEW_DIRECTORY, ...start('ABC', ' --members --master')],
     [`echo '{"A2":"10.0.0.5:1234","D":"10.0.0.6:1234","E":"10.0.0.7:1234"}' > new.json`]: [
-      NEW,
+      NEW_DIRECTORY,
       ...start('ABC', ' --store --state-dir stores'),
       client('A "set color blue" --wait'),
       ...stop('ABC'),
@@ -136,71 +140,73 @@ const BEFORE: Readonly<Record<string, Readonly<Record<string, readonly string[]>
   },
   'src/programs/README.adoc': { [client('A hello --wait')]: start('ABC') },
   'src/shell/README.adoc': {
-    'npm run journal -- journals/A.journal': [LIKE_A, client('A hello --wait')],
+    'npm run journal -- journals/A.journal': [START_B_C_LIKE_A, client('A hello --wait')],
     [`${start('A')} --cluster cluster.json --listen 0.0.0.0:1234 --key-file ~/paxos.key`]: [
       ...stop('ABC'),
       `echo '{"A":"10.0.0.1:1234","B":"10.0.0.2:1234","C":"10.0.0.3:1234"}' > cluster.json`,
       NEW_KEY,
     ],
-    [client('A hello --wait --key-file ~/paxos.key')]: [LIKE_A],
+    [client('A hello --wait --key-file ~/paxos.key')]: [START_B_C_LIKE_A],
   },
   'src/trace/README.adoc': { 'npm run check -- a.ndjson b.ndjson c.ndjson': TRACED },
 };
 
 interface Step {
   readonly line: string;
-  readonly shown: string;
+  readonly output: string;
 }
 
 /** Returns the commands of a page that this test types. */
 function stepsOf(page: string): readonly Step[] {
   // `broken-by-hand.test.ts` covers the "Break it" listings.
-  const listings = LISTINGS.filter((one) => one.chapter === page && !CHANGED.includes(one));
-  return listings.flatMap(({ text }) => shownIn(text)).filter(({ line }) => !(line in NOT_RUN));
+  const listings = LISTINGS.filter(
+    (listing) => listing.chapter === page && !CHANGED.includes(listing),
+  );
+  return listings.flatMap(({ text }) => parseSteps(text)).filter(({ line }) => !(line in NOT_RUN));
 }
 
 const isSelfContained = ({ line }: Step) => SELF_CONTAINED.test(line);
 
 /** Types these commands of a page, one after the other, and then stops all servers. */
-async function typeAll(t: TestContext, first: Desk, page: string, steps: readonly Step[]) {
-  let desk = first;
+async function runSteps(t: TestContext, initialShell: Desk, page: string, steps: readonly Step[]) {
+  let shell = initialShell;
   let startOfA = '';
-  const type = async (line: string, shown = '') => {
-    if (line.startsWith(START_OVER)) await desk.leave(); // the pages say: stop all servers first
-    await desk.type(line, shown);
+  const runCommand = async (line: string, output = '') => {
+    if (line.startsWith(START_OVER)) await shell.leave(); // the pages say: stop all servers first
+    await shell.type(line, output);
   };
   try {
-    for (const { line, shown } of steps) {
-      for (const before of BEFORE[page]?.[line] ?? []) {
-        const [, stopped] = /^stop (\w+)$/.exec(before) ?? [];
-        if (before === NEW) {
+    for (const { line, output } of steps) {
+      for (const setup of SETUP_STEPS[page]?.[line] ?? []) {
+        const [, stopped] = /^stop (\w+)$/.exec(setup) ?? [];
+        if (setup === NEW_DIRECTORY) {
           assert.ok(!READING_ORDER.includes(page), 'a chapter must work in the same directory');
-          await desk.leave();
-          desk = await Desk.in(t);
-        } else if (before === LIKE_A) {
-          await type(startOfA.replace('.ts A', '.ts B').replace('8001', '8002'));
-          await type(startOfA.replace('.ts A', '.ts C').replace('8001', '8003'));
-        } else if (stopped !== undefined) await desk.stop(stopped, 'SIGINT');
-        else await type(before);
+          await shell.leave();
+          shell = await Desk.in(t);
+        } else if (setup === START_B_C_LIKE_A) {
+          await runCommand(startOfA.replace('.ts A', '.ts B').replace('8001', '8002'));
+          await runCommand(startOfA.replace('.ts A', '.ts C').replace('8001', '8003'));
+        } else if (stopped !== undefined) await shell.stop(stopped, 'SIGINT');
+        else await runCommand(setup);
       }
       if (line.includes('server.ts A')) startOfA = line;
-      await type(
-        LESS_WORK.reduce((text, [more, less]) => text.replace(more, less), line),
-        shown,
+      await runCommand(
+        SPEEDUPS.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), line),
+        output,
       );
     }
   } finally {
-    await desk.leave();
+    await shell.leave();
   }
 }
 
 suite('The commands in the book print what their page shows', { concurrency: 3 }, () => {
   test('all chapters in order, in one directory', { concurrency: 1 }, async (t) => {
     assert.ok(READING_ORDER.length > 10, 'the README has a table of chapters');
-    const desk = await Desk.in(t);
+    const shell = await Desk.in(t);
     for (const page of READING_ORDER) {
       const steps = stepsOf(page).filter((step) => !isSelfContained(step));
-      if (steps.length > 0) await t.test(page, (t) => typeAll(t, desk, page, steps));
+      if (steps.length > 0) await t.test(page, (t) => runSteps(t, shell, page, steps));
     }
   });
 
@@ -208,16 +214,16 @@ suite('The commands in the book print what their page shows', { concurrency: 3 }
     const steps = stepsOf(page).filter((step) => {
       return isSelfContained(step) || !READING_ORDER.includes(page);
     });
-    if (steps.length > 0) test(page, async (t) => typeAll(t, await Desk.in(t), page, steps));
+    if (steps.length > 0) test(page, async (t) => runSteps(t, await Desk.in(t), page, steps));
   }
 });
 
 /** Splits a listing into its commands, each with the output shown below it. */
-function shownIn(text: string): Step[] {
+function parseSteps(text: string): Step[] {
   const [, ...steps] = `\n${text}`.split('\n$ ');
   return steps.map((step) => {
-    const [line = '', ...shown] = step.split('\n');
-    return { line, shown: shown.join('\n') };
+    const [line = '', ...output] = step.split('\n');
+    return { line, output: output.join('\n') };
   });
 }
 
@@ -225,13 +231,13 @@ test('NOT_RUN and BEFORE name only commands that are in the book', () => {
   const lines = new Map(
     CHAPTERS.map((page) => {
       const listings = LISTINGS.filter(({ chapter }) => chapter === page);
-      return [page, listings.flatMap(({ text }) => shownIn(text).map(({ line }) => line))];
+      return [page, listings.flatMap(({ text }) => parseSteps(text).map(({ line }) => line))];
     }),
   );
   const all = new Set([...lines.values()].flat());
   const unknown = [
     ...Object.keys(NOT_RUN).filter((line) => !all.has(line)),
-    ...Object.entries(BEFORE).flatMap(([page, commands]) => {
+    ...Object.entries(SETUP_STEPS).flatMap(([page, commands]) => {
       return Object.keys(commands).filter((line) => !lines.get(page)?.includes(line));
     }),
   ];

@@ -51,8 +51,8 @@ test('the setup in containers.adoc starts three servers that answer a client', a
   writeFileSync(file, JSON.stringify(Object.fromEntries(entries)));
 
   const start = (command: string, port: number | undefined) => {
-    const here = command.replace('/cluster.json', file).replace(':1234', `:${port}`);
-    const [program = '', ...args] = here.split(' ');
+    const localCommand = command.replace('/cluster.json', file).replace(':1234', `:${port}`);
+    const [program = '', ...args] = localCommand.split(' ');
     return new Program(join(directory, program), args, { cwd: directory });
   };
   const commands = [...listing('compose.yaml').matchAll(/command: (server\.ts .*)/g)];

@@ -80,8 +80,8 @@ test('Tally counts the updates of each server, and NoShouting refuses capitals',
 
   world.machine('A').retire();
   world.runUntil(30_000);
-  const ofA = events.filter(({ server }) => server === 'A').map(({ event }) => event);
-  assert.equal(ofA.indexOf('stop'), ofA.length - 1);
+  const eventsOfA = events.filter(({ server }) => server === 'A').map(({ event }) => event);
+  assert.equal(eventsOfA.indexOf('stop'), eventsOfA.length - 1);
 });
 
 test('History keeps the links that a server has seen', () => {
@@ -111,11 +111,11 @@ test('Silent is safe if a server still answers itself', async (t) => {
     return simulate(drawSchedule(seed, 3, 30, mix), { leases: false, broken: layer }).violation;
   };
   for (let seed = 1; seed <= 10; seed += 1) assert.equal(violationWith(Silent, seed), null);
-  const deaf = await changedSilent(t, 'from === this.uid || !SILENT', '!SILENT');
-  assert.equal(violationWith(deaf, 1)?.invariant, 6);
+  const ignoresItself = await importModifiedSilent(t, 'from === this.uid || !SILENT', '!SILENT');
+  assert.equal(violationWith(ignoresItself, 1)?.invariant, 6);
 
-  const two = await changedSilent(t, "['C']", "['B', 'C']");
-  const { world, valueAt } = runningWorld(two(PlainReplica));
+  const twoSilent = await importModifiedSilent(t, "['C']", "['B', 'C']");
+  const { world, valueAt } = runningWorld(twoSilent(PlainReplica));
   world.submit('A', 'of A');
   world.runUntil(20_000);
   assert.deepEqual(['A', 'B', 'C'].map(valueAt), [null, null, null]);
@@ -125,7 +125,7 @@ test('Silent is safe if a server still answers itself', async (t) => {
 });
 
 /** Imports a copy of `Silent` in which `before` is replaced by `after`, as in its exercises. */
-async function changedSilent(t: TestContext, before: string, after: string): Promise<Layer> {
+async function importModifiedSilent(t: TestContext, before: string, after: string): Promise<Layer> {
   const text = readFileSync(join(PROJECT, 'test', 'examples', 'silent.ts'), 'utf8');
   assert.ok(text.includes(before));
   const path = join(temporaryDirectory(t), 'silent.mjs');
@@ -190,15 +190,15 @@ test('the layer template does not change the events of a run', () => {
     const runWith = (layer: Layer) => {
       const events: string[] = [];
       const schedule = drawSchedule(1, 3, 20, null);
-      const said = ({ ...event }: TraceEvent) => {
+      const record = ({ ...event }: TraceEvent) => {
         events.push(JSON.stringify(event.event === 'start' ? { ...event, layers: [] } : event));
       };
-      simulate(schedule, { leases, broken: layer }, said);
+      simulate(schedule, { leases, broken: layer }, record);
       return events;
     };
     assert.deepEqual(
       runWith(MyLayer),
-      runWith((right) => right),
+      runWith((Base) => Base),
     );
   }
 });

@@ -21,10 +21,15 @@ import {
 const DONE = /^done in instance [0-9]+, and a quorum/;
 
 /** Starts a server with these flags, and waits until it runs. */
-async function server(t: TestContext, cluster: Cluster, uid: Uid, ...flags: readonly string[]) {
+async function startServer(
+  t: TestContext,
+  cluster: Cluster,
+  uid: Uid,
+  ...flags: readonly string[]
+) {
   const traceFile = join(cluster.directory, 'traces', `${uid}.ndjson`);
-  const own = ['--state-dir', cluster.stateDirectory, '--trace', traceFile];
-  const program = new Program('server.ts', [uid, ...own, ...flags]);
+  const storageFlags = ['--state-dir', cluster.stateDirectory, '--trace', traceFile];
+  const program = new Program('server.ts', [uid, ...storageFlags, ...flags]);
   t.after(() => program.signal('SIGKILL'));
   await cluster.waitFor(`${uid} to run`, () => {
     assert.equal(program.hasEnded, false, program.stderr);
@@ -34,27 +39,40 @@ async function server(t: TestContext, cluster: Cluster, uid: Uid, ...flags: read
 }
 
 /** Starts a new server that asks the first server, A, to let it join. */
-async function newcomer(t: TestContext, cluster: Cluster, uid: Uid, ...flags: readonly string[]) {
+async function startJoiningServer(
+  t: TestContext,
+  cluster: Cluster,
+  uid: Uid,
+  ...flags: readonly string[]
+) {
   const port = await freePort();
   const [first] = cluster.servers;
   const join = ['--join', `${first?.uid}=127.0.0.1:${first?.port}`];
-  const program = await server(t, cluster, uid, ...join, '--listen', `127.0.0.1:${port}`, ...flags);
+  const program = await startServer(
+    t,
+    cluster,
+    uid,
+    ...join,
+    '--listen',
+    `127.0.0.1:${port}`,
+    ...flags,
+  );
   return { program, port };
 }
 
 /** Writes a cluster file with these servers, at these ports. */
 function writeClusterFile(path: string, ports: Readonly<Record<Uid, number>>): void {
-  const places = Object.entries(ports).map(([uid, port]) => [uid, `127.0.0.1:${port}`]);
-  writeFileSync(path, JSON.stringify(Object.fromEntries(places)));
+  const addresses = Object.entries(ports).map(([uid, port]) => [uid, `127.0.0.1:${port}`]);
+  writeFileSync(path, JSON.stringify(Object.fromEntries(addresses)));
 }
 
 test('a membership change that would leave no reachable quorum is refused', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members', '--store'] });
   assertPrints(await client(cluster, 'A', 'set k 1', '--wait'), /chosen/);
   await cluster.server('C').kill();
-  const says =
+  const expectedError =
     /C does not answer, and without it there is no quorum of B C: start C first, or remove it/;
-  assertRefused(await client(cluster, 'B', '--remove', 'A'), says);
+  assertRefused(await client(cluster, 'B', '--remove', 'A'), expectedError);
   const forced = ['--add', `D=127.0.0.1:${await freePort()}`, '--force'];
   assertRefused(await client(cluster, 'B', ...forced), /D do not answer/);
   assertPrints(await client(cluster, 'B', 'set k 2', '--wait'), /chosen/);
@@ -64,15 +82,15 @@ test('a membership change that would leave no reachable quorum is refused', asyn
 
 test('a server that never started can be removed again', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
-  const place = `D=127.0.0.1:${await freePort()}`;
-  assertPrints(await client(cluster, 'A', '--add', place, '--force'), DONE);
+  const address = `D=127.0.0.1:${await freePort()}`;
+  assertPrints(await client(cluster, 'A', '--add', address, '--force'), DONE);
   assertPrints(await client(cluster, 'A', 'hello', '--wait'), /^chosen/);
   assertPrints(await client(cluster, 'A', '--remove', 'D'), DONE);
 });
 
 test('one server, or all servers, can move to new addresses', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members', '--store'] });
-  const d = await newcomer(t, cluster, 'D', '--store');
+  const d = await startJoiningServer(t, cluster, 'D', '--store');
   assertPrints(await client(cluster, 'A', '--replace', 'C=D'), DONE);
   await cluster.server('C').program.end();
 
@@ -82,7 +100,7 @@ test('one server, or all servers, can move to new addresses', async (t) => {
   const port = await freePort();
   assertPrints(await client(cluster, 'A', '--add', `D=127.0.0.1:${port}`), DONE);
   const listen = ['--listen', `127.0.0.1:${port}`, '--cluster', cluster.clusterFile];
-  const moved = await server(t, cluster, 'D', '--members', '--store', ...listen);
+  const moved = await startServer(t, cluster, 'D', '--members', '--store', ...listen);
   await cluster.server('B').kill();
   assertPrints(await client(cluster, 'A', 'set k 1', '--wait'), /chosen/);
 
@@ -92,20 +110,22 @@ test('one server, or all servers, can move to new addresses', async (t) => {
   const [a = 0, b = 0, c = 0] = await freePorts(3);
   writeClusterFile(cluster.clusterFile, { A: a, B: b, D: c });
   const flags = ['--members', '--store', '--cluster', cluster.clusterFile];
-  const all = await Promise.all(['A', 'B', 'D'].map((uid) => server(t, cluster, uid, ...flags)));
+  const servers = await Promise.all(
+    ['A', 'B', 'D'].map((uid) => startServer(t, cluster, uid, ...flags)),
+  );
   assertPrints(await client(cluster, 'A', 'set k 2', '--wait'), /chosen/);
-  assert.match(all[0]?.stdout ?? '', /moved: register with --add A=127\.0\.0\.1:[0-9]+/);
-  const places = [`A=127.0.0.1:${a}`, `B=127.0.0.1:${b}`, `D=127.0.0.1:${c}`].join(',');
-  assertPrints(await client(cluster, 'A', '--add', places), DONE);
+  assert.match(servers[0]?.stdout ?? '', /moved: register with --add A=127\.0\.0\.1:[0-9]+/);
+  const addresses = [`A=127.0.0.1:${a}`, `B=127.0.0.1:${b}`, `D=127.0.0.1:${c}`].join(',');
+  assertPrints(await client(cluster, 'A', '--add', addresses), DONE);
   assertPrints(await client(cluster, 'D', '--members'), new RegExp(`A .*127\\.0\\.0\\.1:${a} `));
 });
 
 test('a cluster keeps working with a new cluster file after all founders left', async (t) => {
   const cluster = await startCluster(t, { master: true, flags: ['--members', '--store'] });
   assertPrints(await client(cluster, 'A', 'set k 1', '--wait'), /chosen/);
-  const all = ['--master', '--store'];
-  const d = await newcomer(t, cluster, 'D', ...all);
-  const e = await newcomer(t, cluster, 'E', ...all);
+  const commonFlags = ['--master', '--store'];
+  const d = await startJoiningServer(t, cluster, 'D', ...commonFlags);
+  const e = await startJoiningServer(t, cluster, 'E', ...commonFlags);
   assertPrints(await client(cluster, 'A', '--replace', 'A=D,B=E', '--remove', 'C'), DONE);
   await Promise.all(cluster.servers.map(({ program }) => program.end()));
   writeClusterFile(cluster.clusterFile, { D: d.port, E: e.port });
@@ -114,8 +134,10 @@ test('a cluster keeps working with a new cluster file after all founders left', 
   // E can be the preferred master, although it was not in the original cluster.
   for (const { program } of [d, e]) program.signal('SIGINT');
   await Promise.all([d.program.end(), e.program.end()]);
-  const flags = [...all, '--members', '--cluster', cluster.clusterFile, '--prefer', 'E'];
-  const [, last] = await Promise.all(['D', 'E'].map((uid) => server(t, cluster, uid, ...flags)));
+  const flags = [...commonFlags, '--members', '--cluster', cluster.clusterFile, '--prefer', 'E'];
+  const [, last] = await Promise.all(
+    ['D', 'E'].map((uid) => startServer(t, cluster, uid, ...flags)),
+  );
   await cluster.waitFor('E to be master', () => last?.stdout.includes('I am MASTER'));
   assertPrints(await client(cluster, 'D', 'set k 2', '--wait'), /answered by E/);
 });
@@ -125,13 +147,19 @@ test('a server that lost its disk joins under a new name at the same address', a
   const b = cluster.server('B');
   assertPrints(await client(cluster, 'B', 'hi', '--wait'), /^chosen/);
   await b.kill();
-  for (const end of ['json', 'mark']) rmSync(join(cluster.stateDirectory, `B.${end}`));
-  const place = `127.0.0.1:${b.port}`;
-  const joins = ['--join', `A=127.0.0.1:${cluster.server('A').port}`, '--listen', place];
-  const tooEarly = await run('server.ts', 'B2', ...joins, '--state-dir', cluster.stateDirectory);
+  for (const extension of ['json', 'mark']) rmSync(join(cluster.stateDirectory, `B.${extension}`));
+  const address = `127.0.0.1:${b.port}`;
+  const joinFlags = ['--join', `A=127.0.0.1:${cluster.server('A').port}`, '--listen', address];
+  const tooEarly = await run(
+    'server.ts',
+    'B2',
+    ...joinFlags,
+    '--state-dir',
+    cluster.stateDirectory,
+  );
   assertRefused(tooEarly, /is the address of B already, .*: if B is gone, remove it first/);
   assertPrints(await client(cluster, 'A', '--remove', 'B'), DONE);
-  const b2 = await server(t, cluster, 'B2', ...joins);
+  const b2 = await startServer(t, cluster, 'B2', ...joinFlags);
   assertPrints(await client(cluster, 'A', '--add', 'B2'), DONE);
   await cluster.server('C').kill();
   assertPrints(await client(cluster, 'A', 'hello', '--wait'), /^chosen/);
@@ -141,10 +169,10 @@ test('a server that lost its disk joins under a new name at the same address', a
 
 test('--transfer refuses to hand the lease to a non-voting server', async (t) => {
   const cluster = await startCluster(t, { master: true, flags: ['--members'] });
-  await newcomer(t, cluster, 'P', '--master', '--passive');
+  await startJoiningServer(t, cluster, 'P', '--master', '--passive');
   assertPrints(await client(cluster, 'A', 'hello', '--wait'), /^chosen/);
-  const says = /refused permanently: . says: P has no vote, so it cannot be master/;
-  assertRefused(await client(cluster, 'A', '--transfer', 'P'), says);
+  const expectedError = /refused permanently: . says: P has no vote, so it cannot be master/;
+  assertRefused(await client(cluster, 'A', '--transfer', 'P'), expectedError);
 });
 
 test('rescue builds a new cluster from the only surviving disk of three', async (t) => {
@@ -159,12 +187,12 @@ test('rescue builds a new cluster from the only surviving disk of three', async 
   const file = join(cluster.directory, 'new.json');
   writeClusterFile(file, { A2: a, D: d });
   const directory = join(cluster.directory, 'new');
-  const to = ['--to', file, '--state-dir', directory];
-  const made = await run('src/programs/rescue.ts', cluster.stateDirectory, ...to);
-  assert.equal(made.code, 0, made.stderr);
-  assert.match(made.stderr, /^anything A and B chose from instance [0-9]+ on is missing/m);
+  const targetFlags = ['--to', file, '--state-dir', directory];
+  const rescue = await run('src/programs/rescue.ts', cluster.stateDirectory, ...targetFlags);
+  assert.equal(rescue.code, 0, rescue.stderr);
+  assert.match(rescue.stderr, /^anything A and B chose from instance [0-9]+ on is missing/m);
   const flags = ['--store', '--cluster', file, '--state-dir', directory];
-  await Promise.all(['A2', 'D'].map((uid) => server(t, cluster, uid, ...flags)));
+  await Promise.all(['A2', 'D'].map((uid) => startServer(t, cluster, uid, ...flags)));
   const ask = (...args: readonly string[]) => run('client.ts', ...args, '--cluster', file);
   assertPrints(await ask('D', '--read', 'get color'), /^"dark blue"/);
   assertPrints(await ask('A2', 'set color red', '--wait'), /chosen/);
@@ -174,7 +202,7 @@ test('rescue builds a new cluster from the only surviving disk of three', async 
   assert.equal(keys.stdout, 'set color red\n');
   const other = join(cluster.directory, 'other.json');
   writeClusterFile(other, { X: x });
-  await server(t, cluster, 'X', '--store', '--cluster', other);
+  await startServer(t, cluster, 'X', '--store', '--cluster', other);
   const set = await run('client.ts', 'X', keys.stdout.trim(), '--wait', '--cluster', other);
   assertPrints(set, /chosen/);
 });
@@ -188,9 +216,9 @@ test('clients get answers while the shared key is rotated server by server', asy
   };
   const [before, after] = [keyFile('before'), keyFile('after')];
   await cluster.start(...before);
-  const sets = async (uid: Uid, key: readonly string[]) =>
+  const assertWrites = async (uid: Uid, key: readonly string[]) =>
     assertPrints(await client(cluster, uid, `by ${uid}`, '--wait', ...key), /^chosen/);
-  await sets('A', before);
+  await assertWrites('A', before);
   for (const [uid, other, key] of [
     ['A', 'B', before],
     ['B', 'A', after],
@@ -198,7 +226,7 @@ test('clients get answers while the shared key is rotated server by server', asy
   ] as const) {
     await cluster.server(uid).interrupt();
     await cluster.server(uid).start(...after);
-    await sets(other, key);
+    await assertWrites(other, key);
   }
   await cluster.waitFor('all to have it', () => cluster.agreesOn('by C'));
 });
@@ -214,13 +242,16 @@ test('rescue builds a new cluster from a backup taken while the servers ran', as
   const file = join(cluster.directory, 'new.json');
   writeClusterFile(file, { A2: port });
   const directory = join(cluster.directory, 'new');
-  const to = ['--to', file, '--state-dir', directory];
-  assertPrints(await run('src/programs/rescue.ts', backup, ...to).then(quiet), /^the cluster A2 /);
-  await server(t, cluster, 'A2', '--store', '--cluster', file, '--state-dir', directory);
+  const targetFlags = ['--to', file, '--state-dir', directory];
+  assertPrints(
+    await run('src/programs/rescue.ts', backup, ...targetFlags).then(withoutStderr),
+    /^the cluster A2 /,
+  );
+  await startServer(t, cluster, 'A2', '--store', '--cluster', file, '--state-dir', directory);
   assertPrints(await run('client.ts', 'A2', '--read', 'get k', '--cluster', file), /^"3"/);
 });
 
 /** Drops stderr, which holds the progress messages. */
-function quiet(exit: Exit): Exit {
+function withoutStderr(exit: Exit): Exit {
   return { ...exit, stderr: '' };
 }

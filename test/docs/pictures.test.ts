@@ -25,7 +25,7 @@ const textOf = (file: string) => readFileSync(new URL(file, PICTURES), 'utf8');
 const FILES = readdirSync(PICTURES);
 
 /** Returns the contents of the `<text>` elements. */
-function wordsIn(svg: string): string[] {
+function textElementsIn(svg: string): string[] {
   return [...svg.matchAll(/<text[^>]*>([^<]*)<\/text>/g)].map(([, text = '']) => text);
 }
 
@@ -36,15 +36,15 @@ for (const file of FILES.filter((name) => name.endsWith('-light.svg'))) {
     assert.match(dark, new RegExp(`fill="${THEMES.dark.background}"`));
     const colourless = (svg: string) => svg.replaceAll(/#[0-9a-f]{6}/g, '#');
     assert.equal(colourless(dark), colourless(light));
-    const inside = light.replace('http://www.w3.org/2000/svg', '');
-    assert.doesNotMatch(inside, /https?:|var\(|url\(|<style|<script|href|NaN|undefined/);
+    const body = light.replace('http://www.w3.org/2000/svg', '');
+    assert.doesNotMatch(body, /https?:|var\(|url\(|<style|<script|href|NaN|undefined/);
   });
 }
 
 test('the lease figure shows the durations that the code uses', () => {
-  const said = wordsIn(textOf('lease-light.svg')).join(' ');
+  const labels = textElementsIn(textOf('lease-light.svg')).join(' ');
   for (const ms of [HOLDER_WINDOW_MS, LEASE_WINDOW_MS, RENEW_AFTER_MS]) {
-    assert.match(said, new RegExp(`\\b${ms / 1_000} s`));
+    assert.match(labels, new RegExp(`\\b${ms / 1_000} s`));
   }
 });
 
@@ -63,14 +63,16 @@ test('the layers figure shows the layers of a master, with a dot for each overri
   const svg = textOf('layers-light.svg');
   const server = readFileSync(projectUrl('server.ts'), 'utf8');
   const layers = new Map<string, object>();
-  for (let at: object = MasterReplica.prototype; at !== Object.prototype; ) {
-    layers.set(at.constructor.name, at);
-    at = Object.getPrototypeOf(at);
+  for (let prototype: object = MasterReplica.prototype; prototype !== Object.prototype; ) {
+    layers.set(prototype.constructor.name, prototype);
+    prototype = Object.getPrototypeOf(prototype);
   }
   const described = [...server.matchAll(/^ \* {3}- `(\w+)` +(.+)$/gm)].reverse();
   const names = described.map(([, name = '']) => name);
-  const said = wordsIn(svg).join(' ');
-  assert.ok(said.startsWith(described.map(([, name, does]) => `${name} ${does}`).join(' ')));
+  const labels = textElementsIn(svg).join(' ');
+  assert.ok(
+    labels.startsWith(described.map(([, name, description]) => `${name} ${description}`).join(' ')),
+  );
   assert.deepEqual(
     [...layers.keys()].filter((name) => names.includes(name)),
     names,
@@ -80,15 +82,15 @@ test('the layers figure shows the layers of a master, with a dot for each overri
     Object.hasOwn(layers.get(name) ?? {}, method) ||
     (name === 'ReplicatedValue' && Object.hasOwn(hooks, method));
   const dots = [...svg.matchAll(/<circle cx="([0-9.]+)" cy="([0-9.]+)"/g)].map(String);
-  for (const [column, [call, by, method]] of CALLS.entries()) {
+  for (const [column, [call, caller, method]] of CALLS.entries()) {
     for (const [row, name] of names.entries()) {
       const dot = `cx="${328 + 67 * column}" cy="${128 + 48 * row}"`;
-      const hasDot = dots.some((one) => one.includes(dot));
+      const hasDot = dots.some((circle) => circle.includes(dot));
       assert.equal(hasDot, hasMethod(name, call), `${call} in ${name}`);
     }
-    if (by === '') continue;
-    const made = Object.getOwnPropertyDescriptor(layers.get(by), method)?.value;
-    assert.ok(String(made).includes(`this.${call}(`), `${by}.${method}: ${call}`);
+    if (caller === '') continue;
+    const implementation = Object.getOwnPropertyDescriptor(layers.get(caller), method)?.value;
+    assert.ok(String(implementation).includes(`this.${call}(`), `${caller}.${method}: ${call}`);
   }
 });
 
@@ -101,7 +103,7 @@ suite('A figure in a browser', { skip }, () => {
       const page = await openPage(t);
       await load(t, page, `<!doctype html><meta charset="utf-8">${textOf(file)}`);
       const boxes = await boxesOf(page);
-      assert.equal(boxes.length, wordsIn(textOf(file)).length);
+      assert.equal(boxes.length, textElementsIn(textOf(file)).length);
       assertApart(boxes);
       await assertWithin(page);
     });

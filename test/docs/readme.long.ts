@@ -15,7 +15,7 @@ import { STORY_NAMES } from '../support/drawn-runs.ts';
 const TERMINAL_LINE = /^[0-9]{2}:[0-9]{2}\.[0-9]{3} [A-Z] /;
 
 /** Normalizes a terminal line by masking times, values, server names and numbers. */
-function wordingOf(line: string): string {
+function normalizeLine(line: string): string {
   return line
     .replace(/^[0-9:.]+ /, '')
     .replaceAll(/"[^"]*"/g, 'VALUE')
@@ -25,7 +25,7 @@ function wordingOf(line: string): string {
 }
 
 /** Returns the lines that a terminal would show for the events of `run`. */
-function saidIn(run: (trace: (event: TraceEvent) => void) => void): string[] {
+function terminalLinesOf(run: (trace: (event: TraceEvent) => void) => void): string[] {
   const lines: string[] = [];
   const write = (line: string) => lines.push(line);
   const uids = ['A', 'B', 'C'];
@@ -37,9 +37,9 @@ function saidIn(run: (trace: (event: TraceEvent) => void) => void): string[] {
 
 /** Simulates a server with the example layers of the book. */
 function runOwnLayers(trace: (event: TraceEvent) => void): void {
-  const wrong = (_: number, why: string) => assert.fail(why);
+  const onViolation = (_: number, why: string) => assert.fail(why);
   const replicaClass = Tally(NoShouting(PlainReplica));
-  const world = new World({ uids: ['A'], seed: 1, replicaClass, trace, wrong });
+  const world = new World({ uids: ['A'], seed: 1, replicaClass, trace, wrong: onViolation });
   for (const machine of world.machines.values()) machine.start();
   for (const value of ['HELLO', 'hello']) world.submit('A', value);
   world.runUntil(6_000);
@@ -47,18 +47,20 @@ function runOwnLayers(trace: (event: TraceEvent) => void): void {
 
 test('every terminal line in the book matches one that servers print', () => {
   const stories = STORY_NAMES.flatMap((name) => textOf(`test/stories/${name}.txt`).split('\n'));
-  const wordings = new Set([...stories, ...saidIn(runOwnLayers)].map(wordingOf));
+  const knownLines = new Set([...stories, ...terminalLinesOf(runOwnLayers)].map(normalizeLine));
   for (let seed = 1; seed <= 20; seed += 1) {
     for (const leases of [true, false]) {
-      const run = saidIn((trace) => simulate(drawSchedule(seed, 3, 60, null), { leases }, trace));
-      for (const line of run) wordings.add(wordingOf(line));
+      const run = terminalLinesOf((trace) =>
+        simulate(drawSchedule(seed, 3, 60, null), { leases }, trace),
+      );
+      for (const line of run) knownLines.add(normalizeLine(line));
     }
   }
   // Output after a deliberate source change is checked by `broken-by-hand.test.ts` instead.
   const unchanged = LISTINGS.filter((listing) => !CHANGED.includes(listing));
   const shown = unchanged.flatMap(({ text }) => text.split('\n'));
   const unknown = shown.filter((line) => {
-    return TERMINAL_LINE.test(line) && !wordings.has(wordingOf(line));
+    return TERMINAL_LINE.test(line) && !knownLines.has(normalizeLine(line));
   });
   assert.deepEqual(unknown, []);
 });

@@ -42,8 +42,8 @@ const SOURCES = ['.', 'src', 'test'].flatMap((directory) => {
 test('a listing titled with a file name matches the contents of that file', () => {
   const named = LISTINGS.filter(({ title }) => isFile(title));
   const stale = named.flatMap((listing) => {
-    const gone = missingIn(textOf(listing.title), partsOf(listing.text));
-    return gone.filter((part) => process.env['REWRITE'] !== '1' || !refresh(listing, part));
+    const missing = missingIn(textOf(listing.title), partsOf(listing.text));
+    return missing.filter((part) => process.env['REWRITE'] !== '1' || !refresh(listing, part));
   });
   const advice = 'the file no longer contains these lines of the book (see the top of this test)';
   assert.equal(stale.join('\n…\n'), '', advice);
@@ -51,11 +51,11 @@ test('a listing titled with a file name matches the contents of that file', () =
 
 /** Updates a listing from its source file. Returns false if its position cannot be found. */
 function refresh({ chapter, title, text }: Listing, part: string): boolean {
-  const now = refreshed(part, textOf(title));
-  if (now === null) return false;
+  const updated = refreshed(part, textOf(title));
+  if (updated === null) return false;
   const changed = textOf(chapter).replace(
     `\n${text}\n`,
-    () => `\n${text.replace(part, () => now)}\n`,
+    () => `\n${text.replace(part, () => updated)}\n`,
   );
   writeFileSync(join(PROJECT, chapter), changed);
   return true;
@@ -102,8 +102,8 @@ for (const [host, options] of Object.entries(HOSTS)) {
     for (const chapter of CHAPTERS) {
       pages.set(chapter, String(await convert(textOf(chapter), options)));
     }
-    const said = log.getMessages().map((said) => `${said.getSeverity()} ${said.getText()}`);
-    assert.deepEqual(said, []);
+    const warnings = log.getMessages().map((entry) => `${entry.getSeverity()} ${entry.getText()}`);
+    assert.deepEqual(warnings, []);
 
     const linked = new Set(['README.adoc']);
     for (const [chapter, page] of pages) {
@@ -118,8 +118,8 @@ for (const [host, options] of Object.entries(HOSTS)) {
         const [path = '', id = ''] = link.split('#');
         const file = path === '' ? chapter : posix.join(posix.dirname(chapter), path);
         assert.ok(isFile(file), `${chapter}: ${link}`);
-        const there = valuesOf(pages.get(file) ?? '', 'id');
-        assert.ok(id === '' || there.includes(id), `${chapter}: ${link}`);
+        const targetIds = valuesOf(pages.get(file) ?? '', 'id');
+        assert.ok(id === '' || targetIds.includes(id), `${chapter}: ${link}`);
         linked.add(file);
       }
     }
@@ -159,10 +159,10 @@ test('the files and names in the book exist', () => {
   );
 
   const code = [...SOURCES, 'tsconfig.json', 'tsconfig.build.json', 'package.json'].map(textOf);
-  const all = new Set(code.join('\n').toLowerCase().match(/#?\w+/g));
+  const sourceWords = new Set(code.join('\n').toLowerCase().match(/#?\w+/g));
   const names = QUOTES.filter((quote) => /^#?(?:[a-z]+[A-Z]\w*|[A-Z]+[a-z]\w*)$/.test(quote));
   assert.deepEqual(
-    names.filter((name) => !all.has(name.toLowerCase())),
+    names.filter((name) => !sourceWords.has(name.toLowerCase())),
     [],
     'no source has such names',
   );
@@ -217,8 +217,8 @@ test('every command in the book exists, and so do its options', () => {
     assert.ok(isFile(file), line);
     if (!texts.has(file)) texts.set(file, programText(file));
     // The words after -- are a command of their own.
-    const own = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
-    for (const option of own.filter((arg) => /^--[a-z]/.test(arg))) {
+    const ownArgs = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
+    for (const option of ownArgs.filter((arg) => /^--[a-z]/.test(arg))) {
       const isKnown = new RegExp(`[\\s'\`"]${option}\\b(?!-)`).test(texts.get(file) ?? '');
       assert.ok(isKnown, `${file} has no option ${option}: ${line}`);
     }

@@ -20,16 +20,16 @@ import type { PeerMessage, Promised, Question } from '../../src/messages.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { projectUrl } from '../support/project.ts';
 
-type Broken = (right: ReplicaClass) => ReplicaClass;
+type InjectBug = (Base: ReplicaClass) => ReplicaClass;
 
 /** Looks up a deliberately broken replica class in `BREAKS`. */
-function breakOf(name: string): Broken {
+function findBreak(name: string): InjectBug {
   const found = BREAKS.find((known) => known.name === name);
   assert.ok(found, `there is a break ${name}`);
   return () => found.replicaClass;
 }
 
-function violates(...invariants: number[]): (told: Told) => boolean {
+function violates(...invariants: number[]): (result: Told) => boolean {
   return ({ violations }) =>
     invariants.every((number) => violations.some(({ invariant }) => invariant === number));
 }
@@ -39,13 +39,13 @@ function lastShow({ text }: Told): string {
   return text.slice(text.lastIndexOf('show\n----\n'));
 }
 
-function endsOtherwise(broken: Told, right: Told): boolean {
-  return lastShow(broken) !== lastShow(right);
+function endsDifferently(broken: Told, correct: Told): boolean {
+  return lastShow(broken) !== lastShow(correct);
 }
 
 /** 4: messages of a server to itself also go over the network. */
-function selfOverNetwork(right: ReplicaClass): ReplicaClass {
-  return class SelfOverNetwork extends right {
+function selfOverNetwork(Base: ReplicaClass): ReplicaClass {
+  return class SelfOverNetwork extends Base {
     protected override ask(question: Question): void {
       this.environment.messenger.send([...this.peers, this.uid], question);
     }
@@ -53,34 +53,34 @@ function selfOverNetwork(right: ReplicaClass): ReplicaClass {
 }
 
 /** 10: only periodic polling detects that other servers are ahead. */
-function pollOnly(right: ReplicaClass): ReplicaClass {
-  return class PollOnly extends right {
+function pollOnly(Base: ReplicaClass): ReplicaClass {
+  return class PollOnly extends Base {
     protected override receiveFromOtherInstance(_from: Uid, _message: PeerMessage): void {}
   };
 }
 
 /** 11: any nack ends the round, even one from an earlier round. */
-class AnxiousProposer extends Proposer<Link> {
+class AnyNackProposer extends Proposer<Link> {
   override receiveNack(...[message]: Parameters<Proposer<Link>['receiveNack']>): boolean {
     const { proposalId } = this.state;
     return super.receiveNack(proposalId === null ? message : { ...message, proposalId });
   }
 }
 
-function anyNackStops(right: ReplicaClass): ReplicaClass {
-  return class AnyNackStops extends right {
+function anyNackStops(Base: ReplicaClass): ReplicaClass {
+  return class AnyNackStops extends Base {
     protected override createInstance(restored: AcceptorState<Link>): PaxosInstance<Link> {
       const { acceptor, learner } = super.createInstance(restored);
-      const proposer = new AnxiousProposer(this.uid, this.quorum, restored.promisedId);
+      const proposer = new AnyNackProposer(this.uid, this.quorum, restored.promisedId);
       return new PaxosInstance(proposer, acceptor, learner);
     }
   };
 }
 
 /** 13: a server with leases does not understand a value that was proposed without them. */
-function plainValueStalls(right: ReplicaClass): ReplicaClass {
-  if (right !== MasterReplica) return right;
-  return class PlainValueStalls extends right {
+function plainValueStalls(Base: ReplicaClass): ReplicaClass {
+  if (Base !== MasterReplica) return Base;
+  return class PlainValueStalls extends Base {
     protected override receivePromise(from: Uid, message: Promised): void {
       const value = message.lastAcceptedValue;
       if (value === null || 'lease' in value) super.receivePromise(from, message);
@@ -89,8 +89,8 @@ function plainValueStalls(right: ReplicaClass): ReplicaClass {
 }
 
 /** 14: a server ignores a failed save, and continues. */
-function swallowedSave(right: ReplicaClass): ReplicaClass {
-  return class SwallowedSave extends right {
+function swallowedSave(Base: ReplicaClass): ReplicaClass {
+  return class SwallowedSave extends Base {
     constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
       const { storage } = environment;
       const save: typeof storage.save = (state) => {
@@ -103,114 +103,114 @@ function swallowedSave(right: ReplicaClass): ReplicaClass {
   };
 }
 
-const MISTAKES: readonly {
-  readonly point: number;
-  readonly mistake: string;
+const BUGS: readonly {
+  readonly number: number;
+  readonly description: string;
   readonly story: string;
-  readonly broken: Broken;
-  readonly isNoticed: (broken: Told, right: Told) => boolean;
+  readonly broken: InjectBug;
+  readonly isDetected: (broken: Told, correct: Told) => boolean;
 }[] = [
   {
-    point: 1,
-    mistake: 'an accept leaves the old promise in place',
+    number: 1,
+    description: 'an accept leaves the old promise in place',
     story: '06-stale-promise',
-    broken: breakOf('lax-acceptor'),
-    isNoticed: violates(5),
+    broken: findBreak('lax-acceptor'),
+    isDetected: violates(5),
   },
   {
-    point: 2,
-    mistake: 'a restarted proposer starts again at its first number',
+    number: 2,
+    description: 'a restarted proposer starts again at its first number',
     story: '07-no-id-twice',
-    broken: breakOf('reused-id'),
-    isNoticed: violates(4, 2),
+    broken: findBreak('reused-id'),
+    isDetected: violates(4, 2),
   },
   {
-    point: 3,
-    mistake: 'a retransmission reads what is current when its timer fires',
+    number: 3,
+    description: 'a retransmission reads what is current when its timer fires',
     story: '14-retransmission',
-    broken: breakOf('rebuilt-retransmission'),
-    isNoticed: violates(9),
+    broken: findBreak('rebuilt-retransmission'),
+    isDetected: violates(9),
   },
   {
-    point: 4,
-    mistake: 'messages to oneself go over the network',
+    number: 4,
+    description: 'messages to oneself go over the network',
     story: '20-own-messages-are-never-lost',
     broken: selfOverNetwork,
-    isNoticed: endsOtherwise,
+    isDetected: endsDifferently,
   },
   {
-    point: 5,
-    mistake: 'a value is dropped when its instance chooses another one',
+    number: 5,
+    description: 'a value is dropped when its instance chooses another one',
     story: '16-values-wait',
-    broken: breakOf('forgetful-queue'),
-    isNoticed: violates(9),
+    broken: findBreak('forgetful-queue'),
+    isDetected: violates(9),
   },
   {
-    point: 6,
-    mistake: 'any server uses number 1',
+    number: 6,
+    description: 'any server uses number 1',
     story: '08-reserved-number',
-    broken: (right) => class Broken extends NumberOneForAll(right) {},
-    isNoticed: violates(4),
+    broken: (Base) => class Broken extends NumberOneForAll(Base) {},
+    isDetected: violates(4),
   },
   {
-    point: 7,
-    mistake: 'a lease counts from the attempt to renew it',
+    number: 7,
+    description: 'a lease counts from the attempt to renew it',
     story: '09-cut-off-master',
-    broken: breakOf('lease-from-attempt'),
-    isNoticed: violates(8),
+    broken: findBreak('lease-from-attempt'),
+    isDetected: violates(8),
   },
   {
-    point: 8,
-    mistake: 'a lease of unknown age does not bind',
+    number: 8,
+    description: 'a lease of unknown age does not bind',
     story: '10-restarted-servers-keep-quiet',
-    broken: breakOf('unknown-lease-is-free'),
-    isNoticed: violates(8),
+    broken: findBreak('unknown-lease-is-free'),
+    isDetected: violates(8),
   },
   {
-    point: 9,
-    mistake: 'a timer decides which server is master',
+    number: 9,
+    description: 'a timer decides which server is master',
     story: '12-paused-master',
-    broken: breakOf('lease-by-timer'),
-    isNoticed: violates(8),
+    broken: findBreak('lease-by-timer'),
+    isDetected: violates(8),
   },
   {
-    point: 10,
-    mistake: 'only a poll notices that others are ahead',
+    number: 10,
+    description: 'only a poll notices that others are ahead',
     story: '05-laggard',
     broken: pollOnly,
-    isNoticed: endsOtherwise,
+    isDetected: endsDifferently,
   },
   {
-    point: 11,
-    mistake: 'a stale nack stops a running round',
+    number: 11,
+    description: 'a stale nack stops a running round',
     story: '17-stale-nack',
     broken: anyNackStops,
-    isNoticed: endsOtherwise,
+    isDetected: endsDifferently,
   },
   {
-    point: 13,
-    mistake: 'leases cannot finish a plain value',
+    number: 13,
+    description: 'leases cannot finish a plain value',
     story: '18-leases-over-an-unfinished-value',
     broken: plainValueStalls,
-    isNoticed: endsOtherwise,
+    isDetected: endsDifferently,
   },
   {
-    point: 14,
-    mistake: 'a failed save is ignored',
+    number: 14,
+    description: 'a failed save is ignored',
     story: '19-failed-save',
     broken: swallowedSave,
-    isNoticed: violates(6),
+    isDetected: violates(6),
   },
 ];
 
-for (const { point, mistake, story, broken, isNoticed } of MISTAKES) {
-  test(`original bug ${point} is detected if reintroduced: ${mistake}`, () => {
+for (const { number, description, story, broken, isDetected } of BUGS) {
+  test(`original bug ${number} is detected if reintroduced: ${description}`, () => {
     const text = readFileSync(projectUrl(`test/stories/${story}.txt`), 'utf8');
-    const right = tellStory(text);
-    assert.deepEqual(right.violations, []);
-    const told = tellStory(text, broken);
-    const numbers = told.violations.map(({ invariant }) => invariant);
-    assert.ok(isNoticed(told, right), `violated: ${numbers.join(', ') || 'nothing'}`);
+    const correct = tellStory(text);
+    assert.deepEqual(correct.violations, []);
+    const result = tellStory(text, broken);
+    const numbers = result.violations.map(({ invariant }) => invariant);
+    assert.ok(isDetected(result, correct), `violated: ${numbers.join(', ') || 'nothing'}`);
   });
 }
 
@@ -239,10 +239,10 @@ test('original bug 15: a peer message with an out-of-range number is rejected', 
 });
 
 test('original bug 16: a replica constructor does not use its environment', () => {
-  const untouchable = new Proxy({} as Environment, {
+  const throwingEnvironment = new Proxy({} as Environment, {
     get: (_, name) => assert.fail(`a constructor used environment.${String(name)}`),
   });
   for (const Replica of [ReplicatedValue, PlainReplica, MasterReplica]) {
-    assert.equal(new Replica('A', ['A', 'B', 'C'], untouchable).instanceNumber, 1);
+    assert.equal(new Replica('A', ['A', 'B', 'C'], throwingEnvironment).instanceNumber, 1);
   }
 });

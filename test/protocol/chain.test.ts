@@ -10,30 +10,34 @@ import {
   standingOf,
 } from '../../src/chain.ts';
 
-function idOf(client: number, since: number, number = 1): RequestId {
+function requestId(client: number, since: number, number = 1): RequestId {
   return `${client.toString(16).padStart(16, '0')}-${since}-${number}`;
 }
 
-/** Returns the chain's state after `request` is chosen in instance `open`. */
-function chosen(chain: ChainState, open: number, request: RequestId): ChainState {
-  return applyLink(chain, { update: `value ${open}`, id: `A-00000001-${open}`, request }, open);
+/** Returns the chain's state after `request` is chosen in instance `instance`. */
+function applyRequest(chain: ChainState, instance: number, request: RequestId): ChainState {
+  return applyLink(
+    chain,
+    { update: `value ${instance}`, id: `A-00000001-${instance}`, request },
+    instance,
+  );
 }
 
 test('a request does not take effect if a later one of its client is already chosen', () => {
-  const chain = chosen(EMPTY_CHAIN, 1, idOf(1, 1, 2));
-  assert.equal(standingOf(chain, idOf(1, 1, 1)), 'overtaken');
-  assert.equal(chosen(chain, 2, idOf(1, 1, 1)).currentValue, 'value 1');
-  assert.equal(chosen(chain, 2, idOf(1, 2, 3)).currentValue, 'value 2');
+  const chain = applyRequest(EMPTY_CHAIN, 1, requestId(1, 1, 2));
+  assert.equal(standingOf(chain, requestId(1, 1, 1)), 'overtaken');
+  assert.equal(applyRequest(chain, 2, requestId(1, 1, 1)).currentValue, 'value 1');
+  assert.equal(applyRequest(chain, 2, requestId(1, 2, 3)).currentValue, 'value 2');
 });
 
 test('a request does not take effect a second time after its client is forgotten', () => {
   let chain = EMPTY_CHAIN;
-  for (let open = 1; open <= MAX_REMEMBERED_CLIENTS + 1; open += 1) {
-    chain = chosen(chain, open, idOf(open, open));
+  for (let instance = 1; instance <= MAX_REMEMBERED_CLIENTS + 1; instance += 1) {
+    chain = applyRequest(chain, instance, requestId(instance, instance));
   }
-  assert.equal(standingOf(chain, idOf(1, 1)), 'forgotten');
-  assert.equal(chosen(chain, 200, idOf(1, 1)).currentValue, chain.currentValue);
-  assert.equal(standingOf(chain, idOf(2, 2)), 2);
+  assert.equal(standingOf(chain, requestId(1, 1)), 'forgotten');
+  assert.equal(applyRequest(chain, 200, requestId(1, 1)).currentValue, chain.currentValue);
+  assert.equal(standingOf(chain, requestId(2, 2)), 2);
 });
 
 test('equal chain states have the same digest, and different states have different ones', () => {
@@ -51,7 +55,7 @@ test('equal chain states have the same digest, and different states have differe
   assert.equal(digestOf(JSON.parse(JSON.stringify(state))), digestOf(state));
   const [request] = state.requests;
   assert.ok(request);
-  const others: Partial<ChainState>[] = [
+  const changes: Partial<ChainState>[] = [
     { currentValue: 'y' },
     { currentValue: '' },
     { currentValue: null },
@@ -65,6 +69,6 @@ test('equal chain states have the same digest, and different states have differe
     { requests: [request, { ...request, client: 'fedcba9876543210' }] },
     { forgottenUpTo: 1 },
   ];
-  const digests = others.map((other) => digestOf({ ...state, ...other }));
-  assert.equal(new Set([digestOf(state), ...digests]).size, others.length + 1);
+  const digests = changes.map((change) => digestOf({ ...state, ...change }));
+  assert.equal(new Set([digestOf(state), ...digests]).size, changes.length + 1);
 });

@@ -16,7 +16,7 @@ import { MAX_WAITING } from '../../src/update-queue.ts';
 import { OneReplica } from '../support/replica-harness.ts';
 
 const CLIENT = 'ffffffffffffffff';
-const OTHER = '0123456789abcdef';
+const OTHER_CLIENT = '0123456789abcdef';
 const UIDS = ['C', 'A', 'B'];
 
 /** A test harness around server C. The test plays the other servers and the clients. */
@@ -32,18 +32,18 @@ class Harness extends OneReplica {
   }
 
   /** Each answer and the client that got it, in order. */
-  get told(): readonly (readonly [string, Reply])[] {
+  get repliesByClient(): readonly (readonly [string, Reply])[] {
     return this.replies.map((reply, index) => [this.repliedTo[index] ?? '', reply]);
   }
 
   /** The reasons for which the server has dropped requests. */
-  get whys(): readonly string[] {
-    return this.decisions.flatMap((it) => {
-      return it.event === 'update' && it.what === 'dropped' ? [it.why] : [];
+  get dropReasons(): readonly string[] {
+    return this.decisions.flatMap((decision) => {
+      return decision.event === 'update' && decision.what === 'dropped' ? [decision.why] : [];
     });
   }
 
-  pass(ms: number): this {
+  advance(ms: number): this {
     this.wait(ms);
     return this;
   }
@@ -58,26 +58,26 @@ class Harness extends OneReplica {
     return this.ask(client, { type: 'read', requestId: id, isLocal: false });
   }
 
-  hear(message: PeerMessage, from: Uid = 'A'): this {
+  receive(message: PeerMessage, from: Uid = 'A'): this {
     this.replica.receive(from, message);
     return this;
   }
 
   /** Delivers a catch-up message from A, which moves C to `instanceNumber`. */
   jump(instanceNumber: number, chain: Partial<ChainState>): this {
-    return this.hear({ type: 'catchup', instanceNumber, ...EMPTY_CHAIN, ...chain });
+    return this.receive({ type: 'catchup', instanceNumber, ...EMPTY_CHAIN, ...chain });
   }
 
   /** Delivers A's promise for C's latest prepare. */
   promise(): this {
     const { instanceNumber, proposalId } = this.lastSent('prepare');
-    const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
-    return this.hear({ type: 'promise', instanceNumber, proposalId, ...nothing });
+    const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
+    return this.receive({ type: 'promise', instanceNumber, proposalId, ...nothingAccepted });
   }
 
   /** Delivers A's `accepted` for C's latest proposal. */
   accept(): this {
-    return this.hear({ ...this.lastSent('accept'), type: 'accepted' });
+    return this.receive({ ...this.lastSent('accept'), type: 'accepted' });
   }
 
   /** Gets another server's value chosen in `instanceNumber`, which must be C's open instance. */
@@ -85,12 +85,12 @@ class Harness extends OneReplica {
     const proposalValue = { update: 'other', id: `A-00000000-${instanceNumber}` };
     const proposalId = { number: 9, uid: 'A' };
     const accepted = { type: 'accepted', instanceNumber, proposalId, proposalValue } as const;
-    return this.hear(accepted).hear(accepted, 'B');
+    return this.receive(accepted).receive(accepted, 'B');
   }
 }
 
 /** Starts C from a saved state with this chain. It has not heard from any other server. */
-const alone = (chain: Partial<ChainState> = {}) => new Harness(PlainReplica, chain);
+const restoredServer = (chain: Partial<ChainState> = {}) => new Harness(PlainReplica, chain);
 
 const requestId = `${CLIENT}-3-1`;
 const request = { type: 'request', requestId, value: 'x' } as const;
@@ -98,28 +98,28 @@ const request = { type: 'request', requestId, value: 'x' } as const;
 suite('After a server has skipped instances by catching up,', () => {
   test('a request that was chosen in a skipped instance is answered', () => {
     const chosen = { client: CLIENT, number: 1, instanceNumber: 4 };
-    const scene = alone()
+    const server = restoredServer()
       .ask('c1', request)
       .jump(9, { requests: [chosen] });
-    assert.deepEqual(scene.replies, [{ type: 'chosen', requestId, instanceNumber: 4 }]);
-    assert.deepEqual(scene.whys, ['it was chosen in instance 4']);
+    assert.deepEqual(server.replies, [{ type: 'chosen', requestId, instanceNumber: 4 }]);
+    assert.deepEqual(server.dropReasons, ['it was chosen in instance 4']);
   });
 
   test('a request whose client may have been evicted is refused as outcome unknown', () => {
-    const scene = alone().ask('c1', request).jump(200, { forgottenUpTo: 99 });
-    assert.equal(scene.replies.length, 1);
-    assert.match(JSON.stringify(scene.replies), /"refused".*is no longer known/);
-    assert.deepEqual(scene.whys, ['it may have been chosen: nobody knows any more']);
+    const server = restoredServer().ask('c1', request).jump(200, { forgottenUpTo: 99 });
+    assert.equal(server.replies.length, 1);
+    assert.match(JSON.stringify(server.replies), /"refused".*is no longer known/);
+    assert.deepEqual(server.dropReasons, ['it may have been chosen: nobody knows any more']);
   });
 
   test('a request that is newer than all evicted clients keeps waiting', () => {
-    const scene = alone().ask('c1', request).jump(9, { forgottenUpTo: 2 });
-    assert.deepEqual([scene.replies, scene.waiting], [[], 1]);
+    const server = restoredServer().ask('c1', request).jump(9, { forgottenUpTo: 2 });
+    assert.deepEqual([server.replies, server.waiting], [[], 1]);
   });
 });
 
 const newRequest = { type: 'request', requestId: `${CLIENT}-1-1`, value: 'x' } as const;
-const valueTo = (client: string, instanceNumber: number, value: string | null) => {
+const valueReplyTo = (client: string, instanceNumber: number, value: string | null) => {
   const requestId = `${client.padStart(16, '0')}-1-1`;
   return [client, { type: 'value', requestId, instanceNumber, value, isCurrent: true }];
 };
@@ -127,20 +127,23 @@ const valueTo = (client: string, instanceNumber: number, value: string | null) =
 suite('A waiting request', () => {
   test('leaves the queue when a later request of its client is chosen', () => {
     const requests = [{ client: CLIENT, number: 2, instanceNumber: 4 }];
-    const scene = alone().ask('c1', request).jump(9, { requests });
-    assert.deepEqual([scene.replies, scene.waiting], [[], 0]);
-    assert.deepEqual(scene.whys, ['its client has gone on to something else']);
+    const server = restoredServer().ask('c1', request).jump(9, { requests });
+    assert.deepEqual([server.replies, server.waiting], [[], 0]);
+    assert.deepEqual(server.dropReasons, ['its client has gone on to something else']);
   });
 
   test('leaves the queue if its client stops retrying', () => {
-    const talk = new Harness().ask('c1', newRequest).pass(WANTED_FOR_MS);
-    talk.ask('c1', newRequest).pass(WANTED_FOR_MS).choose(1);
-    assert.deepEqual([talk.told, talk.waiting], [[], 1], 'it waits for that long');
-    talk.pass(1).choose(2);
-    assert.equal(talk.waiting, 0);
-    assert.equal(talk.told.length, 1);
-    assert.match(JSON.stringify(talk.told[0]), /refused.*nobody has asked for it for long/);
-    assert.equal(talk.ask('c1', newRequest).waiting, 1, 'a client that comes back waits again');
+    const server = new Harness().ask('c1', newRequest).advance(WANTED_FOR_MS);
+    server.ask('c1', newRequest).advance(WANTED_FOR_MS).choose(1);
+    assert.deepEqual([server.repliesByClient, server.waiting], [[], 1], 'it waits for that long');
+    server.advance(1).choose(2);
+    assert.equal(server.waiting, 0);
+    assert.equal(server.repliesByClient.length, 1);
+    assert.match(
+      JSON.stringify(server.repliesByClient[0]),
+      /refused.*nobody has asked for it for long/,
+    );
+    assert.equal(server.ask('c1', newRequest).waiting, 1, 'a client that comes back waits again');
   });
 
   test('is kept for more than two retry intervals, so it survives one lost datagram', () => {
@@ -150,114 +153,139 @@ suite('A waiting request', () => {
 
 suite('A read', () => {
   test('that is repeated is answered once, at the address of its latest copy', () => {
-    const talk = new Harness().read('1').read('1').promise().read('1').accept();
-    assert.deepEqual(talk.told, [valueTo('1', 2, null)]);
-    assert.equal(talk.waiting, 0);
-    assert.equal(talk.read('1').waiting, 1, 'a copy that comes after the answer waits again');
+    const server = new Harness().read('1').read('1').promise().read('1').accept();
+    assert.deepEqual(server.repliesByClient, [valueReplyTo('1', 2, null)]);
+    assert.equal(server.waiting, 0);
+    assert.equal(server.read('1').waiting, 1, 'a copy that comes after the answer waits again');
   });
 
   test('that is retried does not let other reads share its already proposed link', () => {
-    const talk = new Harness().read('1').promise().read('1').read('2');
-    assert.equal(talk.waiting, 2);
-    talk.accept();
-    assert.deepEqual(talk.told, [valueTo('1', 2, null)]);
+    const server = new Harness().read('1').promise().read('1').read('2');
+    assert.equal(server.waiting, 2);
+    server.accept();
+    assert.deepEqual(server.repliesByClient, [valueReplyTo('1', 2, null)]);
   });
 
   test('sees a fire-and-forget update that was queued before it', () => {
-    const talk = new Harness().read('1').read('2').ask('3', { type: 'propose', value: 'fired' });
-    talk.read('4').promise().accept();
-    assert.equal(talk.told.length, 2);
-    talk.promise().accept();
-    assert.equal(talk.told.length, 2);
-    talk.promise().accept();
-    assert.deepEqual(talk.told.slice(2), [valueTo('4', 4, 'fired')]);
+    const server = new Harness().read('1').read('2').ask('3', { type: 'propose', value: 'fired' });
+    server.read('4').promise().accept();
+    assert.equal(server.repliesByClient.length, 2);
+    server.promise().accept();
+    assert.equal(server.repliesByClient.length, 2);
+    server.promise().accept();
+    assert.deepEqual(server.repliesByClient.slice(2), [valueReplyTo('4', 4, 'fired')]);
   });
 
   test('stays queued only while some client that shares its link keeps retrying', () => {
-    const talk = new Harness().read('1').read('2').pass(WANTED_FOR_MS).read('2').pass(1).choose(1);
-    assert.deepEqual([talk.told, talk.waiting], [[], 1]);
-    talk.pass(WANTED_FOR_MS).choose(2);
-    assert.deepEqual([talk.told.length, talk.waiting], [2, 0]);
-    talk.read('3').promise().accept();
-    assert.deepEqual(talk.told.slice(2), [valueTo('3', 4, 'other')], 'with a link of its own');
+    const server = new Harness()
+      .read('1')
+      .read('2')
+      .advance(WANTED_FOR_MS)
+      .read('2')
+      .advance(1)
+      .choose(1);
+    assert.deepEqual([server.repliesByClient, server.waiting], [[], 1]);
+    server.advance(WANTED_FOR_MS).choose(2);
+    assert.deepEqual([server.repliesByClient.length, server.waiting], [2, 0]);
+    server.read('3').promise().accept();
+    assert.deepEqual(
+      server.repliesByClient.slice(2),
+      [valueReplyTo('3', 4, 'other')],
+      'with a link of its own',
+    );
   });
 
   test('is refused when too many reads already share its link', () => {
-    const talk = new Harness();
-    for (let n = 1; n <= MAX_WAITING; n += 1) talk.read(n.toString(16));
-    assert.deepEqual([talk.waiting, talk.told], [1, []]);
-    talk.read('fffff');
-    assert.match(JSON.stringify(talk.told), /^\[\["fffff",.*10000 reads are already waiting/);
-    assert.equal(talk.promise().accept().told.length, MAX_WAITING + 1);
+    const server = new Harness();
+    for (let n = 1; n <= MAX_WAITING; n += 1) server.read(n.toString(16));
+    assert.deepEqual([server.waiting, server.repliesByClient], [1, []]);
+    server.read('fffff');
+    assert.match(
+      JSON.stringify(server.repliesByClient),
+      /^\[\["fffff",.*10000 reads are already waiting/,
+    );
+    assert.equal(server.promise().accept().repliesByClient.length, MAX_WAITING + 1);
   });
 });
 
 suite('A master', () => {
-  const granted = () => {
-    const talk = new Harness(MasterReplica as unknown as ReplicaClass)
-      .pass(1_000)
+  const startAsMaster = () => {
+    const server = new Harness(MasterReplica as unknown as ReplicaClass)
+      .advance(1_000)
       .promise()
       .accept();
-    assert.ok(talk.replica.isMaster);
-    return talk;
+    assert.ok(server.replica.isMaster);
+    return server;
   };
 
   test('confirms a transfer to itself, and hands its lease over to another server', () => {
     const transfer = (to: string) => ({ type: 'transfer', requestId, to }) as const;
-    const talk = granted().ask('c1', transfer('C'));
-    const [[, first] = []] = talk.told;
+    const server = startAsMaster().ask('c1', transfer('C'));
+    const [[, first] = []] = server.repliesByClient;
     assert.ok(first?.type === 'transferred' && first.leaseLeftMs > 8_000);
-    talk.ask('c1', { type: 'read', requestId, isLocal: false });
-    assert.match(JSON.stringify(talk.told[1]), /"value".*"isCurrent":true/);
-    talk.ask('c1', transfer('A')).ask('c2', transfer('C'));
-    assert.match(JSON.stringify(talk.told[2]), /"c2".*"refused".*it stands for master/);
-    talk.ask('c3', newRequest).promise().accept();
-    assert.match(JSON.stringify(talk.told[3]), /"c3".*"refused".*hands its lease over/);
+    server.ask('c1', { type: 'read', requestId, isLocal: false });
+    assert.match(JSON.stringify(server.repliesByClient[1]), /"value".*"isCurrent":true/);
+    server.ask('c1', transfer('A')).ask('c2', transfer('C'));
+    assert.match(
+      JSON.stringify(server.repliesByClient[2]),
+      /"c2".*"refused".*it stands for master/,
+    );
+    server.ask('c3', newRequest).promise().accept();
+    assert.match(
+      JSON.stringify(server.repliesByClient[3]),
+      /"c3".*"refused".*hands its lease over/,
+    );
     const why = 'the lease is handed back';
     const refused = { type: 'refused', requestId, why, master: 'A', isFinal: false };
-    assert.deepEqual(talk.told.slice(4), [['c1', refused]]);
+    assert.deepEqual(server.repliesByClient.slice(4), [['c1', refused]]);
   });
 
   test('keeps its lease if the transfer target is silent, or has failed to take over', () => {
     const transfer = { type: 'transfer', requestId, to: 'A' } as const;
     // A accepts C's lease renewals, and B stays silent.
-    const talk = granted().pass(5_000).accept().pass(5_000).accept().pass(1_000);
-    talk.ask('c1', { ...transfer, to: 'B' });
-    assert.match(JSON.stringify(talk.told), /"B has been silent for 1[12] s: .*"isFinal":true/);
+    const server = startAsMaster().advance(5_000).accept().advance(5_000).accept().advance(1_000);
+    server.ask('c1', { ...transfer, to: 'B' });
+    assert.match(
+      JSON.stringify(server.repliesByClient),
+      /"B has been silent for 1[12] s: .*"isFinal":true/,
+    );
 
-    const again = granted().ask('c1', transfer).promise().accept();
-    assert.match(JSON.stringify(again.told), /the lease is handed back/);
-    again.pass(2_000).promise().accept();
-    assert.ok(again.replica.isMaster);
-    again.ask('c1', transfer);
-    assert.match(JSON.stringify(again.told.at(-1)), /"A did not take the lease.*"isFinal":true/);
-    assert.ok(again.replica.isMaster);
+    const retrying = startAsMaster().ask('c1', transfer).promise().accept();
+    assert.match(JSON.stringify(retrying.repliesByClient), /the lease is handed back/);
+    retrying.advance(2_000).promise().accept();
+    assert.ok(retrying.replica.isMaster);
+    retrying.ask('c1', transfer);
+    assert.match(
+      JSON.stringify(retrying.repliesByClient.at(-1)),
+      /"A did not take the lease.*"isFinal":true/,
+    );
+    assert.ok(retrying.replica.isMaster);
   });
 
   test('confirms no request after its lease expires: the next master may not know it', () => {
-    const talk = granted().ask('c1', newRequest).pass(9_500);
-    assert.equal(talk.replica.isMaster, false);
+    const server = startAsMaster().ask('c1', newRequest).advance(9_500);
+    assert.equal(server.replica.isMaster, false);
     const proposalValue = { update: 'x', id: 'A-00000000-1', request: newRequest.requestId };
     const proposalId = { number: 9, uid: 'A' };
     const accepted = { type: 'accepted', instanceNumber: 2, proposalId, proposalValue } as const;
-    talk.hear({ ...accepted, type: 'accept' }).hear(accepted);
+    server.receive({ ...accepted, type: 'accept' }).receive(accepted);
     const { requestId } = newRequest;
     const why = 'there is no master yet';
     const refused = { type: 'refused', requestId, why, master: null, isFinal: false };
-    assert.deepEqual(talk.told, [['c1', refused]]);
+    assert.deepEqual(server.repliesByClient, [['c1', refused]]);
   });
 });
 
 test('A server answers a reach message immediately with its instance number', () => {
   const requestId = `${CLIENT}-1-1`;
-  const scene = alone().ask('c1', { type: 'reach', requestId });
-  assert.deepEqual(scene.replies, [{ type: 'reached', requestId, instanceNumber: 3 }]);
+  const server = restoredServer().ask('c1', { type: 'reach', requestId });
+  assert.deepEqual(server.replies, [{ type: 'reached', requestId, instanceNumber: 3 }]);
 });
 
 test('A transfer request is refused if the cluster runs without --master', () => {
-  const scene = alone().ask('c1', { type: 'transfer', requestId, to: 'C' });
+  const server = restoredServer().ask('c1', { type: 'transfer', requestId, to: 'C' });
   const why = 'this cluster has no master: start all servers with --master';
-  assert.deepEqual(scene.replies, [
+  assert.deepEqual(server.replies, [
     { type: 'refused', requestId, why, master: null, isFinal: true },
   ]);
 });
@@ -265,14 +293,14 @@ test('A transfer request is refused if the cluster runs without --master', () =>
 test('A request that needs a missing layer gets a final refusal', () => {
   const requestId = `${CLIENT}-1-1`;
   const change = { remove: ['B'], vote: {}, join: {}, follow: {}, isForced: false };
-  const questions: readonly (readonly [RegExp, ClientMessage])[] = [
+  const cases: readonly (readonly [RegExp, ClientMessage])[] = [
     [/is not a store: .*--store,/, { type: 'query', requestId, query: 'get x', isLocal: false }],
     [/is not a store: .*--store,/, { type: 'quorum_query', requestId, query: 'get x' }],
     [/never change: .*--members"/, { type: 'members', requestId }],
     [/never change: .*--members"/, { type: 'change', requestId, ...change }],
   ];
-  for (const [why, question] of questions) {
-    const [reply, ...others] = alone().ask('c1', question).replies;
+  for (const [why, message] of cases) {
+    const [reply, ...others] = restoredServer().ask('c1', message).replies;
     assert.match(JSON.stringify(reply), why);
     assert.ok(reply?.type === 'refused' && reply.isFinal);
     assert.deepEqual(others, []);
@@ -280,48 +308,48 @@ test('A request that needs a missing layer gets a final refusal', () => {
 });
 
 test('A refusal with an unknown outcome is not final, since the request may be chosen', () => {
-  const scene = alone({ forgottenUpTo: 99 }).ask('c1', request);
-  assert.match(JSON.stringify(scene.replies), /is no longer known.*"isFinal":false/);
+  const server = restoredServer({ forgottenUpTo: 99 }).ask('c1', request);
+  assert.match(JSON.stringify(server.replies), /is no longer known.*"isFinal":false/);
 });
 
 test('A read can still be shared while the value before it in the queue is proposed', () => {
-  const talk = new Harness()
+  const server = new Harness()
     .ask('1', { type: 'propose', value: 'x' })
     .read('2')
     .promise()
     .read('3');
-  assert.ok(talk.lastSent('accept'));
-  assert.equal(talk.waiting, 2);
+  assert.ok(server.lastSent('accept'));
+  assert.equal(server.waiting, 2);
 });
 
 test('A single-server cluster answers each read immediately', () => {
-  const one = new OneReplica(PlainReplica, ['A']);
-  one.replica.start();
+  const harness = new OneReplica(PlainReplica, ['A']);
+  harness.replica.start();
   for (const [number, isLocal] of [true, false, false].entries()) {
-    const requestId = `${OTHER}-1-${number + 1}`;
-    one.replica.receiveFromClient('a client', { type: 'read', requestId, isLocal });
+    const requestId = `${OTHER_CLIENT}-1-${number + 1}`;
+    harness.replica.receiveFromClient('a client', { type: 'read', requestId, isLocal });
   }
   assert.deepEqual(
-    one.replies.map((reply) => reply.type === 'value' && reply.isCurrent),
+    harness.replies.map((reply) => reply.type === 'value' && reply.isCurrent),
     [false, true, true],
   );
 });
 
 test('A status report includes the uptime and the time since each peer was last heard', () => {
-  const one = new OneReplica(PlainReplica, ['A', 'B', 'C']);
-  one.nowMs = 1_000;
-  one.replica.start();
-  one.wait(200);
-  one.saveTakesMs = 7; // B was heard before the save
+  const harness = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  harness.nowMs = 1_000;
+  harness.replica.start();
+  harness.wait(200);
+  harness.saveTakesMs = 7; // B was heard before the save
   const proposalId = { number: 3, uid: 'B' };
   const proposalValue = { update: 'x', id: 'B-00000001-1' };
-  one.replica.receive('B', { type: 'accept', instanceNumber: 1, proposalId, proposalValue });
-  one.saveTakesMs = 0;
-  one.wait(50);
-  one.replica.submit('y');
-  one.replica.receiveFromClient('a client', { type: 'status', requestId });
-  const { acceptedId, promisedId } = one.replica.acceptorState;
-  assert.deepEqual(one.replies, [
+  harness.replica.receive('B', { type: 'accept', instanceNumber: 1, proposalId, proposalValue });
+  harness.saveTakesMs = 0;
+  harness.wait(50);
+  harness.replica.submit('y');
+  harness.replica.receiveFromClient('a client', { type: 'status', requestId });
+  const { acceptedId, promisedId } = harness.replica.acceptorState;
+  assert.deepEqual(harness.replies, [
     {
       ...{ type: 'status_report', requestId, instanceNumber: 1, value: null },
       ...{ promisedId, acceptedId, hasLeases: false, master: null, leaseLeftMs: 0, waiting: 1 },

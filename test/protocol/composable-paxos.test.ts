@@ -50,7 +50,7 @@ test('acceptor: a duplicate gets the same answer, and nothing needs to be saved'
 });
 
 /** Returns A's proposer in a cluster of three, after it has prepared its first round, 2.A. */
-function preparing(): Proposer<string> {
+function preparedProposer(): Proposer<string> {
   const proposer = new Proposer<string>('A', 2, null);
   assert.deepEqual(proposer.prepare(), prepare(id(2, 'A')));
   return proposer;
@@ -69,7 +69,7 @@ test('proposer: the next number is above everything seen', () => {
 });
 
 test('proposer: promises of another round do not count', () => {
-  const proposer = preparing();
+  const proposer = preparedProposer();
   proposer.receivePromise('A', promise(id(2, 'A')));
   proposer.prepare();
   const { state } = proposer;
@@ -82,7 +82,7 @@ test('proposer: promises of another round do not count', () => {
 });
 
 test('proposer: a value without the id under which it was accepted does not count', () => {
-  const proposer = preparing();
+  const proposer = preparedProposer();
   for (const from of ['A', 'B']) {
     proposer.receivePromise(from, { ...promise(id(2, 'A')), lastAcceptedValue: 'of nobody' });
   }
@@ -90,7 +90,7 @@ test('proposer: a value without the id under which it was accepted does not coun
 });
 
 test('proposer: before it has proposed, it adopts the value from a late promise', () => {
-  const proposer = preparing();
+  const proposer = preparedProposer();
   proposer.receivePromise('A', promise(id(2, 'A')));
   assert.equal(proposer.receivePromise('B', promise(id(2, 'A'))), true);
   assert.equal(proposer.accept(null), null);
@@ -101,7 +101,7 @@ test('proposer: before it has proposed, it adopts the value from a late promise'
 });
 
 test('proposer: it never proposes before a quorum, or twice in a round', () => {
-  const proposer = preparing();
+  const proposer = preparedProposer();
   assert.throws(() => new Proposer('A', 2, null).accept('x'), /without a quorum/);
   assert.throws(() => proposer.accept('x'), /without a quorum/);
   proposer.receivePromise('A', promise(id(2, 'A')));

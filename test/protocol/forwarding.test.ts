@@ -24,11 +24,11 @@ const UIDS = ['A', 'B', 'C'];
 const FAILOVER_MS = 25_000;
 
 /** Starts the servers, and runs them until one is master. */
-function cluster(replicaClass: ReplicaClass = MasterReplica, seed = 1, uids = UIDS) {
+function startCluster(replicaClass: ReplicaClass = MasterReplica, seed = 1, uids = UIDS) {
   const events: TraceEvent[] = [];
   const trace = (event: TraceEvent) => events.push(event);
-  const wrong = (_: number, why: string) => assert.fail(why);
-  const world = new World({ uids, seed, replicaClass, trace, wrong });
+  const onViolation = (_: number, why: string) => assert.fail(why);
+  const world = new World({ uids, seed, replicaClass, trace, wrong: onViolation });
   for (const uid of uids) world.machine(uid).start();
   const wait = (ms: number) => world.runUntil(world.nowMs + ms);
   wait(1_000);
@@ -41,8 +41,10 @@ function cluster(replicaClass: ReplicaClass = MasterReplica, seed = 1, uids = UI
     master,
     follower,
     fire: (value: string) => follower.turn(() => follower.replica?.submit(value)),
-    forwards: () => events.filter((it) => it.event === 'send' && it.message.type === 'forward'),
-    outcomes: () => events.filter((it) => it.event === 'forward').filter(({ to }) => to === null),
+    forwards: () =>
+      events.filter((event) => event.event === 'send' && event.message.type === 'forward'),
+    outcomes: () =>
+      events.filter((event) => event.event === 'forward').filter(({ to }) => to === null),
     /** The values in the chain, in order. */
     chosen: () => {
       const chosen = events.filter((event) => event.event === 'chosen');
@@ -53,16 +55,16 @@ function cluster(replicaClass: ReplicaClass = MasterReplica, seed = 1, uids = UI
 }
 
 test('forwarded values are chosen in order, and equal values once each', () => {
-  const { fire, wait, chosen, follower } = cluster();
-  for (const value of ['x', 'y', 'x', 'x']) fire(value);
+  const { fire: submitAtFollower, wait, chosen, follower } = startCluster();
+  for (const value of ['x', 'y', 'x', 'x']) submitAtFollower(value);
   wait(1_000);
   assert.deepEqual(chosen(), ['x', 'y', 'x', 'x']);
   assert.equal(follower.replica?.waiting, 0);
 });
 
 test('a late copy of a forward has no effect at any server, even after all have restarted', () => {
-  const { world, fire, wait, chosen, forwards, follower } = cluster();
-  fire('x');
+  const { world, fire: submitAtFollower, wait, chosen, forwards, follower } = startCluster();
+  submitAtFollower('x');
   wait(1_000);
   const [sent] = forwards();
   assert.ok(sent?.event === 'send');
@@ -74,24 +76,24 @@ test('a late copy of a forward has no effect at any server, even after all have 
   for (const machine of world.machines.values()) {
     machine.turn(() => machine.replica?.receive(follower.uid, sent.message));
   }
-  fire('y');
+  submitAtFollower('y');
   wait(1_000);
   assert.deepEqual(chosen(), ['x', 'y']);
 });
 
 test('a value that is forwarded to a dead master is chosen under the next one', () => {
-  const { fire, wait, chosen, master } = cluster();
+  const { fire: submitAtFollower, wait, chosen, master } = startCluster();
   master.crash('now', false);
-  fire('x');
+  submitAtFollower('x');
   wait(FAILOVER_MS);
   assert.deepEqual(chosen(), ['x']);
 });
 
 test('a server that has missed the choice of its value catches up at its next attempt', () => {
-  const { world, fire, wait, chosen, follower } = cluster();
+  const { world, fire: submitAtFollower, wait, chosen, follower } = startCluster();
   world.network.cut(UIDS.map((uid) => [uid, follower.uid]));
-  fire('x');
-  fire('y');
+  submitAtFollower('x');
+  submitAtFollower('y');
   wait(100);
   world.network.cut([]);
   wait(FORWARD_AGAIN_AFTER_MS);
@@ -99,7 +101,7 @@ test('a server that has missed the choice of its value catches up at its next at
 });
 
 test('a server that is not master does not pass a forwarded value on', () => {
-  const { wait, chosen, forwards, follower, master } = cluster();
+  const { wait, chosen, forwards, follower, master } = startCluster();
   const requestId = '0123456789abcdef-1-1';
   const message = { type: 'forward', instanceNumber: 2, requestId, value: 'x' } as const;
   follower.turn(() => follower.replica?.receive(master.uid, message));
@@ -108,9 +110,14 @@ test('a server that is not master does not pass a forwarded value on', () => {
 });
 
 test('a value that the master refuses is reported, and does not delay the next one', () => {
-  const { fire, wait, chosen, outcomes } = cluster(NoShouting(MasterReplica));
-  fire('HELLO');
-  fire('hello');
+  const {
+    fire: submitAtFollower,
+    wait,
+    chosen,
+    outcomes,
+  } = startCluster(NoShouting(MasterReplica));
+  submitAtFollower('HELLO');
+  submitAtFollower('hello');
   wait(100);
   assert.deepEqual(chosen(), ['hello']);
   const refused = outcomes().find(({ what }) => what === 'refused');
@@ -123,9 +130,9 @@ test('a server gives up on a master that does not know the message, and says so'
       if (message.type !== 'forward') super.receive(from, message);
     }
   }
-  const { fire, wait, forwards, outcomes, master } = cluster(OlderReplica);
-  fire('x');
-  fire('y');
+  const { fire: submitAtFollower, wait, forwards, outcomes, master } = startCluster(OlderReplica);
+  submitAtFollower('x');
+  submitAtFollower('y');
   wait(2 * MAX_FORWARD_ATTEMPTS * FORWARD_AGAIN_AFTER_MS);
   assert.equal(forwards().length, MAX_FORWARD_ATTEMPTS);
   const [, first, second] = outcomes();
@@ -141,12 +148,12 @@ test('without a master, a server holds a limited number of values until it stops
   const last = decisions.at(-1);
   assert.ok(last?.event === 'update' && last.what === 'refused');
   replica.stop();
-  const lost = decisions.filter((it) => it.event === 'forward' && it.what === 'lost');
+  const lost = decisions.filter((event) => event.event === 'forward' && event.what === 'lost');
   assert.deepEqual([lost.length, timers.size], [MAX_WAITING, 0]);
 });
 
 /** Returns the same replica in a changed environment. */
-function withEnvironment(Base: ReplicaClass, change: (given: Environment) => Environment) {
+function withEnvironment(Base: ReplicaClass, change: (original: Environment) => Environment) {
   return class extends Base {
     constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
       super(uid, uids, change(environment));
@@ -155,7 +162,7 @@ function withEnvironment(Base: ReplicaClass, change: (given: Environment) => Env
 }
 
 test('a server that has had no master for 30 seconds drops its values, and says so', () => {
-  const { world, fire, wait, chosen, outcomes, follower } = cluster();
+  const { world, fire: submitAtFollower, wait, chosen, outcomes, follower } = startCluster();
   world.network.cut(
     UIDS.flatMap(
       (uid) =>
@@ -166,7 +173,7 @@ test('a server that has had no master for 30 seconds drops its values, and says 
     ),
   );
   wait(FAILOVER_MS);
-  fire('stale');
+  submitAtFollower('stale');
   wait(MAX_FORWARD_ATTEMPTS * FORWARD_AGAIN_AFTER_MS + 1);
   assert.equal(outcomes().at(-1)?.what, 'lost');
   world.network.cut([]);
@@ -175,16 +182,16 @@ test('a server that has had no master for 30 seconds drops its values, and says 
 });
 
 test('a clean stop waits until the forwarded values are chosen', () => {
-  const { fire, wait, chosen, follower } = cluster();
-  for (const value of ['x', 'y', 'z']) fire(value);
+  const { fire: submitAtFollower, wait, chosen, follower } = startCluster();
+  for (const value of ['x', 'y', 'z']) submitAtFollower(value);
   follower.retire();
-  fire('too late');
+  submitAtFollower('too late');
   wait(100);
   assert.deepEqual([chosen(), follower.replica], [['x', 'y', 'z'], null]);
 });
 
 test('a new master queues the values that it held, in order and without forwarding them', () => {
-  const { world, wait, chosen, outcomes, master } = cluster();
+  const { world, wait, chosen, outcomes, master } = startCluster();
   master.crash('now', false);
   const others = [...world.machines.values()].filter((machine) => machine !== master);
   for (const machine of others) {
@@ -192,32 +199,36 @@ test('a new master queues the values that it held, in order and without forwardi
   }
   wait(FAILOVER_MS);
   for (const { uid, replica } of others) {
-    const own = chosen().filter((value) => value.startsWith(uid));
-    assert.deepEqual(own, [`${uid}1`, `${uid}2`, `${uid}3`]);
+    const ownValues = chosen().filter((value) => value.startsWith(uid));
+    assert.deepEqual(ownValues, [`${uid}1`, `${uid}2`, `${uid}3`]);
     const forwarded = outcomes().filter(({ server, what }) => server === uid && what === 'chosen');
     assert.equal(forwarded.length, replica?.isMaster ? 1 : 3);
   }
 });
 
 test('a value that is too long for the master is refused, and does not delay the next one', () => {
-  const { fire, wait, chosen } = cluster(
-    withEnvironment(MasterReplica, (given) => {
+  const {
+    fire: submitAtFollower,
+    wait,
+    chosen,
+  } = startCluster(
+    withEnvironment(MasterReplica, (original) => {
       const canCarry = (link: object) => JSON.stringify(link).length < 500;
-      return { ...given, messenger: { ...given.messenger, canCarry } };
+      return { ...original, messenger: { ...original.messenger, canCarry } };
     }),
   );
-  fire('x'.repeat(500));
-  fire('short');
+  submitAtFollower('x'.repeat(500));
+  submitAtFollower('short');
   wait(100);
   assert.deepEqual(chosen(), ['short']);
 });
 
 test('a nearly full store takes values held during a failover, until it is full', () => {
-  const small = withEnvironment(MasterStoreReplica, (given) => ({
-    ...given,
+  const small = withEnvironment(MasterStoreReplica, (original) => ({
+    ...original,
     memoryBytes: 800_000,
   }));
-  const { world, wait, outcomes, master } = cluster(small);
+  const { world, wait, outcomes, master } = startCluster(small);
   for (let n = 0; n < 9; n += 1) world.submit(master.uid, `set k${n} ${'x'.repeat(10_000)}`);
   wait(1_000);
   master.crash('now', false);
@@ -236,10 +247,10 @@ test('a nearly full store takes values held during a failover, until it is full'
 });
 
 test('a server bounds the bytes that it holds, and frees them when values leave', () => {
-  const small = withEnvironment(MasterReplica, (given) => ({ ...given, memoryBytes: 8_000 }));
-  const { fire, wait, chosen } = cluster(small);
+  const small = withEnvironment(MasterReplica, (original) => ({ ...original, memoryBytes: 8_000 }));
+  const { fire: submitAtFollower, wait, chosen } = startCluster(small);
   for (const round of ['a', 'b']) {
-    for (const n of [1, 2, 3]) fire(`${round}${n}`.padEnd(300));
+    for (const n of [1, 2, 3]) submitAtFollower(`${round}${n}`.padEnd(300));
     wait(100);
   }
   assert.deepEqual(
@@ -249,17 +260,23 @@ test('a server bounds the bytes that it holds, and frees them when values leave'
 });
 
 test('a duplicate of a refusal does not drop the next value', () => {
-  const { world, fire, wait, chosen } = cluster(NoShouting(MasterReplica));
+  const { world, fire: submitAtFollower, wait, chosen } = startCluster(NoShouting(MasterReplica));
   world.network.conditions = { ...world.network.conditions, duplicate: 1 };
-  for (const value of ['HELLO', 'x', 'y']) fire(value);
+  for (const value of ['HELLO', 'x', 'y']) submitAtFollower(value);
   wait(100);
   assert.deepEqual(chosen(), ['x', 'y']);
 });
 
 test('a stopping server that wins the lease while it forwards hands the lease back', () => {
   for (let seed = 1; seed <= 8; seed += 1) {
-    const { world, fire, wait, master, follower } = cluster(MasterReplica, seed, [...'ABCDE']);
-    for (const value of ['x', 'y', 'z']) fire(value);
+    const {
+      world,
+      fire: submitAtFollower,
+      wait,
+      master,
+      follower,
+    } = startCluster(MasterReplica, seed, [...'ABCDE']);
+    for (const value of ['x', 'y', 'z']) submitAtFollower(value);
     follower.retire();
     master.retire();
     wait(4_000);
@@ -272,13 +289,13 @@ test('a stopping server that wins the lease while it forwards hands the lease ba
 
 test('the remaining values expire if the first one is chosen while there is no master', () => {
   const outcomes: string[] = [];
-  const one = new OneReplica(MasterReplica, UIDS);
+  const harness = new OneReplica(MasterReplica, UIDS);
   let master: Uid | null = 'B';
   let standing: Standing = 'new';
   const forwarder = new Forwarder({
     environment: {
-      ...one.environment,
-      trace: (it) => void outcomes.push('what' in it ? it.what : ''),
+      ...harness.environment,
+      trace: (event) => void outcomes.push('what' in event ? event.what : ''),
     },
     instanceNumber: () => 1,
     master: () => master,
@@ -292,6 +309,6 @@ test('the remaining values expire if the first one is chosen while there is no m
   master = null;
   standing = 1;
   forwarder.advanced();
-  one.wait((MAX_FORWARD_ATTEMPTS + 1) * FORWARD_AGAIN_AFTER_MS);
+  harness.wait((MAX_FORWARD_ATTEMPTS + 1) * FORWARD_AGAIN_AFTER_MS);
   assert.deepEqual(outcomes, ['sent', 'held', 'chosen', 'lost']);
 });

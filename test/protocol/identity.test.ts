@@ -27,7 +27,7 @@ function start(
   running: readonly Uid[],
   states: Readonly<Record<Uid, Partial<ServerState>>> = {},
   uids: readonly Uid[] = UIDS,
-  wrong: (invariant: number, why: string) => void = (_, why) => assert.fail(why),
+  onViolation: (invariant: number, why: string) => void = (_, why) => assert.fail(why),
 ) {
   const events: TraceEvent[] = [];
   const world = new World({
@@ -35,19 +35,19 @@ function start(
     replicaClass: PlainReplica,
     seed: 'identity',
     trace: (event) => events.push(event),
-    wrong,
+    wrong: onViolation,
   });
   for (const [uid, changes] of Object.entries(states)) {
-    put(world.machine(uid).disk, { ...lostState(uid, uids), votesFrom: 1, ...changes });
+    writeState(world.machine(uid).disk, { ...lostState(uid, uids), votesFrom: 1, ...changes });
   }
   for (const uid of running) world.machine(uid).start();
-  const hear = (to: Uid, from: Uid, message: PeerMessage) =>
+  const deliver = (to: Uid, from: Uid, message: PeerMessage) =>
     world.deliver({ from, to, seq: 0, message, cluster: uids.join(' ') });
   const valueAt = (uid: Uid) => world.machine(uid).replica?.chain.currentValue;
-  return { world, events, hear, valueAt };
+  return { world, events, hear: deliver, valueAt };
 }
 
-function put(disk: VirtualDisk, state: ServerState): void {
+function writeState(disk: VirtualDisk, state: ServerState): void {
   for (const { act } of disk.open([]).save(state)) act();
 }
 
@@ -67,17 +67,17 @@ suite('A cluster', () => {
         trace: () => {},
         wrong: (invariant, why) => assert.fail(`${invariant}: ${why}`),
       });
-      const mistaken = UIDS[seed % UIDS.length] ?? '';
+      const misconfigured = UIDS[seed % UIDS.length] ?? '';
       for (const uid of UIDS) {
-        world.replicaClass = uid === mistaken ? PlainReplica : MasterReplica;
+        world.replicaClass = uid === misconfigured ? PlainReplica : MasterReplica;
         world.machine(uid).start();
         world.submit(uid, `v${uid}`);
       }
       world.runUntil(30_000);
-      const others = UIDS.filter((uid) => uid !== mistaken);
-      const level = others.map((uid) => world.machine(uid).replica?.instanceNumber ?? 0);
-      assert.ok(Math.min(...level) > 1, 'the others go on');
-      assert.equal(world.machine(mistaken).replica?.instanceNumber, 1, 'it does not');
+      const others = UIDS.filter((uid) => uid !== misconfigured);
+      const instances = others.map((uid) => world.machine(uid).replica?.instanceNumber ?? 0);
+      assert.ok(Math.min(...instances) > 1, 'the others go on');
+      assert.equal(world.machine(misconfigured).replica?.instanceNumber, 1, 'it does not');
     }
   });
 
@@ -85,7 +85,7 @@ suite('A cluster', () => {
     const { world } = start([], { A: { instanceNumber: 4 } });
     const { disk } = world.machine('A');
     const { members: _, ...old } = disk.synced ?? assert.fail();
-    put(disk, old as ServerState);
+    writeState(disk, old as ServerState);
     world.machine('A').start();
     assert.deepEqual(disk.synced?.members, UIDS);
     assert.equal(disk.synced?.instanceNumber, 4);
@@ -109,16 +109,16 @@ suite('A digest', () => {
 
 suite('A server whose state differs', () => {
   const edited = { instanceNumber: 2, currentValue: 'hellk' };
-  const right = { instanceNumber: 2, currentValue: 'hello' };
-  const mayStop = () => {};
+  const correct = { instanceNumber: 2, currentValue: 'hello' };
+  const ignoreViolations = () => {};
   const differences = (events: readonly TraceEvent[]) =>
     events.flatMap((event) => (event.event === 'differs' ? [event.server + event.from] : []));
   const failures = (events: readonly TraceEvent[]) =>
     events.flatMap((event) => (event.event === 'fail' ? [`${event.server}: ${event.why}`] : []));
 
   test('from that of two agreeing peers stops, while the peers keep running', () => {
-    const states = { A: right, B: edited, C: right };
-    const { world, events } = start(UIDS, states, UIDS, mayStop);
+    const states = { A: correct, B: edited, C: correct };
+    const { world, events } = start(UIDS, states, UIDS, ignoreViolations);
     world.runUntil(100);
     assert.equal(failures(events).length, 1);
     assert.match(
@@ -130,7 +130,7 @@ suite('A server whose state differs', () => {
   });
 
   test('from that of its only running peer reports it periodically, as does the peer', () => {
-    const { world, events } = start(['A', 'B'], { A: right, B: edited });
+    const { world, events } = start(['A', 'B'], { A: correct, B: edited });
     world.runUntil(4_000);
     assert.deepEqual(differences(events).sort(), ['AB', 'BA']);
     assert.deepEqual(failures(events), []);
@@ -140,30 +140,35 @@ suite('A server whose state differs', () => {
   });
 
   test('from two peers in different instances keeps running', () => {
-    const { events, hear } = start(['B'], { B: edited });
+    const { events, hear: deliver } = start(['B'], { B: edited });
     const digest = digestOf({ ...EMPTY_CHAIN, currentValue: 'hello' });
-    hear('B', 'A', { type: 'sync_request', instanceNumber: 2, digest });
-    hear('B', 'A', { type: 'catchup', ...EMPTY_CHAIN, currentValue: 'newer', instanceNumber: 3 });
-    hear('B', 'C', { type: 'sync_request', instanceNumber: 3, digest });
+    deliver('B', 'A', { type: 'sync_request', instanceNumber: 2, digest });
+    deliver('B', 'A', {
+      type: 'catchup',
+      ...EMPTY_CHAIN,
+      currentValue: 'newer',
+      instanceNumber: 3,
+    });
+    deliver('B', 'C', { type: 'sync_request', instanceNumber: 3, digest });
     assert.deepEqual(failures(events), []);
     assert.deepEqual(differences(events), ['BA', 'BC']);
   });
 
   test('from two peers keeps running if one of them has since agreed with it', () => {
-    const { events, hear } = start(['B'], { B: edited });
-    const said = (from: Uid, currentValue: string) => {
+    const { events, hear: deliver } = start(['B'], { B: edited });
+    const sendDigest = (from: Uid, currentValue: string) => {
       const digest = digestOf({ ...EMPTY_CHAIN, currentValue });
-      hear('B', from, { type: 'sync_request', instanceNumber: 2, digest });
+      deliver('B', from, { type: 'sync_request', instanceNumber: 2, digest });
     };
-    said('A', 'hello');
-    said('A', 'hellk');
-    said('C', 'hello');
+    sendDigest('A', 'hello');
+    sendDigest('A', 'hellk');
+    sendDigest('C', 'hello');
     assert.deepEqual(failures(events), []);
     assert.deepEqual(differences(events), ['BA', 'BC']);
   });
 
   test('reports the same difference again only after an interval', () => {
-    const { world, events, hear } = start(['B'], { B: edited });
+    const { world, events, hear: deliver } = start(['B'], { B: edited });
     const digest = digestOf({ ...EMPTY_CHAIN, currentValue: 'hello' });
     for (const [atMs, times] of [
       [0, 1],
@@ -172,28 +177,28 @@ suite('A server whose state differs', () => {
       [14_998, 2],
     ] as const) {
       world.runUntil(atMs);
-      hear('B', 'A', { type: 'sync_request', instanceNumber: 2, digest });
+      deliver('B', 'A', { type: 'sync_request', instanceNumber: 2, digest });
       assert.equal(differences(events).length, times, `at ${atMs} ms`);
     }
   });
 
   test('reports each new difference immediately', () => {
-    const { events, hear } = start(['B'], { B: edited });
+    const { events, hear: deliver } = start(['B'], { B: edited });
     for (const currentValue of ['hellk', 'hello', 'hello', 'hallo']) {
       const digest = digestOf({ ...EMPTY_CHAIN, currentValue });
-      hear('B', 'A', { type: 'sync_request', instanceNumber: 2, digest });
+      deliver('B', 'A', { type: 'sync_request', instanceNumber: 2, digest });
     }
     assert.deepEqual(differences(events), ['BA', 'BA']);
   });
 
   test('from two peers keeps running while a third agrees with it', () => {
     const four = [...UIDS, 'D'];
-    const { events, hear } = start(['B'], { B: edited }, four);
+    const { events, hear: deliver } = start(['B'], { B: edited }, four);
     const digest = ({ currentValue }: { currentValue: string }) =>
       digestOf({ ...EMPTY_CHAIN, currentValue });
-    hear('B', 'D', { type: 'sync_request', instanceNumber: 2, digest: digest(edited) });
-    hear('B', 'A', { type: 'sync_request', instanceNumber: 2, digest: digest(right) });
-    hear('B', 'C', { type: 'sync_request', instanceNumber: 2, digest: digest(right) });
+    deliver('B', 'D', { type: 'sync_request', instanceNumber: 2, digest: digest(edited) });
+    deliver('B', 'A', { type: 'sync_request', instanceNumber: 2, digest: digest(correct) });
+    deliver('B', 'C', { type: 'sync_request', instanceNumber: 2, digest: digest(correct) });
     assert.deepEqual(failures(events), []);
     assert.deepEqual(differences(events), ['BA', 'BC']);
   });
@@ -216,54 +221,54 @@ suite('An implausibly high number', () => {
   ];
   for (const [name, question] of questions) {
     test(`in ${name} is ignored if it leaps by more than MAX_NUMBER_LEAP`, () => {
-      const one = start(['A'], promised);
-      one.hear('A', 'C', question(id(highest + 1, 'C')));
-      assert.deepEqual(promiseAt(one), id(5, 'B'));
-      const why = one.events.findLast((event) => event.event === 'ignore');
+      const cluster = start(['A'], promised);
+      cluster.hear('A', 'C', question(id(highest + 1, 'C')));
+      assert.deepEqual(promiseAt(cluster), id(5, 'B'));
+      const why = cluster.events.findLast((event) => event.event === 'ignore');
       assert.equal(why?.event === 'ignore' && why.why, 'not believed: too high a number');
-      one.hear('A', 'C', question(id(highest, 'C')));
-      assert.deepEqual(promiseAt(one), id(highest, 'C'));
+      cluster.hear('A', 'C', question(id(highest, 'C')));
+      assert.deepEqual(promiseAt(cluster), id(highest, 'C'));
     });
   }
 
   test('in the answer of an acceptor does not affect a proposer', () => {
-    const one = start(['A'], promised);
+    const cluster = start(['A'], promised);
     const huge = id(MAX_NUMBER, 'C');
-    one.hear('A', 'C', {
+    cluster.hear('A', 'C', {
       ...{ type: 'nack', instanceNumber: 1, proposalId: id(5, 'B'), promisedProposalId: huge },
     });
-    one.world.submit('A', 'x');
-    one.world.runUntil(10);
-    const mine = one.events.findLast((event) => event.event === 'send');
-    assert.ok(mine?.event === 'send' && mine.message.type === 'prepare');
-    assert.deepEqual(mine.message.proposalId, id(6, 'A'));
+    cluster.world.submit('A', 'x');
+    cluster.world.runUntil(10);
+    const lastSend = cluster.events.findLast((event) => event.event === 'send');
+    assert.ok(lastSend?.event === 'send' && lastSend.message.type === 'prepare');
+    assert.deepEqual(lastSend.message.proposalId, id(6, 'A'));
 
     const lastAcceptedValue = { update: 'forged', id: 'C-00000001-1' };
     const accepted = { lastAcceptedId: huge, lastAcceptedValue };
     const proposalId = id(6, 'A');
-    one.hear('A', 'C', { type: 'promise', instanceNumber: 1, proposalId, ...accepted });
+    cluster.hear('A', 'C', { type: 'promise', instanceNumber: 1, proposalId, ...accepted });
     assert.equal(
-      one.events.findLast((event) => event.event === 'lead'),
+      cluster.events.findLast((event) => event.event === 'lead'),
       undefined,
     );
   });
 
   test('in catchup is ignored if it leaps by more than MAX_INSTANCE_LEAP', () => {
-    const one = start(['A'], promised);
+    const cluster = start(['A'], promised);
     const jump = (instanceNumber: number) =>
-      one.hear('A', 'C', { type: 'catchup', ...EMPTY_CHAIN, instanceNumber });
+      cluster.hear('A', 'C', { type: 'catchup', ...EMPTY_CHAIN, instanceNumber });
     jump(2 + MAX_INSTANCE_LEAP);
-    assert.equal(one.world.machine('A').replica?.instanceNumber, 1);
+    assert.equal(cluster.world.machine('A').replica?.instanceNumber, 1);
     jump(1 + MAX_INSTANCE_LEAP);
-    assert.equal(one.world.machine('A').replica?.instanceNumber, 1 + MAX_INSTANCE_LEAP);
+    assert.equal(cluster.world.machine('A').replica?.instanceNumber, 1 + MAX_INSTANCE_LEAP);
   });
 });
 
 suite('Servers whose saved state has a forged number', () => {
-  const last = { A: id(FORGED_NUMBER + 2, 'A'), B: id(FORGED_NUMBER, 'C') };
+  const forgedIds = { A: id(FORGED_NUMBER + 2, 'A'), B: id(FORGED_NUMBER, 'C') };
   test('make progress if it is a proposal number', () => {
-    const bricked = { A: { promisedId: last.A }, B: { promisedId: last.B } };
-    const { world, valueAt } = start(UIDS, bricked);
+    const forgedState = { A: { promisedId: forgedIds.A }, B: { promisedId: forgedIds.B } };
+    const { world, valueAt } = start(UIDS, forgedState);
     for (const uid of UIDS) world.submit(uid, `from ${uid}`);
     world.runUntil(30_000);
     for (const uid of UIDS) assert.match(valueAt(uid) ?? '', /^from [ABC]$/);
@@ -271,8 +276,8 @@ suite('Servers whose saved state has a forged number', () => {
   });
 
   test('make progress if it is an instance number', () => {
-    const bricked = { instanceNumber: FORGED_NUMBER, currentValue: 'forged' };
-    const { world, valueAt } = start(['A', 'B'], { A: bricked, B: bricked });
+    const forgedState = { instanceNumber: FORGED_NUMBER, currentValue: 'forged' };
+    const { world, valueAt } = start(['A', 'B'], { A: forgedState, B: forgedState });
     world.submit('A', 'new');
     world.runUntil(1_000);
     assert.equal(valueAt('A'), 'new');

@@ -11,12 +11,12 @@ import type { TraceEvent } from '../../src/trace/events.ts';
 
 const UIDS = ['A', 'B', 'C'];
 const MINUTE_MS = 60_000;
-const SHORT_WHILE_MS = 50;
+const TOLERANCE_MS = 50;
 
 class TrackingReplica extends LeaderTracking(MasterReplica) {}
 class TrackingStore extends LeaderTracking(SmallMasterStoreReplica) {}
 
-function begin(seed: number, replicaClass: typeof TrackingReplica | typeof TrackingStore) {
+function startCluster(seed: number, replicaClass: typeof TrackingReplica | typeof TrackingStore) {
   /** The holder, instance and time of each lease. */
   const leases: { holder: Uid; instance: number; atMs: number }[] = [];
   const world: World = new World({
@@ -28,16 +28,16 @@ function begin(seed: number, replicaClass: typeof TrackingReplica | typeof Track
     wrong: (_invariant, why) => assert.fail(why),
   });
   for (const uid of UIDS) world.machine(uid).start();
-  const reignAt = (uid: Uid): ReignReport | null => {
+  const termAt = (uid: Uid): ReignReport | null => {
     const { replica } = world.machine(uid);
     assert.ok(replica instanceof TrackingReplica || replica instanceof TrackingStore);
     return replica.reign;
   };
-  return { world, leases, reignAt };
+  return { world, leases, reignAt: termAt };
 }
 
 /** Returns the first lease of the latest unbroken run of leases with the same holder. */
-function beginningOf<Lease extends { holder: Uid }>(leases: readonly Lease[]): Lease {
+function firstLeaseOfTerm<Lease extends { holder: Uid }>(leases: readonly Lease[]): Lease {
   const last = leases.at(-1);
   const before = leases.findLastIndex(({ holder }) => holder !== last?.holder);
   const first = leases[before + 1];
@@ -48,61 +48,62 @@ function beginningOf<Lease extends { holder: Uid }>(leases: readonly Lease[]): L
 for (const replicaClass of [TrackingReplica, TrackingStore]) {
   suite(`The start of the current leadership, in ${replicaClass.name}`, () => {
     test('is unknown before there is a master', () => {
-      const { reignAt } = begin(1, replicaClass);
-      for (const uid of UIDS) assert.equal(reignAt(uid), null);
+      const { reignAt: termAt } = startCluster(1, replicaClass);
+      for (const uid of UIDS) assert.equal(termAt(uid), null);
     });
 
     test('is the same at all servers, and a renewed lease does not change it', () => {
-      const { world, leases, reignAt } = begin(1, replicaClass);
+      const { world, leases, reignAt: termAt } = startCluster(1, replicaClass);
       world.runUntil(MINUTE_MS);
       assert.ok(leases.length > 5);
-      const { instance, atMs } = beginningOf(leases);
+      const { instance, atMs } = firstLeaseOfTerm(leases);
       for (const uid of UIDS) {
-        const { since, forMs = 0 } = reignAt(uid) ?? {};
+        const { since, forMs = 0 } = termAt(uid) ?? {};
         assert.equal(since, instance);
-        assert.ok(Math.abs(world.nowMs - forMs - atMs) < SHORT_WHILE_MS);
+        assert.ok(Math.abs(world.nowMs - forMs - atMs) < TOLERANCE_MS);
       }
     });
 
     test('is reset by a new master, or by the same one after a gap', () => {
-      for (const isSame of [false, true]) {
-        const { world, leases, reignAt } = begin(2, replicaClass);
+      for (const isSameMaster of [false, true]) {
+        const { world, leases, reignAt: termAt } = startCluster(2, replicaClass);
         world.runUntil(MINUTE_MS);
         const first = leases.at(-1)?.holder ?? '';
-        for (const uid of isSame ? UIDS : [first]) world.machine(uid).crash('now', false);
+        for (const uid of isSameMaster ? UIDS : [first]) world.machine(uid).crash('now', false);
         world.runUntil(1.5 * MINUTE_MS);
-        if (isSame) world.machine(first).start();
+        if (isSameMaster) world.machine(first).start();
         world.runUntil(2 * MINUTE_MS);
-        for (const uid of UIDS.filter((one) => isSame && one !== first)) world.machine(uid).start();
+        for (const uid of UIDS.filter((server) => isSameMaster && server !== first))
+          world.machine(uid).start();
         world.runUntil(3 * MINUTE_MS);
         const { holder, instance, atMs } = leases.findLast(
           (lease, index) => lease.atMs - (leases[index - 1]?.atMs ?? 0) > 10_000,
         ) ?? { holder: '', instance: 0, atMs: 0 };
         assert.equal(leases.at(-1)?.holder, holder);
-        const { since, forMs = 0 } = reignAt(holder) ?? {};
+        const { since, forMs = 0 } = termAt(holder) ?? {};
         assert.equal(since, instance);
-        assert.ok(Math.abs(world.nowMs - forMs - atMs) < SHORT_WHILE_MS);
+        assert.ok(Math.abs(world.nowMs - forMs - atMs) < TOLERANCE_MS);
       }
     });
   });
 }
 
 test('a server that missed the start of a leadership reports a lower bound', () => {
-  const { world, leases, reignAt } = begin(3, TrackingReplica);
+  const { world, leases, reignAt: termAt } = startCluster(3, TrackingReplica);
   world.runUntil(MINUTE_MS);
   const other = UIDS.find((uid) => uid !== leases.at(-1)?.holder) ?? '';
   world.machine(other).crash('now', false);
   world.runUntil(1.5 * MINUTE_MS);
   world.machine(other).start();
   world.runUntil(2 * MINUTE_MS);
-  const { since, forMs = 0 } = reignAt(other) ?? {};
+  const { since, forMs = 0 } = termAt(other) ?? {};
   assert.equal(since, null);
   assert.ok(forMs > 25_000 && forMs <= MINUTE_MS / 2);
 });
 
 for (const replicaClass of [TrackingReplica, TrackingStore]) {
   test(`a paused server reports a lower bound for the leadership: ${replicaClass.name}`, () => {
-    const { world, leases, reignAt } = begin(3, replicaClass);
+    const { world, leases, reignAt: termAt } = startCluster(3, replicaClass);
     world.runUntil(MINUTE_MS);
     const holder = leases.at(-1)?.holder;
     const other = UIDS.find((uid) => uid !== holder) ?? '';
@@ -111,10 +112,10 @@ for (const replicaClass of [TrackingReplica, TrackingStore]) {
     world.machine(other).resume();
     world.runUntil(1.5 * MINUTE_MS);
     assert.equal(leases.at(-1)?.holder, holder);
-    const { since, forMs = 0 } = reignAt(other) ?? {};
+    const { since, forMs = 0 } = termAt(other) ?? {};
     assert.equal(since, null);
-    assert.ok(forMs > 0 && forMs <= MINUTE_MS / 4 + SHORT_WHILE_MS, `${forMs}`);
-    assert.equal(reignAt(holder ?? '')?.since, beginningOf(leases).instance);
+    assert.ok(forMs > 0 && forMs <= MINUTE_MS / 4 + TOLERANCE_MS, `${forMs}`);
+    assert.equal(termAt(holder ?? '')?.since, firstLeaseOfTerm(leases).instance);
   });
 }
 
@@ -130,7 +131,7 @@ test('an idle master costs twelve links a minute, and no extra kind of message',
   events.length = 0;
   world.runUntil(1.5 * MINUTE_MS);
   const sent = events.flatMap((event) => (event.event === 'send' ? [event.message.type] : []));
-  const count = (type: string) => sent.filter((one) => one === type).length;
+  const count = (type: string) => sent.filter((sentType) => sentType === type).length;
   // In the worst order an acceptor learns that the link is chosen before it is asked to accept it.
   assert.equal(count('accept'), 12);
   assert.ok(count('accepted') >= 24 && count('accepted') <= 36, `${count('accepted')}`);

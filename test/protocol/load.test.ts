@@ -13,7 +13,7 @@ interface Load {
   readonly servers: number;
   readonly clients: number;
   /** The number of sequential requests per client: writes, alternating with reads if `reads`. */
-  readonly asked: number;
+  readonly requestsPerClient: number;
   readonly reads: boolean;
   readonly seconds: number;
   readonly saveMs: number;
@@ -24,28 +24,32 @@ interface Load {
 function simulateLoad(load: Load): { instances: number; history: readonly Operation[] } {
   const uids = [...'ABCDEFGHI'].slice(0, load.servers);
   const instances = new Set<number>();
-  const wrong = (_: number, why: string) => assert.fail(why);
+  const onViolation = (_: number, why: string) => assert.fail(why);
   const world: World = new World({
-    ...{ uids, seed: 1, replicaClass: PlainReplica, wrong },
+    ...{ uids, seed: 1, replicaClass: PlainReplica, wrong: onViolation },
     trace: (event) => {
       if (event.event === 'chosen') instances.add(event.instanceNumber);
       clients.observe(event);
     },
   });
-  const clients = new Clients(world, { peaceMs: Number.POSITIVE_INFINITY, patienceMs: 0 }, wrong);
+  const clients = new Clients(
+    world,
+    { peaceMs: Number.POSITIVE_INFINITY, patienceMs: 0 },
+    onViolation,
+  );
   world.network.conditions = { ...FAIR_WEATHER, maxDelayMs: load.maxDelayMs };
   for (const machine of world.machines.values()) {
     machine.saveMs = load.saveMs;
     machine.start();
   }
   world.runUntil(1_000);
-  for (let c = 1; c <= load.clients; c += 1) {
-    const options = { server: uids[c % load.servers] ?? '', timeoutMs: 60_000, mayMove: true };
-    for (let n = 1; n <= load.asked; n += 1) {
+  for (let client = 1; client <= load.clients; client += 1) {
+    const options = { server: uids[client % load.servers] ?? '', timeoutMs: 60_000, mayMove: true };
+    for (let n = 1; n <= load.requestsPerClient; n += 1) {
       const isRead = load.reads && n % 2 === 0;
-      const write = { type: 'request', value: `${c}-${n}` } as const;
+      const write = { type: 'request', value: `${client}-${n}` } as const;
       const question = isRead ? ({ type: 'read', isLocal: false } as const) : write;
-      clients.ask({ client: `c${c}`, question, options });
+      clients.ask({ client: `c${client}`, question, options });
     }
   }
   world.runUntil(1_000 * (1 + load.seconds));
@@ -53,7 +57,14 @@ function simulateLoad(load: Load): { instances: number; history: readonly Operat
   return { instances: instances.size, history: clients.history };
 }
 
-const BUSY = { servers: 5, clients: 30, asked: 1_000, saveMs: 0, maxDelayMs: 20, seconds: 20 };
+const BUSY = {
+  servers: 5,
+  clients: 30,
+  requestsPerClient: 1_000,
+  saveMs: 0,
+  maxDelayMs: 20,
+  seconds: 20,
+};
 
 test('five servers under load use at most one instance per write', () => {
   const { instances, history } = simulateLoad({ ...BUSY, reads: false });
@@ -70,14 +81,21 @@ test('five servers use less than one instance per request if half are reads', ()
 });
 
 test('nine servers with slow disks choose each request only once', () => {
-  const load = { servers: 9, asked: 3, saveMs: 500, maxDelayMs: 1, reads: false, seconds: 60 };
-  const alone = simulateLoad({ ...load, clients: 1 });
-  assert.deepEqual([alone.instances, alone.history.length], [3, 3]);
-  for (const { call, return: end } of alone.history) {
+  const load = {
+    servers: 9,
+    requestsPerClient: 3,
+    saveMs: 500,
+    maxDelayMs: 1,
+    reads: false,
+    seconds: 60,
+  };
+  const oneClient = simulateLoad({ ...load, clients: 1 });
+  assert.deepEqual([oneClient.instances, oneClient.history.length], [3, 3]);
+  for (const { call, return: end } of oneClient.history) {
     assert.ok(end !== null && end - call < 4_000, `answered after ${(end ?? 0) - call} ms`);
   }
-  const together = simulateLoad({ ...load, clients: 3 });
-  assert.deepEqual([together.instances, together.history.length], [9, 9]);
+  const threeClients = simulateLoad({ ...load, clients: 3 });
+  assert.deepEqual([threeClients.instances, threeClients.history.length], [9, 9]);
 });
 
 /** Measures one change of the value with three servers and no message loss. */
@@ -111,14 +129,14 @@ test('a change costs two round trips, and one with a master', () => {
   const plain = costOfAChange(PlainReplica);
   assert.deepEqual(plain.messages, { prepare: 2, promise: 2, accept: 2, accepted: 6 });
   assert.deepEqual(plain.saves, [2, 2, 2]);
-  const led = costOfAChange(MasterReplica);
-  assert.deepEqual(led.messages, { accept: 2, accepted: 6 });
-  assert.deepEqual(led.saves, [1, 1, 1]);
+  const withMaster = costOfAChange(MasterReplica);
+  assert.deepEqual(withMaster.messages, { accept: 2, accepted: 6 });
+  assert.deepEqual(withMaster.saves, [1, 1, 1]);
 });
 
 test('a change waits for three sequential disk writes, and for one with a master', () => {
-  const writesInARow = (replicaClass: ReplicaClass) => {
+  const sequentialWrites = (replicaClass: ReplicaClass) => {
     return Math.round(costOfAChange(replicaClass, 100).tookMs / 100);
   };
-  assert.deepEqual([PlainReplica, MasterReplica].map(writesInARow), [3, 1]);
+  assert.deepEqual([PlainReplica, MasterReplica].map(sequentialWrites), [3, 1]);
 });

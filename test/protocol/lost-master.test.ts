@@ -20,8 +20,8 @@ for (const loss of LOSSES) {
   test(`another server takes over in time as master if ${loss}`, () => {
     for (const servers of loss.includes('only') ? [4, 5] : [3, 4, 5]) {
       const longestMs = Math.max(...SEEDS.map((seed) => masterlessMs(loss, servers, seed)));
-      const atMostMs = WINDOWS[loss] * LEASE_WINDOW_MS + 2_000;
-      assert.ok(longestMs < atMostMs, `${servers} servers: ${longestMs}`);
+      const limitMs = WINDOWS[loss] * LEASE_WINDOW_MS + 2_000;
+      assert.ok(longestMs < limitMs, `${servers} servers: ${longestMs}`);
       assert.ok(longestMs < TIMEOUT_MS);
     }
   });

@@ -11,45 +11,45 @@ import { SleeplessClock } from '../../src/time/suspend-aware-clock.ts';
 suite('SleeplessClock', () => {
   /** Builds a `SleeplessClock` on a monotonic and a wall clock that the test controls. */
   function twoClocks() {
-    const hands = { nowMs: 1_000, wallMs: 1_700_000_000_000 };
+    const times = { nowMs: 1_000, wallMs: 1_700_000_000_000 };
     const clock = new SleeplessClock({
-      now: () => hands.nowMs,
-      wallNow: () => hands.wallMs,
+      now: () => times.nowMs,
+      wallNow: () => times.wallMs,
     });
     const startedMs = clock.now();
-    const passes = (byNowMs: number, byWallMs: number) => {
-      hands.nowMs += byNowMs;
-      hands.wallMs += byWallMs;
+    const advance = (byNowMs: number, byWallMs: number) => {
+      times.nowMs += byNowMs;
+      times.wallMs += byWallMs;
       return Math.round(clock.now() - startedMs);
     };
-    return { hands, clock, startedMs, passes };
+    return { hands: times, clock, startedMs, passes: advance };
   }
 
   test('advances if either the monotonic clock or the wall clock does', () => {
-    const { passes } = twoClocks();
-    assert.equal(passes(100, 100), 100);
-    assert.equal(passes(0, 5_000), 5_100, 'the machine has slept');
-    assert.equal(passes(50, 0), 5_150, 'the wall clock was held');
-    assert.equal(passes(10, 10), 5_160);
+    const { passes: advance } = twoClocks();
+    assert.equal(advance(100, 100), 100);
+    assert.equal(advance(0, 5_000), 5_100, 'the machine has slept');
+    assert.equal(advance(50, 0), 5_150, 'the wall clock was held');
+    assert.equal(advance(10, 10), 5_160);
   });
 
   test('never goes back, and counts a suspend after the wall clock was set back', () => {
-    const { passes } = twoClocks();
-    assert.equal(passes(50, -2_500), 50);
-    assert.equal(passes(50, 50), 100);
-    assert.ok(Math.abs(passes(0, 8_000) - 8_100) <= 2);
+    const { passes: advance } = twoClocks();
+    assert.equal(advance(50, -2_500), 50);
+    assert.equal(advance(50, 50), 100);
+    assert.ok(Math.abs(advance(0, 8_000) - 8_100) <= 2);
   });
 
   test('loses only the amount that the wall clock is set back during a suspend', () => {
-    const { passes } = twoClocks();
-    assert.equal(passes(0, 8_000 - 2_500), 5_500);
+    const { passes: advance } = twoClocks();
+    assert.equal(advance(0, 8_000 - 2_500), 5_500);
   });
 
   test('does not mistake the coarse steps of a wall clock for a suspend', () => {
-    const { hands, clock, startedMs } = twoClocks();
-    for (let look = 0; look < 10_000; look += 1) {
-      hands.nowMs += 0.3;
-      hands.wallMs = 1_700_000_000_000 + Math.floor(hands.nowMs - 1_000);
+    const { hands: times, clock, startedMs } = twoClocks();
+    for (let tick = 0; tick < 10_000; tick += 1) {
+      times.nowMs += 0.3;
+      times.wallMs = 1_700_000_000_000 + Math.floor(times.nowMs - 1_000);
       clock.now();
     }
     assert.ok(Math.abs(clock.now() - startedMs - 3_000) <= 2);
@@ -58,12 +58,12 @@ suite('SleeplessClock', () => {
 
 test('servers with correct clocks protect a lease from a server with a fast clock', () => {
   const uids = ['A', 'B', 'C'];
-  const twoMasters = (replicaClass: ReplicaClass) =>
+  const countRunsWithTwoMasters = (replicaClass: ReplicaClass) =>
     Array.from({ length: 10 }, (_, index) => index + 1).filter((seed) => {
-      const wrongs: number[] = [];
+      const violations: number[] = [];
       const world = new World({
         ...{ uids, seed, replicaClass, clockRates: { A: 1, B: 1, C: 2 }, trace: () => {} },
-        wrong: (invariant) => wrongs.push(invariant),
+        wrong: (invariant) => violations.push(invariant),
       });
       for (const uid of ['A', 'B']) world.machine(uid).start();
       world.runUntil(3_000);
@@ -78,9 +78,9 @@ test('servers with correct clocks protect a lease from a server with a fast cloc
         ]),
       );
       world.runUntil(world.nowMs + 15_000);
-      return wrongs.includes(8);
+      return violations.includes(8);
     }).length;
   const broken = BREAKS.find(({ name }) => name === 'promises-to-anybody');
-  assert.equal(twoMasters(MasterReplica), 0);
-  assert.ok(twoMasters(broken?.replicaClass ?? MasterReplica) > 0);
+  assert.equal(countRunsWithTwoMasters(MasterReplica), 0);
+  assert.ok(countRunsWithTwoMasters(broken?.replicaClass ?? MasterReplica) > 0);
 });

@@ -151,11 +151,11 @@ function assertRejected(decoded: Decoded, hint: string): void {
   assert.equal(decoded.rejected, printable(decoded.rejected), hint);
 }
 
-function rejects(text: string): void {
+function assertTextRejected(text: string): void {
   assertRejected(decodeText(text), text.slice(0, 200));
 }
 
-const MARK = '###';
+const PLACEHOLDER = '###';
 
 /** The JSON text of a message in which the field at `path` has this raw text. */
 function withField(message: Message, path: readonly string[], raw: string): string {
@@ -179,33 +179,41 @@ function pathsOf(record: object, prefix: readonly string[] = []): string[][] {
   });
 }
 
-const OURS = 'A B C';
+const OWN_CLUSTER = 'A B C';
 const PEER_SAMPLES = EVERY_SAMPLE.filter(isPeerMessage);
 
 test('messages between servers name their cluster, and other messages do not', () => {
   assert.equal(PEER_SAMPLES.length, 26);
   for (const message of EVERY_SAMPLE) {
-    const named = encodeDatagram(7, message, OURS);
+    const named = encodeDatagram(7, message, OWN_CLUSTER);
     const unnamed = encodeDatagram(7, message);
-    const [right, wrong] = isPeerMessage(message) ? [named, unnamed] : [unnamed, named];
-    assert.deepEqual(decodeDatagram(right, UIDS, OURS), { seq: 7, message });
+    const [valid, invalidBytes] = isPeerMessage(message) ? [named, unnamed] : [unnamed, named];
+    assert.deepEqual(decodeDatagram(valid, UIDS, OWN_CLUSTER), { seq: 7, message });
     if (isReply(message)) continue; // a reply may have fields that this client does not know
-    assertRejected(decodeDatagram(wrong, UIDS, OURS), message.type);
+    assertRejected(decodeDatagram(invalidBytes, UIDS, OWN_CLUSTER), message.type);
     assertRejected(decodeDatagram(named, UIDS), `${message.type} to one that is of no cluster`);
   }
 });
 
 test('every message between servers says whether its sender has a state on its disk', () => {
-  const ofVoters = ['prepare', 'promise', 'nack', 'accept', 'accepted', 'accepted_id', 'chosen_id'];
+  const voteTypes = [
+    'prepare',
+    'promise',
+    'nack',
+    'accept',
+    'accepted',
+    'accepted_id',
+    'chosen_id',
+  ];
   for (const message of PEER_SAMPLES) {
-    const release = releaseOf(encodeDatagram(7, message, OURS));
+    const release = releaseOf(encodeDatagram(7, message, OWN_CLUSTER));
     assert.ok(release > 1, 'only the first release ends in no newline');
     for (const hasState of [false, true]) {
-      const bytes = encodeDatagram(7, message, OURS, hasState);
-      assert.deepEqual(decodeDatagram(bytes, UIDS, OURS), { seq: 7, message });
+      const bytes = encodeDatagram(7, message, OWN_CLUSTER, hasState);
+      assert.deepEqual(decodeDatagram(bytes, UIDS, OWN_CLUSTER), { seq: 7, message });
       assert.equal(releaseOf(bytes), release);
       // An earlier release shows it only by its votes.
-      const isShown = hasState || ofVoters.includes(message.type);
+      const isShown = hasState || voteTypes.includes(message.type);
       assert.equal(showsState(bytes, message), isShown, message.type);
     }
   }
@@ -216,15 +224,19 @@ test('a server of another cluster is rejected, and the reason says how the two d
   const noName = /^invalid cluster: expected "A B C", got /;
   const wrongNames = ['', 'a b c', 'A B C ', 'A,B,C', 'A B C\u001b[2J', '__proto__', 'A B C\n'];
   const rows: readonly (readonly [theirs: string, ours: string, why: string])[] = [
-    ...['A B', 'A B C D', 'A B with leases', 'C', 'A B C D E F G H I'].map((theirs) => {
-      return [theirs, OURS, `its cluster is ${theirs}, ours is ${OURS}`] as const;
+    ...['A B', 'A B C D', 'A B with leases', 'C', 'A B C D E F G H I'].map((peerCluster) => {
+      return [
+        peerCluster,
+        OWN_CLUSTER,
+        `its cluster is ${peerCluster}, ours is ${OWN_CLUSTER}`,
+      ] as const;
     }),
     [masters, plain, 'it was started with --master, we were not'],
     [plain, masters, 'we were started with --master, it was not'],
   ];
-  for (const [theirs, ours, rejected] of rows) {
+  for (const [peerCluster, ownCluster, rejected] of rows) {
     for (const message of PEER_SAMPLES) {
-      assert.deepEqual(decodeDatagram(encodeDatagram(7, message, theirs), UIDS, ours), {
+      assert.deepEqual(decodeDatagram(encodeDatagram(7, message, peerCluster), UIDS, ownCluster), {
         rejected,
         isOtherCluster: true,
       });
@@ -233,14 +245,14 @@ test('a server of another cluster is rejected, and the reason says how the two d
   const names = [...wrongNames, 'A '.repeat(10_000)].map((name) => JSON.stringify(name));
   for (const raw of [...names, 'null', '1', '["A B C"]', '{}', 'true']) {
     const text = withField({ ...SAMPLES.prepare, cluster: '' } as Message, ['cluster'], raw);
-    const decoded = decodeDatagram(encode(text), UIDS, OURS);
+    const decoded = decodeDatagram(encode(text), UIDS, OWN_CLUSTER);
     assertRejected(decoded, raw);
     assert.match('rejected' in decoded ? decoded.rejected : '', noName);
   }
   // This comes first, whatever else is wrong with the message.
   const fromD: Message = { type: 'prepare', instanceNumber: 3, proposalId: id(2, 'D') };
   const rejected = 'its cluster is A B C D, ours is A B C';
-  assert.deepEqual(decodeDatagram(encodeDatagram(7, fromD, 'A B C D'), UIDS, OURS), {
+  assert.deepEqual(decodeDatagram(encodeDatagram(7, fromD, 'A B C D'), UIDS, OWN_CLUSTER), {
     rejected,
     isOtherCluster: true,
   });
@@ -263,15 +275,18 @@ test('the highest number in a message is found, wherever it is', () => {
 });
 
 test('only messages of the expected types are accepted', () => {
-  const of = ['prepare', 'toString'];
-  assert.equal(wrongMessage(SAMPLES.prepare, of, UIDS), null);
+  const types = ['prepare', 'toString'];
+  assert.equal(wrongMessage(SAMPLES.prepare, types, UIDS), null);
   const { instanceNumber: _, ...short } = SAMPLES.prepare;
-  assert.match(wrongMessage(short, of, UIDS) ?? '', /^message: instanceNumber is missing: /);
+  assert.match(wrongMessage(short, types, UIDS) ?? '', /^message: instanceNumber is missing: /);
   for (const other of [null, 'prepare', [SAMPLES.prepare]]) {
-    assert.match(wrongMessage(other, of, UIDS) ?? '', /^invalid message: expected an object, got /);
+    assert.match(
+      wrongMessage(other, types, UIDS) ?? '',
+      /^invalid message: expected an object, got /,
+    );
   }
   for (const other of [SAMPLES.accept, { ...SAMPLES.prepare, type: 'toString' }]) {
-    assert.match(wrongMessage(other, of, UIDS) ?? '', /^invalid message\.type: /);
+    assert.match(wrongMessage(other, types, UIDS) ?? '', /^invalid message\.type: /);
   }
 });
 
@@ -281,7 +296,7 @@ test('a missing field is rejected at any depth', () => {
       if (path.length > 1 && TABLES_OF_SERVERS.includes(path[0] ?? '')) continue;
       // Answers without these fields come from older servers. They are accepted, see below.
       if (['reign', 'log', 'isFinal'].includes(path.join())) continue;
-      rejects(JSON.stringify(without({ seq: 1, ...message }, path)));
+      assertTextRejected(JSON.stringify(without({ seq: 1, ...message }, path)));
     }
   }
 });
@@ -300,9 +315,9 @@ test('an additional field is rejected at any depth, whatever its name', () => {
     const text = JSON.stringify({ seq: 1, ...message });
     for (const at of [...text.matchAll(/\{/g)].map(({ index }) => index + 1)) {
       for (const field of names.flatMap((name) => [`"${name}":null,`, `"${name}":{},`])) {
-        const more = text.slice(0, at) + field + text.slice(at);
-        assert.doesNotThrow(() => JSON.parse(more));
-        rejects(more);
+        const extended = text.slice(0, at) + field + text.slice(at);
+        assert.doesNotThrow(() => JSON.parse(extended));
+        assertTextRejected(extended);
       }
     }
   }
@@ -323,23 +338,23 @@ test('a reply with unknown fields is accepted, and the fields are dropped', () =
   ]) {
     assert.ok('message' in decodeText(JSON.stringify({ seq: 1, ...message })));
   }
-  rejects(JSON.stringify({ seq: 1, ...refused, why: 7, extra: 1 }));
+  assertTextRejected(JSON.stringify({ seq: 1, ...refused, why: 7, extra: 1 }));
 });
 
 test('replies of the first release are accepted, and its clients can read current ones', () => {
   const { refused, status_report, chosen, answered } = SAMPLES;
-  const { isFinal: _, ...refusedThen } = refused;
-  assert.deepEqual(decodeText(JSON.stringify({ seq: 1, ...refusedThen })), {
+  const { isFinal: _, ...legacyRefusal } = refused;
+  assert.deepEqual(decodeText(JSON.stringify({ seq: 1, ...legacyRefusal })), {
     seq: 1,
     message: refused,
   });
-  assert.deepEqual(firstForm(refused), refusedThen);
-  const { reign: __, log: ___, ...statusThen } = status_report;
-  assert.deepEqual(decodeText(JSON.stringify({ seq: 1, ...statusThen })), {
+  assert.deepEqual(firstForm(refused), legacyRefusal);
+  const { reign: __, log: ___, ...legacyStatus } = status_report;
+  assert.deepEqual(decodeText(JSON.stringify({ seq: 1, ...legacyStatus })), {
     seq: 1,
-    message: { ...statusThen, log: null },
+    message: { ...legacyStatus, log: null },
   });
-  assert.deepEqual(firstForm({ ...status_report, log: null }), statusThen);
+  assert.deepEqual(firstForm({ ...status_report, log: null }), legacyStatus);
   assert.ok(status_report.log !== null);
   const log = { ...status_report.log, usedBytes: 1, allowedBytes: 2 };
   assert.deepEqual(firstForm({ ...status_report, log }), status_report);
@@ -353,20 +368,20 @@ test('a batch may be as long as a value, and not a byte longer', () => {
     assert.equal(encodedBytes(largest.batch), MAX_BATCH_BYTES);
     const [first, ...others] = largest.batch as RequestedLink[];
     const larger = { ...largest, batch: [{ ...first, update: `${first?.update}x` }, ...others] };
-    assert.ok('message' in decodeText(acceptOf(JSON.stringify(largest))));
-    rejects(acceptOf(JSON.stringify(larger)));
+    assert.ok('message' in decodeText(acceptWithLink(JSON.stringify(largest))));
+    assertTextRejected(acceptWithLink(JSON.stringify(larger)));
   }
 });
 
 /** The largest batch: as many requests as allowed, the longest ids, and then this character. */
 function largestBatch(character: string): BatchLink {
   const linkId = (n: number) => `A-ffffffff-${9_000_000_000_000_000 + n}`;
-  const all = Array.from({ length: MAX_IN_BATCH }, (_, n): RequestedLink => {
+  const links = Array.from({ length: MAX_IN_BATCH }, (_, n): RequestedLink => {
     const client = n.toString(16).padStart(16, 'f');
     return { request: `${client}-${MAX_NUMBER}-${MAX_NUMBER}`, update: '', id: linkId(n) };
   });
-  const [first, ...others] = all as [RequestedLink, ...RequestedLink[]];
-  const left = MAX_BATCH_BYTES - encodedBytes(all);
+  const [first, ...others] = links as [RequestedLink, ...RequestedLink[]];
+  const left = MAX_BATCH_BYTES - encodedBytes(links);
   const text = character.repeat(Math.floor(left / (encodedBytes(character) - 2)));
   const padding = 'x'.repeat(left - encodedBytes(text) + 2);
   return { batch: [{ ...first, update: text + padding }, ...others], id: linkId(999) };
@@ -379,17 +394,17 @@ const FIELDS = EVERY_SAMPLE.flatMap((message) =>
     .map((path) => ({
       name: path.join('.'),
       type: message.type,
-      text: withField(message, path, MARK),
+      text: withField(message, path, PLACEHOLDER),
     })),
 );
 
 /** Returns the fields that accept this value, as a bare name if all messages with it agree. */
-function takersOf(raw: string): readonly string[] {
-  const value = raw.replace(/(.)\{([0-9]+)\}/g, (_, one: string, n: string) =>
-    one.repeat(Number(n)),
+function fieldsAccepting(raw: string): readonly string[] {
+  const value = raw.replace(/(.)\{([0-9]+)\}/g, (_, character: string, n: string) =>
+    character.repeat(Number(n)),
   );
-  const taking = FIELDS.filter(({ text, name, type }) => {
-    const decoded = decodeText(text.replace(MARK, () => value));
+  const accepting = FIELDS.filter(({ text, name, type }) => {
+    const decoded = decodeText(text.replace(PLACEHOLDER, () => value));
     if ('rejected' in decoded) {
       assertRejected(decoded, `${type}.${name}: ${raw}`);
       const [field = ''] = name.split('.');
@@ -400,13 +415,13 @@ function takersOf(raw: string): readonly string[] {
   });
   const count = (fields: typeof FIELDS, wanted: string) =>
     fields.filter(({ name }) => name === wanted).length;
-  return taking.map(({ name, type }) =>
-    count(taking, name) === count(FIELDS, name) ? name : `${type}.${name}`,
+  return accepting.map(({ name, type }) =>
+    count(accepting, name) === count(FIELDS, name) ? name : `${type}.${name}`,
   );
 }
 
 /** Words in lines of 100 columns at most. */
-function wrapped(words: readonly string[], gap: string, indent: string): string {
+function wrapWords(words: readonly string[], gap: string, indent: string): string {
   const lines = [''];
   for (const word of words) {
     const line = `${lines.at(-1)}${lines.at(-1) === '' ? '' : gap}${word}`;
@@ -421,55 +436,55 @@ test('every field accepts exactly the values listed in `odd-values.txt`', () => 
   const before = readFileSync(file, 'utf8');
   const [comment = '', ...groups] = before.trimEnd().split('\n\n');
   const valuesOf = (group: string) => (group.split('\n  ')[0] ?? '').split(/ {2}|\n/);
-  const groupsNow = new Map<string, string[]>();
+  const newGroups = new Map<string, string[]>();
   for (const value of new Set(groups.flatMap(valuesOf))) {
-    const takers = wrapped([...new Set(takersOf(value))].sort(), ' ', '\n  ');
-    groupsNow.set(takers, [...(groupsNow.get(takers) ?? []), value]);
+    const fieldNames = wrapWords([...new Set(fieldsAccepting(value))].sort(), ' ', '\n  ');
+    newGroups.set(fieldNames, [...(newGroups.get(fieldNames) ?? []), value]);
   }
-  const now = [...groupsNow].map(([takers, all]) => {
-    return `${wrapped(all, '  ', '\n')}\n  ${takers || 'nobody'}`;
+  const newGroupTexts = [...newGroups].map(([fieldNames, values]) => {
+    return `${wrapWords(values, '  ', '\n')}\n  ${fieldNames || 'nobody'}`;
   });
-  const after = `${[comment, ...now].join('\n\n')}\n`;
+  const after = `${[comment, ...newGroupTexts].join('\n\n')}\n`;
   if (process.env['REWRITE'] === '1') writeFileSync(file, after);
   else assert.equal(after, before);
 });
 
 test('the number of requests in a chain and of links in a batch is limited', () => {
   const { catchup } = SAMPLES;
-  const isBelieved = (message: Message) =>
+  const isAccepted = (message: Message) =>
     'message' in decodeText(JSON.stringify({ seq: 1, ...message }));
   for (const isTooLong of [false, true]) {
-    const more = isTooLong ? 1 : 0;
-    const requests = Array.from({ length: MAX_REMEMBERED_CLIENTS + more }, (_, index) => {
+    const excess = isTooLong ? 1 : 0;
+    const requests = Array.from({ length: MAX_REMEMBERED_CLIENTS + excess }, (_, index) => {
       return { ...remembered, client: index.toString(16).padStart(16, '0') };
     });
-    assert.equal(isBelieved({ ...catchup, requests }), !isTooLong);
-    const links = Array.from({ length: MAX_IN_BATCH + more }, (_, n) => {
+    assert.equal(isAccepted({ ...catchup, requests }), !isTooLong);
+    const links = Array.from({ length: MAX_IN_BATCH + excess }, (_, n) => {
       return { ...update, id: `A-0123abcd-${n + 1}` };
     });
     const proposalValue = { ...batch, batch: links } as Link;
-    assert.equal(isBelieved({ ...SAMPLES.accept, proposalValue }), !isTooLong);
+    assert.equal(isAccepted({ ...SAMPLES.accept, proposalValue }), !isTooLong);
   }
 });
 
 test('only JSON objects with a type are accepted', () => {
-  const whyNot = (text: string) => JSON.stringify(decodeText(text));
-  assert.match(whyNot('{'), /not JSON/);
-  assert.match(whyNot('[]'), /expected an object/);
-  assert.match(whyNot('{"seq":1}'), /type is missing/);
+  const decodeToJson = (text: string) => JSON.stringify(decodeText(text));
+  assert.match(decodeToJson('{'), /not JSON/);
+  assert.match(decodeToJson('[]'), /expected an object/);
+  assert.match(decodeToJson('{"seq":1}'), /type is missing/);
   const good = JSON.stringify({ seq: 1, ...SAMPLES.prepare });
   const others = ['', ' ', 'hello', 'null', '1', '[{"type":"prepare"}]', '{"type":', '\0'];
   const deep = `${'['.repeat(30_000)}${']'.repeat(30_000)}`;
   for (const text of [...others, deep, `${good}${good}`, `${good},`, good.slice(0, -1)]) {
-    rejects(text);
+    assertTextRejected(text);
   }
   const types = ['null', '1', '["prepare"]', '{}', '""', '"Prepare"', '"prepare "', '"\\u001b[2J"'];
   const names = ['"__proto__"', '"constructor"', '"toString"', '"hasOwnProperty"', '"size"'];
   for (const raw of [...types, ...names, `"${'x'.repeat(9_999)}"`, deep]) {
-    rejects(withField(SAMPLES.prepare, ['type'], raw));
+    assertTextRejected(withField(SAMPLES.prepare, ['type'], raw));
   }
   for (const raw of [deep, '{"__proto__":{"polluted":1}}']) {
-    rejects(withField(SAMPLES.catchup, ['latestUpdateIds'], raw));
+    assertTextRejected(withField(SAMPLES.catchup, ['latestUpdateIds'], raw));
   }
   assert.equal('polluted' in {}, false);
 });
@@ -496,10 +511,10 @@ test('bytes that are not UTF-8 are rejected', () => {
 test('a byte order mark is ignored before a datagram, and kept within a value', () => {
   const message: Message = { type: 'propose', value: '\ufeffhello' };
   const text = JSON.stringify({ seq: 1, ...message });
-  for (const both of [text, `\ufeff${text}`]) {
-    assert.deepEqual(decodeText(both), { seq: 1, message });
+  for (const variant of [text, `\ufeff${text}`]) {
+    assert.deepEqual(decodeText(variant), { seq: 1, message });
   }
-  rejects(`\ufeff\ufeff${text}`);
+  assertTextRejected(`\ufeff\ufeff${text}`);
 });
 
 test('a datagram that is too long for UDP is rejected', () => {
@@ -507,7 +522,7 @@ test('a datagram that is too long for UDP is rejected', () => {
   const good = JSON.stringify({ seq: 1, ...SAMPLES.prepare });
   const fits = good + padding.slice(0, MAX_DATAGRAM_BYTES - good.length);
   assert.ok('message' in decodeText(fits));
-  rejects(`${fits} `);
+  assertTextRejected(`${fits} `);
 });
 
 // Values of the characters that take the most room, as JSON text or as UTF-8.
@@ -527,8 +542,8 @@ const WORST_CHARACTERS = [
 
 /** The longest value of this character alone, filled up to the limit with plain ones. */
 function largestValue(character: string): string {
-  const each = encodedBytes(character) - 2;
-  const value = character.repeat(Math.floor((MAX_VALUE_BYTES - 2) / each));
+  const bytesPerCharacter = encodedBytes(character) - 2;
+  const value = character.repeat(Math.floor((MAX_VALUE_BYTES - 2) / bytesPerCharacter));
   return value + 'x'.repeat(MAX_VALUE_BYTES - encodedBytes(value));
 }
 
@@ -536,24 +551,24 @@ test('a value may have the maximum length, and not a byte more', () => {
   for (const character of WORST_CHARACTERS) {
     const largest = largestValue(character);
     assert.equal(encodedBytes(largest), MAX_VALUE_BYTES);
-    const areBelieved = [largest, `${largest}x`].map((value) => {
+    const areAccepted = [largest, `${largest}x`].map((value) => {
       return 'message' in decodeDatagram(encodeDatagram(1, { type: 'propose', value }), UIDS);
     });
-    assert.deepEqual(areBelieved, [true, false], character);
+    assert.deepEqual(areAccepted, [true, false], character);
   }
 });
 
-const NINE = [...'ABCDEFGHI'];
+const NINE_UIDS = [...'ABCDEFGHI'];
 
 test('every message of maximum size fits into an authenticated datagram, and round-trips', () => {
   for (const character of WORST_CHARACTERS) {
     const batched = largestMessages('x', largestBatch(character));
     for (const message of [...largestMessages(largestValue(character)), ...batched]) {
-      const cluster = isPeerMessage(message) ? clusterName(NINE, true) : null;
+      const cluster = isPeerMessage(message) ? clusterName(NINE_UIDS, true) : null;
       const bytes = encodeDatagram(MAX_NUMBER, message, cluster, true);
       const isShort = bytes.length + MAX_ENVELOPE_BYTES <= MAX_DATAGRAM_BYTES;
       assert.ok(isShort, `${message.type} of ${character}`);
-      assert.deepEqual(decodeDatagram(bytes, NINE, cluster), { seq: MAX_NUMBER, message });
+      assert.deepEqual(decodeDatagram(bytes, NINE_UIDS, cluster), { seq: MAX_NUMBER, message });
     }
   }
 });
@@ -565,7 +580,8 @@ const LARGEST_AFTER = Array.from({ length: MAX_AFTER }, (_, index) => {
 
 /** The longest message of each type, with this value or this batch. */
 function largestMessages(value: string, batch: BatchLink | null = null): readonly Message[] {
-  const forAll = <T>(of: (uid: Uid) => T) => Object.fromEntries(NINE.map((uid) => [uid, of(uid)]));
+  const forAll = <T>(valueFor: (uid: Uid) => T) =>
+    Object.fromEntries(NINE_UIDS.map((uid) => [uid, valueFor(uid)]));
   const linkId = (uid: Uid) => `${uid}-ffffffff-9999999999999999`;
   const client = (index: number) => index.toString(16).padStart(16, 'f');
   const requestId = `${client(0)}-${MAX_NUMBER}-${MAX_NUMBER}`;
@@ -581,21 +597,21 @@ function largestMessages(value: string, batch: BatchLink | null = null): readonl
     ...{ question: linkId('I'), id: linkId('I'), latestUpdateIds: forAll(linkId) },
     ...{ value, currentValue: value, query: value, found: value, place: value },
     ...{ proposalValue: link, lastAcceptedValue: link, after: LARGEST_AFTER },
-    ...{ remove: NINE, vote: addresses, join: addresses, follow: addresses },
+    ...{ remove: NINE_UIDS, vote: addresses, join: addresses, follow: addresses },
     ...{ answer: '\0'.repeat(200), why: '\0'.repeat(200), size: 'x'.repeat(200) },
-    ...{ latest: NINE.map(() => MAX_NUMBER), heardMs: forAll(() => LONG_MS) },
+    ...{ latest: NINE_UIDS.map(() => MAX_NUMBER), heardMs: forAll(() => LONG_MS) },
     ...{ of: 2 ** 49, offset: 2 ** 49, total: 2 ** 29 },
     clusterName: 'A B C D E F G H I with leases with a store with members',
     members: forAll((uid) => ({ address: addresses[uid], role: 'voting', open: MAX_NUMBER })),
   };
-  const enlarged = (sample: unknown, name = ''): unknown => {
+  const enlarge = (sample: unknown, name = ''): unknown => {
     if (sample === null) return null;
     if (name in byName) return byName[name];
     if (typeof sample === 'number') return name.endsWith('Ms') ? LONG_MS : MAX_NUMBER;
     if (typeof sample === 'boolean') return false;
     if (typeof sample !== 'object') return sample;
     return Object.fromEntries(
-      Object.entries(sample).map(([field, given]) => [field, enlarged(given, field)]),
+      Object.entries(sample).map(([field, fieldValue]) => [field, enlarge(fieldValue, field)]),
     );
   };
   const seen = { link: placed, after: LARGEST_AFTER };
@@ -604,9 +620,9 @@ function largestMessages(value: string, batch: BatchLink | null = null): readonl
     ...EVERY_SAMPLE,
     { ...promise, lastAcceptedId: null, lastAcceptedValue: null, seen },
     { ...accept, proposalValue: placed },
-  ].map((sample) => enlarged(sample) as Message);
+  ].map((sample) => enlarge(sample) as Message);
 }
 
-function acceptOf(rawLink: string): string {
+function acceptWithLink(rawLink: string): string {
   return withField(SAMPLES.accept, ['proposalValue'], rawLink);
 }

@@ -20,8 +20,8 @@ const broken: readonly [string, Partial<RejoinWorld>, number][] = [
   ['counts answers from before its disk loss', { oldAnswersCount: true }, 15],
   ['also accepts answers from a server without a vote', { allAnswer: true }, 12],
 ];
-for (const [what, change, steps] of broken) {
-  test(`a rejoining server votes twice if it ${what}, after ${steps} steps`, () => {
+for (const [description, change, steps] of broken) {
+  test(`a rejoining server votes twice if it ${description}, after ${steps} steps`, () => {
     const { violation } = exploreRejoin({ servers: 3, instances: 3, losses: 2, ...change });
     assert.equal(violation?.length, steps);
   });

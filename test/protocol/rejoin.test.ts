@@ -9,11 +9,11 @@ import { exploreRejoin, type RejoinWorld } from '../lab/rejoin-explorer.ts';
 import { projectUrl } from '../support/project.ts';
 
 const SMALL: RejoinWorld = { servers: 3, instances: 3, losses: 1 };
-const sooner =
-  (by: number) =>
-  (opened: readonly number[], quorum: number): number | null => {
-    const safe = safeInstance(opened, quorum);
-    return safe === null ? null : safe - by;
+const earlierRule =
+  (instances: number) =>
+  (openInstances: readonly number[], quorum: number): number | null => {
+    const safe = safeInstance(openInstances, quorum);
+    return safe === null ? null : safe - instances;
   };
 
 suite('Exhaustive exploration of rejoining', () => {
@@ -24,13 +24,17 @@ suite('Exhaustive exploration of rejoining', () => {
   });
 
   const broken: readonly [string, Partial<RejoinWorld>, number][] = [
-    ['votes in the highest instance that others have open', { safe: sooner(2) }, 4],
-    ['votes one instance after the highest open one', { safe: sooner(1) }, 7],
-    ['asks one server too few', { safe: (opened, quorum) => safeInstance(opened, quorum - 1) }, 10],
+    ['votes in the highest instance that others have open', { safe: earlierRule(2) }, 4],
+    ['votes one instance after the highest open one', { safe: earlierRule(1) }, 7],
+    [
+      'asks one server too few',
+      { safe: (openInstances, quorum) => safeInstance(openInstances, quorum - 1) },
+      10,
+    ],
     ['asks itself', { asksItself: true }, 11],
   ];
-  for (const [what, change, steps] of broken) {
-    test(`finds a double vote in ${steps} steps if the server ${what}`, (t) => {
+  for (const [description, change, steps] of broken) {
+    test(`finds a double vote in ${steps} steps if the server ${description}`, (t) => {
       const { violation } = exploreRejoin({ ...SMALL, ...change });
       t.diagnostic(`${violation?.join(', ')}`);
       assert.equal(violation?.length, steps);
@@ -42,8 +46,8 @@ test('rejoining one instance too early leads to two chosen values', () => {
   const file = projectUrl('test/stories/36-the-instance-after-the-next.txt');
   const story = readFileSync(file, 'utf8');
   class TooSoon extends MasterReplica {
-    protected override safeInstance(opened: readonly number[]): number | null {
-      return sooner(1)(opened, this.quorum);
+    protected override safeInstance(openInstances: readonly number[]): number | null {
+      return earlierRule(1)(openInstances, this.quorum);
     }
   }
   const { violations } = tellStory(story, () => TooSoon);

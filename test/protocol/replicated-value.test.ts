@@ -40,64 +40,64 @@ test('a server without layers reports no lease, no master and no waiting values'
 });
 
 test('an unchanged state is not saved again at shutdown', () => {
-  const one = new OneReplica(PlainReplica, ['A']);
-  one.replica.start();
-  one.replica.stop();
-  assert.equal(one.saved, null);
+  const server = new OneReplica(PlainReplica, ['A']);
+  server.replica.start();
+  server.replica.stop();
+  assert.equal(server.saved, null);
 
-  const once = new OneReplica(PlainReplica, ['A']);
-  once.replica.start();
-  once.replica.submit('hello');
-  once.replica.stop();
-  const { saved } = once;
-  const again = new OneReplica(PlainReplica, ['A'], saved);
-  again.replica.start();
-  again.replica.stop();
-  assert.equal(again.saved, saved);
+  const firstRun = new OneReplica(PlainReplica, ['A']);
+  firstRun.replica.start();
+  firstRun.replica.submit('hello');
+  firstRun.replica.stop();
+  const { saved } = firstRun;
+  const secondRun = new OneReplica(PlainReplica, ['A'], saved);
+  secondRun.replica.start();
+  secondRun.replica.stop();
+  assert.equal(secondRun.saved, saved);
 });
 
 test('an unchanged state is not saved again after a duplicate prepare', () => {
-  const one = new OneReplica(PlainReplica, ['A', 'B', 'C']);
-  one.replica.start();
+  const server = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  server.replica.start();
   const proposalId = { number: 2, uid: 'B' };
-  one.replica.receive('B', { type: 'prepare', instanceNumber: 1, proposalId });
-  const { saved } = one;
+  server.replica.receive('B', { type: 'prepare', instanceNumber: 1, proposalId });
+  const { saved } = server;
   assert.equal(saved?.promisedId, proposalId);
-  one.replica.receive('B', { type: 'prepare', instanceNumber: 1, proposalId });
-  assert.equal(one.saved, saved);
+  server.replica.receive('B', { type: 'prepare', instanceNumber: 1, proposalId });
+  assert.equal(server.saved, saved);
 });
 
 test('after a failed save, the server does not retry it at shutdown', () => {
-  const one = new OneReplica(PlainReplica, ['A']);
-  one.replica.start();
-  one.replica.submit('hello');
-  one.isDiskFull = true;
-  assert.throws(() => one.wait(100), /no space/);
-  one.replica.stop();
+  const server = new OneReplica(PlainReplica, ['A']);
+  server.replica.start();
+  server.replica.submit('hello');
+  server.isDiskFull = true;
+  assert.throws(() => server.wait(100), /no space/);
+  server.replica.stop();
 });
 
 test('a message that no layer handles is ignored, and the reason is traced', () => {
-  const one = new OneReplica(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
-  one.replica.start();
+  const server = new OneReplica(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
+  server.replica.start();
   const requestId = '0123456789abcdef-1-1';
-  one.replica.receiveFromClient('a client', { type: 'read', requestId, isLocal: false });
-  one.replica.receive('B', { type: 'sync_request', instanceNumber: 1, digest: '00000000' });
-  const whys = one.decisions.map((decision) => decision.event === 'ignore' && decision.why);
-  assert.deepEqual(whys.slice(1), [
+  server.replica.receiveFromClient('a client', { type: 'read', requestId, isLocal: false });
+  server.replica.receive('B', { type: 'sync_request', instanceNumber: 1, digest: '00000000' });
+  const reasons = server.decisions.map((decision) => decision.event === 'ignore' && decision.why);
+  assert.deepEqual(reasons.slice(1), [
     'no layer here answers read',
     'no layer here knows sync_request',
   ]);
 });
 
 test('a message for another instance is ignored, and the reason is traced', () => {
-  const one = new OneReplica(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
-  one.replica.start();
+  const server = new OneReplica(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
+  server.replica.start();
   const proposalId = { number: 2, uid: 'B' };
   const proposalValue = { update: 'x', id: 'B-00000001-1' };
   const accepted = { type: 'accepted', instanceNumber: 1, proposalId, proposalValue } as const;
-  one.replica.receive('B', { ...accepted, instanceNumber: 2 });
-  for (const from of ['B', 'C', 'A']) one.replica.receive(from, accepted);
-  const ignored = one.decisions.filter((decision) => decision.event === 'ignore');
+  server.replica.receive('B', { ...accepted, instanceNumber: 2 });
+  for (const from of ['B', 'C', 'A']) server.replica.receive(from, accepted);
+  const ignored = server.decisions.filter((decision) => decision.event === 'ignore');
   assert.deepEqual(
     ignored.map(({ why }) => why),
     ['this instance is not open yet', 'this instance is closed'],
@@ -105,123 +105,127 @@ test('a message for another instance is ignored, and the reason is traced', () =
 });
 
 test('a high proposal number in a later instance still triggers catch-up', () => {
-  const one = new OneReplica(PlainReplica, ['A', 'B', 'C']);
-  one.replica.start();
+  const server = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  server.replica.start();
   const proposalId = { number: 2 ** 21, uid: 'B' };
-  const before = one.sent.length;
-  one.replica.receive('B', { type: 'prepare', instanceNumber: 5, proposalId });
+  const before = server.sent.length;
+  server.replica.receive('B', { type: 'prepare', instanceNumber: 5, proposalId });
   assert.deepEqual(
-    one.sent.slice(before).map(({ type }) => type),
+    server.sent.slice(before).map(({ type }) => type),
     ['sync_request'],
   );
 });
 
 test('an implausible proposal number is not confirmed by a repeat in the next instance', () => {
-  const one = new OneReplica(PlainReplica, ['A', 'B', 'C']);
-  one.replica.start();
-  const leap = (number: number) => {
-    const { instanceNumber } = one.replica;
+  const server = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  server.replica.start();
+  const prepareWith = (number: number) => {
+    const { instanceNumber } = server.replica;
     const proposalId = { number, uid: 'B' };
-    one.replica.receive('B', { type: 'prepare', instanceNumber, proposalId });
-    return one.replica.acceptorState.promisedId?.number;
+    server.replica.receive('B', { type: 'prepare', instanceNumber, proposalId });
+    return server.replica.acceptorState.promisedId?.number;
   };
-  const far = 2 * MAX_NUMBER_LEAP;
-  assert.equal(leap(far), undefined);
-  one.replica.receive('B', { type: 'catchup', instanceNumber: 2, ...EMPTY_CHAIN });
-  assert.equal(leap(far), undefined);
-  assert.equal(leap(far), far);
+  const hugeNumber = 2 * MAX_NUMBER_LEAP;
+  assert.equal(prepareWith(hugeNumber), undefined);
+  server.replica.receive('B', { type: 'catchup', instanceNumber: 2, ...EMPTY_CHAIN });
+  assert.equal(prepareWith(hugeNumber), undefined);
+  assert.equal(prepareWith(hugeNumber), hugeNumber);
 });
 
-/** Returns a base class that records the names of its called hooks in `told`. */
-function recordingBase(told: Set<string>) {
+/** Returns a base class that records the names of its called hooks in `calledHooks`. */
+function recordingBase(calledHooks: Set<string>) {
   return class Base extends ReplicatedValue {
     override submit(value: string): void {
-      told.add('submit');
+      calledHooks.add('submit');
       super.submit(value);
     }
     protected override pursue(): void {
-      told.add('pursue');
+      calledHooks.add('pursue');
       super.pursue();
     }
     protected override drive(): void {
-      told.add('drive');
+      calledHooks.add('drive');
       super.drive();
     }
     protected override heard(from: Uid): void {
-      told.add('heard');
+      calledHooks.add('heard');
       super.heard(from);
     }
     protected override preempted(from: Uid): void {
-      told.add('preempted');
+      calledHooks.add('preempted');
       super.preempted(from);
     }
     protected override rested(): void {
-      told.add('rested');
+      calledHooks.add('rested');
       super.rested();
     }
     protected override advanced(link: Link | null): void {
-      told.add('advanced');
+      calledHooks.add('advanced');
       super.advanced(link);
     }
     protected override nextLink(): Link | null {
-      told.add('nextLink');
+      calledHooks.add('nextLink');
       return super.nextLink();
     }
   };
 }
 
 test('every layer passes its calls on to the layers below', () => {
-  const told = new Set<string>();
-  const Base = recordingBase(told);
-  class Woven extends ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(CatchUp(Base))))) {}
-  const one = new OneReplica(Woven, ['A', 'B', 'C']);
-  const expects = (act: () => void, ...names: string[]) => {
-    told.clear();
-    act();
-    for (const name of names) assert.ok(told.has(name), name);
+  const calledHooks = new Set<string>();
+  const Base = recordingBase(calledHooks);
+  class Composed extends ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(CatchUp(Base))))) {}
+  const server = new OneReplica(Composed, ['A', 'B', 'C']);
+  const assertCallsHooks = (action: () => void, ...names: string[]) => {
+    calledHooks.clear();
+    action();
+    for (const name of names) assert.ok(calledHooks.has(name), name);
   };
-  one.replica.start();
+  server.replica.start();
   const round = () => {
-    const { instanceNumber, proposalId } = one.lastSent('prepare');
+    const { instanceNumber, proposalId } = server.lastSent('prepare');
     return { instanceNumber, proposalId };
   };
   const link = { update: 'x', id: 'B-00000001-1' };
-  expects(() => one.replica.submit('hello'), 'submit', 'pursue', 'drive');
-  expects(
+  assertCallsHooks(() => server.replica.submit('hello'), 'submit', 'pursue', 'drive');
+  assertCallsHooks(
     () => {
       const promisedProposalId = { number: 9, uid: 'C' };
-      one.replica.receive('C', { type: 'nack', ...round(), promisedProposalId });
+      server.replica.receive('C', { type: 'nack', ...round(), promisedProposalId });
     },
     ...['preempted'],
   );
-  const chosen = (id: string) => {
-    const { instanceNumber } = one.replica;
+  const choose = (id: string) => {
+    const { instanceNumber } = server.replica;
     const proposalId = { number: 10, uid: 'B' };
-    const said = { instanceNumber, proposalId, proposalValue: { ...link, id } };
-    for (const from of ['B', 'C']) one.replica.receive(from, { type: 'accepted', ...said });
+    const fields = { instanceNumber, proposalId, proposalValue: { ...link, id } };
+    for (const from of ['B', 'C']) server.replica.receive(from, { type: 'accepted', ...fields });
   };
-  expects(() => chosen('A-00000000-1'), 'heard', 'advanced', 'pursue', 'nextLink');
-  expects(
+  assertCallsHooks(() => choose('A-00000000-1'), 'heard', 'advanced', 'pursue', 'nextLink');
+  assertCallsHooks(
     () => {
       const proposalId = { number: 2, uid: 'B' };
-      one.replica.receive('B', { type: 'prepare', instanceNumber: 2, proposalId });
-      one.wait(3_000);
-      const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
-      one.replica.receive('B', { type: 'promise', ...round(), ...nothing });
+      server.replica.receive('B', { type: 'prepare', instanceNumber: 2, proposalId });
+      server.wait(3_000);
+      const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
+      server.replica.receive('B', { type: 'promise', ...round(), ...nothingAccepted });
     },
     ...['heard', 'drive', 'nextLink', 'rested'],
   );
 });
 
 test('a buffered prepare for a far instance is replaced by one for a nearer instance', () => {
-  const one = new OneReplica(PlainReplica, ['A', 'B', 'C']);
-  one.replica.start();
+  const server = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  server.replica.start();
   for (const [uid, instanceNumber] of [
     ['B', 2 ** 36],
     ['C', 5],
   ] as const) {
-    one.replica.receive(uid, { type: 'prepare', instanceNumber, proposalId: { number: 2, uid } });
+    server.replica.receive(uid, {
+      type: 'prepare',
+      instanceNumber,
+      proposalId: { number: 2, uid },
+    });
   }
-  one.replica.receive('B', { type: 'catchup', instanceNumber: 5, ...EMPTY_CHAIN });
-  assert.equal(one.lastSent('promise').proposalId.uid, 'C');
+  server.replica.receive('B', { type: 'catchup', instanceNumber: 5, ...EMPTY_CHAIN });
+  assert.equal(server.lastSent('promise').proposalId.uid, 'C');
 });

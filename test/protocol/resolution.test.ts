@@ -12,97 +12,107 @@ import type { TraceEvent } from '../../src/trace/events.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
 import { OneReplica } from '../support/replica-harness.ts';
 
-const THREE = ['A', 'B', 'C'];
+const UIDS = ['A', 'B', 'C'];
 /** The silence after which a server takes over, if its random number is 0. */
 const SILENCE_MS = 3_000;
 const LINK: Link = { update: 'x', id: 'B-00000001-1' };
 
-function started(replicaClass: ReplicaClass = PlainReplica): OneReplica {
-  const one = new OneReplica(replicaClass, THREE);
-  one.replica.start();
-  return one;
+function startServer(replicaClass: ReplicaClass = PlainReplica): OneReplica {
+  const server = new OneReplica(replicaClass, UIDS);
+  server.replica.start();
+  return server;
 }
 
 /** C refuses the latest question of A. Returns how long A then waits. */
-function refuse(one: OneReplica): number {
-  const { proposalId, instanceNumber } = one.lastSent('prepare');
+function refuse(server: OneReplica): number {
+  const { proposalId, instanceNumber } = server.lastSent('prepare');
   const promisedProposalId = { number: proposalId.number + 1, uid: 'C' };
-  one.replica.receive('C', { type: 'nack', instanceNumber, proposalId, promisedProposalId });
-  return one.decisions.filter((decision) => decision.event === 'backoff').at(-1)?.delayMs ?? -1;
+  server.replica.receive('C', { type: 'nack', instanceNumber, proposalId, promisedProposalId });
+  return server.decisions.filter((decision) => decision.event === 'backoff').at(-1)?.delayMs ?? -1;
 }
 
 /** A hears that a link is chosen in its open instance. */
-function advance(one: OneReplica, proposalValue = LINK): void {
-  const { instanceNumber } = one.replica;
+function advance(server: OneReplica, proposalValue = LINK): void {
+  const { instanceNumber } = server.replica;
   const proposalId = { number: 1_000, uid: 'B' };
   for (const from of ['B', 'C']) {
-    const said = { instanceNumber, proposalId, proposalValue };
-    one.replica.receive(from, { type: 'accepted', ...said });
+    const fields = { instanceNumber, proposalId, proposalValue };
+    server.replica.receive(from, { type: 'accepted', ...fields });
   }
 }
 
 test('the backoff limit doubles with each refusal, up to two seconds', () => {
-  const one = started();
-  one.luck = 0.999_999;
-  one.replica.submit('hello');
+  const server = startServer();
+  server.luck = 0.999_999;
+  server.replica.submit('hello');
   const waits: number[] = [];
   for (let n = 0; n < 11; n += 1) {
-    waits.push(Math.round(refuse(one)));
-    one.wait(waits.at(-1) ?? 0);
+    waits.push(Math.round(refuse(server)));
+    server.wait(waits.at(-1) ?? 0);
   }
   assert.deepEqual(waits, [5, 10, 20, 40, 80, 160, 320, 640, 1280, 2000, 2000]);
 });
 
 test('the round-trip estimate is capped, however long no answer arrives', () => {
-  const one = started();
-  one.replica.submit('hello');
+  const server = startServer();
+  server.replica.submit('hello');
   const waits = [1, 2, 3, 4].map(() => {
-    one.wait(60_000);
-    const waitMs = refuse(one);
-    one.wait(waitMs);
+    server.wait(60_000);
+    const waitMs = refuse(server);
+    server.wait(waitMs);
     return waitMs;
   });
   assert.deepEqual(waits, [2_000, 4_000, 5_000, 5_000]);
 });
 
 test('long round trips raise the maximum backoff', () => {
-  const one = started();
-  one.luck = 0.999_999;
-  one.replica.submit('hello');
+  const server = startServer();
+  server.luck = 0.999_999;
+  server.replica.submit('hello');
   const waits: number[] = [];
   for (let n = 0; n < 5; n += 1) {
-    one.wait(1_900);
-    waits.push(Math.round(refuse(one)));
-    one.wait(waits.at(-1) ?? 0);
+    server.wait(1_900);
+    waits.push(Math.round(refuse(server)));
+    server.wait(waits.at(-1) ?? 0);
   }
   assert.deepEqual(waits, [3_800, 5_700, 9_500, 9_500, 9_500]);
 });
 
 test('long round trips lengthen the silence before a takeover', () => {
-  const one = started();
-  one.replica.submit('hello');
-  one.wait(1_900);
-  refuse(one);
-  const queued = one.decisions.find((decision) => decision.event === 'update');
-  advance(one, { update: 'hello', id: queued?.id ?? '' }); // now A has nothing to propose
+  const server = startServer();
+  server.replica.submit('hello');
+  server.wait(1_900);
+  refuse(server);
+  const queued = server.decisions.find((decision) => decision.event === 'update');
+  advance(server, { update: 'hello', id: queued?.id ?? '' }); // now A has nothing to propose
   const proposalId = { number: 2, uid: 'B' };
-  one.replica.receive('B', { type: 'accept', instanceNumber: 2, proposalId, proposalValue: LINK });
-  one.wait(3_799);
-  assert.equal(one.lastSent('prepare').instanceNumber, 1);
-  one.wait(1);
-  assert.equal(one.lastSent('prepare').instanceNumber, 2);
+  server.replica.receive('B', {
+    type: 'accept',
+    instanceNumber: 2,
+    proposalId,
+    proposalValue: LINK,
+  });
+  server.wait(3_799);
+  assert.equal(server.lastSent('prepare').instanceNumber, 1);
+  server.wait(1);
+  assert.equal(server.lastSent('prepare').instanceNumber, 2);
 });
 
 test("a refusal by a server's own acceptor does not change its round-trip estimate", () => {
-  const one = started();
-  one.replica.submit('hello');
-  const { proposalId } = one.lastSent('prepare');
-  one.wait(400);
-  const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
+  const server = startServer();
+  server.replica.submit('hello');
+  const { proposalId } = server.lastSent('prepare');
+  server.wait(400);
+  const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
   const higher = { number: 9, uid: 'C' };
-  one.replica.receive('C', { type: 'prepare', instanceNumber: 1, proposalId: higher });
-  one.replica.receive('B', { type: 'promise', instanceNumber: 1, proposalId, ...nothing });
-  const backoff = one.decisions.find((decision) => decision.event === 'backoff');
+  server.replica.receive('C', { type: 'prepare', instanceNumber: 1, proposalId: higher });
+  server.replica.receive('B', {
+    type: 'promise',
+    instanceNumber: 1,
+    proposalId,
+    ...nothingAccepted,
+  });
+  const backoff = server.decisions.find((decision) => decision.event === 'backoff');
   assert.equal(backoff?.delayMs, 400);
 });
 
@@ -113,28 +123,36 @@ test('a server whose retry is held back by another layer can still propose later
       if (!this.isHeld) super.drive();
     }
   }
-  const one = started(Held);
-  const held = one.replica as Held;
+  const server = startServer(Held);
+  const held = server.replica as Held;
   held.submit('hello');
   held.isHeld = true;
-  one.wait(refuse(one) + 1);
+  server.wait(refuse(server) + 1);
   held.isHeld = false;
-  const before = one.sent.length;
+  const before = server.sent.length;
   held.submit('there');
-  assert.equal(one.sent.length, before + 1);
+  assert.equal(server.sent.length, before + 1);
 });
 
 /** B asks A for a promise and falls silent. Returns the round with which A takes over. */
-function takeOver(one: OneReplica, number = 2) {
-  const { instanceNumber } = one.replica;
-  one.replica.receive('B', { type: 'prepare', instanceNumber, proposalId: { number, uid: 'B' } });
-  return one.wait(SILENCE_MS).find((message) => message.type === 'prepare');
+function takeOver(server: OneReplica, number = 2) {
+  const { instanceNumber } = server.replica;
+  server.replica.receive('B', {
+    type: 'prepare',
+    instanceNumber,
+    proposalId: { number, uid: 'B' },
+  });
+  return server.wait(SILENCE_MS).find((message) => message.type === 'prepare');
 }
 
 /** C completes the quorum of A's latest round, and has accepted nothing. */
-function promiseNothing(one: OneReplica): void {
-  const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
-  one.replica.receive('C', { ...one.lastSent('prepare'), type: 'promise', ...nothing });
+function promiseNothing(server: OneReplica): void {
+  const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
+  server.replica.receive('C', {
+    ...server.lastSent('prepare'),
+    type: 'promise',
+    ...nothingAccepted,
+  });
 }
 
 const HIGHER_ACCEPT = {
@@ -145,41 +163,41 @@ const HIGHER_ACCEPT = {
 } as const;
 
 test('after an empty round, a prepare causes no takeover until the next instance', () => {
-  const one = started();
-  assert.ok(takeOver(one));
-  promiseNothing(one);
-  assert.equal(takeOver(one, 9), undefined);
-  advance(one);
-  assert.equal(takeOver(one)?.instanceNumber, 2);
+  const server = startServer();
+  assert.ok(takeOver(server));
+  promiseNothing(server);
+  assert.equal(takeOver(server, 9), undefined);
+  advance(server);
+  assert.equal(takeOver(server)?.instanceNumber, 2);
 });
 
 for (const when of ['during', 'after']) {
   test(`a server that accepts a value ${when} its empty round takes over again`, () => {
-    const one = new OneReplica(PlainReplica, [...THREE, 'D']); // two acceptances are no quorum
-    one.replica.start();
-    const prepare = takeOver(one);
+    const server = new OneReplica(PlainReplica, [...UIDS, 'D']); // two acceptances are no quorum
+    server.replica.start();
+    const prepare = takeOver(server);
     assert.ok(prepare);
-    if (when === 'during') one.replica.receive('B', HIGHER_ACCEPT);
-    promiseNothing(one);
-    const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
-    one.replica.receive('D', { ...prepare, type: 'promise', ...nothing });
-    assert.equal(one.decisions.at(-1)?.event, 'rest');
-    if (when === 'after') one.replica.receive('B', HIGHER_ACCEPT);
-    one.wait(SILENCE_MS);
-    assert.equal(one.lastSent('prepare').proposalId.number, 10);
+    if (when === 'during') server.replica.receive('B', HIGHER_ACCEPT);
+    promiseNothing(server);
+    const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
+    server.replica.receive('D', { ...prepare, type: 'promise', ...nothingAccepted });
+    assert.equal(server.decisions.at(-1)?.event, 'rest');
+    if (when === 'after') server.replica.receive('B', HIGHER_ACCEPT);
+    server.wait(SILENCE_MS);
+    assert.equal(server.lastSent('prepare').proposalId.number, 10);
   });
 }
 
 test('a stopped replica has no timers left, even if its disk is full at the end', () => {
   for (const replicaClass of [PlainReplica, MasterReplica]) {
-    const one = started(replicaClass);
-    advance(one); // gives it something to save
+    const server = startServer(replicaClass);
+    advance(server); // gives it something to save
     const proposalId = { number: 2, uid: 'B' };
-    const said = { instanceNumber: 2, proposalId, proposalValue: LINK };
-    one.replica.receive('B', { type: 'accepted', ...said });
-    one.isDiskFull = true;
-    assert.throws(() => one.replica.stop(), /no space/);
-    assert.equal(one.timers.size, 0, replicaClass.name);
+    const fields = { instanceNumber: 2, proposalId, proposalValue: LINK };
+    server.replica.receive('B', { type: 'accepted', ...fields });
+    server.isDiskFull = true;
+    assert.throws(() => server.replica.stop(), /no space/);
+    assert.equal(server.timers.size, 0, replicaClass.name);
   }
 });
 
@@ -188,8 +206,8 @@ function slowCluster(servers: number, oneWayMs: number, seed: number, replicaCla
   const uids = [...'ABCDEFGHI'].slice(0, servers);
   const events: TraceEvent[] = [];
   const trace = (event: TraceEvent) => events.push(event);
-  const wrong = (_: number, why: string) => assert.fail(why);
-  const world = new World({ uids, seed, replicaClass, trace, wrong });
+  const onViolation = (_: number, why: string) => assert.fail(why);
+  const world = new World({ uids, seed, replicaClass, trace, wrong: onViolation });
   const delays = { minDelayMs: oneWayMs, maxDelayMs: 1.05 * oneWayMs };
   world.network.conditions = { ...FAIR_WEATHER, ...delays };
   for (const uid of uids) world.machine(uid).start();

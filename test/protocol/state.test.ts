@@ -42,12 +42,12 @@ const FULL: ServerState = {
 };
 
 /** Asserts that this state is rejected with this reason, in a message without control codes. */
-function refuses(stored: unknown, why: RegExp): void {
+function assertRefused(stored: unknown, reason: RegExp): void {
   assert.throws(
     () => readServerState(stored, 'A', UIDS),
     (error) => {
       assert.ok(error instanceof Error);
-      assert.match(error.message, why);
+      assert.match(error.message, reason);
       assert.match(error.message, /^(?:it|its) |: expected /);
       assert.equal(error.message, printable(error.message));
       return true;
@@ -103,9 +103,9 @@ test('acceptorOf extracts the acceptor fields of a state', () => {
 });
 
 test('the state of another server is refused', () => {
-  refuses({ ...FULL, uid: 'B' }, /belongs to server "B"/);
-  refuses({ ...FULL, uid: '\u001b[2J' }, /belongs to server/);
-  refuses({ ...FULL, uid: 'x'.repeat(9_999) }, /^.{1,60}$/);
+  assertRefused({ ...FULL, uid: 'B' }, /belongs to server "B"/);
+  assertRefused({ ...FULL, uid: '\u001b[2J' }, /belongs to server/);
+  assertRefused({ ...FULL, uid: 'x'.repeat(9_999) }, /^.{1,60}$/);
 });
 
 test('a server outside of this cluster is refused', () => {
@@ -114,32 +114,35 @@ test('a server outside of this cluster is refused', () => {
 
 test('a state that is not an object is refused', () => {
   for (const stored of [undefined, null, true, 1, 'A', [], [FULL]]) {
-    refuses(stored, /JSON object/);
+    assertRefused(stored, /JSON object/);
   }
 });
 
 test('a state with a missing or additional field is refused', () => {
-  const given = ['votesFrom', 'members']; // optional: old states lack them
-  for (const name of Object.keys(FULL).filter((known) => !given.includes(known))) {
+  const optional = ['votesFrom', 'members']; // optional: old states lack them
+  for (const name of Object.keys(FULL).filter((field) => !optional.includes(field))) {
     const rest = Object.fromEntries(Object.entries(FULL).filter(([field]) => field !== name));
-    refuses(rest, new RegExp(`${name} is missing`));
+    assertRefused(rest, new RegExp(`${name} is missing`));
   }
   for (const name of ['extra', 'constructor', 'toString', '']) {
-    refuses({ ...FULL, [name]: null }, /^unknown field/);
+    assertRefused({ ...FULL, [name]: null }, /^unknown field/);
   }
-  refuses(JSON.parse(JSON.stringify(FULL).replace('{', '{"__proto__":{},')), /^unknown field/);
+  assertRefused(
+    JSON.parse(JSON.stringify(FULL).replace('{', '{"__proto__":{},')),
+    /^unknown field/,
+  );
 });
 
 test('a state with a field of the wrong type is refused', () => {
-  const kinds = [undefined, true, -1, 0, 1.5, 2 ** 52 + 1, '', '\ud800', [], { number: 1 }];
+  const badValues = [undefined, true, -1, 0, 1.5, 2 ** 52 + 1, '', '\ud800', [], { number: 1 }];
   for (const name of Object.keys(FULL)) {
-    for (const kind of kinds) {
-      const isText = kind === '' && name === 'currentValue';
-      const isEmptyTable = Array.isArray(kind) && name === 'requests';
-      const isMissing = kind === undefined && name === 'members';
-      const isNone = kind === 0 && name === 'forgottenUpTo';
+    for (const badValue of badValues) {
+      const isText = badValue === '' && name === 'currentValue';
+      const isEmptyTable = Array.isArray(badValue) && name === 'requests';
+      const isMissing = badValue === undefined && name === 'members';
+      const isNone = badValue === 0 && name === 'forgottenUpTo';
       if (isText || isEmptyTable || isNone || isMissing) continue;
-      refuses({ ...FULL, [name]: kind }, /^its|belongs|: expected /);
+      assertRefused({ ...FULL, [name]: badValue }, /^its|belongs|: expected /);
     }
   }
 });
@@ -147,9 +150,9 @@ test('a state with a field of the wrong type is refused', () => {
 test('a state with an impossible proposal id is refused', () => {
   const numbers = [0, -1, 1.5, '5', null, 2 ** 52 + 1].map((number) => ({ number, uid: 'C' }));
   const uids = ['D', 'c', '', 1, null].map((uid) => ({ number: 5, uid }));
-  for (const wrong of [...numbers, ...uids]) {
-    refuses({ ...FULL, promisedId: wrong }, /promisedId.*: expected /);
-    refuses({ ...FULL, acceptedId: wrong }, /acceptedId.*: expected /);
+  for (const badValue of [...numbers, ...uids]) {
+    assertRefused({ ...FULL, promisedId: badValue }, /promisedId.*: expected /);
+    assertRefused({ ...FULL, acceptedId: badValue }, /acceptedId.*: expected /);
   }
   const largest = { ...FULL, promisedId: id(2 ** 52, 'C') };
   assert.deepEqual(readServerState(largest, 'A', UIDS), largest);
@@ -157,19 +160,19 @@ test('a state with an impossible proposal id is refused', () => {
 
 test('the state of another cluster is refused, whether that is larger or smaller', () => {
   for (const members of [['A'], ['A', 'B'], [...UIDS, 'D'], ['A', 'B', 'D'], []]) {
-    refuses({ ...FULL, members }, /^its state belongs to cluster .*, not A B C/);
+    assertRefused({ ...FULL, members }, /^its state belongs to cluster .*, not A B C/);
   }
   const members = ['A', 'B', 'C', 'D', 'E'];
   // The cluster mismatch is reported first, even if other fields name foreign servers.
-  refuses({ ...FULL, members, promisedId: id(9, 'E') }, /to cluster A B C D E, not A B C/);
-  for (const wrong of [null, 'A B C', [['A'], 'B', 'C'], ['A', 'B', 1], ['\u001b[2J']]) {
-    refuses(
-      { ...FULL, members: wrong },
+  assertRefused({ ...FULL, members, promisedId: id(9, 'E') }, /to cluster A B C D E, not A B C/);
+  for (const badValue of [null, 'A B C', [['A'], 'B', 'C'], ['A', 'B', 1], ['\u001b[2J']]) {
+    assertRefused(
+      { ...FULL, members: badValue },
       /^its members are invalid: expected a list of server names$/,
     );
   }
-  for (const wrong of [null, 'ABC', { 0: 'A' }, ['A', 'D'], ['A', 1]]) {
-    assert.match(wrongStateField({ ...FULL, members: wrong }, UIDS) ?? '', /^invalid members/);
+  for (const badValue of [null, 'ABC', { 0: 'A' }, ['A', 'D'], ['A', 1]]) {
+    assert.match(wrongStateField({ ...FULL, members: badValue }, UIDS) ?? '', /^invalid members/);
   }
   const reversed = { ...FULL, members: UIDS.toReversed() };
   assert.deepEqual(readServerState(reversed, 'A', UIDS), reversed);
@@ -182,11 +185,11 @@ test('an old state without members adopts the cluster that loads it', () => {
 
 test('a promise below the accepted id is refused', () => {
   for (const promisedId of [null, id(4, 'A'), id(3, 'C')]) {
-    refuses({ ...FULL, promisedId }, /promised id is lower/);
+    assertRefused({ ...FULL, promisedId }, /promised id is lower/);
   }
 });
 
 test('an accepted id without its value is refused, and so is a value without its id', () => {
-  refuses({ ...FULL, acceptedId: null }, /without/);
-  refuses({ ...FULL, acceptedValue: null }, /without/);
+  assertRefused({ ...FULL, acceptedId: null }, /without/);
+  assertRefused({ ...FULL, acceptedValue: null }, /without/);
 });

@@ -54,7 +54,7 @@ class Server {
   }
 
   /** Receives a message from `sender`, and returns what the check did with it. */
-  hear(sender: Server, type = 'promise', claim = sender.check.claim()) {
+  receive(sender: Server, type = 'promise', claim = sender.check.claim()) {
     try {
       return this.check.admit(sender.uid, claim, type) === null ? 'counts' : 'drops';
     } catch (error) {
@@ -71,105 +71,109 @@ function rejoined(uid: Uid, votesFrom: number): Server {
 suite('StorageIdCheck', () => {
   test('drops a known peer under another id, also after a restart', () => {
     const [a, b] = [new Server('A'), new Server('B')];
-    assert.equal(a.hear(b), 'counts');
+    assert.equal(a.receive(b), 'counts');
     a.restart();
     b.restart();
-    assert.equal(a.hear(new Server('B')), 'drops');
-    assert.equal(a.hear(new Server('B', { hasState: false }), 'sync_request'), 'drops');
-    assert.equal(a.hear(b), 'counts');
+    assert.equal(a.receive(new Server('B')), 'drops');
+    assert.equal(a.receive(new Server('B', { hasState: false }), 'sync_request'), 'drops');
+    assert.equal(a.receive(b), 'counts');
   });
 
   test('stops a server whose peer has recorded another id for it', () => {
     const a = new Server('A');
-    a.hear(new Server('B'));
-    assert.equal(new Server('B').hear(a), 'stops');
+    a.receive(new Server('B'));
+    assert.equal(new Server('B').receive(a), 'stops');
   });
 
   test('learns the ids of servers that it has never heard from its peers', () => {
     const [a, c] = [new Server('A'), new Server('C')];
-    a.hear(new Server('B'));
-    c.hear(a);
-    assert.equal(c.hear(new Server('B')), 'drops');
+    a.receive(new Server('B'));
+    c.receive(a);
+    assert.equal(c.receive(new Server('B')), 'drops');
   });
 
   test('keeps two servers apart that have counted different states of a third', () => {
     const [a, c] = [new Server('A'), new Server('C')];
-    a.hear(new Server('B'));
-    c.hear(new Server('B'));
-    assert.deepEqual([a.hear(c), c.hear(a)], ['drops', 'drops']);
-    a.hear(rejoined('B', 5));
-    assert.deepEqual([a.hear(c), c.hear(a)], ['counts', 'counts'], 'a rejoin settles it');
+    a.receive(new Server('B'));
+    c.receive(new Server('B'));
+    assert.deepEqual([a.receive(c), c.receive(a)], ['drops', 'drops']);
+    a.receive(rejoined('B', 5));
+    assert.deepEqual([a.receive(c), c.receive(a)], ['counts', 'counts'], 'a rejoin settles it');
   });
 
   test('records nothing from a sender whose address belongs to another server', () => {
     const [a, b] = [new Server('A'), new Server('B')];
     assert.match(a.check.admit('C', b.check.claim(), 'promise')?.why ?? '', /it is B/);
-    assert.deepEqual([a.hear(new Server('C')), a.hear(b)], ['counts', 'counts']);
+    assert.deepEqual([a.receive(new Server('C')), a.receive(b)], ['counts', 'counts']);
   });
 
   test('writes to disk only when it learns something', () => {
     const [a, b] = [new Server('A'), new Server('B')];
-    a.hear(b);
-    b.hear(a);
+    a.receive(b);
+    b.receive(a);
     const saves = [a.saves, b.saves];
     for (const server of [a, b]) server.restart();
-    assert.deepEqual([a.hear(b), b.hear(a)], ['counts', 'counts']);
+    assert.deepEqual([a.receive(b), b.receive(a)], ['counts', 'counts']);
     assert.deepEqual([a.saves, b.saves], saves);
     assert.equal(a.check.claim(), a.check.claim());
   });
 
   test('binds a server without a state by any message except a poll', () => {
     const [a, b] = [new Server('A'), new Server('B', { hasState: false })];
-    a.hear(new Server('B', { hasState: false }), 'sync_request');
-    a.hear(new Server('B', { hasState: false }), 'progress');
-    assert.equal(a.hear(b, 'sync_request'), 'counts');
-    assert.equal(a.hear(b, 'rejoin_answer'), 'counts');
-    assert.equal(a.hear(new Server('B', { hasState: false }), 'sync_request'), 'drops');
+    a.receive(new Server('B', { hasState: false }), 'sync_request');
+    a.receive(new Server('B', { hasState: false }), 'progress');
+    assert.equal(a.receive(b, 'sync_request'), 'counts');
+    assert.equal(a.receive(b, 'rejoin_answer'), 'counts');
+    assert.equal(a.receive(new Server('B', { hasState: false }), 'sync_request'), 'drops');
     b.restart();
-    assert.equal(b.hear(a), 'counts', 'its id survives a restart without a state');
+    assert.equal(b.receive(a), 'counts', 'its id survives a restart without a state');
   });
 
   test('draws a new id if the state is gone and the record is left', () => {
     const [a, b] = [new Server('A'), new Server('B')];
-    a.hear(b);
+    a.receive(b);
     b.hasState = false;
     b.restart();
-    assert.equal(a.hear(b), 'drops');
+    assert.equal(a.receive(b), 'drops');
   });
 
   test('lets each rejoin replace the id, and refuses the earlier states', () => {
     const [a, original] = [new Server('A'), new Server('B')];
-    a.hear(original);
+    a.receive(original);
     const waiting = Object.assign(new Server('B'), { votes: false, votesFrom: null });
-    assert.deepEqual([a.hear(waiting), waiting.hear(a)], ['counts', 'counts']);
-    assert.equal(rejoined('B', 9).hear(a), 'counts');
-    assert.equal(a.hear(rejoined('B', 9)), 'counts');
-    assert.equal(a.hear(rejoined('B', 10)), 'counts');
+    assert.deepEqual([a.receive(waiting), waiting.receive(a)], ['counts', 'counts']);
+    assert.equal(rejoined('B', 9).receive(a), 'counts');
+    assert.equal(a.receive(rejoined('B', 9)), 'counts');
+    assert.equal(a.receive(rejoined('B', 10)), 'counts');
     for (const earlier of [original, rejoined('B', 9)]) {
-      assert.deepEqual([a.hear(earlier), earlier.hear(a)], ['drops', 'stops']);
+      assert.deepEqual([a.receive(earlier), earlier.receive(a)], ['drops', 'stops']);
     }
   });
 
   test('checks the id of a server as soon as that server has a vote', () => {
     const a = new Server('A');
-    a.hear(new Server('B'));
+    a.receive(new Server('B'));
     const b = Object.assign(new Server('B'), { votes: false });
     const claim = a.check.claim();
-    for (const _ of [1, 2]) assert.equal(b.hear(a, 'promise', claim), 'counts');
+    for (const _ of [1, 2]) assert.equal(b.receive(a, 'promise', claim), 'counts');
     b.votes = true;
-    assert.equal(b.hear(a, 'promise', claim), 'stops');
+    assert.equal(b.receive(a, 'promise', claim), 'stops');
   });
 
   test('stops a server from another cluster only when a quorum refuses it', () => {
-    const acquainted = () => {
+    const connectedCluster = () => {
       const servers = ['A', 'B', 'C'].map((uid) => new Server(uid));
-      for (const one of servers) for (const other of servers) if (one !== other) one.hear(other);
+      for (const receiver of servers)
+        for (const sender of servers) if (receiver !== sender) receiver.receive(sender);
       return servers as [Server, Server, Server];
     };
-    const [a, , c] = acquainted();
-    const [, stray] = acquainted();
-    assert.deepEqual([a.hear(stray), c.hear(stray)], ['drops', 'drops']);
-    assert.deepEqual([stray.hear(a), stray.hear(a), stray.hear(c)], ['drops', 'drops', 'stops']);
+    const [a, , c] = connectedCluster();
+    const [, stray] = connectedCluster();
+    assert.deepEqual([a.receive(stray), c.receive(stray)], ['drops', 'drops']);
+    assert.deepEqual(
+      [stray.receive(a), stray.receive(a), stray.receive(c)],
+      ['drops', 'drops', 'stops'],
+    );
   });
 
   test('refuses an empty disk, but not an upgraded state, of a peer that sent no id', () => {
@@ -178,15 +182,15 @@ suite('StorageIdCheck', () => {
     a.restart();
     const wiped = new Server('B', { servers: 'ABCDE' });
     wiped.check.admitWithoutClaim('D', true); // another older server does not vouch for it
-    c.hear(wiped);
-    assert.equal(a.hear(c), 'counts');
+    c.receive(wiped);
+    assert.equal(a.receive(c), 'counts');
     const d = new Server('D');
-    d.hear(a);
+    d.receive(a);
     assert.equal(d.record?.peers['B'], undefined, 'a record without an id is not passed on');
-    assert.deepEqual([a.hear(wiped), wiped.hear(a)], ['drops', 'stops']);
+    assert.deepEqual([a.receive(wiped), wiped.receive(a)], ['drops', 'stops']);
     const upgraded = new Server('B', { isUpgraded: true });
-    assert.deepEqual([upgraded.hear(a), a.hear(upgraded)], ['counts', 'counts']);
-    assert.equal(a.hear(new Server('B', { isUpgraded: true })), 'drops');
+    assert.deepEqual([upgraded.receive(a), a.receive(upgraded)], ['counts', 'counts']);
+    assert.equal(a.receive(new Server('B', { isUpgraded: true })), 'drops');
   });
 
   test('accepts a new state that has voted among servers without ids', () => {
@@ -194,7 +198,7 @@ suite('StorageIdCheck', () => {
     b.check.admitWithoutClaim('A', false);
     const upgraded = new Server('A', { isUpgraded: true });
     upgraded.check.addOlderPeer('B', true);
-    assert.deepEqual([upgraded.hear(b), b.hear(upgraded)], ['counts', 'counts']);
+    assert.deepEqual([upgraded.receive(b), b.receive(upgraded)], ['counts', 'counts']);
   });
 
   test('never counts an empty disk together with a server that knew the old one', () => {
@@ -211,13 +215,13 @@ suite('StorageIdCheck', () => {
       // Claims are kept, so that any of them can arrive late.
       const sent = servers.map(() => [] as ReturnType<StorageIdCheck['claim']>[]);
       const counted = servers.map(() => new Set<string>());
-      const play = ([from, to, choice, what]: (typeof before)[number]) => {
+      const play = ([from, to, choice, action]: (typeof before)[number]) => {
         const [sender, receiver, claims = []] = [servers[from], servers[to], sent[from]];
         if (sender === undefined || receiver === undefined || from === to) return;
-        if (what === 'restart') receiver.restart();
+        if (action === 'restart') receiver.restart();
         claims.push(sender.check.claim());
         const claim = claims[choice % claims.length];
-        if (claim === undefined || receiver.hear(sender, 'promise', claim) !== 'counts') return;
+        if (claim === undefined || receiver.receive(sender, 'promise', claim) !== 'counts') return;
         if (from === 1 && claim.id !== oldId) counted[to]?.add('new B');
         if (claim.peers['B'] === oldId) counted[to]?.add('knows old B');
       };
@@ -277,7 +281,7 @@ suite('StorageIdExchange', () => {
 
   test('answers the query of an older server with whether it has recorded that server', () => {
     const a = new Server('A');
-    a.hear(new Server('B'));
+    a.receive(new Server('B'));
     const { exchange, sent } = exchangeOf(a);
     for (const uid of ['B', 'C']) assert.ok(exchange.receiveControl(uid, Uint8Array.of(4)));
     assert.deepEqual(

@@ -39,8 +39,8 @@ function tellerWith(kind = ''): StoryTeller {
 }
 
 test('a story refuses a wait or a save time of more than an hour', () => {
-  const told = () => tellStory('cluster A B C\n\nstart A B C\n\nwait 9999999999999\n');
-  assert.throws(told, /^Error: line 5: a `wait` is an hour at most, 3600000 milliseconds$/);
+  const runLongWait = () => tellStory('cluster A B C\n\nstart A B C\n\nwait 9999999999999\n');
+  assert.throws(runLongWait, /^Error: line 5: a `wait` is an hour at most, 3600000 milliseconds$/);
   const teller = tellerWith();
   const nowMs = teller.world?.nowMs ?? 0;
   assert.throws(() => teller.obey('wait 3600000.1'), /an hour at most/);
@@ -79,16 +79,16 @@ test('waitForTimer waits for a distant timer in steps of at most an hour', () =>
 test('a story limits copied datagrams to a thousand, in flight or held back', () => {
   for (const command of ['repeat all', 'keep all']) {
     const teller = tellerWith();
-    const all = () => teller.world?.inFlight.length ?? 0;
-    const sentence =
+    const inFlightCount = () => teller.world?.inFlight.length ?? 0;
+    const expectedError =
       /^Error: too many copies: at most 1000 datagrams may be in flight or put aside$/;
     assert.throws(() => {
       for (let time = 0; time < 1_000; time += 1) teller.obey(command);
-    }, sentence);
-    const counts = [all(), teller.kept.length];
+    }, expectedError);
+    const counts = [inFlightCount(), teller.kept.length];
     assert.ok(Math.max(...counts) > 500 && Math.max(...counts) <= 1_000, `${counts}`);
     teller.obey('drop all');
     teller.obey('bring back all');
-    assert.equal(all(), counts[1]);
+    assert.equal(inFlightCount(), counts[1]);
   }
 });
