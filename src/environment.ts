@@ -1,5 +1,5 @@
 /**
- * Everything that a replica needs from its world: clocks, random numbers, messages, a disk. It
+ * Everything that a replica needs from outside: clocks, random numbers, messages, a disk. It
  * touches nothing else. `shell/` implements these with the real ones, `learn/simulation/` with
  * virtual ones, and a replica cannot tell the difference.
  *
@@ -52,14 +52,14 @@ export interface Storage {
   save(state: ServerState): void;
 }
 
-/** Everything that a replica is given. */
+/** All dependencies of a replica. */
 export interface Environment {
   readonly clock: Clock;
   /** A number from 0 up to, not including, 1. */
   random(): number;
   readonly messenger: Messenger;
   readonly storage: Storage;
-  /** The addresses of the servers in the cluster file. */
+  /** The `host:port` address of each server in the cluster file. */
   readonly places?: Readonly<Record<Uid, string>>;
   /** The memory available for data, in bytes. If it is left out, there is no limit. */
   readonly memoryBytes?: number;

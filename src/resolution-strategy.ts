@@ -4,7 +4,7 @@
  *
  * Paxos is always safe, but a round ends only if a proposer keeps asking. Three things go wrong:
  *
- *   - A message is *lost*. The proposer sends its question again.
+ *   - A message is *lost*. The proposer sends its *question* (prepare or accept) again.
  *   - Two proposers *duel*, each overtaking the other with a higher id. The refused one waits a
  *     round trip and a random time, up to twice as long each time, until the other has finished.
  *   - A proposer *dies* or is cut off. After a silence another server starts a round, and Paxos
@@ -38,8 +38,9 @@ const MAX_ROUND_TRIP_MS = 5_000;
  * Drives the open instance to its end: it retransmits, backs off when refused, and takes over when
  * other servers fall silent. Needs only the base below it.
  *
- * At any time a server is asking (`#retransmitTimer` is set), waiting after a refusal (`#backoffTimer`),
- * listening to others (`#silenceTimer`), or idle. `isBusy` means one of the first two.
+ * At any time a server is asking (`#retransmitTimer` is set), waiting after a refusal
+ * (`#backoffTimer`), listening to others (`#silenceTimer`), or idle. `isBusy` means one of the
+ * first two.
  */
 export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class BackoffResolution extends Base {
@@ -102,7 +103,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       super.lead();
     }
 
-    /** Another server is working on the open instance. */
+    /** Restarts the silence timer, since another server is working on the open instance. */
     protected override heard(from: Uid): void {
       super.heard(from);
       if (from !== this.uid && !this.isBusy && this.mayBeUnfinished) this.#listen();
@@ -143,7 +144,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       super.advanced(link);
     }
 
-    /** What we have accepted may be chosen, and its proposer may be dead. */
+    /** Whether we have accepted a value. It may be chosen, and its proposer may be dead. */
     get #hasAccepted(): boolean {
       return this.acceptorState.acceptedValue !== null;
     }
@@ -162,9 +163,9 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
     }
 
     /**
-     * The current question is answered. The measure grows at once and shrinks slowly. If we had to
-     * ask twice, the answer was slow or the question was lost, and we cannot tell which. Then the
-     * measure only grows enough to give the next question more time.
+     * Updates the round-trip estimate after an answer. The estimate grows at once and shrinks
+     * slowly. If we had to ask twice, the answer was slow or the question was lost, and we cannot
+     * tell which. Then the estimate only grows enough to give the next question more time.
      */
     #measureRoundTrip(): void {
       if (this.#askedAtMs === null) return;
@@ -174,6 +175,7 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       this.#roundTripMs = Math.max(sampleMs, (sampleMs + this.#roundTripMs) / 2);
     }
 
+    /** Restarts the silence timer. If it fires, this server takes over the open instance. */
     #listen(): void {
       this.#silenceTimer?.cancel();
       const silenceMs = Math.max(SILENCE_MS, 2 * this.roundTripMs);
@@ -192,7 +194,10 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
       this.#retransmitTimer?.cancel();
       this.#backoffTimer?.cancel();
       this.#silenceTimer?.cancel();
-      this.#retransmitTimer = this.#backoffTimer = this.#silenceTimer = this.#askedAtMs = null;
+      this.#retransmitTimer = null;
+      this.#backoffTimer = null;
+      this.#silenceTimer = null;
+      this.#askedAtMs = null;
     }
   };
 }

@@ -29,7 +29,7 @@ export const MAX_FORWARD_ATTEMPTS = 15;
 /** The reason in the trace for every attempt at a master after the first. */
 export const NOT_CHOSEN_YET = 'not chosen yet';
 
-/** What a `Forwarder` needs from its server. */
+/** The server functions that a `Forwarder` uses. */
 export interface ForwardingServer {
   readonly environment: Environment;
   instanceNumber(): number;
@@ -93,11 +93,8 @@ export class Forwarder {
     this.#bytes += 2 * value.length;
     if (this.waiting === 1 && this.#server.master() !== null) return this.#send();
     if (this.waiting === 1) this.#scheduleSend(FORWARD_AGAIN_AFTER_MS);
-    this.#trace(
-      'held',
-      value,
-      this.waiting > 1 ? `number ${this.waiting} in line` : 'no master yet',
-    );
+    const why = this.waiting > 1 ? `number ${this.waiting} in line` : 'no master yet';
+    this.#trace('held', value, why);
   }
 
   /** Continues after the chain has grown: it may contain the value, or name a new master. */

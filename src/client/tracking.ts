@@ -2,9 +2,9 @@
  * `LeaderTracking`: records who is master and since when, for status reports.
  *
  * A failed master is replaced within seconds, so a later status report would not show the failover.
- * Every server therefore records when the current master's term ("reign") began: the instance,
+ * Every server therefore records when the current master's term began: the instance,
  * which is the same on all servers, and the local monotonic time at which it learned of it. A
- * timely lease renewal continues the reign. A new holder, or a gap between two leases, starts a new
+ * timely lease renewal continues the term. A new holder, or a gap between two leases, starts a new
  * one. A server that was paused or has caught up, and finds the same holder, cannot tell whether
  * there was a gap, and reports the instance as unknown. The protocol does not use any of this.
  */
@@ -26,7 +26,7 @@ interface Term {
   readonly since: number | null;
 }
 
-/** Adds the master's reign to `status` replies. Sits above `MasterLeases` and `ClientAnswers`. */
+/** Adds the master's term to `status` replies. Sits above `MasterLeases` and `ClientAnswers`. */
 export function LeaderTracking<TBase extends Constructor<MasterLeases & ClientAnswers>>(
   Base: TBase,
 ) {
@@ -67,7 +67,7 @@ export function LeaderTracking<TBase extends Constructor<MasterLeases & ClientAn
       super.reply(client, isStatus ? { ...message, reign: this.reign } : message);
     }
 
-    /** The reign of the present master; null if this server knows no master. */
+    /** The term of the current master; null if this server knows no master. */
     get reign(): ReignReport | null {
       if (this.#term === null || this.master !== this.#term.holder) return null;
       const { since, atMs } = this.#term;

@@ -6,7 +6,7 @@ export interface Entry {
   readonly atMs: number;
   /** Breaks ties: the entry that was added first comes first. */
   readonly order: number;
-  /** Null once it is cancelled. */
+  /** The action to run; null once the entry is cancelled. */
   act: (() => void) | null;
 }
 

@@ -1,7 +1,8 @@
 /**
- * A terminal for a server that may have no quorum. Such a server repeats its question every second,
+ * Terminal output that hides retransmissions. A server without a quorum retransmits every second,
  * for as long as it takes. Its terminal shows the first retransmission, names the servers that have
- * not answered, and stays quiet until there is news. Traces and stories show every retransmission.
+ * not answered, and stays quiet until something changes. Traces and stories show every
+ * retransmission.
  */
 import type { Uid } from '../composable-paxos.ts';
 import type { Message } from '../messages.ts';
@@ -88,7 +89,7 @@ export class QuietLines {
   /** Returns true for a step of a first phase that cannot succeed without the missing servers. */
   #isFutile(event: TraceEvent): boolean {
     if (this.#missing === null) return false;
-    // The first message from a missing server is news.
+    // The first message from a missing server is always shown.
     if (event.event === 'receive' && this.#missing.delete(event.from ?? '')) return false;
     return DUEL_STEPS.has('message' in event ? event.message.type : event.event);
   }

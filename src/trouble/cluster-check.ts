@@ -22,6 +22,7 @@ export class OtherClusterError extends MustStop {
 export function checkCluster(members: unknown, uids: readonly Uid[]): void {
   if (!isListOf(isUid)(members, ANY_UID))
     throw new Error('its members are invalid: expected a list of server names');
-  const [theirs = '', ours = ''] = [members, uids].map((some) => [...some].sort().join(' '));
-  if (theirs !== ours) throw new OtherClusterError(theirs, ours);
+  const saved = [...members].sort().join(' ');
+  const configured = [...uids].sort().join(' ');
+  if (saved !== configured) throw new OtherClusterError(saved, configured);
 }

@@ -41,7 +41,8 @@ export class Doubt {
   #exceededLimit = 0;
 
   /**
-   * Returns why a message is implausible, or null if it is plausible. `openInstance` is our open instance.
+   * Returns why a message is implausible, or null if it is plausible. `openInstance` is our open
+   * instance.
    *
    * Each rejected proposal number raises the limit by one leap. Forged messages may have pushed a
    * peer's number far above ours. That peer keeps sending requests and nacks, so the limit

@@ -51,7 +51,7 @@ export const isUids: Shape<readonly Uid[]> = (value, uids): value is readonly Ui
   isUidList(value, uids) && value.length > 0;
 
 const isChain: Shape<ChainState> = (value, uids): value is ChainState => {
-  const { instanceNumber: _, ...fields } = CHAIN; // asked each time: other files add fields
+  const { instanceNumber: _, ...fields } = CHAIN; // read on each call: other files add fields
   return isRecord(value) && wrongField(value, fields, uids) === null;
 };
 const isState: Shape<ServerState> = (value, uids): value is ServerState =>
@@ -136,9 +136,10 @@ export const DECISIONS = {
     why: isText,
   },
   /**
-   * What happened to a fired value at a server that is not master. `held`: it waits to be sent.
-   * `sent`: to the master `to`, which is otherwise null. `refused`: by the master. `abandoned`: the
-   * server stops trying, but the value may still be chosen. `lost`: it was never sent.
+   * What happened to a fire-and-forget value at a server that is not master. `held`: it waits to be
+   * sent. `sent`: to the master `to`, which is otherwise null. `refused`: by the master.
+   * `abandoned`: the server stops trying, but the value may still be chosen. `lost`: it was never
+   * sent.
    */
   forward: {
     what: isOneOf('held', 'sent', 'chosen', 'refused', 'abandoned', 'lost'),
