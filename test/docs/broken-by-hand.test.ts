@@ -30,14 +30,15 @@ function findDeclarations(name: string, source: string): string[] {
 /** Applies the change that a listing's title describes. Asserts that it matches exactly once. */
 function applyChange(source: string, title: string): string {
   const match = CHANGE.exec(title.replaceAll(/`\+(.+?)\+`/g, '`$1`'));
-  assert.ok(match !== null, `what is to be changed? ${title}`);
+  assert.ok(match !== null, `cannot parse the change in this title: ${title}`);
   const [, declaration, isLine, text = '', replacement = ''] = match;
   const parts = declaration === undefined ? [source] : findDeclarations(declaration, source);
   const [part = '', ...others] = parts.filter((part) => part.includes(text));
   const [before = '', after = '', ...more] = part.split(text);
-  assert.deepEqual([...others, ...more], [], `${text} is there more than once`);
-  assert.notEqual(part, '', `${text} is not there`);
-  const [head, tail] = [before.lastIndexOf('\n'), after.indexOf('\n')];
+  assert.deepEqual([...others, ...more], [], `${text} occurs more than once in the source`);
+  assert.notEqual(part, '', `${text} does not occur in the source`);
+  const head = before.lastIndexOf('\n');
+  const tail = after.indexOf('\n');
   const edited = isLine
     ? `${before.slice(0, head)}${after.slice(tail)}`
     : `${before}${replacement}${after}`;
@@ -95,10 +96,14 @@ suite('After a "Break it" change, the story prints what the book shows', () => {
       const runStory = await builder.buildWith(path, applyChange(textOf(path), title));
       const result = runStory(textOf(story));
       const verdict = verdictOf(result);
-      assert.match(verdict[0] ?? '', /^✗ /, 'the verdict says that something broke');
+      assert.match(verdict[0] ?? '', /^✗ /, 'expected the story to report a violation');
       const output = [result.text, ...verdict].join('\n');
       assert.deepEqual(missingIn(output, partsOf(expected)), [], output);
-      assert.notDeepEqual(missingIn(textOf(story), partsOf(expected)), [], 'it says so anyway');
+      assert.notDeepEqual(
+        missingIn(textOf(story), partsOf(expected)),
+        [],
+        'the unmodified story prints the same output',
+      );
     });
   }
 });

@@ -175,7 +175,7 @@ test('the layer template has every hook that other layers override, and only hoo
   assert.deepEqual(
     TEMPLATE.filter((name) => !hooks.includes(name)),
     [],
-    'these are no hooks',
+    'the template has methods that are not hooks',
   );
   const overridden = METHODS.slice(0, base).flatMap(({ methods }) => methods);
   assert.deepEqual(

@@ -120,7 +120,7 @@ test('one server, or all servers, can move to new addresses', async (t) => {
   assertPrints(await client(cluster, 'D', '--members'), new RegExp(`A .*127\\.0\\.0\\.1:${a} `));
 });
 
-test('a cluster keeps working with a new cluster file after all founders left', async (t) => {
+test('a cluster keeps working with a new cluster file after its first members left', async (t) => {
   const cluster = await startCluster(t, { master: true, flags: ['--members', '--store'] });
   assertPrints(await client(cluster, 'A', 'set k 1', '--wait'), /chosen/);
   const commonFlags = ['--master', '--store'];
@@ -178,7 +178,7 @@ test('--transfer refuses to hand the lease to a non-voting server', async (t) =>
 test('rescue builds a new cluster from the only surviving disk of three', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
   assertPrints(await client(cluster, 'A', 'set color "dark blue"', '--wait'), /chosen/);
-  await cluster.waitFor('C to have it', () => {
+  await cluster.waitFor('C to apply the command', () => {
     return cluster.server('C').events.some(({ event }) => event === 'apply');
   });
   await cluster.kill();
@@ -214,7 +214,8 @@ test('clients get answers while the shared key is rotated server by server', asy
     writeFileSync(path, name.repeat(10), { mode: 0o600 });
     return ['--key-file', path];
   };
-  const [before, after] = [keyFile('before'), keyFile('after')];
+  const before = keyFile('before');
+  const after = keyFile('after');
   await cluster.start(...before);
   const assertWrites = async (uid: Uid, key: readonly string[]) =>
     assertPrints(await client(cluster, uid, `by ${uid}`, '--wait', ...key), /^chosen/);
@@ -228,7 +229,7 @@ test('clients get answers while the shared key is rotated server by server', asy
     await cluster.server(uid).start(...after);
     await assertWrites(other, key);
   }
-  await cluster.waitFor('all to have it', () => cluster.agreesOn('by C'));
+  await cluster.waitFor('all servers to have the value', () => cluster.agreesOn('by C'));
 });
 
 test('rescue builds a new cluster from a backup taken while the servers ran', async (t) => {

@@ -31,7 +31,8 @@ function textElementsIn(svg: string): string[] {
 
 for (const file of FILES.filter((name) => name.endsWith('-light.svg'))) {
   test(`light and dark figures differ only in their literal colours: ${file}`, () => {
-    const [light, dark] = [textOf(file), textOf(file.replace('light', 'dark'))];
+    const light = textOf(file);
+    const dark = textOf(file.replace('light', 'dark'));
     assert.match(light, new RegExp(`fill="${THEMES.light.background}"`));
     assert.match(dark, new RegExp(`fill="${THEMES.dark.background}"`));
     const colourless = (svg: string) => svg.replaceAll(/#[0-9a-f]{6}/g, '#');

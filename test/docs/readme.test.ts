@@ -126,7 +126,7 @@ for (const [host, options] of Object.entries(HOSTS)) {
     assert.deepEqual(
       CHAPTERS.filter((chapter) => !linked.has(chapter)),
       [],
-      'no link leads there',
+      'no page links to these chapters',
     );
   });
 }
@@ -155,7 +155,7 @@ test('the files and names in the book exist', () => {
   assert.deepEqual(
     paths.filter((path) => !isFile(path)),
     [],
-    'no such files',
+    'the book mentions files that do not exist',
   );
 
   const code = [...SOURCES, 'tsconfig.json', 'tsconfig.build.json', 'package.json'].map(textOf);
@@ -164,7 +164,7 @@ test('the files and names in the book exist', () => {
   assert.deepEqual(
     names.filter((name) => !sourceWords.has(name.toLowerCase())),
     [],
-    'no source has such names',
+    'the book mentions names that occur in no source file',
   );
 });
 

@@ -50,7 +50,7 @@ test('equal chain states have the same digest, and different states have differe
   };
   const { A = '', B = '' } = state.latestUpdateIds;
   assert.equal(digestOf({ ...state, latestUpdateIds: { B, A } }), digestOf(state));
-  assert.equal(digestOf(state), '6c5e9acf', 'servers of other versions must come to the same');
+  assert.equal(digestOf(state), '6c5e9acf', 'the digest must not change between versions');
   assert.equal(digestOf(EMPTY_CHAIN), '5645545f');
   assert.equal(digestOf(JSON.parse(JSON.stringify(state))), digestOf(state));
   const [request] = state.requests;

@@ -135,7 +135,11 @@ suite('A waiting request', () => {
   test('leaves the queue if its client stops retrying', () => {
     const server = new Harness().ask('c1', newRequest).advance(WANTED_FOR_MS);
     server.ask('c1', newRequest).advance(WANTED_FOR_MS).choose(1);
-    assert.deepEqual([server.repliesByClient, server.waiting], [[], 1], 'it waits for that long');
+    assert.deepEqual(
+      [server.repliesByClient, server.waiting],
+      [[], 1],
+      'the request has not expired yet',
+    );
     server.advance(1).choose(2);
     assert.equal(server.waiting, 0);
     assert.equal(server.repliesByClient.length, 1);
@@ -191,7 +195,7 @@ suite('A read', () => {
     assert.deepEqual(
       server.repliesByClient.slice(2),
       [valueReplyTo('3', 4, 'other')],
-      'with a link of its own',
+      'a new read gets a new link',
     );
   });
 
@@ -351,9 +355,20 @@ test('A status report includes the uptime and the time since each peer was last 
   const { acceptedId, promisedId } = harness.replica.acceptorState;
   assert.deepEqual(harness.replies, [
     {
-      ...{ type: 'status_report', requestId, instanceNumber: 1, value: null },
-      ...{ promisedId, acceptedId, hasLeases: false, master: null, leaseLeftMs: 0, waiting: 1 },
-      ...{ reign: null, uptimeMs: 257, heardMs: { B: 57, C: null }, log: null },
+      type: 'status_report',
+      requestId,
+      instanceNumber: 1,
+      value: null,
+      promisedId,
+      acceptedId,
+      hasLeases: false,
+      master: null,
+      leaseLeftMs: 0,
+      waiting: 1,
+      reign: null,
+      uptimeMs: 257,
+      heardMs: { B: 57, C: null },
+      log: null,
     },
   ]);
 });

@@ -114,8 +114,8 @@ suite('ClientSession', () => {
     assert.equal(client.session.receive('A', chosen()), true);
     assert.deepEqual(client.outcomes, [{ outcome: 'answered', server: 'A', reply: chosen() }]);
     client.wait(60_000);
-    assert.equal(client.serverOrder, 'A', 'it asks no more');
-    assert.equal(client.outcomes.length, 1, 'and it does not time out');
+    assert.equal(client.serverOrder, 'A', 'no further request is sent');
+    assert.equal(client.outcomes.length, 1, 'no timeout is reported');
   });
 
   test('sends a reach query before a membership change, too', () => {
@@ -128,7 +128,7 @@ suite('ClientSession', () => {
     const client = new Harness().ask(SET);
     assert.deepEqual(client.messages, Array(3).fill({ type: 'reach', requestId: FIRST_ID }));
     assert.equal(client.session.receive('B', reachedReply(FIRST_ID, 3)), true);
-    assert.equal(client.serverOrder, 'ABC', 'one of three may be far behind');
+    assert.equal(client.serverOrder, 'ABC', 'one reply is not a quorum');
     assert.equal(client.session.receive('C', reachedReply(FIRST_ID, REACHED)), true);
     assert.deepEqual(client.messages[3], { type: 'request', value: 'x', requestId: writeId(1) });
     assert.deepEqual([client.serverOrder, client.outcomes.length], ['ABCA', 0]);
@@ -156,7 +156,7 @@ suite('ClientSession', () => {
     assert.equal(client.session.receive('A', reachedReply(writeId(1), 99)), false);
     assert.equal(client.session.receive('A', { ...chosen(), requestId: FIRST_ID }), false);
     client.wait(ASK_AGAIN_MS);
-    assert.equal(client.serverOrder, 'AA', 'it still asks how far the chain is');
+    assert.equal(client.serverOrder, 'AA', 'the reach query is repeated');
     assert.equal(client.latestId, FIRST_ID);
     assert.equal(client.session.receive('A', reachedReply(FIRST_ID, REACHED)), true);
     assert.equal(client.latestId, writeId(1));
@@ -197,8 +197,8 @@ suite('ClientSession', () => {
     assert.deepEqual(silent.outcomes, [{ outcome: 'unknown', lastWord: 'no server has answered' }]);
     const sendCount = silent.sends.length;
     silent.wait(60_000);
-    assert.equal(silent.sends.length, sendCount, 'it asks no more');
-    assert.equal(silent.session.receive('A', chosen()), false, 'late is too late');
+    assert.equal(silent.sends.length, sendCount, 'no further request is sent');
+    assert.equal(silent.session.receive('A', chosen()), false, 'a late reply is ignored');
     assert.equal(silent.outcomes.length, 1);
 
     const refusedClient = new Harness().set({ timeoutMs: 1_000 });
@@ -213,7 +213,11 @@ suite('ClientSession', () => {
     assert.throws(() => client.ask(READ), /one request at a time/);
     client.session.receive('A', chosen());
     client.set();
-    assert.equal(client.session.receive('A', chosen(1)), false, 'that answers the first one');
+    assert.equal(
+      client.session.receive('A', chosen(1)),
+      false,
+      'this reply is for the first request',
+    );
     assert.equal(client.session.receive('A', chosen(2)), true);
     assert.equal(client.outcomes.length, 2);
   });
@@ -270,12 +274,12 @@ suite('After a refusal, ClientSession', () => {
     assert.equal(
       client.session.receive('A', finalRefusal),
       true,
-      'any server that was asked may say so',
+      'any contacted server may refuse',
     );
     const lastWord = 'A says: no need to shout';
     assert.deepEqual(client.outcomes, [{ outcome: 'refused', lastWord }]);
     client.wait(60_000);
-    assert.equal(client.serverOrder, 'AABB', 'it asks no more');
+    assert.equal(client.serverOrder, 'AABB', 'no further request is sent');
   });
 
   test('ignores a redirect from a server that it has already left', () => {
@@ -297,11 +301,11 @@ suite('After a refusal, ClientSession', () => {
     };
     client.set();
     answerLater();
-    assert.equal(client.serverOrder, 'ABAB', 'it follows as many times as there are servers');
+    assert.equal(client.serverOrder, 'ABAB', 'at most one redirect per server is followed');
     client.wait(ASK_AGAIN_MS);
     assert.equal(client.serverOrder, 'ABABC');
     answerLater();
-    assert.equal(client.serverOrder, 'ABABCABA', 'and then as many times again');
+    assert.equal(client.serverOrder, 'ABABCABA', 'the redirect limit is reset after a retry');
   });
 });
 
@@ -309,12 +313,12 @@ suite('ClientSession ignores', () => {
   const cases: readonly (readonly [string, Inquiry, Uid, Reply])[] = [
     ['an answer from a server that was never asked', SET, 'B', chosen()],
     ['a refusal from a server that was never asked', SET, 'B', refused('C')],
-    ['an answer to another question of this client', SET, 'A', chosen(2)],
+    ['an answer to another request of this client', SET, 'A', chosen(2)],
     ['an answer to another client', SET, 'A', { ...chosen(), requestId: 'fedcba9876543210-7-2' }],
     ['a value in reply to a write', SET, 'A', { ...valueReply(true), requestId: writeId(1) }],
     ['"chosen" in reply to a read', READ, 'A', { ...chosen(), requestId: FIRST_ID }],
     ['a value that may be stale, if the read wants a current one', READ, 'A', valueReply(false)],
-    ['a value, if the question was about the status', { type: 'status' }, 'A', valueReply(true)],
+    ['a value in reply to a status request', { type: 'status' }, 'A', valueReply(true)],
   ];
   for (const [title, request, from, reply] of cases) {
     test(title, () => {

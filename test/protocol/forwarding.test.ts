@@ -1,4 +1,4 @@
-/** A value that is fired at a server other than the master is forwarded, and chosen once. */
+/** Tests that a fire-and-forget value sent to a non-master is forwarded, and chosen once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MasterStoreReplica } from '../../src/beyond/store/replicas.ts';

@@ -76,8 +76,12 @@ suite('A cluster', () => {
       world.runUntil(30_000);
       const others = UIDS.filter((uid) => uid !== misconfigured);
       const instances = others.map((uid) => world.machine(uid).replica?.instanceNumber ?? 0);
-      assert.ok(Math.min(...instances) > 1, 'the others go on');
-      assert.equal(world.machine(misconfigured).replica?.instanceNumber, 1, 'it does not');
+      assert.ok(Math.min(...instances) > 1, 'the other servers make progress');
+      assert.equal(
+        world.machine(misconfigured).replica?.instanceNumber,
+        1,
+        'the misconfigured server makes none',
+      );
     }
   });
 
@@ -235,7 +239,10 @@ suite('An implausibly high number', () => {
     const cluster = start(['A'], promised);
     const huge = id(MAX_NUMBER, 'C');
     cluster.hear('A', 'C', {
-      ...{ type: 'nack', instanceNumber: 1, proposalId: id(5, 'B'), promisedProposalId: huge },
+      type: 'nack',
+      instanceNumber: 1,
+      proposalId: id(5, 'B'),
+      promisedProposalId: huge,
     });
     cluster.world.submit('A', 'x');
     cluster.world.runUntil(10);

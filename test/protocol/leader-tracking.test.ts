@@ -20,7 +20,9 @@ function startCluster(seed: number, replicaClass: typeof TrackingReplica | typeo
   /** The holder, instance and time of each lease. */
   const leases: { holder: Uid; instance: number; atMs: number }[] = [];
   const world: World = new World({
-    ...{ uids: UIDS, replicaClass, seed },
+    uids: UIDS,
+    replicaClass,
+    seed,
     trace: (event) => {
       if (event.event !== 'lease' || event.what !== 'ours') return;
       leases.push({ holder: event.server, instance: event.instanceNumber - 1, atMs: world.nowMs });
@@ -122,7 +124,9 @@ for (const replicaClass of [TrackingReplica, TrackingStore]) {
 test('an idle master costs twelve links a minute, and no extra kind of message', () => {
   const events: TraceEvent[] = [];
   const world = new World({
-    ...{ uids: UIDS, replicaClass: TrackingReplica, seed: 4 },
+    uids: UIDS,
+    replicaClass: TrackingReplica,
+    seed: 4,
     trace: (event) => events.push(event),
     wrong: (_invariant, why) => assert.fail(why),
   });
@@ -137,5 +141,5 @@ test('an idle master costs twelve links a minute, and no extra kind of message',
   assert.ok(count('accepted') >= 24 && count('accepted') <= 36, `${count('accepted')}`);
   const rest = sent.filter((type) => type !== 'accept' && type !== 'accepted');
   assert.ok(rest.every((type) => type === 'sync_request' || type === 'catchup'));
-  assert.ok(rest.length <= 3 * 8, `${rest.length}: the questions of CatchUp`);
+  assert.ok(rest.length <= 3 * 8, `${rest.length}: more than CatchUp sends by polling`);
 });

@@ -26,7 +26,10 @@ function simulateLoad(load: Load): { instances: number; history: readonly Operat
   const instances = new Set<number>();
   const onViolation = (_: number, why: string) => assert.fail(why);
   const world: World = new World({
-    ...{ uids, seed: 1, replicaClass: PlainReplica, wrong: onViolation },
+    uids,
+    seed: 1,
+    replicaClass: PlainReplica,
+    wrong: onViolation,
     trace: (event) => {
       if (event.event === 'chosen') instances.add(event.instanceNumber);
       clients.observe(event);
@@ -102,7 +105,9 @@ test('nine servers with slow disks choose each request only once', () => {
 function costOfAChange(replicaClass: ReplicaClass, saveMs = 0) {
   const events: TraceEvent[] = [];
   const world = new World({
-    ...{ uids: ['A', 'B', 'C'], seed: 1, replicaClass },
+    uids: ['A', 'B', 'C'],
+    seed: 1,
+    replicaClass,
     trace: (event) => events.push(event),
     wrong: (_, why) => assert.fail(why),
   });

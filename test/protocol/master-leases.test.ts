@@ -62,7 +62,11 @@ test('servers with correct clocks protect a lease from a server with a fast cloc
     Array.from({ length: 10 }, (_, index) => index + 1).filter((seed) => {
       const violations: number[] = [];
       const world = new World({
-        ...{ uids, seed, replicaClass, clockRates: { A: 1, B: 1, C: 2 }, trace: () => {} },
+        uids,
+        seed,
+        replicaClass,
+        clockRates: { A: 1, B: 1, C: 2 },
+        trace: () => {},
         wrong: (invariant) => violations.push(invariant),
       });
       for (const uid of ['A', 'B']) world.machine(uid).start();

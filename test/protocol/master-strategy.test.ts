@@ -41,7 +41,10 @@ function startUnderLeaseOfB(randomValue = 0): OneReplica {
   const lease = { holder: 'B', id: 'B-00000001-1' };
   const state = { uid: 'A', members: UIDS, instanceNumber: 2, votesFrom: 1 };
   const server = new OneReplica(MasterReplica, UIDS, {
-    ...{ ...state, ...EMPTY_CHAIN, ...UNTOUCHED, lease },
+    ...state,
+    ...EMPTY_CHAIN,
+    ...UNTOUCHED,
+    lease,
   });
   server.luck = randomValue;
   server.replica.start();
@@ -177,7 +180,7 @@ test('a lease that is chosen just before its window ends makes a master', () => 
   assert.equal(
     Math.min(...newTimersMs),
     server.nowMs,
-    'it asks for the next one now, and not in the past',
+    'the renewal is scheduled for now, not in the past',
   );
 });
 
@@ -216,7 +219,7 @@ test('a master that stops leaves no timer, even if its disk is full', () => {
   }
 });
 
-test('a server asked several times to become master runs only once', () => {
+test('a server asked several times to become master requests only one lease', () => {
   const server = new OneReplica(MasterReplica, UIDS);
   server.luck = 0.9; // delays its own candidacy until 450 ms
   server.replica.start();
@@ -230,12 +233,13 @@ test('a server asked several times to become master runs only once', () => {
   const before = server.sent.length;
   acceptAtB(server);
   assert.equal(server.replica.isMaster, true);
-  assert.deepEqual(proposedLinks(server.sent.slice(before)), [], 'it asks for nothing more');
+  assert.deepEqual(proposedLinks(server.sent.slice(before)), [], 'no second lease is proposed');
 });
 
 test('a master asked for two lease transfers performs only the first', () => {
   const server = startAsMaster();
-  server.replica.receive('C', { ...server.lastSent('accept'), type: 'accepted' }); // shows that C is up
+  // This message shows A that C is up.
+  server.replica.receive('C', { ...server.lastSent('accept'), type: 'accepted' });
   server.replica.submit('x'); // A stays master until this is chosen
   server.replica.receiveFromClient('a client', transfer('B'));
   server.replica.receiveFromClient('another one', transfer('C'));

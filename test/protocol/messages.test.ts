@@ -75,7 +75,10 @@ const SAMPLES: { readonly [Type in Message['type']]: Extract<Message, { type: Ty
   pre_accepted: { type: 'pre_accepted', instanceNumber: 4, after: [1, 2, 4, 5] },
   commit: { type: 'commit', instanceNumber: 4, link: placed },
   writers_request: {
-    ...{ type: 'writers_request', instanceNumber: 4, question: 'C-0123abcd-1', place: 'key a' },
+    type: 'writers_request',
+    instanceNumber: 4,
+    question: 'C-0123abcd-1',
+    place: 'key a',
   },
   writers: { type: 'writers', instanceNumber: 4, question: 'C-0123abcd-1', after: [1, 2] },
   progress: { type: 'progress', instanceNumber: 9, latest: [7, 5, 9], snapshot: 4 },
@@ -144,7 +147,7 @@ const decodeText = (text: string) => decodeDatagram(encode(text), UIDS);
 
 /** Asserts that a datagram is refused, with a sentence that is safe to print on a terminal. */
 function assertRejected(decoded: Decoded, hint: string): void {
-  assert.ok('rejected' in decoded, `believed: ${hint}`);
+  assert.ok('rejected' in decoded, `expected a rejection: ${hint}`);
   assert.match(decoded.rejected, /: (?:expected|did you mean) /, hint);
   assert.doesNotMatch(decoded.rejected, /a valid value/, 'a check has no description');
   assert.ok(decoded.rejected.length <= 150, decoded.rejected);
@@ -187,11 +190,12 @@ test('messages between servers name their cluster, and other messages do not', (
   for (const message of EVERY_SAMPLE) {
     const named = encodeDatagram(7, message, OWN_CLUSTER);
     const unnamed = encodeDatagram(7, message);
-    const [valid, invalidBytes] = isPeerMessage(message) ? [named, unnamed] : [unnamed, named];
-    assert.deepEqual(decodeDatagram(valid, UIDS, OWN_CLUSTER), { seq: 7, message });
+    const validBytes = isPeerMessage(message) ? named : unnamed;
+    const invalidBytes = isPeerMessage(message) ? unnamed : named;
+    assert.deepEqual(decodeDatagram(validBytes, UIDS, OWN_CLUSTER), { seq: 7, message });
     if (isReply(message)) continue; // a reply may have fields that this client does not know
     assertRejected(decodeDatagram(invalidBytes, UIDS, OWN_CLUSTER), message.type);
-    assertRejected(decodeDatagram(named, UIDS), `${message.type} to one that is of no cluster`);
+    assertRejected(decodeDatagram(named, UIDS), `${message.type} to a receiver without a cluster`);
   }
 });
 
@@ -220,7 +224,8 @@ test('every message between servers says whether its sender has a state on its d
 });
 
 test('a server of another cluster is rejected, and the reason says how the two differ', () => {
-  const [plain, masters] = ['A B C with a store', 'A B C with leases with a store'];
+  const plain = 'A B C with a store';
+  const masters = 'A B C with leases with a store';
   const noName = /^invalid cluster: expected "A B C", got /;
   const wrongNames = ['', 'a b c', 'A B C ', 'A,B,C', 'A B C\u001b[2J', '__proto__', 'A B C\n'];
   const rows: readonly (readonly [theirs: string, ours: string, why: string])[] = [
@@ -258,7 +263,7 @@ test('a server of another cluster is rejected, and the reason says how the two d
   });
 });
 
-test('the highest number in a message is found, wherever it is', () => {
+test('highestNumberIn returns the highest proposal number in any field of a message', () => {
   const { prepare, promise, nack, accept } = SAMPLES;
   const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
   const high = id(9, 'C');
@@ -274,7 +279,7 @@ test('the highest number in a message is found, wherever it is', () => {
   for (const [message, number] of numbers) assert.equal(highestNumberIn(message), number);
 });
 
-test('only messages of the expected types are accepted', () => {
+test('message validation accepts only the given message types', () => {
   const types = ['prepare', 'toString'];
   assert.equal(wrongMessage(SAMPLES.prepare, types, UIDS), null);
   const { instanceNumber: _, ...short } = SAMPLES.prepare;
@@ -290,7 +295,7 @@ test('only messages of the expected types are accepted', () => {
   }
 });
 
-test('a missing field is rejected at any depth', () => {
+test('decodeDatagram rejects a missing field at any depth', () => {
   for (const message of EVERY_SAMPLE) {
     for (const path of pathsOf(message)) {
       if (path.length > 1 && TABLES_OF_SERVERS.includes(path[0] ?? '')) continue;
@@ -309,7 +314,7 @@ function without(record: object, [name = '', ...rest]: readonly string[]): objec
   return Object.fromEntries(entries);
 }
 
-test('an additional field is rejected at any depth, whatever its name', () => {
+test('decodeDatagram rejects an unknown field at any depth, whatever its name', () => {
   const names = ['extra', '__proto__', 'constructor', 'toString', 'hasOwnProperty', '', 'seq '];
   for (const message of EVERY_SAMPLE.filter((message) => !isReply(message))) {
     const text = JSON.stringify({ seq: 1, ...message });
@@ -331,7 +336,8 @@ test('a reply with unknown fields is accepted, and the fields are dropped', () =
       assert.deepEqual(decodeText(text), { seq: 1, message }, text);
     }
   }
-  const [{ reign, log }, { members }] = [status_report, members_report];
+  const { reign, log } = status_report;
+  const { members } = members_report;
   for (const message of [
     { ...status_report, reign: { ...reign, extra: 1 }, log: { ...log, extra: 1 } },
     { ...members_report, members: { A: { ...members['A'], extra: 1 } } },
@@ -358,7 +364,7 @@ test('replies of the first release are accepted, and its clients can read curren
   assert.ok(status_report.log !== null);
   const log = { ...status_report.log, usedBytes: 1, allowedBytes: 2 };
   assert.deepEqual(firstForm({ ...status_report, log }), status_report);
-  assert.equal(firstForm(chosen), null, 'it is the same');
+  assert.equal(firstForm(chosen), null, 'this reply needs no conversion');
   assert.deepEqual(firstForm({ ...answered, isVersion: true }), answered);
 });
 
@@ -420,7 +426,7 @@ function fieldsAccepting(raw: string): readonly string[] {
   );
 }
 
-/** Words in lines of 100 columns at most. */
+/** Joins words into lines of at most 100 columns. */
 function wrapWords(words: readonly string[], gap: string, indent: string): string {
   const lines = [''];
   for (const word of words) {
@@ -467,7 +473,7 @@ test('the number of requests in a chain and of links in a batch is limited', () 
   }
 });
 
-test('only JSON objects with a type are accepted', () => {
+test('decodeDatagram accepts only JSON objects with a known type', () => {
   const decodeToJson = (text: string) => JSON.stringify(decodeText(text));
   assert.match(decodeToJson('{'), /not JSON/);
   assert.match(decodeToJson('[]'), /expected an object/);
@@ -489,7 +495,7 @@ test('only JSON objects with a type are accepted', () => {
   assert.equal('polluted' in {}, false);
 });
 
-test('bytes that are not UTF-8 are rejected', () => {
+test('decodeDatagram rejects bytes that are not UTF-8', () => {
   const good = encode(JSON.stringify({ seq: 1, ...SAMPLES.propose }));
   const at = new TextDecoder().decode(good).indexOf('hello');
   for (const bytes of [
@@ -593,14 +599,34 @@ function largestMessages(value: string, batch: BatchLink | null = null): readonl
   });
   /** The largest contents of fields, by their names and by the values that they have in samples. */
   const byName: Readonly<Record<string, unknown>> = {
-    ...{ requestId, requests, link: placed, links: [link], text: '"'.repeat(MAX_PART) },
-    ...{ question: linkId('I'), id: linkId('I'), latestUpdateIds: forAll(linkId) },
-    ...{ value, currentValue: value, query: value, found: value, place: value },
-    ...{ proposalValue: link, lastAcceptedValue: link, after: LARGEST_AFTER },
-    ...{ remove: NINE_UIDS, vote: addresses, join: addresses, follow: addresses },
-    ...{ answer: '\0'.repeat(200), why: '\0'.repeat(200), size: 'x'.repeat(200) },
-    ...{ latest: NINE_UIDS.map(() => MAX_NUMBER), heardMs: forAll(() => LONG_MS) },
-    ...{ of: 2 ** 49, offset: 2 ** 49, total: 2 ** 29 },
+    requestId,
+    requests,
+    link: placed,
+    links: [link],
+    text: '"'.repeat(MAX_PART),
+    question: linkId('I'),
+    id: linkId('I'),
+    latestUpdateIds: forAll(linkId),
+    value,
+    currentValue: value,
+    query: value,
+    found: value,
+    place: value,
+    proposalValue: link,
+    lastAcceptedValue: link,
+    after: LARGEST_AFTER,
+    remove: NINE_UIDS,
+    vote: addresses,
+    join: addresses,
+    follow: addresses,
+    answer: '\0'.repeat(200),
+    why: '\0'.repeat(200),
+    size: 'x'.repeat(200),
+    latest: NINE_UIDS.map(() => MAX_NUMBER),
+    heardMs: forAll(() => LONG_MS),
+    of: 2 ** 49,
+    offset: 2 ** 49,
+    total: 2 ** 29,
     clusterName: 'A B C D E F G H I with leases with a store with members',
     members: forAll((uid) => ({ address: addresses[uid], role: 'voting', open: MAX_NUMBER })),
   };

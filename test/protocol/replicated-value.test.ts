@@ -187,13 +187,10 @@ test('every layer passes its calls on to the layers below', () => {
   };
   const link = { update: 'x', id: 'B-00000001-1' };
   assertCallsHooks(() => server.replica.submit('hello'), 'submit', 'pursue', 'drive');
-  assertCallsHooks(
-    () => {
-      const promisedProposalId = { number: 9, uid: 'C' };
-      server.replica.receive('C', { type: 'nack', ...round(), promisedProposalId });
-    },
-    ...['preempted'],
-  );
+  assertCallsHooks(() => {
+    const promisedProposalId = { number: 9, uid: 'C' };
+    server.replica.receive('C', { type: 'nack', ...round(), promisedProposalId });
+  }, 'preempted');
   const choose = (id: string) => {
     const { instanceNumber } = server.replica;
     const proposalId = { number: 10, uid: 'B' };
@@ -209,7 +206,10 @@ test('every layer passes its calls on to the layers below', () => {
       const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
       server.replica.receive('B', { type: 'promise', ...round(), ...nothingAccepted });
     },
-    ...['heard', 'drive', 'nextLink', 'rested'],
+    'heard',
+    'drive',
+    'nextLink',
+    'rested',
   );
 });
 

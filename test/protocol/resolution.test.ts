@@ -23,7 +23,7 @@ function startServer(replicaClass: ReplicaClass = PlainReplica): OneReplica {
   return server;
 }
 
-/** C refuses the latest question of A. Returns how long A then waits. */
+/** Makes C refuse A's latest prepare. Returns how long A then waits. */
 function refuse(server: OneReplica): number {
   const { proposalId, instanceNumber } = server.lastSent('prepare');
   const promisedProposalId = { number: proposalId.number + 1, uid: 'C' };
@@ -31,7 +31,7 @@ function refuse(server: OneReplica): number {
   return server.decisions.filter((decision) => decision.event === 'backoff').at(-1)?.delayMs ?? -1;
 }
 
-/** A hears that a link is chosen in its open instance. */
+/** Makes A learn that a link is chosen in its open instance. */
 function advance(server: OneReplica, proposalValue = LINK): void {
   const { instanceNumber } = server.replica;
   const proposalId = { number: 1_000, uid: 'B' };

@@ -70,7 +70,8 @@ function rejoined(uid: Uid, votesFrom: number): Server {
 
 suite('StorageIdCheck', () => {
   test('drops a known peer under another id, also after a restart', () => {
-    const [a, b] = [new Server('A'), new Server('B')];
+    const a = new Server('A');
+    const b = new Server('B');
     assert.equal(a.receive(b), 'counts');
     a.restart();
     b.restart();
@@ -85,15 +86,17 @@ suite('StorageIdCheck', () => {
     assert.equal(new Server('B').receive(a), 'stops');
   });
 
-  test('learns the ids of servers that it has never heard from its peers', () => {
-    const [a, c] = [new Server('A'), new Server('C')];
+  test('learns from its peers the ids of servers that have never contacted it', () => {
+    const a = new Server('A');
+    const c = new Server('C');
     a.receive(new Server('B'));
     c.receive(a);
     assert.equal(c.receive(new Server('B')), 'drops');
   });
 
-  test('keeps two servers apart that have counted different states of a third', () => {
-    const [a, c] = [new Server('A'), new Server('C')];
+  test('drops messages between two servers that have recorded different ids for a third', () => {
+    const a = new Server('A');
+    const c = new Server('C');
     a.receive(new Server('B'));
     c.receive(new Server('B'));
     assert.deepEqual([a.receive(c), c.receive(a)], ['drops', 'drops']);
@@ -102,13 +105,15 @@ suite('StorageIdCheck', () => {
   });
 
   test('records nothing from a sender whose address belongs to another server', () => {
-    const [a, b] = [new Server('A'), new Server('B')];
+    const a = new Server('A');
+    const b = new Server('B');
     assert.match(a.check.admit('C', b.check.claim(), 'promise')?.why ?? '', /it is B/);
     assert.deepEqual([a.receive(new Server('C')), a.receive(b)], ['counts', 'counts']);
   });
 
   test('writes to disk only when it learns something', () => {
-    const [a, b] = [new Server('A'), new Server('B')];
+    const a = new Server('A');
+    const b = new Server('B');
     a.receive(b);
     b.receive(a);
     const saves = [a.saves, b.saves];
@@ -118,8 +123,9 @@ suite('StorageIdCheck', () => {
     assert.equal(a.check.claim(), a.check.claim());
   });
 
-  test('binds a server without a state by any message except a poll', () => {
-    const [a, b] = [new Server('A'), new Server('B', { hasState: false })];
+  test('records the id of a server without a state from any message except a poll', () => {
+    const a = new Server('A');
+    const b = new Server('B', { hasState: false });
     a.receive(new Server('B', { hasState: false }), 'sync_request');
     a.receive(new Server('B', { hasState: false }), 'progress');
     assert.equal(a.receive(b, 'sync_request'), 'counts');
@@ -130,7 +136,8 @@ suite('StorageIdCheck', () => {
   });
 
   test('draws a new id if the state is gone and the record is left', () => {
-    const [a, b] = [new Server('A'), new Server('B')];
+    const a = new Server('A');
+    const b = new Server('B');
     a.receive(b);
     b.hasState = false;
     b.restart();
@@ -177,7 +184,8 @@ suite('StorageIdCheck', () => {
   });
 
   test('refuses an empty disk, but not an upgraded state, of a peer that sent no id', () => {
-    const [a, c] = [new Server('A'), new Server('C')];
+    const a = new Server('A');
+    const c = new Server('C');
     a.check.admitWithoutClaim('B', true);
     a.restart();
     const wiped = new Server('B', { servers: 'ABCDE' });
@@ -216,7 +224,9 @@ suite('StorageIdCheck', () => {
       const sent = servers.map(() => [] as ReturnType<StorageIdCheck['claim']>[]);
       const counted = servers.map(() => new Set<string>());
       const play = ([from, to, choice, action]: (typeof before)[number]) => {
-        const [sender, receiver, claims = []] = [servers[from], servers[to], sent[from]];
+        const sender = servers[from];
+        const receiver = servers[to];
+        const claims = sent[from] ?? [];
         if (sender === undefined || receiver === undefined || from === to) return;
         if (action === 'restart') receiver.restart();
         claims.push(sender.check.claim());

@@ -119,7 +119,8 @@ suite('UpdateQueue retires', () => {
     const laterRound = { ...round, instanceNumber: 2, proposalId: { number: 2, uid: 'B' } };
     for (const isChosen of [true, false]) {
       const server = new Harness().request(1);
-      server.replica.receive('B', { ...laterRound, type: 'prepare' }); // for a later instance: buffered
+      // This prepare is for a later instance, so it is buffered.
+      server.replica.receive('B', { ...laterRound, type: 'prepare' });
       server.replica.retire(() => server.replica.stop());
       if (!isChosen) server.nowMs += 1 + WANTED_FOR_MS; // so that it is dropped
       server.replica.receive('B', { type: 'promise', ...round, ...nothingAccepted });
