@@ -29,12 +29,12 @@ export class Bank implements StateMachine {
   whyNoCommand(line: string): string | null {
     const match = matchForm(line, COMMANDS);
     if ('why' in match) return match.why;
-    const [verb, ...others] = match.words;
-    const names = verb === 'open' ? others : others.slice(0, -1);
+    const [verb, ...args] = match.words;
+    const names = verb === 'open' ? args : args.slice(0, -1);
     if (names.some((name) => name === '' || name.length > MAX_NAME_LENGTH)) {
       return `the name of an account has 1 to ${MAX_NAME_LENGTH} characters`;
     }
-    const amount = verb === 'open' ? 1 : wholeNumberOf(others.at(-1) ?? '');
+    const amount = verb === 'open' ? 1 : wholeNumberOf(args.at(-1) ?? '');
     return amount === null || amount < 1 ? 'an amount is a whole number from 1 on' : null;
   }
 
@@ -44,12 +44,12 @@ export class Bank implements StateMachine {
   }
 
   apply(line: string): string {
-    const why = this.whyNoCommand(line);
+    const error = this.whyNoCommand(line);
     const match = matchForm(line, COMMANDS);
-    if (why !== null || 'why' in match) return why ?? '';
-    const [verb, ...others] = match.words;
-    const [first = '', second = ''] = others;
-    const amount = wholeNumberOf(others.at(-1) ?? '') ?? 0;
+    if (error !== null || 'why' in match) return error ?? '';
+    const [verb, ...args] = match.words;
+    const [first = '', second = ''] = args;
+    const amount = wholeNumberOf(args.at(-1) ?? '') ?? 0;
     switch (verb) {
       case 'open':
         return this.#open(first);
@@ -91,11 +91,11 @@ export class Bank implements StateMachine {
 
   /** Sets a balance. All changes go through here, so that the digest and the total stay correct. */
   #set(account: string, balance: number): void {
-    const before = this.#balances.get(account);
-    if (before !== undefined) this.#digest.remove(account, `${before}`);
+    const oldBalance = this.#balances.get(account);
+    if (oldBalance !== undefined) this.#digest.remove(account, `${oldBalance}`);
     this.#balances.set(account, balance);
     this.#digest.add(account, `${balance}`);
-    this.#total += balance - (before ?? 0);
+    this.#total += balance - (oldBalance ?? 0);
   }
 
   #open(account: string): string {
@@ -113,10 +113,10 @@ export class Bank implements StateMachine {
   }
 
   #transfer(from: string, to: string, amount: number): string {
-    const has = this.#balances.get(from);
-    if (has === undefined || !this.#balances.has(to)) return 'there is no such account';
-    if (has < amount) return `it would be overdrawn: it has ${has}`;
-    this.#set(from, has - amount);
+    const balance = this.#balances.get(from);
+    if (balance === undefined || !this.#balances.has(to)) return 'there is no such account';
+    if (balance < amount) return `it would be overdrawn: it has ${balance}`;
+    this.#set(from, balance - amount);
     this.#set(to, (this.#balances.get(to) ?? 0) + amount);
     return 'ok';
   }

@@ -25,12 +25,7 @@ interface ClientEntry {
 }
 
 /** A table entry as it appears in a snapshot. */
-type ClientEntryPiece = readonly [
-  client: string,
-  number: number,
-  instanceNumber: number,
-  answer: string,
-];
+type ClientEntryPiece = readonly [client: string, number, instanceNumber: number, answer: string];
 
 /**
  * The latest request of each client, and its answer. The table is replicated state: servers that
@@ -39,9 +34,9 @@ type ClientEntryPiece = readonly [
 export class Answers {
   readonly #maxClients: number;
   /** The entries by client, least recently active first. */
-  readonly #known = new Map<string, ClientEntry>();
+  readonly #entries = new Map<string, ClientEntry>();
   /** The highest instance number of any evicted request; 0 if none was evicted. */
-  #forgottenUpTo = 0;
+  #evictedUpTo = 0;
   readonly #digest = new PairsDigest();
 
   constructor(maxClients: number) {
@@ -50,12 +45,12 @@ export class Answers {
 
   /** Classifies a request against the table. Only a request that is `'new'` may take effect. */
   standingOf(request: RequestId): Standing {
-    return standingBeside(this.#known.get(partsOf(request).client), this.#forgottenUpTo, request);
+    return standingBeside(this.#entries.get(partsOf(request).client), this.#evictedUpTo, request);
   }
 
   /** Returns the answer to the latest request of the client that sent `request`, if known. */
   answerTo(request: RequestId): string | undefined {
-    return this.#known.get(partsOf(request).client)?.answer;
+    return this.#entries.get(partsOf(request).client)?.answer;
   }
 
   /**
@@ -63,45 +58,46 @@ export class Answers {
    */
   remember(request: RequestId, instanceNumber: number, answer: string): void {
     const { client, number } = partsOf(request);
-    this.#forget(client);
+    this.#remove(client);
     this.#put(client, { number, instanceNumber, answer: compactCopy(answer) });
-    if (this.#known.size <= this.#maxClients) return;
-    for (const [oldest, { instanceNumber: forgotten }] of this.#known) {
-      this.#forget(oldest);
-      return this.#forgetUpTo(forgotten);
+    if (this.#entries.size <= this.#maxClients) return;
+    for (const [oldest, { instanceNumber: evictedInstance }] of this.#entries) {
+      this.#remove(oldest);
+      return this.#setEvictedUpTo(evictedInstance);
     }
   }
 
-  /** Evicts the least recently active clients until at most `most` remain. */
-  forgetAllBut(most: number): void {
-    const count = this.#known.size - most;
+  /** Evicts the least recently active clients until at most `maxClients` remain. */
+  forgetAllBut(maxClients: number): void {
+    const count = this.#entries.size - maxClients;
     if (count <= 0) return;
-    const oldestFirst = [...this.#known].sort(([a, one], [b, other]) => {
-      return one.instanceNumber - other.instanceNumber || (a < b ? -1 : 1);
+    const oldestFirst = [...this.#entries].sort(([clientA, entryA], [clientB, entryB]) => {
+      return entryA.instanceNumber - entryB.instanceNumber || (clientA < clientB ? -1 : 1);
     });
     for (const [client, { instanceNumber }] of oldestFirst.slice(0, count)) {
-      this.#forget(client);
-      this.#forgetUpTo(instanceNumber);
+      this.#remove(client);
+      this.#setEvictedUpTo(instanceNumber);
     }
   }
 
   /** Returns a copy of the table as snapshot pieces (JSON data). */
   snapshot(): Iterable<unknown> {
-    const known = [...this.#known].map(
+    const pieces = [...this.#entries].map(
       ([client, { number, instanceNumber, answer }]): ClientEntryPiece => {
         return [client, number, instanceNumber, answer];
       },
     );
-    return [this.#forgottenUpTo, ...known];
+    return [this.#evictedUpTo, ...pieces];
   }
 
   /** Adds one snapshot piece. Throws, and changes nothing, if the piece is invalid. */
   restore(piece: unknown): void {
-    if (isNonNegativeInteger(piece)) return this.#forgetUpTo(piece);
+    if (isNonNegativeInteger(piece)) return this.#setEvictedUpTo(piece);
     if (!isClientEntryPiece(piece))
       throw new Error('invalid client table entry: expected [client, number, instance, answer]');
     const [client, number, instanceNumber, answer] = piece;
-    if (this.#known.has(client)) throw new Error('the client table has two entries for one client');
+    if (this.#entries.has(client))
+      throw new Error('the client table has two entries for one client');
     this.#put(client, { number, instanceNumber, answer });
   }
 
@@ -110,25 +106,25 @@ export class Answers {
     return this.#digest.toString();
   }
 
-  #put(client: string, answered: ClientEntry): void {
-    this.#known.set(client, answered);
-    this.#digest.add(client, digestTextOf(answered));
+  #put(client: string, entry: ClientEntry): void {
+    this.#entries.set(client, entry);
+    this.#digest.add(client, formatForDigest(entry));
   }
 
-  #forget(client: string): void {
-    const known = this.#known.get(client);
-    if (known !== undefined) this.#digest.remove(client, digestTextOf(known));
-    this.#known.delete(client);
+  #remove(client: string): void {
+    const entry = this.#entries.get(client);
+    if (entry !== undefined) this.#digest.remove(client, formatForDigest(entry));
+    this.#entries.delete(client);
   }
 
-  #forgetUpTo(instanceNumber: number): void {
-    this.#digest.remove('', `${this.#forgottenUpTo}`);
+  #setEvictedUpTo(instanceNumber: number): void {
+    this.#digest.remove('', `${this.#evictedUpTo}`);
     this.#digest.add('', `${instanceNumber}`);
-    this.#forgottenUpTo = instanceNumber;
+    this.#evictedUpTo = instanceNumber;
   }
 }
 
-function digestTextOf({ number, instanceNumber, answer }: ClientEntry): string {
+function formatForDigest({ number, instanceNumber, answer }: ClientEntry): string {
   return `${number} ${instanceNumber} ${answer}`;
 }
 

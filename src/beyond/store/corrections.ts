@@ -37,64 +37,64 @@ const MISTAKES: readonly Mistake[] = [
  * Returns an error message with a suggested fix for an invalid command, or `why` if it has none.
  */
 export function explainCommand(line: string, why: string): string {
-  const verb = verbOf(line);
+  const verb = parseVerb(line);
   if (!Object.hasOwn(QUERIES, verb) || Object.hasOwn(COMMANDS, verb)) {
     return withCorrection(why, line, whyNoCommand);
   }
-  const query = correctionOf(line, whyNoQuery)?.line ?? QUERIES[verb]?.form ?? verb;
+  const query = findCorrection(line, whyNoQuery)?.line ?? QUERIES[verb]?.form ?? verb;
   const reason = `${verb} is a query, not a command: send it with --read`;
-  return withExample(reason, `--read ${forShell(query)}`);
+  return withExample(reason, `--read ${quoteForShell(query)}`);
 }
 
 /** Returns an error message with a suggested fix for an invalid query, or `why` if it has none. */
 export function explainQuery(line: string, why: string): string {
-  const verb = verbOf(line);
-  const command = correctionOf(line, whyNoCommand)?.line;
-  const row = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
+  const verb = parseVerb(line);
+  const command = findCorrection(line, whyNoCommand)?.line;
+  const spec = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
   // `lock` is both a command and a query.
   const isCommand = command !== undefined || !Object.hasOwn(QUERIES, verb);
-  if (row === undefined || row.isOfServers || !isCommand) {
+  if (spec === undefined || spec.isOfServers || !isCommand) {
     return withCorrection(why, line, whyNoQuery);
   }
   const reason = 'it is a command, not a query: send it without --read';
-  return withExample(reason, `${forShell(command ?? row.form)} --wait`);
+  return withExample(reason, `${quoteForShell(command ?? spec.form)} --wait`);
 }
 
-type WhyInvalid = (line: string) => string | null;
+type Validator = (line: string) => string | null;
 
-function withCorrection(why: string, line: string, whyInvalid: WhyInvalid): string {
-  const correction = correctionOf(line, whyInvalid);
+function withCorrection(why: string, line: string, validate: Validator): string {
+  const correction = findCorrection(line, validate);
   return correction === null ? why : withExample(correction.reason ?? why, correction.line);
 }
 
 /** Appends the example to the reason, unless it does not fit: a truncated one would be wrong. */
 function withExample(reason: string, example: string): string {
-  const both = `${reason}; try: ${example}`;
-  return both.length <= MAX_ANSWER_LENGTH ? both : reason;
+  const message = `${reason}; try: ${example}`;
+  return message.length <= MAX_ANSWER_LENGTH ? message : reason;
 }
 
 /**
  * Applies corrections until the line is valid. Returns it with the reason for the last correction,
  * or null if it stays invalid.
  */
-function correctionOf(
-  wrong: string,
-  whyInvalid: WhyInvalid,
+function findCorrection(
+  invalidLine: string,
+  validate: Validator,
 ): { line: string; reason: string | undefined } | null {
-  let line = wrong;
+  let line = invalidLine;
   for (const { reason, correct } of MISTAKES) {
     line = correct(line);
-    if (whyInvalid(line) === null) return { line, reason };
+    if (validate(line) === null) return { line, reason };
   }
   return null;
 }
 
-function verbOf(line: string): string {
+function parseVerb(line: string): string {
   return /^\s*["']?([a-z]+)(?![^\s"'])/i.exec(line)?.[1]?.toLowerCase() ?? '';
 }
 
 /** Quotes a line as one argument of a POSIX shell. */
-function forShell(line: string): string {
+function quoteForShell(line: string): string {
   return /["$`\\!]/.test(line) ? `'${line.replaceAll("'", "'\\''")}'` : `"${line}"`;
 }
 
@@ -141,15 +141,15 @@ function withQuotedParts(line: string): string {
   const [verb, ...words] = wordsOf(line) ?? [];
   if (verb !== 'all') return line;
   const isUnquoted = PART_VERBS.includes(words[0]?.toLowerCase() ?? '');
-  const parts = isUnquoted ? groupedByVerbs(words) : words;
+  const parts = isUnquoted ? groupByVerbs(words) : words;
   const corrected = parts.map((part) => {
-    const isSimple = ['set', 'delete'].includes(verbOf(part));
-    return (isSimple ? correctionOf(part, whyNoCommand)?.line : null) ?? withLowerCase(part);
+    const isSimple = ['set', 'delete'].includes(parseVerb(part));
+    return (isSimple ? findCorrection(part, whyNoCommand)?.line : null) ?? withLowerCase(part);
   });
   return ['all', ...corrected.map(spelled)].join(' ');
 }
 
-function groupedByVerbs(words: readonly string[]): readonly string[] {
+function groupByVerbs(words: readonly string[]): readonly string[] {
   const parts: string[][] = [];
   for (const word of words) {
     if (PART_VERBS.includes(word.toLowerCase())) parts.push([]);

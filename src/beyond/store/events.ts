@@ -46,10 +46,10 @@ export const DECISIONS = {
   },
 };
 
-type Decided = EventsOf<typeof DECISIONS>;
+type StoreEvents = EventsOf<typeof DECISIONS>;
 declare module '../../wire/decisions.ts' {
-  interface Decisions extends Decided {}
+  interface Decisions extends StoreEvents {}
 }
 
-export type StoreEvent = Decided['apply' | 'snapshot'];
-export type MembersEvent = Decided['members'];
+export type StoreEvent = StoreEvents['apply' | 'snapshot'];
+export type MembersEvent = StoreEvents['members'];

@@ -31,13 +31,13 @@ export class IncomingSnapshot<State extends NewState = NewState> {
   #savedParts = 0;
 
   /** Takes the part length and the total from `first`. The caller must still pass it to `add`. */
-  constructor(from: Uid, first: SnapshotChunk, state: State, names: KnownServers) {
+  constructor(from: Uid, first: SnapshotChunk, state: State, knownServers: KnownServers) {
     this.from = from;
     this.instanceNumber = first.instanceNumber;
     this.state = state;
     this.total = first.total;
     this.#partLength = this.#requestedUntil = first.text.length;
-    this.#reader = new SnapshotReader(names, state);
+    this.#reader = new SnapshotReader(knownServers, state);
   }
 
   /** The number of characters parsed so far. */

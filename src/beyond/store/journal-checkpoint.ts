@@ -22,48 +22,50 @@ type Deferred = readonly [path: readonly string[], value: object];
 /** Yields the contents of the lines of a checkpoint. All but the last one have `isPart`. */
 export function* checkpointLines(state: object, pieceBytes: number): Generator<object, void> {
   const deferred: Deferred[] = [];
-  let line: object = { state: headOf(state, [], pieceBytes / BYTES_PER_ENTRY, deferred) };
+  let line: object = { state: stripLargeValues(state, [], pieceBytes / BYTES_PER_ENTRY, deferred) };
   for (const [path, value] of deferred) {
     for (const change of changesToFill(value, pieceBytes / LINES_PER_PIECE)) {
       yield { isPart: true, ...line };
-      line = path.reduceRight((inside, key) => ({ in: { [key]: inside } }), change);
+      line = path.reduceRight((inner, key) => ({ in: { [key]: inner } }), change);
     }
   }
   yield line;
 }
 
 /** Returns the value with its long lists and large records emptied; adds these to `deferred`. */
-function headOf(
+function stripLargeValues(
   value: unknown,
   path: readonly string[],
   maxEntries: number,
   deferred: Deferred[],
 ): unknown {
-  const inside = (key: string | number, one: unknown) =>
-    headOf(one, [...path, `${key}`], maxEntries, deferred);
-  const defer = (whole: object) => {
-    deferred.push([path, whole]);
-    return emptied(whole);
+  const stripChild = (key: string | number, child: unknown) =>
+    stripLargeValues(child, [...path, `${key}`], maxEntries, deferred);
+  const defer = (container: object) => {
+    deferred.push([path, container]);
+    return emptyLike(container);
   };
   if (path.length > 0 && isLarge(value)) return defer(value);
   if (isRecord(value)) {
-    return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, inside(key, one)]));
+    return Object.fromEntries(
+      Object.entries(value).map(([key, child]) => [key, stripChild(key, child)]),
+    );
   }
   if (!Array.isArray(value)) return value;
-  if (value.some((one) => Array.isArray(one) && one.length > maxEntries)) {
-    return value.map((one, index) => (Array.isArray(one) ? inside(index, one) : one));
+  if (value.some((child) => Array.isArray(child) && child.length > maxEntries)) {
+    return value.map((child, index) => (Array.isArray(child) ? stripChild(index, child) : child));
   }
   return value.length + entriesInside(value) <= maxEntries ? value : defer(value);
 }
 
 /** Counts the entries of all lists that are direct elements of `list`. */
 export function entriesInside(list: readonly unknown[]): number {
-  return list.reduce((sum: number, one) => sum + (Array.isArray(one) ? one.length : 0), 0);
+  return list.reduce((sum: number, child) => sum + (Array.isArray(child) ? child.length : 0), 0);
 }
 
 /** Yields the changes that turn an empty list or record into this one. */
-function* changesToFill(whole: object, maxLength: number): Generator<object, void> {
-  const isList = Array.isArray(whole);
+function* changesToFill(container: object, maxLength: number): Generator<object, void> {
+  const isList = Array.isArray(container);
   let batch: [key: string, value: unknown][] = [];
   let length = 0;
   const flush = () => {
@@ -73,9 +75,9 @@ function* changesToFill(whole: object, maxLength: number): Generator<object, voi
     [batch, length] = [[], 0];
     return change;
   };
-  for (const [key, value] of isList ? whole.entries() : Object.entries(whole)) {
+  for (const [key, value] of isList ? container.entries() : Object.entries(container)) {
     const isSplit = isLarge(value);
-    const entry = isSplit ? emptied(value) : value;
+    const entry = isSplit ? emptyLike(value) : value;
     batch.push([`${key}`, entry]);
     length += (isList ? 0 : `${key}`.length) + (JSON.stringify(entry)?.length ?? 0);
     if (isSplit || length >= maxLength) yield flush();
@@ -91,7 +93,7 @@ function isLarge(value: unknown): value is object {
   );
 }
 
-function emptied(value: object): object {
+function emptyLike(value: object): object {
   return Array.isArray(value) ? [] : {};
 }
 

@@ -71,7 +71,7 @@ export class JournalGap extends Error {
   readonly entry: number;
 
   constructor(entry: number) {
-    super(badLine(entry));
+    super(corruptLineMessage(entry));
     this.entry = entry;
   }
 }
@@ -80,10 +80,10 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true });
 /** The byte that ends a line. */
 export const NEWLINE = 10;
-const CHECKSUM = '{"checksum":"';
+const CHECKSUM_PREFIX = '{"checksum":"';
 const CHECKSUM_DIGITS = 8;
 /** The length of a line's prefix, which the checksum does not cover. */
-const HEAD_BYTES = `${CHECKSUM}01234567",`.length;
+const HEAD_BYTES = `${CHECKSUM_PREFIX}01234567",`.length;
 /** The length of V8's longest string, rounded up. No server writes a longer line. */
 const MAX_LINE_LENGTH = 2 ** 29;
 /** A UTF-16 code unit takes up to three bytes in UTF-8. */
@@ -105,11 +105,13 @@ export class Lines {
     this.entry += 1;
     const rest = JSON.stringify(body).slice(1); // drop the `{`; an empty body leaves only `}`
     const comma = rest.length > 1 ? ',' : '';
-    const bytes = encoder.encode(`${CHECKSUM}01234567","entry":${this.entry}${comma}${rest}\n`);
+    const bytes = encoder.encode(
+      `${CHECKSUM_PREFIX}01234567","entry":${this.entry}${comma}${rest}\n`,
+    );
     this.checksum = crc32(bytes.subarray(HEAD_BYTES, -1), this.checksum);
-    const digits = hexOf(this.checksum);
+    const digits = formatChecksum(this.checksum);
     for (let index = 0; index < CHECKSUM_DIGITS; index += 1) {
-      bytes[CHECKSUM.length + index] = digits.charCodeAt(index);
+      bytes[CHECKSUM_PREFIX.length + index] = digits.charCodeAt(index);
     }
     this.bytes += bytes.length;
     return bytes;
@@ -121,35 +123,36 @@ export class Lines {
  * journal meanwhile. Throws a `JournalGap` at a gap, and an `Error` at a corrupt line.
  */
 export function* entriesOf(source: JournalSource): Generator<Entry> {
-  const read = typeof source === 'function' ? source : (at: number) => source.subarray(at);
-  const lines = linesFrom(read, 0);
-  let from = 0;
+  const read =
+    typeof source === 'function' ? source : (position: number) => source.subarray(position);
+  const lines = readLines(read, 0);
+  let lineOffset = 0;
   let checksum = 0;
   let isPart = true;
   let entry = 1;
   for (const bytes of lines) {
     if (entry === 1) checkVersion(parseVersion(bytes));
-    const sound = parseTerminatedLine(bytes, entry, checksum);
-    if (sound === null) {
+    const parsed = parseTerminatedLine(bytes, entry, checksum);
+    if (parsed === null) {
       // The checkpoint was complete before the file was renamed into place, so it cannot be torn.
-      if (isPart) throw new Error(badLine(entry));
+      if (isPart) throw new Error(corruptLineMessage(entry));
       if (isTorn(bytes, lines, entry, checksum)) return;
       // A running server may have written the line since it was read.
-      const [again = bytes] = linesFrom(read, from);
-      if (parseTerminatedLine(again, entry, checksum) !== null) return;
+      const [reread = bytes] = readLines(read, lineOffset);
+      if (parseTerminatedLine(reread, entry, checksum) !== null) return;
       const isGap = hasHole(bytes.subarray(0, lengthWithoutPadding(bytes)));
-      throw isGap ? new JournalGap(entry) : new Error(badLine(entry));
+      throw isGap ? new JournalGap(entry) : new Error(corruptLineMessage(entry));
     }
-    from += bytes.length;
-    checksum = sound.checksum;
-    isPart &&= sound.isPart;
-    yield { ...sound, bytes, endsAt: from };
+    lineOffset += bytes.length;
+    checksum = parsed.checksum;
+    isPart &&= parsed.isPart;
+    yield { ...parsed, bytes, endsAt: lineOffset };
     entry += 1;
   }
-  if (isPart && from > 0) throw new Error(`line ${entry} is missing`);
+  if (isPart && lineOffset > 0) throw new Error(`line ${entry} is missing`);
 }
 
-function badLine(entry: number): string {
+function corruptLineMessage(entry: number): string {
   return `line ${entry} is corrupt`;
 }
 
@@ -157,12 +160,12 @@ function badLine(entry: number): string {
  * Yields the lines from this byte offset on, each with its newline. The last line may lack one. A
  * line longer than `MAX_LINE_BYTES` is yielded in fragments.
  */
-function* linesFrom(read: ReadChunk, offset: number): Generator<Uint8Array> {
+function* readLines(read: ReadChunk, offset: number): Generator<Uint8Array> {
   let parts: Uint8Array[] = [];
   let length = 0;
-  let at = offset;
-  for (let chunk = read(at); chunk.length > 0; chunk = read(at)) {
-    at += chunk.length;
+  let position = offset;
+  for (let chunk = read(position); chunk.length > 0; chunk = read(position)) {
+    position += chunk.length;
     while (chunk.length > 0) {
       const newline = chunk.indexOf(NEWLINE);
       const part = newline < 0 ? chunk : chunk.subarray(0, newline + 1);
@@ -180,13 +183,13 @@ function* linesFrom(read: ReadChunk, offset: number): Generator<Uint8Array> {
 
 /** Concatenates byte arrays. */
 export function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
+  const result = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let position = 0;
   for (const part of parts) {
-    all.set(part, at);
-    at += part.length;
+    result.set(part, position);
+    position += part.length;
   }
-  return all;
+  return result;
 }
 
 /**
@@ -202,11 +205,11 @@ function parseVersion(line: Uint8Array): unknown {
 /** Checks whether a bad line and the lines after it may come from a write that did not finish. */
 function isTorn(
   line: Uint8Array,
-  later: Iterable<Uint8Array>,
+  laterLines: Iterable<Uint8Array>,
   entry: number,
   checksum: number,
 ): boolean {
-  for (const bytes of later) if (lengthWithoutPadding(bytes) > 0) return false;
+  for (const bytes of laterLines) if (lengthWithoutPadding(bytes) > 0) return false;
   if (line.at(-1) === NEWLINE) return hasHole(line);
   // No interrupted write leaves a complete line followed by a byte other than a newline.
   return (
@@ -223,8 +226,12 @@ export function lengthWithoutPadding(bytes: Uint8Array): number {
 }
 
 /** Parses a line with its newline. Returns null if it has none, or is damaged. */
-function parseTerminatedLine(line: Uint8Array, entry: number, before: number): ParsedLine | null {
-  return line.at(-1) === NEWLINE ? parseLine(line.subarray(0, -1), entry, before) : null;
+function parseTerminatedLine(
+  line: Uint8Array,
+  entry: number,
+  previousChecksum: number,
+): ParsedLine | null {
+  return line.at(-1) === NEWLINE ? parseLine(line.subarray(0, -1), entry, previousChecksum) : null;
 }
 
 /** Detects unwritten space in a line. A single zero in the middle may be a bit flip instead. */
@@ -232,13 +239,13 @@ function hasHole(line: Uint8Array): boolean {
   return line[0] === 0 || line.some((byte, index) => byte === 0 && line[index + 1] === 0);
 }
 
-/** Parses a line without its newline. `before` is the previous checksum. Null if it is damaged. */
-function parseLine(line: Uint8Array, entry: number, before: number): ParsedLine | null {
+/** Parses a line without its newline. `previousChecksum` is the previous checksum. Null if it is damaged. */
+function parseLine(line: Uint8Array, entry: number, previousChecksum: number): ParsedLine | null {
   const rest = line.subarray(HEAD_BYTES);
-  const checksum = crc32(rest, before);
+  const checksum = crc32(rest, previousChecksum);
   try {
     const text = decoder.decode(line);
-    if (!text.startsWith(`${CHECKSUM}${hexOf(checksum)}",`)) return null;
+    if (!text.startsWith(`${CHECKSUM_PREFIX}${formatChecksum(checksum)}",`)) return null;
     const { checksum: _, entry: number, state, isPart = false, ...change } = JSON.parse(text);
     return number === entry ? { entry, state, change, isPart, checksum } : null;
   } catch {
@@ -248,9 +255,9 @@ function parseLine(line: Uint8Array, entry: number, before: number): ParsedLine 
 
 // Checksums.
 
-/** Computes CRC-32, as in zip files, continuing from the checksum `before`. */
-function crc32(bytes: Uint8Array, before: number): number {
-  let crc = ~before;
+/** Computes CRC-32, as in zip files, continuing from the checksum `previousChecksum`. */
+function crc32(bytes: Uint8Array, previousChecksum: number): number {
+  let crc = ~previousChecksum;
   for (let index = 0; index < bytes.length; index += 1) {
     crc = (CRC_TABLE[(crc ^ (bytes[index] ?? 0)) & 0xff] ?? 0) ^ (crc >>> 8);
   }
@@ -263,6 +270,6 @@ const CRC_TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-function hexOf(checksum: number): string {
+function formatChecksum(checksum: number): string {
   return checksum.toString(16).padStart(CHECKSUM_DIGITS, '0');
 }

@@ -44,7 +44,7 @@ interface Deadline extends Expiry {
 export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
   return class LockExpiry extends Base {
     /** The locks for which the deadlines were last computed. */
-    #known: Tree<Lock> = null;
+    #lastSeenLocks: Tree<Lock> = null;
     /** The deadline of each lock, by name. */
     #deadlines = new Map<string, Deadline>();
     #timer: Timer | null = null;
@@ -75,16 +75,17 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
      */
     #updateDeadlines(): void {
       const { locks } = this;
-      if (locks === this.#known) return;
-      this.#known = locks;
+      if (locks === this.#lastSeenLocks) return;
+      this.#lastSeenLocks = locks;
       const nowMs = this.environment.clock.now();
-      const before = this.#deadlines;
+      const oldDeadlines = this.#deadlines;
       this.#deadlines = new Map();
       for (const [name, { since, forMs }] of entriesFrom(locks)) {
-        const known = before.get(name);
+        const previous = oldDeadlines.get(name);
         const waitMs = forMs + this.environment.random() * STAGGER_MS;
-        const due = known?.since === since ? known : { name, since, atMs: nowMs + waitMs };
-        this.#deadlines.set(name, due);
+        const deadline =
+          previous?.since === since ? previous : { name, since, atMs: nowMs + waitMs };
+        this.#deadlines.set(name, deadline);
       }
       this.#scheduleTimer();
     }
@@ -93,20 +94,20 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
       this.#timer?.cancel();
       if (this.#deadlines.size === 0) return;
       const { clock } = this.environment;
-      const first = Math.min(...[...this.#deadlines.values()].map(({ atMs }) => atMs));
-      this.#timer = clock.after(Math.max(MIN_DELAY_MS, first - clock.now()), () =>
+      const earliestMs = Math.min(...[...this.#deadlines.values()].map(({ atMs }) => atMs));
+      this.#timer = clock.after(Math.max(MIN_DELAY_MS, earliestMs - clock.now()), () =>
         this.#expireOverdue(),
       );
     }
 
     #expireOverdue(): void {
       const nowMs = this.environment.clock.now();
-      const over = [...this.#deadlines.values()].filter(({ atMs }) => atMs <= nowMs);
-      for (const due of over) {
-        this.#deadlines.set(due.name, { ...due, atMs: nowMs + RETRY_MS });
+      const overdue = [...this.#deadlines.values()].filter(({ atMs }) => atMs <= nowMs);
+      for (const deadline of overdue) {
+        this.#deadlines.set(deadline.name, { ...deadline, atMs: nowMs + RETRY_MS });
       }
       this.#scheduleTimer();
-      for (const due of over) this.endLock(due);
+      for (const deadline of overdue) this.endLock(deadline);
     }
 
     /** Queues the `expire` command, unless it is already queued or this server may not propose. */

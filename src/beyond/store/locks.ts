@@ -21,7 +21,7 @@ import { type Lock, type PairsDigest, wholeNumberOf, wordsOf } from './state-mac
  * Valid lock and owner names. They are restricted because they appear in answers and environment
  * variables.
  */
-const NAME = /^[!#-~]{1,64}$/;
+const NAME_PATTERN = /^[!#-~]{1,64}$/;
 export const WHY_NO_NAME =
   'the name of a lock, or an owner, has 1 to 64 printable ASCII characters';
 /** The minimum lock duration. A shorter lock would expire before its holder gets the answer. */
@@ -54,26 +54,26 @@ export class Locks {
    * owner that already holds the lock gets the same token again.
    */
   take(name: string, owner: string, forMs: number, instanceNumber: number): string {
-    const held = valueIn(this.#held, name);
-    if (held !== undefined && held.owner !== owner) return heldBy(held);
-    if (held === undefined && sizeOf(this.#held) >= MOST_LOCKS) {
+    const lock = valueIn(this.#held, name);
+    if (lock !== undefined && lock.owner !== owner) return heldBy(lock);
+    if (lock === undefined && sizeOf(this.#held) >= MOST_LOCKS) {
       return result('manyLocks', { count: MOST_LOCKS });
     }
-    const token = held?.token ?? instanceNumber;
+    const token = lock?.token ?? instanceNumber;
     this.#replace(name, { owner: compactCopy(owner), token, since: instanceNumber, forMs });
     return result('token', { token });
   }
 
   /** Restarts the duration of a lock, keeping its owner and token. */
   renew(name: string, forMs: number, instanceNumber: number): string {
-    const held = valueIn(this.#held, name);
-    if (held === undefined) return NOT_HELD;
-    this.#replace(name, { ...held, since: instanceNumber, forMs });
+    const lock = valueIn(this.#held, name);
+    if (lock === undefined) return NOT_HELD;
+    this.#replace(name, { ...lock, since: instanceNumber, forMs });
     return result('done');
   }
 
   end(name: string): string {
-    this.#drop(name);
+    this.#remove(name);
     return result('done');
   }
 
@@ -83,59 +83,59 @@ export class Locks {
    * Otherwise one batch could release the lock and acquire it again with the same token.
    */
   whyNotHeld(name: string, token: number, instanceNumber: number): string | null {
-    const held = valueIn(this.#held, name);
-    if (held === undefined) return NOT_HELD;
-    return held.token === token && token < instanceNumber ? null : heldBy(held);
+    const lock = valueIn(this.#held, name);
+    if (lock === undefined) return NOT_HELD;
+    return lock.token === token && token < instanceNumber ? null : heldBy(lock);
   }
 
   /** Returns null if the lock was last acquired or renewed in `since`; else the failure result. */
   whyNotOver(name: string, since: number): string | null {
-    const held = valueIn(this.#held, name);
-    if (held === undefined) return NOT_HELD;
-    return held.since === since ? null : result('renewed');
+    const lock = valueIn(this.#held, name);
+    if (lock === undefined) return NOT_HELD;
+    return lock.since === since ? null : result('renewed');
   }
 
   /** Answers the `lock` query: returns a description of the holder, or null if there is none. */
   find(name: string): string | null {
-    const held = valueIn(this.#held, name);
-    if (held === undefined) return null;
-    const { owner, token, forMs: ms, since } = held;
+    const lock = valueIn(this.#held, name);
+    if (lock === undefined) return null;
+    const { owner, token, forMs: ms, since } = lock;
     return result('heldFor', { owner, token, ms, since });
   }
 
   /** Returns the current locks as snapshot pieces. Later changes do not affect the result. */
   snapshot(): Iterable<LockPiece> {
-    return piecesOf(this.#held);
+    return toPieces(this.#held);
   }
 
   /** Adds a lock from a snapshot. Throws, and changes nothing, if it is a duplicate. */
-  restore({ lock, ...held }: LockPiece): void {
+  restore({ lock, ...details }: LockPiece): void {
     if (valueIn(this.#held, lock) !== undefined) throw new Error('duplicate lock in the snapshot');
-    this.#put(lock, held);
+    this.#put(lock, details);
   }
 
   #replace(name: string, lock: Lock): void {
-    this.#drop(name);
+    this.#remove(name);
     this.#put(compactCopy(name), lock);
   }
 
   #put(name: string, lock: Lock): void {
     this.#held = withKey(this.#held, name, lock);
-    this.#digest.add(name, textOf(lock));
+    this.#digest.add(name, formatForDigest(lock));
   }
 
-  #drop(name: string): void {
-    const held = valueIn(this.#held, name);
-    if (held !== undefined) this.#digest.remove(name, textOf(held));
+  #remove(name: string): void {
+    const lock = valueIn(this.#held, name);
+    if (lock !== undefined) this.#digest.remove(name, formatForDigest(lock));
     this.#held = withoutKey(this.#held, name);
   }
 }
 
 /** Validates the words of a lock command. Returns an error message or null. */
 export function whyNoLockCommand(words: readonly string[]): string | null {
-  const [verb, name = '', second = '', ms = ''] = words;
-  if (!isLockName(name) || (verb === 'lock' && !isLockName(second))) return WHY_NO_NAME;
-  if (verb !== 'lock' && !isToken(second)) return WHY_NO_TOKEN;
+  const [verb, name = '', ownerOrToken = '', ms = ''] = words;
+  if (!isLockName(name) || (verb === 'lock' && !isLockName(ownerOrToken))) return WHY_NO_NAME;
+  if (verb !== 'lock' && !isToken(ownerOrToken)) return WHY_NO_TOKEN;
   return verb === 'unlock' ? null : whyNoDuration(ms);
 }
 
@@ -155,7 +155,7 @@ export function whyNoFence(name: string, token: string): string | null {
 
 /** Checks whether a word is a valid lock name or owner name. */
 export function isLockName(word: string): boolean {
-  return NAME.test(word);
+  return NAME_PATTERN.test(word);
 }
 
 export function isToken(word: string): boolean {
@@ -164,8 +164,8 @@ export function isToken(word: string): boolean {
 
 /** Parses the token from the answer to a `lock` command; null if the lock was not granted. */
 export function tokenIn(answer: string): number | null {
-  const found = resultIn(answer);
-  return found?.code === 'token' ? Number(found.data.token) : null;
+  const parsed = resultIn(answer);
+  return parsed?.code === 'token' ? Number(parsed.data.token) : null;
 }
 
 /** Parses the holder from the answer to a command or query; null if it names none. */
@@ -176,9 +176,9 @@ export function holderIn(answer: string): Pick<Lock, 'owner' | 'token'> | null {
 }
 
 /** Parses the answer to a `lock` query; null if it describes no lock. */
-export function heldIn(found: string): Lock | null {
-  const holder = holderIn(found);
-  const { ms, since } = resultIn(found)?.data ?? {};
+export function heldIn(answer: string): Lock | null {
+  const holder = holderIn(answer);
+  const { ms, since } = resultIn(answer)?.data ?? {};
   return holder === null || ms === undefined
     ? null
     : { ...holder, forMs: Number(ms), since: Number(since) };
@@ -198,8 +198,8 @@ export function expiryLine({ name, since }: Expiry): string {
 /** Parses an `expire` command. Returns null for any other line. */
 export function expiryIn(line: string): Expiry | null {
   if (!line.startsWith('expire ')) return null;
-  const [, name = '', since = '', ...others] = wordsOf(line) ?? [];
-  if (others.length > 0 || !isLockName(name) || !isToken(since)) return null;
+  const [, name = '', since = '', ...extra] = wordsOf(line) ?? [];
+  if (extra.length > 0 || !isLockName(name) || !isToken(since)) return null;
   return { name, since: Number(since) };
 }
 
@@ -210,20 +210,22 @@ function heldBy({ owner, token }: Lock): string {
 /** A lock in a snapshot. */
 export type LockPiece = Lock & { readonly lock: string };
 
-function* piecesOf(held: Tree<Lock>): Generator<LockPiece> {
-  for (const [lock, is] of entriesFrom(held)) yield { lock, ...is };
+function* toPieces(locks: Tree<Lock>): Generator<LockPiece> {
+  for (const [lock, details] of entriesFrom(locks)) yield { lock, ...details };
 }
 
 /** Checks whether a snapshot piece is a valid lock. */
 export function isLockPiece(piece: unknown): piece is LockPiece {
   if (typeof piece !== 'object' || piece === null || !('lock' in piece)) return false;
-  const { lock, owner, token, since, forMs, ...others } = piece as Record<keyof LockPiece, unknown>;
-  const isNamed = [lock, owner].every((name) => typeof name === 'string' && isLockName(name));
-  const isCounted = [token, since, forMs].every((it) => Number.isSafeInteger(it) && Number(it) > 0);
-  return isNamed && isCounted && Object.keys(others).length === 0;
+  const { lock, owner, token, since, forMs, ...extra } = piece as Record<keyof LockPiece, unknown>;
+  const hasValidNames = [lock, owner].every((name) => typeof name === 'string' && isLockName(name));
+  const hasValidNumbers = [token, since, forMs].every(
+    (value) => Number.isSafeInteger(value) && Number(value) > 0,
+  );
+  return hasValidNames && hasValidNumbers && Object.keys(extra).length === 0;
 }
 
 /** Returns a lock's input to the digest. It cannot equal a key's, which begins with a version. */
-function textOf({ owner, token, since, forMs }: Lock): string {
+function formatForDigest({ owner, token, since, forMs }: Lock): string {
   return `lock ${owner} ${token} ${since} ${forMs}`;
 }

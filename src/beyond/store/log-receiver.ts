@@ -32,22 +32,22 @@ const ATTEMPTS_PER_PEER = 3;
 /** The progress of catching up. */
 interface CatchUpProgress {
   /** The open instance of the most recent sender. It is more reliable than `highest`. */
-  readonly senderIsAt: number;
+  readonly senderInstance: number;
   /** When the last useful message arrived. */
-  readonly atMs: number;
+  readonly lastReceivedAtMs: number;
   /** All links before this instance have arrived or are in flight. */
   readonly until: number;
   /** The highest instance that any server has reported as open. */
   readonly highest: number;
   /** Whether a request to a peer was suppressed because a transfer was already in progress. */
-  readonly hasMissedNews: boolean;
+  readonly hasSuppressedRequest: boolean;
 }
 const NO_PROGRESS: CatchUpProgress = {
-  senderIsAt: 1,
-  atMs: Number.NEGATIVE_INFINITY,
+  senderInstance: 1,
+  lastReceivedAtMs: Number.NEGATIVE_INFINITY,
   until: 1,
   highest: 1,
-  hasMissedNews: false,
+  hasSuppressedRequest: false,
 };
 
 /**
@@ -56,11 +56,11 @@ const NO_PROGRESS: CatchUpProgress = {
  */
 export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
   return class LogReceiver extends Base {
-    readonly #reading = new SnapshotReading();
+    readonly #download = new SnapshotReading();
     /** Messages that arrived out of order, by the instance of their first link. */
     readonly #outOfOrder = new Map<number, LinksMessage>();
     /** The number of messages with links since the last save. */
-    #unsaved = 0;
+    #unsavedMessages = 0;
     #progress = NO_PROGRESS;
     #retryTimer: Timer | null = null;
 
@@ -75,12 +75,12 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     }
 
     protected override get kept(): LogOnDisk {
-      const { onDisk: read } = this.#reading;
+      const { onDisk: read } = this.#download;
       return read === null ? super.kept : { ...super.kept, read };
     }
 
     protected override save(): void {
-      this.#unsaved = 0;
+      this.#unsavedMessages = 0;
       super.save();
     }
 
@@ -99,8 +99,8 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     protected override advanced(link: Link | null): void {
       super.advanced(link);
-      const { instanceNumber = 0 } = this.#reading.incoming ?? {};
-      if (!this.isNews(instanceNumber)) this.#reading.end(); // links made the snapshot obsolete
+      const { instanceNumber = 0 } = this.#download.incoming ?? {};
+      if (!this.isNews(instanceNumber)) this.#download.end(); // links made the snapshot obsolete
     }
 
     // Links.
@@ -108,16 +108,21 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #receiveLinks(from: Uid, message: LinksMessage): void {
       if (this.isImplausible(message)) return;
       if (!this.#hasNewLinks(message)) return this.ignore('we have got there already');
-      const { instanceNumber: senderIsAt, first, links, until = first + links.length } = message;
+      const {
+        instanceNumber: senderInstance,
+        first,
+        links,
+        until = first + links.length,
+      } = message;
       this.#progress = {
         ...this.#progress,
-        senderIsAt,
-        atMs: this.environment.clock.now(),
+        senderInstance,
+        lastReceivedAtMs: this.environment.clock.now(),
         until: Math.max(this.#progress.until, until),
-        highest: Math.max(this.#progress.highest, senderIsAt),
+        highest: Math.max(this.#progress.highest, senderInstance),
       };
       if (first > this.instanceNumber) this.#buffer(message);
-      else this.#close(message);
+      else this.#applyLinks(message);
       this.#continueCatchUp(from);
     }
 
@@ -128,19 +133,19 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     }
 
     /** Closes instances with these links, and with any buffered links that follow without a gap. */
-    #close(message: LinksMessage): void {
+    #applyLinks(message: LinksMessage): void {
       const links: Link[] = [];
       for (let next: LinksMessage | undefined = message; next !== undefined; ) {
         links.push(...next.links.slice(this.instanceNumber + links.length - next.first));
-        this.#unsaved += 1;
+        this.#unsavedMessages += 1;
         const open = this.instanceNumber + links.length;
-        next = [...this.#outOfOrder.values()].find((early) => containsInstance(open, early));
+        next = [...this.#outOfOrder.values()].find((buffered) => containsInstance(open, buffered));
       }
       this.close(links);
-      for (const early of this.#outOfOrder.values()) {
-        if (!this.#hasNewLinks(early)) this.#outOfOrder.delete(early.first);
+      for (const buffered of this.#outOfOrder.values()) {
+        if (!this.#hasNewLinks(buffered)) this.#outOfOrder.delete(buffered.first);
       }
-      if (this.#unsaved >= MESSAGES_PER_SAVE) this.save(); // keeps each save short
+      if (this.#unsavedMessages >= MESSAGES_PER_SAVE) this.save(); // keeps each save short
     }
 
     /** Returns whether the message contains links that this server lacks. */
@@ -154,13 +159,13 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       if (this.isImplausible(chunk)) return;
       if (!this.isNews(chunk.instanceNumber)) return this.ignore('we have got there already');
       if (chunk.offset === 0) this.#startDownload(from, chunk);
-      const { incoming } = this.#reading;
-      const step = this.#reading.take(from, chunk);
+      const { incoming } = this.#download;
+      const step = this.#download.take(from, chunk);
       if (step === null || incoming === null) return this.ignore('I am not waiting for this part');
-      this.#progress = { ...this.#progress, atMs: this.environment.clock.now() };
-      if (step.wrong !== undefined) return this.#refuse(from, step.wrong);
+      this.#progress = { ...this.#progress, lastReceivedAtMs: this.environment.clock.now() };
+      if (step.wrong !== undefined) return this.#rejectSnapshot(from, step.wrong);
       if (step.head !== undefined) return this.#install(incoming, step.head.chain);
-      if (this.#reading.isToSave(this.stepLength)) this.save();
+      if (this.#download.isToSave(this.stepLength)) this.save();
       this.#requestParts(incoming);
     }
 
@@ -169,34 +174,35 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
      */
     #startDownload(from: Uid, chunk: SnapshotChunk): void {
       const { instanceNumber, total, text } = chunk;
-      const now = this.#reading.incoming;
-      const isReadingIt = now?.from === from && now.instanceNumber === instanceNumber;
-      if (isReadingIt || (now !== null && now.from !== from) || text.length > total) return;
-      this.#reading.begin(from, chunk, this.newState(), this.knownServers);
-      const senderIsAt = Math.max(this.#progress.senderIsAt, instanceNumber);
+      const current = this.#download.incoming;
+      const isSameSnapshot = current?.from === from && current.instanceNumber === instanceNumber;
+      if (isSameSnapshot || (current !== null && current.from !== from) || text.length > total)
+        return;
+      this.#download.begin(from, chunk, this.newState(), this.knownServers);
+      const senderInstance = Math.max(this.#progress.senderInstance, instanceNumber);
       const highest = Math.max(this.#progress.highest, instanceNumber);
-      this.#progress = { ...this.#progress, senderIsAt, highest };
+      this.#progress = { ...this.#progress, senderInstance, highest };
       this.traceSnapshot('reading', instanceNumber, from, null);
     }
 
     /** Requests as many parts as the window allows, and repeats requests without an answer. */
     #requestParts(incoming: IncomingSnapshot): void {
       const { from, instanceNumber: of } = incoming;
-      const partAt = (offset: number): PeerMessage => {
+      const requestAt = (offset: number): PeerMessage => {
         return { type: 'snapshot_request', instanceNumber: this.instanceNumber, of, offset };
       };
       for (const offset of incoming.askForMore(this.window)) {
-        this.environment.messenger.send([from], partAt(offset));
+        this.environment.messenger.send([from], requestAt(offset));
       }
-      this.#startRetryTimer(from, incoming.missing.map(partAt));
+      this.#startRetryTimer(from, incoming.missing.map(requestAt));
     }
 
     #install(incoming: IncomingSnapshot, chain: ChainState): void {
       const { from, instanceNumber, state } = incoming;
-      if (incoming.isPartlySaved && this.#reading.isToSave(0)) this.save();
+      if (incoming.isPartlySaved && this.#download.isToSave(0)) this.save();
       // Reuse the saved object: the journal diffs by identity, so it will not write the text again.
-      const snapshot = this.#reading.onDisk ?? incoming.soFar;
-      this.#reading.end();
+      const snapshot = this.#download.onDisk ?? incoming.soFar;
+      this.#download.end();
       this.install(snapshot, state, chain);
       this.traceSnapshot('installed', instanceNumber, from, this.stateDigest);
       this.#continueCatchUp(from);
@@ -204,8 +210,8 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     }
 
     /** Handles an invalid snapshot part: reports it, and tries the next peer after a delay. */
-    #refuse(from: Uid, why: string): void {
-      this.#progress = { ...this.#progress, atMs: Number.NEGATIVE_INFINITY }; // ends catch-up
+    #rejectSnapshot(from: Uid, why: string): void {
+      this.#progress = { ...this.#progress, lastReceivedAtMs: Number.NEGATIVE_INFINITY }; // ends catch-up
       this.ignore(`${NOT_BELIEVED}: ${why}`);
       this.#retryTimer?.cancel();
       this.#retryTimer = this.environment.clock.after(RETRY_MS, () => {
@@ -218,7 +224,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     /** Decides what follows received data: finish, ask the same peer for more, or keep waiting. */
     #continueCatchUp(from: Uid): void {
-      if (this.#reading.incoming !== null) return; // a snapshot download has its own retry timer
+      if (this.#download.incoming !== null) return; // a snapshot download has its own retry timer
       this.#retryTimer?.cancel();
       if (!this.isNews(this.#progress.highest)) return this.#sendSuppressedRequest(from);
       if (this.instanceNumber >= this.#progress.until) return this.#requestLinks(from);
@@ -227,21 +233,21 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     /** Whether a peer that is ahead has sent useful data recently. If not, it may have crashed. */
     protected override get isCatchingUp(): boolean {
-      const { atMs, senderIsAt } = this.#progress;
+      const { lastReceivedAtMs: atMs, senderInstance } = this.#progress;
       const isRecent = this.environment.clock.now() < atMs + RETRY_MS;
-      return isRecent && this.isNews(senderIsAt);
+      return isRecent && this.isNews(senderInstance);
     }
 
     /** Suppresses the request while a transfer is in progress, to avoid fetching links twice. */
     protected override requestFrom(peer: Uid): void {
       if (!this.isCatchingUp) return super.requestFrom(peer);
-      this.#progress = { ...this.#progress, hasMissedNews: true };
+      this.#progress = { ...this.#progress, hasSuppressedRequest: true };
     }
 
     /** Makes up for suppressed requests after a transfer, by asking its sender for newer links. */
     #sendSuppressedRequest(peer: Uid): void {
-      if (this.#progress.hasMissedNews) this.requestFrom(peer);
-      this.#progress = { ...this.#progress, hasMissedNews: false };
+      if (this.#progress.hasSuppressedRequest) this.requestFrom(peer);
+      this.#progress = { ...this.#progress, hasSuppressedRequest: false };
     }
 
     #requestLinks(peer: Uid): void {
@@ -255,15 +261,15 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     }
 
     /** Starts the retry timer, which resends the requests and eventually moves to the next peer. */
-    #startRetryTimer(peer: Uid, questions: readonly PeerMessage[], times = 1): void {
+    #startRetryTimer(peer: Uid, requests: readonly PeerMessage[], attempt = 1): void {
       this.#retryTimer?.cancel();
       this.#retryTimer = this.environment.clock.after(RETRY_MS, () => {
         if (!this.isNews(this.#progress.highest)) return;
-        if (times < ATTEMPTS_PER_PEER) {
-          for (const question of questions) this.environment.messenger.send([peer], question);
-          this.#startRetryTimer(peer, questions, times + 1);
+        if (attempt < ATTEMPTS_PER_PEER) {
+          for (const request of requests) this.environment.messenger.send([peer], request);
+          this.#startRetryTimer(peer, requests, attempt + 1);
         } else {
-          this.#reading.end(); // the sender may be down: start over with the next peer
+          this.#download.end(); // the sender may be down: start over with the next peer
           this.#requestLinks(this.#peerAfter(peer));
         }
         this.pursue(); // resume proposals that were held back during catch-up

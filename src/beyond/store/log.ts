@@ -58,7 +58,7 @@ export const KEEP_LINKS = 10_000;
  * The number of blocks that the kept links are divided into: see `link-list.ts`. The journal writes
  * a block again when it becomes full, so blocks should be short.
  */
-const BLOCKS = 400;
+const BLOCK_COUNT = 400;
 
 /** How many characters of a snapshot are written in one turn: about a millisecond's work. */
 const STEP_LENGTH = 64_000;
@@ -82,9 +82,9 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     /** The links before the open instance, without a gap. */
     #links!: LinkList; // set during `start`
     /** The timer for the next step of writing a snapshot; null if none is being written. */
-    #writing: Timer | null = null;
+    #writeTimer: Timer | null = null;
     /** The saved prefix of the snapshot that is being written; null if there is none. */
-    #written: Snapshot | null = null;
+    #partialSnapshot: Snapshot | null = null;
     #isRunning = false;
 
     /** The number of recent links that compaction keeps, unless they exceed `keepBytes`. */
@@ -112,10 +112,10 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return this.instanceNumber - this.#links.length;
     }
 
-    /** Returns up to `most` links from this instance on; null if the first was compacted away. */
-    linksFrom(instanceNumber: number, most: number): readonly Link[] | null {
+    /** Returns up to `maxCount` links from this instance on; null if the first was compacted away. */
+    linksFrom(instanceNumber: number, maxCount: number): readonly Link[] | null {
       const start = instanceNumber - this.firstKept;
-      return start < 0 ? null : this.#links.slice(start, most);
+      return start < 0 ? null : this.#links.slice(start, maxCount);
     }
 
     /** The latest complete snapshot, which is the one sent to lagging servers. */
@@ -182,30 +182,30 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     override stop(): void {
-      this.#writing?.cancel();
+      this.#writeTimer?.cancel();
       super.stop();
     }
 
     protected override get kept(): LogOnDisk {
       return {
         snapshot: this.#snapshot,
-        ...(this.#written === null ? {} : { written: this.#written }),
+        ...(this.#partialSnapshot === null ? {} : { written: this.#partialSnapshot }),
         first: this.firstKept,
         ...this.#links.kept,
       };
     }
 
     /** Loads the snapshot and replays the links after it. Skips `super`, which knows no log. */
-    protected override restore(kept: unknown): void {
-      if (kept === undefined) {
-        if (this.instanceNumber > 1) throw new MustStop(NOT_OF_A_STORE);
+    protected override restore(saved: unknown): void {
+      if (saved === undefined) {
+        if (this.instanceNumber > 1) throw new MustStop(NOT_A_STORE_MESSAGE);
         this.#links = new LinkList(this.#blockLength);
         const head = { instanceNumber: 1, chain: EMPTY_CHAIN, digest: this.digest };
         const writer = new SnapshotWriter({ head, pieces: this.takeState() }, this.partLength);
         this.#snapshot = writer.write(Number.POSITIVE_INFINITY) as Snapshot;
         return;
       }
-      const { snapshot, first, blocks, links } = this.#validate(kept);
+      const { snapshot, first, blocks, links } = this.#validate(saved);
       const state = this.newState();
       const reader = new SnapshotReader(this.knownServers, state);
       for (const part of snapshot.parts) reader.add(part);
@@ -231,8 +231,8 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 
     /** Replaces the state and the links with this snapshot. */
     protected install(snapshot: Snapshot, state: NewState, chain: ChainState): void {
-      this.#writing?.cancel();
-      this.#writing = this.#written = null;
+      this.#writeTimer?.cancel();
+      this.#writeTimer = this.#partialSnapshot = null;
       state.use();
       this.#snapshot = snapshot;
       this.#links = new LinkList(this.#blockLength);
@@ -250,10 +250,10 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
      * snapshot, so that a few large values do not cause a large state to be rewritten.
      */
     get #isTooLong(): boolean {
-      const times = this.isBeingRead ? 4 : 2;
+      const factor = this.isBeingRead ? 4 : 2;
       const { length, bytes } = this.#links;
-      if (length >= times * this.keepLinks) return true;
-      return bytes >= times * this.#targetBytes;
+      if (length >= factor * this.keepLinks) return true;
+      return bytes >= factor * this.#targetBytes;
     }
 
     get #isFarTooLong(): boolean {
@@ -266,7 +266,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 
     /** Takes a snapshot, which is written in later turns. */
     #startSnapshot(): void {
-      if (this.#writing !== null) return;
+      if (this.#writeTimer !== null) return;
       const { stateDigest } = this;
       this.#scheduleWriteStep(
         new SnapshotWriter(this.takeSnapshot(), this.partLength),
@@ -276,16 +276,16 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 
     #scheduleWriteStep(writer: SnapshotWriter, digest: string): void {
       const bytesBefore = this.#links.bytes;
-      this.#writing = this.environment.clock.after(STEP_PAUSE_MS, () => {
+      this.#writeTimer = this.environment.clock.after(STEP_PAUSE_MS, () => {
         // Large links may arrive faster than normal steps write, and would exhaust the memory.
         const newBytes = this.#isFarTooLong ? this.#links.bytes - bytesBefore : 0;
         const snapshot = writer.write(Math.max(this.stepLength, 2 * newBytes));
-        if (snapshot === null || this.#written !== null) {
-          this.#written = snapshot ?? writer.soFar;
+        if (snapshot === null || this.#partialSnapshot !== null) {
+          this.#partialSnapshot = snapshot ?? writer.soFar;
           this.save();
         }
         if (snapshot === null) return this.#scheduleWriteStep(writer, digest);
-        this.#writing = this.#written = null;
+        this.#writeTimer = this.#partialSnapshot = null;
         this.#compact(snapshot);
         this.traceSnapshot('taken', snapshot.instanceNumber, null, digest);
       });
@@ -296,30 +296,30 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
      */
     #compact(snapshot: Snapshot): void {
       this.#snapshot = snapshot;
-      const since = this.instanceNumber - snapshot.instanceNumber;
-      const few = Math.min(this.keepLinks, this.#links.latestWithin(this.keepBytes));
-      this.#links.forget(this.#links.length - Math.max(few, since));
+      const linksAfterSnapshot = this.instanceNumber - snapshot.instanceNumber;
+      const recentLinks = Math.min(this.keepLinks, this.#links.latestWithin(this.keepBytes));
+      this.#links.forget(this.#links.length - Math.max(recentLinks, linksAfterSnapshot));
     }
 
     get #blockLength(): number {
-      return Math.ceil(this.keepLinks / BLOCKS);
+      return Math.ceil(this.keepLinks / BLOCK_COUNT);
     }
 
     /** Validates a saved log. Throws if it is malformed or does not match the open instance. */
-    #validate(kept: unknown): LogOnDisk {
+    #validate(saved: unknown): LogOnDisk {
       const { knownServers: uids } = this;
-      const { snapshot, first, blocks, links } = isRecord(kept) ? kept : {};
+      const { snapshot, first, blocks, links } = isRecord(saved) ? saved : {};
       const isListOfLinks = (list: unknown) =>
         Array.isArray(list) && list.every((link) => isLink(link, uids));
-      const isWhole =
+      const isValid =
         isSnapshot(snapshot) &&
         Array.isArray(blocks) &&
         [...blocks, links].every(isListOfLinks) &&
         first === this.instanceNumber - [...blocks, links].flat().length &&
         first <= snapshot.instanceNumber &&
         snapshot.instanceNumber <= this.instanceNumber;
-      if (!isWhole) throw new Error('its log is malformed or inconsistent');
-      return kept as LogOnDisk;
+      if (!isValid) throw new Error('its log is malformed or inconsistent');
+      return saved as LogOnDisk;
     }
 
     protected traceSnapshot(
@@ -335,7 +335,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 
 export type Log = InstanceType<ReturnType<typeof Log<Constructor<ReplicatedValue>>>>;
 
-const NOT_OF_A_STORE =
+const NOT_A_STORE_MESSAGE =
   'it was written without --store, so its values are not commands: omit that flag';
 
 export const OF_ANOTHER_INSTANCE = 'the snapshot is not of the announced instance';

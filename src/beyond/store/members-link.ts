@@ -74,8 +74,8 @@ function applyChange(chain: ChainState, link: MembersLink, instanceNumber: numbe
 
 /** Formats the members as text, sorted by name. The text is an input to the chain's digest. */
 export function textOfRoster(members: Roster): string {
-  const all = Object.entries(members).sort(([a], [b]) => Number(a > b) - Number(a < b));
-  return all.map(([uid, { address, role }]) => `${uid} ${role} ${address}`).join(', ');
+  const sorted = Object.entries(members).sort(([a], [b]) => Number(a > b) - Number(a < b));
+  return sorted.map(([uid, { address, role }]) => `${uid} ${role} ${address}`).join(', ');
 }
 
 /** The members, split into voters and non-voters. */

@@ -11,16 +11,16 @@ import {
 } from './messages.ts';
 import { newNameFor } from './new-name.ts';
 
-type After = Pick<MembersLink, 'members' | 'used'>;
+type MemberState = Pick<MembersLink, 'members' | 'used'>;
 
 /** Returns the members after a change, or an error message if the change is not allowed. */
-export function changed(before: After, change: ChangeMessage): After | string {
+export function changed(before: MemberState, change: ChangeMessage): MemberState | string {
   const members = new Map<Uid, Member>(Object.entries(before.members));
   for (const uid of change.remove) {
     if (!members.delete(uid)) return `there is no member ${uid}`;
   }
-  for (const [uid, place] of Object.entries(change.vote)) {
-    const member = voterOf(uid, place, before, change);
+  for (const [uid, newAddress] of Object.entries(change.vote)) {
+    const member = makeVoter(uid, newAddress, before, change);
     if (typeof member === 'string') return member;
     members.set(uid, member);
   }
@@ -29,17 +29,17 @@ export function changed(before: After, change: ChangeMessage): After | string {
     ['passive', change.follow] as const,
   ]) {
     for (const [uid, address] of Object.entries(places)) {
-      const known = members.get(uid);
+      const existing = members.get(uid);
       // A server without state may ask to join again if it was interrupted. Only the chain knows
       // that it has never voted, so the repeated request is allowed, and must be chosen again.
-      const isSame = known?.role === role && known.address === address;
-      const why = isSame ? null : whyNotNew(uid, address, before.used);
+      const isSame = existing?.role === role && existing.address === address;
+      const why = isSame ? null : validateNewMember(uid, address, before.used);
       if (why !== null) return why;
       members.set(uid, { address: address ?? '', role });
     }
   }
   const used = [...new Set([...before.used, ...members.keys()])];
-  const why = whyNot(members, used, before.members);
+  const why = validateMembers(members, used, before.members);
   return why ?? { members: Object.fromEntries(members), used };
 }
 
@@ -48,16 +48,16 @@ export function changed(before: After, change: ChangeMessage): After | string {
  * join or follow, which must be chosen even if the server is already a member.
  */
 export function isAlreadySo(
-  { members, used }: After,
+  { members, used }: MemberState,
   { remove, vote, join, follow }: Omit<MembersChange, 'isForced'>,
 ): boolean {
   if (Object.keys({ ...join, ...follow }).length > 0) return false;
-  const isGone = (uid: Uid) => used.includes(uid) && !(uid in members);
+  const isRemoved = (uid: Uid) => used.includes(uid) && !(uid in members);
   return (
-    remove.every(isGone) &&
-    Object.entries(vote).every(([uid, place]) => {
+    remove.every(isRemoved) &&
+    Object.entries(vote).every(([uid, newAddress]) => {
       const member = members[uid];
-      return member?.role === 'voting' && (place === null || place === member.address);
+      return member?.role === 'voting' && (newAddress === null || newAddress === member.address);
     })
   );
 }
@@ -66,38 +66,39 @@ export function isAlreadySo(
  * Returns the member entry for a server that is to vote, or an error message. A joining server is
  * promoted, a voter may change its address, and an unknown server is added only if forced.
  */
-function voterOf(
+function makeVoter(
   uid: Uid,
   address: string | null,
-  { members, used }: After,
+  { members, used }: MemberState,
   { isForced }: ChangeMessage,
 ): Member | string {
-  const known = members[uid];
-  if (known === undefined) {
+  const existing = members[uid];
+  if (existing === undefined) {
     // An address is required only if forced. Otherwise the server supplies it when it joins.
-    const place = isForced ? address : '';
-    const why = whyNotNew(uid, place, used);
+    const newAddress = isForced ? address : '';
+    const why = validateNewMember(uid, newAddress, used);
     if (why !== null) return why;
     if (isForced) return { address: address ?? '', role: 'voting' };
     return `${uid} has not joined: start it with --join first`;
   }
-  const hasMoved = address !== null && address !== known.address;
-  if (known.role === 'voting') return hasMoved ? { ...known, address } : `${uid} votes already`;
-  if (known.role === 'passive') {
+  const hasMoved = address !== null && address !== existing.address;
+  if (existing.role === 'voting')
+    return hasMoved ? { ...existing, address } : `${uid} votes already`;
+  if (existing.role === 'passive') {
     return `${uid} is passive and can never vote: let it join as ${newNameFor(uid, used)}`;
   }
-  if (hasMoved) return `${uid} is at ${known.address}`;
-  return { ...known, role: 'voting' };
+  if (hasMoved) return `${uid} is at ${existing.address}`;
+  return { ...existing, role: 'voting' };
 }
 
 /** Checks that a new member has an unused name and an address. Returns an error message or null. */
-function whyNotNew(uid: Uid, address: string | null, used: readonly Uid[]): string | null {
+function validateNewMember(uid: Uid, address: string | null, used: readonly Uid[]): string | null {
   if (used.includes(uid))
     return `the name ${uid} was given before: take a new one, like ${newNameFor(uid, used)}`;
   return address === null ? `the address of ${uid} is unknown: use ${uid}=host:port` : null;
 }
 
-function whyNot(
+function validateMembers(
   members: ReadonlyMap<Uid, Member>,
   used: readonly Uid[],
   before: Roster,
@@ -111,9 +112,9 @@ function whyNot(
   for (const [uid, { address }] of members) {
     const owner = owners.get(address);
     if (owner !== undefined) {
-      const [known, other] = owner in before ? [owner, uid] : [uid, owner];
-      const why = `${address} is the address of ${known} already, and cannot be that of ${other}`;
-      return `${why}: if ${known} is gone, remove it first`;
+      const [existing, other] = owner in before ? [owner, uid] : [uid, owner];
+      const why = `${address} is the address of ${existing} already, and cannot be that of ${other}`;
+      return `${why}: if ${existing} is gone, remove it first`;
     }
     owners.set(address, uid);
   }

@@ -14,20 +14,20 @@ import type { Constructor } from '../../replicated-value.ts';
 import type { CatchUp } from '../../sync-strategy.ts';
 import type { Level, LevelRequest } from './messages.ts';
 
-const FRESH_MS = 2_000;
+const MAX_REPORT_AGE_MS = 2_000;
 
 /** The latest answer of a peer, and when it arrived. */
-interface Known {
+interface ProgressReport {
   atMs: number;
   readonly instanceNumber: number;
 }
 
 /** Polls peers for their open instance (`level_request`), and answers such polls (`level`). */
 export function Levels<TBase extends Constructor<ClientAnswers & CatchUp>>(Base: TBase) {
-  return class Levels extends Base {
+  return class PeerProgress extends Base {
     /** The id that matches answers to this server's polls. It is never reused after a restart. */
-    #question: LinkId | null = null;
-    readonly #known = new Map<Uid, Known>();
+    #pollId: LinkId | null = null;
+    readonly #reports = new Map<Uid, ProgressReport>();
 
     override receive(from: Uid, message: PeerMessage): void {
       switch (message.type) {
@@ -54,8 +54,8 @@ export function Levels<TBase extends Constructor<ClientAnswers & CatchUp>>(Base:
     #receiveLevel(from: Uid, message: Level): void {
       if (this.isImplausible(message)) return;
       const { instanceNumber, question } = message;
-      if (question !== this.#question) return this.ignore('this run has not asked that');
-      this.#known.set(from, { instanceNumber, atMs: this.environment.clock.now() });
+      if (question !== this.#pollId) return this.ignore('this run has not asked that');
+      this.#reports.set(from, { instanceNumber, atMs: this.environment.clock.now() });
       if (instanceNumber > this.instanceNumber) this.requestFrom(from);
       this.levelHeard();
     }
@@ -64,9 +64,9 @@ export function Levels<TBase extends Constructor<ClientAnswers & CatchUp>>(Base:
     protected askLevels(uids: readonly Uid[]): void {
       const others = uids.filter((uid) => uid !== this.uid);
       if (others.length === 0) return;
-      this.#question ??= this.newLinkId();
+      this.#pollId ??= this.newLinkId();
       const { instanceNumber } = this;
-      const question = this.#question;
+      const question = this.#pollId;
       this.environment.messenger.send(others, { type: 'level_request', instanceNumber, question });
     }
 
@@ -75,23 +75,26 @@ export function Levels<TBase extends Constructor<ClientAnswers & CatchUp>>(Base:
      * queued for a long time if this process was paused.
      */
     protected forgetLevels(): void {
-      this.#question = null;
-      for (const known of this.#known.values()) known.atMs = Number.NEGATIVE_INFINITY;
+      this.#pollId = null;
+      for (const report of this.#reports.values()) report.atMs = Number.NEGATIVE_INFINITY;
     }
 
     /** Hook: called after a peer has answered a poll. */
     protected levelHeard(): void {}
 
     /** Returns the open instance of `uid`, or null if it has not answered since `sinceMs`. */
-    protected levelOf(uid: Uid, sinceMs = this.environment.clock.now() - FRESH_MS): number | null {
+    protected levelOf(
+      uid: Uid,
+      sinceMs = this.environment.clock.now() - MAX_REPORT_AGE_MS,
+    ): number | null {
       if (uid === this.uid) return this.instanceNumber;
-      const known = this.#known.get(uid);
-      return known !== undefined && known.atMs >= sinceMs ? known.instanceNumber : null;
+      const report = this.#reports.get(uid);
+      return report !== undefined && report.atMs >= sinceMs ? report.instanceNumber : null;
     }
 
     /** Returns whether `uid` last reported an open instance above `since`. True for this server. */
     protected isPast(uid: Uid, since: number): boolean {
-      return uid === this.uid || (this.#known.get(uid)?.instanceNumber ?? 0) > since;
+      return uid === this.uid || (this.#reports.get(uid)?.instanceNumber ?? 0) > since;
     }
   };
 }

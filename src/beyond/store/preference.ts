@@ -20,15 +20,15 @@ import type { MasterLeases } from '../../master-strategy.ts';
 import type { PeerMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 
-const FIRST_PAUSE_MS = 10_000;
+const INITIAL_BACKOFF_MS = 10_000;
 export const LONGEST_PAUSE_MS = 600_000;
 
 /** Hands the lease over to the preferred server. Must be applied above `MasterLeases`. */
 export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: TBase) {
   return class LeaderPreference extends Base {
     #resignedAtMs = Number.NEGATIVE_INFINITY;
-    #pauseMs = FIRST_PAUSE_MS;
-    #isFree = false;
+    #backoffMs = INITIAL_BACKOFF_MS;
+    #isLeaseFree = false;
 
     /** The server that should be master; null if any will do. */
     protected get preferred(): Uid | null {
@@ -39,29 +39,29 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
       super.receive(from, message);
       if (from !== this.preferred || from === this.uid) return;
       // Allow a lag of one: the slowest acceptor answers for an instance that is already closed.
-      const isLevel = message.instanceNumber >= this.instanceNumber - 1;
-      if (isLevel) this.#handOver();
+      const isCaughtUp = message.instanceNumber >= this.instanceNumber - 1;
+      if (isCaughtUp) this.#handOver();
     }
 
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const holder = this.chain.lease?.holder ?? null;
-      if (holder === this.preferred) this.#pauseMs = FIRST_PAUSE_MS;
-      this.#isFree = holder === null;
+      if (holder === this.preferred) this.#backoffMs = INITIAL_BACKOFF_MS;
+      this.#isLeaseFree = holder === null;
     }
 
     protected override pursue(): void {
-      const isOurTurn = this.#isFree && this.preferred === this.uid;
-      this.#isFree = false;
+      const isOurTurn = this.#isLeaseFree && this.preferred === this.uid;
+      this.#isLeaseFree = false;
       if (isOurTurn) this.stand();
       super.pursue();
     }
 
     #handOver(): void {
       const now = this.environment.clock.now();
-      if (!this.isMaster || now - this.#resignedAtMs < this.#pauseMs) return;
+      if (!this.isMaster || now - this.#resignedAtMs < this.#backoffMs) return;
       if (this.#resignedAtMs > Number.NEGATIVE_INFINITY) {
-        this.#pauseMs = Math.min(2 * this.#pauseMs, LONGEST_PAUSE_MS);
+        this.#backoffMs = Math.min(2 * this.#backoffMs, LONGEST_PAUSE_MS);
       }
       this.#resignedAtMs = now;
       const { instanceNumber } = this;

@@ -3,7 +3,7 @@ import type { Refusal } from '../../update-queue.ts';
 import { placesIn, type State } from './commands.ts';
 import { type Form, matchForm, spelled, wholeNumberOf } from './state-machine.ts';
 
-interface Row {
+interface QuerySpec {
   /** The syntax. A query with a KEY or a lock's NAME reads only that; others may read all keys. */
   readonly form: Form;
   /** Returns the answer, or null if the key or lock does not exist. */
@@ -13,7 +13,7 @@ interface Row {
 /** Maximum number of entries in a list. */
 export const MOST_ENTRIES = 1_000;
 
-export const QUERIES: Readonly<Record<string, Row>> = {
+export const QUERIES: Readonly<Record<string, QuerySpec>> = {
   get: {
     form: 'get KEY',
     find: ([, key = ''], { keys }) => keys.get(key)?.value ?? null,
@@ -41,7 +41,7 @@ export const QUERIES: Readonly<Record<string, Row>> = {
 const FORMS = Object.values(QUERIES).map(({ form }) => form);
 
 interface Query {
-  readonly row: Row;
+  readonly spec: QuerySpec;
   readonly words: readonly string[];
 }
 
@@ -55,7 +55,7 @@ function parseQuery(line: string): Query | { readonly why: string } {
   if (verb === 'entries' && (number < 1 || number > MOST_ENTRIES)) {
     return { why: `a limit is a whole number from 1 to ${MOST_ENTRIES}` };
   }
-  return { row: QUERIES[verb] as Row, words };
+  return { spec: QUERIES[verb] as QuerySpec, words };
 }
 
 export function whyNoQuery(line: string): string | null {
@@ -65,14 +65,14 @@ export function whyNoQuery(line: string): string | null {
 
 export function find(line: string, state: State): string | null {
   const query = parseQuery(line);
-  return 'why' in query ? query.why : query.row.find(query.words, state);
+  return 'why' in query ? query.why : query.spec.find(query.words, state);
 }
 
 /** Returns the conflict key of the one key or lock that a query reads; null for other queries. */
 export function placeOf(line: string): string | null {
   const query = parseQuery(line);
   if ('why' in query) return null;
-  return placesIn(query.row.form, query.words)[0] ?? null;
+  return placesIn(query.spec.form, query.words)[0] ?? null;
 }
 
 /** Nearly every query is shorter. Thousands of these may wait, but only a few longer ones. */

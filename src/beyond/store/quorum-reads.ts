@@ -48,7 +48,7 @@ import type { Store } from './store.ts';
 interface QuorumRead {
   readonly client: ClientAddress;
   readonly query: string;
-  readonly askedAtMs: number;
+  readonly requestedAtMs: number;
   /** The voting members when they were asked. */
   readonly voters: readonly Uid[];
   /** The id that matches answers to this read. It is unique, even across restarts. */
@@ -70,15 +70,15 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
       if (message.type !== 'quorum_query') return super.receiveFromClient(client, message);
       const { requestId, query } = message;
-      const known = this.#reads.get(requestId);
-      if (known === undefined && this.#isFull) {
+      const existing = this.#reads.get(requestId);
+      if (existing === undefined && this.#isFull) {
         const why = `${MAX_WAITING} quorum reads are already waiting`;
         return this.refuseClient(client, requestId, { why, master: null });
       }
-      const busy = known === undefined ? whyNoLongQuery(query, this.#reads.size) : null;
-      if (busy !== null) return this.refuseClient(client, requestId, busy);
-      const askedAtMs = this.environment.clock.now();
-      this.#ask(requestId, { ...(known ?? this.#newRead), client, query, askedAtMs });
+      const refusal = existing === undefined ? whyNoLongQuery(query, this.#reads.size) : null;
+      if (refusal !== null) return this.refuseClient(client, requestId, refusal);
+      const requestedAtMs = this.environment.clock.now();
+      this.#pollPeers(requestId, { ...(existing ?? this.#newRead), client, query, requestedAtMs });
       this.#answerIfReady(requestId);
     }
 
@@ -93,7 +93,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       return { question: this.newLinkId(), voters: this.uids, extents };
     }
 
-    #ask(requestId: RequestId, read: QuorumRead): void {
+    #pollPeers(requestId: RequestId, read: QuorumRead): void {
       this.#reads.set(requestId, read);
       const { instanceNumber } = this;
       const { question } = read;
@@ -128,8 +128,8 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       const { question, instanceNumber } = message;
       const requestId = this.#requestIds.get(question) ?? '';
       const read = this.#reads.get(requestId);
-      const isWanted = read?.voters.includes(from) === true && !read.extents.has(from);
-      if (read === undefined || !isWanted) return this.ignore('nobody waits for that any more');
+      const isExpected = read?.voters.includes(from) === true && !read.extents.has(from);
+      if (read === undefined || !isExpected) return this.ignore('nobody waits for that any more');
       const extents = new Map([...read.extents, [from, instanceNumber]]);
       this.#reads.set(requestId, { ...read, extents });
       if (instanceNumber > this.instanceNumber) this.requestFrom(from);
@@ -147,8 +147,8 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     }
 
     #isReady({ extents }: QuorumRead): boolean {
-      const farthest = Math.max(...extents.values());
-      return extents.size >= this.extentsWanted && farthest <= this.instanceNumber;
+      const highestExtent = Math.max(...extents.values());
+      return extents.size >= this.extentsWanted && highestExtent <= this.instanceNumber;
     }
 
     /** Answers the read if this server has caught up with a quorum, so its state is up to date. */
@@ -162,23 +162,23 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     /** Restarts a read after the voters have changed. */
     #restart(requestId: RequestId, read: QuorumRead): void {
       this.#requestIds.delete(read.question);
-      this.#ask(requestId, { ...read, ...this.#newRead });
+      this.#pollPeers(requestId, { ...read, ...this.#newRead });
     }
 
     #answer(requestId: RequestId, read: QuorumRead): void {
       const { client, query } = read;
-      this.#forget(requestId, read);
+      this.#remove(requestId, read);
       this.tellNewest(client, requestId, query);
     }
 
     #dropAbandoned(): void {
       const sinceMs = this.environment.clock.now() - WANTED_FOR_MS;
       for (const [requestId, read] of this.#reads) {
-        if (read.askedAtMs < sinceMs) this.#forget(requestId, read);
+        if (read.requestedAtMs < sinceMs) this.#remove(requestId, read);
       }
     }
 
-    #forget(requestId: RequestId, { question }: QuorumRead): void {
+    #remove(requestId: RequestId, { question }: QuorumRead): void {
       this.#reads.delete(requestId);
       this.#requestIds.delete(question);
     }

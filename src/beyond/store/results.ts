@@ -3,7 +3,7 @@
  *
  * Servers remember the result of each client's latest request. It is replicated state, so all
  * servers must produce the same text, even during a rolling upgrade. **Never change a template in
- * `KEPT`.** New templates may be added for new commands.
+ * `TEMPLATES`.** New templates may be added for new commands.
  *
  * People can read the text as it is. Programs parse it into code and data with `resultIn`, and may
  * word it differently.
@@ -13,7 +13,7 @@
 export const VERSION = '[1-9][0-9]{0,15}(?:\\.[1-9][0-9]{0,15})?';
 
 /** The regular expression for each placeholder in the templates. */
-const DATA = {
+const FIELD_PATTERNS = {
   version: VERSION,
   sum: '-?[0-9]+',
   owner: '[!#-~]+',
@@ -25,7 +25,7 @@ const DATA = {
   why: '.*',
 } as const;
 
-const KEPT = {
+const TEMPLATES = {
   done: 'ok',
   doneAs: 'ok, as {version}',
   sum: '{sum}',
@@ -45,31 +45,33 @@ const KEPT = {
   part: 'part {part}: {why}',
 } as const;
 
-export type Code = keyof typeof KEPT;
-type DataIn<Text extends string> = Text extends `${string}{${infer Name}}${infer Rest}`
-  ? Name | DataIn<Rest>
+export type Code = keyof typeof TEMPLATES;
+type Placeholders<Text extends string> = Text extends `${string}{${infer Name}}${infer Rest}`
+  ? Name | Placeholders<Rest>
   : never;
-type DataOf<Of extends Code> = { readonly [Name in DataIn<(typeof KEPT)[Of]>]: string | number };
+type DataOf<C extends Code> = {
+  readonly [Name in Placeholders<(typeof TEMPLATES)[C]>]: string | number;
+};
 
 /** A parsed result. All data fields are strings. */
 export interface Result {
   readonly code: Code;
-  readonly data: Readonly<Partial<Record<keyof typeof DATA, string>>>;
+  readonly data: Readonly<Partial<Record<keyof typeof FIELD_PATTERNS, string>>>;
 }
 
-const PATTERNS = Object.entries(KEPT).map(([code, text]) => {
-  const pattern = text.replace(/\{(\w+)\}/g, (_, name: keyof typeof DATA) => {
-    return `(?<${name}>${DATA[name]})`;
+const PATTERNS = Object.entries(TEMPLATES).map(([code, text]) => {
+  const pattern = text.replace(/\{(\w+)\}/g, (_, name: keyof typeof FIELD_PATTERNS) => {
+    return `(?<${name}>${FIELD_PATTERNS[name]})`;
   });
   return { code: code as Code, pattern: new RegExp(`^${pattern}$`, 's') };
 });
 
 /** Formats a result as the text that is stored and sent. */
-export function result<Of extends Code>(
-  code: Of,
-  ...[data]: [DataIn<(typeof KEPT)[Of]>] extends [never] ? [] : [DataOf<Of>]
+export function result<C extends Code>(
+  code: C,
+  ...[data]: [Placeholders<(typeof TEMPLATES)[C]>] extends [never] ? [] : [DataOf<C>]
 ): string {
-  return data === undefined ? KEPT[code] : filled(KEPT[code], data);
+  return data === undefined ? TEMPLATES[code] : fillTemplate(TEMPLATES[code], data);
 }
 
 /** Parses a result. Returns null for other texts, such as answers of another state machine. */
@@ -81,6 +83,6 @@ export function resultIn(text: string): Result | null {
   return null;
 }
 
-function filled(text: string, data: Readonly<Record<string, string | number>>): string {
+function fillTemplate(text: string, data: Readonly<Record<string, string | number>>): string {
   return text.replace(/\{(\w+)\}/g, (_, name) => `${data[name]}`);
 }

@@ -12,7 +12,7 @@ import type { NewState, Snapshot, SnapshotHead } from './snapshot.ts';
 /**
  * The outcome of a part: `head` if the snapshot is complete, `wrong` if it is invalid, or neither.
  */
-interface Step {
+interface ChunkOutcome {
   readonly head?: SnapshotHead;
   readonly wrong?: string;
 }
@@ -36,10 +36,10 @@ export class SnapshotReading<State extends NewState = NewState> {
     from: Uid,
     first: SnapshotChunk,
     state: State,
-    names: KnownServers,
+    knownServers: KnownServers,
   ): IncomingSnapshot<State> {
     this.end();
-    this.#incoming = new IncomingSnapshot(from, first, state, names);
+    this.#incoming = new IncomingSnapshot(from, first, state, knownServers);
     return this.#incoming;
   }
 
@@ -48,7 +48,7 @@ export class SnapshotReading<State extends NewState = NewState> {
   }
 
   /** Adds a part. Returns null if it was not requested from that server, or is a duplicate. */
-  take(from: Uid, chunk: SnapshotChunk): Step | null {
+  take(from: Uid, chunk: SnapshotChunk): ChunkOutcome | null {
     const incoming = this.#incoming;
     if (incoming?.from !== from || !incoming.awaits(chunk)) return null;
     try {

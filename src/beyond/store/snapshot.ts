@@ -48,7 +48,7 @@ export interface NewState {
 }
 
 /** The maximum line length: enough for a key and a value with every character escaped. */
-const MAX_LINE = 2 ** 18;
+const MAX_LINE_LENGTH = 2 ** 18;
 
 /** Returns the length of a snapshot's text, in characters. */
 export function lengthOf({ parts }: Snapshot): number {
@@ -81,23 +81,24 @@ export class SnapshotWriter {
     this.#instanceNumber = head.instanceNumber;
     this.#pieces = pieces[Symbol.iterator]();
     this.#partLength = partLength;
-    this.#text = lineOf(head);
+    this.#text = encodeLine(head);
   }
 
   /**
    * Writes about this many characters. Returns the snapshot when it is complete, and null before.
    */
   write(characters: number): Snapshot | null {
-    let isWhole = false;
-    for (let length = 0; length < characters && !isWhole; ) {
+    let isComplete = false;
+    for (let length = 0; length < characters && !isComplete; ) {
       const { value, done } = this.#pieces.next();
-      isWhole = done === true;
-      const line = isWhole ? '' : lineOf(value);
+      isComplete = done === true;
+      const line = isComplete ? '' : encodeLine(value);
       this.#text += line;
       length += line.length;
-      if (this.#text.length >= this.#partLength || isWhole) this.#cut(this.#text, isWhole);
+      if (this.#text.length >= this.#partLength || isComplete)
+        this.#splitIntoParts(this.#text, isComplete);
     }
-    return isWhole ? { instanceNumber: this.#instanceNumber, parts: this.#parts } : null;
+    return isComplete ? { instanceNumber: this.#instanceNumber, parts: this.#parts } : null;
   }
 
   /** The parts that are written so far. */
@@ -105,14 +106,14 @@ export class SnapshotWriter {
     return { instanceNumber: this.#instanceNumber, parts: [...this.#parts] };
   }
 
-  #cut(text: string, isWhole: boolean): void {
+  #splitIntoParts(text: string, isComplete: boolean): void {
     const length = this.#partLength;
     let from = 0;
     for (; from + length <= text.length; from += length) {
       this.#parts.push(compactCopy(text.slice(from, from + length)));
     }
     this.#text = text.slice(from);
-    if (isWhole && this.#text !== '') this.#parts.push(compactCopy(this.#text));
+    if (isComplete && this.#text !== '') this.#parts.push(compactCopy(this.#text));
   }
 }
 
@@ -133,8 +134,9 @@ export class SnapshotReader {
   add(text: string): void {
     const lines = (this.#rest + text).split('\n');
     this.#rest = lines.pop() ?? '';
-    if (this.#rest.length > MAX_LINE) throw new Error('the snapshot has a line that is too long');
-    for (const line of lines) this.#read(parse(line));
+    if (this.#rest.length > MAX_LINE_LENGTH)
+      throw new Error('the snapshot has a line that is too long');
+    for (const line of lines) this.#read(parseLine(line));
   }
 
   /**
@@ -159,8 +161,8 @@ export class SnapshotReader {
 
 /** Combines two digests. */
 export function mixedDigest(a: string, b: string): string {
-  const both = Number.parseInt(a, 16) ^ Number.parseInt(b, 16);
-  return (both >>> 0).toString(16).padStart(8, '0');
+  const combined = Number.parseInt(a, 16) ^ Number.parseInt(b, 16);
+  return (combined >>> 0).toString(16).padStart(8, '0');
 }
 
 /** Checks the shape of a snapshot. Its content is validated when it is parsed. */
@@ -179,14 +181,14 @@ export function isSnapshot(value: unknown): value is Snapshot {
   );
 }
 
-function lineOf(data: unknown): string {
+function encodeLine(data: unknown): string {
   const json = JSON.stringify(data).replaceAll(/[^ -~]/g, (unit) => {
     return `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
   });
   return `${json}\n`;
 }
 
-function parse(line: string): unknown {
+function parseLine(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch {

@@ -31,44 +31,44 @@ export function sizeOf(tree: Tree<unknown>): number {
 
 /** Returns the value of a key; undefined if there is no such key. */
 export function valueIn<Value>(tree: Tree<Value>, key: string): Value | undefined {
-  let at = tree;
-  while (at !== null && at.key !== key) at = key < at.key ? at.left : at.right;
-  return at?.value;
+  let node = tree;
+  while (node !== null && node.key !== key) node = key < node.key ? node.left : node.right;
+  return node?.value;
 }
 
 /** Returns a new map in which `key` has this value. */
 export function withKey<Value>(tree: Tree<Value>, key: string, value: Value): SortedMap<Value> {
-  if (tree === null) return mapOf(key, value, null, null);
+  if (tree === null) return makeNode(key, value, null, null);
   const { left, right } = tree;
-  if (key < tree.key) return balanced(tree, withKey(left, key, value), right);
-  if (key > tree.key) return balanced(tree, left, withKey(right, key, value));
-  return mapOf(key, value, left, right);
+  if (key < tree.key) return rebalance(tree, withKey(left, key, value), right);
+  if (key > tree.key) return rebalance(tree, left, withKey(right, key, value));
+  return makeNode(key, value, left, right);
 }
 
 /** Returns a new map without `key`. */
 export function withoutKey<Value>(tree: Tree<Value>, key: string): Tree<Value> {
   if (tree === null) return null;
   const { left, right } = tree;
-  if (key < tree.key) return balanced(tree, withoutKey(left, key), right);
-  if (key > tree.key) return balanced(tree, left, withoutKey(right, key));
+  if (key < tree.key) return rebalance(tree, withoutKey(left, key), right);
+  if (key > tree.key) return rebalance(tree, left, withoutKey(right, key));
   if (left === null || right === null) return left ?? right;
-  const next = firstOf(right);
-  return balanced(next, left, withoutKey(right, next.key));
+  const next = leftmost(right);
+  return rebalance(next, left, withoutKey(right, next.key));
 }
 
 /** Yields keys and values in order, starting at the first key that is not less than `from`. */
 export function* entriesFrom<Value>(tree: Tree<Value>, from = ''): Generator<[string, Value]> {
-  const later: SortedMap<Value>[] = [];
-  let at = tree;
+  const stack: SortedMap<Value>[] = [];
+  let node = tree;
   for (;;) {
-    while (at !== null) {
-      if (at.key >= from) later.push(at);
-      at = at.key < from ? at.right : at.left;
+    while (node !== null) {
+      if (node.key >= from) stack.push(node);
+      node = node.key < from ? node.right : node.left;
     }
-    const next = later.pop();
+    const next = stack.pop();
     if (next === undefined) return;
     yield [next.key, next.value];
-    at = next.right;
+    node = next.right;
   }
 }
 
@@ -81,16 +81,16 @@ export function countOf(tree: Tree<unknown>, prefix: string): number {
 /** Counts the keys that satisfy a predicate. They must sort before all other keys. */
 function countWhile(tree: Tree<unknown>, matches: (key: string) => boolean): number {
   let count = 0;
-  let at = tree;
-  while (at !== null) {
-    const counts = matches(at.key);
-    if (counts) count += sizeOf(at.left) + 1;
-    at = counts ? at.right : at.left;
+  let node = tree;
+  while (node !== null) {
+    const isMatch = matches(node.key);
+    if (isMatch) count += sizeOf(node.left) + 1;
+    node = isMatch ? node.right : node.left;
   }
   return count;
 }
 
-function mapOf<Value>(
+function makeNode<Value>(
   key: string,
   value: Value,
   left: Tree<Value>,
@@ -100,34 +100,34 @@ function mapOf<Value>(
 }
 
 /** Joins two subtrees under a key after one has gained or lost a key. Rotates if necessary. */
-function balanced<Value>(
+function rebalance<Value>(
   { key, value }: SortedMap<Value>,
   left: Tree<Value>,
   right: Tree<Value>,
 ): SortedMap<Value> {
-  const [lefts, rights] = [sizeOf(left), sizeOf(right)];
-  const isSmall = lefts + rights <= 1;
-  if (!isSmall && right !== null && rights > MAX_SIZE_RATIO * lefts) {
+  const [leftSize, rightSize] = [sizeOf(left), sizeOf(right)];
+  const isSmall = leftSize + rightSize <= 1;
+  if (!isSmall && right !== null && rightSize > MAX_SIZE_RATIO * leftSize) {
     if (right.left === null || sizeOf(right.left) < DOUBLE_ROTATION_RATIO * sizeOf(right.right)) {
-      return mapOf(right.key, right.value, mapOf(key, value, left, right.left), right.right);
+      return makeNode(right.key, right.value, makeNode(key, value, left, right.left), right.right);
     }
     const { left: inner } = right;
-    const outer = mapOf(right.key, right.value, inner.right, right.right);
-    return mapOf(inner.key, inner.value, mapOf(key, value, left, inner.left), outer);
+    const outer = makeNode(right.key, right.value, inner.right, right.right);
+    return makeNode(inner.key, inner.value, makeNode(key, value, left, inner.left), outer);
   }
-  if (!isSmall && left !== null && lefts > MAX_SIZE_RATIO * rights) {
+  if (!isSmall && left !== null && leftSize > MAX_SIZE_RATIO * rightSize) {
     if (left.right === null || sizeOf(left.right) < DOUBLE_ROTATION_RATIO * sizeOf(left.left)) {
-      return mapOf(left.key, left.value, left.left, mapOf(key, value, left.right, right));
+      return makeNode(left.key, left.value, left.left, makeNode(key, value, left.right, right));
     }
     const { right: inner } = left;
-    const outer = mapOf(left.key, left.value, left.left, inner.left);
-    return mapOf(inner.key, inner.value, outer, mapOf(key, value, inner.right, right));
+    const outer = makeNode(left.key, left.value, left.left, inner.left);
+    return makeNode(inner.key, inner.value, outer, makeNode(key, value, inner.right, right));
   }
-  return mapOf(key, value, left, right);
+  return makeNode(key, value, left, right);
 }
 
-function firstOf<Value>(tree: SortedMap<Value>): SortedMap<Value> {
-  let at = tree;
-  while (at.left !== null) at = at.left;
-  return at;
+function leftmost<Value>(tree: SortedMap<Value>): SortedMap<Value> {
+  let node = tree;
+  while (node.left !== null) node = node.left;
+  return node;
 }

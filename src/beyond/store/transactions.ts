@@ -33,23 +33,23 @@ export function partsIn(texts: readonly string[]): readonly (Part | null)[] {
 function parsePart(text: string): Part | null {
   const [verb, key = '', ...rest] = wordsOf(text) ?? [];
   if (verb === 'set' || verb === 'delete') return { line: text, key, isChange: true };
-  const check = (...words: readonly string[]) => ['set', ...words].map(spelled).join(' ');
+  const asSetCommand = (...words: readonly string[]) => ['set', ...words].map(spelled).join(' ');
   if (verb === 'check' && rest.length > 0) {
-    return { line: check(key, '', ...rest), key, isChange: false };
+    return { line: asSetCommand(key, '', ...rest), key, isChange: false };
   }
   if (verb !== 'held') return null;
-  return { line: check('-', '', 'if-token', key, ...rest), key: null, isChange: false };
+  return { line: asSetCommand('-', '', 'if-token', key, ...rest), key: null, isChange: false };
 }
 
 /** Validates the parts of a transaction. Returns an error message or null. */
 export function whyNoTransaction(
   parts: readonly (Part | null)[],
-  whyNoCommand: (line: string) => string | null,
+  validateLine: (line: string) => string | null,
 ): string | null {
   const keys = new Set<string | null>();
   for (const [index, part] of parts.entries()) {
     if (part === null) return inPart(index, 'it is no set, delete, check or held');
-    const why = keys.has(part.key) ? 'an earlier part has this key' : whyNoCommand(part.line);
+    const why = keys.has(part.key) ? 'an earlier part has this key' : validateLine(part.line);
     if (why !== null) return inPart(index, why);
     if (part.key !== null) keys.add(part.key);
   }

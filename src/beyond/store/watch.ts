@@ -44,16 +44,16 @@ export interface Changed {
 export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
   return class Watch extends Base {
     /** The changes by instance, oldest first. Instances without changes are left out. */
-    #kept: (Changed | null)[] = [];
+    #buffer: (Changed | null)[] = [];
     /** The index of the oldest entry that has not been evicted. */
     #first = 0;
     #count = 0;
     #bytes = 0;
     /** All changes since this instance are kept. */
-    #since = 0;
+    #firstInstance = 0;
     /** The instance expected next. Any other one means that the server has jumped. */
-    #next = 0;
-    #changing: Change[] = [];
+    #nextInstance = 0;
+    #currentChanges: Change[] = [];
     readonly #watchers = new Set<() => void>();
 
     /** Maximum number of changes to keep. */
@@ -63,19 +63,19 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
 
     /** The first instance whose changes are still buffered. */
     get watchableFrom(): number {
-      return this.#since;
+      return this.#firstInstance;
     }
 
     /** Returns the first changes in or after this instance; null if there are none yet. */
     changesFrom(instanceNumber: number): Changed | null {
-      let [low, high] = [this.#first, this.#kept.length];
+      let [low, high] = [this.#first, this.#buffer.length];
       while (low < high) {
         const middle = (low + high) >> 1;
-        const isBefore = (this.#kept[middle]?.instanceNumber ?? 0) < instanceNumber;
+        const isBefore = (this.#buffer[middle]?.instanceNumber ?? 0) < instanceNumber;
         if (isBefore) low = middle + 1;
         else high = middle;
       }
-      return this.#kept[low] ?? null;
+      return this.#buffer[low] ?? null;
     }
 
     /**
@@ -88,86 +88,86 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       return this.linksFrom(instanceNumber, 1)?.[0]?.id ?? null;
     }
 
-    /** Calls `look` whenever there may be new changes. Returns a function that unsubscribes. */
-    watch(look: () => void): () => void {
-      this.#watchers.add(look);
-      return () => this.#watchers.delete(look);
+    /** Calls `notify` whenever there may be new changes. Returns a function that unsubscribes. */
+    watch(notify: () => void): () => void {
+      this.#watchers.add(notify);
+      return () => this.#watchers.delete(notify);
     }
 
     override start(): void {
       super.start();
-      if (this.#next === 0) this.#beginAt(this.instanceNumber);
+      if (this.#nextInstance === 0) this.#resetAt(this.instanceNumber);
     }
 
     protected override changed(changes: readonly Change[], link: UpdateLink): void {
       super.changed(changes, link);
-      this.#changing.push(...changes);
+      this.#currentChanges.push(...changes);
     }
 
     protected override apply(link: Link, instanceNumber: number): void {
-      if (instanceNumber !== this.#next) this.#beginAt(instanceNumber);
-      this.#changing = [];
-      const held = this.locks;
+      if (instanceNumber !== this.#nextInstance) this.#resetAt(instanceNumber);
+      this.#currentChanges = [];
+      const locksBefore = this.locks;
       super.apply(link, instanceNumber);
-      this.#next = instanceNumber + 1;
-      const [changes, locks] = [this.#changing, changedLocks(held, this.locks)];
+      this.#nextInstance = instanceNumber + 1;
+      const [changes, locks] = [this.#currentChanges, diffLocks(locksBefore, this.locks)];
       if (changes.length + locks.length > 0) {
-        this.#keep({ instanceNumber, linkId: link.id, changes, locks });
+        this.#append({ instanceNumber, linkId: link.id, changes, locks });
       }
-      for (const look of this.#watchers) look();
+      for (const notify of this.#watchers) notify();
     }
 
     /** Clears the buffer after a jump (`link` is null), because the skipped changes are unknown. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       if (link !== null) return;
-      this.#beginAt(this.instanceNumber);
-      for (const look of this.#watchers) look();
+      this.#resetAt(this.instanceNumber);
+      for (const notify of this.#watchers) notify();
     }
 
-    #beginAt(instanceNumber: number): void {
-      this.#since = this.#next = instanceNumber;
-      this.#kept = [];
+    #resetAt(instanceNumber: number): void {
+      this.#firstInstance = this.#nextInstance = instanceNumber;
+      this.#buffer = [];
       this.#first = this.#count = this.#bytes = 0;
     }
 
-    #keep(changed: Changed): void {
-      this.#kept.push(changed);
-      this.#measure(changed, 1);
+    #append(changed: Changed): void {
+      this.#buffer.push(changed);
+      this.#updateTotals(changed, 1);
       const maxBytes = bytesFor(SHARES.changes, this.environment);
       while (this.#count > this.keepChanges || this.#bytes > maxBytes) {
-        const oldest = this.#kept[this.#first];
+        const oldest = this.#buffer[this.#first];
         if (!oldest) break;
-        this.#kept[this.#first] = null; // frees its values now
+        this.#buffer[this.#first] = null; // frees its values now
         this.#first += 1;
-        this.#measure(oldest, -1);
-        this.#since = oldest.instanceNumber + 1;
+        this.#updateTotals(oldest, -1);
+        this.#firstInstance = oldest.instanceNumber + 1;
       }
       // Remove evicted slots in bulk: `shift` on a long array costs as much as copying it.
-      if (this.#first * COMPACTION_RATIO < this.#kept.length) return;
-      this.#kept = this.#kept.slice(this.#first);
+      if (this.#first * COMPACTION_RATIO < this.#buffer.length) return;
+      this.#buffer = this.#buffer.slice(this.#first);
       this.#first = 0;
     }
 
-    #measure({ changes, locks }: Changed, by: 1 | -1): void {
+    #updateTotals({ changes, locks }: Changed, sign: 1 | -1): void {
       const count = changes.length + locks.length;
-      this.#count += by * count;
-      this.#bytes += by * count * CHANGE_BYTES;
+      this.#count += sign * count;
+      this.#bytes += sign * count * CHANGE_BYTES;
       for (const { key, value } of changes) {
-        this.#bytes += by * (heapBytes(key) + heapBytes(value ?? ''));
+        this.#bytes += sign * (heapBytes(key) + heapBytes(value ?? ''));
       }
     }
   };
 }
 
 /** Returns the locks that were released or acquired. Renewals do not matter to waiting clients. */
-function changedLocks(before: Tree<Lock>, after: Tree<Lock>): readonly LockChange[] {
+function diffLocks(before: Tree<Lock>, after: Tree<Lock>): readonly LockChange[] {
   if (before === after) return [];
-  const changed = (from: Tree<Lock>, to: Tree<Lock>, isHeld: boolean) =>
+  const onlyIn = (from: Tree<Lock>, to: Tree<Lock>, isHeld: boolean) =>
     [...entriesFrom(from)].flatMap(([lock, { owner, token }]): readonly LockChange[] => {
       return valueIn(to, lock)?.token === token ? [] : [{ lock, owner, token, isHeld }];
     });
-  return [...changed(before, after, false), ...changed(after, before, true)];
+  return [...onlyIn(before, after, false), ...onlyIn(after, before, true)];
 }
 
 export type Watch = InstanceType<ReturnType<typeof Watch<Constructor<Store>>>>;

@@ -39,15 +39,15 @@ export function wordsOfMessage(message: Message): Words | null {
     case 'quorum_query':
       return { value: message.query };
     case 'change':
-      return { before: changeWords(message) };
+      return { before: formatChange(message) };
     case 'extent_request':
       return { before: 'it reads by a quorum' };
     case 'extent':
       return { before: 'we must come this far before we answer' };
     case 'links':
-      return { before: linksIn(message) };
+      return { before: formatLinkRange(message) };
     case 'snapshot_chunk':
-      return { before: partOf(message) };
+      return { before: formatChunkProgress(message) };
     default:
       return null;
   }
@@ -57,11 +57,11 @@ export function wordsOfMessage(message: Message): Words | null {
 export function wordsWhenSent(message: PeerMessage): Words | null {
   switch (message.type) {
     case 'links':
-      return { before: `it is behind: ${linksIn(message)}` };
+      return { before: `it is behind: ${formatLinkRange(message)}` };
     case 'snapshot_request':
       return { before: `go on at character ${message.offset}` };
     case 'snapshot_chunk':
-      return { before: `a snapshot: ${partOf(message)}` };
+      return { before: `a snapshot: ${formatChunkProgress(message)}` };
     case 'extent_request':
       return { before: 'where have you accepted nothing yet?' };
     case 'extent':
@@ -104,19 +104,19 @@ export function isOurs(event: { readonly event: string }): event is StoreEvent |
 }
 
 export function sayEvent(event: StoreEvent | MembersEvent): Said {
-  if (event.event === 'apply') return { words: answersOf(event.answers) };
-  return event.event === 'snapshot' ? saySnapshot(event) : sayMembers(event);
+  if (event.event === 'apply') return { words: describeAnswers(event.answers) };
+  return event.event === 'snapshot' ? describeSnapshotEvent(event) : describeMembersEvent(event);
 }
 
 /** Formats the answer to a command, or all answers to a batch. */
-function answersOf(answers: readonly string[]): Words {
+function describeAnswers(answers: readonly string[]): Words {
   const [first = '', ...others] = answers;
   if (others.length === 0) return { before: 'the answer is ', value: first };
   const quoted = answers.map((answer) => JSON.stringify(answer));
   return { before: `${answers.length} answers: ${quoted.join(' ')}` };
 }
 
-function saySnapshot({ what, from }: Extract<StoreEvent, { event: 'snapshot' }>): Said {
+function describeSnapshotEvent({ what, from }: Extract<StoreEvent, { event: 'snapshot' }>): Said {
   switch (what) {
     case 'taken':
       return { words: { before: 'I take a snapshot, and forget old links' } };
@@ -129,19 +129,19 @@ function saySnapshot({ what, from }: Extract<StoreEvent, { event: 'snapshot' }>)
   }
 }
 
-function sayMembers({ what, voters, others }: MembersEvent): Said {
-  const named = nameMembers(voters, others);
+function describeMembersEvent({ what, voters, others }: MembersEvent): Said {
+  const memberList = formatMemberList(voters, others);
   switch (what) {
     case 'changed':
-      return { words: { before: `from here on ${named}` }, mood: 'quorum' };
+      return { words: { before: `from here on ${memberList}` }, mood: 'quorum' };
     case 'overtaken':
       return { words: { before: 'another change came before mine' }, mood: 'trouble' };
     case 'past':
-      return { words: { before: `a quorum of ${named} knows it` } };
+      return { words: { before: `a quorum of ${memberList} knows it` } };
     case 'removed':
       return { words: { before: 'I am no longer a member' }, mood: 'trouble' };
     case 'left':
-      return { words: { before: `${named} can do without me: I end` }, mood: 'quorum' };
+      return { words: { before: `${memberList} can do without me: I end` }, mood: 'quorum' };
   }
 }
 
@@ -162,36 +162,36 @@ function formatBatch({ batch }: BatchLink, format: (link: Link) => string): stri
 
 function formatMembers({ members }: MembersLink): string {
   const isVoter = (uid: Uid) => members[uid]?.role === 'voting';
-  const all = Object.keys(members);
-  return nameMembers(
-    all.filter(isVoter),
-    all.filter((uid) => !isVoter(uid)),
+  const uids = Object.keys(members);
+  return formatMemberList(
+    uids.filter(isVoter),
+    uids.filter((uid) => !isVoter(uid)),
   );
 }
 
 /** Formats the voters, followed by the non-voters in parentheses. */
-function nameMembers(voters: readonly Uid[], others: readonly Uid[]): string {
+function formatMemberList(voters: readonly Uid[], others: readonly Uid[]): string {
   return others.length === 0 ? voters.join(' ') : `${voters.join(' ')} (${others.join(' ')})`;
 }
 
 /** Formats a requested membership change, in the terms of `client.ts`. */
-function changeWords({ remove, vote, join, follow, isForced }: ChangeMessage): string {
-  const all: [string, readonly Uid[]][] = [
+function formatChange({ remove, vote, join, follow, isForced }: ChangeMessage): string {
+  const actions: [string, readonly Uid[]][] = [
     ['remove', remove],
     ['vote', Object.keys(vote)],
     ['join', Object.keys(join)],
     ['follow', Object.keys(follow)],
   ];
-  const parts = all.filter(([, uids]) => uids.length > 0);
-  const words = parts.map(([what, uids]) => `${what} ${uids.join(' ')}`).join(', ');
-  return isForced ? `${words}, level or not` : words;
+  const parts = actions.filter(([, uids]) => uids.length > 0);
+  const text = parts.map(([what, uids]) => `${what} ${uids.join(' ')}`).join(', ');
+  return isForced ? `${text}, level or not` : text;
 }
 
-function linksIn({ first, links }: LinksMessage): string {
+function formatLinkRange({ first, links }: LinksMessage): string {
   return links.length === 1 ? `link ${first}` : `links ${first} to ${first + links.length - 1}`;
 }
 
-function partOf({ offset, text, total }: SnapshotChunk): string {
+function formatChunkProgress({ offset, text, total }: SnapshotChunk): string {
   return `${offset + text.length} of ${total} characters`;
 }
 
