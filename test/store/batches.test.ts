@@ -26,12 +26,12 @@ const UIDS = ['C', 'A', 'B'];
 
 class WithoutBatches extends Store(ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(Logged))))) {}
 
-function clientNamed(n: number): string {
+function clientId(n: number): string {
   return n.toString(16).padStart(16, '0');
 }
 
 /** Server C. It sends prepare as soon as the first command arrives. */
-class Scene extends OneReplica {
+class TestServer extends OneReplica {
   constructor(replicaClass: ReplicaClass = StoreReplica) {
     super(replicaClass, UIDS);
     this.replica.start();
@@ -43,33 +43,33 @@ class Scene extends OneReplica {
   }
 
   request(client: number, number: number, value: string): RequestId {
-    const requestId = `${clientNamed(client)}-1-${number}`;
+    const requestId = `${clientId(client)}-1-${number}`;
     this.replica.receiveFromClient(`client ${client}`, { type: 'request', requestId, value });
     return requestId;
   }
 
   query(client: number, query: string): void {
-    const requestId = `${clientNamed(client)}-1-1`;
-    const asked = { type: 'query', requestId, query, isLocal: false } as const;
-    this.replica.receiveFromClient(`client ${client}`, asked);
+    const requestId = `${clientId(client)}-1-1`;
+    const message = { type: 'query', requestId, query, isLocal: false } as const;
+    this.replica.receiveFromClient(`client ${client}`, message);
   }
 
   /** Delivers a promise from server A. Returns the link that C then proposes. */
-  proposed(): Link {
+  deliverPromise(): Link {
     const { instanceNumber, proposalId } = this.lastSent('prepare');
-    const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
-    this.replica.receive('A', { type: 'promise', instanceNumber, proposalId, ...nothing });
+    const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
+    this.replica.receive('A', { type: 'promise', instanceNumber, proposalId, ...nothingAccepted });
     return this.lastSent('accept').proposalValue;
   }
 
   /** Server A accepts the latest proposal of C, so it is chosen. */
-  accepted(): this {
+  deliverAccepted(): this {
     this.replica.receive('A', { ...this.lastSent('accept'), type: 'accepted' });
     return this;
   }
 
   /** Makes servers A and B accept this value, so that it is chosen. */
-  chosen(proposalValue: Link): this {
+  choose(proposalValue: Link): this {
     const { instanceNumber } = this.replica;
     const round = { instanceNumber, proposalId: { number: 9, uid: 'B' } };
     for (const from of ['A', 'B']) {
@@ -79,21 +79,21 @@ class Scene extends OneReplica {
   }
 
   get answers(): readonly string[] {
-    return this.replies.map((reply) => saidIn(reply));
+    return this.replies.map((reply) => formatReply(reply));
   }
 }
 
-function saidIn(reply: Reply): string {
+function formatReply(reply: Reply): string {
   if (reply.type === 'answered') return reply.answer;
   return reply.type === 'found' ? `found ${reply.found}` : reply.type;
 }
 
 function commandsIn(link: Link): readonly string[] {
-  return singlesOf(link).map((one) => ('update' in one ? one.update : 'a read'));
+  return singlesOf(link).map((single) => ('update' in single ? single.update : 'a read'));
 }
 
 /** Returns a store class whose batches are limited to this many bytes. */
-function storeWith(bytes: number): ReplicaClass {
+function storeWithBatchLimit(bytes: number): ReplicaClass {
   return class extends StoreReplica {
     protected override get batchBytes(): number {
       return bytes;
@@ -103,12 +103,12 @@ function storeWith(bytes: number): ReplicaClass {
 
 suite('A batch contains', () => {
   test('all waiting commands in their order, and a command that waits alone is sent alone', () => {
-    const scene = new Scene().submit('add n 1', 'add n 2', 'add n 3');
-    assert.deepEqual(commandsIn(scene.proposed()), ['add n 1', 'add n 2', 'add n 3']);
-    scene.accepted();
-    assert.equal(scene.replica.waiting, 0);
-    scene.submit('add n 4');
-    const last = scene.proposed();
+    const server = new TestServer().submit('add n 1', 'add n 2', 'add n 3');
+    assert.deepEqual(commandsIn(server.deliverPromise()), ['add n 1', 'add n 2', 'add n 3']);
+    server.deliverAccepted();
+    assert.equal(server.replica.waiting, 0);
+    server.submit('add n 4');
+    const last = server.deliverPromise();
     assert.equal(isBatch(last), false);
     assert.deepEqual(commandsIn(last), ['add n 4']);
   });
@@ -117,156 +117,170 @@ suite('A batch contains', () => {
     const commands = [3, 50, 7, 120, 1, 30, 30, 2].map((n, index) => {
       return `set key${index} ${(n % 2 === 0 ? 'x' : 'é').repeat(n)}`;
     });
-    let alone = 0;
-    for (let most = 1; most <= 900; most += 1) {
-      const scene = new Scene(storeWith(most)).submit(...commands);
-      const left = [...commands];
-      while (left.length > 0) {
-        const link = scene.proposed();
+    let unbatchedCount = 0;
+    for (let maxBytes = 1; maxBytes <= 900; maxBytes += 1) {
+      const server = new TestServer(storeWithBatchLimit(maxBytes)).submit(...commands);
+      const remaining = [...commands];
+      while (remaining.length > 0) {
+        const link = server.deliverPromise();
         const taken = commandsIn(link);
-        assert.deepEqual(left.splice(0, taken.length), taken);
-        if (isBatch(link)) assert.ok(encodedBytes(link.batch) <= most);
-        const next = left[0];
+        assert.deepEqual(remaining.splice(0, taken.length), taken);
+        if (isBatch(link)) assert.ok(encodedBytes(link.batch) <= maxBytes);
+        const next = remaining[0];
         if (next !== undefined) {
-          const ours = isBatch(link) ? link.batch : [link as { update: string; id: string }];
-          const longer = [...ours, { update: next, id: ours[0]?.id ?? '' }];
-          assert.ok(encodedBytes(longer) > most, `${most} bytes: there is room for ${next}`);
+          const proposedLinks = isBatch(link)
+            ? link.batch
+            : [link as { update: string; id: string }];
+          const longer = [...proposedLinks, { update: next, id: proposedLinks[0]?.id ?? '' }];
+          assert.ok(
+            encodedBytes(longer) > maxBytes,
+            `${maxBytes} bytes: there is room for ${next}`,
+          );
         }
-        if (!isBatch(link) && next !== undefined) alone += 1;
-        scene.accepted();
+        if (!isBatch(link) && next !== undefined) unbatchedCount += 1;
+        server.deliverAccepted();
       }
     }
-    assert.ok(alone > 100);
+    assert.ok(unbatchedCount > 100);
   });
 
   test('no more requests than the chain remembers', () => {
-    const scene = new Scene();
-    for (let n = 0; n < MAX_IN_BATCH + 5; n += 1) scene.request(n, 1, 'add n 1');
-    assert.equal(singlesOf(scene.proposed()).length, MAX_IN_BATCH);
-    scene.accepted();
+    const server = new TestServer();
+    for (let n = 0; n < MAX_IN_BATCH + 5; n += 1) server.request(n, 1, 'add n 1');
+    assert.equal(singlesOf(server.deliverPromise()).length, MAX_IN_BATCH);
+    server.deliverAccepted();
     assert.deepEqual(
-      scene.answers,
+      server.answers,
       Array.from({ length: MAX_IN_BATCH }, (_, n) => `${n + 1}`),
     );
-    assert.equal(singlesOf(scene.proposed()).length, 5);
+    assert.equal(singlesOf(server.deliverPromise()).length, 5);
   });
 
   test('only one request of each client, and every request is answered', () => {
-    const scene = new Scene();
-    scene.request(1, 1, 'add n 1');
-    scene.request(2, 1, 'add n 1');
-    scene.request(1, 2, 'add n 1');
-    scene.request(3, 1, 'add n 1');
-    assert.equal(singlesOf(scene.proposed()).length, 2);
-    scene.accepted();
-    assert.equal(singlesOf(scene.proposed()).length, 2);
-    scene.accepted();
-    assert.deepEqual(scene.answers, ['1', '2', '3', '4']);
+    const server = new TestServer();
+    server.request(1, 1, 'add n 1');
+    server.request(2, 1, 'add n 1');
+    server.request(1, 2, 'add n 1');
+    server.request(3, 1, 'add n 1');
+    assert.equal(singlesOf(server.deliverPromise()).length, 2);
+    server.deliverAccepted();
+    assert.equal(singlesOf(server.deliverPromise()).length, 2);
+    server.deliverAccepted();
+    assert.deepEqual(server.answers, ['1', '2', '3', '4']);
   });
 
   test('no command that is already chosen, but the commands that wait behind it', () => {
-    const scene = new Scene().submit('add n 1');
-    const request = scene.request(7, 1, 'add n 10');
-    scene.submit('add n 100');
-    scene.chosen({ update: 'add n 10', id: 'B-00000000-1', request });
-    assert.deepEqual(scene.answers, ['10']);
-    assert.deepEqual(commandsIn(scene.proposed()), ['add n 1', 'add n 100']);
-    scene.accepted();
-    scene.query(9, 'get n');
-    scene.proposed();
-    scene.accepted();
-    assert.equal(scene.answers.at(-1), 'found 111');
+    const server = new TestServer().submit('add n 1');
+    const request = server.request(7, 1, 'add n 10');
+    server.submit('add n 100');
+    server.choose({ update: 'add n 10', id: 'B-00000000-1', request });
+    assert.deepEqual(server.answers, ['10']);
+    assert.deepEqual(commandsIn(server.deliverPromise()), ['add n 1', 'add n 100']);
+    server.deliverAccepted();
+    server.query(9, 'get n');
+    server.deliverPromise();
+    server.deliverAccepted();
+    assert.equal(server.answers.at(-1), 'found 111');
   });
 
   test('the same commands in a second round, even if a client has stopped asking', () => {
-    const scene = new Scene().submit('add n 1');
-    scene.request(7, 1, 'add n 10');
-    const first = scene.proposed();
-    scene.wait(WANTED_FOR_MS + 1);
-    const { instanceNumber, proposalId } = scene.lastSent('accept');
+    const server = new TestServer().submit('add n 1');
+    server.request(7, 1, 'add n 10');
+    const first = server.deliverPromise();
+    server.wait(WANTED_FOR_MS + 1);
+    const { instanceNumber, proposalId } = server.lastSent('accept');
     const promisedProposalId = { number: 5, uid: 'B' };
     for (const from of ['A', 'B']) {
-      scene.replica.receive(from, { type: 'nack', instanceNumber, proposalId, promisedProposalId });
+      server.replica.receive(from, {
+        type: 'nack',
+        instanceNumber,
+        proposalId,
+        promisedProposalId,
+      });
     }
-    scene.wait(10_000);
-    assert.deepEqual(scene.proposed(), first);
-    scene.accepted();
-    assert.equal(scene.replica.waiting, 0);
+    server.wait(10_000);
+    assert.deepEqual(server.deliverPromise(), first);
+    server.deliverAccepted();
+    assert.equal(server.replica.waiting, 0);
   });
 
   test('only as much as can be sent: the size is halved until the batch fits', () => {
-    const longest = 20_000;
+    const maxDatagramBytes = 20_000;
     const value = 'x'.repeat(1_000);
-    const scene = new Scene();
-    const tried: number[] = [];
-    scene.canCarry = (link) => {
-      if (isBatch(link)) tried.push(encodedBytes(link.batch));
-      return isShortEnough(link, longest);
+    const server = new TestServer();
+    const triedSizes: number[] = [];
+    server.canCarry = (link) => {
+      if (isBatch(link)) triedSizes.push(encodedBytes(link.batch));
+      return isShortEnough(link, maxDatagramBytes);
     };
-    for (let n = 0; n < 40; n += 1) scene.submit(`set k${n} ${value}`);
-    const link = scene.proposed();
+    for (let n = 0; n < 40; n += 1) server.submit(`set k${n} ${value}`);
+    const link = server.deliverPromise();
     assert.ok(isBatch(link));
     assert.equal(link.batch.length, 15);
     assert.ok(encodedBytes(link.batch) <= MAX_BATCH_BYTES / 2);
-    assert.ok(tried.some((bytes) => bytes > MAX_BATCH_BYTES / 2));
+    assert.ok(triedSizes.some((bytes) => bytes > MAX_BATCH_BYTES / 2));
 
-    scene.canCarry = (one) => !isBatch(one);
-    scene.accepted();
-    assert.equal(isBatch(scene.proposed()), false);
+    server.canCarry = (candidate) => !isBatch(candidate);
+    server.deliverAccepted();
+    assert.equal(isBatch(server.deliverPromise()), false);
   });
 });
 
 test('a master reads pending requests after one instance before it proposes the next', () => {
-  const scene = new Scene(MasterStoreReplica);
-  const carried = () => commandsIn(scene.lastSent('accept').proposalValue);
-  scene.wait(1_000);
-  scene.proposed();
-  scene.accepted().submit('add n 1');
-  assert.deepEqual(carried(), ['add n 1'], 'a command is proposed at once if the master is idle');
-  scene.submit('add n 2').accepted().submit('add n 3');
-  assert.deepEqual(carried(), ['add n 1']);
-  scene.wait(0);
-  assert.deepEqual(carried(), ['add n 2', 'add n 3']);
-  scene.submit('add n 4').accepted();
-  scene.replica.stop();
-  assert.equal(scene.timers.size, 0);
+  const server = new TestServer(MasterStoreReplica);
+  const proposedCommands = () => commandsIn(server.lastSent('accept').proposalValue);
+  server.wait(1_000);
+  server.deliverPromise();
+  server.deliverAccepted().submit('add n 1');
+  assert.deepEqual(
+    proposedCommands(),
+    ['add n 1'],
+    'a command is proposed at once if the master is idle',
+  );
+  server.submit('add n 2').deliverAccepted().submit('add n 3');
+  assert.deepEqual(proposedCommands(), ['add n 1']);
+  server.wait(0);
+  assert.deepEqual(proposedCommands(), ['add n 2', 'add n 3']);
+  server.submit('add n 4').deliverAccepted();
+  server.replica.stop();
+  assert.equal(server.timers.size, 0);
 });
 
 suite('A waiting client or value', () => {
   test('gets its own answer, for every kind of request', () => {
-    const scene = new Scene().submit('set color blue');
-    scene.request(1, 1, 'swap color blue red');
-    scene.query(2, 'get color');
-    scene.request(3, 1, 'swap color blue green');
-    scene.request(4, 1, 'delete color');
-    assert.equal(singlesOf(scene.proposed()).length, 5);
-    scene.accepted();
-    assert.equal(scene.replica.waiting, 0);
-    assert.deepEqual([...scene.answers].sort(), [
+    const server = new TestServer().submit('set color blue');
+    server.request(1, 1, 'swap color blue red');
+    server.query(2, 'get color');
+    server.request(3, 1, 'swap color blue green');
+    server.request(4, 1, 'delete color');
+    assert.equal(singlesOf(server.deliverPromise()).length, 5);
+    server.deliverAccepted();
+    assert.equal(server.replica.waiting, 0);
+    assert.deepEqual([...server.answers].sort(), [
       'found null',
       'it is something else by now',
       'ok',
       'ok, as 1.2',
     ]);
-    scene.request(3, 1, 'swap color blue green');
-    assert.equal(scene.answers.at(-1), 'it is something else by now');
-    assert.equal(scene.replica.waiting, 0);
+    server.request(3, 1, 'swap color blue green');
+    assert.equal(server.answers.at(-1), 'it is something else by now');
+    assert.equal(server.replica.waiting, 0);
   });
 
   test('is answered if a link from another server carries its request', () => {
-    const scene = new Scene();
-    scene.submit('add n 1', 'add n 2').request(1, 1, 'add n 3');
-    const link = scene.proposed();
-    scene.submit('add n 4');
+    const server = new TestServer();
+    server.submit('add n 1', 'add n 2').request(1, 1, 'add n 3');
+    const link = server.deliverPromise();
+    server.submit('add n 4');
     const links: PeerMessage = { type: 'links', instanceNumber: 2, first: 1, links: [link] };
-    scene.replica.receive('A', links);
-    assert.deepEqual(scene.answers, ['6']);
-    assert.equal(scene.replica.waiting, 1);
+    server.replica.receive('A', links);
+    assert.deepEqual(server.answers, ['6']);
+    assert.equal(server.replica.waiting, 1);
   });
 });
 
 suite('A batch in the chain', () => {
-  const request = (client: number, number: number) => `${clientNamed(client)}-1-${number}`;
+  const request = (client: number, number: number) => `${clientId(client)}-1-${number}`;
   const batch: Link = {
     batch: [
       { update: 'add n 1', id: 'A-00000000-1', request: request(1, 1) },
@@ -279,7 +293,7 @@ suite('A batch in the chain', () => {
     ],
     id: 'A-00000000-8',
   };
-  const again: Link = {
+  const secondBatch: Link = {
     batch: [
       { update: 'add n 64', id: 'B-00000000-1', request: request(3, 1) },
       { update: 'add n 128', id: 'B-00000000-2', request: request(1, 2) },
@@ -289,29 +303,29 @@ suite('A batch in the chain', () => {
 
   test('has the effect of its single links, with many clients and old or repeated requests', () => {
     const random = new Random(7);
-    let one = EMPTY_CHAIN;
-    let each = EMPTY_CHAIN;
+    let batched = EMPTY_CHAIN;
+    let unbatched = EMPTY_CHAIN;
     for (let instanceNumber = 1; instanceNumber <= 200; instanceNumber += 1) {
       const links = Array.from({ length: 2 + random.below(99) }, (_, index): ClientLink => {
         const id = `A-00000000-${100 * instanceNumber + index}`;
         const since = 1 + random.below(instanceNumber);
-        const request = `${clientNamed(random.below(130))}-${since}-${1 + random.below(50)}`;
+        const request = `${clientId(random.below(130))}-${since}-${1 + random.below(50)}`;
         if (random.below(10) === 0) return { read: null, id };
         return random.below(10) === 0 ? { update: id, id } : { update: id, id, request };
       });
-      one = applyLink(one, { batch: links, id: 'A-00000000-1' }, instanceNumber);
-      each = links.reduce((made, link) => applyLink(made, link, instanceNumber), each);
-      assert.deepEqual(one, each);
+      batched = applyLink(batched, { batch: links, id: 'A-00000000-1' }, instanceNumber);
+      unbatched = links.reduce((chain, link) => applyLink(chain, link, instanceNumber), unbatched);
+      assert.deepEqual(batched, unbatched);
     }
-    assert.ok(one.forgottenUpTo > 0);
+    assert.ok(batched.forgottenUpTo > 0);
   });
 
   test('counts each request once, within a batch and across two, on every path to a server', () => {
     const stores = [StoreReplica, WithoutBatches].map((replicaClass) =>
-      new Scene(replicaClass).chosen(batch).chosen(again),
+      new TestServer(replicaClass).choose(batch).choose(secondBatch),
     );
-    const jumped = new Scene();
-    const links = [batch, again];
+    const jumped = new TestServer();
+    const links = [batch, secondBatch];
     jumped.replica.receive('A', { type: 'links', instanceNumber: 3, first: 1, links });
     stores[0]?.replica.stop();
     const restored = new OneReplica(StoreReplica, UIDS, stores[0]?.saved ?? null);
@@ -326,60 +340,67 @@ suite('A batch in the chain', () => {
   });
 
   test('is sent to a lagging server like other links, and alone if it is long', () => {
-    const scene = new Scene();
-    for (let n = 1; n <= 60; n += 1) scene.submit(`set k${n} ${'x'.repeat(200)}`);
-    const long = scene.proposed();
-    scene.accepted().chosen(batch).chosen(again);
-    const asked = (instanceNumber: number) => {
+    const server = new TestServer();
+    for (let n = 1; n <= 60; n += 1) server.submit(`set k${n} ${'x'.repeat(200)}`);
+    const long = server.deliverPromise();
+    server.deliverAccepted().choose(batch).choose(secondBatch);
+    const requestLinksFrom = (instanceNumber: number) => {
       const digest = '01234567';
-      const before = scene.sent.length;
-      scene.replica.receive('A', { type: 'sync_request', instanceNumber, digest });
-      return scene.sent.slice(before).map((told) => told.type === 'links' && told.links);
+      const before = server.sent.length;
+      server.replica.receive('A', { type: 'sync_request', instanceNumber, digest });
+      return server.sent.slice(before).map((message) => message.type === 'links' && message.links);
     };
     assert.ok(isBatch(long) && encodedBytes(long.batch) > MAX_PART);
-    assert.deepEqual(asked(1), [[long], [batch, again]]);
-    assert.deepEqual(asked(2), [[batch, again]]);
+    assert.deepEqual(requestLinksFrom(1), [[long], [batch, secondBatch]]);
+    assert.deepEqual(requestLinksFrom(2), [[batch, secondBatch]]);
   });
 
   test('means the same to a replica without a store, which rejects messages from stores', () => {
-    const one = new OneReplica(PlainReplica, UIDS);
-    one.replica.start();
+    const server = new OneReplica(PlainReplica, UIDS);
+    server.replica.start();
     for (const from of ['A', 'B']) {
       const round = { instanceNumber: 1, proposalId: { number: 2, uid: 'A' } };
-      one.replica.receive(from, { type: 'accepted', ...round, proposalValue: batch });
+      server.replica.receive(from, { type: 'accepted', ...round, proposalValue: batch });
     }
-    assert.equal(one.replica.instanceNumber, 2);
-    assert.deepEqual(one.replica.chain, applyLink(EMPTY_CHAIN, batch, 1));
+    assert.equal(server.replica.instanceNumber, 2);
+    assert.deepEqual(server.replica.chain, applyLink(EMPTY_CHAIN, batch, 1));
 
-    const { cluster } = new Scene().replica;
+    const { cluster } = new TestServer().replica;
     const round = { instanceNumber: 2, proposalId: { number: 2, uid: 'A' } };
     const accept = { type: 'accept', ...round, proposalValue: batch } as const;
-    const decoded = decodeDatagram(encodeDatagram(1, accept, cluster), UIDS, one.replica.cluster);
+    const decoded = decodeDatagram(
+      encodeDatagram(1, accept, cluster),
+      UIDS,
+      server.replica.cluster,
+    );
     const why = 'its cluster is A B C with a store, ours is A B C';
     assert.deepEqual(decoded, { rejected: why, isOtherCluster: true });
   });
 });
 
 test('proposing a request that is already in the chain does no harm, even in a batch', () => {
-  const careless = (Right: ReplicaClass): ReplicaClass =>
-    class Careless extends (Right as typeof SmallStoreReplica) {
+  const withoutDeduplication = (Base: ReplicaClass): ReplicaClass =>
+    class Careless extends (Base as typeof SmallStoreReplica) {
       protected override reasonToDrop(): string | null {
         return null;
       }
     };
-  let inVain = 0;
+  let batchesWithDuplicates = 0;
   for (let seed = 1; seed <= 3; seed += 1) {
     const schedule = drawSchedule(seed, 3, 60, ['loss', 'lateness', 'rushes']);
     const updates = new Map<string, number>();
-    const variant = { leases: false, store: true, broken: careless };
+    const variant = { leases: false, store: true, broken: withoutDeduplication };
     const { violation } = run(schedule, variant, (event) => {
       if (event.event === 'advance' && event.link !== null && isBatch(event.link)) {
-        updates.set(event.server, event.link.batch.filter((one) => 'update' in one).length);
+        updates.set(event.server, event.link.batch.filter((link) => 'update' in link).length);
       } else if (event.event === 'advance') updates.delete(event.server);
       if (event.event !== 'apply') return;
-      if (event.answers.length < (updates.get(event.server) ?? 0)) inVain += 1;
+      if (event.answers.length < (updates.get(event.server) ?? 0)) batchesWithDuplicates += 1;
     });
     assert.equal(violation, null, `seed ${seed}`);
   }
-  assert.ok(inVain > 10, `${inVain} batches with links without effect`);
+  assert.ok(
+    batchesWithDuplicates > 10,
+    `${batchesWithDuplicates} batches with links without effect`,
+  );
 });

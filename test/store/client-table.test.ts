@@ -12,47 +12,48 @@ import type { Link, RequestId } from '../../src/chain.ts';
 import { OneReplica } from '../support/replica-harness.ts';
 
 /** Returns the id of request `number` of a client that started in instance `since`. */
-function requestOf(client: number, since = 1, number = 1): RequestId {
+function makeRequestId(client: number, since = 1, number = 1): RequestId {
   return `${client.toString(16).padStart(16, '0')}-${since}-${number}`;
 }
 
 suite('The client table', () => {
   test('records the latest request of each client, with its instance and its answer', () => {
-    const answers = new Answers(2);
-    answers.remember(requestOf(1, 1, 3), 5, 'five');
-    assert.equal(answers.standingOf(requestOf(1, 1, 3)), 5);
-    assert.equal(answers.standingOf(requestOf(1, 1, 2)), 'overtaken');
-    assert.equal(answers.standingOf(requestOf(1, 1, 4)), 'new');
-    assert.equal(answers.standingOf(requestOf(2)), 'new');
-    assert.equal(answers.answerTo(requestOf(1)), 'five');
-    assert.equal(answers.answerTo(requestOf(2)), undefined);
+    const table = new Answers(2);
+    table.remember(makeRequestId(1, 1, 3), 5, 'five');
+    assert.equal(table.standingOf(makeRequestId(1, 1, 3)), 5);
+    assert.equal(table.standingOf(makeRequestId(1, 1, 2)), 'overtaken');
+    assert.equal(table.standingOf(makeRequestId(1, 1, 4)), 'new');
+    assert.equal(table.standingOf(makeRequestId(2)), 'new');
+    assert.equal(table.answerTo(makeRequestId(1)), 'five');
+    assert.equal(table.answerTo(makeRequestId(2)), undefined);
   });
 
   test('evicts the least recently active client, and does not treat its retry as new', () => {
-    const answers = new Answers(2);
-    answers.remember(requestOf(1), 5, '');
-    answers.remember(requestOf(2), 6, '');
-    answers.remember(requestOf(1, 1, 2), 7, '');
-    answers.remember(requestOf(3), 8, '');
-    assert.equal(answers.standingOf(requestOf(1, 1, 2)), 7);
-    assert.equal(answers.standingOf(requestOf(2)), 'forgotten');
-    assert.equal(answers.standingOf(requestOf(4, 6)), 'forgotten', 'it may have been one of 2');
-    assert.equal(answers.standingOf(requestOf(4, 7)), 'new');
+    const table = new Answers(2);
+    table.remember(makeRequestId(1), 5, '');
+    table.remember(makeRequestId(2), 6, '');
+    table.remember(makeRequestId(1, 1, 2), 7, '');
+    table.remember(makeRequestId(3), 8, '');
+    assert.equal(table.standingOf(makeRequestId(1, 1, 2)), 7);
+    assert.equal(table.standingOf(makeRequestId(2)), 'forgotten');
+    assert.equal(table.standingOf(makeRequestId(4, 6)), 'forgotten', 'it may have been one of 2');
+    assert.equal(table.standingOf(makeRequestId(4, 7)), 'new');
   });
 
   test('has the same digest after a restore from its snapshot', () => {
-    const answers = new Answers(3);
-    const digests = new Set([answers.digest]);
+    const table = new Answers(3);
+    const digests = new Set([table.digest]);
     for (let client = 1; client <= 5; client += 1) {
-      answers.remember(requestOf(client), client + 10, `answer ${client}`);
-      digests.add(answers.digest);
-      const again = new Answers(3);
-      for (const piece of JSON.parse(JSON.stringify([...answers.snapshot()]))) again.restore(piece);
-      assert.equal(again.digest, answers.digest);
+      table.remember(makeRequestId(client), client + 10, `answer ${client}`);
+      digests.add(table.digest);
+      const restored = new Answers(3);
+      for (const piece of JSON.parse(JSON.stringify([...table.snapshot()])))
+        restored.restore(piece);
+      assert.equal(restored.digest, table.digest);
       for (let other = 1; other <= 6; other += 1) {
-        const request = requestOf(other, 11);
-        assert.equal(again.standingOf(request), answers.standingOf(request));
-        assert.equal(again.answerTo(request), answers.answerTo(request));
+        const request = makeRequestId(other, 11);
+        assert.equal(restored.standingOf(request), table.standingOf(request));
+        assert.equal(restored.answerTo(request), table.answerTo(request));
       }
     }
     assert.equal(digests.size, 6);
@@ -65,30 +66,30 @@ suite('The client table', () => {
 });
 
 test('a store remembers 10,000 clients, and evicts the oldest when one more arrives', () => {
-  const one = new OneReplica(StoreReplica, ['C', 'A', 'B']);
-  one.replica.start();
+  const server = new OneReplica(StoreReplica, ['C', 'A', 'B']);
+  server.replica.start();
   /** Returns the link for this instance, which holds the first request of a new client. */
-  const linkOf = (number: number): Link => {
+  const makeLink = (number: number): Link => {
     return {
       update: 'add visits 1',
       id: `A-0123abcd-${number}`,
-      request: requestOf(number, number),
+      request: makeRequestId(number, number),
     };
   };
   const close = (first: number, last: number) => {
-    const links = Array.from({ length: last + 1 - first }, (_, index) => linkOf(first + index));
-    one.replica.receive('A', { type: 'links', instanceNumber: last + 1, first, links });
+    const links = Array.from({ length: last + 1 - first }, (_, index) => makeLink(first + index));
+    server.replica.receive('A', { type: 'links', instanceNumber: last + 1, first, links });
   };
   /** Resends the request of this client. Returns the answer, or the reason for a refusal. */
-  const ask = (client: number) => {
-    const request = { requestId: requestOf(client, client), value: 'add visits 1' };
-    one.replica.receiveFromClient('', { type: 'request', ...request });
-    const reply = one.replies.pop();
+  const retry = (client: number) => {
+    const request = { requestId: makeRequestId(client, client), value: 'add visits 1' };
+    server.replica.receiveFromClient('', { type: 'request', ...request });
+    const reply = server.replies.pop();
     return reply?.type === 'refused' ? reply.why : reply?.type === 'answered' && reply.answer;
   };
   close(1, MAX_ANSWERED_CLIENTS);
-  assert.equal(ask(1), '1');
+  assert.equal(retry(1), '1');
   close(MAX_ANSWERED_CLIENTS + 1, MAX_ANSWERED_CLIENTS + 1);
-  assert.match(`${ask(1)}`, /^too many later requests were chosen: .* no longer known/);
-  assert.equal(ask(2), '2');
+  assert.match(`${retry(1)}`, /^too many later requests were chosen: .* no longer known/);
+  assert.equal(retry(2), '2');
 });

@@ -13,7 +13,7 @@ function suggestionFor(kind: 'command' | 'query', line: string): string | undefi
 }
 
 test('a command with a common mistake is refused with a valid correction', () => {
-  const slips = [
+  const mistakes = [
     ['set color dark blue', 'set color "dark blue"'],
     ['set color dark blue if 17', 'set color "dark blue" if 17'],
     ['set "my color" dark blue if-token job 3', 'set "my color" "dark blue" if-token job 3'],
@@ -32,9 +32,9 @@ test('a command with a common mistake is refused with a valid correction', () =>
     ['all set a 1 delete b', 'all "set a 1" "delete b"'],
     ['all "SET a 1" "Check b if any"', 'all "set a 1" "check b if any"'],
   ] as const;
-  for (const [line, meant] of slips) {
-    assert.equal(suggestionFor('command', line), meant, line);
-    assert.equal(machine.whyNoCommand(meant), null, meant);
+  for (const [line, corrected] of mistakes) {
+    assert.equal(suggestionFor('command', line), corrected, line);
+    assert.equal(machine.whyNoCommand(corrected), null, corrected);
   }
 });
 

@@ -15,8 +15,8 @@ import type { StateFile } from '../../src/shell/storage/state-directory.ts';
 import { type ServerState, STATE_IS_MISSING } from '../../src/state.ts';
 import { CachedDisk, Killed, type Trouble } from '../support/cached-disk.ts';
 
-const WALKS = 60;
-const RUNS_PER_WALK = 12;
+const SCENARIOS = 60;
+const RUNS_PER_SCENARIO = 12;
 const MAX_SAVES = 5;
 /** Longer than a sector, and sized so that most walks compact their journal several times. */
 const MAX_VALUE_LENGTH = 1_800;
@@ -24,101 +24,102 @@ const LIMITS = [2_000, 700] as const;
 const PATH = join('/disk', 'A.journal');
 /** Matches a line with a hole: zeros between its start and its end. */
 const HOLE = /[^\0\n]\0+[^\0]/;
-const TROUBLES: readonly Trouble[] = ['the power is cut', 'it is killed', 'it fails'];
+const FAULT_KINDS: readonly Trouble[] = ['the power is cut', 'it is killed', 'it fails'];
 const ALL_FAULTS = [
   ...['open', 'write', 'fsync', 'fsync directory', 'fdatasync', 'truncate', 'rename', 'remove'],
-].flatMap((call) => TROUBLES.map((trouble) => `${call}: ${trouble}`));
+].flatMap((call) => FAULT_KINDS.map((fault) => `${call}: ${fault}`));
 
-function drawState(instanceNumber: number, luck: Random): ServerState {
-  const currentValue = `${luck.below(1_000)} `.repeat(1 + luck.below(MAX_VALUE_LENGTH / 4));
+function drawState(instanceNumber: number, random: Random): ServerState {
+  const currentValue = `${random.below(1_000)} `.repeat(1 + random.below(MAX_VALUE_LENGTH / 4));
   const state = { ...EMPTY_CHAIN, ...UNTOUCHED, instanceNumber, currentValue, votesFrom: 1 };
   return { ...state, uid: 'A', members: ['A'] };
 }
 
 /** A random sequence of server restarts on one disk, with a fault injected into each run. */
-class Walk {
-  readonly luck: Random;
+class CrashScenario {
+  readonly random: Random;
   readonly disk: CachedDisk;
   readonly #isJournal: boolean;
   /** The latest state that the server may have revealed to others, or null. */
   #revealed: ServerState | null = null;
   /** The state that was being saved when the last server ended. It may be on the disk as well. */
-  #tried: ServerState | null = null;
+  #attempted: ServerState | null = null;
 
   constructor(seed: number, isJournal = true) {
     this.#isJournal = isJournal;
-    this.luck = new Random(seed, 'walk');
-    this.disk = new CachedDisk(this.luck);
+    this.random = new Random(seed, 'walk');
+    this.disk = new CachedDisk(this.random);
   }
 
-  live(): void {
-    const { luck, disk } = this;
+  runUntilFault(): void {
+    const { random, disk } = this;
     // Loading makes few system calls, but about half of the faults should hit it.
-    const trouble = luck.pick(TROUBLES);
-    disk.disturb(trouble, luck.below(luck.chance(0.5) ? 4 : 4 * MAX_SAVES));
+    const fault = random.pick(FAULT_KINDS);
+    disk.disturb(fault, random.below(random.chance(0.5) ? 4 : 4 * MAX_SAVES));
     try {
-      this.save(this.restart(), luck.below(MAX_SAVES));
+      this.save(this.restart(), random.below(MAX_SAVES));
     } catch (error) {
       if (!(error instanceof Killed) && !(error instanceof Failure)) throw error;
     }
-    if (trouble === 'the power is cut') disk.cutPower();
+    if (fault === 'the power is cut') disk.cutPower();
     else disk.kill();
   }
 
   save(file: StateFile, times: number): void {
     for (let n = 0; n < times; n += 1) {
-      this.#tried = drawState((this.#revealed?.instanceNumber ?? 0) + 1, this.luck);
-      file.save(this.#tried);
-      this.#revealed = this.#tried;
+      this.#attempted = drawState((this.#revealed?.instanceNumber ?? 0) + 1, this.random);
+      file.save(this.#attempted);
+      this.#revealed = this.#attempted;
     }
   }
 
   /** Loads and checks the state, which counts as revealed from then on. */
   restart(): StateFile {
-    const given = ['/disk', 'A', this.disk.system, 'linux'] as const;
-    const file = this.#isJournal ? new JournalFile(...given, LIMITS) : new JsonStateFile(...given);
+    const args = ['/disk', 'A', this.disk.system, 'linux'] as const;
+    const file = this.#isJournal ? new JournalFile(...args, LIMITS) : new JsonStateFile(...args);
     const state = file.load() as ServerState | null;
-    if (state?.currentValue !== this.#tried?.currentValue) assert.deepEqual(state, this.#revealed);
-    else assert.deepEqual(state, this.#tried);
-    this.#revealed = this.#tried = state;
+    if (state?.currentValue !== this.#attempted?.currentValue)
+      assert.deepEqual(state, this.#revealed);
+    else assert.deepEqual(state, this.#attempted);
+    this.#revealed = this.#attempted = state;
     return file;
   }
 }
 
 test('a saved state survives an I/O error, kill or power cut in any system call', () => {
-  const disturbed = new Set<string>();
-  for (let seed = 1; seed <= 2 * WALKS; seed += 1) {
-    const walk = new Walk(seed, seed <= WALKS);
+  const injected = new Set<string>();
+  for (let seed = 1; seed <= 2 * SCENARIOS; seed += 1) {
+    const scenario = new CrashScenario(seed, seed <= SCENARIOS);
     try {
-      for (let life = 0; life < RUNS_PER_WALK; life += 1) walk.live();
-      walk.restart();
+      for (let run = 0; run < RUNS_PER_SCENARIO; run += 1) scenario.runUntilFault();
+      scenario.restart();
     } catch (error) {
       throw new Error(`walk ${seed}: ${(error as Error).stack}`);
     }
-    for (const call of walk.disk.disturbed) disturbed.add(call);
+    for (const call of scenario.disk.disturbed) injected.add(call);
   }
   assert.deepEqual(
-    ALL_FAULTS.filter((call) => !disturbed.has(call)),
+    ALL_FAULTS.filter((call) => !injected.has(call)),
     [],
   );
 });
 
 test('a torn or unsynced journal line never causes the loss of a revealed state', () => {
   let holes = 0;
-  for (const trouble of ['it fails', 'the power is cut'] as const) {
+  for (const fault of ['it fails', 'the power is cut'] as const) {
     for (let seed = 1; seed <= 120; seed += 1) {
-      const walk = new Walk(seed);
-      const { disk } = walk;
-      walk.save(walk.restart(), 1);
-      const file = walk.restart();
-      disk.disturb(trouble, seed % 4, 'fdatasync');
-      assert.throws(() => walk.save(file, 100));
-      if (trouble === 'it fails') disk.kill();
+      const scenario = new CrashScenario(seed);
+      const { disk } = scenario;
+      scenario.save(scenario.restart(), 1);
+      const file = scenario.restart();
+      disk.disturb(fault, seed % 4, 'fdatasync');
+      assert.throws(() => scenario.save(file, 100));
+      if (fault === 'it fails') disk.kill();
       else disk.cutPower();
       if (HOLE.test(disk.contentOf(PATH).toString('latin1'))) holes += 1;
-      walk.restart(); // reads the cache, which may differ from the disk
+      scenario.restart(); // reads the cache, which may differ from the disk
       disk.cutPower();
-      walk.restart();
+      scenario.restart();
     }
   }
   assert.ok(holes > 3, `${holes}`);
@@ -126,54 +127,56 @@ test('a torn or unsynced journal line never causes the loss of a revealed state'
 
 test('a journal line whose fsync failed at one start is not trusted by the next', () => {
   for (let seed = 1; seed <= 20; seed += 1) {
-    const walk = new Walk(seed);
-    const { disk } = walk;
-    const file = walk.restart();
-    walk.save(file, 3);
+    const scenario = new CrashScenario(seed);
+    const { disk } = scenario;
+    const file = scenario.restart();
+    scenario.save(file, 3);
     disk.disturb('it is killed', 0, 'fdatasync');
-    assert.throws(() => walk.save(file, 1), Killed);
+    assert.throws(() => scenario.save(file, 1), Killed);
     disk.kill();
     // This line is in the cache only, but the next start will read it.
     disk.disturb('it fails', 0, 'fdatasync');
-    assert.throws(() => walk.restart(), /A\.journal cannot be kept: i\/o error/);
+    assert.throws(() => scenario.restart(), /A\.journal cannot be kept: i\/o error/);
     disk.kill();
-    walk.restart();
+    scenario.restart();
     disk.cutPower();
-    walk.restart();
+    scenario.restart();
   }
 });
 
 test('a JSON state file is never loaded again once a journal has replaced it', () => {
   let journals = 0;
   for (let seed = 1; seed <= 200; seed += 1) {
-    const luck = new Random(seed, 'take over');
-    const disk = new CachedDisk(luck);
-    new JsonStateFile('/disk', 'A', disk.system, 'linux').save(drawState(1, luck));
-    let told = 1;
+    const random = new Random(seed, 'take over');
+    const disk = new CachedDisk(random);
+    new JsonStateFile('/disk', 'A', disk.system, 'linux').save(drawState(1, random));
+    let revealedInstance = 1;
     // Inject two faults at random calls, then delete the journal.
-    for (const trouble of [luck.pick(TROUBLES), luck.pick(TROUBLES)]) {
-      disk.disturb(trouble, luck.below(24));
+    for (const fault of [random.pick(FAULT_KINDS), random.pick(FAULT_KINDS)]) {
+      disk.disturb(fault, random.below(24));
       try {
         const file = new JournalFile('/disk', 'A', disk.system, 'linux', LIMITS);
         const { instanceNumber } = file.load() as ServerState;
-        assert.ok(instanceNumber >= told);
+        assert.ok(instanceNumber >= revealedInstance);
         file.settle();
-        told = instanceNumber;
-        for (const number of luck.chance(0.5) ? [] : [told + 1, told + 2]) {
-          file.save(drawState(number, luck));
-          told = number;
+        revealedInstance = instanceNumber;
+        for (const number of random.chance(0.5)
+          ? []
+          : [revealedInstance + 1, revealedInstance + 2]) {
+          file.save(drawState(number, random));
+          revealedInstance = number;
         }
       } catch (error) {
         if (!(error instanceof Killed) && !(error instanceof Failure)) throw error;
       }
-      if (trouble === 'the power is cut') disk.cutPower();
+      if (fault === 'the power is cut') disk.cutPower();
       else disk.kill();
     }
     disk.system.rmSync(PATH, { force: true });
-    if (told === 1) continue;
+    if (revealedInstance === 1) continue;
     journals += 1;
-    const [journal, json] = [JournalFile, JsonStateFile].map((Kind) => {
-      return new Kind('/disk', 'A', disk.system, 'linux');
+    const [journal, json] = [JournalFile, JsonStateFile].map((FileClass) => {
+      return new FileClass('/disk', 'A', disk.system, 'linux');
     });
     assert.throws(() => journal?.load(), { message: STATE_IS_MISSING }, `seed ${seed}`);
     assert.throws(() => json?.load(), { message: STATE_IS_MISSING }, `seed ${seed}`);

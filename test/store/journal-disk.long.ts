@@ -16,7 +16,7 @@ import type { World } from '../../src/learn/simulation/world.ts';
 const SECONDS = 60;
 const SEEDS = 12;
 /** The disk-related faults. Other tests cover the rest. */
-const OF_DISKS: readonly Fault[] = ['crashes', 'power', 'saves', 'bit flips', 'lost disks'];
+const DISK_FAULTS: readonly Fault[] = ['crashes', 'power', 'saves', 'bit flips', 'lost disks'];
 const VARIANTS = [
   { leases: false, journal: true },
   { leases: true, journal: true },
@@ -40,20 +40,21 @@ test('simulated clusters with journals keep all invariants under every disk faul
   for (const variant of VARIANTS) {
     for (let seed = 1; seed <= SEEDS; seed += 1) {
       let world: World | null = null;
-      const schedule = withPowerCuts(drawSchedule(seed, 3, SECONDS, OF_DISKS));
-      const { violation } = run(schedule, variant, (_, where) => {
-        world = where;
+      const schedule = withPowerCuts(drawSchedule(seed, 3, SECONDS, DISK_FAULTS));
+      const { violation } = run(schedule, variant, (_, currentWorld) => {
+        world = currentWorld;
       });
       assert.equal(violation, null, `seed ${seed} of ${JSON.stringify(variant)}`);
       for (const { disk } of (world as World | null)?.machines.values() ?? []) {
         assert.ok(disk instanceof JournalDisk);
         assert.ok((disk.counts.get('a journal begun anew') ?? 0) > 0, `seed ${seed}`);
-        for (const [what, count] of disk.counts) total.set(what, (total.get(what) ?? 0) + count);
+        for (const [situation, count] of disk.counts)
+          total.set(situation, (total.get(situation) ?? 0) + count);
       }
     }
   }
-  const never = JOURNAL_SITUATIONS.filter((situation) => !total.has(situation));
-  assert.deepEqual(never, [], JSON.stringify([...total]));
+  const unreached = JOURNAL_SITUATIONS.filter((situation) => !total.has(situation));
+  assert.deepEqual(unreached, [], JSON.stringify([...total]));
   const runs = SEEDS * VARIANTS.length;
   assert.ok((total.get('a journal begun anew') ?? 0) > 10 * runs, JSON.stringify([...total]));
 });

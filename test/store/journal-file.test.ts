@@ -17,8 +17,8 @@ import { MustStop } from '../../src/trouble/cluster-check.ts';
 import { NEEDS_FILE_MODES, NEEDS_UNLINK } from '../support/platform.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
-function at(instanceNumber: number, more: Partial<ServerState> = {}): ServerState {
-  return { ...lostState('A', ['A']), votesFrom: 1, instanceNumber, ...more };
+function stateAt(instanceNumber: number, overrides: Partial<ServerState> = {}): ServerState {
+  return { ...lostState('A', ['A']), votesFrom: 1, instanceNumber, ...overrides };
 }
 
 /** Opens A's journal. `limits` are the compaction threshold and the size of a compaction piece. */
@@ -29,29 +29,29 @@ function open(directory: string, system: FileSystem = fs, ...limits: number[]): 
 /** Returns a file system that logs calls and file names to `calls`. `room` is a write of zeros. */
 function recordingCalls(calls: string[]): FileSystem {
   const names = new Map<number, string>();
-  const note = (call: string, file: number) => calls.push(`${call} ${names.get(file)}`);
+  const record = (call: string, file: number) => calls.push(`${call} ${names.get(file)}`);
   return {
     ...fs,
-    openSync: (path, ...how) => {
-      const file = fs.openSync(path, ...how);
+    openSync: (path, ...options) => {
+      const file = fs.openSync(path, ...options);
       names.set(file, basename(String(path)));
       if (fs.fstatSync(file).isDirectory()) names.set(file, 'directory');
       return file;
     },
-    writeSync: (file, bytes, ...where) => {
-      note(bytes.every((byte) => byte === 0) ? 'room' : 'write', file);
-      return fs.writeSync(file, bytes, ...where);
+    writeSync: (file, bytes, ...position) => {
+      record(bytes.every((byte) => byte === 0) ? 'room' : 'write', file);
+      return fs.writeSync(file, bytes, ...position);
     },
     fsyncSync: (file) => {
-      note('fsync', file);
+      record('fsync', file);
       fs.fsyncSync(file);
     },
     fdatasyncSync: (file) => {
-      note('fdatasync', file);
+      record('fdatasync', file);
       fs.fdatasyncSync(file);
     },
     ftruncateSync: (file, length) => {
-      note('truncate', file);
+      record('truncate', file);
       fs.ftruncateSync(file, length);
     },
     renameSync: (from, to) => {
@@ -84,36 +84,36 @@ suite('A journal file', () => {
     const directory = temporaryDirectory(t);
     const calls: string[] = [];
     const file = open(directory, recordingCalls(calls), 0);
-    file.save(at(1));
+    file.save(stateAt(1));
     assert.deepEqual(calls.splice(0), [...JOURNAL_CREATED, ...MARKED, ...JSON_REPLACED]);
-    file.save(at(2));
-    file.save(at(3));
+    file.save(stateAt(2));
+    file.save(stateAt(3));
     assert.deepEqual(calls.splice(0), ['room A.journal', ...APPENDED, ...APPENDED]);
     let instanceNumber = 4;
     while (!calls.includes('rename')) {
       calls.length = 0;
-      file.save(at(instanceNumber));
+      file.save(stateAt(instanceNumber));
       instanceNumber += 1;
     }
     assert.deepEqual(calls.splice(0), [...APPENDED, ...JOURNAL_CREATED]);
-    file.save(at(instanceNumber));
+    file.save(stateAt(instanceNumber));
     assert.deepEqual(calls, ['room A.journal', ...APPENDED]);
-    assert.deepEqual(open(directory).load(), at(instanceNumber));
+    assert.deepEqual(open(directory).load(), stateAt(instanceNumber));
   });
 
   test('is created with mode 0600', NEEDS_FILE_MODES, (t) => {
     const directory = temporaryDirectory(t);
-    open(directory).save(at(1));
+    open(directory).save(stateAt(1));
     assert.equal(fs.statSync(join(directory, 'A.journal')).mode & 0o777, 0o600);
   });
 
   test('restores the last saved state after a restart', (t) => {
     const directory = temporaryDirectory(t);
-    open(directory).save(at(1));
+    open(directory).save(stateAt(1));
     for (let number = 2; number < 6; number += 1) {
       const file = open(directory);
-      assert.deepEqual(file.load(), at(number - 1));
-      file.save(at(number));
+      assert.deepEqual(file.load(), stateAt(number - 1));
+      file.save(stateAt(number));
     }
     assert.equal(readFileSync(join(directory, 'A.journal'), 'utf8').split('\n').length, 6);
   });
@@ -122,14 +122,14 @@ suite('A journal file', () => {
     const directory = temporaryDirectory(t);
     const calls: string[] = [];
     const file = open(directory, recordingCalls(calls));
-    for (const number of [1, 2]) file.save(at(number));
+    for (const number of [1, 2]) file.save(stateAt(number));
     const before = readFileSync(file.path);
     const end = before.indexOf(0);
     const journal = new Journal();
-    for (const number of [1, 2]) journal.save(at(number));
-    const more = (length: number) => at(3, { currentValue: 'x'.repeat(length) });
-    const shortest = journal.save(more(0)).line?.length ?? 0;
-    const full = more(before.length - end - shortest);
+    for (const number of [1, 2]) journal.save(stateAt(number));
+    const stateWithValue = (length: number) => stateAt(3, { currentValue: 'x'.repeat(length) });
+    const shortest = journal.save(stateWithValue(0)).line?.length ?? 0;
+    const full = stateWithValue(before.length - end - shortest);
     calls.length = 0;
     file.save(full);
     assert.deepEqual(calls.splice(0), APPENDED);
@@ -137,17 +137,17 @@ suite('A journal file', () => {
     assert.deepEqual([after.length, after.indexOf(0)], [before.length, -1]);
     assert.deepEqual(open(directory).load(), full);
 
-    for (const place of [after.length - 1, after.length - 2, end + 4_096]) {
+    for (const offset of [after.length - 1, after.length - 2, end + 4_096]) {
       writeFileSync(
         file.path,
-        Buffer.from(after).fill(0, place, Math.min(place + 512, after.length)),
+        Buffer.from(after).fill(0, offset, Math.min(offset + 512, after.length)),
       );
-      assert.deepEqual(open(directory).load(), at(2));
+      assert.deepEqual(open(directory).load(), stateAt(2));
     }
     writeFileSync(file.path, after);
-    file.save(at(4));
+    file.save(stateAt(4));
     assert.deepEqual(calls, ['room A.journal', ...APPENDED]);
-    assert.deepEqual(open(directory).load(), at(4));
+    assert.deepEqual(open(directory).load(), stateAt(4));
   });
 
   test('syncs a large compacted journal incrementally while writing it', (t) => {
@@ -155,21 +155,24 @@ suite('A journal file', () => {
     const calls: string[] = [];
     const list = Array.from({ length: 400 }, (_, n) => `${n} `.repeat(800));
     const file = open(directory, recordingCalls(calls), 0);
-    file.save(at(1, { kept: { list } }));
+    file.save(stateAt(1, { kept: { list } }));
     calls.length = 0;
     for (let number = 2; !calls.includes('rename'); number += 1) {
       const currentValue = `${number} `.repeat(10_000); // reaches the threshold quickly
-      file.save(at(number, { currentValue, kept: { list } }));
+      file.save(stateAt(number, { currentValue, kept: { list } }));
     }
-    const ofNext = calls.filter((call) => call.endsWith('.tmp'));
-    const syncs = ofNext.filter((call) => call.startsWith('fsync')).length;
-    assert.ok(syncs > 1 && syncs < ofNext.length / 4, `${syncs} of ${ofNext.length}`);
+    const temporaryFileCalls = calls.filter((call) => call.endsWith('.tmp'));
+    const syncs = temporaryFileCalls.filter((call) => call.startsWith('fsync')).length;
+    assert.ok(
+      syncs > 1 && syncs < temporaryFileCalls.length / 4,
+      `${syncs} of ${temporaryFileCalls.length}`,
+    );
   });
 
   test('with a corrupt line fails to load, and is left unchanged', (t) => {
     const directory = temporaryDirectory(t);
     const file = open(directory);
-    for (const number of [1, 2, 3]) file.save(at(number));
+    for (const number of [1, 2, 3]) file.save(stateAt(number));
     const text = readFileSync(file.path, 'utf8').replace(
       '"instanceNumber":2',
       '"instanceNumber":9',
@@ -183,15 +186,15 @@ suite('A journal file', () => {
 
   test('that was deleted is reported as missing, not as new', NEEDS_UNLINK, (t) => {
     const directory = temporaryDirectory(t);
-    open(directory).save(at(1));
+    open(directory).save(stateAt(1));
     fs.rmSync(join(directory, 'A.journal'));
     assert.throws(() => open(directory).load(), { message: STATE_IS_MISSING });
     assert.throws(() => new JsonStateFile(directory, 'A').load(), { message: STATE_IS_MISSING });
     open(directory).saveAsLost(['A']);
     assert.deepEqual(open(directory).load(), lostState('A', ['A']));
-    const says = /A\.journal exists, and --rejoin is only for .*omit --rejoin$/;
-    assert.throws(() => open(directory).saveAsLost(['A']), says);
-    assert.throws(() => new JsonStateFile(directory, 'A').saveAsLost(['A']), says);
+    const expected = /A\.journal exists, and --rejoin is only for .*omit --rejoin$/;
+    assert.throws(() => open(directory).saveAsLost(['A']), expected);
+    assert.throws(() => new JsonStateFile(directory, 'A').saveAsLost(['A']), expected);
   });
 
   test('that is a directory is refused', (t) => {
@@ -205,7 +208,7 @@ suite('A state directory of the other format', () => {
   /** Returns a directory in which server A has saved its state as a JSON file. */
   function withJson(t: TestContext): string {
     const directory = temporaryDirectory(t);
-    new JsonStateFile(directory, 'A').save(at(7));
+    new JsonStateFile(directory, 'A').save(stateAt(7));
     return directory;
   }
 
@@ -213,26 +216,26 @@ suite('A state directory of the other format', () => {
     const directory = withJson(t);
     const calls: string[] = [];
     const file = open(directory, recordingCalls(calls));
-    assert.deepEqual(file.load(), at(7));
+    assert.deepEqual(file.load(), stateAt(7));
     assert.equal(file.takesOver, join(directory, 'A.json'));
     assert.deepEqual(fs.readdirSync(directory).sort(), ['A.json', 'A.mark']);
     calls.length = 0;
-    file.save(at(8));
+    file.save(stateAt(8));
     assert.deepEqual(calls, [...JOURNAL_CREATED, ...JSON_REPLACED]);
     assert.equal(file.takesOver, null);
     assert.deepEqual(fs.readdirSync(directory).sort(), ['A.journal', 'A.json', 'A.mark']);
-    assert.deepEqual(open(directory).load(), at(8));
+    assert.deepEqual(open(directory).load(), stateAt(8));
   });
 
   test('keeps its JSON file if the journal belongs to another server', NEEDS_UNLINK, (t) => {
     const directory = withJson(t);
     const other = new JournalFile(directory, 'B');
-    other.save(at(8, { uid: 'B', members: ['A', 'B'] }));
+    other.save(stateAt(8, { uid: 'B', members: ['A', 'B'] }));
     fs.renameSync(other.path, join(directory, 'A.journal'));
-    const found = open(directory).load();
-    assert.throws(() => readServerState(found, 'A', ['A', 'B']), /it belongs to server "B"/);
+    const loaded = open(directory).load();
+    assert.throws(() => readServerState(loaded, 'A', ['A', 'B']), /it belongs to server "B"/);
     fs.rmSync(join(directory, 'A.journal'));
-    assert.deepEqual(open(directory).load(), at(7));
+    assert.deepEqual(open(directory).load(), stateAt(7));
   });
 
   test('is refused if the file is damaged', (t) => {
@@ -246,11 +249,11 @@ suite('A state directory of the other format', () => {
 
   test('cannot be migrated back to JSON, and the error names --journal', (t) => {
     const directory = temporaryDirectory(t);
-    open(directory).save(at(1));
-    const says = /A\.journal has replaced it: start it with --journal, or with --store/;
+    open(directory).save(stateAt(1));
+    const expected = /A\.journal has replaced it: start it with --journal, or with --store/;
     assert.throws(
       () => new JsonStateFile(directory, 'A').load(),
-      (error) => error instanceof MustStop && says.test(error.message),
+      (error) => error instanceof MustStop && expected.test(error.message),
     );
   });
 });

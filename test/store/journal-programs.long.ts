@@ -16,7 +16,7 @@ import { statesOfAStore } from '../support/states-of-a-store.ts';
 
 const PRINTER = 'src/programs/journal.ts';
 
-function journalOf(cluster: Cluster, uid: string): string {
+function journalPath(cluster: Cluster, uid: string): string {
   return join(cluster.stateDirectory, `${uid}.journal`);
 }
 
@@ -41,20 +41,20 @@ suite('A server with a journal', () => {
     }
     for (const uid of ['A', 'B', 'C']) await cluster.server(uid).interrupt();
 
-    const path = journalOf(cluster, 'A');
+    const path = journalPath(cluster, 'A');
     const bytes = readFileSync(path);
     truncateSync(path, bytes.indexOf(0) - 5); // torn; the zeros are preallocated space
     await cluster.server('A').start();
     await cluster.server('A').kill();
 
     writeFileSync(path, bytes.toString().replace('"instanceNumber":1', '"instanceNumber":3'));
-    const bad = await startAndGetError(cluster, 'A');
+    const corrupt = await startAndGetError(cluster, 'A');
     assert.match(
-      bad,
+      corrupt,
       /A\.journal cannot be used: line 1 .*\nTo keep the data, undo .* --rejoin\n/s,
     );
 
-    copyFileSync(journalOf(cluster, 'B'), path);
+    copyFileSync(journalPath(cluster, 'B'), path);
     assert.match(
       await startAndGetError(cluster, 'A'),
       /A\.journal cannot be used: it belongs to server "B": start that one/,
@@ -62,12 +62,12 @@ suite('A server with a journal', () => {
 
     const other = join(cluster.directory, 'other.json');
     writeFileSync(other, JSON.stringify({ B: '127.0.0.1:1', C: '127.0.0.1:2' }));
-    const ofOthers = await run(
+    const wrongCluster = await run(
       'server.ts',
       ...cluster.server('B').commandLine('--cluster', other, '--trust-network'),
     );
     assert.match(
-      ofOthers.stderr,
+      wrongCluster.stderr,
       /B\.journal cannot be used: its state belongs to cluster A B C, not B C/,
     );
   });
@@ -82,10 +82,10 @@ suite('A server with a journal', () => {
     const path = server.stateFile;
     const before = readFileSync(path);
     await server.start('--journal');
-    const says = /the state in .*A\.json goes over to .*A\.journal with the next save\n/;
-    await server.waitFor('what it says', () => says.test(server.program.stdout));
+    const expected = /the state in .*A\.json goes over to .*A\.journal with the next save\n/;
+    await server.waitFor('what it says', () => expected.test(server.program.stdout));
     await cluster.propose('A', 'once more');
-    await server.waitFor('its journal', () => existsSync(journalOf(cluster, 'A')));
+    await server.waitFor('its journal', () => existsSync(journalPath(cluster, 'A')));
     await server.interrupt();
     assert.equal(server.state, null);
     assert.match(
@@ -101,7 +101,10 @@ suite('A server with a journal', () => {
 });
 
 suite('npm run journal', () => {
-  function journal(t: Parameters<typeof temporaryDirectory>[0]): { path: string; bytes: Buffer } {
+  function writeJournal(t: Parameters<typeof temporaryDirectory>[0]): {
+    path: string;
+    bytes: Buffer;
+  } {
     const file = new JournalFile(temporaryDirectory(t), 'A');
     for (const state of statesOfAStore(5)) file.save(state);
     const bytes = readFileSync(file.path);
@@ -109,16 +112,18 @@ suite('npm run journal', () => {
   }
 
   /** Adds another line with a correct checksum. */
-  function withForged(bytes: Buffer, body: object): Buffer {
+  function withForgedLine(bytes: Buffer, body: object): Buffer {
     const lines = bytes.toString().split('\n');
-    const before = /"checksum":"([0-9a-f]{8})"/.exec(lines.at(-2) ?? '')?.[1] ?? '';
+    const previousChecksum = /"checksum":"([0-9a-f]{8})"/.exec(lines.at(-2) ?? '')?.[1] ?? '';
     const rest = JSON.stringify({ entry: lines.length, ...body }).slice(1);
-    const checksum = crc32(rest, Number.parseInt(before, 16)).toString(16).padStart(8, '0');
+    const checksum = crc32(rest, Number.parseInt(previousChecksum, 16))
+      .toString(16)
+      .padStart(8, '0');
     return Buffer.concat([bytes, Buffer.from(`{"checksum":"${checksum}",${rest}\n`)]);
   }
 
   test('notes a torn journal, and rejects a corrupt, empty or unreadable one', async (t) => {
-    const { path, bytes } = journal(t);
+    const { path, bytes } = writeJournal(t);
     const print = async (content: Uint8Array) => {
       writeFileSync(path, content);
       return run(PRINTER, path);
@@ -129,11 +134,13 @@ suite('npm run journal', () => {
       torn.stdout,
       /note: [0-9]+ more bytes belong to a line that was only partly written/,
     );
-    const bad = await print(Buffer.from(bytes.toString().replace('add visits 3', 'add visits 4')));
-    assert.equal(bad.code, 1);
-    assert.match(bad.stderr, /^error: .* cannot be used: line 3 is corrupt; no server/);
-    assert.match(bad.stdout, /\n {5}2 .*\n$/);
-    const forged = await print(withForged(bytes, { unset: 'all' }));
+    const corrupt = await print(
+      Buffer.from(bytes.toString().replace('add visits 3', 'add visits 4')),
+    );
+    assert.equal(corrupt.code, 1);
+    assert.match(corrupt.stderr, /^error: .* cannot be used: line 3 is corrupt; no server/);
+    assert.match(corrupt.stdout, /\n {5}2 .*\n$/);
+    const forged = await print(withForgedLine(bytes, { unset: 'all' }));
     assert.match(
       forged.stderr,
       /^error: .* cannot be used: line [0-9]+ has a valid checksum but invalid/,

@@ -11,7 +11,7 @@ import { statesOfAStore } from '../support/states-of-a-store.ts';
 
 const PRINTER = 'src/programs/journal.ts';
 
-function journalOf(cluster: Cluster, uid: string): string {
+function journalPath(cluster: Cluster, uid: string): string {
   return join(cluster.stateDirectory, `${uid}.journal`);
 }
 
@@ -41,7 +41,7 @@ suite('A server with a journal', () => {
     const checked = checkTraces({ uids, traced: uids, resumed: [], events }, false);
     assert.equal(checked.violation, null);
     for (const uid of uids) {
-      const { code, stdout } = await run(PRINTER, journalOf(cluster, uid));
+      const { code, stdout } = await run(PRINTER, journalPath(cluster, uid));
       assert.equal(code, 0);
       assert.match(stdout, /\n {2}instance {2}[0-9]+ is open\n/);
       assert.equal(cluster.server(uid).state, null);
@@ -50,7 +50,10 @@ suite('A server with a journal', () => {
 });
 
 suite('npm run journal', () => {
-  function journal(t: Parameters<typeof temporaryDirectory>[0]): { path: string; bytes: Buffer } {
+  function writeJournal(t: Parameters<typeof temporaryDirectory>[0]): {
+    path: string;
+    bytes: Buffer;
+  } {
     const file = new JournalFile(temporaryDirectory(t), 'A');
     for (const state of statesOfAStore(5)) file.save(state);
     const bytes = readFileSync(file.path);
@@ -58,7 +61,7 @@ suite('npm run journal', () => {
   }
 
   test('prints each line, and the resulting state', async (t) => {
-    const { path } = journal(t);
+    const { path } = writeJournal(t);
     const { code, stdout, stderr } = await run(PRINTER, path);
     assert.deepEqual([code, stderr], [0, '']);
     const lines = stdout.split('\n');

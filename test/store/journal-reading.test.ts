@@ -11,25 +11,28 @@ import { lostState, type ServerState } from '../../src/state.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 import { statesOfAStore } from '../support/states-of-a-store.ts';
 
-function at(instanceNumber: number, more: Partial<ServerState> = {}): ServerState {
-  return { ...lostState('A', ['A']), votesFrom: 1, instanceNumber, ...more };
+function stateAt(instanceNumber: number, overrides: Partial<ServerState> = {}): ServerState {
+  return { ...lostState('A', ['A']), votesFrom: 1, instanceNumber, ...overrides };
 }
 
 const journal = new Journal();
 /** Line n holds the state of instance n. */
 const LINES = [1, 2, 3, 4, 5].map((number) => {
-  const { line, piece } = journal.save(at(number, { currentValue: `€${number}` }));
+  const { line, piece } = journal.save(stateAt(number, { currentValue: `€${number}` }));
   return Buffer.from(line ?? piece?.bytes ?? []);
 });
-const WHOLE = Buffer.concat([...LINES, Buffer.alloc(100)]);
-const endOf = (line: number): number => Buffer.concat(LINES.slice(0, line)).length;
-const zeroed = (from: number, to: number): Buffer => Buffer.from(WHOLE).fill(0, from, to);
+const INTACT = Buffer.concat([...LINES, Buffer.alloc(100)]);
+const endOfLine = (line: number): number => Buffer.concat(LINES.slice(0, line)).length;
+const zeroed = (from: number, to: number): Buffer => Buffer.from(INTACT).fill(0, from, to);
 
 suite('A journal that is read in chunks', () => {
   test('gives the same result for every chunk size, even if it is torn or damaged', () => {
-    const corrupt = Buffer.from(WHOLE).fill('x', endOf(4) + 30, endOf(4) + 31);
-    const torn = [zeroed(endOf(5) - 9, endOf(5)), zeroed(endOf(4) + 5, endOf(4) + 9)];
-    for (const bytes of [WHOLE, corrupt, ...torn, zeroed(endOf(2), endOf(3))]) {
+    const corrupt = Buffer.from(INTACT).fill('x', endOfLine(4) + 30, endOfLine(4) + 31);
+    const torn = [
+      zeroed(endOfLine(5) - 9, endOfLine(5)),
+      zeroed(endOfLine(4) + 5, endOfLine(4) + 9),
+    ];
+    for (const bytes of [INTACT, corrupt, ...torn, zeroed(endOfLine(2), endOfLine(3))]) {
       const outcome = (size: number) => {
         try {
           return new Journal().load((offset) => bytes.subarray(offset, offset + size));
@@ -43,11 +46,17 @@ suite('A journal that is read in chunks', () => {
 
   test('is read in requests of at most 1 MiB', (t) => {
     const directory = temporaryDirectory(t);
-    const state = at(1, { kept: Array.from({ length: 300 }, (_, n) => `${n}`.padEnd(8_000)) });
+    const state = stateAt(1, { kept: Array.from({ length: 300 }, (_, n) => `${n}`.padEnd(8_000)) });
     new JournalFile(directory, 'A').save(state);
-    const readSync = (file: number, into: Buffer, from: number, length: number, place: number) => {
+    const readSync = (
+      file: number,
+      into: Buffer,
+      from: number,
+      length: number,
+      position: number,
+    ) => {
       assert.ok(length <= 2 ** 20, `a read of ${length} bytes`);
-      return fs.readSync(file, into, from, length, place);
+      return fs.readSync(file, into, from, length, position);
     };
     const readFileSync = () => assert.fail('readFileSync refuses files above 2 GiB');
     const limited = { ...fs, readSync, readFileSync } as unknown as FileSystem;
@@ -55,25 +64,26 @@ suite('A journal that is read in chunks', () => {
   });
 
   test('ends at its last whole line if its server appends between two chunks', () => {
-    const chunks = [zeroed(endOf(2), WHOLE.length).subarray(0, endOf(3) + 10)];
-    const { state } = new Journal().load((offset) => chunks.pop() ?? WHOLE.subarray(offset));
-    assert.deepEqual(state, at(2, { currentValue: '€2' }));
+    const chunks = [zeroed(endOfLine(2), INTACT.length).subarray(0, endOfLine(3) + 10)];
+    const { state } = new Journal().load((offset) => chunks.pop() ?? INTACT.subarray(offset));
+    assert.deepEqual(state, stateAt(2, { currentValue: '€2' }));
   });
 });
 
 suite('A journal copy that was made while the server appended', () => {
   test('is read up to its gap by readUpToGap, and refused by a server', () => {
-    for (const from of [endOf(2), endOf(2) + 20]) {
-      for (let to = from + 2; to < endOf(4) - 1; to += 1) {
+    for (const from of [endOfLine(2), endOfLine(2) + 20]) {
+      for (let to = from + 2; to < endOfLine(4) - 1; to += 1) {
         const { state, gap } = readUpToGap(zeroed(from, to));
-        assert.deepEqual([state, gap?.entry], [at(2, { currentValue: '€2' }), 3]);
+        assert.deepEqual([state, gap?.entry], [stateAt(2, { currentValue: '€2' }), 3]);
         assert.throws(() => new Journal().load(zeroed(from, to)), JournalGap);
       }
     }
   });
 
   test('is refused by readUpToGap if it is corrupt, or its first state has a hole', () => {
-    const changed = (byte: number) => Buffer.from(WHOLE).fill(byte, endOf(2) + 30, endOf(2) + 31);
+    const changed = (byte: number) =>
+      Buffer.from(INTACT).fill(byte, endOfLine(2) + 30, endOfLine(2) + 31);
     assert.throws(() => readUpToGap(changed(0x78)), /line 3 is corrupt/);
     assert.throws(() => readUpToGap(changed(0)), /line 3 is corrupt/);
     assert.throws(() => readUpToGap(zeroed(30, 40)), /line 1 is corrupt/);
@@ -103,14 +113,14 @@ suite('The lines of a journal stay short', () => {
     const record = (count: number, value: unknown) =>
       Object.fromEntries(Array.from({ length: count }, (_, n) => [n, value]));
     const instances = record(3, record(10, { seen: { update: TEXT }, chosen: { update: TEXT } }));
-    const state = at(1, { kept: { instances, blocks: [Array(10).fill(TEXT), [], [1]] } });
+    const state = stateAt(1, { kept: { instances, blocks: [Array(10).fill(TEXT), [], [1]] } });
     const { piece } = new Journal().save(state);
     assert.ok(longestLineIn(piece?.bytes) < 35_000);
-    assert.deepEqual(new Journal().load(piece?.bytes ?? WHOLE).state, state);
+    assert.deepEqual(new Journal().load(piece?.bytes ?? INTACT).state, state);
   });
 
   test('if one save replaces a large snapshot', () => {
-    const stateWith = (text: string) => at(1, { kept: { parts: Array(520).fill(text) } });
+    const stateWith = (text: string) => stateAt(1, { kept: { parts: Array(520).fill(text) } });
     const large = new Journal(100_000_000);
     large.save(stateWith('old'));
     const { line, piece } = large.save(stateWith(TEXT));

@@ -33,7 +33,7 @@ function bytesIn({ line, piece }: Write): Uint8Array {
 }
 
 /** Concatenates writes into a journal. Asserts that only the first write starts a new journal. */
-function bytesOf(writes: readonly Write[]): Buffer {
+function concatWrites(writes: readonly Write[]): Buffer {
   assert.deepEqual(
     writes.map(({ line, piece }) => [line === null, piece !== null]),
     writes.map((_, index) => [index === 0, index === 0]),
@@ -62,33 +62,33 @@ class JournalInMemory {
   }
 }
 
-function written(states: readonly ServerState[], ...limits: number[]): Write[] {
+function saveAll(states: readonly ServerState[], ...limits: number[]): Write[] {
   const journal = new Journal(...limits);
   return states.map((state) => journal.save(state));
 }
 
-function read(bytes: Uint8Array) {
+function loadJournal(bytes: Uint8Array) {
   return new Journal().load(bytes);
 }
 
 /** Returns the state after a JSON round trip. */
-function onDisk(state: unknown): unknown {
+function jsonRoundTrip(state: unknown): unknown {
   return JSON.parse(JSON.stringify(state));
 }
 
-function lineOf(write: Write): object {
+function parseLine(write: Write): object {
   const { checksum, ...line } = JSON.parse(Buffer.from(bytesIn(write)).toString());
   assert.match(checksum, /^[0-9a-f]{8}$/);
   return line;
 }
 
 /** Returns the line that records a change of `kept`, and asserts that it replays correctly. */
-function change(before: unknown, after: unknown): object {
+function lineForChange(before: unknown, after: unknown): object {
   const states = [before, after].map((kept) => ({ ...STATE, kept }));
-  const [first, second] = written(states);
+  const [first, second] = saveAll(states);
   assert.ok(first !== undefined && second !== undefined);
-  assert.deepEqual(read(bytesOf([first, second])).state, onDisk(states[1]));
-  return lineOf(second);
+  assert.deepEqual(loadJournal(concatWrites([first, second])).state, jsonRoundTrip(states[1]));
+  return parseLine(second);
 }
 
 suite('A journal line', () => {
@@ -96,58 +96,61 @@ suite('A journal line', () => {
 
   test('contains the whole state at first, and then the fields that have changed', () => {
     const promisedId = { number: 2, uid: 'B' };
-    const [first, second] = written([STATE, { ...STATE, promisedId, instanceNumber: 7 }]);
-    assert.deepEqual(lineOf(first as Write), { entry: 1, state: STATE });
-    assert.deepEqual(lineOf(second as Write), {
+    const [first, second] = saveAll([STATE, { ...STATE, promisedId, instanceNumber: 7 }]);
+    assert.deepEqual(parseLine(first as Write), { entry: 1, state: STATE });
+    assert.deepEqual(parseLine(second as Write), {
       entry: 2,
       set: { promisedId, instanceNumber: 7 },
     });
   });
 
   test('contains the new end of a list, and the places of removed entries', () => {
-    const gone = change({ list: [one, two, three, four] }, { list: [one, four, { n: 5 }] });
-    assert.deepEqual(gone, {
+    const middleRemoved = lineForChange(
+      { list: [one, two, three, four] },
+      { list: [one, four, { n: 5 }] },
+    );
+    assert.deepEqual(middleRemoved, {
       entry: 2,
       in: { kept: { in: { list: { cut: [[1, 2]], add: [{ n: 5 }] } } } },
     });
-    const some = change({ list: [one, two, three, four] }, { list: [two, four] });
+    const twoRemoved = lineForChange({ list: [one, two, three, four] }, { list: [two, four] });
     const cut = [
       [0, 1],
       [2, 1],
     ];
-    assert.deepEqual(some, { entry: 2, in: { kept: { in: { list: { cut } } } } });
-    const last = change({ list: [one, two] }, { list: [one] });
+    assert.deepEqual(twoRemoved, { entry: 2, in: { kept: { in: { list: { cut } } } } });
+    const last = lineForChange({ list: [one, two] }, { list: [one] });
     assert.deepEqual(last, { entry: 2, in: { kept: { in: { list: { cut: [[1, 1]] } } } } });
   });
 
   test('contains the whole list if none of the old entries is left', () => {
-    const all = change({ list: [one, two] }, { list: [three] });
-    assert.deepEqual(all, { entry: 2, in: { kept: { set: { list: [three] } } } });
-    const none = change({ list: [one, two] }, { list: [] });
+    const replaced = lineForChange({ list: [one, two] }, { list: [three] });
+    assert.deepEqual(replaced, { entry: 2, in: { kept: { set: { list: [three] } } } });
+    const none = lineForChange({ list: [one, two] }, { list: [] });
     assert.deepEqual(none, { entry: 2, in: { kept: { set: { list: [] } } } });
   });
 
   test('can remove a field, or add one', () => {
-    assert.deepEqual(change({ a: one, b: two }, { b: two }), {
+    assert.deepEqual(lineForChange({ a: one, b: two }, { b: two }), {
       entry: 2,
       in: { kept: { unset: ['a'] } },
     });
-    assert.deepEqual(change(undefined, { a: 1 }), { entry: 2, set: { kept: { a: 1 } } });
-    assert.deepEqual(change({ a: one }, undefined), { entry: 2, unset: ['kept'] });
+    assert.deepEqual(lineForChange(undefined, { a: 1 }), { entry: 2, set: { kept: { a: 1 } } });
+    assert.deepEqual(lineForChange({ a: one }, undefined), { entry: 2, unset: ['kept'] });
   });
 
   test('can change fields named like Object.prototype members', () => {
     const list = [one];
     const before = JSON.parse('{"__proto__":1,"constructor":2}');
     const after = JSON.parse('{"__proto__":3,"toString":4}');
-    change({ ...before, list }, { ...after, list });
-    change({ list }, { ...after, list });
+    lineForChange({ ...before, list }, { ...after, list });
+    lineForChange({ list }, { ...after, list });
   });
 
   test('is empty if nothing has changed', () => {
-    assert.deepEqual(change({ list: [one] }, { list: [one] }), { entry: 2 });
-    assert.deepEqual(change({ list: [] }, { list: [] }), { entry: 2 });
-    assert.deepEqual(lineOf(written([STATE, STATE])[1] as Write), { entry: 2 });
+    assert.deepEqual(lineForChange({ list: [one] }, { list: [one] }), { entry: 2 });
+    assert.deepEqual(lineForChange({ list: [] }, { list: [] }), { entry: 2 });
+    assert.deepEqual(parseLine(saveAll([STATE, STATE])[1] as Write), { entry: 2 });
   });
 });
 
@@ -160,7 +163,10 @@ suite('A journal', () => {
       let journal = new Journal(...limits);
       for (const [index, state] of states.entries()) {
         file.write(journal.save(state));
-        assert.deepEqual(read(file.bytes), { state: onDisk(state), soundBytes: file.bytes.length });
+        assert.deepEqual(loadJournal(file.bytes), {
+          state: jsonRoundTrip(state),
+          soundBytes: file.bytes.length,
+        });
         if (index % 30 !== 0) continue;
         journal = new Journal(...limits); // its server is killed and restarted
         journal.load(file.bytes);
@@ -172,16 +178,19 @@ suite('A journal', () => {
 
   test('is compacted when its size or a single line exceeds the limit', () => {
     const states = Array.from({ length: 100 }, (_, n) => ({ ...STATE, instanceNumber: n + 1 }));
-    const begun = (limitBytes: number) =>
-      written(states, limitBytes).filter(({ piece }) => piece?.isLast).length;
-    assert.equal(begun(JOURNAL_LIMIT_BYTES), 1);
-    const few = begun(1_000);
-    assert.ok(few > 4 && few < 15, `${few}`);
+    const countCheckpoints = (limitBytes: number) =>
+      saveAll(states, limitBytes).filter(({ piece }) => piece?.isLast).length;
+    assert.equal(countCheckpoints(JOURNAL_LIMIT_BYTES), 1);
+    const checkpoints = countCheckpoints(1_000);
+    assert.ok(checkpoints > 4 && checkpoints < 15, `${checkpoints}`);
     // With a limit below the size of the first state, the changes may grow as large as that state.
-    assert.ok(begun(0) > few && begun(0) < 40, `${begun(0)}`);
+    assert.ok(
+      countCheckpoints(0) > checkpoints && countCheckpoints(0) < 40,
+      `${countCheckpoints(0)}`,
+    );
     const long = { ...STATE, currentValue: 'x'.repeat(2_000) };
     assert.deepEqual(
-      written([STATE, long, STATE], 1_000).map(({ line }) => line === null),
+      saveAll([STATE, long, STATE], 1_000).map(({ line }) => line === null),
       [true, true, false],
     );
   });
@@ -189,20 +198,20 @@ suite('A journal', () => {
   test('splits a large first state into short lines, and needs all of them to load', () => {
     const list = Array.from({ length: 40_000 }, (_, n) => ({ n, word: `the number ${n}` }));
     const kept = { short: [1], long: list, deep: { empty: [], list: list.slice(0, 33) } };
-    const [first] = written([{ ...STATE, kept }]) as [Write];
+    const [first] = saveAll([{ ...STATE, kept }]) as [Write];
     const bytes = bytesIn(first);
     const entries = [...entriesOf(bytes)];
     assert.ok(entries.length > 20, `${entries.length}`);
-    assert.deepEqual(read(bytes).state, { ...STATE, kept });
+    assert.deepEqual(loadJournal(bytes).state, { ...STATE, kept });
     for (const [index, { endsAt, isPart }] of entries.entries()) {
       assert.ok(endsAt - (entries[index - 1]?.endsAt ?? 0) < 20_000);
       assert.equal(isPart, index < entries.length - 1);
       if (!isPart || index % 9 !== 0) continue;
-      assert.throws(() => read(bytes.slice(0, endsAt)), {
+      assert.throws(() => loadJournal(bytes.slice(0, endsAt)), {
         message: `line ${index + 2} is missing`,
       });
       const torn = { message: `line ${index + 2} is corrupt` };
-      assert.throws(() => read(bytes.slice(0, endsAt + 20)), torn);
+      assert.throws(() => loadJournal(bytes.slice(0, endsAt + 20)), torn);
     }
   });
 
@@ -225,113 +234,121 @@ suite('A journal', () => {
     const [state] = statesOfAStore(20).slice(-1) as [ServerState];
     const bytes = bytesIn(new Journal().save(state));
     const journal = new Journal();
-    const found = journal.load(bytes).state as ServerState;
-    assert.deepEqual(lineOf(journal.save(found)), { entry: 2 });
-    const instanceNumber = found.instanceNumber + 1;
-    const next = journal.save({ ...found, instanceNumber });
-    assert.deepEqual(lineOf(next), { entry: 3, set: { instanceNumber } });
+    const loaded = journal.load(bytes).state as ServerState;
+    assert.deepEqual(parseLine(journal.save(loaded)), { entry: 2 });
+    const instanceNumber = loaded.instanceNumber + 1;
+    const next = journal.save({ ...loaded, instanceNumber });
+    assert.deepEqual(parseLine(next), { entry: 3, set: { instanceNumber } });
   });
 });
 
 suite('The journal of a long log', () => {
   const BLOCK_LENGTH = 1_000;
   const BLOCKS = 20;
-  const PIECE = 64_000;
+  const PIECE_BYTES = 64_000;
   const log = new LinkList(BLOCK_LENGTH);
   for (let number = 1; number <= BLOCKS * BLOCK_LENGTH + 500; number += 1) {
     log.push({ update: `set key ${'x'.repeat(100)}`, id: `A-0123abcd-${number}` });
   }
-  const stateOf = ({ kept }: LinkList, instanceNumber = 1) => ({ ...STATE, instanceNumber, kept });
-  const lengthsOf = (bytes: Uint8Array): number[] => {
+  const stateWithLog = ({ kept }: LinkList, instanceNumber = 1) => ({
+    ...STATE,
+    instanceNumber,
+    kept,
+  });
+  const lineLengths = (bytes: Uint8Array): number[] => {
     const ends = [...entriesOf(bytes)].map(({ endsAt }) => endsAt);
     return ends.map((end, index) => end - (ends[index - 1] ?? 0));
   };
 
   test('has only short lines, and is compacted in pieces', () => {
-    const [first] = written([stateOf(log)]) as [Write];
-    assert.deepEqual(read(bytesIn(first)).state, onDisk(stateOf(log)));
+    const [first] = saveAll([stateWithLog(log)]) as [Write];
+    assert.deepEqual(loadJournal(bytesIn(first)).state, jsonRoundTrip(stateWithLog(log)));
     const blockBytes = JSON.stringify(log.kept.blocks[0]).length;
-    const longest = Math.max(...lengthsOf(bytesIn(first)));
+    const longest = Math.max(...lineLengths(bytesIn(first)));
     assert.ok(longest < blockBytes / 5, `${longest} of ${blockBytes}`);
 
-    const journal = new Journal(1_000, PIECE);
+    const journal = new Journal(1_000, PIECE_BYTES);
     const file = new JournalInMemory();
     let saves = 0;
     let longestPiece = 0;
-    let hasBegun = false;
+    let isCompacting = false;
     for (; saves < 1_000 && file.pieces.length < 2; saves += 1) {
       // Write long lines until compaction starts, and short ones from then on.
-      const currentValue = `${saves}`.repeat(hasBegun ? 1 : 50_000);
-      const write = journal.save({ ...stateOf(log), currentValue });
+      const currentValue = `${saves}`.repeat(isCompacting ? 1 : 50_000);
+      const write = journal.save({ ...stateWithLog(log), currentValue });
       file.write(write);
       if (saves === 0 || write.piece === null) continue;
-      hasBegun = true;
+      isCompacting = true;
       longestPiece = Math.max(longestPiece, write.piece.bytes.length);
     }
     assert.equal(file.pieces.length, 2);
     assert.deepEqual(
-      read(file.bytes).state,
-      onDisk({ ...stateOf(log), currentValue: `${saves - 1}` }),
+      loadJournal(file.bytes).state,
+      jsonRoundTrip({ ...stateWithLog(log), currentValue: `${saves - 1}` }),
     );
-    assert.ok(longestPiece < 2 * PIECE, `${longestPiece}`);
+    assert.ok(longestPiece < 2 * PIECE_BYTES, `${longestPiece}`);
     assert.ok((file.pieces[1] ?? 0) > BLOCKS, `${file.pieces}`);
   });
 
   test('grows little after a restart, and only by the new block when one is full', () => {
     const journal = new Journal();
-    const [first] = written([stateOf(log)]) as [Write];
-    const found = journal.load(bytesIn(first)).state as ServerState;
-    const restored = new LinkList(BLOCK_LENGTH, found.kept as LinkList['kept']);
-    const second = journal.save({ ...found, instanceNumber: 2, kept: restored.kept });
-    assert.deepEqual(lineOf(second), {
-      entry: lengthsOf(bytesIn(first)).length + 1,
+    const [first] = saveAll([stateWithLog(log)]) as [Write];
+    const loaded = journal.load(bytesIn(first)).state as ServerState;
+    const restored = new LinkList(BLOCK_LENGTH, loaded.kept as LinkList['kept']);
+    const second = journal.save({ ...loaded, instanceNumber: 2, kept: restored.kept });
+    assert.deepEqual(parseLine(second), {
+      entry: lineLengths(bytesIn(first)).length + 1,
       set: { instanceNumber: 2 },
     });
     while (restored.kept.blocks.length === BLOCKS)
       restored.push({ update: 'x', id: 'A-0123abcd-1' });
-    const third = journal.save(stateOf(restored, 3));
+    const third = journal.save(stateWithLog(restored, 3));
     const blockBytes = JSON.stringify(restored.kept.blocks.at(-1)).length;
     assert.ok(bytesIn(third).length < blockBytes + 1_000);
     const all = [first, second, third].map(bytesIn);
-    assert.deepEqual(read(Buffer.concat(all)).state, onDisk(stateOf(restored, 3)));
+    assert.deepEqual(
+      loadJournal(Buffer.concat(all)).state,
+      jsonRoundTrip(stateWithLog(restored, 3)),
+    );
   });
 
   test('is rewritten in short lines if all its blocks have changed', () => {
     const journal = new Journal();
-    journal.save(stateOf(log));
-    const other = stateOf(new LinkList(BLOCK_LENGTH / 2, log.kept));
+    journal.save(stateWithLog(log));
+    const other = stateWithLog(new LinkList(BLOCK_LENGTH / 2, log.kept));
     const { line, piece } = journal.save(other);
     assert.equal(line, null);
     assert.ok(piece?.isFirst && piece.isLast);
-    assert.ok(Math.max(...lengthsOf(piece.bytes)) < 20_000);
-    assert.deepEqual(read(piece.bytes).state, onDisk(other));
+    assert.ok(Math.max(...lineLengths(piece.bytes)) < 20_000);
+    assert.deepEqual(loadJournal(piece.bytes).state, jsonRoundTrip(other));
   });
 });
 
-const NO_JOURNAL = (line: number) => ({
+const invalidContentError = (line: number) => ({
   message: `line ${line} has a valid checksum but invalid content; perhaps ${NEWER}`,
 });
 
 suite('A loaded journal', () => {
   const states = statesOfAStore(9).slice(-4);
-  const writes = written(states);
-  const bytes = bytesOf(writes);
+  const writes = saveAll(states);
+  const bytes = concatWrites(writes);
   const ends = [...entriesOf(bytes)].map(({ endsAt }) => endsAt);
   const flipped = (bit: number) => {
-    const wrong = Buffer.from(bytes);
-    wrong.writeUInt8((bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7)), bit >> 3);
-    return wrong;
+    const damaged = Buffer.from(bytes);
+    damaged.writeUInt8((bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7)), bit >> 3);
+    return damaged;
   };
 
   test('that is truncated has the state of its last whole line, and needs one', () => {
     for (let length = 0; length < bytes.length; length += 1) {
       const lines = ends.filter((end) => end <= length).length;
       const cut = bytes.subarray(0, length);
-      if (lines === 0) assert.throws(() => read(cut), /^Error: (it is empty|line 1 is corrupt)/);
+      if (lines === 0)
+        assert.throws(() => loadJournal(cut), /^Error: (it is empty|line 1 is corrupt)/);
       else {
-        const found = read(cut);
-        assert.deepEqual(found.state, onDisk(states[lines - 1]));
-        assert.equal(found.soundBytes, ends[lines - 1]);
+        const loaded = loadJournal(cut);
+        assert.deepEqual(loaded.state, jsonRoundTrip(states[lines - 1]));
+        assert.equal(loaded.soundBytes, ends[lines - 1]);
       }
     }
   });
@@ -339,26 +356,29 @@ suite('A loaded journal', () => {
   test('is refused if any bit has flipped, and the error names the line', () => {
     for (let bit = 0; bit < 8 * bytes.length; bit += 5) {
       const line = ends.filter((end) => end <= bit >> 3).length + 1;
-      assert.throws(() => read(flipped(bit)), { message: `line ${line} is corrupt` });
+      assert.throws(() => loadJournal(flipped(bit)), { message: `line ${line} is corrupt` });
     }
   });
 
   test('gives the same results with preallocated zeros, even if torn or corrupt', () => {
-    const room = Buffer.alloc(40);
+    const padding = Buffer.alloc(40);
     const [first = 0] = ends;
     for (let length = first; length < bytes.length; length += 1) {
       const endsAt = ends.findLast((end) => end <= length);
-      assert.equal(read(Buffer.concat([bytes.subarray(0, length), room])).soundBytes, endsAt);
+      assert.equal(
+        loadJournal(Buffer.concat([bytes.subarray(0, length), padding])).soundBytes,
+        endsAt,
+      );
     }
     for (let bit = 0; bit < 8 * bytes.length; bit += 31) {
       const line = ends.filter((end) => end <= bit >> 3).length + 1;
       const message = `line ${line} is corrupt`;
-      assert.throws(() => read(Buffer.concat([flipped(bit), room])), { message });
+      assert.throws(() => loadJournal(Buffer.concat([flipped(bit), padding])), { message });
     }
-    for (let bit = 0; bit < 8 * room.length; bit += 1) {
-      const wrong = Buffer.concat([bytes, room]);
-      wrong.writeUInt8(1 << (bit & 7), bytes.length + (bit >> 3));
-      assert.equal(read(wrong).soundBytes, bytes.length);
+    for (let bit = 0; bit < 8 * padding.length; bit += 1) {
+      const damaged = Buffer.concat([bytes, padding]);
+      damaged.writeUInt8(1 << (bit & 7), bytes.length + (bit >> 3));
+      assert.equal(loadJournal(damaged).soundBytes, bytes.length);
     }
   });
 
@@ -373,16 +393,16 @@ suite('A loaded journal', () => {
           const end = Math.min(at + size, bytes.length);
           if ((missing >> (sector % 8)) % 2 === 1) holed.fill(0, at, end);
         }
-        for (const room of [0, 1, 40]) {
-          assert.equal(read(Buffer.concat([holed, Buffer.alloc(room)])).soundBytes, from);
+        for (const padding of [0, 1, 40]) {
+          assert.equal(loadJournal(Buffer.concat([holed, Buffer.alloc(padding)])).soundBytes, from);
         }
       }
     }
-    const behind = (zeros: number) =>
+    const withZerosBeforeLastLine = (zeros: number) =>
       Buffer.concat([bytes.subarray(0, from), Buffer.alloc(zeros), bytes.subarray(from)]);
-    assert.equal(read(behind(40)).soundBytes, from);
-    const two = Buffer.concat([behind(40), bytes.subarray(from)]);
-    assert.throws(() => read(two), { message: `line ${ends.length} is corrupt` });
+    assert.equal(loadJournal(withZerosBeforeLastLine(40)).soundBytes, from);
+    const two = Buffer.concat([withZerosBeforeLastLine(40), bytes.subarray(from)]);
+    assert.throws(() => loadJournal(two), { message: `line ${ends.length} is corrupt` });
   });
 
   test('ignores its last line if that has a hole, but refuses a hole in an earlier line', () => {
@@ -390,42 +410,47 @@ suite('A loaded journal', () => {
     for (const size of [2, 16, 64]) {
       for (let at = from; at + size < to; at += 7) {
         const holed = Buffer.from(bytes).fill(0, at, at + size);
-        assert.deepEqual(read(holed).soundBytes, from);
+        assert.deepEqual(loadJournal(holed).soundBytes, from);
       }
     }
     // The file was made longer, but never filled.
     const longer = Buffer.concat([bytes, Buffer.alloc(100)]);
-    assert.equal(read(longer).soundBytes, bytes.length);
-    assert.equal(read(Buffer.concat([bytes.subarray(0, -1), Buffer.alloc(3)])).soundBytes, from);
-    assert.throws(() => read(Buffer.from(bytes).fill(0, from - 20, from - 10)), /line 3/);
-    assert.throws(() => read(Buffer.from(bytes).fill(0, 5, 9)), /line 1/);
+    assert.equal(loadJournal(longer).soundBytes, bytes.length);
+    assert.equal(
+      loadJournal(Buffer.concat([bytes.subarray(0, -1), Buffer.alloc(3)])).soundBytes,
+      from,
+    );
+    assert.throws(() => loadJournal(Buffer.from(bytes).fill(0, from - 20, from - 10)), /line 3/);
+    assert.throws(() => loadJournal(Buffer.from(bytes).fill(0, 5, 9)), /line 1/);
   });
 
   test('is refused if a line is missing, comes twice, or belongs to another journal', () => {
     const lines = writes.map(bytesIn);
     const [first, second, third] = lines as [Uint8Array, Uint8Array, Uint8Array];
     const line = (index: number) => ({ message: `line ${index + 1} is corrupt` });
-    for (const [index, one] of lines.entries()) {
-      const [before, behind] = [lines.slice(0, index), lines.slice(index + 1)];
-      const twice = Buffer.concat([...before, one, one, ...behind]);
-      assert.throws(() => read(twice), line(index + 1));
-      const next = behind.slice(0, 1);
+    for (const [index, current] of lines.entries()) {
+      const [before, after] = [lines.slice(0, index), lines.slice(index + 1)];
+      const twice = Buffer.concat([...before, current, current, ...after]);
+      assert.throws(() => loadJournal(twice), line(index + 1));
+      const next = after.slice(0, 1);
       if (next.length === 0) continue;
-      const swapped = Buffer.concat([...before, ...next, one, ...behind.slice(1)]);
-      assert.throws(() => read(swapped), line(index));
-      assert.throws(() => read(Buffer.concat([...before, ...behind])), line(index));
+      const swapped = Buffer.concat([...before, ...next, current, ...after.slice(1)]);
+      assert.throws(() => loadJournal(swapped), line(index));
+      assert.throws(() => loadJournal(Buffer.concat([...before, ...after])), line(index));
     }
-    const wrong = [
+    const invalidJournals = [
       [first, third],
-      [first, bytesIn(written(states.slice(1))[1] as Write)],
+      [first, bytesIn(saveAll(states.slice(1))[1] as Write)],
       [first, Buffer.from('\n'), second],
     ];
-    for (const some of wrong) assert.throws(() => read(Buffer.concat(some)), line(1));
+    for (const invalidLines of invalidJournals)
+      assert.throws(() => loadJournal(Buffer.concat(invalidLines)), line(1));
   });
 
   test('is refused if it is no journal, even if its checksums are correct', () => {
     const texts = ['\n', 'hello\n', '{}\n', '{"checksum":"00000000",}\n', 'null\n', '[]\n', '\0\n'];
-    for (const text of texts) assert.throws(() => read(Buffer.from(text)), /line 1 is corrupt/);
+    for (const text of texts)
+      assert.throws(() => loadJournal(Buffer.from(text)), /line 1 is corrupt/);
     const forged = (...bodies: readonly object[]): Buffer => {
       let checksum = 0;
       const lines = bodies.map((body, index) => {
@@ -435,30 +460,34 @@ suite('A loaded journal', () => {
       });
       return Buffer.from(lines.join(''));
     };
-    const sound = forged({ state: STATE }, { set: { currentValue: 'x' } });
-    assert.deepEqual(read(sound).state, { ...STATE, currentValue: 'x' });
-    const wrong = [{}, { state: null }, { state: [STATE] }, { state: 'A' }];
-    for (const first of wrong) assert.throws(() => read(forged(first)), NO_JOURNAL(1));
+    const valid = forged({ state: STATE }, { set: { currentValue: 'x' } });
+    assert.deepEqual(loadJournal(valid).state, { ...STATE, currentValue: 'x' });
+    const invalidFirstLines = [{}, { state: null }, { state: [STATE] }, { state: 'A' }];
+    for (const first of invalidFirstLines)
+      assert.throws(() => loadJournal(forged(first)), invalidContentError(1));
     const inside = { add: [1] };
     const nested = (key: string) => ({ in: { members: { in: { [key]: inside } } } });
     for (const key of ['0', '9', '-1', 'length', '__proto__']) {
-      assert.throws(() => read(forged({ state: STATE }, nested(key))), NO_JOURNAL(2));
+      assert.throws(
+        () => loadJournal(forged({ state: STATE }, nested(key))),
+        invalidContentError(2),
+      );
     }
     for (const second of [{ in: { uid: inside } }, { in: { nowhere: inside } }, { set: null }]) {
-      assert.throws(() => read(forged({ state: STATE }, second)), NO_JOURNAL(2));
+      assert.throws(() => loadJournal(forged({ state: STATE }, second)), invalidContentError(2));
     }
   });
 });
 
 suite('A large snapshot in a journal', () => {
-  const partsOf = (count: number, of: string) =>
-    Array.from({ length: count }, (_, n) => `${of} ${n} ${'x'.repeat(1_000)}`);
-  const onDiskBytes = (state: ServerState) => JSON.stringify(state).length;
+  const makeParts = (count: number, label: string) =>
+    Array.from({ length: count }, (_, n) => `${label} ${n} ${'x'.repeat(1_000)}`);
+  const jsonLength = (state: ServerState) => JSON.stringify(state).length;
 
   test('that was saved in parts replaces the old one with a short line', () => {
     const journal = new Journal();
-    const old = { instanceNumber: 1, parts: partsOf(1_000, 'old') };
-    const parts = partsOf(1_000, 'new');
+    const old = { instanceNumber: 1, parts: makeParts(1_000, 'old') };
+    const parts = makeParts(1_000, 'new');
     const writes = [journal.save({ ...STATE, kept: { snapshot: old } })];
     for (let count = 100; count <= 900; count += 100) {
       const written = { instanceNumber: 9, parts: parts.slice(0, count) };
@@ -466,14 +495,14 @@ suite('A large snapshot in a journal', () => {
     }
     const whole = { instanceNumber: 9, parts };
     writes.push(journal.save({ ...STATE, kept: { snapshot: old, written: whole } }));
-    assert.ok(Math.max(...writes.slice(1).map((it) => bytesIn(it).length)) < 120_000);
+    assert.ok(Math.max(...writes.slice(1).map((write) => bytesIn(write).length)) < 120_000);
     const last = journal.save({ ...STATE, instanceNumber: 2, kept: { snapshot: whole } });
-    assert.deepEqual(lineOf(last), {
+    assert.deepEqual(parseLine(last), {
       entry: JSON.parse(Buffer.from(bytesIn(last)).toString()).entry,
       set: { instanceNumber: 2 },
       in: { kept: { move: { snapshot: 'written' }, unset: ['written'] } },
     });
-    const { state } = read(Buffer.concat([...writes, last].map(bytesIn)));
+    const { state } = loadJournal(Buffer.concat([...writes, last].map(bytesIn)));
     assert.deepEqual(state, { ...STATE, instanceNumber: 2, kept: { snapshot: whole } });
   });
 
@@ -487,19 +516,19 @@ suite('A large snapshot in a journal', () => {
       { a: one, b: one },
       { a: one, b: two },
     ];
-    const states = kept.map((it, index) => ({ ...STATE, instanceNumber: index + 1, kept: it }));
-    const writes = written(states);
+    const states = kept.map((data, index) => ({ ...STATE, instanceNumber: index + 1, kept: data }));
+    const writes = saveAll(states);
     for (const [index, state] of states.entries()) {
       const bytes = Buffer.concat(writes.slice(0, index + 1).map(bytesIn));
-      assert.deepEqual(read(bytes).state, onDisk(state), `${index}`);
+      assert.deepEqual(loadJournal(bytes).state, jsonRoundTrip(state), `${index}`);
     }
   });
 
   test('is written to a new journal in pieces, together with later changes', () => {
-    const PIECE = 64_000;
-    const journal = new Journal(1_000, PIECE);
+    const PIECE_BYTES = 64_000;
+    const journal = new Journal(1_000, PIECE_BYTES);
     const file = new JournalInMemory();
-    const parts = partsOf(2_000, 'a part');
+    const parts = makeParts(2_000, 'a part');
     let longest = 0;
     let state: ServerState = { ...STATE, kept: { snapshot: { parts }, written: { parts: [] } } };
     file.write(journal.save(state));
@@ -511,8 +540,8 @@ suite('A large snapshot in a journal', () => {
       longest = Math.max(longest, write.line?.length ?? 0, write.piece?.bytes.length ?? 0);
     }
     assert.equal(file.pieces.length, 2);
-    assert.ok(longest < 3 * PIECE, `${longest}`);
-    assert.ok(file.bytes.length > onDiskBytes(state));
-    assert.deepEqual(read(file.bytes).state, onDisk(state));
+    assert.ok(longest < 3 * PIECE_BYTES, `${longest}`);
+    assert.ok(file.bytes.length > jsonLength(state));
+    assert.deepEqual(loadJournal(file.bytes).state, jsonRoundTrip(state));
   });
 });

@@ -11,13 +11,13 @@ import { assertPreferenceIsSafe, PREFERRED } from '../support/preferred-master.t
 
 const UIDS = ['A', 'B', 'C'];
 const MINUTE_MS = 60_000;
-const SHORT_WHILE_MS = 50;
+const MAX_IN_FLIGHT_MS = 50;
 
 /** Starts three servers that prefer B, and records the sequence of masters. */
-function begin(seed: number, handsOver = () => {}) {
+function startWorld(seed: number, onHandover = () => {}) {
   const masters: Uid[] = [];
   /** The servers that ran for master, in order. */
-  const wishes: Uid[] = [];
+  const candidates: Uid[] = [];
   const invariants = new Invariants(UIDS);
   const world: World = new World({
     uids: UIDS,
@@ -25,38 +25,38 @@ function begin(seed: number, handsOver = () => {}) {
     seed,
     trace: (event) => {
       assert.equal(invariants.observe(event), null);
-      if (event.event === 'timer' && event.why?.includes('is preferred')) handsOver();
+      if (event.event === 'timer' && event.why?.includes('is preferred')) onHandover();
       if (event.event !== 'lease') return;
-      if (event.what === 'wanted') wishes.push(event.server);
+      if (event.what === 'wanted') candidates.push(event.server);
       if (event.what !== 'ours') return;
       if (masters.at(-1) !== event.server) masters.push(event.server);
     },
     wrong: (_invariant, why) => assert.fail(why),
   });
   for (const uid of UIDS) world.machine(uid).start();
-  return { world, masters, wishes };
+  return { world, masters, candidates };
 }
 
 const SEEDS = [1, 2, 3];
 
 suite('The preferred master', () => {
   test('becomes master within 30 s, and stays master', () => {
-    let otherFirst = 0;
+    let runsWithOtherFirstMaster = 0;
     for (const seed of SEEDS) {
-      const { world, masters } = begin(seed);
+      const { world, masters } = startWorld(seed);
       world.runUntil(MINUTE_MS / 2);
       assert.equal(masters.at(-1), PREFERRED);
-      if (masters[0] !== PREFERRED) otherFirst += 1;
+      if (masters[0] !== PREFERRED) runsWithOtherFirstMaster += 1;
       const changes = masters.length;
       world.runUntil(5 * MINUTE_MS);
       assert.equal(masters.length, changes);
     }
-    assert.ok(otherFirst > 0, 'another server has handed the lease over');
+    assert.ok(runsWithOtherFirstMaster > 0, 'another server has handed the lease over');
   });
 
   test('is replaced when it is down, and becomes master again when it is back', () => {
     for (const seed of SEEDS) {
-      const { world, masters } = begin(seed);
+      const { world, masters } = startWorld(seed);
       world.runUntil(MINUTE_MS / 2);
       world.machine(PREFERRED).crash('now', false);
       world.runUntil(MINUTE_MS);
@@ -71,37 +71,37 @@ suite('The preferred master', () => {
   });
 
   test('is not handed the lease after a crash, even if it was heard recently', () => {
-    let handedOver = 0;
+    let handovers = 0;
     for (const seed of SEEDS) {
       const random = new Random(seed, 'lives of the preferred');
-      const { world } = begin(seed, () => {
-        handedOver += 1;
+      const { world } = startWorld(seed, () => {
+        handovers += 1;
         // Its last message may still be in flight for a few milliseconds.
-        assert.ok(world.nowMs - goneAtMs <= SHORT_WHILE_MS);
+        assert.ok(world.nowMs - crashedAtMs <= MAX_IN_FLIGHT_MS);
       });
-      let goneAtMs = Number.POSITIVE_INFINITY;
-      for (let life = 0; life < 30; life += 1) {
-        goneAtMs = Number.POSITIVE_INFINITY;
-        if (life > 0) world.machine(PREFERRED).start();
+      let crashedAtMs = Number.POSITIVE_INFINITY;
+      for (let run = 0; run < 30; run += 1) {
+        crashedAtMs = Number.POSITIVE_INFINITY;
+        if (run > 0) world.machine(PREFERRED).start();
         world.runUntil(world.nowMs + random.between(0, MINUTE_MS / 2));
         world.machine(PREFERRED).crash('now', false);
-        goneAtMs = world.nowMs;
+        crashedAtMs = world.nowMs;
         world.runUntil(world.nowMs + random.between(0, MINUTE_MS / 2));
       }
     }
-    assert.ok(handedOver > 20, `${handedOver}`);
+    assert.ok(handovers > 20, `${handovers}`);
   });
 
   test('releases its lease when it stops, and does not run for master again', () => {
     for (const seed of SEEDS) {
-      const { world, masters, wishes } = begin(seed);
+      const { world, masters, candidates } = startWorld(seed);
       world.runUntil(MINUTE_MS / 2);
       assert.equal(masters.at(-1), PREFERRED);
       world.machine(PREFERRED).retire();
-      const before = wishes.length;
+      const before = candidates.length;
       world.runUntil(MINUTE_MS / 2 + 1_000);
       assert.deepEqual(
-        wishes.slice(before).filter((uid) => uid === PREFERRED),
+        candidates.slice(before).filter((uid) => uid === PREFERRED),
         [],
       );
       assert.notEqual(masters.at(-1), PREFERRED);
@@ -109,7 +109,7 @@ suite('The preferred master', () => {
   });
 
   test('is offered the lease less and less often if it is heard but cannot lead', () => {
-    const { world, masters } = begin(1);
+    const { world, masters } = startWorld(1);
     world.network.cut(UIDS.map((uid): [Uid, Uid] => [uid, PREFERRED]));
     world.runUntil(60 * MINUTE_MS);
     assert.ok(!masters.includes(PREFERRED));

@@ -19,8 +19,8 @@ for (const blockLength of [1, 3, 1_000]) {
         const before = model.length;
         list.forget(7);
         model = model.slice(model.length - list.length);
-        const forgotten = before - list.length;
-        assert.ok(forgotten <= 7 && forgotten > 7 - blockLength);
+        const dropped = before - list.length;
+        assert.ok(dropped <= 7 && dropped > 7 - blockLength);
       }
       assert.deepEqual(list.slice(0, 100), model);
       assert.deepEqual(list.slice(2, 3), model.slice(2, 5));
@@ -35,16 +35,16 @@ for (const blockLength of [1, 3, 1_000]) {
 test('LinkList tracks its size in bytes, and how many recent links fit a budget', () => {
   const list = new LinkList(2);
   for (let number = 1; number <= 5; number += 1) list.push(link(number));
-  const each = JSON.stringify(link(1)).length;
-  assert.equal(list.bytes, 5 * each);
+  const linkBytes = JSON.stringify(link(1)).length;
+  assert.equal(list.bytes, 5 * linkBytes);
   assert.equal(list.latestWithin(0), 1);
-  assert.equal(list.latestWithin(3 * each - 1), 1);
-  assert.equal(list.latestWithin(3 * each), 3);
-  assert.equal(list.latestWithin(100 * each), 5);
+  assert.equal(list.latestWithin(3 * linkBytes - 1), 1);
+  assert.equal(list.latestWithin(3 * linkBytes), 3);
+  assert.equal(list.latestWithin(100 * linkBytes), 5);
   list.forget(2);
-  assert.equal(list.bytes, 3 * each);
+  assert.equal(list.bytes, 3 * linkBytes);
   list.push({ update: 'é', id: 'A-0123abcd-6' });
-  assert.equal(list.bytes, 4 * each + 1);
+  assert.equal(list.bytes, 4 * linkBytes + 1);
   assert.ok(new LinkList(2, list.kept).bytes >= list.bytes);
 });
 
@@ -66,12 +66,12 @@ test('LinkList reuses loaded blocks if their length matches its block length', (
   const list = new LinkList(3);
   for (let number = 1; number <= 8; number += 1) list.push(link(number));
   const { kept } = list;
-  const again = new LinkList(3, kept);
-  assert.equal(again.kept.blocks, kept.blocks);
-  assert.deepEqual(again.kept, kept);
-  again.push(link(9));
+  const reloaded = new LinkList(3, kept);
+  assert.equal(reloaded.kept.blocks, kept.blocks);
+  assert.deepEqual(reloaded.kept, kept);
+  reloaded.push(link(9));
   assert.deepEqual(
-    again.kept.blocks.map((block, index) => block === kept.blocks[index]),
+    reloaded.kept.blocks.map((block, index) => block === kept.blocks[index]),
     [true, true, false],
   );
   assert.equal(kept.blocks.length, 2);

@@ -99,27 +99,27 @@ suite('Locks in KeyValue', () => {
     const { digest } = machine;
     machine.apply('unlock job 2', 4);
     assert.notEqual(machine.digest, digest);
-    const other = new KeyValue();
-    for (const piece of pieces) other.restore(JSON.parse(JSON.stringify(piece)));
-    assert.equal(other.digest, digest);
-    assert.equal(other.apply('lock job carol 5000', 4), 'held by alice, token 2');
+    const restored = new KeyValue();
+    for (const piece of pieces) restored.restore(JSON.parse(JSON.stringify(piece)));
+    assert.equal(restored.digest, digest);
+    assert.equal(restored.apply('lock job carol 5000', 4), 'held by alice, token 2');
     const lock = { lock: 'x', owner: 'a', token: 1, since: 1, forMs: 100 };
-    const wrong = [
+    const invalid = [
       { ...lock, token: 0 },
       { ...lock, owner: '' },
       { ...lock, more: 1 },
       { lock: 'x' },
     ];
-    for (const piece of [...wrong, { ...lock, lock: 'job' }]) {
-      assert.throws(() => other.restore(piece), /^Error: (invalid store entry|duplicate lock)/);
+    for (const piece of [...invalid, { ...lock, lock: 'job' }]) {
+      assert.throws(() => restored.restore(piece), /^Error: (invalid store entry|duplicate lock)/);
     }
-    assert.equal(other.digest, digest);
+    assert.equal(restored.digest, digest);
   });
 
   test('reject a malformed command with an explanation, and change nothing', () => {
     const machine = new KeyValue();
     const { digest } = machine;
-    const wrong: readonly [string, RegExp][] = [
+    const invalid: readonly [string, RegExp][] = [
       ['lock job alice 0', /^a lock is held for 100 to 86400000 ms$/],
       ['lock job alice 99', /^a lock is held/],
       ['lock job alice 31536000000', /^a lock is held/],
@@ -137,7 +137,7 @@ suite('Locks in KeyValue', () => {
       ['set page x if-token job x', /^a token is the number/],
       ['delete page if-token "a b" 1', /1 to 64/],
     ];
-    for (const [line, why] of wrong) {
+    for (const [line, why] of invalid) {
       assert.match(`${machine.whyNoCommand(line)}`, why, line);
       assert.match(machine.apply(line, 1), why);
     }
@@ -146,7 +146,8 @@ suite('Locks in KeyValue', () => {
 
   test('are limited in number', () => {
     const machine = new KeyValue();
-    for (let at = 1; at <= MOST_LOCKS; at += 1) machine.apply(`lock l${at} alice 5000`, at);
+    for (let index = 1; index <= MOST_LOCKS; index += 1)
+      machine.apply(`lock l${index} alice 5000`, index);
     assert.equal(machine.apply('lock more alice 5000', 2_000), '1000 locks are held already');
     assert.equal(machine.apply('lock l1 alice 5000', 2_001), 'token 1');
   });
@@ -155,62 +156,81 @@ suite('Locks in KeyValue', () => {
 type Span = readonly [call: number, end: number | null];
 
 /** Builds an operation of a history. A nonzero `instance` is the one reported in its answer. */
-function asked(line: string, answer: string | null, [call, end]: Span, instance = 0) {
+function makeOperation(line: string, answer: string | null, [call, end]: Span, instance = 0) {
   const outcome = end === null ? 'unknown' : 'ok';
   const operation: StoreOperation = { client: 'c', line, answer, call, return: end, outcome };
   return instance === 0 ? operation : { ...operation, instanceNumber: instance };
 }
 
-const TAKEN = asked('lock job a 500', 'token 3', [1, 2], 3);
-const ENDED = asked('expire job 3', null, [3, null]);
+const ACQUIRED = makeOperation('lock job a 500', 'token 3', [1, 2], 3);
+const EXPIRED = makeOperation('expire job 3', null, [3, null]);
 const HELD = 'held by a, token 3';
 
 const LINEARIZABLE: readonly (readonly StoreOperation[])[] = [
-  [TAKEN, ENDED, asked('lock job b 500', 'token 6', [4, 5], 6)],
-  [TAKEN, asked('lock job b 500', HELD, [4, 5], 6), ENDED],
-  [TAKEN, asked('unlock job 3', 'ok', [3, 4]), asked('lock job b 500', 'token 6', [5, 6], 6)],
-  [TAKEN, asked('unlock job 3', null, [3, null]), asked('lock job b 500', 'token 6', [5, 6], 6)],
-  [TAKEN, asked('renew job 3 9', 'ok', [3, 4], 5), asked('set k v if-token job 3', 'ok', [5, 6])],
-  [asked('lock job a 500', null, [1, null]), asked('lock job b 500', HELD, [4, 5], 6)],
+  [ACQUIRED, EXPIRED, makeOperation('lock job b 500', 'token 6', [4, 5], 6)],
+  [ACQUIRED, makeOperation('lock job b 500', HELD, [4, 5], 6), EXPIRED],
   [
-    asked('lock job b 500', 'token 6', [4, 5], 6),
-    asked('set k v if-token job 3', 'held by b, token 6', [6, 7]),
+    ACQUIRED,
+    makeOperation('unlock job 3', 'ok', [3, 4]),
+    makeOperation('lock job b 500', 'token 6', [5, 6], 6),
   ],
-  [TAKEN, ENDED, asked('lock job', null, [5, 6])],
-  [TAKEN, asked('lock other b 500', 'token 4', [3, 4], 4)],
+  [
+    ACQUIRED,
+    makeOperation('unlock job 3', null, [3, null]),
+    makeOperation('lock job b 500', 'token 6', [5, 6], 6),
+  ],
+  [
+    ACQUIRED,
+    makeOperation('renew job 3 9', 'ok', [3, 4], 5),
+    makeOperation('set k v if-token job 3', 'ok', [5, 6]),
+  ],
+  [
+    makeOperation('lock job a 500', null, [1, null]),
+    makeOperation('lock job b 500', HELD, [4, 5], 6),
+  ],
+  [
+    makeOperation('lock job b 500', 'token 6', [4, 5], 6),
+    makeOperation('set k v if-token job 3', 'held by b, token 6', [6, 7]),
+  ],
+  [ACQUIRED, EXPIRED, makeOperation('lock job', null, [5, 6])],
+  [ACQUIRED, makeOperation('lock other b 500', 'token 4', [3, 4], 4)],
 ];
 
 const NOT_LINEARIZABLE: readonly (readonly StoreOperation[])[] = [
   // The lock is treated as free, although it has not expired.
-  [TAKEN, asked('lock job b 500', 'token 6', [4, 5], 6)],
-  [TAKEN, asked('lock job', null, [4, 5])],
-  [TAKEN, asked('renew job 3 9', 'the lock is not held', [4, 5])],
+  [ACQUIRED, makeOperation('lock job b 500', 'token 6', [4, 5], 6)],
+  [ACQUIRED, makeOperation('lock job', null, [4, 5])],
+  [ACQUIRED, makeOperation('renew job 3 9', 'the lock is not held', [4, 5])],
   // The expiry refers to the lock before its renewal, so it must have no effect.
   [
-    TAKEN,
-    asked('renew job 3 9', 'ok', [3, 4], 5),
-    { ...ENDED, call: 5 },
-    asked('lock job', null, [6, 7]),
+    ACQUIRED,
+    makeOperation('renew job 3 9', 'ok', [3, 4], 5),
+    { ...EXPIRED, call: 5 },
+    makeOperation('lock job', null, [6, 7]),
   ],
   // The lock expired only after it was granted again.
-  [TAKEN, asked('lock job b 500', 'token 6', [4, 5], 6), { ...ENDED, call: 6 }],
+  [ACQUIRED, makeOperation('lock job b 500', 'token 6', [4, 5], 6), { ...EXPIRED, call: 6 }],
   // The token is lower than the previous one, or differs from its instance number.
-  [TAKEN, ENDED, asked('lock job b 500', 'token 2', [4, 5], 2)],
-  [TAKEN, ENDED, asked('lock job b 500', 'token 5', [4, 5], 6)],
+  [ACQUIRED, EXPIRED, makeOperation('lock job b 500', 'token 2', [4, 5], 2)],
+  [ACQUIRED, EXPIRED, makeOperation('lock job b 500', 'token 5', [4, 5], 6)],
   // A stale token still works.
   [
-    TAKEN,
-    ENDED,
-    asked('lock job b 500', 'token 6', [4, 5], 6),
-    asked('set k v if-token job 3', 'ok', [6, 7]),
+    ACQUIRED,
+    EXPIRED,
+    makeOperation('lock job b 500', 'token 6', [4, 5], 6),
+    makeOperation('set k v if-token job 3', 'ok', [6, 7]),
   ],
   [
-    TAKEN,
-    ENDED,
-    asked('lock job b 500', 'token 6', [4, 5], 6),
-    asked('unlock job 3', 'ok', [6, 7]),
+    ACQUIRED,
+    EXPIRED,
+    makeOperation('lock job b 500', 'token 6', [4, 5], 6),
+    makeOperation('unlock job 3', 'ok', [6, 7]),
   ],
-  [TAKEN, asked('unlock job 3', 'ok', [3, 4]), asked('unlock job 3', 'ok', [5, 6])],
+  [
+    ACQUIRED,
+    makeOperation('unlock job 3', 'ok', [3, 4]),
+    makeOperation('unlock job 3', 'ok', [5, 6]),
+  ],
 ];
 
 test('the history checker accepts linearizable lock histories and rejects others', () => {
@@ -231,13 +251,13 @@ test('the history checker rejects a simulated lock history with one altered toke
       store: true,
     });
     assert.equal(violation, null, `seed ${seed}`);
-    for (const [at, told] of storeHistory.entries()) {
-      if (told.outcome !== 'ok' || !told.line.startsWith('lock ')) continue;
-      const token = /token (\d+)$/.exec(told.answer ?? '')?.[1];
+    for (const [index, operation] of storeHistory.entries()) {
+      if (operation.outcome !== 'ok' || !operation.line.startsWith('lock ')) continue;
+      const token = /token (\d+)$/.exec(operation.answer ?? '')?.[1];
       if (token === undefined) continue;
-      const other = told.answer?.replace(token, `${Number(token) + 1}`) ?? null;
+      const alteredAnswer = operation.answer?.replace(token, `${Number(token) + 1}`) ?? null;
       assert.notEqual(
-        findStoreContradiction(storeHistory.with(at, { ...told, answer: other })),
+        findStoreContradiction(storeHistory.with(index, { ...operation, answer: alteredAnswer })),
         null,
       );
       mutants += 1;

@@ -17,7 +17,7 @@ import {
   startCluster,
 } from '../support/processes.ts';
 
-function isIn(cluster: Cluster, { program }: { program: Program }): Promise<unknown> {
+function waitUntilJoined(cluster: Cluster, { program }: { program: Program }): Promise<unknown> {
   return cluster.waitFor('a newcomer to be let in', () => program.stdout.includes('listens on'));
 }
 
@@ -27,8 +27,8 @@ test('--replace swaps a lost server C for a new server C2 in one step', async (t
   const cluster = await startCluster(t, { flags: ['--members', '--store'] });
   assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"1", chosen/);
   await cluster.server('C').kill();
-  const heir = await newcomer(t, cluster, 'C2', '--store');
-  await isIn(cluster, heir);
+  const replacement = await newcomer(t, cluster, 'C2', '--store');
+  await waitUntilJoined(cluster, replacement);
   assertPrints(await client(cluster, 'A', '--replace', 'C=C2'), DONE);
   assertPrints(
     await client(cluster, 'A', '--members'),
@@ -47,14 +47,14 @@ test('--replace swaps a lost server C for a new server C2 in one step', async (t
   assertPrints(await client(cluster, 'C2', 'add visits 1', '--wait'), /^"2", chosen/);
   assertPrints(await client(cluster, 'C2', '--status'), /^server C2\n/);
 
-  heir.program.signal('SIGKILL');
-  await heir.program.exited;
-  const again = new Program('server.ts', [
+  replacement.program.signal('SIGKILL');
+  await replacement.program.exited;
+  const restarted = new Program('server.ts', [
     ...['C2', '--members', '--store', '--cluster', cluster.clusterFile],
     ...['--state-dir', cluster.stateDirectory],
   ]);
-  t.after(() => again.signal('SIGKILL'));
-  await cluster.waitFor('C2 to be there again', () => again.stdout.includes('listens on'));
+  t.after(() => restarted.signal('SIGKILL'));
+  await cluster.waitFor('C2 to be there again', () => restarted.stdout.includes('listens on'));
   assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"3", chosen/);
 
   // A server that was removed while down finds out after its restart, and exits.
@@ -66,8 +66,8 @@ test('--replace swaps a lost server C for a new server C2 in one step', async (t
 
 test('a passive server follows the chain, and cannot be given a vote', async (t) => {
   const cluster = await startCluster(t, { uids: ['A'], flags: ['--members'] });
-  const p = await newcomer(t, cluster, 'P', '--passive');
-  await isIn(cluster, p);
+  const passive = await newcomer(t, cluster, 'P', '--passive');
+  await waitUntilJoined(cluster, passive);
   assertPrints(await client(cluster, 'A', 'hello', '--wait'), /^chosen in instance [0-9]+/);
   assertPrints(await client(cluster, 'A', '--members'), /\n {2}P {5}passive/);
   assertRefused(
@@ -75,25 +75,28 @@ test('a passive server follows the chain, and cannot be given a vote', async (t)
     /: P is passive and can never vote: let it join/,
   );
   assertRefused(await client(cluster, 'A', '--remove', 'A'), /: the last server that votes cannot/);
-  let told = '';
-  for (let n = 0; n < 20 && !told.startsWith('"hello" is'); n += 1) {
-    told = (await client(cluster, 'P', '--read', '--local')).stdout;
+  let output = '';
+  for (let n = 0; n < 20 && !output.startsWith('"hello" is'); n += 1) {
+    output = (await client(cluster, 'P', '--read', '--local')).stdout;
   }
-  assert.match(told, /^"hello" is the value at P, in instance [0-9]+; it may be stale\n$/);
+  assert.match(output, /^"hello" is the value at P, in instance [0-9]+; it may be stale\n$/);
   assertPrints(await client(cluster, 'A', '--remove', 'P'), DONE);
-  assert.equal((await p.program.end()).code, 0);
+  assert.equal((await passive.program.end()).code, 0);
 });
 
 test('--force adds a server that never joined, and names cannot be reused', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
   const port = await freePort();
-  const d = `D=127.0.0.1:${port}`;
-  assertRefused(await client(cluster, 'A', '--add', d), /: D has not joined: start it with --join/);
-  assertPrints(await client(cluster, 'A', '--add', d, '--force'), DONE);
+  const newMember = `D=127.0.0.1:${port}`;
+  assertRefused(
+    await client(cluster, 'A', '--add', newMember),
+    /: D has not joined: start it with --join/,
+  );
+  assertPrints(await client(cluster, 'A', '--add', newMember, '--force'), DONE);
   assertPrints(await client(cluster, 'B', '--add', 'D'), DONE); // idempotent
   assertPrints(await client(cluster, 'A', '--remove', 'D'), DONE);
   assertRefused(
-    await client(cluster, 'A', '--add', d, '--force'),
+    await client(cluster, 'A', '--add', newMember, '--force'),
     /: the name D was given before: take a new one, like D2\n$/,
   );
   assertPrints(await client(cluster, 'A', 'on', '--wait'), /^chosen in instance [0-9]+/);
@@ -101,12 +104,12 @@ test('--force adds a server that never joined, and names cannot be reused', asyn
 
 test('a server with different options cannot join, and says why', async (t) => {
   const cluster = await startCluster(t, { master: true, flags: ['--members'] });
-  const wrong: readonly (readonly [string, string[], RegExp])[] = [
+  const mismatches: readonly (readonly [string, string[], RegExp])[] = [
     ['D', [], /that cluster is A B C with leases with members, but this server's flags give A B C/],
     ['E', ['--master', '--store'], /this server's flags give A B C with leases with a store with/],
   ];
-  for (const [uid, flags, says] of wrong) {
-    assertRefused(await (await newcomer(t, cluster, uid, ...flags)).program.end(), says);
+  for (const [uid, flags, expected] of mismatches) {
+    assertRefused(await (await newcomer(t, cluster, uid, ...flags)).program.end(), expected);
   }
   const taken = new Program('server.ts', [
     ...['F', '--join', `A=127.0.0.1:${cluster.server('A').port}`, '--master'],
@@ -127,16 +130,16 @@ test('a server with a wrong key or no key cannot join', async (t) => {
   };
   const key = keyFile('right');
   const cluster = await startCluster(t, { flags: ['--members', ...key] });
-  const says = /server A did not send the member list within 5000 ms: .* and with the same key/;
+  const expected = /server A did not send the member list within 5000 ms: .* and with the same key/;
   for (const flags of [keyFile('wrong'), []]) {
-    assertRefused(await (await newcomer(t, cluster, 'D', ...flags)).program.end(), says);
+    assertRefused(await (await newcomer(t, cluster, 'D', ...flags)).program.end(), expected);
   }
   assertPrints(
     await client(cluster, 'A', '--members', ...key),
     /members\n {2}A .*\n {2}B .*\n {2}C .*\n$/,
   );
   const last = await newcomer(t, cluster, 'D', ...key);
-  await isIn(cluster, last);
+  await waitUntilJoined(cluster, last);
   last.program.signal('SIGKILL'); // before its directory is removed
   await last.program.exited;
 });

@@ -10,21 +10,21 @@ test('a cluster keeps working after a join, the removal of its master, and a cra
   const flags = ['--store', '--members'];
   const cluster = await startCluster(t, { master: true, flags });
   assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"1", chosen/);
-  const d = await newcomer(t, cluster, 'D', '--master', '--store');
-  await cluster.waitFor('D to be a member', () => d.program.stdout.includes('listens on'));
+  const joiner = await newcomer(t, cluster, 'D', '--master', '--store');
+  await cluster.waitFor('D to be a member', () => joiner.program.stdout.includes('listens on'));
   assertPrints(await client(cluster, 'B', '--add', 'D'), /^done in instance [0-9]+, and a quorum/);
   assertPrints(await client(cluster, 'B', '--add', 'D'), /^done in instance [0-9]+, and a quorum/);
 
   // D has saved its role and its peers' addresses, so it need not join again.
-  d.program.signal('SIGKILL');
-  await d.program.exited;
-  const again = new Program('server.ts', [
+  joiner.program.signal('SIGKILL');
+  await joiner.program.exited;
+  const restarted = new Program('server.ts', [
     ...['D', '--members', '--master', '--store', '--cluster', cluster.clusterFile],
-    ...['--trace', d.traceFile, '--state-dir', cluster.stateDirectory],
+    ...['--trace', joiner.traceFile, '--state-dir', cluster.stateDirectory],
   ]);
-  t.after(() => again.signal('SIGKILL'));
-  await cluster.waitFor('D to be there again', () => again.stdout.includes('listens on'));
-  assert.match(again.stdout, new RegExp(`server D listens on 127\\.0\\.0\\.1:${d.port} `));
+  t.after(() => restarted.signal('SIGKILL'));
+  await cluster.waitFor('D to be there again', () => restarted.stdout.includes('listens on'));
+  assert.match(restarted.stdout, new RegExp(`server D listens on 127\\.0\\.0\\.1:${joiner.port} `));
   // D is not in the cluster file, but the other servers know its address.
   assertPrints(await client(cluster, 'D', '--status'), /^server D\n/);
 
@@ -36,15 +36,18 @@ test('a cluster keeps working after a join, the removal of its master, and a cra
   assert.deepEqual([exit.code, exit.stderr], [0, '']);
   assert.match(exit.stdout, new RegExp(`server ${master.uid} is no longer a member, and ends\n`));
 
-  const [killed, left] = cluster.servers.filter((server) => server !== master);
-  assert.ok(killed !== undefined && left !== undefined);
+  const [killed, survivor] = cluster.servers.filter((server) => server !== master);
+  assert.ok(killed !== undefined && survivor !== undefined);
   await killed.kill();
-  assertPrints(await client(cluster, left.uid, 'add visits 1', '--wait'), /^"2", chosen/);
-  assertPrints(await client(cluster, left.uid, '--members'), / {2}D {5}voting {3}127\.0\.0\.1:/);
-  again.signal('SIGINT');
-  await again.end();
+  assertPrints(await client(cluster, survivor.uid, 'add visits 1', '--wait'), /^"2", chosen/);
+  assertPrints(
+    await client(cluster, survivor.uid, '--members'),
+    / {2}D {5}voting {3}127\.0\.0\.1:/,
+  );
+  restarted.signal('SIGINT');
+  await restarted.end();
   await cluster.kill();
-  checkTraces([...cluster.servers.map(({ traceFile }) => traceFile), d.traceFile]);
+  checkTraces([...cluster.servers.map(({ traceFile }) => traceFile), joiner.traceFile]);
 });
 
 function isMasterAfter(events: readonly TraceEvent[]): boolean {

@@ -17,17 +17,17 @@ test('invalid membership changes are refused with a reason, and change nothing',
       /: 127\.0\.0\.1:[0-9]+ is the address of B already, and cannot be that of D: .*\n$/,
     ],
   ];
-  for (const [args, says] of refusals) {
+  for (const [args, expected] of refusals) {
     const exit = await client(cluster, 'A', ...args);
     assert.equal(exit.code, 1, args.join(' '));
-    assert.match(exit.stderr, says);
+    assert.match(exit.stderr, expected);
   }
   const store = await (await newcomer(t, cluster, 'D', '--store')).program.end();
   assert.equal(store.code, 1);
   assert.match(store.stderr, /that cluster is A B with members, but this server's flags give /);
   const elsewhere = ['--state-dir', join(cluster.directory, 'elsewhere')];
-  const known = await (await newcomer(t, cluster, 'B', ...elsewhere)).program.end();
-  assert.match(known.stderr, /the name B is already taken/);
+  const reusedName = await (await newcomer(t, cluster, 'B', ...elsewhere)).program.end();
+  assert.match(reusedName.stderr, /the name B is already taken/);
   assert.equal(readFileSync(cluster.clusterFile, 'utf8').includes('D'), false);
   assertPrints(
     await client(cluster, 'A', '--members'),
@@ -40,43 +40,43 @@ test('a server that lost its disk may join again only if it never had a vote', a
   const first = await newcomer(t, cluster, 'D');
   const listens = ({ program }: typeof first) => program.stdout.includes('listens on');
   await cluster.waitFor('D to be let in', () => listens(first));
-  const again = async () => {
-    for (const end of ['json', 'mark']) {
-      rmSync(join(cluster.stateDirectory, `D.${end}`), { force: true });
+  const joinWithEmptyDisk = async () => {
+    for (const extension of ['json', 'mark']) {
+      rmSync(join(cluster.stateDirectory, `D.${extension}`), { force: true });
     }
     return newcomer(t, cluster, 'D', '--listen', `127.0.0.1:${first.port}`);
   };
   first.program.signal('SIGKILL');
   await first.program.exited;
-  const second = await again();
+  const second = await joinWithEmptyDisk();
   await cluster.waitFor('D to be let in again', () => listens(second));
   assertPrints(await client(cluster, 'B', '--add', 'D'), /^done in instance [0-9]+, and a quorum/);
-  const goneAgain = ['--add', 'D2=127.0.0.1:9', '--force'];
-  assertPrints(await client(cluster, 'B', ...goneAgain), /^done/);
+  const forceAddArgs = ['--add', 'D2=127.0.0.1:9', '--force'];
+  assertPrints(await client(cluster, 'B', ...forceAddArgs), /^done/);
   assertPrints(await client(cluster, 'B', '--remove', 'D2'), /^done/);
   assertPrints(await client(cluster, 'D', 'fired'), /^$/); // the other servers know D's address
   assertPrints(await client(cluster, 'D', '--read'), /^"fired" is the value/);
   second.program.signal('SIGKILL');
   await second.program.exited;
-  const { code, stderr } = await (await again()).program.end();
+  const { code, stderr } = await (await joinWithEmptyDisk()).program.end();
   assert.equal(code, 1);
   assert.match(stderr, /the name D is already taken, .* join under a new name, like D3\n$/);
 });
 
 test('server and client reject invalid membership options with exit code 2', async () => {
-  const none: readonly (readonly [string[], RegExp])[] = [
+  const serverCases: readonly (readonly [string[], RegExp])[] = [
     [['D', '--join', 'A=127.0.0.1:1'], /--join needs --listen with an address that/],
     [['A', '--join', 'A=127.0.0.1:1', '--listen', '127.0.0.1:2'], /name another server\n$/],
     [['D', '--join', 'A', '--listen', '127.0.0.1:2'], /the address in --join must be like/],
     [['A', '--passive'], /--passive requires --join/],
     [['A', '--members', '--rejoin'], /replace it using client/],
   ];
-  for (const [args, says] of none) {
+  for (const [args, expected] of serverCases) {
     const exit = await run('server.ts', ...args);
     assert.equal(exit.code, 2, args.join(' '));
-    assert.match(exit.stderr, says);
+    assert.match(exit.stderr, expected);
   }
-  const asked: readonly (readonly [string[], RegExp])[] = [
+  const clientCases: readonly (readonly [string[], RegExp])[] = [
     [['A', '--members', '--add', 'D'], /--members cannot be combined with a change/],
     [['A', '--replace', 'B'], /must be like B=D/],
     [['A', '--add', 'D=10.0.0.4:1234=5'], /the address of D must be like/],
@@ -84,9 +84,9 @@ test('server and client reject invalid membership options with exit code 2', asy
     [['A', '--remove', 'B,B'], /named twice/],
     [['A', '--force'], /--force requires/],
   ];
-  for (const [args, says] of asked) {
+  for (const [args, expected] of clientCases) {
     const exit = await run('client.ts', ...args);
     assert.equal(exit.code, 2, args.join(' '));
-    assert.match(exit.stderr, says);
+    assert.match(exit.stderr, expected);
   }
 });

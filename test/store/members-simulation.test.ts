@@ -16,8 +16,8 @@ test('a delayed duplicate of a membership change does not undo a later change', 
   world.addClient('c', (_, reply) => replies.push(reply));
   const move = (since: number, address: string) => {
     const requestId = `0123456789abcde${since}-${since}-1`;
-    const nothing = { remove: [], join: {}, follow: {}, isForced: false };
-    world.ask('c', 'A', { type: 'change', requestId, ...nothing, vote: { C: address } });
+    const emptyChange = { remove: [], join: {}, follow: {}, isForced: false };
+    world.ask('c', 'A', { type: 'change', requestId, ...emptyChange, vote: { C: address } });
     world.runUntil(world.nowMs + 5_000);
     return world.machine('B').replica?.chain.membership?.members['C']?.address;
   };

@@ -22,10 +22,10 @@ const ROSTER: Roster = {
 };
 const BEFORE = { members: ROSTER, used: ['A', 'B', 'C', 'D', 'E'] };
 
-function change(what: Partial<ChangeMessage>) {
-  const nothing = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
+function change(fields: Partial<ChangeMessage>) {
+  const emptyChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
   const requestId = '0123456789abcdef-1-1';
-  return changed(BEFORE, { type: 'change', requestId, ...nothing, ...what });
+  return changed(BEFORE, { type: 'change', requestId, ...emptyChange, ...fields });
 }
 
 test('a member moves from unknown to joining to voting to removed', () => {
@@ -38,9 +38,9 @@ test('a member moves from unknown to joining to voting to removed', () => {
   assert.ok(typeof voting !== 'string');
   assert.deepEqual(voting.members['D'], { address: 'd:1', role: 'voting' });
 
-  const gone = change({ remove: ['B'] });
-  assert.ok(typeof gone !== 'string');
-  assert.deepEqual([Object.keys(gone.members), gone.used], [['A', 'D', 'E'], BEFORE.used]);
+  const removed = change({ remove: ['B'] });
+  assert.ok(typeof removed !== 'string');
+  assert.deepEqual([Object.keys(removed.members), removed.used], [['A', 'D', 'E'], BEFORE.used]);
 });
 
 test('all members may be replaced in one step, and a new one may take over an old address', () => {
@@ -77,13 +77,13 @@ test('invalid membership changes are refused with a reason', () => {
       { follow: { F: 'b:1' } },
       /^b:1 is the address of B already, and cannot be that of F: if B is gone, remove it first$/,
     ],
-    [{ vote: many(8), isForced: true }, /^no more than 9 servers may vote$/],
-    [{ join: many(8) }, /^at most 9 members may be non-voting$/],
+    [{ vote: makeAddresses(8), isForced: true }, /^no more than 9 servers may vote$/],
+    [{ join: makeAddresses(8) }, /^at most 9 members may be non-voting$/],
   ];
-  for (const [what, says] of cases) {
-    const why = change(what);
-    assert.equal(typeof why, 'string', JSON.stringify(what));
-    assert.match(why as string, says);
+  for (const [fields, expected] of cases) {
+    const why = change(fields);
+    assert.equal(typeof why, 'string', JSON.stringify(fields));
+    assert.match(why as string, expected);
   }
 });
 
@@ -93,7 +93,7 @@ test('a repeated join request succeeds and keeps the same role', () => {
 });
 
 test('isAlreadySo recognizes a change that has been applied, even after later ones', () => {
-  const nothing = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
+  const emptyChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
   const requestId = '0123456789abcdef-1-1';
   const cases: readonly (readonly [Partial<ChangeMessage>, boolean])[] = [
     [{ remove: ['C'] }, true],
@@ -106,13 +106,13 @@ test('isAlreadySo recognizes a change that has been applied, even after later on
     [{ join: { D: 'd:1' } }, false],
     [{ follow: { E: 'e:1' } }, false],
   ];
-  for (const [what, made] of cases) {
-    const message = { type: 'change', requestId, ...nothing, ...what } as const;
-    assert.equal(isAlreadySo(BEFORE, message), made, JSON.stringify(what));
+  for (const [fields, isApplied] of cases) {
+    const message = { type: 'change', requestId, ...emptyChange, ...fields } as const;
+    assert.equal(isAlreadySo(BEFORE, message), isApplied, JSON.stringify(fields));
   }
 });
 
-function many(count: number): Record<string, string> {
+function makeAddresses(count: number): Record<string, string> {
   return Object.fromEntries(
     Array.from({ length: count }, (_, index) => [`F${index + 1}`, `f:${index + 1}`]),
   );
@@ -134,95 +134,100 @@ test('only the first of two changes based on the same membership takes effect', 
 });
 
 /** Makes `from` answer the latest `level_request`, reporting this open instance. */
-function answer(one: OneReplica, from: string, instanceNumber = 1): void {
-  const { question } = one.lastSent('level_request');
-  one.replica.receive(from, { type: 'level', instanceNumber, question });
+function answerPoll(server: OneReplica, from: string, instanceNumber = 1): void {
+  const { question } = server.lastSent('level_request');
+  server.replica.receive(from, { type: 'level', instanceNumber, question });
 }
 
 suite('A requested membership change', () => {
-  const nothing = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
+  const emptyChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
   const requestId = '0123456789abcdef-1-1';
-  const ask = (one: OneReplica, what: Partial<ChangeMessage>) =>
-    one.replica.receiveFromClient('c', { type: 'change', requestId, ...nothing, ...what });
-  function asked(what: Partial<ChangeMessage>, uids = ['A', 'B', 'C']): OneReplica {
-    const one = new OneReplica(MembersReplica, uids);
-    one.replica.start();
-    one.sent.length = 0;
-    ask(one, what);
-    return one;
+  const requestChange = (server: OneReplica, fields: Partial<ChangeMessage>) =>
+    server.replica.receiveFromClient('c', { type: 'change', requestId, ...emptyChange, ...fields });
+  function startWithRequest(fields: Partial<ChangeMessage>, uids = ['A', 'B', 'C']): OneReplica {
+    const server = new OneReplica(MembersReplica, uids);
+    server.replica.start();
+    server.sent.length = 0;
+    requestChange(server, fields);
+    return server;
   }
-  const proposed = (one: OneReplica) => one.sent.some(({ type }) => type === 'prepare');
+  const hasProposed = (server: OneReplica) => server.sent.some(({ type }) => type === 'prepare');
   /** Makes `from` promise. Before refusing a change, a server reads the chain through a round. */
-  function promise(one: OneReplica, from: string): void {
-    const { instanceNumber, proposalId } = one.lastSent('prepare');
-    const found = { lastAcceptedId: null, lastAcceptedValue: null };
-    one.replica.receive(from, { type: 'promise', instanceNumber, proposalId, ...found });
+  function promise(server: OneReplica, from: string): void {
+    const { instanceNumber, proposalId } = server.lastSent('prepare');
+    const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
+    server.replica.receive(from, {
+      type: 'promise',
+      instanceNumber,
+      proposalId,
+      ...nothingAccepted,
+    });
   }
   /** Makes `from` accept the link of that read. */
-  function accept(one: OneReplica, from: string): void {
-    const { instanceNumber, proposalId, proposalValue } = one.lastSent('accept');
+  function accept(server: OneReplica, from: string): void {
+    const { instanceNumber, proposalId, proposalValue } = server.lastSent('accept');
     assert.ok('read' in proposalValue);
-    one.replica.receive(from, { type: 'accepted', instanceNumber, proposalId, proposalValue });
+    server.replica.receive(from, { type: 'accepted', instanceNumber, proposalId, proposalValue });
   }
 
   test('is proposed once a quorum of the new members has answered', () => {
-    const one = asked({ remove: ['C'] });
-    assert.equal(proposed(one), false);
-    answer(one, 'C');
-    assert.equal(proposed(one), false, 'C will have no vote');
-    answer(one, 'B');
-    assert.equal(proposed(one), true);
+    const server = startWithRequest({ remove: ['C'] });
+    assert.equal(hasProposed(server), false);
+    answerPoll(server, 'C');
+    assert.equal(hasProposed(server), false, 'C will have no vote');
+    answerPoll(server, 'B');
+    assert.equal(hasProposed(server), true);
   });
 
   test('is refused, even if forced, when too few of the new members answer', () => {
     for (const isForced of [false, true]) {
-      const one = asked({ remove: ['C'], isForced });
-      one.wait(1_200);
-      assert.equal(one.replies.length, 0);
-      promise(one, 'B');
-      accept(one, 'B');
-      const refusal = one.replies.at(0);
+      const server = startWithRequest({ remove: ['C'], isForced });
+      server.wait(1_200);
+      assert.equal(server.replies.length, 0);
+      promise(server, 'B');
+      accept(server, 'B');
+      const refusal = server.replies.at(0);
       assert.ok(refusal?.type === 'refused' && refusal.isFinal);
       assert.match(refusal.why, /^B does not answer, .* start B first, or remove it, too$/);
     }
   });
 
   test('waits longer for answers if round trips are slow', () => {
-    const one = new OneReplica(MembersReplica, ['A', 'B', 'C']);
-    one.replica.start();
-    one.replica.submit('x');
-    one.wait(1_500);
-    promise(one, 'B');
-    const { instanceNumber, proposalId, proposalValue } = one.lastSent('accept');
-    one.wait(1_500);
-    one.sent.length = 0;
-    one.replica.receive('B', { type: 'accepted', instanceNumber, proposalId, proposalValue });
-    ask(one, { remove: ['C'] });
-    one.wait(1_500);
-    assert.equal(proposed(one), false, 'no read either, for a refusal');
-    answer(one, 'B', 2);
-    assert.equal(proposed(one), true);
+    const server = new OneReplica(MembersReplica, ['A', 'B', 'C']);
+    server.replica.start();
+    server.replica.submit('x');
+    server.wait(1_500);
+    promise(server, 'B');
+    const { instanceNumber, proposalId, proposalValue } = server.lastSent('accept');
+    server.wait(1_500);
+    server.sent.length = 0;
+    server.replica.receive('B', { type: 'accepted', instanceNumber, proposalId, proposalValue });
+    requestChange(server, { remove: ['C'] });
+    server.wait(1_500);
+    assert.equal(hasProposed(server), false, 'no read either, for a refusal');
+    answerPoll(server, 'B', 2);
+    assert.equal(hasProposed(server), true);
   });
 
   test('may be forced for a server that does not answer, as long as a quorum does', () => {
     const vote = { D: 'd:1' };
-    const one = asked({ vote, isForced: true });
-    answer(one, 'B');
-    assert.equal(proposed(one), false);
-    answer(one, 'C');
-    assert.equal(proposed(one), true);
+    const server = startWithRequest({ vote, isForced: true });
+    answerPoll(server, 'B');
+    assert.equal(hasProposed(server), false);
+    answerPoll(server, 'C');
+    assert.equal(hasProposed(server), true);
   });
 
   test('of addresses needs a quorum that is reachable at the new addresses', () => {
-    const one = asked({ vote: { B: 'b:2' } });
-    answer(one, 'B');
-    assert.equal(proposed(one), false, 'B answers at its old address, not at its new one');
-    answer(one, 'C');
-    assert.equal(proposed(one), true);
+    const server = startWithRequest({ vote: { B: 'b:2' } });
+    answerPoll(server, 'B');
+    assert.equal(hasProposed(server), false, 'B answers at its old address, not at its new one');
+    answerPoll(server, 'C');
+    assert.equal(hasProposed(server), true);
 
-    const both = asked({ vote: { B: 'b:2', C: 'c:2' } });
-    for (const uid of ['B', 'C']) answer(both, uid);
-    assert.equal(proposed(both), false);
+    const both = startWithRequest({ vote: { B: 'b:2', C: 'c:2' } });
+    for (const uid of ['B', 'C']) answerPoll(both, uid);
+    assert.equal(hasProposed(both), false);
     both.wait(1_200);
     for (const uid of ['B', 'C']) promise(both, uid);
     accept(both, 'B');
@@ -231,20 +236,20 @@ suite('A requested membership change', () => {
 
   test('can be retried if it was refused because of an outdated membership', () => {
     const remove = ['E'];
-    const one = asked({ remove });
+    const server = startWithRequest({ remove });
     const member = (port: number) => ({ address: `a:${port}`, role: 'voting' }) as const;
     const members = { A: member(1), B: member(2), C: member(3), E: member(4) };
     const rest = { used: Object.keys(members), since: 1, by: '0123456789abcdef-1-2' };
     const chain = { ...EMPTY_CHAIN, membership: { members, ...rest } };
-    one.replica.receive('B', { type: 'catchup', instanceNumber: 2, ...chain });
-    for (const uid of ['B', 'C']) promise(one, uid);
-    accept(one, 'B');
-    accept(one, 'C');
-    const refusal = one.replies.at(0);
+    server.replica.receive('B', { type: 'catchup', instanceNumber: 2, ...chain });
+    for (const uid of ['B', 'C']) promise(server, uid);
+    accept(server, 'B');
+    accept(server, 'C');
+    const refusal = server.replies.at(0);
     assert.ok(refusal?.type === 'refused' && !refusal.isFinal);
-    ask(one, { remove });
-    for (const uid of ['B', 'C']) answer(one, uid, 3);
-    assert.equal(one.lastSent('prepare').instanceNumber, 3);
+    requestChange(server, { remove });
+    for (const uid of ['B', 'C']) answerPoll(server, uid, 3);
+    assert.equal(server.lastSent('prepare').instanceNumber, 3);
   });
 });
 
@@ -255,47 +260,47 @@ test('a removed server asks before it leaves, unless a later instance was chosen
     ...{ members: { A: member(1), B: member(2) }, used: ['A', 'B', 'C'] },
     ...{ of: 0, by: '0123456789abcdef-1-1', since },
   };
-  for (const [instanceNumber, mayGo] of [
+  for (const [instanceNumber, mayLeave] of [
     [since + 1, false],
     [since + 2, true],
   ] as const) {
-    const one = new OneReplica(MembersReplica, ['C', 'A', 'B']);
-    one.replica.start();
-    one.replica.receive('A', { type: 'catchup', instanceNumber, ...EMPTY_CHAIN, membership });
-    const said = one.decisions.flatMap((decision) =>
+    const server = new OneReplica(MembersReplica, ['C', 'A', 'B']);
+    server.replica.start();
+    server.replica.receive('A', { type: 'catchup', instanceNumber, ...EMPTY_CHAIN, membership });
+    const steps = server.decisions.flatMap((decision) =>
       decision.event === 'members' ? [decision.what] : [],
     );
-    assert.deepEqual(said, mayGo ? ['changed', 'removed', 'left'] : ['changed', 'removed']);
+    assert.deepEqual(steps, mayLeave ? ['changed', 'removed', 'left'] : ['changed', 'removed']);
     assert.equal(
-      one.sent.some(({ type }) => type === 'level_request'),
-      !mayGo,
+      server.sent.some(({ type }) => type === 'level_request'),
+      !mayLeave,
     );
   }
 });
 
 test('a server that skipped the outcome of a change gives no final refusal', () => {
   const member = (port: number) => ({ address: `127.0.0.1:${port}`, role: 'voting' }) as const;
-  const one = new OneReplica(MembersReplica, ['A', 'B', 'C', 'D']);
-  one.replica.start();
+  const server = new OneReplica(MembersReplica, ['A', 'B', 'C', 'D']);
+  server.replica.start();
   const [used, of] = [['A', 'B', 'C', 'D'], 0];
   const [a, b, c, d] = [1, 2, 3, 4].map(member);
   const members = (after: object, since: number, number: number) => {
     const membership = { members: after, used, of, since, by: `0123456789abcdef-1-${number}` };
     const message = { ...EMPTY_CHAIN, membership } as typeof EMPTY_CHAIN;
-    one.replica.receive('B', { type: 'catchup', instanceNumber: since + 1, ...message });
+    server.replica.receive('B', { type: 'catchup', instanceNumber: since + 1, ...message });
   };
   members({ A: a, B: b, C: c, D: d }, 1, 7);
-  const nothing = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
-  const asked = { type: 'change', requestId: '0123456789abcdef-1-1', ...nothing } as const;
-  one.replica.receiveFromClient('c', { ...asked, remove: ['D'] });
-  answer(one, 'B', 2);
-  assert.equal(one.lastSent('prepare').instanceNumber, 2);
+  const emptyChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
+  const request = { type: 'change', requestId: '0123456789abcdef-1-1', ...emptyChange } as const;
+  server.replica.receiveFromClient('c', { ...request, remove: ['D'] });
+  answerPoll(server, 'B', 2);
+  assert.equal(server.lastSent('prepare').instanceNumber, 2);
   // B has learned that the change was chosen, and has since removed C.
   members({ A: a, B: b }, 3, 8);
-  const [refusal] = one.replies;
+  const [refusal] = server.replies;
   assert.equal(refusal?.type === 'refused' && refusal.isFinal, false);
   // The client retries, and is told that the change was applied.
-  one.replica.receiveFromClient('c', { ...asked, remove: ['D'] });
-  answer(one, 'B', 4);
-  assert.equal(one.replies.at(-1)?.type, 'changed');
+  server.replica.receiveFromClient('c', { ...request, remove: ['D'] });
+  answerPoll(server, 'B', 4);
+  assert.equal(server.replies.at(-1)?.type, 'changed');
 });

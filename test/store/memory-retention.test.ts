@@ -30,9 +30,9 @@ function assertEstimated<Built>(build: () => Built, estimate: (built: Built) => 
   assert.ok(retained < estimated + TOLERANCE_BYTES, `${retained} retained, ${estimated} estimated`);
 }
 
-function machineAfter(commandOf: (n: number) => string): KeyValue {
+function machineAfter(makeCommand: (n: number) => string): KeyValue {
   const machine = new KeyValue();
-  for (let n = 1; n <= COUNT; n += 1) machine.apply(commandOf(n), n);
+  for (let n = 1; n <= COUNT; n += 1) machine.apply(makeCommand(n), n);
   return machine;
 }
 
@@ -46,10 +46,10 @@ const COMMANDS: Record<string, (n: number) => string> = {
   'locks from long commands': (n) => `lock the-lock-of-number-${n} the-owner-of-it ${PADDING} 500`,
 };
 
-for (const [name, commandOf] of Object.entries(COMMANDS)) {
+for (const [name, makeCommand] of Object.entries(COMMANDS)) {
   test(`KeyValue.bytes covers what V8 retains for ${name}`, () => {
     assertEstimated(
-      () => machineAfter(commandOf),
+      () => machineAfter(makeCommand),
       ({ bytes }) => bytes,
     );
   });
@@ -57,13 +57,13 @@ for (const [name, commandOf] of Object.entries(COMMANDS)) {
 
 test('an entry of the client table does not keep its command in memory', () => {
   const build = () => {
-    const answers = new Answers(COUNT);
+    const table = new Answers(COUNT);
     for (let n = 1; n <= COUNT; n += 1) {
-      answers.remember(`${`${n}`.padStart(16, '0')}-1-1`, n, `${n}${TEXT}`.slice(0, 50));
+      table.remember(`${`${n}`.padStart(16, '0')}-1-1`, n, `${n}${TEXT}`.slice(0, 50));
     }
-    return answers;
+    return table;
   };
-  assertEstimated(build, (answers) => [...answers.snapshot()].length * 500);
+  assertEstimated(build, (table) => [...table.snapshot()].length * 500);
 });
 
 test('LinkList.bytes covers commands with one character beyond Latin-1', () => {

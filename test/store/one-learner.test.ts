@@ -8,21 +8,21 @@ import type { PeerMessage } from '../../src/messages.ts';
 import { OneReplica } from '../support/replica-harness.ts';
 
 const LEASE_OF_A: Link = { lease: 'A', id: 'A-00000000-1' };
-const BY_A = { number: 1, uid: 'A' };
+const PROPOSAL_OF_A = { number: 1, uid: 'A' };
 
 function update(number: number): Link {
   return { update: `set n ${number}`, id: `A-00000000-${number + 1}` };
 }
 
 /** Server C of three. */
-class Scene extends OneReplica {
+class TestServer extends OneReplica {
   constructor() {
     super(MasterStoreReplica, ['C', 'A', 'B']);
     this.replica.start();
   }
 
   /** Delivers a message to C. Returns the types and the recipients of what C sends in reply. */
-  hear(message: PeerMessage, from: Uid = 'A'): string {
+  deliver(message: PeerMessage, from: Uid = 'A'): string {
     const before = this.sent.length;
     this.replica.receive(from, message);
     const types = this.sent.slice(before).map(({ type }) => type);
@@ -31,72 +31,72 @@ class Scene extends OneReplica {
 
   accept(instanceNumber: number, proposalValue: Link, number = 1): string {
     const proposalId = { number, uid: 'A' };
-    return this.hear({ type: 'accept', instanceNumber, proposalId, proposalValue });
+    return this.deliver({ type: 'accept', instanceNumber, proposalId, proposalValue });
   }
 
-  chosen(instanceNumber: number, proposalId = BY_A): string {
-    return this.hear({ type: 'chosen_id', instanceNumber, proposalId });
+  chosen(instanceNumber: number, proposalId = PROPOSAL_OF_A): string {
+    return this.deliver({ type: 'chosen_id', instanceNumber, proposalId });
   }
 }
 
 suite('A follower of a master that counts the votes', () => {
   test('broadcasts its votes until the master sends chosen_id in the current lease', () => {
-    const scene = new Scene();
-    assert.equal(scene.accept(1, LEASE_OF_A), 'accepted to A B');
-    assert.equal(scene.chosen(1), '');
-    assert.equal(scene.replica.instanceNumber, 2);
-    assert.equal(scene.accept(2, update(1)), 'accepted_id to A');
-    assert.equal(scene.chosen(2), '');
-    assert.equal(scene.accept(3, update(2), 2), 'accepted to A B', 'it stands for a new lease');
+    const server = new TestServer();
+    assert.equal(server.accept(1, LEASE_OF_A), 'accepted to A B');
+    assert.equal(server.chosen(1), '');
+    assert.equal(server.replica.instanceNumber, 2);
+    assert.equal(server.accept(2, update(1)), 'accepted_id to A');
+    assert.equal(server.chosen(2), '');
+    assert.equal(server.accept(3, update(2), 2), 'accepted to A B', 'it stands for a new lease');
     const links = [{ ...LEASE_OF_A, id: 'A-11111111-1' }];
-    scene.hear({ type: 'links', instanceNumber: 4, first: 3, links }, 'B');
-    assert.equal(scene.accept(4, update(2)), 'accepted to A B', 'it may be an older release now');
-    assert.equal(scene.chosen(2), '', 'what comes late is of the lease before');
-    assert.equal(scene.accept(4, update(2)), 'accepted to A B');
+    server.deliver({ type: 'links', instanceNumber: 4, first: 3, links }, 'B');
+    assert.equal(server.accept(4, update(2)), 'accepted to A B', 'it may be an older release now');
+    assert.equal(server.chosen(2), '', 'what comes late is of the lease before');
+    assert.equal(server.accept(4, update(2)), 'accepted to A B');
   });
 
   test('requests the chosen link if it accepted a different proposal, or none', () => {
-    const scene = new Scene();
-    assert.equal(scene.chosen(1), 'sync_request to A');
-    scene.accept(1, LEASE_OF_A);
-    scene.wait(100);
-    assert.equal(scene.chosen(1, { number: 2, uid: 'A' }), 'sync_request to A');
-    assert.equal(scene.replica.instanceNumber, 1);
+    const server = new TestServer();
+    assert.equal(server.chosen(1), 'sync_request to A');
+    server.accept(1, LEASE_OF_A);
+    server.wait(100);
+    assert.equal(server.chosen(1, { number: 2, uid: 'A' }), 'sync_request to A');
+    assert.equal(server.replica.instanceNumber, 1);
   });
 });
 
 suite('A master that counts the votes', () => {
-  function master(): Scene {
-    const scene = new Scene();
-    scene.wait(1_000);
-    const { instanceNumber, proposalId } = scene.lastSent('prepare');
-    const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
-    scene.hear({ type: 'promise', instanceNumber, proposalId, ...nothing });
-    return scene;
+  function startMaster(): TestServer {
+    const server = new TestServer();
+    server.wait(1_000);
+    const { instanceNumber, proposalId } = server.lastSent('prepare');
+    const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
+    server.deliver({ type: 'promise', instanceNumber, proposalId, ...nothingAccepted });
+    return server;
   }
 
   test('announces a choice by id, and in full to peers that may not support ids', () => {
-    const scene = master();
+    const server = startMaster();
     const answer = () => {
-      const { instanceNumber, proposalId } = scene.lastSent('accept');
+      const { instanceNumber, proposalId } = server.lastSent('accept');
       return { type: 'accepted_id', instanceNumber, proposalId } as const;
     };
-    assert.equal(scene.hear(answer()), 'chosen_id links to B', 'the lease: the word to both');
-    scene.replica.submit('set n 1');
-    assert.equal(scene.hear(answer(), 'B'), 'chosen_id to A B');
-    scene.replica.submit('set n 2');
+    assert.equal(server.deliver(answer()), 'chosen_id links to B', 'the lease: the word to both');
+    server.replica.submit('set n 1');
+    assert.equal(server.deliver(answer(), 'B'), 'chosen_id to A B');
+    server.replica.submit('set n 2');
     assert.equal(
-      scene.hear({ ...scene.lastSent('accept'), type: 'accepted' }),
+      server.deliver({ ...server.lastSent('accept'), type: 'accepted' }),
       'chosen_id links to A',
     );
-    assert.equal(scene.replica.instanceNumber, 4);
+    assert.equal(server.replica.instanceNumber, 4);
   });
 
   test('ignores accepted_id for a proposal other than the one it accepted', () => {
-    const scene = master();
-    const { instanceNumber, proposalId } = scene.lastSent('accept');
+    const server = startMaster();
+    const { instanceNumber, proposalId } = server.lastSent('accept');
     const other = { ...proposalId, number: proposalId.number + 1 };
-    assert.equal(scene.hear({ type: 'accepted_id', instanceNumber, proposalId: other }), '');
-    assert.equal(scene.replica.instanceNumber, 1);
+    assert.equal(server.deliver({ type: 'accepted_id', instanceNumber, proposalId: other }), '');
+    assert.equal(server.replica.instanceNumber, 1);
   });
 });

@@ -16,14 +16,14 @@ test('a store answers commands and queries, and explains invalid ones', async (t
   const local = await client(cluster, 'C', '--read', 'keys', '--local');
   assert.match(local.stdout, /^".*" at C, in instance [0-9]+; it may be stale\n$/);
 
-  const none = await client(cluster, 'A', 'paint color blue', '--wait');
-  assert.equal(none.code, 1);
+  const invalid = await client(cluster, 'A', 'paint color blue', '--wait');
+  assert.equal(invalid.code, 1);
   assert.match(
-    none.stderr,
+    invalid.stderr,
     /^error: refused permanently: [ABC] says: it is none of these: set KEY/,
   );
   const query = await client(cluster, 'A', 'get color', '--wait');
   assert.match(query.stderr, /; try: --read "get color"\n$/);
-  const noQuery = await client(cluster, 'A', '--read', 'set color blue');
-  assert.match(noQuery.stderr, /without --read; try: "set color blue" --wait\n$/);
+  const commandAsQuery = await client(cluster, 'A', '--read', 'set color blue');
+  assert.match(commandAsQuery.stderr, /without --read; try: "set color blue" --wait\n$/);
 });

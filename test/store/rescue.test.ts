@@ -27,71 +27,71 @@ function link(number: number, update: string): Link {
 }
 
 /** Returns the saved state of a store that chose `commands`, and perhaps accepted one more. */
-function diskOf(uid: Uid, commands: readonly string[], accepted?: readonly [string, number]) {
-  const one = new OneReplica(StoreReplica, [uid, ...UIDS.filter((other) => other !== uid)]);
-  one.replica.start();
+function savedStateOf(uid: Uid, commands: readonly string[], accepted?: readonly [string, number]) {
+  const server = new OneReplica(StoreReplica, [uid, ...UIDS.filter((other) => other !== uid)]);
+  server.replica.start();
   const links = commands.map((command, index) => link(1 + index, command));
   const instanceNumber = 1 + links.length;
-  one.replica.receive('B', { type: 'links', instanceNumber, first: 1, links });
+  server.replica.receive('B', { type: 'links', instanceNumber, first: 1, links });
   if (accepted !== undefined) {
     const [command, number] = accepted;
     const proposal = { proposalId: { number, uid: 'B' }, proposalValue: link(99, command) };
-    one.replica.receive('B', { type: 'accept', instanceNumber, ...proposal });
+    server.replica.receive('B', { type: 'accept', instanceNumber, ...proposal });
   }
-  one.wait(1_000);
-  return one.saved as ServerState;
+  server.wait(1_000);
+  return server.saved as ServerState;
 }
 
 /** Starts a server of the new cluster from its rescued state. */
-function started(state: ServerState, replicaClass: ReplicaClass = StoreReplica): OneReplica {
+function startServer(state: ServerState, replicaClass: ReplicaClass = StoreReplica): OneReplica {
   const others = state.members.filter((uid) => uid !== state.uid);
-  const one = new OneReplica(replicaClass, [state.uid, ...others], state);
-  one.replica.start();
-  return one;
+  const server = new OneReplica(replicaClass, [state.uid, ...others], state);
+  server.replica.start();
+  return server;
 }
 
 /** Returns a store's local answer to a query. */
-function read(one: OneReplica, query: string): string | null {
+function read(server: OneReplica, query: string): string | null {
   const requestId = '0123456789abcdef-1-1';
-  one.replica.receiveFromClient('c', { type: 'query', requestId, query, isLocal: true });
-  const reply = one.replies.at(-1);
+  server.replica.receiveFromClient('c', { type: 'query', requestId, query, isLocal: true });
+  const reply = server.replies.at(-1);
   assert.ok(reply?.type === 'found');
   return reply.found;
 }
 
 suite('Rescue from surviving disks', () => {
-  const NEW = ['A2', 'D'];
+  const NEW_UIDS = ['A2', 'D'];
 
   test('uses the newest state, and reports what may be missing without a quorum', () => {
-    const old = diskOf('A', ['set a 1']);
-    const remains = new Remains([old, diskOf('C', ['set a 1', 'set a 2'])]);
-    assert.deepEqual([remains.newest, remains.instanceNumber], ['C', 3]);
-    assert.match(remains.doubts.join(), /^nothing is missing/, 'two of three are a quorum');
+    const old = savedStateOf('A', ['set a 1']);
+    const recovered = new Remains([old, savedStateOf('C', ['set a 1', 'set a 2'])]);
+    assert.deepEqual([recovered.newest, recovered.instanceNumber], ['C', 3]);
+    assert.match(recovered.doubts.join(), /^nothing is missing/, 'two of three are a quorum');
     const alone = new Remains([old]);
     assert.match(alone.doubts.join(), /^anything B and C chose from instance 2 on is missing/);
-    const one = started(remains.stateFor('D', NEW));
-    assert.equal(read(one, 'get a'), '2');
-    assert.equal(one.replica.instanceNumber, 3);
-    const other = started(remains.stateFor('A2', NEW));
-    assert.equal(other.replica.digest, one.replica.digest);
+    const server = startServer(recovered.stateFor('D', NEW_UIDS));
+    assert.equal(read(server, 'get a'), '2');
+    assert.equal(server.replica.instanceNumber, 3);
+    const other = startServer(recovered.stateFor('A2', NEW_UIDS));
+    assert.equal(other.replica.digest, server.replica.digest);
   });
 
   test('keeps the accepted value with the highest id, which may have been chosen', () => {
     const disks = [
-      diskOf('A', ['set a 1'], ['set a 2', 5]),
-      diskOf('B', ['set a 1'], ['set a 3', 7]),
+      savedStateOf('A', ['set a 1'], ['set a 2', 5]),
+      savedStateOf('B', ['set a 1'], ['set a 3', 7]),
     ];
     for (const states of [disks, [...disks].reverse()]) {
-      const remains = new Remains(states);
-      assert.match(remains.doubts.at(-1) ?? '', /the last accepted value is kept, but may never/);
-      assert.equal(read(started(remains.stateFor('D', NEW)), 'get a'), '3');
+      const recovered = new Remains(states);
+      assert.match(recovered.doubts.at(-1) ?? '', /the last accepted value is kept, but may never/);
+      assert.equal(read(startServer(recovered.stateFor('D', NEW_UIDS)), 'get a'), '3');
     }
   });
 
   test('counts two copies of a disk once, and a disk that lost its votes not at all', () => {
-    const a = diskOf('A', ['set a 1', 'set a 2']);
-    const old = diskOf('A', ['set a 1']);
-    const relearned = { ...diskOf('C', ['set a 1']), votesFrom: 9 };
+    const a = savedStateOf('A', ['set a 1', 'set a 2']);
+    const old = savedStateOf('A', ['set a 1']);
+    const relearned = { ...savedStateOf('C', ['set a 1']), votesFrom: 9 };
     for (const states of [
       [a, old],
       [a, relearned],
@@ -105,30 +105,30 @@ suite('Rescue from surviving disks', () => {
   });
 
   test('warns about conflicting states, and rejects states of different clusters', () => {
-    const a = diskOf('A', ['set a 1']);
-    const other = diskOf('B', ['set a 2']);
+    const a = savedStateOf('A', ['set a 1']);
+    const other = savedStateOf('B', ['set a 2']);
     assert.match(new Remains([a, other]).doubts.join(), /states of the same instance differ/);
-    const stranger = { ...lostState('D', ['D']), votesFrom: 1 };
-    assert.throws(() => new Remains([a, stranger]), /of different clusters, A B C and D$/);
+    const otherClusterState = { ...lostState('D', ['D']), votesFrom: 1 };
+    assert.throws(() => new Remains([a, otherClusterState]), /of different clusters, A B C and D$/);
   });
 
   test('rejects a new server that has the name of an old one', () => {
-    const remains = new Remains([diskOf('A', ['set a 1'])]);
-    const begin = () => remains.stateFor('D', ['B', 'D']);
-    assert.throws(begin, /^Error: the old cluster had a server B, .* a new name, like B2$/);
+    const recovered = new Remains([savedStateOf('A', ['set a 1'])]);
+    const buildState = () => recovered.stateFor('D', ['B', 'D']);
+    assert.throws(buildState, /^Error: the old cluster had a server B, .* a new name, like B2$/);
   });
 
   test('keeps the value of a plain server, and rejects a disk that lost its votes', () => {
-    const one = new OneReplica(PlainReplica, UIDS);
-    one.replica.start();
-    one.replica.receive('B', {
+    const server = new OneReplica(PlainReplica, UIDS);
+    server.replica.start();
+    server.replica.receive('B', {
       ...{ type: 'accept', instanceNumber: 1, proposalId: { number: 2, uid: 'B' } },
       proposalValue: link(1, 'hello'),
     });
-    const remains = new Remains([one.saved]);
-    const next = started(remains.stateFor('D', NEW), PlainReplica);
+    const recovered = new Remains([server.saved]);
+    const next = startServer(recovered.stateFor('D', NEW_UIDS), PlainReplica);
     assert.equal(next.replica.chain.currentValue, 'hello');
-    assert.throws(() => remains.commands, /it is not a store/);
+    assert.throws(() => recovered.commands, /it is not a store/);
     assert.throws(() => new Remains([lostState('A', UIDS)]), /had lost its state/);
   });
 });
@@ -161,7 +161,7 @@ test('rescue merges the keys from several EPaxos disks', () => {
 test('npm run rescue prints the keys, or writes the states of a new cluster', async (t) => {
   const directory = temporaryDirectory(t);
   new JournalFile(join(directory, 'old'), 'A').save(
-    diskOf('A', ['set color "dark blue"', String.raw`set "a b" "x\ny"`, 'lock job one 5000']),
+    savedStateOf('A', ['set color "dark blue"', String.raw`set "a b" "x\ny"`, 'lock job one 5000']),
   );
   const rescue = (...args: string[]) =>
     run('src/programs/rescue.ts', join(directory, 'old'), ...args);
@@ -172,38 +172,44 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
   );
   const cluster = join(directory, 'new.json');
   writeFileSync(cluster, '{"A2":"127.0.0.1:1","D":"127.0.0.1:2"}');
-  const to = ['--to', cluster, '--state-dir', join(directory, 'new')];
-  const made = await rescue(...to);
-  assert.deepEqual([made.code, made.stderr.split('\n')[0]], [0, 'the state of A is the newest']);
+  const targetArgs = ['--to', cluster, '--state-dir', join(directory, 'new')];
+  const result = await rescue(...targetArgs);
+  assert.deepEqual(
+    [result.code, result.stderr.split('\n')[0]],
+    [0, 'the state of A is the newest'],
+  );
   const state = stateOnDisk(join(directory, 'new'), 'D') as ServerState;
-  assert.equal(read(started(state), 'get color'), 'dark blue');
-  const again = await rescue(...to);
-  assert.match(again.stderr, /A2\.journal already exists: choose another --state-dir\n$/);
-  assert.equal(again.code, 1);
+  assert.equal(read(startServer(state), 'get color'), 'dark blue');
+  const secondRun = await rescue(...targetArgs);
+  assert.match(secondRun.stderr, /A2\.journal already exists: choose another --state-dir\n$/);
+  assert.equal(secondRun.code, 1);
 });
 
 test('npm run rescue restores a backup of JSON files, and refuses a damaged one', async (t) => {
   const directory = temporaryDirectory(t);
   const backup = join(directory, 'backup');
-  const one = new OneReplica(PlainReplica, ['A', 'B', 'C']);
-  one.replica.start();
-  one.replica.receive('B', {
+  const server = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  server.replica.start();
+  server.replica.receive('B', {
     type: 'catchup',
     ...EMPTY_CHAIN,
     instanceNumber: 5,
     currentValue: 'v',
   });
-  one.wait(1_000);
-  new JsonStateFile(backup, 'A').save(one.saved as ServerState);
+  server.wait(1_000);
+  new JsonStateFile(backup, 'A').save(server.saved as ServerState);
   const cluster = join(directory, 'new.json');
   writeFileSync(cluster, '{"D":"127.0.0.1:1"}');
-  const to = ['--to', cluster, '--state-dir', join(directory, 'new')];
-  const made = await run('src/programs/rescue.ts', backup, ...to);
-  assert.deepEqual([made.code, made.stderr.split('\n')[0]], [0, 'the state of A is the newest']);
+  const targetArgs = ['--to', cluster, '--state-dir', join(directory, 'new')];
+  const result = await run('src/programs/rescue.ts', backup, ...targetArgs);
+  assert.deepEqual(
+    [result.code, result.stderr.split('\n')[0]],
+    [0, 'the state of A is the newest'],
+  );
   assert.equal(stateOnDisk(join(directory, 'new'), 'D')?.currentValue, 'v');
 
   const file = join(backup, 'A.json');
   writeFileSync(file, readFileSync(file, 'utf8').replace('"v"', '"w"'));
-  const refused = await run('src/programs/rescue.ts', backup, ...to);
+  const refused = await run('src/programs/rescue.ts', backup, ...targetArgs);
   assert.match(refused.stderr, /A\.json cannot be used: its checksum is wrong/);
 });

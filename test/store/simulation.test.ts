@@ -20,12 +20,12 @@ test('a simulated store history fails the checker if one answer is altered', () 
 function assertNoAnswerCanChange(history: readonly StoreOperation[]): number {
   assert.equal(findStoreContradiction(history), null);
   const last = history.findLastIndex(isSum);
-  const other = history[last];
-  if (other === undefined) return 0;
-  const sum = { ...other, answer: `${Number(other.answer) + 1_000_000_007}` };
+  const operation = history[last];
+  if (operation === undefined) return 0;
+  const sum = { ...operation, answer: `${Number(operation.answer) + 1_000_000_007}` };
   // Moving the operation to the start is a violation only if its sum needs earlier changes.
-  const early = { ...other, call: -2, return: -1 };
-  const isEarlySum = other.answer !== other.line.split(' ')[2];
+  const early = { ...operation, call: -2, return: -1 };
+  const isEarlySum = operation.answer !== operation.line.split(' ')[2];
   const mutants = isEarlySum ? [sum, early] : [sum];
   for (const mutant of mutants) {
     assert.notEqual(findStoreContradiction(history.with(last, mutant)), null);

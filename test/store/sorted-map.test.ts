@@ -19,7 +19,7 @@ function depthOf(tree: Tree<unknown>): number {
   return 1 + Math.max(depthOf(tree.left), depthOf(tree.right));
 }
 
-function mapOfAll(keys: Iterable<string>): Tree<string> {
+function mapWithKeys(keys: Iterable<string>): Tree<string> {
   let tree: Tree<string> = null;
   for (const key of keys) tree = withKey(tree, key, `of ${key}`);
   return tree;
@@ -45,9 +45,9 @@ test('the sorted map matches a Map under random inserts and deletes', () => {
     assert.deepEqual([...entriesFrom(tree)], sorted);
     assert.deepEqual(
       [...entriesFrom(tree, key)],
-      sorted.filter(([one]) => one >= key),
+      sorted.filter(([other]) => other >= key),
     );
-    const withPrefix = sorted.filter(([one]) => one.startsWith('12')).length;
+    const withPrefix = sorted.filter(([other]) => other.startsWith('12')).length;
     assert.equal(countOf(tree, '12'), withPrefix);
     assert.ok(depthOf(tree) <= 2.5 * Math.log2(model.size + 1) + 1);
   }
@@ -55,7 +55,7 @@ test('the sorted map matches a Map under random inserts and deletes', () => {
 
 test('the sorted map stays balanced if keys are added or removed in order', () => {
   const keys = Array.from({ length: 20_000 }, (_, index) => String(index).padStart(5, '0'));
-  let tree = mapOfAll(keys);
+  let tree = mapWithKeys(keys);
   assert.ok(depthOf(tree) < 36, `${depthOf(tree)}`);
   for (const key of keys.slice(0, 19_000)) tree = withoutKey(tree, key);
   assert.ok(depthOf(tree) < 25, `${depthOf(tree)}`);
@@ -66,14 +66,14 @@ test('the sorted map stays balanced if keys are added or removed in order', () =
 });
 
 test('an old version of the sorted map is unaffected by later updates', () => {
-  const before = mapOfAll(['b', 'a', 'd', 'c', '__proto__']);
+  const before = mapWithKeys(['b', 'a', 'd', 'c', '__proto__']);
   const entries = [...entriesFrom(before)];
-  const reading = entriesFrom(before);
-  const first = reading.next().value;
+  const iterator = entriesFrom(before);
+  const first = iterator.next().value;
   let after = before;
   for (const [key] of entries) after = withoutKey(withKey(after, `${key}!`, 'new'), key);
   assert.deepEqual([...entriesFrom(before)], entries);
-  assert.deepEqual([first, ...reading], entries);
+  assert.deepEqual([first, ...iterator], entries);
   assert.equal(sizeOf(after), entries.length);
   assert.equal(countOf(after, ''), entries.length);
   assert.equal(withoutKey(null, 'a'), null);

@@ -49,17 +49,24 @@ function assertAnswers(machine: StateMachine, steps: readonly (readonly [string,
   }
 }
 
-function assertFound(machine: StateMachine, found: Readonly<Record<string, string | null>>) {
+function assertQueryResults(machine: StateMachine, found: Readonly<Record<string, string | null>>) {
   for (const [query, answer] of Object.entries(found)) {
     assert.equal(machine.whyNoQuery(query), null, query);
     assert.equal(machine.query(query), answer, query);
   }
 }
 
-const NO_LISTS = ['entry', 'entries', 'entries a', 'entries a x', 'entries a 0', 'entries a 1001'];
+const INVALID_ENTRY_QUERIES = [
+  'entry',
+  'entries',
+  'entries a',
+  'entries a x',
+  'entries a 0',
+  'entries a 1001',
+];
 
 /** Asserts that each of these lines is refused with a reason, and changes nothing. */
-function assertNone(machine: StateMachine, lines: readonly string[]) {
+function assertRejected(machine: StateMachine, lines: readonly string[]) {
   const { digest } = machine;
   for (const line of lines) {
     const why = machine.whyNoCommand(line);
@@ -70,13 +77,13 @@ function assertNone(machine: StateMachine, lines: readonly string[]) {
 }
 
 /** Wraps `object` to record the first argument (a key or lock name) of each method call. */
-function noting<T extends object>(of: string, object: T, places: Set<string>): T {
+function recordingAccess<T extends object>(kind: string, object: T, touched: Set<string>): T {
   return new Proxy(object, {
     get(target, name) {
       const method = Reflect.get(target, name, target);
       if (typeof method !== 'function') return method;
       return (first: string, ...others: readonly unknown[]) => {
-        places.add(`${of} ${first}`);
+        touched.add(`${kind} ${first}`);
         return method.call(target, first, ...others);
       };
     },
@@ -90,14 +97,14 @@ test('placesOf lists every key and lock that a command touches', () => {
     const digest = new PairsDigest();
     const touched = new Set<string>();
     const state = {
-      keys: noting('key', new Keys(digest), touched),
-      locks: noting('lock', new Locks(digest), touched),
+      keys: recordingAccess('key', new Keys(digest), touched),
+      locks: recordingAccess('lock', new Locks(digest), touched),
     };
     whyNot?.(words, state, 1);
     carryOut(words, state, 1);
-    const named = placesOf(words.join(' '));
+    const declared = placesOf(words.join(' '));
     assert.deepEqual(
-      [...touched].filter((place) => !named.includes(place)),
+      [...touched].filter((conflictKey) => !declared.includes(conflictKey)),
       [],
       form,
     );
@@ -134,7 +141,7 @@ suite('KeyValue', () => {
       ['set "a b" ""', 'ok'],
       ['set constructor y', 'ok'],
     ]);
-    assertFound(machine, {
+    assertQueryResults(machine, {
       'get color': 'red',
       'get visits': null,
       'get toString': null,
@@ -171,7 +178,7 @@ suite('KeyValue', () => {
       ['set if if if 18', 'ok'],
       ['delete if if 19', 'ok'],
     ]);
-    assertFound(machine, { size: '0' });
+    assertQueryResults(machine, { size: '0' });
   });
 
   test('gives each change of a key a distinct version, even within one instance', () => {
@@ -181,7 +188,7 @@ suite('KeyValue', () => {
       answers.map((command) => machine.apply(command, 17)),
       ['ok', 'ok', 'ok, as 17.2', 'ok', 'ok, as 17.4', '2', 'ok'],
     );
-    assertFound(machine, { 'entry a': '17.5 2', 'entry b': '17 1' });
+    assertQueryResults(machine, { 'entry a': '17.5 2', 'entry b': '17 1' });
     assert.equal(machine.apply('set a 3 if 17', 18), 'it was changed in 17.5');
     assert.equal(machine.apply('set a 3 if 17.5', 18), 'ok');
     assert.equal(versionAfter('ok', 18), '18');
@@ -214,7 +221,7 @@ suite('KeyValue', () => {
         ['b', null],
       ],
     );
-    assertFound(machine, { size: '0' });
+    assertQueryResults(machine, { size: '0' });
     for (const [line, why] of [
       ['all', /all COMMAND/],
       ['all "set a 1" "set a 2"', /^part 2: an earlier part has this key$/],
@@ -252,7 +259,7 @@ suite('KeyValue', () => {
     for (const [index, key] of keys.entries()) {
       machine.apply(`set ${spelled(key)} ${index}`, index + 1);
     }
-    assertFound(machine, {
+    assertQueryResults(machine, {
       'entry "a b"': '2 1',
       'entry x': null,
       'entries b 1000': 'b 1 0 ba 4 3 bb 6 5',
@@ -274,7 +281,7 @@ suite('KeyValue', () => {
   test('rejects an invalid command or query, and changes nothing', () => {
     const machine = new KeyValue();
     machine.apply('set a b', 1);
-    assertNone(machine, [
+    assertRejected(machine, [
       ...['', 'set', 'set a', 'set a b c', 'delete', 'swap a b', 'add a', 'add a x', 'add a 1.5'],
       ...['add a 1e3', 'add a 9007199254740992', 'SET a b', 'get a', 'set "" x', 'set a "b'],
       `set ${'k'.repeat(MAX_KEY_LENGTH + 1)} x`,
@@ -289,7 +296,7 @@ suite('KeyValue', () => {
       'set a b',
       'keys a b',
       'get "a',
-      ...NO_LISTS,
+      ...INVALID_ENTRY_QUERIES,
     ]) {
       assert.notEqual(machine.whyNoQuery(query), null, query);
       assert.equal(machine.query(query), machine.whyNoQuery(query));
@@ -319,15 +326,15 @@ suite('Bank', () => {
       ['transfer ann ann 6', 'ok'],
       ['deposit bob 9007199254740991', 'that is more than there is'],
     ]);
-    assertFound(machine, { 'balance ann': '6', 'balance bob': '4', 'balance eve': null });
-    assertFound(machine, { total: '10' });
+    assertQueryResults(machine, { 'balance ann': '6', 'balance bob': '4', 'balance eve': null });
+    assertQueryResults(machine, { total: '10' });
   });
 
   test('rejects an invalid command, and changes nothing', () => {
     const machine = new Bank();
     machine.apply('open ann');
     const amounts = ['0', '-1', '1.5', 'x', ''].map((amount) => `deposit ann "${amount}"`);
-    assertNone(machine, ['', 'open', 'open ""', `open ${'x'.repeat(61)}`, 'total', ...amounts]);
+    assertRejected(machine, ['', 'open', 'open ""', `open ${'x'.repeat(61)}`, 'total', ...amounts]);
   });
 });
 
@@ -347,9 +354,9 @@ test('a snapshot is unaffected by later commands to its state machine', () => {
 test('a state machine rejects an invalid snapshot entry, and stays unchanged', () => {
   for (const machine of [new KeyValue(), new Bank()]) {
     const { digest } = machine;
-    const wrong = [null, {}, 'x', [], ['a'], ['a', null], ['a', '1'], [1, '2', '3'], ['a', -1]];
+    const invalid = [null, {}, 'x', [], ['a'], ['a', null], ['a', '1'], [1, '2', '3'], ['a', -1]];
     const versions = ['', '0', '1.', 'x', '1.2.3', 1].map((version) => ['a', '1', version]);
-    for (const piece of [...wrong, ...versions, ['a', '1', '2', '3']]) {
+    for (const piece of [...invalid, ...versions, ['a', '1', '2', '3']]) {
       assert.throws(
         () => machine.restore(piece),
         /^Error: (invalid (store|account) entry|duplicate (key|account))/,
@@ -367,17 +374,17 @@ test('a state machine rejects an invalid snapshot entry, and stays unchanged', (
 });
 
 test('the digest depends on the state, not on the commands that led to it', () => {
-  const [one, other] = [new KeyValue(), new KeyValue()];
+  const [machine, other] = [new KeyValue(), new KeyValue()];
   const first = ['set a 1', 'set b 2', 'delete a'];
-  for (const [index, command] of first.entries()) one.apply(command, index + 1);
+  for (const [index, command] of first.entries()) machine.apply(command, index + 1);
   for (const [index, command] of ['set b 1', 'add b 1'].entries()) other.apply(command, index + 1);
-  assert.equal(one.digest, other.digest);
-  const seen = new Set([one.digest]);
+  assert.equal(machine.digest, other.digest);
+  const seen = new Set([machine.digest]);
   for (const command of ['set b 3', 'set b ""', 'set b2 ""', 'delete b2', 'delete b']) {
     other.apply(command, 7);
     seen.add(other.digest);
   }
   assert.equal(seen.size, 5); // after b2 is deleted, the state is an earlier one again
   other.apply('set b 2', 9);
-  assert.notEqual(other.digest, one.digest); // the same value, but a different version
+  assert.notEqual(other.digest, machine.digest); // the same value, but a different version
 });
