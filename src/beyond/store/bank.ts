@@ -26,6 +26,9 @@ export class Bank implements StateMachine {
   readonly #digest = new PairsDigest();
   #total = 0;
 
+  /**
+   * Validates a command. Its messages and all answers are replicated state, and must not change.
+   */
   whyNoCommand(line: string): string | null {
     const match = matchForm(line, COMMANDS);
     if ('why' in match) return match.why;
@@ -38,6 +41,7 @@ export class Bank implements StateMachine {
     return amount === null || amount < 1 ? 'an amount is a whole number from 1 on' : null;
   }
 
+  /** Validates a query. Returns an error message or null. */
   whyNoQuery(line: string): string | null {
     const match = matchForm(line, QUERIES);
     return 'why' in match ? match.why : null;

@@ -25,7 +25,12 @@ interface ClientEntry {
 }
 
 /** A table entry as it appears in a snapshot. */
-type ClientEntryPiece = readonly [client: string, number, instanceNumber: number, answer: string];
+type ClientEntryPiece = readonly [
+  client: string,
+  number: number,
+  instanceNumber: number,
+  answer: string,
+];
 
 /**
  * The latest request of each client, and its answer. The table is replicated state: servers that

@@ -56,7 +56,7 @@ export function explainQuery(line: string, why: string): string {
   if (spec === undefined || spec.isOfServers || !isCommand) {
     return withCorrection(why, line, whyNoQuery);
   }
-  const reason = 'it is a command, not a query: send it without --read';
+  const reason = `${verb} is a command, not a query: send it without --read`;
   return withExample(reason, `${quoteForShell(command ?? spec.form)} --wait`);
 }
 

@@ -36,7 +36,8 @@ export class IncomingSnapshot<State extends NewState = NewState> {
     this.instanceNumber = first.instanceNumber;
     this.state = state;
     this.total = first.total;
-    this.#partLength = this.#requestedUntil = first.text.length;
+    this.#partLength = first.text.length;
+    this.#requestedUntil = first.text.length;
     this.#reader = new SnapshotReader(knownServers, state);
   }
 

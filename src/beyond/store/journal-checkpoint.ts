@@ -72,7 +72,8 @@ function* changesToFill(container: object, maxLength: number): Generator<object,
     const change = isList
       ? { add: batch.map(([, value]) => value) }
       : { set: Object.fromEntries(batch) };
-    [batch, length] = [[], 0];
+    batch = [];
+    length = 0;
     return change;
   };
   for (const [key, value] of isList ? container.entries() : Object.entries(container)) {

@@ -91,16 +91,21 @@ const MAX_LINE_BYTES = 3 * MAX_LINE_LENGTH;
 
 /** Encodes the lines of one journal. Each checksum continues from the previous line's. */
 export class Lines {
+  /** The number of the last line. */
   entry = 0;
+  /** The checksum of the last line. */
   checksum = 0;
+  /** The size of all lines so far. */
   bytes = 0;
 
+  /** Resumes encoding after a line that was read from an existing journal. */
   goOnFrom({ entry, checksum, endsAt }: Entry): void {
     this.entry = entry;
     this.checksum = checksum;
     this.bytes = endsAt;
   }
 
+  /** Encodes `body` as the next line, with its number, checksum and newline. */
   write(body: object): Uint8Array {
     this.entry += 1;
     const rest = JSON.stringify(body).slice(1); // drop the `{`; an empty body leaves only `}`
@@ -239,7 +244,10 @@ function hasHole(line: Uint8Array): boolean {
   return line[0] === 0 || line.some((byte, index) => byte === 0 && line[index + 1] === 0);
 }
 
-/** Parses a line without its newline. `previousChecksum` is the previous checksum. Null if it is damaged. */
+/**
+ * Parses a line without its newline. `previousChecksum` is the previous checksum. Null if it is
+ * damaged.
+ */
 function parseLine(line: Uint8Array, entry: number, previousChecksum: number): ParsedLine | null {
   const rest = line.subarray(HEAD_BYTES);
   const checksum = crc32(rest, previousChecksum);

@@ -22,6 +22,7 @@ import { type Lock, type PairsDigest, wholeNumberOf, wordsOf } from './state-mac
  * variables.
  */
 const NAME_PATTERN = /^[!#-~]{1,64}$/;
+/** Replicated state, like all validation messages of commands: see `commands.ts`. */
 export const WHY_NO_NAME =
   'the name of a lock, or an owner, has 1 to 64 printable ASCII characters';
 /** The minimum lock duration. A shorter lock would expire before its holder gets the answer. */
@@ -72,6 +73,7 @@ export class Locks {
     return result('done');
   }
 
+  /** Releases a lock, after an `unlock` or `expire` command. */
   end(name: string): string {
     this.#remove(name);
     return result('done');
@@ -88,7 +90,10 @@ export class Locks {
     return lock.token === token && token < instanceNumber ? null : heldBy(lock);
   }
 
-  /** Returns null if the lock was last acquired or renewed in `since`; else the failure result. */
+  /**
+   * Checks the precondition of `expire`. Returns null if the lock was last acquired or renewed in
+   * instance `since`, and otherwise the failure result.
+   */
   whyNotOver(name: string, since: number): string | null {
     const lock = valueIn(this.#held, name);
     if (lock === undefined) return NOT_HELD;
@@ -139,12 +144,14 @@ export function whyNoLockCommand(words: readonly string[]): string | null {
   return verb === 'unlock' ? null : whyNoDuration(ms);
 }
 
+/** Validates a lock duration in milliseconds. Returns an error message or null. */
 export function whyNoDuration(word: string): string | null {
   const ms = wholeNumberOf(word) ?? 0;
   if (ms >= LEAST_LOCK_MS && ms <= MOST_LOCK_MS) return null;
   return `a lock is held for ${LEAST_LOCK_MS} to ${MOST_LOCK_MS} ms`;
 }
 
+/** The message for a token that is not a positive integer. Replicated state: do not reword it. */
 export const WHY_NO_TOKEN = 'a token is the number that the answer to lock has told, like 17';
 
 /** Validates a lock name and a fencing token. Returns an error message or null. */

@@ -74,9 +74,10 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       super.stop();
     }
 
+    /** The data to save: the log, and the downloaded prefix of a snapshot. */
     protected override get kept(): LogOnDisk {
-      const { onDisk: read } = this.#download;
-      return read === null ? super.kept : { ...super.kept, read };
+      const partial = this.#download.onDisk;
+      return partial === null ? super.kept : { ...super.kept, read: partial };
     }
 
     protected override save(): void {
@@ -160,11 +161,12 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       if (!this.isNews(chunk.instanceNumber)) return this.ignore('we have got there already');
       if (chunk.offset === 0) this.#startDownload(from, chunk);
       const { incoming } = this.#download;
-      const step = this.#download.take(from, chunk);
-      if (step === null || incoming === null) return this.ignore('I am not waiting for this part');
+      const outcome = this.#download.take(from, chunk);
+      if (outcome === null || incoming === null)
+        return this.ignore('I am not waiting for this part');
       this.#progress = { ...this.#progress, lastReceivedAtMs: this.environment.clock.now() };
-      if (step.wrong !== undefined) return this.#rejectSnapshot(from, step.wrong);
-      if (step.head !== undefined) return this.#install(incoming, step.head.chain);
+      if (outcome.wrong !== undefined) return this.#rejectSnapshot(from, outcome.wrong);
+      if (outcome.head !== undefined) return this.#install(incoming, outcome.head.chain);
       if (this.#download.isToSave(this.stepLength)) this.save();
       this.#requestParts(incoming);
     }
@@ -187,9 +189,14 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     /** Requests as many parts as the window allows, and repeats requests without an answer. */
     #requestParts(incoming: IncomingSnapshot): void {
-      const { from, instanceNumber: of } = incoming;
+      const { from } = incoming;
       const requestAt = (offset: number): PeerMessage => {
-        return { type: 'snapshot_request', instanceNumber: this.instanceNumber, of, offset };
+        return {
+          type: 'snapshot_request',
+          instanceNumber: this.instanceNumber,
+          of: incoming.instanceNumber,
+          offset,
+        };
       };
       for (const offset of incoming.askForMore(this.window)) {
         this.environment.messenger.send([from], requestAt(offset));
@@ -211,7 +218,8 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     /** Handles an invalid snapshot part: reports it, and tries the next peer after a delay. */
     #rejectSnapshot(from: Uid, why: string): void {
-      this.#progress = { ...this.#progress, lastReceivedAtMs: Number.NEGATIVE_INFINITY }; // ends catch-up
+      // This makes `isCatchingUp` false.
+      this.#progress = { ...this.#progress, lastReceivedAtMs: Number.NEGATIVE_INFINITY };
       this.ignore(`${NOT_BELIEVED}: ${why}`);
       this.#retryTimer?.cancel();
       this.#retryTimer = this.environment.clock.after(RETRY_MS, () => {

@@ -112,7 +112,9 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return this.instanceNumber - this.#links.length;
     }
 
-    /** Returns up to `maxCount` links from this instance on; null if the first was compacted away. */
+    /**
+     * Returns up to `maxCount` links from this instance on; null if the first was compacted away.
+     */
     linksFrom(instanceNumber: number, maxCount: number): readonly Link[] | null {
       const start = instanceNumber - this.firstKept;
       return start < 0 ? null : this.#links.slice(start, maxCount);
@@ -186,13 +188,14 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       super.stop();
     }
 
+    /** The data of this layer that is saved with the server's state. */
     protected override get kept(): LogOnDisk {
-      return {
-        snapshot: this.#snapshot,
-        ...(this.#partialSnapshot === null ? {} : { written: this.#partialSnapshot }),
-        first: this.firstKept,
-        ...this.#links.kept,
-      };
+      const snapshot = this.#snapshot;
+      const written = this.#partialSnapshot;
+      const first = this.firstKept;
+      const { blocks, links } = this.#links.kept;
+      if (written === null) return { snapshot, first, blocks, links };
+      return { snapshot, written, first, blocks, links };
     }
 
     /** Loads the snapshot and replays the links after it. Skips `super`, which knows no log. */
@@ -232,7 +235,8 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     /** Replaces the state and the links with this snapshot. */
     protected install(snapshot: Snapshot, state: NewState, chain: ChainState): void {
       this.#writeTimer?.cancel();
-      this.#writeTimer = this.#partialSnapshot = null;
+      this.#writeTimer = null;
+      this.#partialSnapshot = null;
       state.use();
       this.#snapshot = snapshot;
       this.#links = new LinkList(this.#blockLength);
@@ -285,7 +289,8 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
           this.save();
         }
         if (snapshot === null) return this.#scheduleWriteStep(writer, digest);
-        this.#writeTimer = this.#partialSnapshot = null;
+        this.#writeTimer = null;
+        this.#partialSnapshot = null;
         this.#compact(snapshot);
         this.traceSnapshot('taken', snapshot.instanceNumber, null, digest);
       });
@@ -318,7 +323,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
         first === this.instanceNumber - [...blocks, links].flat().length &&
         first <= snapshot.instanceNumber &&
         snapshot.instanceNumber <= this.instanceNumber;
-      if (!isValid) throw new Error('its log is malformed or inconsistent');
+      if (!isValid) throw new Error('its log is malformed or inconsistent with its open instance');
       return saved as LogOnDisk;
     }
 
@@ -338,7 +343,8 @@ export type Log = InstanceType<ReturnType<typeof Log<Constructor<ReplicatedValue
 const NOT_A_STORE_MESSAGE =
   'it was written without --store, so its values are not commands: omit that flag';
 
-export const OF_ANOTHER_INSTANCE = 'the snapshot is not of the announced instance';
+export const OF_ANOTHER_INSTANCE =
+  'the snapshot header has a different instance number than expected';
 
 /** The empty state, used when no layer above the log builds one. */
 const NO_STATE: NewState = {

@@ -24,11 +24,11 @@ export function changed(before: MemberState, change: ChangeMessage): MemberState
     if (typeof member === 'string') return member;
     members.set(uid, member);
   }
-  for (const [role, places] of [
+  for (const [role, addresses] of [
     ['joining', change.join] as const,
     ['passive', change.follow] as const,
   ]) {
-    for (const [uid, address] of Object.entries(places)) {
+    for (const [uid, address] of Object.entries(addresses)) {
       const existing = members.get(uid);
       // A server without state may ask to join again if it was interrupted. Only the chain knows
       // that it has never voted, so the repeated request is allowed, and must be chosen again.
@@ -87,7 +87,8 @@ function makeVoter(
   if (existing.role === 'passive') {
     return `${uid} is passive and can never vote: let it join as ${newNameFor(uid, used)}`;
   }
-  if (hasMoved) return `${uid} is at ${existing.address}`;
+  if (hasMoved)
+    return `${uid} joined with the address ${existing.address}: use that one, or omit the address`;
   return { ...existing, role: 'voting' };
 }
 
@@ -98,6 +99,7 @@ function validateNewMember(uid: Uid, address: string | null, used: readonly Uid[
   return address === null ? `the address of ${uid} is unknown: use ${uid}=host:port` : null;
 }
 
+/** Checks the size limits, and that addresses are distinct. Returns an error message or null. */
 function validateMembers(
   members: ReadonlyMap<Uid, Member>,
   used: readonly Uid[],
@@ -112,8 +114,9 @@ function validateMembers(
   for (const [uid, { address }] of members) {
     const owner = owners.get(address);
     if (owner !== undefined) {
-      const [existing, other] = owner in before ? [owner, uid] : [uid, owner];
-      const why = `${address} is the address of ${existing} already, and cannot be that of ${other}`;
+      const existing = owner in before ? owner : uid;
+      const other = owner in before ? uid : owner;
+      const why = `${address} is the address of ${existing} already, so ${other} cannot use it`;
       return `${why}: if ${existing} is gone, remove it first`;
     }
     owners.set(address, uid);

@@ -1,5 +1,6 @@
 /**
- * `Levels`: tracks the progress of peers. The *level* of a server is its open instance number.
+ * `PeerProgress`: tracks how far each peer has got. In message and method names, the *level* of a
+ * server means its open instance number.
  *
  * Before a reconfiguration, a server needs to know which peers are reachable, and how many links
  * they lack. Afterwards, it needs to know whether a quorum of the new members has the change on

@@ -50,10 +50,11 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
       this.#isLeaseFree = holder === null;
     }
 
+    /** Called whenever the server may have something to propose. */
     protected override pursue(): void {
       const isOurTurn = this.#isLeaseFree && this.preferred === this.uid;
       this.#isLeaseFree = false;
-      if (isOurTurn) this.stand();
+      if (isOurTurn) this.stand(); // run for master
       super.pursue();
     }
 

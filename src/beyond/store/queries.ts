@@ -53,16 +53,18 @@ function parseQuery(line: string): Query | { readonly why: string } {
   const [verb = '', , limit = ''] = words;
   const number = wholeNumberOf(limit) ?? 0;
   if (verb === 'entries' && (number < 1 || number > MOST_ENTRIES)) {
-    return { why: `a limit is a whole number from 1 to ${MOST_ENTRIES}` };
+    return { why: `LIMIT must be an integer from 1 to ${MOST_ENTRIES}` };
   }
   return { spec: QUERIES[verb] as QuerySpec, words };
 }
 
+/** Validates a query. Returns an error message or null. */
 export function whyNoQuery(line: string): string | null {
   const query = parseQuery(line);
   return 'why' in query ? query.why : null;
 }
 
+/** Answers a query; null if nothing was found. For an invalid line, returns the error message. */
 export function find(line: string, state: State): string | null {
   const query = parseQuery(line);
   return 'why' in query ? query.why : query.spec.find(query.words, state);

@@ -53,7 +53,7 @@ interface QuorumRead {
   readonly voters: readonly Uid[];
   /** The id that matches answers to this read. It is unique, even across restarts. */
   readonly question: LinkId;
-  /** The `extent` reported by each server so far, including this one. */
+  /** The first instance in which each server has accepted nothing, as reported so far. */
   readonly extents: ReadonlyMap<Uid, number>;
 }
 
@@ -136,6 +136,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       this.#answerIfReady(requestId);
     }
 
+    /** Called after the chain has advanced, which may complete pending reads. */
     protected override pursue(): void {
       super.pursue();
       for (const requestId of this.#reads.keys()) this.#answerIfReady(requestId);

@@ -14,6 +14,7 @@ import type { NewState, Snapshot, SnapshotHead } from './snapshot.ts';
  */
 interface ChunkOutcome {
   readonly head?: SnapshotHead;
+  /** The error message. */
   readonly wrong?: string;
 }
 
@@ -43,8 +44,10 @@ export class SnapshotReading<State extends NewState = NewState> {
     return this.#incoming;
   }
 
+  /** Discards the current download, if any. */
   end(): void {
-    this.#incoming = this.#onDisk = null;
+    this.#incoming = null;
+    this.#onDisk = null;
   }
 
   /** Adds a part. Returns null if it was not requested from that server, or is a duplicate. */

@@ -64,8 +64,8 @@ export function partAt({ parts }: Snapshot, offset: number): string | undefined 
 export function chunkAt(snapshot: Snapshot, offset: number): SnapshotChunk | null {
   const { instanceNumber } = snapshot;
   const text = partAt(snapshot, offset);
-  const whole = { instanceNumber, offset, total: lengthOf(snapshot) };
-  return text === undefined ? null : { type: 'snapshot_chunk', ...whole, text };
+  if (text === undefined) return null;
+  return { type: 'snapshot_chunk', instanceNumber, offset, total: lengthOf(snapshot), text };
 }
 
 /** Writes the text of a snapshot, some lines at a time. */

@@ -105,7 +105,8 @@ function rebalance<Value>(
   left: Tree<Value>,
   right: Tree<Value>,
 ): SortedMap<Value> {
-  const [leftSize, rightSize] = [sizeOf(left), sizeOf(right)];
+  const leftSize = sizeOf(left);
+  const rightSize = sizeOf(right);
   const isSmall = leftSize + rightSize <= 1;
   if (!isSmall && right !== null && rightSize > MAX_SIZE_RATIO * leftSize) {
     if (right.left === null || sizeOf(right.left) < DOUBLE_ROTATION_RATIO * sizeOf(right.right)) {

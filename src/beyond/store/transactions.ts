@@ -41,7 +41,10 @@ function parsePart(text: string): Part | null {
   return { line: asSetCommand('-', '', 'if-token', key, ...rest), key: null, isChange: false };
 }
 
-/** Validates the parts of a transaction. Returns an error message or null. */
+/**
+ * Validates the parts of a transaction. Returns an error message or null. The messages are
+ * replicated state, and must never be reworded: see `commands.ts`.
+ */
 export function whyNoTransaction(
   parts: readonly (Part | null)[],
   validateLine: (line: string) => string | null,

@@ -68,7 +68,8 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
 
     /** Returns the first changes in or after this instance; null if there are none yet. */
     changesFrom(instanceNumber: number): Changed | null {
-      let [low, high] = [this.#first, this.#buffer.length];
+      let low = this.#first;
+      let high = this.#buffer.length;
       while (low < high) {
         const middle = (low + high) >> 1;
         const isBefore = (this.#buffer[middle]?.instanceNumber ?? 0) < instanceNumber;
@@ -110,7 +111,8 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       const locksBefore = this.locks;
       super.apply(link, instanceNumber);
       this.#nextInstance = instanceNumber + 1;
-      const [changes, locks] = [this.#currentChanges, diffLocks(locksBefore, this.locks)];
+      const changes = this.#currentChanges;
+      const locks = diffLocks(locksBefore, this.locks);
       if (changes.length + locks.length > 0) {
         this.#append({ instanceNumber, linkId: link.id, changes, locks });
       }
@@ -126,9 +128,12 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
     }
 
     #resetAt(instanceNumber: number): void {
-      this.#firstInstance = this.#nextInstance = instanceNumber;
+      this.#firstInstance = instanceNumber;
+      this.#nextInstance = instanceNumber;
       this.#buffer = [];
-      this.#first = this.#count = this.#bytes = 0;
+      this.#first = 0;
+      this.#count = 0;
+      this.#bytes = 0;
     }
 
     #append(changed: Changed): void {

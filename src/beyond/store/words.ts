@@ -1,4 +1,8 @@
-/** The terminal text for the messages, events and links of stores and reconfiguration. */
+/**
+ * The terminal text for the messages, events and links of stores and reconfiguration. Servers speak
+ * in the first person. A line consists of the text `before`, optionally followed by a quoted
+ * `value`.
+ */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message, PeerMessage, Reply } from '../../messages.ts';
@@ -183,7 +187,7 @@ function formatChange({ remove, vote, join, follow, isForced }: ChangeMessage): 
     ['follow', Object.keys(follow)],
   ];
   const parts = actions.filter(([, uids]) => uids.length > 0);
-  const text = parts.map(([what, uids]) => `${what} ${uids.join(' ')}`).join(', ');
+  const text = parts.map(([action, uids]) => `${action} ${uids.join(' ')}`).join(', ');
   return isForced ? `${text}, level or not` : text;
 }
 
