@@ -36,7 +36,11 @@ suite('The client table', () => {
     table.remember(makeRequestId(3), 8, '');
     assert.equal(table.standingOf(makeRequestId(1, 1, 2)), 7);
     assert.equal(table.standingOf(makeRequestId(2)), 'forgotten');
-    assert.equal(table.standingOf(makeRequestId(4, 6)), 'forgotten', 'it may have been one of 2');
+    assert.equal(
+      table.standingOf(makeRequestId(4, 6)),
+      'forgotten',
+      'this could be a retry by the evicted client',
+    );
     assert.equal(table.standingOf(makeRequestId(4, 7)), 'new');
   });
 
@@ -85,7 +89,8 @@ test('a store remembers 10,000 clients, and evicts the oldest when one more arri
     const request = { requestId: makeRequestId(client, client), value: 'add visits 1' };
     server.replica.receiveFromClient('', { type: 'request', ...request });
     const reply = server.replies.pop();
-    return reply?.type === 'refused' ? reply.why : reply?.type === 'answered' && reply.answer;
+    if (reply?.type === 'refused') return reply.why;
+    return reply?.type === 'answered' && reply.answer;
   };
   close(1, MAX_ANSWERED_CLIENTS);
   assert.equal(retry(1), '1');

@@ -18,7 +18,7 @@ import { CachedDisk, Killed, type Trouble } from '../support/cached-disk.ts';
 const SCENARIOS = 60;
 const RUNS_PER_SCENARIO = 12;
 const MAX_SAVES = 5;
-/** Longer than a sector, and sized so that most walks compact their journal several times. */
+/** Longer than a sector, and sized so that most scenarios compact their journal several times. */
 const MAX_VALUE_LENGTH = 1_800;
 const LIMITS = [2_000, 700] as const;
 const PATH = join('/disk', 'A.journal');
@@ -26,7 +26,14 @@ const PATH = join('/disk', 'A.journal');
 const HOLE = /[^\0\n]\0+[^\0]/;
 const FAULT_KINDS: readonly Trouble[] = ['the power is cut', 'it is killed', 'it fails'];
 const ALL_FAULTS = [
-  ...['open', 'write', 'fsync', 'fsync directory', 'fdatasync', 'truncate', 'rename', 'remove'],
+  'open',
+  'write',
+  'fsync',
+  'fsync directory',
+  'fdatasync',
+  'truncate',
+  'rename',
+  'remove',
 ].flatMap((call) => FAULT_KINDS.map((fault) => `${call}: ${fault}`));
 
 function drawState(instanceNumber: number, random: Random): ServerState {
@@ -81,7 +88,8 @@ class CrashScenario {
     if (state?.currentValue !== this.#attempted?.currentValue)
       assert.deepEqual(state, this.#revealed);
     else assert.deepEqual(state, this.#attempted);
-    this.#revealed = this.#attempted = state;
+    this.#revealed = state;
+    this.#attempted = state;
     return file;
   }
 }
@@ -94,7 +102,7 @@ test('a saved state survives an I/O error, kill or power cut in any system call'
       for (let run = 0; run < RUNS_PER_SCENARIO; run += 1) scenario.runUntilFault();
       scenario.restart();
     } catch (error) {
-      throw new Error(`walk ${seed}: ${(error as Error).stack}`);
+      throw new Error(`scenario ${seed}: ${(error as Error).stack}`);
     }
     for (const call of scenario.disk.disturbed) injected.add(call);
   }

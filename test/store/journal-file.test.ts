@@ -26,7 +26,10 @@ function open(directory: string, system: FileSystem = fs, ...limits: number[]): 
   return new JournalFile(directory, 'A', system, process.platform, limits as [number?, number?]);
 }
 
-/** Returns a file system that logs calls and file names to `calls`. `room` is a write of zeros. */
+/**
+ * Returns a file system that logs calls and file names to `calls`. A write of zeros is
+ * `preallocate`.
+ */
 function recordingCalls(calls: string[]): FileSystem {
   const names = new Map<number, string>();
   const record = (call: string, file: number) => calls.push(`${call} ${names.get(file)}`);
@@ -39,7 +42,7 @@ function recordingCalls(calls: string[]): FileSystem {
       return file;
     },
     writeSync: (file, bytes, ...position) => {
-      record(bytes.every((byte) => byte === 0) ? 'room' : 'write', file);
+      record(bytes.every((byte) => byte === 0) ? 'preallocate' : 'write', file);
       return fs.writeSync(file, bytes, ...position);
     },
     fsyncSync: (file) => {
@@ -88,7 +91,7 @@ suite('A journal file', () => {
     assert.deepEqual(calls.splice(0), [...JOURNAL_CREATED, ...MARKED, ...JSON_REPLACED]);
     file.save(stateAt(2));
     file.save(stateAt(3));
-    assert.deepEqual(calls.splice(0), ['room A.journal', ...APPENDED, ...APPENDED]);
+    assert.deepEqual(calls.splice(0), ['preallocate A.journal', ...APPENDED, ...APPENDED]);
     let instanceNumber = 4;
     while (!calls.includes('rename')) {
       calls.length = 0;
@@ -97,7 +100,7 @@ suite('A journal file', () => {
     }
     assert.deepEqual(calls.splice(0), [...APPENDED, ...JOURNAL_CREATED]);
     file.save(stateAt(instanceNumber));
-    assert.deepEqual(calls, ['room A.journal', ...APPENDED]);
+    assert.deepEqual(calls, ['preallocate A.journal', ...APPENDED]);
     assert.deepEqual(open(directory).load(), stateAt(instanceNumber));
   });
 
@@ -146,7 +149,7 @@ suite('A journal file', () => {
     }
     writeFileSync(file.path, after);
     file.save(stateAt(4));
-    assert.deepEqual(calls, ['room A.journal', ...APPENDED]);
+    assert.deepEqual(calls, ['preallocate A.journal', ...APPENDED]);
     assert.deepEqual(open(directory).load(), stateAt(4));
   });
 

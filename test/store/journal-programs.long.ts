@@ -83,7 +83,7 @@ suite('A server with a journal', () => {
     const before = readFileSync(path);
     await server.start('--journal');
     const expected = /the state in .*A\.json goes over to .*A\.journal with the next save\n/;
-    await server.waitFor('what it says', () => expected.test(server.program.stdout));
+    await server.waitFor('the migration notice', () => expected.test(server.program.stdout));
     await cluster.propose('A', 'once more');
     await server.waitFor('its journal', () => existsSync(journalPath(cluster, 'A')));
     await server.interrupt();
@@ -96,7 +96,7 @@ suite('A server with a journal', () => {
     assert.match(await startAndGetError(cluster, 'A', '--store'), /it was written without --store/);
     assert.equal(existsSync(path), true);
     await server.start('--journal');
-    await server.waitFor('one state', () => server.state === null);
+    await server.waitFor('the JSON state to be gone', () => server.state === null);
   });
 });
 

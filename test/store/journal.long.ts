@@ -42,6 +42,6 @@ for (const master of [false, true]) {
     const events = mergeTraces(cluster.servers.map((server) => server.events));
     const { violation } = checkTraces({ uids, traced: uids, resumed: [], events }, false);
     assert.equal(violation, null);
-    assert.ok(compactedCount > 0, 'a new journal was begun');
+    assert.ok(compactedCount > 0, 'expected at least one compaction');
   });
 }

@@ -104,7 +104,7 @@ suite('A journal line', () => {
     });
   });
 
-  test('contains the new end of a list, and the places of removed entries', () => {
+  test('contains the new end of a list, and the positions of removed entries', () => {
     const middleRemoved = lineForChange(
       { list: [one, two, three, four] },
       { list: [one, four, { n: 5 }] },
@@ -339,7 +339,7 @@ suite('A loaded journal', () => {
     return damaged;
   };
 
-  test('that is truncated has the state of its last whole line, and needs one', () => {
+  test('that is truncated has the state of its last complete line, or fails without one', () => {
     for (let length = 0; length < bytes.length; length += 1) {
       const lines = ends.filter((end) => end <= length).length;
       const cut = bytes.subarray(0, length);
@@ -429,7 +429,8 @@ suite('A loaded journal', () => {
     const [first, second, third] = lines as [Uint8Array, Uint8Array, Uint8Array];
     const line = (index: number) => ({ message: `line ${index + 1} is corrupt` });
     for (const [index, current] of lines.entries()) {
-      const [before, after] = [lines.slice(0, index), lines.slice(index + 1)];
+      const before = lines.slice(0, index);
+      const after = lines.slice(index + 1);
       const twice = Buffer.concat([...before, current, current, ...after]);
       assert.throws(() => loadJournal(twice), line(index + 1));
       const next = after.slice(0, 1);
@@ -447,7 +448,7 @@ suite('A loaded journal', () => {
       assert.throws(() => loadJournal(Buffer.concat(invalidLines)), line(1));
   });
 
-  test('is refused if it is no journal, even if its checksums are correct', () => {
+  test('is refused if its content is invalid, even if its checksums are correct', () => {
     const texts = ['\n', 'hello\n', '{}\n', '{"checksum":"00000000",}\n', 'null\n', '[]\n', '\0\n'];
     for (const text of texts)
       assert.throws(() => loadJournal(Buffer.from(text)), /line 1 is corrupt/);

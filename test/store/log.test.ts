@@ -238,7 +238,11 @@ suite('A store server that is asked for links', () => {
     server.sent.length = 0;
     const request = { type: 'snapshot_request', instanceNumber: 4 } as const;
     server.replica.receive('A', { ...request, of: 8, offset: 100 });
-    assert.equal(server.lastSent('snapshot_chunk').offset, 0, 'it no longer has that one');
+    assert.equal(
+      server.lastSent('snapshot_chunk').offset,
+      0,
+      'that snapshot is gone, so it sends the current one',
+    );
     server.replica.receive('A', { ...request, of: 8, offset: 100, instanceNumber: 9 });
     assert.equal(lastIgnoreReason(server), 'I have no such snapshot');
     server.replica.receive('A', { ...request, of: 9, offset: 1e9, instanceNumber: 9 });
@@ -445,7 +449,7 @@ suite('Writing a snapshot', () => {
     };
     deliverLinks(1, 8);
     const state = server.decisions.findLast((event) => event.event === 'apply')?.digest;
-    assert.deepEqual(snapshotsTaken(server), [], 'it has only begun');
+    assert.deepEqual(snapshotsTaken(server), [], 'the snapshot is not finished yet');
     for (let turn = 1; snapshotsTaken(server).length === 0; turn += 1) {
       assert.ok(turn < 20);
       deliverLinks(8 + turn, 8 + turn);
@@ -455,7 +459,10 @@ suite('Writing a snapshot', () => {
     const steps = server.nowMs;
     assert.ok(steps >= 5 && steps <= 8, `eight lines, one or two in a turn: ${steps}`);
     const { firstKept, instanceNumber } = server.replica as InstanceType<typeof StoreReplica>;
-    assert.ok(firstKept <= 9 && instanceNumber - firstKept <= 8, 'and no later one is forgotten');
+    assert.ok(
+      firstKept <= 9 && instanceNumber - firstKept <= 8,
+      'no link after the snapshot is dropped',
+    );
 
     const reader = startC();
     server.sent.length = 0;
@@ -491,7 +498,7 @@ suite('Writing a snapshot', () => {
     assert.ok(Math.max(...readerLines) < 4_000, `${Math.max(...readerLines)}`);
   });
 
-  test('or installing one throws on a full disk, and a restart loses nothing', () => {
+  test('throws on a full disk, as does installing one, and a restart loses nothing', () => {
     const longLink = (number: number) => link(number, `set k${number} "${'x'.repeat(150)}"`);
     const allLinks = Array.from({ length: 8 }, (_, index) => longLink(index + 1));
     const eight: PeerMessage = { type: 'links', instanceNumber: 9, first: 1, links: allLinks };
@@ -595,13 +602,15 @@ suite('The saved state of a store', () => {
     };
     const corrupt = (part: string) => part.replace('"36"', '"37"');
     const invalidLogs: unknown[] = [
-      ...[null, {}, [], { ...kept, first: 4 }, { ...kept, blocks: kept.blocks.slice(1) }],
-      ...[
-        { ...kept, snapshot: null },
-        { ...kept, blocks: [[1], [2], [3], [4]] },
-        { ...kept, links: null },
-        { ...kept, blocks: kept.blocks.flat() },
-      ],
+      null,
+      {},
+      [],
+      { ...kept, first: 4 },
+      { ...kept, blocks: kept.blocks.slice(1) },
+      { ...kept, snapshot: null },
+      { ...kept, blocks: [[1], [2], [3], [4]] },
+      { ...kept, links: null },
+      { ...kept, blocks: kept.blocks.flat() },
       { ...kept, snapshot: { ...kept.snapshot, instanceNumber: 10 } },
       { ...kept, snapshot: { ...kept.snapshot, instanceNumber: 4 } },
       { ...kept, snapshot: { ...kept.snapshot, parts: [] } },

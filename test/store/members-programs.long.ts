@@ -18,7 +18,7 @@ import {
 } from '../support/processes.ts';
 
 function waitUntilJoined(cluster: Cluster, { program }: { program: Program }): Promise<unknown> {
-  return cluster.waitFor('a newcomer to be let in', () => program.stdout.includes('listens on'));
+  return cluster.waitFor('the new server to join', () => program.stdout.includes('listens on'));
 }
 
 const DONE = /^done in instance [0-9]+, and a quorum/;
@@ -54,7 +54,7 @@ test('--replace swaps a lost server C for a new server C2 in one step', async (t
     ...['--state-dir', cluster.stateDirectory],
   ]);
   t.after(() => restarted.signal('SIGKILL'));
-  await cluster.waitFor('C2 to be there again', () => restarted.stdout.includes('listens on'));
+  await cluster.waitFor('C2 to restart', () => restarted.stdout.includes('listens on'));
   assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"3", chosen/);
 
   // A server that was removed while down finds out after its restart, and exits.

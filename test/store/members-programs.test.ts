@@ -23,7 +23,7 @@ test('a cluster keeps working after a join, the removal of its master, and a cra
     ...['--trace', joiner.traceFile, '--state-dir', cluster.stateDirectory],
   ]);
   t.after(() => restarted.signal('SIGKILL'));
-  await cluster.waitFor('D to be there again', () => restarted.stdout.includes('listens on'));
+  await cluster.waitFor('D to restart', () => restarted.stdout.includes('listens on'));
   assert.match(restarted.stdout, new RegExp(`server D listens on 127\\.0\\.0\\.1:${joiner.port} `));
   // D is not in the cluster file, but the other servers know its address.
   assertPrints(await client(cluster, 'D', '--status'), /^server D\n/);

@@ -14,7 +14,7 @@ test('invalid membership changes are refused with a reason, and change nothing',
     [['--add', 'B2=127.0.0.1:9', '--force', '--remove', 'E'], /: there is no member E\n$/],
     [
       ['--add', `D=127.0.0.1:${cluster.server('B').port}`, '--force'],
-      /: 127\.0\.0\.1:[0-9]+ is the address of B already, and cannot be that of D: .*\n$/,
+      /: 127\.0\.0\.1:[0-9]+ is the address of B already, so D cannot use it: .*\n$/,
     ],
   ];
   for (const [args, expected] of refusals) {
@@ -39,7 +39,7 @@ test('a server that lost its disk may join again only if it never had a vote', a
   const cluster = await startCluster(t, { flags: ['--members'] });
   const first = await newcomer(t, cluster, 'D');
   const listens = ({ program }: typeof first) => program.stdout.includes('listens on');
-  await cluster.waitFor('D to be let in', () => listens(first));
+  await cluster.waitFor('D to join', () => listens(first));
   const joinWithEmptyDisk = async () => {
     for (const extension of ['json', 'mark']) {
       rmSync(join(cluster.stateDirectory, `D.${extension}`), { force: true });
@@ -49,7 +49,7 @@ test('a server that lost its disk may join again only if it never had a vote', a
   first.program.signal('SIGKILL');
   await first.program.exited;
   const second = await joinWithEmptyDisk();
-  await cluster.waitFor('D to be let in again', () => listens(second));
+  await cluster.waitFor('D to join again', () => listens(second));
   assertPrints(await client(cluster, 'B', '--add', 'D'), /^done in instance [0-9]+, and a quorum/);
   const forceAddArgs = ['--add', 'D2=127.0.0.1:9', '--force'];
   assertPrints(await client(cluster, 'B', ...forceAddArgs), /^done/);

@@ -8,7 +8,10 @@ import type { Reply } from '../../src/messages.ts';
 
 test('a delayed duplicate of a membership change does not undo a later change', () => {
   const world = new World({
-    ...{ uids: ['A', 'B', 'C'], replicaClass: MembersReplica, seed: 1, trace: () => {} },
+    uids: ['A', 'B', 'C'],
+    replicaClass: MembersReplica,
+    seed: 1,
+    trace: () => {},
     wrong: (invariant, why) => assert.fail(`${invariant}: ${why}`),
   });
   for (const uid of world.uids) world.machine(uid).start();

@@ -63,7 +63,10 @@ test('invalid membership changes are refused with a reason', () => {
     [{ vote: { B: null } }, /^B votes already$/],
     [{ vote: { B: 'b:1' } }, /^B votes already$/],
     [{ vote: { E: null } }, /^E is passive and can never vote/],
-    [{ vote: { D: 'elsewhere:1' } }, /^D is at d:1$/],
+    [
+      { vote: { D: 'elsewhere:1' } },
+      /^D joined with the address d:1: use that one, or omit the address$/,
+    ],
     [{ vote: { F: null } }, /^F has not joined: start it with --join first$/],
     [{ vote: { F: null }, isForced: true }, /^the address of F is unknown: use F=host:port$/],
     [{ vote: { F: 'f:1' } }, /^F has not joined/],
@@ -75,7 +78,7 @@ test('invalid membership changes are refused with a reason', () => {
     [{ remove: ['D'], join: { D: 'd:1' } }, /^the name D was given before/],
     [
       { follow: { F: 'b:1' } },
-      /^b:1 is the address of B already, and cannot be that of F: if B is gone, remove it first$/,
+      /^b:1 is the address of B already, so F cannot use it: if B is gone, remove it first$/,
     ],
     [{ vote: makeAddresses(8), isForced: true }, /^no more than 9 servers may vote$/],
     [{ join: makeAddresses(8) }, /^at most 9 members may be non-voting$/],
@@ -92,7 +95,7 @@ test('a repeated join request succeeds and keeps the same role', () => {
   assert.deepEqual(change({ follow: { E: 'e:1' } }), BEFORE);
 });
 
-test('isAlreadySo recognizes a change that has been applied, even after later ones', () => {
+test('an applied membership change is recognized as in effect, even after later ones', () => {
   const emptyChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
   const requestId = '0123456789abcdef-1-1';
   const cases: readonly (readonly [Partial<ChangeMessage>, boolean])[] = [
@@ -204,7 +207,7 @@ suite('A requested membership change', () => {
     server.replica.receive('B', { type: 'accepted', instanceNumber, proposalId, proposalValue });
     requestChange(server, { remove: ['C'] });
     server.wait(1_500);
-    assert.equal(hasProposed(server), false, 'no read either, for a refusal');
+    assert.equal(hasProposed(server), false, 'the read that precedes a refusal has not started');
     answerPoll(server, 'B', 2);
     assert.equal(hasProposed(server), true);
   });
@@ -253,12 +256,15 @@ suite('A requested membership change', () => {
   });
 });
 
-test('a removed server asks before it leaves, unless a later instance was chosen', () => {
+test('a removed server polls voters before leaving, unless a later instance was chosen', () => {
   const since = 5;
   const member = (port: number) => ({ address: `127.0.0.1:${port}`, role: 'voting' }) as const;
   const membership = {
-    ...{ members: { A: member(1), B: member(2) }, used: ['A', 'B', 'C'] },
-    ...{ of: 0, by: '0123456789abcdef-1-1', since },
+    members: { A: member(1), B: member(2) },
+    used: ['A', 'B', 'C'],
+    of: 0,
+    by: '0123456789abcdef-1-1',
+    since,
   };
   for (const [instanceNumber, mayLeave] of [
     [since + 1, false],
@@ -282,10 +288,10 @@ test('a server that skipped the outcome of a change gives no final refusal', () 
   const member = (port: number) => ({ address: `127.0.0.1:${port}`, role: 'voting' }) as const;
   const server = new OneReplica(MembersReplica, ['A', 'B', 'C', 'D']);
   server.replica.start();
-  const [used, of] = [['A', 'B', 'C', 'D'], 0];
+  const used = ['A', 'B', 'C', 'D'];
   const [a, b, c, d] = [1, 2, 3, 4].map(member);
   const members = (after: object, since: number, number: number) => {
-    const membership = { members: after, used, of, since, by: `0123456789abcdef-1-${number}` };
+    const membership = { members: after, used, of: 0, since, by: `0123456789abcdef-1-${number}` };
     const message = { ...EMPTY_CHAIN, membership } as typeof EMPTY_CHAIN;
     server.replica.receive('B', { type: 'catchup', instanceNumber: since + 1, ...message });
   };

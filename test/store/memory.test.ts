@@ -269,7 +269,7 @@ test('an EPaxos server counts each copy of a two-byte string towards its next sn
   assert.ok(server.decisions.some((event) => event.event === 'snapshot' && event.what === 'taken'));
 });
 
-test('bytesFor scales a budget with the memory, up to a maximum that is the default', () => {
+test('a memory budget scales with the heap limit, up to a maximum that is the default', () => {
   const environment = (memoryBytes?: number) => ({ memoryBytes }) as Environment;
   assert.equal(bytesFor(SHARES.links, environment()), 4_000_000);
   assert.equal(bytesFor(SHARES.links, environment(16_000_000)), 1_000_000);

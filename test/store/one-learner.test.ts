@@ -47,11 +47,19 @@ suite('A follower of a master that counts the votes', () => {
     assert.equal(server.replica.instanceNumber, 2);
     assert.equal(server.accept(2, update(1)), 'accepted_id to A');
     assert.equal(server.chosen(2), '');
-    assert.equal(server.accept(3, update(2), 2), 'accepted to A B', 'it stands for a new lease');
+    assert.equal(
+      server.accept(3, update(2), 2),
+      'accepted to A B',
+      'the master is running for a new lease',
+    );
     const links = [{ ...LEASE_OF_A, id: 'A-11111111-1' }];
     server.deliver({ type: 'links', instanceNumber: 4, first: 3, links }, 'B');
-    assert.equal(server.accept(4, update(2)), 'accepted to A B', 'it may be an older release now');
-    assert.equal(server.chosen(2), '', 'what comes late is of the lease before');
+    assert.equal(
+      server.accept(4, update(2)),
+      'accepted to A B',
+      'the master may have been downgraded',
+    );
+    assert.equal(server.chosen(2), '', 'a late chosen_id belongs to the previous lease');
     assert.equal(server.accept(4, update(2)), 'accepted to A B');
   });
 
@@ -81,7 +89,11 @@ suite('A master that counts the votes', () => {
       const { instanceNumber, proposalId } = server.lastSent('accept');
       return { type: 'accepted_id', instanceNumber, proposalId } as const;
     };
-    assert.equal(server.deliver(answer()), 'chosen_id links to B', 'the lease: the word to both');
+    assert.equal(
+      server.deliver(answer()),
+      'chosen_id links to B',
+      'a lease is announced to both peers',
+    );
     server.replica.submit('set n 1');
     assert.equal(server.deliver(answer(), 'B'), 'chosen_id to A B');
     server.replica.submit('set n 2');

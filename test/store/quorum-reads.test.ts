@@ -161,7 +161,7 @@ suite('A server that receives an extent_request', () => {
     assert.deepEqual(server.lastSent('extent'), { type: 'extent', instanceNumber: 2, question });
   });
 
-  test('does not answer if it has lost its votes', () => {
+  test('does not answer if it has lost its saved state', () => {
     const server = new OneReplica(SmallStoreReplica, FIVE_UIDS, lostState('A', FIVE_UIDS));
     server.replica.start();
     server.sent.length = 0;

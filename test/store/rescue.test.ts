@@ -88,7 +88,7 @@ suite('Rescue from surviving disks', () => {
     }
   });
 
-  test('counts two copies of a disk once, and a disk that lost its votes not at all', () => {
+  test('counts two copies of a disk once, and ignores a server that lost its state', () => {
     const a = savedStateOf('A', ['set a 1', 'set a 2']);
     const old = savedStateOf('A', ['set a 1']);
     const relearned = { ...savedStateOf('C', ['set a 1']), votesFrom: 9 };
@@ -118,25 +118,31 @@ suite('Rescue from surviving disks', () => {
     assert.throws(buildState, /^Error: the old cluster had a server B, .* a new name, like B2$/);
   });
 
-  test('keeps the value of a plain server, and rejects a disk that lost its votes', () => {
+  test('keeps the value of a plain server, and rejects a server that lost its state', () => {
     const server = new OneReplica(PlainReplica, UIDS);
     server.replica.start();
     server.replica.receive('B', {
-      ...{ type: 'accept', instanceNumber: 1, proposalId: { number: 2, uid: 'B' } },
+      type: 'accept',
+      instanceNumber: 1,
+      proposalId: { number: 2, uid: 'B' },
       proposalValue: link(1, 'hello'),
     });
     const recovered = new Remains([server.saved]);
     const next = startServer(recovered.stateFor('D', NEW_UIDS), PlainReplica);
     assert.equal(next.replica.chain.currentValue, 'hello');
-    assert.throws(() => recovered.commands, /it is not a store/);
+    assert.throws(() => recovered.commands, /this cluster is not a store/);
     assert.throws(() => new Remains([lostState('A', UIDS)]), /had lost its state/);
   });
 });
 
 test('rescue merges the keys from several EPaxos disks', () => {
   const world = new World({
-    ...{ uids: UIDS, replicaClass: LeaderlessReplica, seed: 'rescue', hasJournals: true },
-    ...{ trace: () => {}, wrong: (_: number, why: string) => assert.fail(why) },
+    uids: UIDS,
+    replicaClass: LeaderlessReplica,
+    seed: 'rescue',
+    hasJournals: true,
+    trace: () => {},
+    wrong: (_: number, why: string) => assert.fail(why),
   });
   for (const { uid } of world.machines.values()) world.machine(uid).start();
   const set = (uid: Uid, key: string) => {

@@ -15,7 +15,7 @@ import {
 } from '../../src/beyond/store/state-machine.ts';
 import { isValue, MAX_VALUE_BYTES } from '../../src/wire/fields.ts';
 
-test('wordsOf splits a line into words, reading quoted words as JSON strings', () => {
+test('a command line is split into words, and quoted words are read as JSON strings', () => {
   const lines: [string, readonly string[] | null][] = [
     ['set color blue', ['set', 'color', 'blue']],
     ['  set\tcolor   blue ', ['set', 'color', 'blue']],
@@ -35,7 +35,7 @@ test('wordsOf splits a line into words, reading quoted words as JSON strings', (
   for (const [line, words] of lines) assert.deepEqual(wordsOf(line), words, line);
 });
 
-test('a word quoted by spelled is parsed back unchanged', () => {
+test('a word that was quoted for a command is parsed back unchanged', () => {
   for (const word of ['blue', 'dark blue', '', '"', 'a"b', '\\', '\n', 'é☃', '"x"', '\u2028']) {
     assert.deepEqual(wordsOf(`get ${spelled(word)}`), ['get', word]);
   }
@@ -90,7 +90,7 @@ function recordingAccess<T extends object>(kind: string, object: T, touched: Set
   });
 }
 
-test('placesOf lists every key and lock that a command touches', () => {
+test('the conflict keys of a command cover every key and lock that it touches', () => {
   for (const { form, whyNot, carryOut } of Object.values(COMMANDS)) {
     if (form.startsWith('all ')) continue; // it consists of such commands
     const words = form.split(' ').map((word, index) => (index === 0 ? word : `${index}`));
@@ -208,7 +208,9 @@ suite('KeyValue', () => {
       'all "delete a" "delete b if 3"',
     ].map((command, index) => machine.apply(command, index + 1));
     assert.deepEqual(answers, [
-      ...['ok', 'token 2', 'ok'],
+      'ok',
+      'token 2',
+      'ok',
       'part 2: it was changed in 3',
       'part 2: there is no such key',
       'part 2: held by alice, token 2',
@@ -374,7 +376,8 @@ test('a state machine rejects an invalid snapshot entry, and stays unchanged', (
 });
 
 test('the digest depends on the state, not on the commands that led to it', () => {
-  const [machine, other] = [new KeyValue(), new KeyValue()];
+  const machine = new KeyValue();
+  const other = new KeyValue();
   const first = ['set a 1', 'set b 2', 'delete a'];
   for (const [index, command] of first.entries()) machine.apply(command, index + 1);
   for (const [index, command] of ['set b 1', 'add b 1'].entries()) other.apply(command, index + 1);
