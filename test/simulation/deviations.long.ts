@@ -27,11 +27,11 @@ const FROM_TWO_TO_THREE: Scenario = {
 
 suite('The schedule search', () => {
   test('finds no violation with one deviation while two members become three', () => {
-    const found = search(FROM_TWO_TO_THREE, 1, 10_000);
-    assert.equal(found.violation, null);
-    assert.deepEqual(found.runs, [1, 548]);
-    assert.ok(found.chosen > 3 * 530);
-    assert.equal(found.completeUpTo, 1);
+    const result = search(FROM_TWO_TO_THREE, 1, 10_000);
+    assert.equal(result.violation, null);
+    assert.deepEqual(result.runs, [1, 548]);
+    assert.ok(result.chosen > 3 * 530);
+    assert.equal(result.completeUpTo, 1);
   });
 
   test('finds a violation if quorums are counted among the founding members', () => {
@@ -45,22 +45,22 @@ suite('The schedule search', () => {
   for (const leases of [false, true]) {
     test(`finds no violation with up to two deviations (leases: ${leases})`, () => {
       const options = { leases, isStore: false, breakName: null, deviations: 2, maxRuns: 3_000 };
-      const found = search(scenarioOf(options), options.deviations, options.maxRuns);
-      assert.equal(found.violation, null);
-      assert.equal(found.completeUpTo, 1);
-      assert.ok(found.chosen > found.runs.reduce((sum, runs) => sum + runs, 0));
+      const result = search(scenarioOf(options), options.deviations, options.maxRuns);
+      assert.equal(result.violation, null);
+      assert.equal(result.completeUpTo, 1);
+      assert.ok(result.chosen > result.runs.reduce((sum, runs) => sum + runs, 0));
     });
   }
 
   for (const leases of [false, true]) {
     test(`finds no violation in stores with one deviation (leases: ${leases})`, () => {
       const options = { leases, isStore: true, breakName: null, deviations: 1, maxRuns: 3_000 };
-      const found = search(scenarioOf(options), options.deviations, options.maxRuns);
-      assert.equal(found.violation, null);
-      assert.equal(found.completeUpTo, 1);
-      const [, schedules = 0] = found.runs;
+      const result = search(scenarioOf(options), options.deviations, options.maxRuns);
+      assert.equal(result.violation, null);
+      assert.equal(result.completeUpTo, 1);
+      const [, schedules = 0] = result.runs;
       assert.ok(schedules > 300, `${schedules}`);
-      assert.ok(found.chosen > 3 * schedules);
+      assert.ok(result.chosen > 3 * schedules);
     });
   }
 });

@@ -8,22 +8,22 @@ import { search } from '../../src/learn/simulation/explorer/deviations.ts';
 import { scenarioOf } from '../../src/programs/explore/deviations.ts';
 
 suite('The schedule search', () => {
-  for (const [breakName, most] of [
+  for (const [breakName, maxDeviations] of [
     ['save-after-sending', 0],
     ['forgetful-queue', 0],
     ['forgotten-promise', 1],
   ] as const) {
-    test(`finds the broken rule ${breakName} with ${most} deviations`, () => {
+    test(`finds the broken rule ${breakName} with ${maxDeviations} deviations`, () => {
       const options = {
         leases: false,
         isStore: false,
         breakName,
-        deviations: most,
+        deviations: maxDeviations,
         maxRuns: 100_000,
       };
-      const found = search(scenarioOf(options), most, options.maxRuns);
-      assert.ok(found.violation);
-      assert.equal(found.deviations.length, most);
+      const result = search(scenarioOf(options), maxDeviations, options.maxRuns);
+      assert.ok(result.violation);
+      assert.equal(result.deviations.length, maxDeviations);
     });
   }
 });

@@ -4,19 +4,19 @@ import { test } from 'node:test';
 import { BROKEN_RULES } from '../../src/learn/simulation/broken/roles.ts';
 import { explore } from '../support/explore.ts';
 
-const WORLD = { servers: 3, proposers: 2, proposals: 1, crashes: 1 };
+const OPTIONS = { servers: 3, proposers: 2, proposals: 1, crashes: 1 };
 
 test('pruning does not change the number of histories (3 servers, 1 crash)', () => {
-  const tidy = explore(WORLD);
-  const untidy = explore({ ...WORLD, isTidy: false });
-  assert.ok(untidy.states > 10 * tidy.states);
-  assert.equal(untidy.histories, tidy.histories);
-  assert.equal(untidy.violation, null);
+  const pruned = explore(OPTIONS);
+  const unpruned = explore({ ...OPTIONS, isTidy: false });
+  assert.ok(unpruned.states > 10 * pruned.states);
+  assert.equal(unpruned.histories, pruned.histories);
+  assert.equal(unpruned.violation, null);
 });
 
 test('a lax acceptor leads to disagreement in 12 steps', () => {
   const rules = BROKEN_RULES.find(({ name }) => name === 'lax-acceptor');
   assert.ok(rules !== undefined);
-  const found = explore({ ...WORLD, proposals: 2, crashes: 0, rules, invariants: [1] });
-  assert.equal(found.violation?.schedule.length, 12);
+  const exploration = explore({ ...OPTIONS, proposals: 2, crashes: 0, rules, invariants: [1] });
+  assert.equal(exploration.violation?.schedule.length, 12);
 });

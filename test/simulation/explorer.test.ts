@@ -14,7 +14,7 @@ import { explore } from '../support/explore.ts';
 
 const SMALL = { servers: 3, proposers: 2, proposals: 1, crashes: 0 };
 
-function tell(t: TestContext, { states, violation }: Exploration): void {
+function logExploration(t: TestContext, { states, violation }: Exploration): void {
   t.diagnostic(`${states} states; ${violation?.why}`);
   for (const [i, [first, ...others]] of (violation?.schedule ?? []).entries()) {
     t.diagnostic([`${i + 1}. ${first}`, ...others].join(', '));
@@ -22,14 +22,14 @@ function tell(t: TestContext, { states, violation }: Exploration): void {
 }
 
 /** [options, expected states, expected states with a chosen value] for complete explorations. */
-const WORLDS: readonly [ExplorerOptions, number, number][] = [
+const CONFIGURATIONS: readonly [ExplorerOptions, number, number][] = [
   [SMALL, 431, 241],
   [{ ...SMALL, crashes: 1 }, 1_630, 738],
   [{ ...SMALL, crashes: 2 }, 3_109, 1_289],
 ];
 
 describe('the explorer, with the correct rules', () => {
-  for (const [options, states, chosen] of WORLDS) {
+  for (const [options, states, chosen] of CONFIGURATIONS) {
     const { proposers, proposals, crashes } = options;
     it(`finds no violation: ${proposers} × ${proposals} rounds, crashes: ${crashes}`, () => {
       const exploration = explore(options);
@@ -41,16 +41,16 @@ describe('the explorer, with the correct rules', () => {
   }
 
   it('reaches every kind of step', () => {
-    const { sights } = explore({ ...SMALL, crashes: 1 });
-    for (const [sight, steps] of Object.entries(sights)) assert.ok(steps > 0, sight);
+    const { sights: coverage } = explore({ ...SMALL, crashes: 1 });
+    for (const [point, steps] of Object.entries(coverage)) assert.ok(steps > 0, point);
   });
 
   it('finds the same number of histories with and without pruning', () => {
-    const tidy = explore(SMALL);
-    const untidy = explore({ ...SMALL, isTidy: false });
-    assert.ok(untidy.states > 10 * tidy.states);
-    assert.equal(untidy.histories, tidy.histories);
-    assert.equal(untidy.violation, null);
+    const pruned = explore(SMALL);
+    const unpruned = explore({ ...SMALL, isTidy: false });
+    assert.ok(unpruned.states > 10 * pruned.states);
+    assert.equal(unpruned.histories, pruned.histories);
+    assert.equal(unpruned.violation, null);
   });
 
   it('stops at maxStates, and reports an incomplete search', () => {
@@ -76,7 +76,7 @@ describe('the explorer, with a broken rule', () => {
     it(`detects: ${rules.breaks}`, (t) => {
       const proposals = TWO_ROUNDS.includes(rules.name) ? 2 : 1;
       const exploration = explore({ ...SMALL, proposals, crashes: 1, rules });
-      tell(t, exploration);
+      logExploration(t, exploration);
       assert.equal(exploration.violation?.invariant, rules.invariant);
     });
   }
@@ -96,10 +96,10 @@ const DISAGREEMENTS: readonly [string, number, number, number][] = [
 describe('a broken rule leads to disagreement', () => {
   for (const [name, proposals, crashes, steps] of DISAGREEMENTS) {
     it(`${name}: in ${steps} steps`, (t) => {
-      const rules = BROKEN_RULES.find((known) => known.name === name);
+      const rules = BROKEN_RULES.find((candidate) => candidate.name === name);
       assert.ok(rules !== undefined);
       const exploration = explore({ ...SMALL, proposals, crashes, rules, invariants: [1] });
-      tell(t, exploration);
+      logExploration(t, exploration);
       assert.equal(exploration.violation?.schedule.length, steps);
     });
   }

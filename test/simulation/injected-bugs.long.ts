@@ -12,20 +12,20 @@ const SECONDS = 60;
 /** Enough runs to try omitting each action once. Shrinking a schedule fully takes minutes. */
 const MAX_SHRINK_RUNS = 500;
 
-for (const one of ALL_BREAKS.filter((rule) => !FORGETTING_BREAKS.includes(rule))) {
-  const { name, breaks, invariants, servers, faults, leaderless, firstSeed = 1 } = one;
-  test(`the simulator finds a broken rule: ${breaks} (${name})`, (t) => {
+for (const bug of ALL_BREAKS.filter((rule) => !FORGETTING_BREAKS.includes(rule))) {
+  const { name, breaks: description, invariants, servers, faults, leaderless, firstSeed = 1 } = bug;
+  test(`the simulator finds a broken rule: ${description} (${name})`, (t) => {
     for (let seed = firstSeed; seed <= MOST_SEEDS_FOR_A_BREAK; seed += 1) {
-      const schedule = drawFor(one, seed, servers, SECONDS, faults);
-      const { violation } = run(schedule, one);
+      const schedule = drawFor(bug, seed, servers, SECONDS, faults);
+      const { violation } = run(schedule, bug);
       if (violation === null) continue;
       t.diagnostic(`seed ${seed}: ${violation.why}`);
       assert.ok(invariants.includes(violation.invariant), `${violation.invariant}`);
       // Shrinking these takes too long: hardly any of the many clients can be omitted.
       if (leaderless === true || faults?.includes('crowds')) return;
-      const least = minimise(schedule, one, violation.invariant, () => {}, MAX_SHRINK_RUNS);
-      assert.ok(least.actions.length < schedule.actions.length);
-      assert.equal(run(least, one).violation?.invariant, violation.invariant);
+      const minimised = minimise(schedule, bug, violation.invariant, () => {}, MAX_SHRINK_RUNS);
+      assert.ok(minimised.actions.length < schedule.actions.length);
+      assert.equal(run(minimised, bug).violation?.invariant, violation.invariant);
       return;
     }
     assert.fail(`not found in ${MOST_SEEDS_FOR_A_BREAK} seeds`);

@@ -24,11 +24,11 @@ test('an outage run measures the capacity that the disks allow, and the time to 
 
 test('an outage run fails if servers never repeat a lost question', () => {
   class AsksOnce extends PlainReplica {
-    readonly #asked = new WeakSet<object>();
+    readonly #sent = new WeakSet<object>();
 
-    protected override sendToPeers(question: Question): void {
-      if (!this.#asked.has(question)) super.sendToPeers(question);
-      this.#asked.add(question);
+    protected override sendToPeers(message: Question): void {
+      if (!this.#sent.has(message)) super.sendToPeers(message);
+      this.#sent.add(message);
     }
   }
   const result = runOutage(SMALL, {}, AsksOnce);
@@ -40,11 +40,11 @@ test('an outage run fails if servers confirm writes again, but too slowly', () =
     #last: object | null = null;
     #hasRepeated = false;
 
-    protected override sendToPeers(question: Question): void {
-      this.#hasRepeated ||= question === this.#last;
-      this.#last = question;
+    protected override sendToPeers(message: Question): void {
+      this.#hasRepeated ||= message === this.#last;
+      this.#last = message;
       if (this.#hasRepeated) for (let saves = 0; saves < 3; saves += 1) this.save();
-      super.sendToPeers(question);
+      super.sendToPeers(message);
     }
   }
   const result = runOutage(SMALL, {}, StaysSlow);

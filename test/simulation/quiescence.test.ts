@@ -13,8 +13,8 @@ import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
 const NOT_QUIET = /still runs rounds or writes to disk/;
 
 /** Returns the same replica, but it also saves its state every 16 seconds. */
-function restless(Right: ReplicaClass): ReplicaClass {
-  return class Restless extends Right {
+function withPeriodicSaves(Base: ReplicaClass): ReplicaClass {
+  return class Restless extends Base {
     constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
       super(uid, uids, environment);
       this.#saveLater();
@@ -40,18 +40,18 @@ const VARIANTS: readonly Variant[] = [
 for (const variant of VARIANTS) {
   test(`run reports needless disk writes in an idle cluster: ${describeKind(variant)}`, () => {
     const schedule = { ...drawFor(variant, 1, 3, 20, []), actions: [] };
-    const { violation } = run(schedule, { ...variant, broken: restless });
+    const { violation } = run(schedule, { ...variant, broken: withPeriodicSaves });
     assert.match(violation?.why ?? '', NOT_QUIET);
   });
 }
 
 test('run reports endless empty rounds after a proposer dies between prepare and accept', () => {
-  const drawn = drawSchedule(1, 3, 60, []);
+  const generated = drawSchedule(1, 3, 60, []);
   const actions = [
     { atMs: 1_000, do: 'spoil', uid: 'A', asItLeads: true, how: 'cut off' },
     { atMs: 2_000, do: 'submit', to: 'A', value: 'v' },
   ] as const;
-  const schedule = { ...drawn, actions };
+  const schedule = { ...generated, actions };
   const broken = breakNamed('empty-rounds');
   assert.ok(broken);
   assert.match(run(schedule, broken).violation?.why ?? '', NOT_QUIET);

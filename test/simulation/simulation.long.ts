@@ -49,7 +49,7 @@ const CROWDED: readonly Fault[] = [
 ];
 /** A situation so rare that it only has to occur in one of all the store runs. */
 const RARE_IN_STORES: StoreSituation = 'the reading of a snapshot started again';
-const ofStores = new Set<string>();
+const reachedByStores = new Set<string>();
 
 for (const leases of [false, true]) {
   for (const servers of [3, 5]) {
@@ -62,21 +62,22 @@ for (const leases of [false, true]) {
         (situations, { history }) => situations.end(history),
       );
       const rare = leases ? RARE_WITH_LEASES : RARE;
-      const wanted = [...SITUATIONS, ...(leases ? LEASE_SITUATIONS : [])];
-      assertReached(wanted, new Set([...reached, ...rare]));
+      const required = [...SITUATIONS, ...(leases ? LEASE_SITUATIONS : [])];
+      assertReached(required, new Set([...reached, ...rare]));
     });
 
     test(`stores reach every situation: ${servers} servers, leases: ${leases}`, () => {
       const reached = new Set<string>([RARE_IN_STORES]);
       for (const seeds of [{ seeds: 40 }, { seeds: 15, faults: CROWDED }]) {
-        const some = situationsIn(
+        const situations = situationsIn(
           { leases, store: true },
           servers,
           seeds,
           (uids) => new StoreSituations(uids),
           (situations, { storeHistory }) => situations.end(storeHistory),
         );
-        for (const situation of some) for (const all of [reached, ofStores]) all.add(situation);
+        for (const situation of situations)
+          for (const set of [reached, reachedByStores]) set.add(situation);
       }
       assertReached(STORE_SITUATIONS, reached);
     });
@@ -87,10 +88,11 @@ for (const leases of [false, true]) {
       const variant = { leases, store, members: true };
       const servers = (seed: number) => 1 + (seed % 4);
       const reached = situationsIn(variant, servers, { seeds: 60 }, () => new MembersSituations());
-      const more = leases ? MEMBERS_LEASE_SITUATIONS : MEMBERS_PLAIN_SITUATIONS;
-      assertReached([...MEMBERS_SITUATIONS, ...more], reached);
+      const modeSpecific = leases ? MEMBERS_LEASE_SITUATIONS : MEMBERS_PLAIN_SITUATIONS;
+      assertReached([...MEMBERS_SITUATIONS, ...modeSpecific], reached);
     });
   }
 }
 
-test('stores also reach the rarest situation', () => assertReached([RARE_IN_STORES], ofStores));
+test('stores also reach the rarest situation', () =>
+  assertReached([RARE_IN_STORES], reachedByStores));

@@ -28,16 +28,16 @@ function eventsOf(seed: number, variant: Variant): TraceEvent[] {
 
 for (const leases of [false, true]) {
   test(`one seed always gives the same run, byte for byte (leases: ${leases})`, () => {
-    const first = JSON.stringify(eventsOf(7, { leases }));
-    assert.equal(JSON.stringify(eventsOf(7, { leases })), first);
-    assert.notEqual(JSON.stringify(eventsOf(8, { leases })), first);
+    const firstSeedEvents = JSON.stringify(eventsOf(7, { leases }));
+    assert.equal(JSON.stringify(eventsOf(7, { leases })), firstSeedEvents);
+    assert.notEqual(JSON.stringify(eventsOf(8, { leases })), firstSeedEvents);
   });
 }
 
-const OF_STORES = ['answered', 'found', 'links', 'snapshot_chunk'];
-const OF_MEMBERS = ['level_request', 'level', 'changed'];
-const CHANGING = { members: true, store: true };
-const ALONE = { leases: false, leaderless: true };
+const STORE_MESSAGES = ['answered', 'found', 'links', 'snapshot_chunk'];
+const MEMBERSHIP_MESSAGES = ['level_request', 'level', 'changed'];
+const STORE_WITH_MEMBERS = { members: true, store: true };
+const LEADERLESS = { leases: false, leaderless: true };
 
 /** A set of runs. `types` lists the message types that must occur in them. */
 type Runs = readonly [
@@ -47,53 +47,60 @@ type Runs = readonly [
 const RUNS: readonly Runs[] = [
   [{ leases: false }, [3], 20, 60, ['promise', 'nack', 'accepted', 'catchup']],
   [{ leases: true }, [3], 20, 60, ['accepted', 'refused', 'catchup']],
-  [{ leases: false, store: true }, [5], 3, 60, OF_STORES],
-  [{ leases: true, store: true }, [3, 5], 3, 60, OF_STORES],
-  [{ leases: false, members: true }, [1, 2, 3, 4], 1, 60, OF_MEMBERS],
-  [{ leases: true, members: true }, [1, 2, 3, 4], 1, 60, OF_MEMBERS],
-  [{ leases: false, ...CHANGING }, [1, 2, 3, 4], 1, 60, [...OF_MEMBERS, 'links']],
-  [{ leases: true, ...CHANGING }, [1, 2, 3, 4], 1, 60, [...OF_MEMBERS, 'links']],
-  [ALONE, [1, 2, 3, 5], 2, 20, ['pre_accepted', 'commit', 'accepted', 'answered', 'found']],
-  [{ ...ALONE, thrifty: true }, [2, 3, 5], 1, 10, ['pre_accepted', 'commit', 'answered']],
+  [{ leases: false, store: true }, [5], 3, 60, STORE_MESSAGES],
+  [{ leases: true, store: true }, [3, 5], 3, 60, STORE_MESSAGES],
+  [{ leases: false, members: true }, [1, 2, 3, 4], 1, 60, MEMBERSHIP_MESSAGES],
+  [{ leases: true, members: true }, [1, 2, 3, 4], 1, 60, MEMBERSHIP_MESSAGES],
+  [
+    { leases: false, ...STORE_WITH_MEMBERS },
+    [1, 2, 3, 4],
+    1,
+    60,
+    [...MEMBERSHIP_MESSAGES, 'links'],
+  ],
+  [{ leases: true, ...STORE_WITH_MEMBERS }, [1, 2, 3, 4], 1, 60, [...MEMBERSHIP_MESSAGES, 'links']],
+  [LEADERLESS, [1, 2, 3, 5], 2, 20, ['pre_accepted', 'commit', 'accepted', 'answered', 'found']],
+  [{ ...LEADERLESS, thrifty: true }, [2, 3, 5], 1, 10, ['pre_accepted', 'commit', 'answered']],
 ];
 
 for (const [variant, sizes, seeds, seconds, types] of RUNS) {
   test(`simulated runs are safe, and all messages are valid: ${describeKind(variant)}`, () => {
     const seen = new Set<string>();
-    let asked = 0;
+    let operationCount = 0;
     for (const servers of sizes) {
-      const first: TraceEvent[] = [];
+      const firstSeedEvents: TraceEvent[] = [];
       const outcomes = runSeeds(variant, servers, { seeds, seconds }, (seed) => (event) => {
-        if (seed === 1) first.push(event);
+        if (seed === 1) firstSeedEvents.push(event);
       });
-      for (const type of passGuards(first)) seen.add(type);
-      for (const { history } of outcomes) asked += history.length;
+      for (const type of passGuards(firstSeedEvents)) seen.add(type);
+      for (const { history } of outcomes) operationCount += history.length;
     }
     for (const type of types) assert.ok(seen.has(type), type);
-    assert.ok(asked > 25, `${asked}`);
+    assert.ok(operationCount > 25, `${operationCount}`);
   });
 }
 
 test('proposing a request that is already in the chain violates no invariant', () => {
-  const careless = (Right: ReplicaClass): ReplicaClass =>
-    class Careless extends (Right as typeof PlainReplica) {
+  const neverDropsRequests = (Base: ReplicaClass): ReplicaClass =>
+    class Careless extends (Base as typeof PlainReplica) {
       protected override reasonToDrop(): string | null {
         return null;
       }
     };
-  let inVain = 0;
+  let linksWithoutEffect = 0;
   for (let seed = 1; seed <= 4; seed += 1) {
     const schedule = drawSchedule(seed, 3, SECONDS, ['loss', 'lateness', 'crowds']);
     const chains = new Map<string, ChainState>();
-    const { violation } = run(schedule, { leases: false, broken: careless }, (event) => {
+    const { violation } = run(schedule, { leases: false, broken: neverDropsRequests }, (event) => {
       const chain = chainAfter(chains.get(event.server) ?? EMPTY_CHAIN, event);
       chains.set(event.server, chain);
       if (event.event !== 'advance' || event.link === null || !('request' in event.link)) return;
-      if (chain.requests.at(-1)?.instanceNumber !== event.instanceNumber - 1) inVain += 1;
+      if (chain.requests.at(-1)?.instanceNumber !== event.instanceNumber - 1)
+        linksWithoutEffect += 1;
     });
     assert.equal(violation, null);
   }
-  assert.ok(inVain > 5, `${inVain} links without effect`);
+  assert.ok(linksWithoutEffect > 5, `${linksWithoutEffect} links without effect`);
 });
 
 test('the simulated replicas have the same layers as those in server.ts', () => {
@@ -108,15 +115,30 @@ test('the simulated replicas have the same layers as those in server.ts', () => 
 const REGRESSIONS: readonly (readonly [Kind, number, number, string])[] = [
   [{}, 3, 169_286_424, 'a server hears of each round too early to begin one, and promises last'],
   [{ leases: true, store: true }, 3, 6044, 'one store of a cluster with masters has no leases'],
-  [CHANGING, 1, 58_127_185, 'a paused server gets stale answers instead of the new members'],
-  [CHANGING, 3, 719_433_225, 'a change is retried long after its instance was compacted'],
-  [CHANGING, 3, 719_433_246, 'a server was removed while it was away, and knows no member'],
+  [
+    STORE_WITH_MEMBERS,
+    1,
+    58_127_185,
+    'a paused server gets stale answers instead of the new members',
+  ],
+  [STORE_WITH_MEMBERS, 3, 719_433_225, 'a change is retried long after its instance was compacted'],
+  [
+    STORE_WITH_MEMBERS,
+    3,
+    719_433_246,
+    'a server was removed while it was away, and knows no member',
+  ],
   [{ members: true }, 5, 257_201_244, 'a removed server asks forever, as its peers have left'],
-  [{ ...CHANGING, leases: true }, 3, 719_433_622, 'a server asks twice to join, and succeeds'],
+  [
+    { ...STORE_WITH_MEMBERS, leases: true },
+    3,
+    719_433_622,
+    'a server asks twice to join, and succeeds',
+  ],
 ];
 
-for (const [kind, servers, seed, what] of REGRESSIONS) {
-  test(`no violation if ${what}`, () => {
+for (const [kind, servers, seed, description] of REGRESSIONS) {
+  test(`no violation if ${description}`, () => {
     const schedule = drawFor(kind, seed, servers, SECONDS);
     assert.equal(run(schedule, { leases: false, ...kind }).violation, null);
   });
@@ -137,11 +159,17 @@ test('without leases, a stale read is a violation even if clocks are wrong', () 
 
 test('the actions of a schedule are described as valid story commands', () => {
   // These have no story command: stories drive the network and the faults step by step.
-  const unsaid: readonly Action['do'][] = ['weather', 'delay', 'switch', 'spoil', 'wipe disk'];
+  const withoutCommand: readonly Action['do'][] = [
+    'weather',
+    'delay',
+    'switch',
+    'spoil',
+    'wipe disk',
+  ];
   // Crowds and rushes use client names that stories do not accept.
   const faults = FAULTS.filter((fault) => fault !== 'crowds' && fault !== 'rushes');
   const actions = drawSchedule(1, 3, SECONDS, faults).actions.filter(
-    (action) => !unsaid.includes(action.do),
+    (action) => !withoutCommand.includes(action.do),
   );
   for (const command of actions.map(sayAction)) {
     assert.ok(
@@ -151,16 +179,16 @@ test('the actions of a schedule are described as valid story commands', () => {
   }
   assert.equal(new Set(actions.map((action) => action.do)).size, 12);
   const cut = { atMs: 4_500, do: 'cut', forMs: 9_205.4 } as const;
-  const links = (text: string) =>
-    text.split(' ').map((link) => [link[0] ?? '', link[1] ?? ''] as const);
-  for (const [all, written] of [
+  const parseConnections = (text: string) =>
+    text.split(' ').map((pair) => [pair[0] ?? '', pair[1] ?? ''] as const);
+  for (const [pairs, expected] of [
     ['AB', 'A->B'],
     ['BA CA', 'BC->A'],
     ['AB AC BA CA', 'A|BC'],
     ['AB BC', 'A->B B->C'],
   ] as const) {
-    const told = describeAction({ ...cut, links: links(all) });
-    assert.equal(told, `  4.500 s  cut ${written} for 9205 ms`);
+    const text = describeAction({ ...cut, links: parseConnections(pairs) });
+    assert.equal(text, `  4.500 s  cut ${expected} for 9205 ms`);
   }
 });
 
@@ -172,14 +200,14 @@ test('the simulator stops all misconfigured servers before it corrects their opt
     { atMs: healMs - 100, do: 'spoil', uid: master, asItLeads: false, how: 'paused' },
     { atMs: healMs + 10, do: 'submit', to: 'C', value: 'of a server without leases' },
   ];
-  let lastsUntilMs = 0;
+  let leaseEndMs = 0;
   const chosen: string[] = [];
   const mixed = { ...schedule, mistaken: [master, 'B'], actions };
   const { violation } = run(mixed, { leases: false }, (event) => {
-    if (event.event === 'lease' && event.what === 'ours') lastsUntilMs = event.at + event.lastsMs;
+    if (event.event === 'lease' && event.what === 'ours') leaseEndMs = event.at + event.lastsMs;
     if (event.event === 'chosen' && isUpdate(event.value)) chosen.push(event.value.update);
   });
   assert.equal(violation, null);
-  assert.ok(lastsUntilMs > healMs + 1_000, 'a master leads while its options are corrected');
+  assert.ok(leaseEndMs > healMs + 1_000, 'a master leads while its options are corrected');
   assert.ok(chosen.includes('of a server without leases'));
 });

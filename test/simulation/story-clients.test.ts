@@ -26,32 +26,37 @@ deliver A->B accept
 deliver B->A accepted
 `;
 
-function told(broken: string | null, ...commands: readonly string[]) {
-  const rule = broken === null ? '' : `break ${broken}\n\n`;
-  const begin = CHOSEN.trim().replace('BREAK\n\n', rule);
-  return tellStory(`${begin}\n\n${commands.join('\n\n')}\n`);
+function runStoryWith(breakName: string | null, ...commands: readonly string[]) {
+  const rule = breakName === null ? '' : `break ${breakName}\n\n`;
+  const prefix = CHOSEN.trim().replace('BREAK\n\n', rule);
+  return tellStory(`${prefix}\n\n${commands.join('\n\n')}\n`);
 }
 
 suite('The clients of a story', () => {
   test('detect a stale value that is reported as current', () => {
-    const { violations, text, events } = told('stale-reads', 'read C c2');
+    const { violations, text, events } = runStoryWith('stale-reads', 'read C c2');
     assert.equal(violations[0]?.invariant, 9);
     assert.match(text, /✗ violates 9\. .* the read of nothing by c2 .* cannot come after/);
-    const two = contradictedEvents(violations[0] as never, events);
+    const conflicting = contradictedEvents(violations[0] as never, events);
     assert.deepEqual(
-      two.map(({ event, server }) => `${event} ${server}`),
+      conflicting.map(({ event, server }) => `${event} ${server}`),
       ['reply A', 'reply C'],
     );
   });
 
   test('accept a stale local read, and a read of the current value', () => {
-    assert.deepEqual(told('stale-reads', 'read C c2 locally').violations, []);
-    assert.deepEqual(told('stale-reads', 'read A c2').violations, []);
-    assert.deepEqual(told(null, 'read C c2', 'deliver all').violations, []);
+    assert.deepEqual(runStoryWith('stale-reads', 'read C c2 locally').violations, []);
+    assert.deepEqual(runStoryWith('stale-reads', 'read A c2').violations, []);
+    assert.deepEqual(runStoryWith(null, 'read C c2', 'deliver all').violations, []);
   });
 
   test('accept that a submitted value takes effect at any later time', () => {
-    const { violations } = told('stale-reads', 'submit C fired', 'deliver all', 'read A c2');
+    const { violations } = runStoryWith(
+      'stale-reads',
+      'submit C fired',
+      'deliver all',
+      'read A c2',
+    );
     assert.deepEqual(violations, []);
   });
 });

@@ -11,9 +11,9 @@ const HEALTHY = 'cluster A B C\nstart A B C\nsubmit A x\ndeliver all\nshow';
 const BROKEN = 'cluster A B C\nbreak quorum-of-one\nstart A B C\n\nsubmit A x\nshow';
 
 test('verdictOf is empty for a correct run, with or without recorded output', () => {
-  const told = tellStory(HEALTHY);
-  assert.deepEqual(verdictOf(told), []);
-  assert.deepEqual(verdictOf(tellStory(told.text.replaceAll('\n', ' \r\n'))), []);
+  const result = tellStory(HEALTHY);
+  assert.deepEqual(verdictOf(result), []);
+  assert.deepEqual(verdictOf(tellStory(result.text.replaceAll('\n', ' \r\n'))), []);
 });
 
 test('verdictOf shows output that differs from the recorded one', () => {

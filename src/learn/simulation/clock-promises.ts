@@ -29,24 +29,24 @@ export function overstayersOf({
     if (fastest.length < quorumOf(uids.length)) return false;
     return rateOf(uid) < (HOLDER_WINDOW_MS / LEASE_WINDOW_MS) * Math.min(...fastest);
   };
-  const isBlind = (uid: Uid) =>
+  const missesClockChange = (uid: Uid) =>
     actions.some((action) => isBlindSetting(action, actions, faults) && action.uid === uid);
-  return new Set(uids.filter((uid) => isTooSlow(uid) || isBlind(uid)));
+  return new Set(uids.filter((uid) => isTooSlow(uid) || missesClockChange(uid)));
 }
 
 /** Actions that may leave a server unable to vote for a long time, or permanently. */
-const COST_A_VOTE: readonly Action['do'][] = ['spoil', 'lose disk', 'flip bit'];
+const VOTE_LOSING_ACTIONS: readonly Action['do'][] = ['spoil', 'lose disk', 'flip bit'];
 
 /** Tests whether a quorum of voters has roughly accurate clocks, so the cluster must recover. */
 export function hasTrueQuorum({ uids, clockRates, actions }: Schedule): boolean {
   const isVoter = (uid: Uid) =>
     !actions.some(
-      (action) => COST_A_VOTE.includes(action.do) && 'uid' in action && action.uid === uid,
+      (action) => VOTE_LOSING_ACTIONS.includes(action.do) && 'uid' in action && action.uid === uid,
     );
   const isAccurate = (uid: Uid) => Math.abs((clockRates[uid] ?? 1) - 1) <= MAX_DRIFT;
-  const hasWild = !uids.every(isAccurate);
+  const hasInaccurateClock = !uids.every(isAccurate);
   return (
-    !hasWild ||
+    !hasInaccurateClock ||
     uids.filter((uid) => isAccurate(uid) && isVoter(uid)).length >= quorumOf(uids.length)
   );
 }

@@ -32,8 +32,10 @@ export interface Step {
   /** The name by which a broken server skips this step. */
   readonly name: Skippable;
   readonly act: () => void;
-  /** Performs part of the step, for a failure or a kill in the middle. `luck` is from 0 to 1. */
-  readonly actHalf?: (luck: number) => void;
+  /**
+   * Performs part of the step, for a failure or a kill in the middle. `fraction` is from 0 to 1.
+   */
+  readonly actHalf?: (fraction: number) => void;
 }
 
 /** One process's handle on the disk. The next process opens the disk again. */
@@ -58,7 +60,7 @@ export interface VirtualDisk {
   /** Opens the disk for a process that leaves out these steps. */
   open(skipped: readonly Skippable[]): OpenDisk;
   /** Flips a bit in the state. */
-  flipBit(luck: Random): void;
+  flipBit(random: Random): void;
   /** Replaces the value, as a person with an editor could. */
   edit(currentValue: string): void;
   /** Undoes a bit flip or an edit by restoring the latest state. An older copy would be unsafe. */
@@ -66,10 +68,10 @@ export interface VirtualDisk {
   /** Removes the state file. */
   lose(): void;
   /**
-   * Simulates a power cut and returns what was lost. `luck`, from 0 to 1, decides how much unsynced
-   * data survives.
+   * Simulates a power cut and returns what was lost. `fraction`, from 0 to 1, decides how much
+   * unsynced data survives.
    */
-  powerCut(luck: number): DiskLoss;
+  powerCut(fraction: number): DiskLoss;
 }
 
 /** Whether a server with this state has a vote in its open instance. */
@@ -78,7 +80,7 @@ export function hasVote({ votesFrom, instanceNumber }: ServerState): boolean {
 }
 
 /** The contents of a file that was never fsynced. */
-const TORN = {};
+const TORN_CONTENT = {};
 
 /** A state file: its contents, and whether they survive a power cut. */
 interface StateFile {
@@ -89,33 +91,33 @@ interface StateFile {
 export class Disk implements VirtualDisk {
   #temporary: StateFile | null = null;
   /** The file whose directory entry is fsynced, and so survives a power cut. */
-  #named: StateFile | null = null;
+  #durableFile: StateFile | null = null;
   /** The files renamed since the last fsync of the directory, latest last. */
-  #renamed: StateFile[] = [];
+  #pendingRenames: StateFile[] = [];
   /** The marker: a state was once on this disk. */
-  #isMarked = false;
+  #hasMarker = false;
   /** Set when a power cut has left an empty file. */
-  #torn: object | null = null;
+  #tornContent: object | null = null;
   /** The state after a bit flip or an edit; `#isEdited` tells which. */
-  #flipped: ServerState | null = null;
+  #corruptedState: ServerState | null = null;
   #isEdited = false;
 
   /** The contents that a new process finds. */
   get #content(): unknown {
     const file = this.#file;
-    return file === null ? null : (this.#torn ?? this.#flipped ?? file.state);
+    return file === null ? null : (this.#tornContent ?? this.#corruptedState ?? file.state);
   }
 
   get isLost(): boolean {
-    return this.#isMarked && this.#file === null;
+    return this.#hasMarker && this.#file === null;
   }
 
   get votes(): boolean {
-    return this.#file === null ? !this.#isMarked : hasVote(this.#file.state);
+    return this.#file === null ? !this.#hasMarker : hasVote(this.#file.state);
   }
 
   get synced(): ServerState | null {
-    return this.#named?.isSynced === true ? this.#named.state : null;
+    return this.#durableFile?.isSynced === true ? this.#durableFile.state : null;
   }
 
   get words(): string {
@@ -123,72 +125,72 @@ export class Disk implements VirtualDisk {
   }
 
   open(skipped: readonly Skippable[]): OpenDisk {
-    const stepOf = (step: SaveStep, state: ServerState | null): Step => {
-      return { step, name: step, act: () => this.#do(step, state) };
+    const createStep = (step: SaveStep, state: ServerState | null): Step => {
+      return { step, name: step, act: () => this.#performStep(step, state) };
     };
     return {
       // The previous process may have been killed between the rename and the directory fsync.
-      beforeLoad: () => [stepOf('sync directory', null)],
+      beforeLoad: () => [createStep('sync directory', null)],
       load: () => {
-        const isFlipped = this.#flipped !== null && !this.#isEdited;
+        const isFlipped = this.#corruptedState !== null && !this.#isEdited;
         if (isFlipped && !skipped.includes('checksum')) {
           throw new Error('the checksum of the state is wrong');
         }
         return this.#content;
       },
-      save: (state) => SAVE_STEPS.map((step) => stepOf(step, state)),
+      save: (state) => SAVE_STEPS.map((step) => createStep(step, state)),
     };
   }
 
   /** Flips a bit in the value or in the promise. */
-  flipBit(luck: Random): void {
+  flipBit(random: Random): void {
     const { synced: state } = this;
     if (state === null) return;
     const { currentValue, promisedId } = state;
     this.#isEdited = false;
-    if (promisedId !== null && (currentValue === null || luck.chance(0.5))) {
+    if (promisedId !== null && (currentValue === null || random.chance(0.5))) {
       const number = promisedId.number ^ 1;
-      this.#flipped = { ...state, promisedId: { ...promisedId, number } };
+      this.#corruptedState = { ...state, promisedId: { ...promisedId, number } };
     } else if (currentValue !== null) {
-      const last = currentValue.charCodeAt(currentValue.length - 1);
-      const flipped = currentValue.slice(0, -1) + String.fromCharCode(last ^ 1);
-      this.#flipped = { ...state, currentValue: flipped };
+      const lastCharCode = currentValue.charCodeAt(currentValue.length - 1);
+      const flippedValue = currentValue.slice(0, -1) + String.fromCharCode(lastCharCode ^ 1);
+      this.#corruptedState = { ...state, currentValue: flippedValue };
     }
   }
 
   /** Replaces the value. A person who edits the file removes the checksum, so loading succeeds. */
   edit(currentValue: string): void {
     if (this.synced === null) return;
-    this.#flipped = { ...this.synced, currentValue };
+    this.#corruptedState = { ...this.synced, currentValue };
     this.#isEdited = true;
   }
 
   mend(): void {
-    this.#flipped = null;
+    this.#corruptedState = null;
   }
 
   lose(): void {
-    this.#temporary = this.#named = this.#torn = this.#flipped = null;
-    this.#renamed = [];
+    this.#temporary = this.#durableFile = this.#tornContent = this.#corruptedState = null;
+    this.#pendingRenames = [];
   }
 
-  powerCut(luck: number): DiskLoss {
+  powerCut(fraction: number): DiskLoss {
     const before = this.#content;
-    const survivors = Math.floor(luck * (this.#renamed.length + 1));
-    this.#named = this.#renamed[survivors - 1] ?? this.#named;
-    this.#renamed = [];
+    const survivors = Math.floor(fraction * (this.#pendingRenames.length + 1));
+    this.#durableFile = this.#pendingRenames[survivors - 1] ?? this.#durableFile;
+    this.#pendingRenames = [];
     this.#temporary = null;
-    if (this.#named?.isSynced === false) this.#torn = TORN;
+    if (this.#durableFile?.isSynced === false) this.#tornContent = TORN_CONTENT;
     if (this.#content === before) return 'nothing';
-    return this.#torn === null ? 'save' : 'file';
+    return this.#tornContent === null ? 'save' : 'file';
   }
 
   get #file(): StateFile | null {
-    return this.#renamed.at(-1) ?? this.#named;
+    return this.#pendingRenames.at(-1) ?? this.#durableFile;
   }
 
   /** Performs one step. `state` is null for the `sync directory` that precedes a load. */
-  #do(step: SaveStep, state: ServerState | null): void {
+  #performStep(step: SaveStep, state: ServerState | null): void {
     switch (step) {
       case 'write':
         if (state !== null) this.#temporary = { state, isSynced: false };
@@ -197,14 +199,14 @@ export class Disk implements VirtualDisk {
         if (this.#temporary !== null) this.#temporary.isSynced = true;
         return;
       case 'rename':
-        if (this.#temporary !== null) this.#renamed.push(this.#temporary);
+        if (this.#temporary !== null) this.#pendingRenames.push(this.#temporary);
         this.#temporary = null;
-        this.#flipped = null;
+        this.#corruptedState = null;
         return;
       case 'sync directory':
-        this.#named = this.#renamed.at(-1) ?? this.#named;
-        this.#renamed = [];
-        this.#isMarked ||= this.#named !== null;
+        this.#durableFile = this.#pendingRenames.at(-1) ?? this.#durableFile;
+        this.#pendingRenames = [];
+        this.#hasMarker ||= this.#durableFile !== null;
     }
   }
 }

@@ -12,6 +12,6 @@ export function drawFor(
   faults: readonly Fault[] | null = null,
 ): Schedule {
   if (members === true) return drawMembersSchedule(seed, servers, seconds);
-  const draw = leaderless === true ? drawLeaderlessSchedule : drawSchedule;
-  return draw(seed, servers, seconds, faults);
+  const generate = leaderless === true ? drawLeaderlessSchedule : drawSchedule;
+  return generate(seed, servers, seconds, faults);
 }

@@ -13,9 +13,9 @@ import { SmallLeaderlessReplica } from './replicas.ts';
 
 export class Forgetting {
   /** By barrier: the instances that the first snapshot taken there replaces. */
-  readonly #shared = new Map<number, string>();
+  readonly #replacedByBarrier = new Map<number, string>();
   /** By server: the instances that its snapshot replaces, if it has had one since it started. */
-  readonly #replaced = new Map<Uid, Done>();
+  readonly #replacedByServer = new Map<Uid, Done>();
 
   /** Returns the invariant that this event violates and an explanation, or null. */
   wrongIn(
@@ -25,33 +25,36 @@ export class Forgetting {
     if (!(replica instanceof SmallLeaderlessReplica)) return null;
     switch (event.event) {
       case 'start':
-        this.#replaced.delete(event.server);
+        this.#replacedByServer.delete(event.server);
         return null;
       case 'snapshot': {
-        const { moment, replaced } = replica.includes;
+        const { moment: barrier, replaced } = replica.includes;
         // On a slow disk, the server may already have a later snapshot.
-        if (event.what === 'reading' || moment !== event.instanceNumber) return null;
-        const done = new Done(members.length);
-        done.include(replaced);
-        this.#replaced.set(event.server, done);
-        return event.what === 'taken' ? this.#compare(moment, JSON.stringify(replaced)) : null;
+        if (event.what === 'reading' || barrier !== event.instanceNumber) return null;
+        const compacted = new Done(members.length);
+        compacted.include(replaced);
+        this.#replacedByServer.set(event.server, compacted);
+        return event.what === 'taken'
+          ? this.#compareWithFirstSnapshot(barrier, JSON.stringify(replaced))
+          : null;
       }
       case 'seen':
       case 'promise':
       case 'accept': {
-        const isForgotten = this.#replaced.get(event.server)?.has(event.instanceNumber) === true;
-        return isForgotten ? [5, `its snapshot has replaced #${event.instanceNumber}`] : null;
+        const isCompacted =
+          this.#replacedByServer.get(event.server)?.has(event.instanceNumber) === true;
+        return isCompacted ? [5, `its snapshot has replaced #${event.instanceNumber}`] : null;
       }
       default:
         return null;
     }
   }
 
-  #compare(moment: number, replaced: string): readonly [number, string] | null {
-    const before = this.#shared.get(moment) ?? replaced;
-    this.#shared.set(moment, before);
-    if (before === replaced) return null;
-    const both = `${replaced}, and another one ${before}`;
-    return [11, `its snapshot at barrier #${moment} replaces ${both}`];
+  #compareWithFirstSnapshot(barrier: number, replaced: string): readonly [number, string] | null {
+    const expected = this.#replacedByBarrier.get(barrier) ?? replaced;
+    this.#replacedByBarrier.set(barrier, expected);
+    if (expected === replaced) return null;
+    const difference = `${replaced}, and another one ${expected}`;
+    return [11, `its snapshot at barrier #${barrier} replaces ${difference}`];
   }
 }

@@ -23,7 +23,7 @@ import { Random } from './random.ts';
 /** Journal limits so small that every run rewrites the journal several times, in several pieces. */
 const LIMITS = [300, 200] as const;
 /** The preallocation size: most journals need to grow twice, yet most lines find space. */
-const ROOM_BYTES = 250;
+const PREALLOCATION_BYTES = 250;
 /** The unit of atomic writes; small, so that each line spans several sectors. */
 const SECTOR_BYTES = 16;
 
@@ -63,29 +63,31 @@ export class JournalDisk implements VirtualDisk {
   /** How often each situation has occurred on this disk. */
   readonly counts = new Map<JournalSituation, number>();
   #temporary: JournalBytes | null = null;
-  #named: JournalBytes | null = null;
-  #renamed: JournalBytes[] = [];
-  #isMarked = false;
+  #durableFile: JournalBytes | null = null;
+  #pendingRenames: JournalBytes[] = [];
+  #hasMarker = false;
   /** The index of the corrupted bit, or null. */
   #flippedBit: number | null = null;
 
   get isLost(): boolean {
-    return this.#isMarked && this.#file === null;
+    return this.#hasMarker && this.#file === null;
   }
 
   get votes(): boolean {
-    const state = this.#latest;
-    return state === null ? this.#file === null && !this.#isMarked : hasVote(state);
+    const state = this.#latestState;
+    return state === null ? this.#file === null && !this.#hasMarker : hasVote(state);
   }
 
   get synced(): ServerState | null {
-    return this.#named === null ? null : stateAt(this.#named, this.#named.syncedBytes);
+    return this.#durableFile === null
+      ? null
+      : stateAt(this.#durableFile, this.#durableFile.syncedBytes);
   }
 
   get words(): string {
-    const old = this.#file === null ? 'no journal' : wordsOf(this.#file.bytes);
-    if (this.#temporary === null) return old;
-    return `${old}; beside it the beginning of a new one`;
+    const description = this.#file === null ? 'no journal' : describeJournal(this.#file.bytes);
+    if (this.#temporary === null) return description;
+    return `${description}; beside it the beginning of a new one`;
   }
 
   open(skipped: readonly Skippable[]): OpenDisk {
@@ -96,13 +98,13 @@ export class JournalDisk implements VirtualDisk {
         { step: 'sync directory', name: 'sync directory', act: () => this.#syncDirectory() },
       ],
       load: () => this.#load(journal, skipped),
-      save: (state) => this.#stepsOf(journal.save(state), state),
+      save: (state) => this.#saveSteps(journal.save(state), state),
     };
   }
 
-  flipBit(luck: Random): void {
+  flipBit(random: Random): void {
     const endsAt = this.#file?.states.at(-1)?.endsAt;
-    if (endsAt !== undefined) this.#flippedBit = luck.below(8 * endsAt);
+    if (endsAt !== undefined) this.#flippedBit = random.below(8 * endsAt);
   }
 
   edit(): void {
@@ -114,65 +116,69 @@ export class JournalDisk implements VirtualDisk {
   }
 
   lose(): void {
-    this.#temporary = this.#named = this.#flippedBit = null;
-    this.#renamed = [];
+    this.#temporary = this.#durableFile = this.#flippedBit = null;
+    this.#pendingRenames = [];
   }
 
-  powerCut(luck: number): DiskLoss {
-    const before = this.#latest;
-    const survivors = luck * (this.#renamed.length + 1);
-    const file = this.#renamed[Math.floor(survivors) - 1] ?? this.#named;
+  powerCut(fraction: number): DiskLoss {
+    const before = this.#latestState;
+    const survivors = fraction * (this.#pendingRenames.length + 1);
+    const file = this.#pendingRenames[Math.floor(survivors) - 1] ?? this.#durableFile;
     if (file !== this.#file) this.#count('a new journal lost');
-    this.#named = file;
-    this.#renamed = [];
+    this.#durableFile = file;
+    this.#pendingRenames = [];
     this.#temporary = null;
     if (file !== null) this.#tear(file, survivors % 1);
-    if (this.#latest === before) return 'nothing';
-    return this.#latest === null && file !== null ? 'file' : 'save';
+    if (this.#latestState === before) return 'nothing';
+    return this.#latestState === null && file !== null ? 'file' : 'save';
   }
 
   get #file(): JournalBytes | null {
-    return this.#renamed.at(-1) ?? this.#named;
+    return this.#pendingRenames.at(-1) ?? this.#durableFile;
   }
 
   /** The state that a process starting now would load, ignoring a flipped bit. */
-  get #latest(): ServerState | null {
+  get #latestState(): ServerState | null {
     return this.#file === null ? null : stateAt(this.#file, this.#file.bytes.length);
   }
 
   /** Simulates a torn write: keeps all, some or none of the unsynced bytes and preallocation. */
-  #tear(file: JournalBytes, luck: number): void {
+  #tear(file: JournalBytes, fraction: number): void {
     const { bytes, syncedBytes, syncedLength } = file;
-    const more = new Random('sectors', luck);
+    const random = new Random('sectors', fraction);
     const torn = bytes.slice();
-    const hasLost = file.end > syncedBytes && this.#loseUnsynced(torn, file, luck, more);
+    const hasLostData = file.end > syncedBytes && this.#loseUnsynced(torn, file, fraction, random);
     const isOverZeros = syncedLength > syncedBytes;
-    if (hasLost && isOverZeros) this.#count('a line lost that was written over zeros');
-    const least = Math.max(syncedLength, endOf(torn));
-    const length = more.pick([least, Math.ceil(more.between(least, bytes.length)), bytes.length]);
+    if (hasLostData && isOverZeros) this.#count('a line lost that was written over zeros');
+    const minLength = Math.max(syncedLength, dataLength(torn));
+    const length = random.pick([
+      minLength,
+      Math.ceil(random.between(minLength, bytes.length)),
+      bytes.length,
+    ]);
     if (length < bytes.length) this.#count('some of the room lost');
     file.bytes = torn.subarray(0, length);
-    const soundBytes = hasLost ? syncedBytes : length;
-    file.states = file.states.filter(({ endsAt }) => endsAt <= soundBytes);
+    const validBytes = hasLostData ? syncedBytes : length;
+    file.states = file.states.filter(({ endsAt }) => endsAt <= validBytes);
     file.syncedBytes = file.syncedLength = file.end = length;
   }
 
   /** Zeroes a random part of the unsynced bytes. Returns whether anything was lost. */
-  #loseUnsynced(bytes: Uint8Array, file: JournalBytes, luck: number, more: Random): boolean {
+  #loseUnsynced(bytes: Uint8Array, file: JournalBytes, fraction: number, random: Random): boolean {
     const { syncedBytes, end } = file;
-    const place = syncedBytes + Math.floor(((4 * luck) % 1) * (end - syncedBytes));
-    if (luck < 0.25) {
+    const offset = syncedBytes + Math.floor(((4 * fraction) % 1) * (end - syncedBytes));
+    if (fraction < 0.25) {
       bytes.fill(0, syncedBytes, end);
       this.#count('a line lost');
-    } else if (luck < 0.5) {
-      bytes.fill(0, place, end);
+    } else if (fraction < 0.5) {
+      bytes.fill(0, offset, end);
       this.#count('a line torn');
-    } else if (luck < 0.75 && place > syncedBytes && more.chance(0.5)) {
-      bytes.fill(0, syncedBytes, place);
+    } else if (fraction < 0.75 && offset > syncedBytes && random.chance(0.5)) {
+      bytes.fill(0, syncedBytes, offset);
       this.#count('a line with a hole');
-    } else if (luck < 0.75 && place > syncedBytes) {
-      const missing = sectorsIn(syncedBytes, end).filter(() => more.chance(0.3));
-      const last = sectorOf(place - 1);
+    } else if (fraction < 0.75 && offset > syncedBytes) {
+      const missing = overlappingSectors(syncedBytes, end).filter(() => random.chance(0.3));
+      const last = sectorStart(offset - 1);
       for (const sector of missing.length > 0 ? missing : [last]) {
         bytes.fill(0, Math.max(syncedBytes, sector), Math.min(end, sector + SECTOR_BYTES));
       }
@@ -186,27 +192,28 @@ export class JournalDisk implements VirtualDisk {
   #load(journal: Journal, skipped: readonly Skippable[]): unknown {
     const file = this.#file;
     if (file === null) return null;
-    const bytes = this.#flippedBit === null ? file.bytes : flipped(file.bytes, this.#flippedBit);
-    const read = skipped.includes('bad line') ? withoutBadLine(bytes) : bytes;
-    if (read.length === 0 && read !== bytes) return null;
-    const { state, soundBytes } = journal.load(read);
+    const bytes =
+      this.#flippedBit === null ? file.bytes : withFlippedBit(file.bytes, this.#flippedBit);
+    const visibleBytes = skipped.includes('bad line') ? withoutBadLine(bytes) : bytes;
+    if (visibleBytes.length === 0 && visibleBytes !== bytes) return null;
+    const { state, soundBytes: validBytes } = journal.load(visibleBytes);
     this.#count('a journal read again');
-    const isTorn = endOf(file.bytes) > soundBytes;
-    if (skipped.includes('hole') && isTorn) checkBegun(file.bytes.subarray(soundBytes));
+    const isTorn = dataLength(file.bytes) > validBytes;
+    if (skipped.includes('hole') && isTorn) rejectLineWithHole(file.bytes.subarray(validBytes));
     if (isTorn && !skipped.includes('cut')) {
       this.#count('a torn line cut off');
       this.#flippedBit = null;
-      this.#cutOff(file, soundBytes);
+      this.#truncate(file, validBytes);
     } else if (!skipped.includes('room')) {
-      if (file.bytes.length > endOf(file.bytes)) this.#count('room cut off');
-      this.#cutOff(file, endOf(file.bytes));
+      if (file.bytes.length > dataLength(file.bytes)) this.#count('room cut off');
+      this.#truncate(file, dataLength(file.bytes));
     } else {
       file.end = file.bytes.length;
     }
     return state;
   }
 
-  #cutOff(file: JournalBytes, length: number): void {
+  #truncate(file: JournalBytes, length: number): void {
     file.bytes = file.bytes.slice(0, length);
     file.states = file.states.filter(({ endsAt }) => endsAt <= length);
     file.end = length;
@@ -214,21 +221,22 @@ export class JournalDisk implements VirtualDisk {
     file.syncedLength = Math.min(file.syncedLength, length);
   }
 
-  #stepsOf({ line, piece }: Write, state: ServerState): readonly Step[] {
-    const appending = line === null ? [] : this.#appendSteps(line, state);
-    return piece === null ? appending : [...appending, ...this.#rewriteSteps(piece, state)];
+  #saveSteps({ line, piece }: Write, state: ServerState): readonly Step[] {
+    const appendSteps = line === null ? [] : this.#appendSteps(line, state);
+    return piece === null ? appendSteps : [...appendSteps, ...this.#rewriteSteps(piece, state)];
   }
 
   #appendSteps(line: Uint8Array, state: ServerState): readonly Step[] {
     const act = () => {
-      this.#makeRoom(line.length, 1);
+      this.#preallocate(line.length, 1);
       this.#append(line, state);
     };
-    const actHalf = (luck: number) => {
-      const ofRoom = 4 * ((4 * luck) % 1); // one time in four, it stops before the line
-      const isMade = this.#makeRoom(line.length, Math.min(1, ofRoom));
-      if (isMade && ofRoom < 1) return this.#count('room made, and no line in it');
-      this.#append(line.subarray(0, Math.floor(luck * line.length)), null);
+    const actHalf = (fraction: number) => {
+      const preallocatedFraction = 4 * ((4 * fraction) % 1); // one time in four, it stops before the line
+      const neededSpace = this.#preallocate(line.length, Math.min(1, preallocatedFraction));
+      if (neededSpace && preallocatedFraction < 1)
+        return this.#count('room made, and no line in it');
+      this.#append(line.subarray(0, Math.floor(fraction * line.length)), null);
       this.#count('half a line written');
     };
     return [
@@ -239,51 +247,51 @@ export class JournalDisk implements VirtualDisk {
 
   #rewriteSteps({ bytes, isFirst, isLast }: Piece, state: ServerState): readonly Step[] {
     const write = () => {
-      const before = isFirst ? NOTHING : (this.#temporary ?? NOTHING);
-      const more = joined(before.bytes, bytes);
-      const states = isLast ? [{ state, endsAt: more.length }] : [];
-      this.#temporary = { ...before, bytes: more, end: more.length, states };
+      const before = isFirst ? EMPTY_FILE : (this.#temporary ?? EMPTY_FILE);
+      const content = concatBytes(before.bytes, bytes);
+      const states = isLast ? [{ state, endsAt: content.length }] : [];
+      this.#temporary = { ...before, bytes: content, end: content.length, states };
     };
     const sync = () => {
       if (this.#temporary !== null) fsync(this.#temporary);
     };
     const rename = () => {
       if (this.#file !== null) this.#count('a journal begun anew');
-      if (this.#temporary !== null) this.#renamed.push(this.#temporary);
+      if (this.#temporary !== null) this.#pendingRenames.push(this.#temporary);
       this.#temporary = this.#flippedBit = null;
     };
     if (!isLast) this.#count('a piece of a new journal');
-    const pieces: readonly Step[] = [
+    const writeSteps: readonly Step[] = [
       { step: 'write', name: 'write', act: write },
       { step: 'sync', name: 'sync', act: sync },
     ];
-    if (!isLast) return pieces;
+    if (!isLast) return writeSteps;
     return [
-      ...pieces,
+      ...writeSteps,
       { step: 'rename', name: 'rename', act: rename },
       { step: 'sync directory', name: 'sync directory', act: () => this.#syncDirectory() },
     ];
   }
 
   /**
-   * Preallocates space if `bytes` do not fit, but only the fraction `part` of the usual amount.
+   * Preallocates space if `bytes` do not fit, but only the fraction `fraction` of the usual amount.
    * Returns whether space was lacking.
    */
-  #makeRoom(bytes: number, part: number): boolean {
+  #preallocate(bytes: number, fraction: number): boolean {
     const file = this.#file;
     if (file === null || file.end + bytes <= file.bytes.length) return false;
-    const room = new Uint8Array(Math.ceil(part * (bytes + ROOM_BYTES)));
-    const isLonger = file.end + room.length > file.bytes.length;
-    if (isLonger) file.bytes = joined(file.bytes.subarray(0, file.end), room);
+    const zeros = new Uint8Array(Math.ceil(fraction * (bytes + PREALLOCATION_BYTES)));
+    const isLonger = file.end + zeros.length > file.bytes.length;
+    if (isLonger) file.bytes = concatBytes(file.bytes.subarray(0, file.end), zeros);
     return true;
   }
 
-  #append(more: Uint8Array, state: ServerState | null): void {
+  #append(data: Uint8Array, state: ServerState | null): void {
     const file = this.#file;
     if (file === null) return; // the file was removed while the process ran
     file.bytes = file.bytes.slice();
-    file.bytes.set(more, file.end);
-    file.end += more.length;
+    file.bytes.set(data, file.end);
+    file.end += data.length;
     if (state !== null) file.states.push({ state, endsAt: file.end });
   }
 
@@ -292,9 +300,9 @@ export class JournalDisk implements VirtualDisk {
   }
 
   #syncDirectory(): void {
-    this.#named = this.#renamed.at(-1) ?? this.#named;
-    this.#renamed = [];
-    this.#isMarked ||= this.#named !== null;
+    this.#durableFile = this.#pendingRenames.at(-1) ?? this.#durableFile;
+    this.#pendingRenames = [];
+    this.#hasMarker ||= this.#durableFile !== null;
   }
 
   #count(situation: JournalSituation): void {
@@ -303,18 +311,18 @@ export class JournalDisk implements VirtualDisk {
 }
 
 /** Describes a journal, for example "a journal of 3 lines, and 12 bytes of another one". */
-function wordsOf(bytes: Uint8Array): string {
-  let [lines, soundBytes] = [0, 0];
+function describeJournal(bytes: Uint8Array): string {
+  let [lines, validBytes] = [0, 0];
   try {
-    for (const { entry, endsAt } of entriesOf(bytes)) [lines, soundBytes] = [entry, endsAt];
+    for (const { entry, endsAt } of entriesOf(bytes)) [lines, validBytes] = [entry, endsAt];
   } catch (error) {
     return `a journal, and ${error instanceof Error ? error.message : error}`;
   }
-  const left = endOf(bytes) - soundBytes;
-  return `a journal of ${lines} lines${left > 0 ? `, and ${left} bytes of another one` : ''}`;
+  const tornBytes = dataLength(bytes) - validBytes;
+  return `a journal of ${lines} lines${tornBytes > 0 ? `, and ${tornBytes} bytes of another one` : ''}`;
 }
 
-const NOTHING: JournalBytes = {
+const EMPTY_FILE: JournalBytes = {
   bytes: new Uint8Array(),
   end: 0,
   syncedBytes: 0,
@@ -328,32 +336,32 @@ function fsync(file: JournalBytes): void {
 }
 
 /** Returns the offset at which the trailing zeros begin. */
-function endOf(bytes: Uint8Array): number {
+function dataLength(bytes: Uint8Array): number {
   return bytes.findLastIndex((byte) => byte !== 0) + 1;
 }
 
 /** Broken on purpose: rejects a torn line that has its newline, unless its start is missing. */
-function checkBegun(torn: Uint8Array): void {
+function rejectLineWithHole(torn: Uint8Array): void {
   if (torn.includes(NEWLINE) && torn[0] !== 0) throw new Error('the last line is damaged');
 }
 
 /** Returns the offset of the sector that contains this byte. */
-function sectorOf(place: number): number {
-  return place - (place % SECTOR_BYTES);
+function sectorStart(offset: number): number {
+  return offset - (offset % SECTOR_BYTES);
 }
 
 /** Returns the offsets of the sectors that overlap this range. */
-function sectorsIn(from: number, to: number): number[] {
-  const first = sectorOf(from);
+function overlappingSectors(from: number, to: number): number[] {
+  const first = sectorStart(from);
   const count = Math.ceil((to - first) / SECTOR_BYTES);
   return Array.from({ length: count }, (_, index) => first + index * SECTOR_BYTES);
 }
 
-function joined(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const both = new Uint8Array(a.length + b.length);
-  both.set(a);
-  both.set(b, a.length);
-  return both;
+function concatBytes(a: Uint8Array, b: Uint8Array): Uint8Array {
+  const result = new Uint8Array(a.length + b.length);
+  result.set(a);
+  result.set(b, a.length);
+  return result;
 }
 
 /** Returns the state after the last line that ends within the first `bytes` bytes. */
@@ -361,23 +369,23 @@ function stateAt({ states }: JournalBytes, bytes: number): ServerState | null {
   return states.findLast(({ endsAt }) => endsAt <= bytes)?.state ?? null;
 }
 
-function flipped(bytes: Uint8Array, bit: number): Uint8Array {
-  const wrong = bytes.slice();
-  wrong[bit >> 3] = (wrong[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-  return wrong;
+function withFlippedBit(bytes: Uint8Array, bit: number): Uint8Array {
+  const copy = bytes.slice();
+  copy[bit >> 3] = (copy[bit >> 3] ?? 0) ^ (1 << (bit & 7));
+  return copy;
 }
 
 /** Broken on purpose: treats a corrupt line as torn, and drops it and everything after it. */
 function withoutBadLine(bytes: Uint8Array): Uint8Array {
-  let soundBytes = 0;
-  let isWhole = false;
+  let validBytes = 0;
+  let hasCompleteState = false;
   try {
     for (const { endsAt, isPart } of entriesOf(bytes)) {
-      isWhole ||= !isPart;
-      if (isWhole) soundBytes = endsAt;
+      hasCompleteState ||= !isPart;
+      if (hasCompleteState) validBytes = endsAt;
     }
     return bytes;
   } catch {
-    return bytes.slice(0, soundBytes);
+    return bytes.slice(0, validBytes);
   }
 }

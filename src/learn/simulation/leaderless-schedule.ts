@@ -15,7 +15,7 @@ import { Random } from './random.ts';
 import { type Action, drawSchedule, type Fault, isProbe, type Schedule } from './schedule.ts';
 
 /** Faults that do not apply: there are no masters, no mode flags, and no rejoin after disk loss. */
-const LEFT_OUT: readonly Fault[] = ['transfers', 'switches', 'mixed flags', 'lost disks'];
+const EXCLUDED_FAULTS: readonly Fault[] = ['transfers', 'switches', 'mixed flags', 'lost disks'];
 /** The minimum duration of an absence, including the recovery after it. */
 const ABSENCE_MS = 8_000;
 /** The share of absences after which answers arrive late. */
@@ -28,32 +28,32 @@ export function drawLeaderlessSchedule(
   faults: readonly Fault[] | null = null,
 ): Schedule {
   const random = new Random(seed, 'absences');
-  const isAboutAbsences = faults === null && servers > 2 && random.chance(0.5);
-  const drawn = faults ?? drawSchedule(seed, servers, seconds, null).faults;
-  const kept = drawn.filter((fault) => !LEFT_OUT.includes(fault));
-  if (!isAboutAbsences) return drawSchedule(seed, servers, seconds, kept);
-  const few = kept.filter(() => random.chance(0.2));
-  const schedule = drawSchedule(seed, servers, seconds, few);
-  const others = schedule.actions.filter(
+  const hasAbsences = faults === null && servers > 2 && random.chance(0.5);
+  const faultMix = faults ?? drawSchedule(seed, servers, seconds, null).faults;
+  const applicableFaults = faultMix.filter((fault) => !EXCLUDED_FAULTS.includes(fault));
+  if (!hasAbsences) return drawSchedule(seed, servers, seconds, applicableFaults);
+  const sampledFaults = applicableFaults.filter(() => random.chance(0.2));
+  const schedule = drawSchedule(seed, servers, seconds, sampledFaults);
+  const otherActions = schedule.actions.filter(
     (action) => action.do !== 'ask' && (action.do !== 'submit' || isProbe(action.value)),
   );
-  const lateness = new Random(seed, 'late answers');
-  const actions = [...drawAbsences(random, lateness, schedule), ...others];
+  const lateRandom = new Random(seed, 'late answers');
+  const actions = [...generateAbsences(random, lateRandom, schedule), ...otherActions];
   return { ...schedule, actions: actions.sort((a, b) => a.atMs - b.atMs) };
 }
 
-function drawAbsences(
+function generateAbsences(
   random: Random,
-  lateness: Random,
+  lateRandom: Random,
   { uids, healMs }: Schedule,
 ): readonly Action[] {
   const count = Math.max(1, Math.floor(healMs / ABSENCE_MS));
-  const lastsMs = healMs / count;
-  const turns = Array.from({ length: count }, (_, turn) => turn * lastsMs);
-  return turns.flatMap((fromMs) =>
-    lateness.chance(LATE_SHARE)
-      ? drawLateAnswers(lateness, uids, fromMs, lastsMs)
-      : drawAbsence(random, uids, fromMs, lastsMs),
+  const durationMs = healMs / count;
+  const startTimes = Array.from({ length: count }, (_, index) => index * durationMs);
+  return startTimes.flatMap((fromMs) =>
+    lateRandom.chance(LATE_SHARE)
+      ? generateLateAnswers(lateRandom, uids, fromMs, durationMs)
+      : generateAbsence(random, uids, fromMs, durationMs),
   );
 }
 
@@ -61,80 +61,80 @@ function drawAbsences(
  * Generates an absence with late replies. The server restarts and proposes its own commands. Only
  * the first replies reach it, and so late that a snapshot has often replaced those instances.
  */
-function drawLateAnswers(
+function generateLateAnswers(
   random: Random,
   uids: readonly Uid[],
   fromMs: number,
-  lastsMs: number,
+  durationMs: number,
 ): readonly Action[] {
-  const away = random.pick(uids);
-  const others = uids.filter((uid) => uid !== away);
-  const links = others.map((uid) => [uid, away] as const);
-  const backMs = fromMs + lastsMs * random.between(0.1, 0.2);
-  const deafMs = backMs + 10 ** random.between(2, 3);
-  const hearsMs = deafMs + lastsMs * random.between(0.2, 0.4);
-  const endMs = fromMs + lastsMs;
-  const lateMs = endMs - backMs;
-  const crash = { do: 'crash', uid: away, point: 'now', power: false, skip: 0 } as const;
+  const absentUid = random.pick(uids);
+  const others = uids.filter((uid) => uid !== absentUid);
+  const inbound = others.map((uid) => [uid, absentUid] as const);
+  const restartMs = fromMs + durationMs * random.between(0.1, 0.2);
+  const cutMs = restartMs + 10 ** random.between(2, 3);
+  const reconnectMs = cutMs + durationMs * random.between(0.2, 0.4);
+  const endMs = fromMs + durationMs;
+  const lateMs = endMs - restartMs;
+  const crash = { do: 'crash', uid: absentUid, point: 'now', power: false, skip: 0 } as const;
   return [
-    { ...crash, atMs: fromMs, downMs: backMs - fromMs },
-    ...drawSubmits(random, 12, others, fromMs, backMs),
-    { atMs: backMs, do: 'delay', links, lateMs, forMs: deafMs - backMs },
-    { atMs: backMs, do: 'weather', conditions: { duplicate: 0.5 }, forMs: deafMs - backMs },
-    ...drawSubmits(random, 6, [away], backMs, deafMs),
-    { atMs: deafMs, do: 'cut', links, forMs: hearsMs - deafMs },
-    ...drawSubmits(random, 16, others, deafMs, hearsMs),
-    ...drawSubmits(random, 2, uids, hearsMs, endMs),
+    { ...crash, atMs: fromMs, downMs: restartMs - fromMs },
+    ...generateSubmits(random, 12, others, fromMs, restartMs),
+    { atMs: restartMs, do: 'delay', links: inbound, lateMs, forMs: cutMs - restartMs },
+    { atMs: restartMs, do: 'weather', conditions: { duplicate: 0.5 }, forMs: cutMs - restartMs },
+    ...generateSubmits(random, 6, [absentUid], restartMs, cutMs),
+    { atMs: cutMs, do: 'cut', links: inbound, forMs: reconnectMs - cutMs },
+    ...generateSubmits(random, 16, others, cutMs, reconnectMs),
+    ...generateSubmits(random, 2, uids, reconnectMs, endMs),
   ];
 }
 
-function drawSubmits(
+function generateSubmits(
   random: Random,
-  least: number,
+  minCount: number,
   to: readonly Uid[],
   sinceMs: number,
   untilMs: number,
 ): readonly Action[] {
-  return Array.from({ length: least + random.below(least + 1) }, (): Action => {
+  return Array.from({ length: minCount + random.below(minCount + 1) }, (): Action => {
     const atMs = random.between(sinceMs, untilMs);
     return { atMs, do: 'submit', to: random.pick(to), value: `w${Math.round(atMs * 1_000)}` };
   });
 }
 
-function drawAbsence(
+function generateAbsence(
   random: Random,
   uids: readonly Uid[],
   fromMs: number,
-  lastsMs: number,
+  durationMs: number,
 ): readonly Action[] {
-  const away = random.pick(uids);
-  const others = uids.filter((uid) => uid !== away);
-  const soon = () => 10 ** random.between(0.5, 3);
-  const idleMs = fromMs + lastsMs * random.between(0, 0.05);
-  const goesMs = idleMs + lastsMs * random.between(0, 0.1);
-  const backMs = goesMs + lastsMs * random.between(0.1, 0.2);
-  const busyMs = backMs + soon();
-  const hearsMs = busyMs + lastsMs * random.between(0.1, 0.3);
-  const endMs = fromMs + lastsMs;
-  const lossyMs = (endMs - hearsMs) / 2;
+  const absentUid = random.pick(uids);
+  const others = uids.filter((uid) => uid !== absentUid);
+  const randomDelayMs = () => 10 ** random.between(0.5, 3);
+  const idleMs = fromMs + durationMs * random.between(0, 0.05);
+  const crashMs = idleMs + durationMs * random.between(0, 0.1);
+  const restartMs = crashMs + durationMs * random.between(0.1, 0.2);
+  const busyMs = restartMs + randomDelayMs();
+  const reconnectMs = busyMs + durationMs * random.between(0.1, 0.3);
+  const endMs = fromMs + durationMs;
+  const lossyMs = (endMs - reconnectMs) / 2;
   const drop = random.between(0, 0.6);
-  const conditions = { drop, duplicate: 0.2, late: 0.1, lateMs: 2 * soon() };
-  const submits = (least: number, to: readonly Uid[], sinceMs: number, untilMs: number) =>
-    drawSubmits(random, least, to, sinceMs, untilMs);
-  const crash = { do: 'crash', uid: away, point: 'now', power: false, skip: 0 } as const;
-  const deaf = others.map((uid) => [uid, away] as const);
+  const conditions = { drop, duplicate: 0.2, late: 0.1, lateMs: 2 * randomDelayMs() };
+  const submits = (minCount: number, to: readonly Uid[], sinceMs: number, untilMs: number) =>
+    generateSubmits(random, minCount, to, sinceMs, untilMs);
+  const crash = { do: 'crash', uid: absentUid, point: 'now', power: false, skip: 0 } as const;
+  const inbound = others.map((uid) => [uid, absentUid] as const);
   return [
-    ...submits(1, [away], fromMs, idleMs),
-    ...submits(8, others, idleMs, goesMs), // it compacts its own instances
-    { ...crash, atMs: goesMs, downMs: backMs - goesMs },
-    ...submits(12, others, goesMs, backMs),
-    { atMs: backMs, do: 'cut', links: deaf, forMs: hearsMs - backMs },
-    ...submits(1, [away], backMs, busyMs),
-    ...submits(5, others, backMs, busyMs),
-    ...submits(1, [away], busyMs, hearsMs),
-    { ...crash, atMs: random.between(busyMs, hearsMs), downMs: soon() }, // it forgets the commands
-    { atMs: hearsMs, do: 'weather', conditions, forMs: lossyMs },
-    { ...crash, atMs: hearsMs, downMs: soon(), onceInstalled: true },
-    ...submits(2, uids, hearsMs + lossyMs, endMs),
+    ...submits(1, [absentUid], fromMs, idleMs),
+    ...submits(8, others, idleMs, crashMs), // it compacts its own instances
+    { ...crash, atMs: crashMs, downMs: restartMs - crashMs },
+    ...submits(12, others, crashMs, restartMs),
+    { atMs: restartMs, do: 'cut', links: inbound, forMs: reconnectMs - restartMs },
+    ...submits(1, [absentUid], restartMs, busyMs),
+    ...submits(5, others, restartMs, busyMs),
+    ...submits(1, [absentUid], busyMs, reconnectMs),
+    { ...crash, atMs: random.between(busyMs, reconnectMs), downMs: randomDelayMs() }, // it forgets the commands
+    { atMs: reconnectMs, do: 'weather', conditions, forMs: lossyMs },
+    { ...crash, atMs: reconnectMs, downMs: randomDelayMs(), onceInstalled: true },
+    ...submits(2, uids, reconnectMs + lossyMs, endMs),
   ];
 }

@@ -24,7 +24,7 @@ export const LOSSES = [
 export type Loss = (typeof LOSSES)[number];
 
 /** Enough time for any cluster to elect its first master. */
-const CALM_MS = 5_000;
+const FIRST_ELECTION_MS = 5_000;
 /** An upper bound on the failover time. */
 const MAX_FAILOVER_MS = 10 * LEASE_WINDOW_MS;
 
@@ -37,24 +37,30 @@ export function masterlessMs(loss: Loss, servers: number, seed: number): number 
   const random = new Random(seed, 'loss');
   let master: Uid = '';
   let lostMs = Number.POSITIVE_INFINITY;
-  let isOver = false;
+  let hasNewMaster = false;
   const trace = (event: TraceEvent) => {
     if (event.event === 'crash') lostMs = event.at;
     if (event.event !== 'lease' || event.what !== 'ours') return;
-    isOver = event.at > lostMs && event.server !== master;
+    hasNewMaster = event.at > lostMs && event.server !== master;
     if (lostMs === Number.POSITIVE_INFINITY) master = event.server;
   };
-  const wrong = (invariant: number, why: string) => {
+  const throwViolation = (invariant: number, why: string) => {
     throw new Error(`invariant ${invariant} does not hold: ${why}`);
   };
-  const world: World = new World({ uids, replicaClass: MasterReplica, seed, trace, wrong });
+  const world: World = new World({
+    uids,
+    replicaClass: MasterReplica,
+    seed,
+    trace,
+    wrong: throwViolation,
+  });
   for (const uid of uids) world.machine(uid).start();
-  world.runUntil(CALM_MS + random.between(0, LEASE_WINDOW_MS));
+  world.runUntil(FIRST_ELECTION_MS + random.between(0, LEASE_WINDOW_MS));
 
   const machine = world.machine(master);
   const others = uids.filter((uid) => uid !== master);
-  const friend = random.pick(others);
-  const strangers = others.filter((uid) => uid !== friend);
+  const connectedPeer = random.pick(others);
+  const otherPeers = others.filter((uid) => uid !== connectedPeer);
   lostMs = world.nowMs;
   switch (loss) {
     case 'it is stopped in good order':
@@ -68,20 +74,23 @@ export function masterlessMs(loss: Loss, servers: number, seed: number): number 
       break;
     case 'it reaches one server, and hears none':
       world.network.cut([
-        ...pairs(strangers, [master]),
-        ...pairs([master], strangers),
-        [friend, master],
+        ...connections(otherPeers, [master]),
+        ...connections([master], otherPeers),
+        [connectedPeer, master],
       ]);
       break;
     case 'it is connected to one server only':
-      world.network.cut([...pairs(strangers, [master]), ...pairs([master], strangers)]);
+      world.network.cut([
+        ...connections(otherPeers, [master]),
+        ...connections([master], otherPeers),
+      ]);
       break;
   }
   const untilMs = lostMs + MAX_FAILOVER_MS;
-  while (!isOver && world.step(untilMs));
-  return isOver ? world.nowMs - lostMs : Number.POSITIVE_INFINITY;
+  while (!hasNewMaster && world.step(untilMs));
+  return hasNewMaster ? world.nowMs - lostMs : Number.POSITIVE_INFINITY;
 }
 
-function pairs(from: readonly Uid[], to: readonly Uid[]): [Uid, Uid][] {
+function connections(from: readonly Uid[], to: readonly Uid[]): [Uid, Uid][] {
   return from.flatMap((a) => to.map((b): [Uid, Uid] => [a, b]));
 }

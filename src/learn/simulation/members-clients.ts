@@ -12,7 +12,7 @@ import { Random } from './random.ts';
 import type { World } from './world.ts';
 
 const TIMEOUT_MS = 8_000;
-const NOTHING: MembersChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
+const NO_CHANGE: MembersChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
 
 /** Returns the current members, according to the running server that is furthest ahead. */
 export function newestMembers({
@@ -20,26 +20,26 @@ export function newestMembers({
   founders,
 }: World): MembersByVote & { readonly used: readonly Uid[] } {
   const replicas = [...machines.values()].flatMap(({ replica }) => replica ?? []);
-  const farthest = Math.max(...replicas.map(({ instanceNumber }) => instanceNumber));
-  const first = replicas.find(({ instanceNumber }) => instanceNumber === farthest);
-  const membership = first?.chain.membership;
+  const highestInstance = Math.max(...replicas.map(({ instanceNumber }) => instanceNumber));
+  const mostAdvanced = replicas.find(({ instanceNumber }) => instanceNumber === highestInstance);
+  const membership = mostAdvanced?.chain.membership;
   return { ...membersByVote(membership, founders), used: membership?.used ?? founders };
 }
 
 export class MembersClients {
   readonly #world: World;
-  #asked = 0;
+  #clientCount = 0;
 
   constructor(world: World) {
     this.#world = world;
   }
 
-  /** Starts a client that contacts `server` first. `luck` seeds the choice of the change. */
-  ask(server: Uid, luck: number): void {
-    this.#asked += 1;
-    const change = changeFor(this.#world, new Random('change', luck));
+  /** Starts a client that contacts `server` first. `seed` seeds the choice of the change. */
+  ask(server: Uid, seed: number): void {
+    this.#clientCount += 1;
+    const change = pickChange(this.#world, new Random('change', seed));
     if (change === null) return;
-    const session = sessionIn(this.#world, `a${this.#asked}`);
+    const session = sessionIn(this.#world, `a${this.#clientCount}`);
     const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
     session.inquire({ type: 'change', ...change }, options, () => {});
   }
@@ -54,61 +54,85 @@ function mayLoseDisk(world: World, uid: Uid): boolean {
   const { voters, membership } = newestMembers(world);
   const machines = [...world.machines.values()];
   if (!voters.includes(uid) || machines.some(({ disk }) => disk.isLost)) return false;
-  const past = voters.filter((one) => {
-    const { synced } = world.machine(one).disk;
+  const upToDate = voters.filter((voter) => {
+    const { synced } = world.machine(voter).disk;
     return synced !== null && synced.instanceNumber > (membership?.since ?? 0);
   });
-  const others = past.filter((one) => one !== uid);
-  return others.length < past.length && others.length >= quorumOf(voters.length);
+  const others = upToDate.filter((voter) => voter !== uid);
+  return others.length < upToDate.length && others.length >= quorumOf(voters.length);
 }
 
-/** Destroys the disk of `first` if that is allowed, or else of any server for which it is. */
-export function loseDiskOfAny(world: World, first: Uid): void {
-  const uid = [first, ...world.uids].find((one) => mayLoseDisk(world, one));
+/**
+ * Destroys the disk of `preferredUid` if that is allowed, or else of any server for which it is.
+ */
+export function loseDiskOfAny(world: World, preferredUid: Uid): void {
+  const uid = [preferredUid, ...world.uids].find((candidate) => mayLoseDisk(world, candidate));
   if (uid !== undefined) world.machine(uid).loseDisk('now');
 }
 
 /** Tests whether a quorum of voters still has its disks. Otherwise the cluster cannot recover. */
 export function hasQuorumOfDisks(world: World): boolean {
   const { voters } = newestMembers(world);
-  const kept = voters.filter((uid) => !world.machine(uid).disk.isLost);
-  return kept.length >= quorumOf(voters.length);
+  const withDisks = voters.filter((uid) => !world.machine(uid).disk.isLost);
+  return withDisks.length >= quorumOf(voters.length);
 }
 
 /** Picks a random change that suits the current members. Returns null if it finds none. */
-function changeFor(world: World, random: Random): MembersChange | null {
+function pickChange(world: World, random: Random): MembersChange | null {
   const { voters, others, used, membership } = newestMembers(world);
   const isMember = (uid: Uid) => voters.includes(uid) || others.includes(uid);
   // Some clients wrongly reuse the name of a removed server.
-  const mayErr = random.chance(0.2);
-  const fresh = world.uids.filter((uid) => (mayErr ? !isMember(uid) : !used.includes(uid)));
+  const mayReuseName = random.chance(0.2);
+  const candidates = world.uids.filter((uid) =>
+    mayReuseName ? !isMember(uid) : !used.includes(uid),
+  );
   const joining = others.filter((uid) => membership?.members[uid]?.role === 'joining');
   const isForced = random.chance(0.2);
-  const one = (uids: readonly Uid[]) => (uids.length === 0 ? [] : [random.pick(uids)]);
-  const placed = (uids: readonly Uid[]) => placesOf(uids);
-  const known = (uids: readonly Uid[]) => Object.fromEntries(uids.map((uid) => [uid, null]));
+  const pickOne = (uids: readonly Uid[]) => (uids.length === 0 ? [] : [random.pick(uids)]);
+  const withAddresses = (uids: readonly Uid[]) => placesOf(uids);
+  const withoutAddresses = (uids: readonly Uid[]) =>
+    Object.fromEntries(uids.map((uid) => [uid, null]));
   // While a voter has a lost disk, every change works towards replacing it.
-  const lost = voters.filter((uid) => world.machine(uid).disk.isLost);
-  if (lost.length > 0) {
-    if (joining.length > 0) return { ...NOTHING, remove: lost, vote: known(one(joining)) };
-    if (!isForced) return fresh.length === 0 ? null : { ...NOTHING, join: placed(one(fresh)) };
-    return { ...NOTHING, remove: lost, vote: placed(one(fresh)), isForced };
+  const withoutDisks = voters.filter((uid) => world.machine(uid).disk.isLost);
+  if (withoutDisks.length > 0) {
+    if (joining.length > 0)
+      return { ...NO_CHANGE, remove: withoutDisks, vote: withoutAddresses(pickOne(joining)) };
+    if (!isForced)
+      return candidates.length === 0
+        ? null
+        : { ...NO_CHANGE, join: withAddresses(pickOne(candidates)) };
+    return {
+      ...NO_CHANGE,
+      remove: withoutDisks,
+      vote: withAddresses(pickOne(candidates)),
+      isForced,
+    };
   }
   switch (random.below(6)) {
     case 0:
     case 1:
-      if (fresh.length === 0) return null;
-      if (random.chance(0.15)) return { ...NOTHING, follow: placed(one(fresh)) };
-      return { ...NOTHING, join: placed(one(fresh)) };
+      if (candidates.length === 0) return null;
+      if (random.chance(0.15)) return { ...NO_CHANGE, follow: withAddresses(pickOne(candidates)) };
+      return { ...NO_CHANGE, join: withAddresses(pickOne(candidates)) };
     case 2:
-      if (isForced) return { ...NOTHING, vote: placed(one(fresh)), isForced };
-      return joining.length === 0 ? null : { ...NOTHING, vote: known(one(joining)) };
+      if (isForced) return { ...NO_CHANGE, vote: withAddresses(pickOne(candidates)), isForced };
+      return joining.length === 0
+        ? null
+        : { ...NO_CHANGE, vote: withoutAddresses(pickOne(joining)) };
     case 3:
-      return { ...NOTHING, remove: one(random.chance(0.2) ? others : voters) };
+      return { ...NO_CHANGE, remove: pickOne(random.chance(0.2) ? others : voters) };
     case 4:
-      if (isForced) return { ...NOTHING, remove: one(voters), vote: placed(one(fresh)), isForced };
-      return { ...NOTHING, remove: one(voters), vote: known(one(joining)) };
+      if (isForced)
+        return {
+          ...NO_CHANGE,
+          remove: pickOne(voters),
+          vote: withAddresses(pickOne(candidates)),
+          isForced,
+        };
+      return { ...NO_CHANGE, remove: pickOne(voters), vote: withoutAddresses(pickOne(joining)) };
     default:
-      return joining.length === 0 ? null : { ...NOTHING, remove: voters, vote: known(joining) };
+      return joining.length === 0
+        ? null
+        : { ...NO_CHANGE, remove: voters, vote: withoutAddresses(joining) };
   }
 }

@@ -6,15 +6,15 @@ import { type Action, drawSchedule, type Fault, isProbe, type Schedule } from '.
 const SPARE_SERVERS = 4;
 const MAX_SERVERS = 9;
 /** The minimum number of changes requested during the fault phase. */
-const CHANGES = 8;
+const MIN_CHANGES = 8;
 /** Extra time for recovery, because some leases must expire first. */
 const EXTRA_RECOVERY_MS = 40_000;
 
 /** The delays after the loss of a disk at which a client asks to replace that server. */
-const REPLACED_AFTER_MS = [1_000, 4_000, 8_000, 14_000];
+const REPLACEMENT_DELAYS_MS = [1_000, 4_000, 8_000, 14_000];
 
 /** Faults that these runs omit: permanently faulty servers or clocks could become the majority. */
-const LEFT_OUT: readonly Fault[] = [
+const EXCLUDED_FAULTS: readonly Fault[] = [
   'bad minority',
   'wild clocks',
   'switches',
@@ -28,19 +28,19 @@ const LEFT_OUT: readonly Fault[] = [
 export function drawMembersSchedule(seed: number, founders: number, seconds: number): Schedule {
   const servers = Math.min(MAX_SERVERS, founders + SPARE_SERVERS);
   const { faults } = drawSchedule(seed, servers, seconds, null);
-  const kept = faults.filter((fault) => !LEFT_OUT.includes(fault));
-  const schedule = drawSchedule(seed, servers, seconds, kept);
-  const changes = drawChanges(new Random(seed, 'changes'), schedule);
-  const asked = schedule.actions.map((action) => {
+  const applicableFaults = faults.filter((fault) => !EXCLUDED_FAULTS.includes(fault));
+  const schedule = drawSchedule(seed, servers, seconds, applicableFaults);
+  const changes = generateChanges(new Random(seed, 'changes'), schedule);
+  const adjustedActions = schedule.actions.map((action) => {
     // Whether a disk may be lost depends on the current members, so the loss cannot be deferred.
     if (action.do === 'lose disk') return { ...action, point: 'now' as const, skip: 0 };
-    const isLater = action.do === 'submit' && isProbe(action.value);
-    return isLater ? { ...action, atMs: action.atMs + EXTRA_RECOVERY_MS } : action;
+    const isProbeAction = action.do === 'submit' && isProbe(action.value);
+    return isProbeAction ? { ...action, atMs: action.atMs + EXTRA_RECOVERY_MS } : action;
   });
   return {
     ...schedule,
     founders: schedule.uids.slice(0, founders),
-    actions: [...asked, ...changes].sort((a, b) => a.atMs - b.atMs),
+    actions: [...adjustedActions, ...changes].sort((a, b) => a.atMs - b.atMs),
     // A client that asks a removed server first has to find the servers that are left.
     patienceMs: Number.POSITIVE_INFINITY,
     probeMs: schedule.probeMs + EXTRA_RECOVERY_MS,
@@ -49,16 +49,18 @@ export function drawMembersSchedule(seed: number, founders: number, seconds: num
 }
 
 /** Generates membership changes, some of them simultaneous so that they compete. */
-function drawChanges(random: Random, { uids, healMs, actions }: Schedule): Action[] {
-  const change = (atMs: number): Action => {
+function generateChanges(random: Random, { uids, healMs, actions }: Schedule): Action[] {
+  const changeAt = (atMs: number): Action => {
     return { atMs, do: 'change', uid: random.pick(uids), luck: random.next() };
   };
   let atMs = 0;
-  const changes = Array.from({ length: CHANGES + random.below(CHANGES) }, () => {
+  const changes = Array.from({ length: MIN_CHANGES + random.below(MIN_CHANGES) }, () => {
     if (!random.chance(0.3)) atMs = random.between(0, healMs);
-    return change(atMs);
+    return changeAt(atMs);
   });
   const losses = actions.filter((action) => action.do === 'lose disk');
-  const after = losses.flatMap((loss) => REPLACED_AFTER_MS.map((ms) => change(loss.atMs + ms)));
-  return [...changes, ...after];
+  const replacements = losses.flatMap((loss) =>
+    REPLACEMENT_DELAYS_MS.map((ms) => changeAt(loss.atMs + ms)),
+  );
+  return [...changes, ...replacements];
 }

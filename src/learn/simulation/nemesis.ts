@@ -18,128 +18,128 @@ import type { World } from './world.ts';
 /** How long a server stays down if no action specifies it, as in a minimised schedule. */
 const DEFAULT_DOWN_MS = 1_000;
 
-type Links = readonly (readonly [Uid, Uid])[];
-type Do = Action['do'];
+type Connections = readonly (readonly [Uid, Uid])[];
+type ActionType = Action['do'];
 
-interface Handler<It extends Action> {
+interface Handler<TAction extends Action> {
   /** Returns the equivalent story command, or a short description if there is none. */
-  readonly says: (action: It) => string;
+  readonly format: (action: TAction) => string;
   /** Set if no trace event shows the action, so a story must include its command when it is due. */
-  readonly isUnseen?: true;
+  readonly isUntraced?: true;
   /** Returns the story command that ends the action. */
-  readonly saysEnd?: (action: It) => string;
-  readonly begins: (nemesis: Nemesis, action: It) => void;
+  readonly formatEnd?: (action: TAction) => string;
+  readonly begin: (nemesis: Nemesis, action: TAction) => void;
   /** Called `forMs` after the action began. */
-  readonly ends?: (nemesis: Nemesis, action: It) => void;
+  readonly end?: (nemesis: Nemesis, action: TAction) => void;
 }
 
 /** The handlers shared by network faults, which add to and remove from the set of active ones. */
 const NETWORK_FAULT = {
-  begins: (nemesis: Nemesis, action: Action) => nemesis.worsen(action),
-  ends: (nemesis: Nemesis, action: Action) => nemesis.ease(action),
+  begin: (nemesis: Nemesis, action: Action) => nemesis.worsen(action),
+  end: (nemesis: Nemesis, action: Action) => nemesis.ease(action),
 };
 
-const HANDLERS: { readonly [It in Do]: Handler<Action & { readonly do: It }> } = {
+const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do: Type }> } = {
   submit: {
-    says: ({ to, value }) => `submit ${to} ${value}`,
-    begins: ({ world, cast }, { to, value }) => {
+    format: ({ to, value }) => `submit ${to} ${value}`,
+    begin: ({ world, cast }, { to, value }) => {
       world.submit(to, cast.isStore ? commandOf(value) : value);
     },
   },
   ask: {
-    says: (action) => sayAsking(action),
-    begins: (nemesis, action) => nemesis.cast.clients?.ask(action),
+    format: (action) => formatOperation(action),
+    begin: (nemesis, action) => nemesis.cast.clients?.ask(action),
   },
   crash: {
-    says: ({ uid, point, power, onceInstalled }) => {
+    format: ({ uid, point, power, onceInstalled }) => {
       if (onceInstalled) return `crash ${uid} once it installs a snapshot`;
-      return `crash ${uid}${sayPoint(point)}${power ? ' with power cut' : ''}`;
+      return `crash ${uid}${formatCrashPoint(point)}${power ? ' with power cut' : ''}`;
     },
-    begins: (nemesis, action) => {
+    begin: (nemesis, action) => {
       const machine = nemesis.downAt(action);
       if (action.onceInstalled) nemesis.installing.add(action.uid);
       else machine.crash(action.point, action.power, action.skip);
     },
   },
   'lose disk': {
-    says: ({ uid, point }) => `lose disk ${uid}${sayPoint(point)}`,
-    begins: (nemesis, action) => {
+    format: ({ uid, point }) => `lose disk ${uid}${formatCrashPoint(point)}`,
+    begin: (nemesis, action) => {
       if (nemesis.hasMembers) return loseDiskOfAny(nemesis.world, action.uid);
       if (nemesis.maySpare(action.uid)) nemesis.downAt(action).loseDisk(action.point, action.skip);
     },
   },
   'wipe disk': {
-    says: ({ uid }) => `start ${uid} with an empty disk, and later with its own again`,
-    begins: (nemesis, action) => nemesis.wipe(action),
+    format: ({ uid }) => `start ${uid} with an empty disk, and later with its own again`,
+    begin: (nemesis, action) => nemesis.wipe(action),
   },
   'fail save': {
-    says: ({ uid, step }) => `fail save ${uid} at ${step}`,
-    isUnseen: true,
-    begins: (nemesis, action) => nemesis.downAt(action).failNextSave(action.step),
+    format: ({ uid, step }) => `fail save ${uid} at ${step}`,
+    isUntraced: true,
+    begin: (nemesis, action) => nemesis.downAt(action).failNextSave(action.step),
   },
   'flip bit': {
-    says: ({ uid }) => `flip a bit at ${uid}`,
-    isUnseen: true,
-    begins: (nemesis, action) => {
+    format: ({ uid }) => `flip a bit at ${uid}`,
+    isUntraced: true,
+    begin: (nemesis, action) => {
       const machine = nemesis.downAt(action);
       machine.crash('now', false);
       machine.flipBit();
     },
   },
   forge: {
-    says: ({ from, to, type }) => `forge ${from}->${to} ${type}`,
-    isUnseen: true,
-    begins: ({ world }, { from, to, type }) => world.forge(type, from, to),
+    format: ({ from, to, type }) => `forge ${from}->${to} ${type}`,
+    isUntraced: true,
+    begin: ({ world }, { from, to, type }) => world.forge(type, from, to),
   },
   stop: {
-    says: ({ uid }) => `stop ${uid}`,
-    isUnseen: true,
-    begins: (nemesis, action) => nemesis.downAt(action).retire(),
+    format: ({ uid }) => `stop ${uid}`,
+    isUntraced: true,
+    begin: (nemesis, action) => nemesis.downAt(action).retire(),
   },
   pause: {
-    says: ({ uid }) => `pause ${uid}`,
-    isUnseen: true,
-    saysEnd: ({ uid }) => `resume ${uid}`,
-    begins: ({ world }, { uid }) => world.machine(uid).pause(),
-    ends: (nemesis, { uid }) => nemesis.resume(uid),
+    format: ({ uid }) => `pause ${uid}`,
+    isUntraced: true,
+    formatEnd: ({ uid }) => `resume ${uid}`,
+    begin: ({ world }, { uid }) => world.machine(uid).pause(),
+    end: (nemesis, { uid }) => nemesis.resume(uid),
   },
   sleep: {
-    says: ({ uid }) => `sleep ${uid}`,
-    isUnseen: true,
-    saysEnd: ({ uid }) => `wake ${uid}`,
-    begins: ({ world }, { uid }) => world.machine(uid).sleep(),
-    ends: ({ world }, { uid }) => world.machine(uid).wake(),
+    format: ({ uid }) => `sleep ${uid}`,
+    isUntraced: true,
+    formatEnd: ({ uid }) => `wake ${uid}`,
+    begin: ({ world }, { uid }) => world.machine(uid).sleep(),
+    end: ({ world }, { uid }) => world.machine(uid).wake(),
   },
   'set clock': {
-    says: ({ uid, byMs }) => `set clock ${uid} by ${Math.round(byMs)}`,
-    isUnseen: true,
-    begins: ({ world }, { uid, byMs }) => world.machine(uid).clock.setWallBy(byMs),
+    format: ({ uid, byMs }) => `set clock ${uid} by ${Math.round(byMs)}`,
+    isUntraced: true,
+    begin: ({ world }, { uid, byMs }) => world.machine(uid).clock.setWallBy(byMs),
   },
   transfer: {
-    says: ({ uid, to }) => `transfer ${uid} c1 to ${to}`,
-    begins: (nemesis, { uid, to }) => nemesis.transfer(uid, to),
+    format: ({ uid, to }) => `transfer ${uid} c1 to ${to}`,
+    begin: (nemesis, { uid, to }) => nemesis.transfer(uid, to),
   },
   change: {
-    says: ({ uid }) => `a client asks ${uid} for other members`,
-    begins: (nemesis, { uid, luck }) => nemesis.membersClients.ask(uid, luck),
+    format: ({ uid }) => `a client asks ${uid} for other members`,
+    begin: (nemesis, { uid, luck: seed }) => nemesis.membersClients.ask(uid, seed),
   },
   switch: {
-    says: () => 'all are killed, and the other layers run',
-    begins: (nemesis) => nemesis.switchTo(nemesis.cast.other),
-    ends: (nemesis) => nemesis.switchTo(nemesis.cast.own),
+    format: () => 'all are killed, and the other layers run',
+    begin: (nemesis) => nemesis.switchTo(nemesis.cast.other),
+    end: (nemesis) => nemesis.switchTo(nemesis.cast.own),
   },
-  cut: { says: ({ links }) => `cut ${sayLinks(links)}`, ...NETWORK_FAULT },
+  cut: { format: ({ links }) => `cut ${sayLinks(links)}`, ...NETWORK_FAULT },
   delay: {
-    says: ({ links, lateMs }) => `up to ${Math.round(lateMs)} ms late: ${sayLinks(links)}`,
+    format: ({ links, lateMs }) => `up to ${Math.round(lateMs)} ms late: ${sayLinks(links)}`,
     ...NETWORK_FAULT,
   },
-  weather: { says: ({ conditions }) => JSON.stringify(conditions), ...NETWORK_FAULT },
+  weather: { format: ({ conditions }) => JSON.stringify(conditions), ...NETWORK_FAULT },
   spoil: {
-    says: (action) => {
-      const from = action.asItLeads ? ', when it leads next' : '';
-      return `for good${from}: ${action.uid} is ${sayAffliction(action)}`;
+    format: (action) => {
+      const trigger = action.asItLeads ? ', when it leads next' : '';
+      return `for good${trigger}: ${action.uid} is ${formatPermanentFault(action)}`;
     },
-    begins: (nemesis, action) => {
+    begin: (nemesis, action) => {
       if (action.asItLeads) nemesis.doomed.set(action.uid, action);
       else nemesis.spoil(action.uid, action);
     },
@@ -152,24 +152,24 @@ function handlerOf(action: Action): Handler<Action> {
 
 /** Formats an action as a story command, or as a short description if there is no such command. */
 export function sayAction(action: Action): string {
-  return handlerOf(action).says(action);
+  return handlerOf(action).format(action);
 }
 
 /** Returns the timed story commands for an action that cannot be derived from trace events. */
 export function toldOf(action: Action): readonly { atMs: number; command: string }[] {
-  const { says, isUnseen, saysEnd } = handlerOf(action);
-  if (!isUnseen) return [];
-  const begins = { atMs: action.atMs, command: says(action) };
-  if (saysEnd === undefined || !('forMs' in action)) return [begins];
-  return [begins, { atMs: action.atMs + action.forMs, command: saysEnd(action) }];
+  const { format, isUntraced, formatEnd } = handlerOf(action);
+  if (!isUntraced) return [];
+  const start = { atMs: action.atMs, command: format(action) };
+  if (formatEnd === undefined || !('forMs' in action)) return [start];
+  return [start, { atMs: action.atMs + action.forMs, command: formatEnd(action) }];
 }
 
 /** Formats an action as one line for display, with its time and duration. */
 export function describeAction(action: Action): string {
-  const at = `${(action.atMs / 1_000).toFixed(3)} s`.padStart(9);
-  const lasts = 'forMs' in action ? ` for ${Math.round(action.forMs)} ms` : '';
-  const elsewhere = action.do === 'ask' && action.options.mayMove ? ', then others' : '';
-  return `${at}  ${sayAction(action)}${lasts}${elsewhere}`;
+  const time = `${(action.atMs / 1_000).toFixed(3)} s`.padStart(9);
+  const duration = 'forMs' in action ? ` for ${Math.round(action.forMs)} ms` : '';
+  const failover = action.do === 'ask' && action.options.mayMove ? ', then others' : '';
+  return `${time}  ${sayAction(action)}${duration}${failover}`;
 }
 
 /** The replica classes and the clients of a run. */
@@ -206,25 +206,25 @@ export class Nemesis {
   }
 
   do(action: Action): void {
-    const { begins, ends } = handlerOf(action);
-    begins(this, action);
-    if (ends === undefined || !('forMs' in action)) return;
-    this.world.later(action.forMs, () => ends(this, action));
+    const { begin, end } = handlerOf(action);
+    begin(this, action);
+    if (end === undefined || !('forMs' in action)) return;
+    this.world.later(action.forMs, () => end(this, action));
   }
 
   /** Reacts to an event: schedules restarts, and injects the faults that wait for this event. */
   observe(event: TraceEvent): void {
     const uid = event.server;
     const machine = this.world.machine(uid);
-    const doom = event.event === 'lead' ? this.doomed.get(uid) : undefined;
-    if (doom !== undefined) this.spoil(uid, doom);
+    const pendingFault = event.event === 'lead' ? this.doomed.get(uid) : undefined;
+    if (pendingFault !== undefined) this.spoil(uid, pendingFault);
     const hasInstalled = event.event === 'snapshot' && event.what === 'installed';
     if (hasInstalled && this.installing.delete(uid)) {
       this.world.later(0, () => machine.crash('now', false));
     }
     if (!['crash', 'fail', 'stop'].includes(event.event)) return;
-    const isGone = event.event === 'crash' && event.lost === 'disk' && this.hasMembers;
-    if (isGone) this.spoiled.set(uid, { how: 'down', point: 'now', skip: 0 });
+    const isLostForever = event.event === 'crash' && event.lost === 'disk' && this.hasMembers;
+    if (isLostForever) this.spoiled.set(uid, { how: 'down', point: 'now', skip: 0 });
     // Repair a corrupt disk by restoring the state that was saved last.
     if (event.event === 'fail') machine.disk.mend();
     if (event.event === 'stop' && machine.hasLeft) return;
@@ -261,8 +261,8 @@ export class Nemesis {
   #start(uid: Uid): void {
     this.world.wiped.get(uid)?.crash('now', false);
     this.world.wiped.delete(uid);
-    const how = this.spoiled.get(uid)?.how;
-    if (how !== 'down' && how !== 'paused') this.world.machine(uid).rejoin();
+    const faultType = this.spoiled.get(uid)?.how;
+    if (faultType !== 'down' && faultType !== 'paused') this.world.machine(uid).rejoin();
   }
 
   /** Tests whether a quorum can vote without this server. If not, lost votes never come back. */
@@ -296,33 +296,35 @@ export class Nemesis {
     this.world.ask('', uid, { type: 'transfer', requestId, to });
   }
 
-  spoil(uid: Uid, affliction: Affliction): void {
+  spoil(uid: Uid, fault: Affliction): void {
     this.doomed.delete(uid);
     const machine = this.world.machine(uid);
-    this.spoiled.set(uid, affliction);
-    if (affliction.how === 'down') machine.crash(affliction.point, false, affliction.skip);
-    if (affliction.how === 'paused') machine.pause();
-    if (affliction.how === 'slow disk') machine.saveMs = affliction.saveMs;
-    if (affliction.how === 'slow network') this.world.network.slowUids.add(uid);
+    this.spoiled.set(uid, fault);
+    if (fault.how === 'down') machine.crash(fault.point, false, fault.skip);
+    if (fault.how === 'paused') machine.pause();
+    if (fault.how === 'slow disk') machine.saveMs = fault.saveMs;
+    if (fault.how === 'slow network') this.world.network.slowUids.add(uid);
     this.#updateNetwork();
   }
 
   #updateNetwork(): void {
     const { network, uids } = this.world;
     const faults = [...this.#networkFaults];
-    const weather = faults.flatMap((fault) => (fault.do === 'weather' ? [fault.conditions] : []));
-    network.conditions = Object.assign({}, this.#schedule.climate, ...weather);
-    const spoiled = [...this.spoiled].flatMap(([uid, how]) => spoiledLinks(uid, how, uids));
+    const overrides = faults.flatMap((fault) => (fault.do === 'weather' ? [fault.conditions] : []));
+    network.conditions = Object.assign({}, this.#schedule.climate, ...overrides);
+    const permanentCuts = [...this.spoiled].flatMap(([uid, fault]) =>
+      connectionsCutBy(uid, fault, uids),
+    );
     network.cut([
       ...faults.flatMap((fault) => (fault.do === 'cut' ? fault.links : [])),
-      ...spoiled,
+      ...permanentCuts,
     ]);
     network.delay(faults.filter((fault) => fault.do === 'delay'));
   }
 
   /** Ends the faults: servers that are down start, and paused ones continue. */
   heal(): void {
-    for (const [uid, affliction] of this.doomed) this.spoil(uid, affliction);
+    for (const [uid, fault] of this.doomed) this.spoil(uid, fault);
     this.installing.clear();
     this.#networkFaults.clear();
     this.#updateNetwork();
@@ -330,9 +332,9 @@ export class Nemesis {
     const machines = [...this.world.machines.values()];
     for (const wiped of this.world.wiped.values()) wiped.crash('now', false);
     // Stop all servers with wrong flags, including paused ones, before correcting any flags.
-    const mistaken = machines.filter(({ replicaClass }) => replicaClass !== null);
-    for (const machine of mistaken) machine.crash('now', false);
-    for (const machine of mistaken) machine.replicaClass = null;
+    const misconfigured = machines.filter(({ replicaClass }) => replicaClass !== null);
+    for (const machine of misconfigured) machine.crash('now', false);
+    for (const machine of misconfigured) machine.replicaClass = null;
     for (const machine of machines) {
       if (this.spoiled.get(machine.uid)?.how === 'paused') continue;
       machine.calmDown();
@@ -343,58 +345,61 @@ export class Nemesis {
   }
 }
 
-function sayPoint(point: CrashPoint): string {
+function formatCrashPoint(point: CrashPoint): string {
   return point === 'now' ? '' : ` at ${point}`;
 }
 
-function sayAsking({ client, question, options }: Asking): string {
-  const asked = `${options.server} ${client}`;
-  if (question.type === 'request') return `request ${asked} ${question.value}`;
-  return `read ${asked}${question.isLocal ? ' locally' : ''}`;
+function formatOperation({ client, question, options }: Asking): string {
+  const target = `${options.server} ${client}`;
+  if (question.type === 'request') return `request ${target} ${question.value}`;
+  return `read ${target}${question.isLocal ? ' locally' : ''}`;
 }
 
 /** Formats connections as `A->BC`, or `A|BC` for both directions, or else lists them one by one. */
-export function sayLinks(links: Links): string {
-  const left = links.filter(([, to]) => to === links[0]?.[1]).map(([from]) => from);
-  const right = links.filter(([from]) => from === left[0]).map(([, to]) => to);
-  const isThere = (a: Uid, b: Uid) => left.includes(a) && right.includes(b);
+export function sayLinks(connections: Connections): string {
+  const left = connections.filter(([, to]) => to === connections[0]?.[1]).map(([from]) => from);
+  const right = connections.filter(([from]) => from === left[0]).map(([, to]) => to);
+  const isLeftToRight = (a: Uid, b: Uid) => left.includes(a) && right.includes(b);
   const count = left.length * right.length;
-  if (links.length === count && links.every(([a, b]) => isThere(a, b))) {
+  if (connections.length === count && connections.every(([a, b]) => isLeftToRight(a, b))) {
     return `${left.join('')}->${right.join('')}`;
   }
-  if (links.length === 2 * count && links.every(([a, b]) => isThere(a, b) || isThere(b, a))) {
+  if (
+    connections.length === 2 * count &&
+    connections.every(([a, b]) => isLeftToRight(a, b) || isLeftToRight(b, a))
+  ) {
     return `${left.join('')}|${right.join('')}`;
   }
-  return links.map(([from, to]) => `${from}->${to}`).join(' ');
+  return connections.map(([from, to]) => `${from}->${to}`).join(' ');
 }
 
-function sayAffliction(affliction: Affliction): string {
-  switch (affliction.how) {
+function formatPermanentFault(fault: Affliction): string {
+  switch (fault.how) {
     case 'heard by one':
-      return `heard by ${affliction.by} only, and hears nobody`;
+      return `heard by ${fault.by} only, and hears nobody`;
     case 'slow disk':
-      return `so slow that a save takes ${Math.round(affliction.saveMs)} ms`;
+      return `so slow that a save takes ${Math.round(fault.saveMs)} ms`;
     case 'slow network':
       return 'far away, 100 to 400 ms';
     default:
-      return affliction.how;
+      return fault.how;
   }
 }
 
 /** Returns the connections that a server's permanent fault cuts. */
-function spoiledLinks(uid: Uid, affliction: Affliction, uids: readonly Uid[]): Links {
+function connectionsCutBy(uid: Uid, fault: Affliction, uids: readonly Uid[]): Connections {
   const others = uids.filter((other) => other !== uid);
-  const away = others.map((other) => [uid, other] as const);
-  const here = others.map((other) => [other, uid] as const);
-  switch (affliction.how) {
+  const outbound = others.map((other) => [uid, other] as const);
+  const inbound = others.map((other) => [other, uid] as const);
+  switch (fault.how) {
     case 'cut off':
-      return [...away, ...here];
+      return [...outbound, ...inbound];
     case 'deaf':
-      return here;
+      return inbound;
     case 'mute':
-      return away;
+      return outbound;
     case 'heard by one':
-      return [...here, ...away.filter(([, other]) => other !== affliction.by)];
+      return [...inbound, ...outbound.filter(([, other]) => other !== fault.by)];
     default:
       return [];
   }

@@ -19,7 +19,7 @@ export interface Workload {
 const TIMEOUT_MS = 3_600_000;
 /** The shares of a mixed workload. The other operations are writes. */
 const [READ_SHARE, LIST_SHARE, LOCK_SHARE] = [0.1, 0.05, 0.05];
-const LOCK_NAMES = 20;
+const LOCK_COUNT = 20;
 const LOCK_MS = 1_000;
 
 /** Sends operations to random servers through real `ClientSession`s, which retry and fail over. */
@@ -31,80 +31,80 @@ export class Load {
   readonly #world: World;
   readonly #workload: Workload;
   readonly #random: Random;
-  readonly #failed: (why: string) => void;
-  readonly #idle: ClientSession[];
+  readonly #onFailure: (why: string) => void;
+  readonly #idleSessions: ClientSession[];
   /** The numbers of the operations in flight, oldest first. */
   readonly #inFlight = new Set<number>();
-  #offered = 0;
-  #started = 0;
+  #offeredCount = 0;
+  #startedCount = 0;
 
-  /** `failed` is called if an operation ends without an answer. */
-  constructor(world: World, workload: Workload, failed: (why: string) => void) {
+  /** `onFailure` is called if an operation ends without an answer. */
+  constructor(world: World, workload: Workload, onFailure: (why: string) => void) {
     this.#world = world;
     this.#workload = workload;
     this.#random = new Random(world.seed, 'load');
-    this.#failed = failed;
-    this.#idle = Array.from({ length: workload.clients }, (_, index) =>
+    this.#onFailure = onFailure;
+    this.#idleSessions = Array.from({ length: workload.clients }, (_, index) =>
       sessionIn(world, (index + 1).toString(16)),
     );
   }
 
   /** The number of operations so far. */
   get offered(): number {
-    return this.#offered;
+    return this.#offeredCount;
   }
 
   /** The number of operations without an answer, including those that wait for a client. */
   get backlog(): number {
-    return this.#offered - this.answered;
+    return this.#offeredCount - this.answered;
   }
 
   /** Whether an operation from among the first `count` still has no answer. */
   isWaitingFor(count: number): boolean {
-    const [oldest = this.#started] = this.#inFlight;
+    const [oldest = this.#startedCount] = this.#inFlight;
     return oldest < count;
   }
 
   /** Adds operations. Each starts as soon as a client is idle. */
   offer(count: number): void {
-    this.#offered += count;
-    while (this.#started < this.#offered) {
-      const session = this.#idle.pop();
+    this.#offeredCount += count;
+    while (this.#startedCount < this.#offeredCount) {
+      const session = this.#idleSessions.pop();
       if (session === undefined) return;
       this.#start(session);
     }
   }
 
   #start(session: ClientSession): void {
-    const number = this.#started;
-    this.#started += 1;
+    const number = this.#startedCount;
+    this.#startedCount += 1;
     this.#inFlight.add(number);
-    const inquiry = this.#drawInquiry(number);
+    const inquiry = this.#generateOperation(number);
     const server = this.#random.pick(this.#world.uids);
     // Servers remember more clients than the pool has, so no request can look too old.
     const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true, reached: 1 };
     session.inquire(inquiry, options, (outcome) => {
-      if (outcome.outcome !== 'answered') return this.#failed(outcome.lastWord);
+      if (outcome.outcome !== 'answered') return this.#onFailure(outcome.lastWord);
       this.#inFlight.delete(number);
       this.answered += 1;
       if (inquiry.type === 'request') this.latestConfirmed = Math.max(this.latestConfirmed, number);
-      this.#idle.push(session);
+      this.#idleSessions.push(session);
       this.offer(0);
     });
   }
 
-  #drawInquiry(number: number): Inquiry {
+  #generateOperation(number: number): Inquiry {
     const { keys, isMixed } = this.#workload;
     const random = this.#random;
-    const isDrawn = (share: number) => isMixed && random.chance(share);
+    const isPicked = (share: number) => isMixed && random.chance(share);
     if (keys === null) {
-      if (isDrawn(READ_SHARE)) return { type: 'read', isLocal: false };
+      if (isPicked(READ_SHARE)) return { type: 'read', isLocal: false };
       return { type: 'request', value: `v${number}` };
     }
     const key = `k${random.below(keys)}`;
-    if (isDrawn(READ_SHARE)) return { type: 'query', query: `get ${key}`, isLocal: false };
-    if (isDrawn(LIST_SHARE)) return { type: 'query', query: 'size', isLocal: false };
-    if (!isDrawn(LOCK_SHARE)) return { type: 'request', value: `set ${key} v${number}` };
-    return { type: 'request', value: `lock l${random.below(LOCK_NAMES)} c${number} ${LOCK_MS}` };
+    if (isPicked(READ_SHARE)) return { type: 'query', query: `get ${key}`, isLocal: false };
+    if (isPicked(LIST_SHARE)) return { type: 'query', query: 'size', isLocal: false };
+    if (!isPicked(LOCK_SHARE)) return { type: 'request', value: `set ${key} v${number}` };
+    return { type: 'request', value: `lock l${random.below(LOCK_COUNT)} c${number} ${LOCK_MS}` };
   }
 }

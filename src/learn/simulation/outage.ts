@@ -68,7 +68,7 @@ const WARM_UP_MS = 2_000;
 const MEASURE_MS = 8_000;
 const HALF_LOAD_MS = 5_000;
 /** As many clients as in the benchmarks, and fewer than a chain remembers. */
-const CLIENTS = 64;
+const CLIENT_COUNT = 64;
 
 /** Draws the outage run of a seed. */
 export function drawOutage(kind: Kind, seed: number, servers: number): Outage {
@@ -80,7 +80,7 @@ export function drawOutage(kind: Kind, seed: number, servers: number): Outage {
     uids: [...'ABCDEFGHI'].slice(0, servers),
     saveMs: 20 + random.below(31),
     workload: {
-      clients: CLIENTS,
+      clients: CLIENT_COUNT,
       keys: isDatabase ? keys : null,
       isMixed: random.chance(0.5),
     },
@@ -90,7 +90,7 @@ export function drawOutage(kind: Kind, seed: number, servers: number): Outage {
 }
 
 /** Returns the replica that a real server of this kind runs. */
-function realReplicaOf(kind: Kind): ReplicaClass {
+function productionReplicaClass(kind: Kind): ReplicaClass {
   const { store = false, leases = false, members = false } = kind;
   const { leaderless: isLeaderless = false, thrifty: isThrifty = false } = kind;
   return (
@@ -104,9 +104,9 @@ function realReplicaOf(kind: Kind): ReplicaClass {
 export function runOutage(
   outage: Outage,
   kind: Kind,
-  replicaClass: ReplicaClass = realReplicaOf(kind),
+  replicaClass: ReplicaClass = productionReplicaClass(kind),
 ): Recovery | Failure {
-  return new OutageRun(outage, kind, replicaClass).toTheEnd();
+  return new OutageRun(outage, kind, replicaClass).run();
 }
 
 class OutageRun {
@@ -119,7 +119,7 @@ class OutageRun {
   constructor(outage: Outage, kind: Kind, replicaClass: ReplicaClass) {
     const { uids, seed, workload } = outage;
     const invariants = new Invariants(uids, uids);
-    const violated = (invariant: number, why: string) =>
+    const onViolation = (invariant: number, why: string) =>
       this.#fail(`${headlineOf(invariant)}: ${why}`);
     this.#outage = outage;
     this.#resumeWithinMs = RESUME_WITHIN_MS + (kind.leases === true ? LEASE_WINDOW_MS : 0);
@@ -130,14 +130,14 @@ class OutageRun {
       hasJournals: kind.journal === true,
       trace: (event) => {
         const violation = invariants.observe(event);
-        if (violation !== null) violated(violation.invariant, violation.why);
+        if (violation !== null) onViolation(violation.invariant, violation.why);
       },
-      wrong: violated,
+      wrong: onViolation,
     });
     this.#load = new Load(this.#world, workload, (why) => this.#fail(`a client failed: ${why}`));
   }
 
-  toTheEnd(): Recovery | Failure {
+  run(): Recovery | Failure {
     const load = this.#load;
     for (const machine of this.#world.machines.values()) {
       machine.saveMs = this.#outage.saveMs;
@@ -151,18 +151,19 @@ class OutageRun {
     this.#runFor(HALF_LOAD_MS, () => {
       normalBacklog = Math.max(normalBacklog, load.backlog);
     });
-    const beforeOutage = load.offered;
-    this.#interrupt();
-    const beforeReturn = load.offered;
+    const offeredBeforeOutage = load.offered;
+    this.#runOutagePhase();
+    const offeredBeforeRecovery = load.offered;
 
     // An earlier write may have been chosen before the outage, so its answer would prove nothing.
-    const hasResumed = () => load.latestConfirmed >= beforeOutage;
+    const hasResumed = () => load.latestConfirmed >= offeredBeforeOutage;
     const resumedMs = this.#expect('no write was confirmed', this.#resumeWithinMs, hasResumed);
-    const isDrained = () => load.backlog <= normalBacklog && !load.isWaitingFor(beforeReturn);
+    const isDrained = () =>
+      load.backlog <= normalBacklog && !load.isWaitingFor(offeredBeforeRecovery);
     const withinMs = DRAIN_FACTOR * (this.#outage.lastsMs + this.#resumeWithinMs);
-    const moreMs = this.#expect('the backlog was not cleared', withinMs, isDrained);
+    const drainMs = this.#expect('the backlog was not cleared', withinMs, isDrained);
     if (this.#failure !== null) return { failure: this.#failure };
-    return { capacity, resumedMs, drainedMs: resumedMs + moreMs };
+    return { capacity, resumedMs, drainedMs: resumedMs + drainMs };
   }
 
   /** Keeps all clients busy, and returns their answers per second. Leaves the cluster idle. */
@@ -192,31 +193,33 @@ class OutageRun {
   }
 
   /** Runs from the beginning of the outage to its end. */
-  #interrupt(): void {
+  #runOutagePhase(): void {
     const { seed, uids, cause, lastsMs } = this.#outage;
     const world = this.#world;
     const first = new Random(seed, 'survivors').below(uids.length);
     const rotated = [...uids.slice(first), ...uids.slice(0, first)];
-    const minority = cause === 'no network' ? 0 : Math.floor((uids.length - 1) / 2);
-    const lost = rotated.slice(minority);
+    const minoritySize = cause === 'no network' ? 0 : Math.floor((uids.length - 1) / 2);
+    const lostUids = rotated.slice(minoritySize);
     if (cause === 'a majority down') {
-      for (const uid of lost) world.machine(uid).crash('now', false);
+      for (const uid of lostUids) world.machine(uid).crash('now', false);
     } else {
-      const links = uids.flatMap((from) => uids.map((to) => [from, to] as const));
-      world.network.cut(links.filter((link) => link.some((uid) => lost.includes(uid))));
+      const connections = uids.flatMap((from) => uids.map((to) => [from, to] as const));
+      world.network.cut(
+        connections.filter((connection) => connection.some((uid) => lostUids.includes(uid))),
+      );
     }
     this.#runFor(lastsMs);
     world.network.cut([]);
-    for (const uid of lost) world.machine(uid).start();
+    for (const uid of lostUids) world.machine(uid).start();
   }
 
   /** Runs until `isMet`, and returns how long that took. Fails if it takes too long. */
-  #expect(otherwise: string, withinMs: number, isMet: () => boolean): number {
+  #expect(failureText: string, withinMs: number, isMet: () => boolean): number {
     const world = this.#world;
     const sinceMs = world.nowMs;
     while (this.#failure === null && !isMet()) {
       if (world.step(sinceMs + withinMs)) continue;
-      this.#fail(`${otherwise} within ${withinMs / 1_000} s (backlog: ${this.#load.backlog})`);
+      this.#fail(`${failureText} within ${withinMs / 1_000} s (backlog: ${this.#load.backlog})`);
     }
     return world.nowMs - sinceMs;
   }

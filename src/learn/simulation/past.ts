@@ -66,23 +66,24 @@ export class Past {
   }
 
   server(uid: Uid): Known {
-    const known = this.#servers.get(uid) ?? { ...NEW_SERVER };
-    this.#servers.set(uid, known);
-    return known;
+    const record = this.#servers.get(uid) ?? { ...NEW_SERVER };
+    this.#servers.set(uid, record);
+    return record;
   }
 
   instance(instanceNumber: number): InstanceRecord {
-    const known = this.#instances.get(instanceNumber) ?? {
+    const record = this.#instances.get(instanceNumber) ?? {
       ...{ preparers: new Set(), accepters: new Map(), values: new Set() },
       ...{ isLearned: false, isChosen: false },
     };
-    this.#instances.set(instanceNumber, known);
-    return known;
+    this.#instances.set(instanceNumber, record);
+    return record;
   }
 
   /** Counts the running servers other than this one. */
-  othersRunning(me: Known): number {
-    return [...this.#servers.values()].filter((one) => one.isRunning && one !== me).length;
+  othersRunning(record: Known): number {
+    return [...this.#servers.values()].filter((other) => other.isRunning && other !== record)
+      .length;
   }
 
   /** Tests whether this prepare brings the number of proposers in its instance to `servers`. */
@@ -106,104 +107,105 @@ export class Past {
    * silence was long enough to show that the master was suspended.
    */
   wakesTooLate({ at, server }: TraceEvent): boolean {
-    const me = this.server(server);
-    const { reignsUntil, lastEventAt } = me;
+    const record = this.server(server);
+    const { reignsUntil, lastEventAt } = record;
     if (reignsUntil === 0 || at <= reignsUntil || lastEventAt > reignsUntil) return false;
-    if (at > reignsUntil + 500) me.reignsUntil = 0;
+    if (at > reignsUntil + 500) record.reignsUntil = 0;
     // A running master emits events several times a second, or at the end of its lease.
     return at - lastEventAt > 6_000;
   }
 
-  learn(event: TraceEvent, me: Known): void {
-    me.lastEventAt = event.at;
+  learn(event: TraceEvent, record: Known): void {
+    record.lastEventAt = event.at;
     switch (event.event) {
       case 'send':
-        me.seq = event.seq;
+        record.seq = event.seq;
         if (event.message.type !== 'prepare') return;
         this.instance(event.message.instanceNumber).preparers.add(event.server);
         return;
       case 'receive':
-        return this.#receive(event, me);
+        return this.#onReceive(event, record);
       case 'reply': {
         const isRead = 'isCurrent' in event.message && event.message.isCurrent;
-        if (isRead && event.turn !== me.askedIn) me.answeredReadIn = event.turn;
+        if (isRead && event.turn !== record.askedIn) record.answeredReadIn = event.turn;
         return;
       }
       case 'accept':
-        return this.#accept(event);
+        return this.#onAccept(event);
       case 'lead':
-        me.leads = event.proposalId;
+        record.leads = event.proposalId;
         return;
       case 'chosen':
         this.instance(event.instanceNumber).isLearned = true;
         return;
       case 'advance':
-        return this.#advance(event, me);
+        return this.#onAdvance(event, record);
       case 'start':
-        me.seqAtStart = me.seq;
-        me.instanceNumber = event.state.instanceNumber;
-        me.hasLeases = event.layers.includes('MasterLeases');
-        me.isRunning = me.hasRun = true;
-        me.waiting = 0;
+        record.seqAtStart = record.seq;
+        record.instanceNumber = event.state.instanceNumber;
+        record.hasLeases = event.layers.includes('MasterLeases');
+        record.isRunning = record.hasRun = true;
+        record.waiting = 0;
         return;
       case 'stop':
       case 'crash':
       case 'fail':
-        Object.assign(me, { isRunning: false, leads: null, reignsUntil: 0 });
-        if (event.event === 'crash' && event.lost === 'disk') me.hasLostDisk = true;
+        Object.assign(record, { isRunning: false, leads: null, reignsUntil: 0 });
+        if (event.event === 'crash' && event.lost === 'disk') record.hasLostDisk = true;
         return;
       case 'rejoin':
-        if (event.what === 'voting') me.hasLostDisk = false;
+        if (event.what === 'voting') record.hasLostDisk = false;
         return;
       case 'lease':
-        return this.#lease(event, me);
+        return this.#onLease(event, record);
       case 'update':
-        me.waiting = event.waiting;
+        record.waiting = event.waiting;
         return;
       case 'snapshot':
-        if (event.what === 'taken') me.hasTaken = true;
-        if (event.what === 'reading') me.isReading = true;
-        if (event.what === 'installed') Object.assign(me, { isReading: false, hasJumped: true });
+        if (event.what === 'taken') record.hasTaken = true;
+        if (event.what === 'reading') record.isReading = true;
+        if (event.what === 'installed')
+          Object.assign(record, { isReading: false, hasJumped: true });
         if (event.what !== 'restored') return;
-        Object.assign(me, { isReading: false, hasJumped: false, hasReadLinks: false });
+        Object.assign(record, { isReading: false, hasJumped: false, hasReadLinks: false });
     }
   }
 
-  #receive({ from, turn, message }: EventOf<'receive'>, me: Known): void {
-    if (message.type === 'links') me.hasReadLinks = true;
+  #onReceive({ from, turn, message }: EventOf<'receive'>, record: Known): void {
+    if (message.type === 'links') record.hasReadLinks = true;
     if (from !== null) return;
-    me.askedIn = turn;
+    record.askedIn = turn;
     if (message.type !== 'request' || this.#firstMasters.has(message.requestId)) return;
     this.#firstMasters.set(message.requestId, this.lastMaster);
   }
 
-  #accept({ instanceNumber, proposalId, value, server }: EventOf<'accept'>): void {
+  #onAccept({ instanceNumber, proposalId, value, server }: EventOf<'accept'>): void {
     const instance = this.instance(instanceNumber);
     const id = `${proposalId.number}${proposalId.uid}`;
-    const accepters = instance.accepters.get(id) ?? new Set();
-    instance.accepters.set(id, accepters.add(server));
+    const acceptors = instance.accepters.get(id) ?? new Set();
+    instance.accepters.set(id, acceptors.add(server));
     instance.values.add(value.id);
-    if (accepters.size >= this.quorum) instance.isChosen = true;
+    if (acceptors.size >= this.quorum) instance.isChosen = true;
   }
 
-  #advance(event: EventOf<'advance'>, me: Known): void {
+  #onAdvance(event: EventOf<'advance'>, record: Known): void {
     const { instanceNumber, link } = event;
-    const before = this.#chains.get(me.instanceNumber) ?? EMPTY_CHAIN;
+    const before = this.#chains.get(record.instanceNumber) ?? EMPTY_CHAIN;
     const chain = this.#chains.get(instanceNumber) ?? chainAfter(before, event);
     this.#chains.set(instanceNumber, chain);
-    me.instanceNumber = instanceNumber;
-    me.leads = null;
+    record.instanceNumber = instanceNumber;
+    record.leads = null;
     this.closedUpTo = Math.max(this.closedUpTo, instanceNumber - 1);
     const effects = link === null ? [] : effectsOf(link, instanceNumber - 1, before);
-    for (const one of effects) if ('request' in one) this.effects.add(one.update);
+    for (const effect of effects) if ('request' in effect) this.effects.add(effect.update);
   }
 
-  #lease({ at, what, holder, server, lastsMs }: EventOf<'lease'>, me: Known): void {
+  #onLease({ at, what, holder, server, lastsMs }: EventOf<'lease'>, record: Known): void {
     if (what === 'ours') {
       this.lastMaster = server;
-      me.reignsUntil = at + lastsMs;
+      record.reignsUntil = at + lastsMs;
     } else if (what !== 'wanted' && what !== 'handing back' && holder !== server) {
-      me.reignsUntil = 0;
+      record.reignsUntil = 0;
     }
   }
 }

@@ -12,8 +12,8 @@ export class Random {
   #counter = 1;
 
   /** Creates the stream that these seeds and names identify. */
-  constructor(...words: readonly (string | number)[]) {
-    const text = words.join('/');
+  constructor(...keyParts: readonly (string | number)[]) {
+    const text = keyParts.join('/');
     this.#a = hashText(text, 1);
     this.#b = hashText(text, 2);
     this.#c = hashText(text, 3);

@@ -29,29 +29,29 @@ import { FEW_CLIENTS } from './replicas.ts';
 export type Asked = Extract<Inquiry, { type: 'request' | 'read' }>;
 
 /** Keys that are only set and read, keys that hold texts, and keys that hold numbers. */
-const REGISTERS = ['r0', 'r1', 'r2'] as const;
-const TEXTS = ['s0', 's1'] as const;
-const NUMBERS = ['n0', 'n1'] as const;
-/** Locks, held so briefly that many expire during a run. Only their holders set `FENCED`. */
-const LOCKS = ['l0', 'l1'] as const;
-const [SHORTEST_MS, WITHIN_MS] = [300, 12_000];
-const FENCED = 'w0';
+const REGISTER_KEYS = ['r0', 'r1', 'r2'] as const;
+const TEXT_KEYS = ['s0', 's1'] as const;
+const NUMBER_KEYS = ['n0', 'n1'] as const;
+/** Locks, held so briefly that many expire during a run. Only their holders set `FENCED_KEY`. */
+const LOCK_NAMES = ['l0', 'l1'] as const;
+const [MIN_LOCK_MS, LOCK_RANGE_MS] = [300, 12_000];
+const FENCED_KEY = 'w0';
 /** Keys for writes that are conditional on a version. No model here checks them. */
-const VERSIONED = ['v0', 'v1'] as const;
-const KEYS = [...REGISTERS, ...TEXTS, ...NUMBERS];
+const VERSIONED_KEYS = ['v0', 'v1'] as const;
+const KEYS = [...REGISTER_KEYS, ...TEXT_KEYS, ...NUMBER_KEYS];
 
 /** Returns the store command for a fire-and-forget value of a schedule. */
 export function commandOf(value: string): string {
   const hash = hashText(value) >>> 0;
-  if (hash % 4 > 0) return `set ${REGISTERS[hash % 3]} ${spelled(value)}`;
+  if (hash % 4 > 0) return `set ${REGISTER_KEYS[hash % 3]} ${spelled(value)}`;
   if (hash % 8 > 0) {
-    return `set ${pick(VERSIONED, hash)} ${JSON.stringify(`${value} é`)} if ${conditionOf(hash)}`;
+    return `set ${pick(VERSIONED_KEYS, hash)} ${JSON.stringify(`${value} é`)} if ${pickCondition(hash)}`;
   }
-  return `set "${pick(TEXTS, hash)}" ${JSON.stringify(`${value} é`)}`;
+  return `set "${pick(TEXT_KEYS, hash)}" ${JSON.stringify(`${value} é`)}`;
 }
 
 /** Picks a version condition, so that some writes succeed and some fail. */
-function conditionOf(hash: number): string {
+function pickCondition(hash: number): string {
   return ['any', 'none', '1,2,3,4,5,6,7,8,9'][hash % 3] ?? 'any';
 }
 
@@ -61,47 +61,51 @@ const OPERATIONS_PER_KEY = 60;
 /** A generator of store operations, which builds on the answers that clients have received. */
 export class StoreQuestions {
   /** The last value that any client saw for each key. */
-  readonly #known = new Map<string, string>();
+  readonly #lastSeenValues = new Map<string, string>();
   /** All tokens that clients have seen for each lock. */
   readonly #tokens = new Map<string, number[]>();
-  #asked = 0;
+  #operationCount = 0;
 
   /**
    * Translates a schedule's operation into a store command or query. `seed` picks the key and, if
-   * `mayAskQuorum`, whether a read is a quorum read. With an `owner` the operation may concern a
+   * `hasQuorumReads`, whether a read is a quorum read. With an `owner` the operation may concern a
    * lock; the caller must then also record the servers' lock expiry commands in the history.
    */
   inquiry(
-    question: Asked,
+    operation: Asked,
     seed: string,
-    mayAskQuorum: boolean,
+    hasQuorumReads: boolean,
     owner: string | null = null,
   ): Inquiry {
-    this.#asked += 1;
+    this.#operationCount += 1;
     const hash = hashText(seed) >>> 0;
-    if (question.type === 'request') {
-      const isOfLock = owner !== null && (hash % 10 === 7 || hash % 10 === 8);
-      const { value } = question;
-      const command = isOfLock ? this.#lockCommand(owner, value) : this.#command(value, hash);
+    if (operation.type === 'request') {
+      const isLockOperation = owner !== null && (hash % 10 === 7 || hash % 10 === 8);
+      const { value } = operation;
+      const command = isLockOperation
+        ? this.#lockCommand(owner, value)
+        : this.#command(value, hash);
       return { type: 'request', value: command };
     }
-    const { isLocal } = question;
-    const isOfLock = owner !== null && hash % 5 === 0;
-    const query = isOfLock ? `lock ${this.#pick(LOCKS, hash)}` : `get ${this.#pick(KEYS, hash)}`;
-    if (mayAskQuorum && !isLocal && hash % 2 === 0) return { type: 'quorum_query', query };
+    const { isLocal } = operation;
+    const isLockOperation = owner !== null && hash % 5 === 0;
+    const query = isLockOperation
+      ? `lock ${this.#pickKey(LOCK_NAMES, hash)}`
+      : `get ${this.#pickKey(KEYS, hash)}`;
+    if (hasQuorumReads && !isLocal && hash % 2 === 0) return { type: 'quorum_query', query };
     return { type: 'query', query, isLocal };
   }
 
   /** Records the answer to an operation. */
   told({ line, answer }: StoreOperation): void {
-    const ofLock = askedOfLock(line);
-    if (ofLock !== null) return this.#toldOfLock(ofLock.name, answer ?? '');
+    const lockOperation = askedOfLock(line);
+    if (lockOperation !== null) return this.#recordToken(lockOperation.name, answer ?? '');
     const [verb, key = '', ...values] = wordsOf(line) ?? [];
-    if (verb === 'get' || verb === 'add') this.#known.set(key, answer ?? '');
-    else if (answer?.startsWith('ok') === true) this.#known.set(key, values.at(-1) ?? '');
+    if (verb === 'get' || verb === 'add') this.#lastSeenValues.set(key, answer ?? '');
+    else if (answer?.startsWith('ok') === true) this.#lastSeenValues.set(key, values.at(-1) ?? '');
   }
 
-  #toldOfLock(name: string, answer: string): void {
+  #recordToken(name: string, answer: string): void {
     const token = tokenIn(answer) ?? holderIn(answer)?.token;
     if (token === undefined) return;
     const tokens = this.#tokens.get(name) ?? [];
@@ -110,11 +114,11 @@ export class StoreQuestions {
 
   /** Returns a command that acquires a lock, or that uses its latest token or a stale one. */
   #lockCommand(owner: string, value: string): string {
-    const hash = hashText(`${owner} ${this.#asked} lock`) >>> 0;
-    const name = this.#pick(LOCKS, hash);
+    const hash = hashText(`${owner} ${this.#operationCount} lock`) >>> 0;
+    const name = this.#pickKey(LOCK_NAMES, hash);
     const tokens = this.#tokens.get(name) ?? [];
     const token = tokens.at(hash % 64 < 48 ? -1 : 0);
-    const forMs = SHORTEST_MS + (hash % WITHIN_MS);
+    const forMs = MIN_LOCK_MS + (hash % LOCK_RANGE_MS);
     if (token === undefined) return `lock ${name} ${owner} ${forMs}`;
     switch (Math.floor(hash / 64) % 6) {
       case 0:
@@ -122,37 +126,37 @@ export class StoreQuestions {
       case 1:
         return `unlock ${name} ${token}`;
       case 2:
-        return `set ${FENCED} ${spelled(value)} if-token ${name} ${token}`;
+        return `set ${FENCED_KEY} ${spelled(value)} if-token ${name} ${token}`;
       default:
         return `lock ${name} ${owner} ${forMs}`;
     }
   }
 
   #command(value: string, hash: number): string {
-    const [text, number] = [this.#pick(TEXTS, hash), this.#pick(NUMBERS, hash)];
-    const held = (key: string) => spelled(this.#known.get(key) ?? value);
+    const [textKey, numberKey] = [this.#pickKey(TEXT_KEYS, hash), this.#pickKey(NUMBER_KEYS, hash)];
+    const lastSeen = (key: string) => spelled(this.#lastSeenValues.get(key) ?? value);
     switch (hash % 10) {
       case 0:
       case 1:
-        return `add ${number} ${hash % 1_000}`;
+        return `add ${numberKey} ${hash % 1_000}`;
       case 2:
       case 3:
-        return `swap ${text} ${held(text)} ${spelled(value)}`;
+        return `swap ${textKey} ${lastSeen(textKey)} ${spelled(value)}`;
       case 4:
-        return `swap ${number} ${held(number)} ${hash}`;
+        return `swap ${numberKey} ${lastSeen(numberKey)} ${hash}`;
       case 5:
-        return `delete ${hash % 16 < 8 ? text : number}`;
+        return `delete ${hash % 16 < 8 ? textKey : numberKey}`;
       case 6:
-        return `set ${text} ${spelled(value)}`;
+        return `set ${textKey} ${spelled(value)}`;
       default:
         return commandOf(value);
     }
   }
 
-  #pick(keys: readonly string[], hash: number): string {
+  #pickKey(keys: readonly string[], hash: number): string {
     const key = pick(keys, hash);
-    const generation = Math.floor(this.#asked / OPERATIONS_PER_KEY);
-    const isRegister = REGISTERS.some((register) => register === key);
+    const generation = Math.floor(this.#operationCount / OPERATIONS_PER_KEY);
+    const isRegister = REGISTER_KEYS.some((register) => register === key);
     return isRegister || generation === 0 ? key : `${key}.${generation}`;
   }
 }
@@ -165,7 +169,7 @@ function pick(keys: readonly string[], hash: number): string {
 /** The reference model of a store, computed from the chosen links. */
 export class StoreTruth {
   readonly #machine = new KeyValue();
-  readonly #requests = new Answers(FEW_CLIENTS);
+  readonly #clientTable = new Answers(FEW_CLIENTS);
   readonly #answers = new Map<RequestId, string>();
   /** The state before each instance, as a snapshot of the machine. */
   readonly #states = new Map<number, readonly unknown[]>();
@@ -178,18 +182,18 @@ export class StoreTruth {
     if (!this.#states.has(1)) this.#states.set(1, [...this.#machine.snapshot()]);
     const effects = singlesOf(link)
       .filter(isUpdate)
-      .filter((one) => this.#execute(one, instanceNumber));
+      .filter((command) => this.#execute(command, instanceNumber));
     this.#states.set(instanceNumber + 1, [...this.#machine.snapshot()]);
     return effects;
   }
 
   /** Applies one command unless it is a duplicate. Returns whether it took effect. */
   #execute(link: UpdateLink | RequestedLink, instanceNumber: number): boolean {
-    if ('request' in link && this.#requests.standingOf(link.request) !== 'new') return false;
+    if ('request' in link && this.#clientTable.standingOf(link.request) !== 'new') return false;
     const answer = this.#machine.apply(link.update, instanceNumber);
     if (!('request' in link)) return true;
     this.#answers.set(link.request, answer);
-    this.#requests.remember(link.request, instanceNumber, answer);
+    this.#clientTable.remember(link.request, instanceNumber, answer);
     return true;
   }
 

@@ -17,18 +17,18 @@ import type { World } from './world.ts';
  * still waiting to become a member has heard no one yet, and learns the id with its first datagram.
  */
 export function isKnownToAll({ machines, founders }: World, uid: Uid): boolean {
-  const knows = ({ uid: other, storageIds }: Machine) => {
+  const hasRecordedId = ({ uid: other, storageIds }: Machine) => {
     const recorded = Object.keys(storageIds?.peers ?? {});
     const isOutside = !founders.includes(other) && recorded.length === 0;
     return other === uid || isOutside || recorded.includes(uid);
   };
-  return founders.includes(uid) && [...machines.values()].every(knows);
+  return founders.includes(uid) && [...machines.values()].every(hasRecordedId);
 }
 
 /** Creates a machine with an empty disk for server `uid`. The caller starts it. */
 export function createWipedMachine(world: World, uid: Uid): Machine {
   const { founders, replicaClass, skippedSaveSteps, hasJournals } = world;
-  const surroundings: Surroundings = {
+  const host: Surroundings = {
     seed: `${world.seed}/wiped at ${world.nowMs}`,
     founders,
     replicaClass,
@@ -38,19 +38,19 @@ export function createWipedMachine(world: World, uid: Uid): Machine {
       return world.nowMs;
     },
     trace: () => {},
-    later: (delayMs, act) => world.later(delayMs, act),
+    later: (delayMs, action) => world.later(delayMs, action),
     carry(datagram) {
       for (const delayMs of world.network.delays(datagram)) {
         world.later(delayMs, () => world.listenerAt(datagram.to).receive(datagram));
       }
     },
     carryToClient: (to, answer) => world.carryToClient(to, answer),
-    carryRefusal: (refused, claim) => world.carryRefusal(refused, claim),
+    carryRefusal: (rejected, claim) => world.carryRefusal(rejected, claim),
     beforeSend: () => {},
     afterTurn: () => {},
     failed(_uid, error) {
       if (!(error instanceof WrongStorageError)) world.failed(uid, error);
     },
   };
-  return new Machine(surroundings, uid, new MachineClock(1));
+  return new Machine(host, uid, new MachineClock(1));
 }

@@ -24,7 +24,7 @@ export const ALL_BREAKS: readonly Break[] = [
 
 /** Returns the break with this name, or null. */
 export function breakNamed(name: string | undefined): Break | null {
-  return ALL_BREAKS.find((known) => known.name === name) ?? null;
+  return ALL_BREAKS.find((candidate) => candidate.name === name) ?? null;
 }
 
 /** Describes the kind of cluster that a break applies to, such as `stores with leases`. */

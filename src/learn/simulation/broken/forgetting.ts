@@ -7,22 +7,22 @@ import { rulesOf } from './layers.ts';
 
 /** An owner that recreates a compacted instance when it falls back to the slow path (`hurry`). */
 class HurriesAnywhere extends SmallLeaderlessReplica {
-  #isHurrying = false;
+  #isEnteringSlowPath = false;
 
-  protected override isForgotten(number: number): boolean {
-    return !this.#isHurrying && super.isForgotten(number);
+  protected override isForgotten(instanceNumber: number): boolean {
+    return !this.#isEnteringSlowPath && super.isForgotten(instanceNumber);
   }
 
-  protected override hurry(number: number): void {
-    this.#isHurrying = true;
-    this.instance(number);
-    this.#isHurrying = false;
-    super.hurry(number);
+  protected override hurry(instanceNumber: number): void {
+    this.#isEnteringSlowPath = true;
+    this.instance(instanceNumber);
+    this.#isEnteringSlowPath = false;
+    super.hurry(instanceNumber);
   }
 
   /** Calls `drop` of this class, bypassing the layers above it. */
-  protected dropBelow(number: number): void {
-    super.drop(number);
+  protected dropBelow(instanceNumber: number): void {
+    super.drop(instanceNumber);
   }
 }
 
@@ -60,8 +60,8 @@ export const FORGETTING_BREAKS = rulesOf(['leaderless'], {
     invariants: [1, 2, 5, 9, 13],
     replicaClass: class HurriesWhereItForgot extends Thrifty(HurriesAnywhere) {
       /** Bypasses `Thrifty`, which therefore keeps waiting for replies in this instance. */
-      protected override drop(number: number): void {
-        this.dropBelow(number);
+      protected override drop(instanceNumber: number): void {
+        this.dropBelow(instanceNumber);
       }
     },
   },

@@ -60,8 +60,8 @@ export interface Break extends Variant {
 }
 
 /** Returns a subclass of the correct replica that uses the roles and environment of `rules`. */
-export function withRules(Right: ReplicaClass, rules: Rules): ReplicaClass {
-  return class BrokenRules extends Right {
+export function withRules(Base: ReplicaClass, rules: Rules): ReplicaClass {
+  return class BrokenRules extends Base {
     constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
       super(uid, uids, rules.environment(environment));
     }
@@ -82,55 +82,55 @@ export function NumberOneForAll<TBase extends Constructor<ReplicatedValue>>(Base
   };
 }
 
-/** Returns a subclass of the correct replica whose clock is wrapped by `change`. */
-function withClock(Right: ReplicaClass, change: (clock: Clock) => Clock): ReplicaClass {
-  return class OtherClock extends Right {
+/** Returns a subclass of the correct replica whose clock is wrapped by `wrapClock`. */
+function withClock(Base: ReplicaClass, wrapClock: (clock: Clock) => Clock): ReplicaClass {
+  return class OtherClock extends Base {
     constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
-      super(uid, uids, { ...environment, clock: change(environment.clock) });
+      super(uid, uids, { ...environment, clock: wrapClock(environment.clock) });
     }
   };
 }
 
 /** Disables the periodic clock check, so that an idle server does not read its clocks. */
-function looksOnlyWhenAsked(clock: Clock): Clock {
-  const never: Timer = { cancel: () => {} };
-  const after = (delayMs: number, act: () => void) =>
-    delayMs === LOOK_EVERY_MS ? never : clock.after(delayMs, act);
+function withoutPeriodicCheck(clock: Clock): Clock {
+  const inactiveTimer: Timer = { cancel: () => {} };
+  const after = (delayMs: number, callback: () => void) =>
+    delayMs === LOOK_EVERY_MS ? inactiveTimer : clock.after(delayMs, callback);
   return { now: () => clock.now(), wallNow: () => clock.wallNow(), after };
 }
 
 /** Replaces the wall clock with the monotonic one, so that no clock runs during sleep. */
 function monotonicOnly(clock: Clock): Clock {
   const now = () => clock.now();
-  return { now, wallNow: now, after: (delayMs, act) => clock.after(delayMs, act) };
+  return { now, wallNow: now, after: (delayMs, callback) => clock.after(delayMs, callback) };
 }
 
-/** A layer that replaces the id of each incoming request with the result of `renamed`. */
+/** A layer that replaces the id of each incoming request with the result of `replacementId`. */
 function RenamesRequests(Base: ReplicaClass) {
   return class RenamesRequests extends Base {
     readonly #realIds: Map<RequestId, RequestId>;
 
     constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
       const realIds = new Map<RequestId, RequestId>();
-      super(uid, uids, answeringAs(realIds, environment));
+      super(uid, uids, withOriginalRequestIds(realIds, environment));
       this.#realIds = realIds;
     }
 
     override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
       if (message.type !== 'request') return super.receiveFromClient(client, message);
-      const requestId = this.renamed(message.requestId);
+      const requestId = this.replacementId(message.requestId);
       this.#realIds.set(requestId, message.requestId);
       super.receiveFromClient(client, { ...message, requestId });
     }
 
-    protected renamed(requestId: RequestId): RequestId {
+    protected replacementId(requestId: RequestId): RequestId {
       return requestId;
     }
   };
 }
 
 /** Wraps an environment so that replies carry the clients' original request ids. */
-function answeringAs(
+function withOriginalRequestIds(
   realIds: ReadonlyMap<RequestId, RequestId>,
   environment: Environment,
 ): Environment {
@@ -139,33 +139,33 @@ function answeringAs(
     const requestId = realIds.get(message.requestId) ?? message.requestId;
     messenger.reply(to, { ...message, requestId });
   };
-  const send: Messenger['send'] = (...all) => messenger.send(...all);
+  const send: Messenger['send'] = (...args) => messenger.send(...args);
   const canCarry: Messenger['canCarry'] = (link) => messenger.canCarry?.(link) ?? true;
   return { ...environment, messenger: { send, canCarry, reply } };
 }
 
 /** Returns a replica class that starts to vote `by` instances before the first safe one. */
-function votesTooSoon(by: number) {
+function votesTooSoon(instancesEarly: number) {
   return class VotesTooSoon extends PlainReplica {
-    protected override safeInstance(opened: readonly number[]): number | null {
-      const safe = super.safeInstance(opened);
-      return safe === null ? null : safe - by;
+    protected override safeInstance(openInstances: readonly number[]): number | null {
+      const safe = super.safeInstance(openInstances);
+      return safe === null ? null : safe - instancesEarly;
     }
   };
 }
 
 /** The definition of a break. Its name is its key in the table. */
-type Rule = Pick<Break, 'breaks' | 'invariants'> & Partial<Break>;
+type BreakDefinition = Pick<Break, 'breaks' | 'invariants'> & Partial<Break>;
 
 /** Builds the breaks for one kind of cluster. The defaults are three servers and any faults. */
 export function rulesOf(
   kind: readonly (keyof Kind)[],
-  rules: Readonly<Record<string, Rule>>,
+  rules: Readonly<Record<string, BreakDefinition>>,
 ): Break[] {
-  const usual = { leases: false, servers: 3, faults: null, skippedSaveSteps: [] };
+  const defaults = { leases: false, servers: 3, faults: null, skippedSaveSteps: [] };
   const traits = Object.fromEntries(kind.map((trait) => [trait, true]));
   return Object.entries(rules).map(([name, { replicaClass = PlainReplica, ...rule }]) => {
-    return { ...usual, ...traits, name, ...rule, replicaClass, broken: () => replicaClass };
+    return { ...defaults, ...traits, name, ...rule, replicaClass, broken: () => replicaClass };
   });
 }
 
@@ -194,17 +194,17 @@ const LAYER_BREAKS = rulesOf([], {
     invariants: [8, 12],
     leases: true,
     replicaClass: class LeaseFromTheAttempt extends MasterReplica {
-      #askedAtMs = Number.NEGATIVE_INFINITY;
+      #lastAttemptMs = Number.NEGATIVE_INFINITY;
 
       override get isMaster(): boolean {
         const isOurs = this.chain.lease?.holder === this.uid;
-        return isOurs && this.environment.clock.now() < this.#askedAtMs + HOLDER_WINDOW_MS;
+        return isOurs && this.environment.clock.now() < this.#lastAttemptMs + HOLDER_WINDOW_MS;
       }
 
-      protected override ask(question: Question): void {
-        const link = question.type === 'accept' ? question.proposalValue : this.nextLink();
-        if (link !== null && 'lease' in link) this.#askedAtMs = this.environment.clock.now();
-        super.ask(question);
+      protected override ask(message: Question): void {
+        const link = message.type === 'accept' ? message.proposalValue : this.nextLink();
+        if (link !== null && 'lease' in link) this.#lastAttemptMs = this.environment.clock.now();
+        super.ask(message);
       }
     },
   },
@@ -213,11 +213,11 @@ const LAYER_BREAKS = rulesOf([], {
     invariants: [8, 12],
     leases: true,
     replicaClass: class LeaseByTimer extends MasterReplica {
-      #believes = false;
+      #holdsLease = false;
       #timer: Timer | null = null;
 
       override get isMaster(): boolean {
-        return this.#believes;
+        return this.#holdsLease;
       }
 
       override stop(): void {
@@ -229,9 +229,9 @@ const LAYER_BREAKS = rulesOf([], {
         super.advanced(link);
         if (link === null || !isLease(link)) return;
         this.#timer?.cancel();
-        this.#believes = link.lease === this.uid;
+        this.#holdsLease = link.lease === this.uid;
         this.#timer = this.environment.clock.after(HOLDER_WINDOW_MS, () => {
-          this.#believes = false;
+          this.#holdsLease = false;
         });
       }
     },
@@ -289,7 +289,7 @@ const LAYER_BREAKS = rulesOf([], {
     invariants: [8],
     leases: true,
     faults: ['sleeps', 'clocks'],
-    replicaClass: withClock(MasterReplica, looksOnlyWhenAsked),
+    replicaClass: withClock(MasterReplica, withoutPeriodicCheck),
   },
   'jump-keeps-lease': {
     breaks: 'a master that catches up stays master, even if the chain names another one by now',
@@ -315,22 +315,22 @@ const LAYER_BREAKS = rulesOf([], {
     breaks: 'a repeated question is built from the current state, not from the original',
     invariants: [12],
     replicaClass: class RebuiltRetransmission extends PlainReplica {
-      #loops: Timer[] = [];
+      #retransmitTimers: Timer[] = [];
 
       override stop(): void {
-        for (const loop of this.#loops) loop.cancel();
+        for (const timer of this.#retransmitTimers) timer.cancel();
         super.stop();
       }
 
-      protected override ask(question: Question): void {
-        if (question.type === 'accept') this.#repeat(question, this.#loops.length);
-        super.ask(question);
+      protected override ask(message: Question): void {
+        if (message.type === 'accept') this.#repeat(message, this.#retransmitTimers.length);
+        super.ask(message);
       }
 
-      #repeat(question: Question, index: number): void {
-        this.#loops[index] = this.environment.clock.after(RETRANSMIT_INTERVAL_MS, () => {
-          this.#repeat(question, index);
-          this.sendToPeers({ ...question, instanceNumber: this.instanceNumber });
+      #repeat(message: Question, index: number): void {
+        this.#retransmitTimers[index] = this.environment.clock.after(RETRANSMIT_INTERVAL_MS, () => {
+          this.#repeat(message, index);
+          this.sendToPeers({ ...message, instanceNumber: this.instanceNumber });
         });
       }
     },
@@ -385,7 +385,7 @@ const LAYER_BREAKS = rulesOf([], {
       override submit(value: string): void {
         super.submit(value);
         this.#next = { update: value, id: this.newLinkId() };
-        this.#say('queued', value);
+        this.#traceUpdate('queued', value);
         this.pursue();
       }
 
@@ -395,11 +395,12 @@ const LAYER_BREAKS = rulesOf([], {
 
       protected override advanced(link: Link | null): void {
         super.advanced(link);
-        if (this.#next !== null && 'update' in this.#next) this.#say('chosen', this.#next.update);
+        if (this.#next !== null && 'update' in this.#next)
+          this.#traceUpdate('chosen', this.#next.update);
         this.#next = null;
       }
 
-      #say(what: 'queued' | 'chosen', value: string): void {
+      #traceUpdate(what: 'queued' | 'chosen', value: string): void {
         const id = this.#next?.id ?? '';
         const waiting = what === 'queued' ? 1 : 0;
         this.environment.trace({ event: 'update', what, value, id, waiting, why: 'forgetful' });
@@ -410,7 +411,7 @@ const LAYER_BREAKS = rulesOf([], {
     breaks: 'a request that is chosen twice takes effect twice',
     invariants: [9],
     replicaClass: class DuplicatesTakeEffect extends RenamesRequests(PlainReplica) {
-      protected override renamed(): RequestId {
+      protected override replacementId(): RequestId {
         const [, run = '', number] = this.newLinkId().split('-');
         return `${run.padStart(16, '0')}-1-${number}`;
       }
@@ -421,7 +422,7 @@ const LAYER_BREAKS = rulesOf([], {
     invariants: [9],
     faults: ['lateness', 'crowds'],
     replicaClass: class StampsOnArrival extends RenamesRequests(PlainReplica) {
-      protected override renamed(requestId: RequestId): RequestId {
+      protected override replacementId(requestId: RequestId): RequestId {
         const { client, number } = partsOf(requestId);
         return `${client}-${this.instanceNumber}-${number}`;
       }
@@ -442,9 +443,9 @@ const LAYER_BREAKS = rulesOf([], {
     replicaClass: class ProposesOnce extends PlainReplica {
       #proposed: LinkId | null = null;
 
-      protected override ask(question: Question): void {
-        if (question.type === 'accept') this.#proposed = question.proposalValue.id;
-        super.ask(question);
+      protected override ask(message: Question): void {
+        if (message.type === 'accept') this.#proposed = message.proposalValue.id;
+        super.ask(message);
       }
 
       protected override reasonToDrop(link: Parameters<UpdateQueue['enqueue']>[0]): string | null {
@@ -491,8 +492,8 @@ const LAYER_BREAKS = rulesOf([], {
     invariants: [5],
     faults: ['lost disks', 'cuts', 'loss'],
     replicaClass: class AsksTooFew extends PlainReplica {
-      protected override safeInstance(opened: readonly number[]): number | null {
-        return safeInstance(opened, this.quorum - 1);
+      protected override safeInstance(openInstances: readonly number[]): number | null {
+        return safeInstance(openInstances, this.quorum - 1);
       }
     },
   },
@@ -501,8 +502,8 @@ const LAYER_BREAKS = rulesOf([], {
     invariants: [5],
     faults: ['lost disks', 'cuts', 'loss'],
     replicaClass: class AsksItself extends PlainReplica {
-      protected override safeInstance(opened: readonly number[]): number | null {
-        return super.safeInstance([...opened, this.instanceNumber]);
+      protected override safeInstance(openInstances: readonly number[]): number | null {
+        return super.safeInstance([...openInstances, this.instanceNumber]);
       }
     },
   },
@@ -560,21 +561,21 @@ const LAYER_BREAKS = rulesOf([], {
     invariants: [10],
     faults: ['forgeries', 'bad minority'],
     replicaClass: class DoubtsForEver extends PlainReplica {
-      #believed = RESERVED_NUMBER;
+      #highestTrusted = RESERVED_NUMBER;
 
       protected override isImplausible(message: PeerMessage): boolean {
         if (!isInstanceMessage(message) || message.instanceNumber !== this.instanceNumber) {
           return super.isImplausible(message);
         }
         const number = highestNumberIn(message);
-        const highest = Math.max(this.#believed, this.acceptorState.promisedId?.number ?? 0);
+        const highest = Math.max(this.#highestTrusted, this.acceptorState.promisedId?.number ?? 0);
         if (number > highest + MAX_NUMBER_LEAP) return true;
-        this.#believed = Math.max(highest, number);
+        this.#highestTrusted = Math.max(highest, number);
         return false;
       }
 
       protected override advanced(link: Link | null): void {
-        this.#believed = RESERVED_NUMBER;
+        this.#highestTrusted = RESERVED_NUMBER;
         super.advanced(link);
       }
     },

@@ -13,33 +13,33 @@ import { type Break, rulesOf } from './layers.ts';
 
 type InstanceClass = typeof LeaderlessInstance;
 /** A mixin that adds the bug to a replica class of the simulator or of the explorer. */
-type Breaking = (Base: Constructor<Leaderless>) => Constructor<Leaderless>;
+type BugMixin = (Base: Constructor<Leaderless>) => Constructor<Leaderless>;
 
 /** Returns a mixin that replaces the replica's instance class with a broken one. */
-function withInstances(breaking: (Base: InstanceClass) => InstanceClass): Breaking {
-  const broken = new Map<InstanceClass, InstanceClass>();
+function withInstances(addBug: (Base: InstanceClass) => InstanceClass): BugMixin {
+  const brokenClasses = new Map<InstanceClass, InstanceClass>();
   return (Base) =>
     class BrokenInstances extends Base {
       protected override get instanceClass(): InstanceClass {
-        const right = super.instanceClass;
-        const known = broken.get(right) ?? breaking(right);
-        broken.set(right, known);
-        return known;
+        const correctClass = super.instanceClass;
+        const brokenClass = brokenClasses.get(correctClass) ?? addBug(correctClass);
+        brokenClasses.set(correctClass, brokenClass);
+        return brokenClass;
       }
     };
 }
 
 /** A conflict index that forgets a command once it is executed, though others may not know it. */
-class ForgetfulPlaces extends Places {
-  override carryOut(...carried: Parameters<Places['carryOut']>): number {
-    const version = super.carryOut(...carried);
+class ForgetfulConflictIndex extends Places {
+  override carryOut(...args: Parameters<Places['carryOut']>): number {
+    const version = super.carryOut(...args);
     this.restore({ number: 0, version });
     return version;
   }
 }
 
 export interface LeaderlessRule extends Pick<Break, 'name' | 'breaks' | 'invariants'> {
-  readonly breaking: Breaking;
+  readonly breaking: BugMixin;
   readonly faults?: Break['faults'];
   readonly servers?: number;
 }
@@ -79,8 +79,8 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
     breaking: withInstances(
       (Base) =>
         class ProposesWhatItSaw extends Base {
-          override rescued(nothing: PlacedLink): PlacedLink {
-            return this.seen?.link ?? nothing;
+          override rescued(noOp: PlacedLink): PlacedLink {
+            return this.seen?.link ?? noOp;
           }
         },
     ),
@@ -121,7 +121,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
     invariants: [9, 13],
     breaking: (Base) =>
       class ForgetsCarriedOut extends Base {
-        protected override readonly places = new ForgetfulPlaces();
+        protected override readonly places = new ForgetfulConflictIndex();
       },
   },
   {
@@ -171,8 +171,8 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
   },
 ];
 
-export const LEADERLESS_BREAKS = LEADERLESS_RULES.flatMap(({ breaking, name, ...rule }) => {
+export const LEADERLESS_BREAKS = LEADERLESS_RULES.flatMap(({ breaking: addBug, name, ...rule }) => {
   return rulesOf(['leaderless'], {
-    [name]: { ...rule, replicaClass: breaking(SmallLeaderlessReplica) },
+    [name]: { ...rule, replicaClass: addBug(SmallLeaderlessReplica) },
   });
 });

@@ -23,16 +23,16 @@ function withoutToken(line: string): string {
 
 const withoutLocks = (piece: StorePiece) => (isLockPiece(piece[1]) ? null : piece);
 
-/** Returns a store class that rewrites each chosen command with `other` before applying it. */
-function withCommands(other: (line: string, machine: KeyValue) => string) {
-  class OtherMachine extends KeyValue {
+/** Returns a store class that rewrites each chosen command with `rewrite` before applying it. */
+function withRewrittenCommands(rewrite: (line: string, machine: KeyValue) => string) {
+  class RewritingMachine extends KeyValue {
     override apply(line: string, instanceNumber: number): string {
-      return super.apply(other(line, this), instanceNumber);
+      return super.apply(rewrite(line, this), instanceNumber);
     }
   }
   return class OtherMachineReplica extends SmallStoreReplica {
     protected override createMachine(): StateMachine {
-      return new OtherMachine();
+      return new RewritingMachine();
     }
   };
 }
@@ -43,15 +43,15 @@ export const LOCK_BREAKS = rulesOf(['store'], {
     breaks: 'each server ends a lock when its own clock says so, without a link',
     invariants: [9, 11],
     replicaClass: class LockEndsByLocalClock extends SmallStoreReplica {
-      #latest: StateMachine | null = null;
+      #latestMachine: StateMachine | null = null;
 
       protected override createMachine(): StateMachine {
-        this.#latest = super.createMachine();
-        return this.#latest;
+        this.#latestMachine = super.createMachine();
+        return this.#latestMachine;
       }
 
       protected override endLock(expiry: Expiry): void {
-        this.#latest?.apply(expiryLine(expiry), this.instanceNumber);
+        this.#latestMachine?.apply(expiryLine(expiry), this.instanceNumber);
       }
     },
   },
@@ -59,12 +59,12 @@ export const LOCK_BREAKS = rulesOf(['store'], {
     breaks: 'a late link ends a lock that was renewed or has another holder since',
     invariants: [9],
     firstSeed: 302,
-    replicaClass: withCommands(expireCurrentLock),
+    replicaClass: withRewrittenCommands(expireCurrentLock),
   },
   'token-not-checked': {
     breaks: 'a command with an old token takes effect',
     invariants: [9],
-    replicaClass: withCommands(withoutToken),
+    replicaClass: withRewrittenCommands(withoutToken),
   },
   'snapshot-without-locks': {
     breaks: 'a snapshot does not contain the locks',

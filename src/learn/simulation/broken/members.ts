@@ -25,11 +25,11 @@ export const MEMBERS_BREAKS = rulesOf(['members'], {
     breaks: 'a server reads once who may vote, and not again for each instance',
     invariants: [5, 9, 10, 12],
     replicaClass: class MembersOfYesterday extends MembersReplica {
-      #known: MembersByVote | null = null;
+      #cachedMembers: MembersByVote | null = null;
 
       protected override get membersNow(): MembersByVote {
-        this.#known ??= super.membersNow;
-        return this.#known;
+        this.#cachedMembers ??= super.membersNow;
+        return this.#cachedMembers;
       }
     },
   },

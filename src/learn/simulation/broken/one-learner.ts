@@ -23,17 +23,17 @@ export const LEARNER_BREAKS = rulesOf(['leases', 'store'], {
     faults: ['cuts'],
     firstSeed: 412,
     replicaClass: class ReportsUncounted extends SmallMasterStoreReplica {
-      #asked: Accept | null = null;
+      #lastAccept: Accept | null = null;
 
-      protected override ask(question: Question): void {
-        if (question.type === 'accept') this.#asked = question;
-        super.ask(question);
+      protected override ask(message: Question): void {
+        if (message.type === 'accept') this.#lastAccept = message;
+        super.ask(message);
       }
 
       protected override advanced(link: Link | null): void {
         super.advanced(link);
-        if (this.#asked?.instanceNumber !== this.instanceNumber - 1) return;
-        const { instanceNumber, proposalId } = this.#asked;
+        if (this.#lastAccept?.instanceNumber !== this.instanceNumber - 1) return;
+        const { instanceNumber, proposalId } = this.#lastAccept;
         this.sendToPeers({ type: 'chosen_id', instanceNumber, proposalId });
       }
     },

@@ -5,8 +5,8 @@ export class Catalogue<T> {
 
   /** Returns the item's number. `key` defines equality. Throws if the numbers exceed 16 bits. */
   numberOf(item: T, key = JSON.stringify(item)): number {
-    const known = this.#numbers.get(key);
-    if (known !== undefined) return known;
+    const existing = this.#numbers.get(key);
+    if (existing !== undefined) return existing;
     if (this.#items.length > 0xffff)
       throw new Error('the catalogue is full: more than 65536 distinct items');
     this.#numbers.set(key, this.#items.length);

@@ -21,10 +21,13 @@ export type Input =
   | { readonly do: 'hurry' | 'recover'; readonly instanceNumber: number }
   | { readonly do: 'crash' };
 
-/** An input, with a crash right before save number `dies` (from 0); infinity means no crash. */
+/**
+ * An input, with a crash right before save number `crashBeforeSave` (from 0); infinity means no
+ * crash.
+ */
 interface Turn {
   readonly input: Input;
-  readonly dies: number;
+  readonly crashBeforeSave: number;
 }
 
 /** The result of a turn: the next state, the messages sent, and what was chosen and executed. */
@@ -36,20 +39,22 @@ export interface Effect {
 }
 
 /** Thrown to crash a server in the middle of a turn. */
-class Killed extends Error {}
+class InjectedCrashError extends Error {}
 
 class ExploredInstance extends LeaderlessInstance {
   /** Only the state that affects future behaviour, so that equivalent states compare equal. */
   get memory(): unknown {
     const { state, proposer, learner, answers, promised } = this;
     if (state.chosen !== null) return state.chosen;
-    const inTurn = (map: ReadonlyMap<string, unknown> | null) => map && [...map].sort();
-    const accepted = learner.state.acceptances.map((one) => JSON.stringify(one)).sort();
+    const sortedEntries = (map: ReadonlyMap<string, unknown> | null) => map && [...map].sort();
+    const accepted = learner.state.acceptances
+      .map((acceptance) => JSON.stringify(acceptance))
+      .sort();
     const { proposalId, highestNumber, proposedValue, highestAcceptedValue } = proposer.state;
-    const isAsking = proposalId !== null && proposedValue === null;
-    const round = isAsking ? [inTurn(promised), highestAcceptedValue] : proposedValue;
-    const heard = this.hasPromised ? null : inTurn(answers);
-    return [state, proposalId, highestNumber, round, accepted, heard];
+    const isPreparing = proposalId !== null && proposedValue === null;
+    const round = isPreparing ? [sortedEntries(promised), highestAcceptedValue] : proposedValue;
+    const preAcceptReplies = this.hasPromised ? null : sortedEntries(answers);
+    return [state, proposalId, highestNumber, round, accepted, preAcceptReplies];
   }
 }
 
@@ -65,8 +70,8 @@ export class ExploredReplica extends Leaderless {
     return { instances: this.states };
   }
 
-  protected override restore(kept: unknown): void {
-    if (isRecord(kept)) this.restoreStates(kept['instances'] as States);
+  protected override restore(stored: unknown): void {
+    if (isRecord(stored)) this.restoreStates(stored['instances'] as States);
   }
 
   protected override get instanceClass(): typeof LeaderlessInstance {
@@ -101,8 +106,10 @@ export class ExploredReplica extends Leaderless {
   }
 
   get memory(): string {
-    const all = [...this.all].sort(([a], [b]) => a - b);
-    return JSON.stringify(all.map(([number, one]) => [number, (one as ExploredInstance).memory]));
+    const instances = [...this.all].sort(([a], [b]) => a - b);
+    return JSON.stringify(
+      instances.map(([number, instance]) => [number, (instance as ExploredInstance).memory]),
+    );
   }
 }
 
@@ -111,29 +118,29 @@ export class Numbered<T> {
   readonly all: T[] = [];
   readonly #numbers = new Map<string, number>();
 
-  numberOf(text: string, make: () => T): number {
-    const known = this.#numbers.get(text);
-    if (known !== undefined) return known;
-    this.#numbers.set(text, this.all.length);
-    return this.all.push(make()) - 1;
+  numberOf(key: string, create: () => T): number {
+    const value = this.#numbers.get(key);
+    if (value !== undefined) return value;
+    this.#numbers.set(key, this.all.length);
+    return this.all.push(create()) - 1;
   }
 }
 
 /** A cache keyed by a pair of numbers. */
 export class Pairs<T> {
-  readonly #all = new Map<number, Map<number, T>>();
+  readonly #rows = new Map<number, Map<number, T>>();
 
-  of(one: number, other: number, make: () => T): T {
-    const some = this.#all.get(one) ?? new Map<number, T>();
-    if (some.size === 0) this.#all.set(one, some);
-    const known = some.get(other) ?? make();
-    some.set(other, known);
-    return known;
+  of(first: number, second: number, create: () => T): T {
+    const row = this.#rows.get(first) ?? new Map<number, T>();
+    if (row.size === 0) this.#rows.set(first, row);
+    const value = row.get(second) ?? create();
+    row.set(second, value);
+    return value;
   }
 }
 
 /** A state of one server, with the shortest known path to it. */
-interface Known {
+interface StateRecord {
   readonly uid: Uid;
   readonly turns: readonly Turn[];
   readonly carriedOut: number;
@@ -147,43 +154,43 @@ export class Servers {
   /** All messages sent so far. Each may arrive at any time, and more than once. */
   readonly messages = new Numbered<Input>();
   /** The index of each message's receiver. */
-  readonly #addressees: number[] = [];
-  readonly #states = new Numbered<Known>();
+  readonly #receivers: number[] = [];
+  readonly #states = new Numbered<StateRecord>();
   readonly #effects = new Map<Input, Map<number, Effect>>();
-  readonly #acts = new Numbered<Input>();
+  readonly #inputs = new Numbered<Input>();
   readonly #replicaClass: typeof ExploredReplica;
-  readonly #mortal: readonly Uid[];
-  readonly #told: readonly Uid[];
+  readonly #crashableUids: readonly Uid[];
+  readonly #unprunedUids: readonly Uid[];
 
   /**
-   * `mortal` lists the servers that may crash. `told` lists those that also receive the messages
-   * that `matters` would prune.
+   * `crashableUids` lists the servers that may crash. `unprunedUids` lists those that also receive
+   * the messages that `mayCauseViolation` would prune.
    */
   constructor(
     uids: readonly Uid[],
     replicaClass: typeof ExploredReplica,
-    mortal: readonly Uid[],
-    told: readonly Uid[],
+    crashableUids: readonly Uid[],
+    unprunedUids: readonly Uid[],
   ) {
     this.uids = uids;
     this.#replicaClass = replicaClass;
-    this.#mortal = mortal;
-    this.#told = told;
+    this.#crashableUids = crashableUids;
+    this.#unprunedUids = unprunedUids;
   }
 
   /** Returns the canonical object for an input, so that it can serve as a map key. */
   act(input: Input): Input {
-    return this.#acts.all[this.#acts.numberOf(JSON.stringify(input), () => input)] as Input;
+    return this.#inputs.all[this.#inputs.numberOf(JSON.stringify(input), () => input)] as Input;
   }
 
   addresseeOf(message: number): number {
-    return this.#addressees[message] ?? 0;
+    return this.#receivers[message] ?? 0;
   }
 
   /** Returns the state of a server that has never run. */
   fresh(uid: Uid): number {
     const replica = this.#start(uid, { disk: null }, () => {});
-    return this.#stateOf(replica, null, []);
+    return this.#internState(replica, null, []);
   }
 
   /** Returns how many commands a server in this state has executed. */
@@ -191,70 +198,70 @@ export class Servers {
     return this.#states.all[state]?.carriedOut ?? 0;
   }
 
-  effectOf(state: number, input: Input, dies = Number.POSITIVE_INFINITY): Effect {
+  effectOf(state: number, input: Input, crashBeforeSave = Number.POSITIVE_INFINITY): Effect {
     const effects = this.#effects.get(input) ?? new Map<number, Effect>();
     this.#effects.set(input, effects);
-    const key = state * MAX_SAVES + Math.min(dies, MAX_SAVES - 1);
-    const effect = effects.get(key) ?? this.#compute(state, { input, dies });
+    const key = state * MAX_SAVES + Math.min(crashBeforeSave, MAX_SAVES - 1);
+    const effect = effects.get(key) ?? this.#compute(state, { input, crashBeforeSave });
     effects.set(key, effect);
     return effect;
   }
 
   #compute(state: number, turn: Turn): Effect {
-    const { uid, turns } = this.#states.all[state] as Known;
-    const memory: { disk: ServerState | null } = { disk: null };
+    const { uid, turns } = this.#states.all[state] as StateRecord;
+    const storage: { disk: ServerState | null } = { disk: null };
     const sent: number[] = [];
-    let [isLast, saves, dies] = [false, 0, Number.POSITIVE_INFINITY];
+    let [isLast, saves, crashBeforeSave] = [false, 0, Number.POSITIVE_INFINITY];
     const send = (to: readonly Uid[], message: PeerMessage) => {
-      if (isLast) sent.push(...this.#numbersOf(uid, to, message));
+      if (isLast) sent.push(...this.#internMessages(uid, to, message));
     };
     const save = () => {
-      if (saves === dies) throw new Killed();
+      if (saves === crashBeforeSave) throw new InjectedCrashError();
       saves += 1;
     };
-    let replica = this.#start(uid, memory, send, save);
-    for (const [index, { input, dies: at }] of [...turns, turn].entries()) {
+    let replica = this.#start(uid, storage, send, save);
+    for (const [index, { input, crashBeforeSave: crashPoint }] of [...turns, turn].entries()) {
       isLast = index === turns.length;
-      [saves, dies] = [0, at];
+      [saves, crashBeforeSave] = [0, crashPoint];
       if (isLast) replica.facts.length = 0;
       try {
         replica.act(input);
         if (input.do !== 'crash') continue;
       } catch (error) {
-        if (!(error instanceof Killed)) throw error;
+        if (!(error instanceof InjectedCrashError)) throw error;
       }
-      dies = Number.POSITIVE_INFINITY;
+      crashBeforeSave = Number.POSITIVE_INFINITY;
       const { facts } = replica;
-      replica = this.#start(uid, memory, send, save);
+      replica = this.#start(uid, storage, send, save);
       replica.facts.unshift(...facts);
     }
-    const after = this.#stateOf(replica, memory.disk, [...turns, turn]);
+    const after = this.#internState(replica, storage.disk, [...turns, turn]);
     return { state: after, sent, saves, facts: [...new Set(replica.facts)] };
   }
 
-  #numbersOf(from: Uid, to: readonly Uid[], message: PeerMessage): number[] {
+  #internMessages(from: Uid, to: readonly Uid[], message: PeerMessage): number[] {
     const input: Input = { do: 'receive', from, message };
-    const text = JSON.stringify(input);
+    const key = JSON.stringify(input);
     return to
-      .filter((uid) => this.#told.includes(uid) || matters(message, uid))
+      .filter((uid) => this.#unprunedUids.includes(uid) || mayCauseViolation(message, uid))
       .map((uid) => {
-        const number = this.messages.numberOf(`${uid} ${text}`, () => input);
-        this.#addressees[number] = this.uids.indexOf(uid);
+        const number = this.messages.numberOf(`${uid} ${key}`, () => input);
+        this.#receivers[number] = this.uids.indexOf(uid);
         return number;
       });
   }
 
   /** Interns a state. The disk may lag behind memory, so it counts if the server may crash. */
-  #stateOf(replica: ExploredReplica, disk: ServerState | null, turns: readonly Turn[]): number {
+  #internState(replica: ExploredReplica, disk: ServerState | null, turns: readonly Turn[]): number {
     const { uid, carriedOut } = replica;
-    const kept = this.#mortal.includes(uid) ? JSON.stringify(disk?.kept) : '';
-    const text = `${uid} ${replica.memory} ${kept}`;
-    return this.#states.numberOf(text, () => ({ uid, turns, carriedOut }));
+    const stored = this.#crashableUids.includes(uid) ? JSON.stringify(disk?.kept) : '';
+    const key = `${uid} ${replica.memory} ${stored}`;
+    return this.#states.numberOf(key, () => ({ uid, turns, carriedOut }));
   }
 
   #start(
     uid: Uid,
-    memory: { disk: ServerState | null },
+    storage: { disk: ServerState | null },
     send: (to: readonly Uid[], message: PeerMessage) => void,
     save: () => void = () => {},
   ): ExploredReplica {
@@ -263,10 +270,10 @@ export class Servers {
       random: () => 0,
       messenger: { send, reply: () => {} },
       storage: {
-        load: () => memory.disk,
+        load: () => storage.disk,
         save: (state) => {
           save();
-          memory.disk = state;
+          storage.disk = state;
         },
       },
       trace: () => {},
@@ -281,7 +288,7 @@ export class Servers {
  * Tests whether a message can contribute to a violation. A server that learns the chosen value, or
  * that its round is over, only stops answering, which equals losing its later messages.
  */
-function matters(message: PeerMessage, to: Uid): boolean {
+function mayCauseViolation(message: PeerMessage, to: Uid): boolean {
   if (message.type === 'accepted') return message.proposalId.uid === to;
   return message.type !== 'commit' && message.type !== 'nack';
 }

@@ -54,17 +54,17 @@ interface Node {
   readonly inboxes: readonly number[];
   readonly facts: number;
   /** One bit for each server that has proposed its command. */
-  readonly begun: number;
+  readonly proposedMask: number;
   readonly crashes: number;
   readonly recoveries: number;
 }
 
-type Spent = Partial<Pick<Node, 'begun' | 'crashes' | 'recoveries'>>;
+type BudgetChange = Partial<Pick<Node, 'proposedMask' | 'crashes' | 'recoveries'>>;
 
-/** An input and its effect, with a crash before save `dies`; infinity means no crash. */
+/** An input and its effect, with a crash before save `crashBeforeSave`; infinity means no crash. */
 interface Turn {
   readonly input: Input;
-  readonly dies: number;
+  readonly crashBeforeSave: number;
   readonly effect: Effect;
 }
 
@@ -90,156 +90,171 @@ class Exploration {
   readonly #facts = new Numbered<Facts>();
   /** Caches: the inbox after adding a message, and the turns for a state and an inbox. */
   readonly #extendedInboxes = new Pairs<number>();
-  readonly #receipts = new Pairs<readonly Turn[]>();
+  readonly #receiveTurns = new Pairs<readonly Turn[]>();
 
   constructor(world: LeaderlessWorld) {
     this.#world = world;
     const uids = 'ABCDE'.slice(0, world.keys.length).split('');
     const broken = world.breaking?.(ExploredReplica) as typeof ExploredReplica | undefined;
-    const { mortal = [], told = [] } = world;
-    this.#servers = new Servers(uids, broken ?? ExploredReplica, mortal, told);
+    const { mortal: crashableUids = [], told: unprunedUids = [] } = world;
+    this.#servers = new Servers(uids, broken ?? ExploredReplica, crashableUids, unprunedUids);
   }
 
   explore(): LeaderlessExploration {
-    const { mortal = [], recovered, maxStates = MAX_STATES } = this.#world;
+    const { mortal: crashableUids = [], recovered, maxStates = MAX_STATES } = this.#world;
     const { uids } = this.#servers;
     const first: Node = {
       servers: uids.map((uid) => this.#servers.fresh(uid)),
       inboxes: uids.map(() => this.#inboxes.numberOf('', () => [])),
-      facts: this.#factsOf(new Map()),
-      begun: 0,
-      crashes: Math.min(1, mortal.length),
+      facts: this.#internFacts(new Map()),
+      proposedMask: 0,
+      crashes: Math.min(1, crashableUids.length),
       recoveries: recovered === undefined ? 0 : 1,
     };
-    const reached = new Reached(first, keyOf, maxStates);
-    let carriedOut = 0;
-    for (const node of reached) {
+    const search = new Reached(first, keyOf, maxStates);
+    let executedCount = 0;
+    for (const node of search) {
       const { all, why } = this.#facts.all[node.facts] as Facts;
       if (why !== null) {
-        const steps = reached.way((from) => this.#stepsFrom(from)).map(nameOfStep);
-        const { states } = reached.progress;
-        return { states, isComplete: false, carriedOut, violation: { why, steps } };
+        const steps = search.way((from) => this.#stepsFrom(from)).map(describeStep);
+        const { states } = search.progress;
+        return {
+          states,
+          isComplete: false,
+          carriedOut: executedCount,
+          violation: { why, steps },
+        };
       }
-      if (all.size > 0 && all.size === 2 * bitsOf(node.begun)) carriedOut += 1;
-      for (const { to } of this.#stepsFrom(node)) reached.add(to);
+      if (all.size > 0 && all.size === 2 * countBits(node.proposedMask)) executedCount += 1;
+      for (const { to } of this.#stepsFrom(node)) search.add(to);
     }
-    const { states, frontier } = reached.progress;
-    return { states, isComplete: frontier === 0, carriedOut, violation: null };
+    const { states, frontier } = search.progress;
+    return { states, isComplete: frontier === 0, carriedOut: executedCount, violation: null };
   }
 
   *#stepsFrom(node: Node): Generator<Step> {
     for (const index of node.servers.keys()) {
       const uid = this.#servers.uids[index] as Uid;
-      const isMortal = node.crashes > 0 && this.#world.mortal?.includes(uid) === true;
+      const mayCrash = node.crashes > 0 && this.#world.mortal?.includes(uid) === true;
       const [state = 0, inbox = 0] = [node.servers[index], node.inboxes[index]];
-      const receipts = this.#receipts.of(state, inbox, () => {
+      const receiveTurns = this.#receiveTurns.of(state, inbox, () => {
         const messages = this.#inboxes.all[inbox] ?? [];
         return messages
-          .flatMap((one) => this.#variants(state, this.#servers.messages.all[one] as Input))
+          .flatMap((message) => this.#variants(state, this.#servers.messages.all[message] as Input))
           .filter(({ effect }) => {
             return effect.state !== state || effect.sent.length + effect.facts.length > 0;
           });
       });
-      for (const turn of receipts) {
-        if (!isMortal && turn.dies !== NO_CRASH) continue;
-        if (!this.#isNews(node, state, turn)) continue;
-        yield this.#after(node, index, turn, {});
+      for (const turn of receiveTurns) {
+        if (!mayCrash && turn.crashBeforeSave !== NO_CRASH) continue;
+        if (!this.#changesState(node, state, turn)) continue;
+        yield this.#applyTurn(node, index, turn, {});
       }
-      for (const [input, spent] of this.#actsOf(node, index)) {
+      for (const [input, budgetChange] of this.#localInputs(node, index)) {
         for (const turn of this.#variants(state, this.#servers.act(input))) {
-          if (isMortal || turn.dies === NO_CRASH) yield this.#after(node, index, turn, spent);
+          if (mayCrash || turn.crashBeforeSave === NO_CRASH)
+            yield this.#applyTurn(node, index, turn, budgetChange);
         }
       }
     }
   }
 
-  #isNews({ inboxes }: Node, state: number, { effect, dies }: Turn): boolean {
-    if (dies !== NO_CRASH || effect.state !== state || effect.facts.length > 0) return true;
+  #changesState({ inboxes }: Node, state: number, { effect, crashBeforeSave }: Turn): boolean {
+    if (crashBeforeSave !== NO_CRASH || effect.state !== state || effect.facts.length > 0)
+      return true;
     return effect.sent.some((message) => {
       const to = this.#servers.addresseeOf(message);
-      return this.#with(inboxes[to] as number, message) !== inboxes[to];
+      return this.#addToInbox(inboxes[to] as number, message) !== inboxes[to];
     });
   }
 
   /** Returns the variants of a turn: complete, or with a crash before each of its saves. */
   #variants(state: number, input: Input): Turn[] {
-    const whole = this.#servers.effectOf(state, input);
-    const cuts = Array.from({ length: whole.saves }, (_, dies) => {
-      return { input, dies, effect: this.#servers.effectOf(state, input, dies) };
+    const complete = this.#servers.effectOf(state, input);
+    const interrupted = Array.from({ length: complete.saves }, (_, crashBeforeSave) => {
+      return {
+        input,
+        crashBeforeSave,
+        effect: this.#servers.effectOf(state, input, crashBeforeSave),
+      };
     });
-    return [{ input, dies: NO_CRASH, effect: whole }, ...cuts];
+    return [{ input, crashBeforeSave: NO_CRASH, effect: complete }, ...interrupted];
   }
 
   /**
    * Yields the inputs other than messages that are possible at a server, and the budget each uses.
    */
-  *#actsOf(node: Node, index: number): Generator<readonly [Input, Spent]> {
-    const { keys, recovered, mortal = [], late } = this.#world;
+  *#localInputs(node: Node, index: number): Generator<readonly [Input, BudgetChange]> {
+    const { keys, recovered, mortal: crashableUids = [], late } = this.#world;
     const uid = this.#servers.uids[index] as Uid;
     const key = keys[index] ?? null;
     const bit = 1 << index;
-    const hasBegun = (node.begun & bit) !== 0;
-    const others = keys.filter((one) => one !== null).length - 1;
-    const isTime = uid !== late || this.#servers.carriedOutIn(node.servers[index] ?? 0) === others;
-    if (key !== null && !hasBegun && isTime) {
-      yield [{ do: 'begin', key }, { begun: node.begun | bit }];
+    const hasProposed = (node.proposedMask & bit) !== 0;
+    const otherCommandCount = keys.filter((candidate) => candidate !== null).length - 1;
+    const mayPropose =
+      uid !== late || this.#servers.carriedOutIn(node.servers[index] ?? 0) === otherCommandCount;
+    if (key !== null && !hasProposed && mayPropose) {
+      yield [{ do: 'begin', key }, { proposedMask: node.proposedMask | bit }];
     }
-    if (hasBegun) yield [{ do: 'hurry', instanceNumber: index + 1 }, {}];
-    if (node.crashes > 0 && mortal.includes(uid)) yield [{ do: 'crash' }, { crashes: 0 }];
+    if (hasProposed) yield [{ do: 'hurry', instanceNumber: index + 1 }, {}];
+    if (node.crashes > 0 && crashableUids.includes(uid)) yield [{ do: 'crash' }, { crashes: 0 }];
     if (node.recoveries === 0 || !recovered?.by.includes(uid)) return;
     for (const instanceNumber of recovered.instances) {
-      if ((node.begun & (1 << (instanceNumber - 1))) === 0) continue;
+      if ((node.proposedMask & (1 << (instanceNumber - 1))) === 0) continue;
       yield [{ do: 'recover', instanceNumber }, { recoveries: 0 }];
     }
   }
 
-  #after(node: Node, index: number, turn: Turn, spent: Spent): Step {
-    const { effect, dies } = turn;
+  #applyTurn(node: Node, index: number, turn: Turn, budgetChange: BudgetChange): Step {
+    const { effect, crashBeforeSave } = turn;
     const inboxes = [...node.inboxes];
     for (const message of effect.sent) {
       const to = this.#servers.addresseeOf(message);
-      inboxes[to] = this.#with(inboxes[to] as number, message);
+      inboxes[to] = this.#addToInbox(inboxes[to] as number, message);
     }
     const servers = node.servers.with(index, effect.state);
-    const facts = effect.facts.length === 0 ? node.facts : this.#learn(node.facts, effect);
-    const crashes = dies === NO_CRASH ? node.crashes : 0;
-    const to = { ...node, crashes, ...spent, servers, inboxes, facts };
+    const facts = effect.facts.length === 0 ? node.facts : this.#addFacts(node.facts, effect);
+    const crashes = crashBeforeSave === NO_CRASH ? node.crashes : 0;
+    const to = { ...node, crashes, ...budgetChange, servers, inboxes, facts };
     return { uid: this.#servers.uids[index] as Uid, turn, to };
   }
 
-  #with(inbox: number, message: number): number {
+  #addToInbox(inbox: number, message: number): number {
     return this.#extendedInboxes.of(inbox, message, () => {
       const before = this.#inboxes.all[inbox] ?? [];
-      const all = [...new Set([...before, message])].sort((a, b) => a - b);
-      return this.#inboxes.numberOf(all.join(), () => all);
+      const messages = [...new Set([...before, message])].sort((a, b) => a - b);
+      return this.#inboxes.numberOf(messages.join(), () => messages);
     });
   }
 
-  #learn(known: number, { facts }: Effect): number {
-    const { all, why } = this.#facts.all[known] as Facts;
-    if (why !== null) return known;
-    const after = new Map(all);
+  #addFacts(factsId: number, { facts }: Effect): number {
+    const { all, why } = this.#facts.all[factsId] as Facts;
+    if (why !== null) return factsId;
+    const merged = new Map(all);
     for (const fact of facts) {
-      const [, about = '', is = ''] = /^(#\d+ \w+) (.*)$/.exec(fact) ?? [];
-      const before = after.get(about) ?? is;
-      if (before !== is) return this.#factsOf(after, `${about} ${is}, and it was ${before}`);
-      after.set(about, is);
+      const [, subject = '', value = ''] = /^(#\d+ \w+) (.*)$/.exec(fact) ?? [];
+      const before = merged.get(subject) ?? value;
+      if (before !== value)
+        return this.#internFacts(merged, `${subject} ${value}, and it was ${before}`);
+      merged.set(subject, value);
     }
-    return after.size === all.size ? known : this.#factsOf(after, missedIn(after));
+    return merged.size === all.size
+      ? factsId
+      : this.#internFacts(merged, findMissingDependency(merged));
   }
 
-  #factsOf(all: ReadonlyMap<string, string>, why: string | null = null): number {
+  #internFacts(all: ReadonlyMap<string, string>, why: string | null = null): number {
     const text = `${[...all].map(String).sort().join(' ')} ${why}`;
     return this.#facts.numberOf(text, () => ({ all, why }));
   }
 }
 
-function keyOf({ servers, inboxes, facts, begun, crashes, recoveries }: Node): string {
-  return `${servers} ${inboxes} ${facts} ${begun} ${crashes}${recoveries}`;
+function keyOf({ servers, inboxes, facts, proposedMask, crashes, recoveries }: Node): string {
+  return `${servers} ${inboxes} ${facts} ${proposedMask} ${crashes}${recoveries}`;
 }
 
-function bitsOf(begun: number): number {
-  return begun.toString(2).replaceAll('0', '').length;
+function countBits(mask: number): number {
+  return mask.toString(2).replaceAll('0', '').length;
 }
 
 interface Chosen {
@@ -248,41 +263,47 @@ interface Chosen {
 }
 
 /** Checks that of two chosen commands on the same key, one depends (transitively) on the other. */
-function missedIn(facts: ReadonlyMap<string, string>): string | null {
+function findMissingDependency(facts: ReadonlyMap<string, string>): string | null {
   const chosen = new Map<number, Chosen>();
-  for (const [about, is] of facts) {
-    const [, number] = /^#(\d+) chosen$/.exec(about) ?? [];
+  for (const [subject, value] of facts) {
+    const [, number] = /^#(\d+) chosen$/.exec(subject) ?? [];
     if (number === undefined) continue;
-    const [placed, after] = JSON.parse(is);
+    const [placed, after] = JSON.parse(value);
     chosen.set(Number(number), { placed, after });
   }
-  const keyOf = (number: number) => chosen.get(number)?.placed?.update.split(' ')[1];
-  for (const one of chosen.keys()) {
-    for (const other of chosen.keys()) {
-      if (one >= other || keyOf(one) === undefined || keyOf(one) !== keyOf(other)) continue;
-      if (isReached(chosen, one, other) || isReached(chosen, other, one)) continue;
-      return `neither of #${one} and #${other} comes after the other one`;
+  const storeKeyOf = (number: number) => chosen.get(number)?.placed?.update.split(' ')[1];
+  for (const first of chosen.keys()) {
+    for (const second of chosen.keys()) {
+      if (
+        first >= second ||
+        storeKeyOf(first) === undefined ||
+        storeKeyOf(first) !== storeKeyOf(second)
+      )
+        continue;
+      if (hasDependencyPath(chosen, first, second) || hasDependencyPath(chosen, second, first))
+        continue;
+      return `neither of #${first} and #${second} comes after the other one`;
     }
   }
   return null;
 }
 
 /** Tests for a dependency path. Reaching an unchosen instance counts, since it may lead to `to`. */
-function isReached(chosen: ReadonlyMap<number, Chosen>, from: number, to: number): boolean {
-  const met = new Set([from]);
-  for (const number of met) {
+function hasDependencyPath(chosen: ReadonlyMap<number, Chosen>, from: number, to: number): boolean {
+  const visited = new Set([from]);
+  for (const number of visited) {
     if (number === to || !chosen.has(number)) return true;
-    for (const next of chosen.get(number)?.after ?? []) met.add(next);
+    for (const next of chosen.get(number)?.after ?? []) visited.add(next);
   }
   return false;
 }
 
-function nameOfStep({ uid, turn: { input, dies } }: Step): string {
-  const end = dies === NO_CRASH ? '' : `, and dies before save ${dies + 1}`;
-  return `${uid}: ${nameOf(input)}${end}`;
+function describeStep({ uid, turn: { input, crashBeforeSave } }: Step): string {
+  const end = crashBeforeSave === NO_CRASH ? '' : `, and dies before save ${crashBeforeSave + 1}`;
+  return `${uid}: ${describeInput(input)}${end}`;
 }
 
-function nameOf(input: Input): string {
+function describeInput(input: Input): string {
   if (input.do === 'begin') return `begins to change ${input.key}`;
   if (input.do === 'receive') {
     return `${input.message.type} #${input.message.instanceNumber} of ${input.from}`;

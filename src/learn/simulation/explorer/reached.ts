@@ -64,15 +64,15 @@ export class Reached<State> {
 
   /** Returns the steps of a shortest path to the state that is being expanded. */
   way<Step extends { readonly to: State }>(stepsFrom: (state: State) => Iterable<Step>): Step[] {
-    const way: Step[] = [];
-    for (let at = this.#expanded - 1; at > 0; at = this.#parents[at] as number) {
-      const key = this.#keyOf(this.#states[at] as State);
-      for (const step of stepsFrom(this.#states[this.#parents[at] as number] as State)) {
+    const path: Step[] = [];
+    for (let index = this.#expanded - 1; index > 0; index = this.#parents[index] as number) {
+      const key = this.#keyOf(this.#states[index] as State);
+      for (const step of stepsFrom(this.#states[this.#parents[index] as number] as State)) {
         if (this.#keyOf(step.to) !== key) continue;
-        way.unshift(step);
+        path.unshift(step);
         break;
       }
     }
-    return way;
+    return path;
   }
 }

@@ -57,32 +57,32 @@ export class StoryActions {
   readonly events: TraceEvent[] = [];
   /** For the last event of each turn: whether the server then considered itself master. */
   readonly beliefs = new Map<TraceEvent, boolean>();
-  readonly #broken: (right: ReplicaClass) => ReplicaClass;
+  readonly #addBug: (correctClass: ReplicaClass) => ReplicaClass;
   #world: World | null = null;
   #kind: Kind = {};
   /** The initial voters; null if the members are fixed. */
   #founders: readonly Uid[] | null = null;
   #preferred: Uid | null = null;
   #isEdited = false;
-  #kept: Datagram[] = [];
+  #setAside: Datagram[] = [];
   #cuts: [Uid, Uid][] = [];
   #output: Line[] = [];
   readonly #clients: StoryClients;
-  readonly #turnEnded: () => void;
+  readonly #onTurnEnded: () => void;
   #endTurn = () => {};
 
   /**
    * `broken` derives a broken replica class from the correct one. `turnEnded` follows each turn.
    */
   constructor(
-    broken: (right: ReplicaClass) => ReplicaClass = (right) => right,
-    turnEnded: () => void = () => {},
+    addBug: (correctClass: ReplicaClass) => ReplicaClass = (correctClass) => correctClass,
+    onTurnEnded: () => void = () => {},
   ) {
-    this.#broken = broken;
-    this.#turnEnded = turnEnded;
+    this.#addBug = addBug;
+    this.#onTurnEnded = onTurnEnded;
     this.#clients = new StoryClients(
       () => this.#activeWorld.nowMs,
-      (why) => this.#wrong(9, why),
+      (why) => this.#reportViolation(9, why),
     );
   }
 
@@ -111,7 +111,7 @@ export class StoryActions {
 
   /** The datagrams that were put aside and not brought back, oldest first. */
   get kept(): readonly Datagram[] {
-    return this.#kept;
+    return this.#setAside;
   }
 
   /** Executes one command and returns its output. */
@@ -126,25 +126,26 @@ export class StoryActions {
   /**
    * Advances time until a timer causes a visible event, and returns the equivalent `wait` command
    * with its output. Returns null, and changes nothing, if no timer is set. Most timers have no
-   * visible effect, so it gives up after `mostTimers` of them.
+   * visible effect, so it gives up after `maxTimers` of them.
    */
   waitForTimer(
-    mostTimers = 200,
+    maxTimers = 200,
   ): { readonly command: string; readonly lines: readonly Line[] } | null {
     const world = this.#activeWorld;
     if (!Number.isFinite(world.nextAtMs)) return null;
     const startMs = world.nowMs;
-    const told = this.events.length;
+    const eventsBefore = this.events.length;
     this.#output = [];
     this.parts.length = 0;
-    const isTold = () => this.events.slice(told).some(({ event }) => event !== 'save');
+    const hasVisibleEvent = () =>
+      this.events.slice(eventsBefore).some(({ event }) => event !== 'save');
     const untilMs = startMs + MAX_WAIT_MS;
-    for (let timer = 0; timer < mostTimers && !isTold(); timer += 1) {
-      if (world.nextAtMs > untilMs || this.#isFull) break;
+    for (let timer = 0; timer < maxTimers && !hasVisibleEvent(); timer += 1) {
+      if (world.nextAtMs > untilMs || this.#isNetworkFull) break;
       world.step(world.nextAtMs);
     }
     const waitedMs = Math.min(MAX_WAIT_MS, Math.max(1, Math.ceil(world.nowMs - startMs)));
-    this.#passTime(startMs + waitedMs);
+    this.#advanceTime(startMs + waitedMs);
     this.#endTurn();
     return { command: `wait ${waitedMs}`, lines: this.#outputLines() };
   }
@@ -162,8 +163,8 @@ export class StoryActions {
     if (cluster.length > MAX_SERVERS) {
       throw new Error(`a story has at most ${MAX_SERVERS} servers, not ${cluster.length}`);
     }
-    const clockRates = clockRatesIn(kind, cluster);
-    const overstayers = overstayersOf({ uids: cluster, clockRates, actions: [], faults: [] });
+    const clockRates = parseClockRates(kind, cluster);
+    const mayOutlastLease = overstayersOf({ uids: cluster, clockRates, actions: [], faults: [] });
     const leaderless = kind.includes('without a leader');
     this.#founders = / with members((?: [A-Z]\d*)+)/.exec(kind)?.[1]?.trim().split(' ') ?? null;
     this.#kind = {
@@ -177,7 +178,7 @@ export class StoryActions {
     const write = (text: string, stamp: Stamp) => this.#output.push({ text, stamp });
     const console = new ConsoleLines({ uids: cluster, verbose: false, paint: plainPaint, write });
     this.#endTurn = () => console.endTurn();
-    const clocks = { rates: clockRates, overstayers };
+    const clocks = { rates: clockRates, overstayers: mayOutlastLease };
     const invariants = new Invariants(cluster, cluster, [], clocks);
     this.#world = new World({
       uids: cluster,
@@ -185,45 +186,45 @@ export class StoryActions {
       replicaClass: this.#replicaClass,
       seed: seed === '' ? 'story' : seed,
       clockRates,
-      overstayers,
+      overstayers: mayOutlastLease,
       byHand: true,
       hasJournals: this.#kind.journal === true,
       trace: (event) => {
         this.events.push(event);
         console.show(event);
         const violation = invariants.observe(event);
-        if (violation !== null) this.#found(violation);
+        if (violation !== null) this.#recordViolation(violation);
       },
-      wrong: (invariant, why) => this.#wrong(invariant, why),
+      wrong: (invariant, why) => this.#reportViolation(invariant, why),
       turnEnded: (uid) => {
         noteBelief(this.beliefs, this.events, this.at(uid));
         this.#endTurn();
-        this.#turnEnded();
+        this.#onTurnEnded();
       },
     });
   }
 
   /** Records and prints the first violation of each invariant. */
-  #found(violation: Violation): void {
+  #recordViolation(violation: Violation): void {
     const { invariant, why } = violation;
     // A manual edit of the state is not a fault of the protocol.
     if (this.#isEdited && STATE_INVARIANTS.includes(invariant)) return;
-    if (this.violations.some((known) => known.invariant === invariant)) return;
+    if (this.violations.some((candidate) => candidate.invariant === invariant)) return;
     this.violations.push(violation);
-    this.#note(`✗ violates ${invariant}. ${nameOf(invariant)}: ${why}`);
+    this.#note(`✗ violates ${invariant}. ${invariantName(invariant)}: ${why}`);
   }
 
   /** Records a violation that the trace cannot show, and attributes it to the latest event. */
-  #wrong(invariant: number, why: string): void {
+  #reportViolation(invariant: number, why: string): void {
     const sentence = INVARIANTS.find(({ number }) => number === invariant)?.sentence ?? why;
-    this.#found({ invariant, sentence, event: this.events.at(-1) ?? null, why });
+    this.#recordViolation({ invariant, sentence, event: this.events.at(-1) ?? null, why });
   }
 
   get #replicaClass(): ReplicaClass {
     const { leaderless, leases } = this.#kind;
-    const right = this.#broken(leaderless ? LeaderlessReplica : replicaOfKind(this.#kind));
-    if (!leases || this.#preferred === null) return right;
-    return preferring(right as typeof MasterReplica, this.#preferred);
+    const correctClass = this.#addBug(leaderless ? LeaderlessReplica : replicaOfKind(this.#kind));
+    if (!leases || this.#preferred === null) return correctClass;
+    return preferring(correctClass as typeof MasterReplica, this.#preferred);
   }
 
   switchTo(layers: string): void {
@@ -250,27 +251,27 @@ export class StoryActions {
     return this.#activeWorld.machine(uid);
   }
 
-  start(named: string, cluster = ''): void {
+  start(uids: string, cluster = ''): void {
     // Look up all servers first, so that none starts if one is unknown.
-    const machines = named.split(' ').map((uid) => this.at(uid));
-    const of = cluster === '' ? '' : ` of the cluster ${cluster}`;
+    const machines = uids.split(' ').map((uid) => this.at(uid));
+    const suffix = cluster === '' ? '' : ` of the cluster ${cluster}`;
     for (const machine of machines) {
-      this.parts.push(`start ${machine.uid}${of}`);
+      this.parts.push(`start ${machine.uid}${suffix}`);
       machine.members = cluster === '' ? this.#activeWorld.founders : cluster.split(' ');
       machine.start();
     }
   }
 
-  deliver(what: string): void {
-    this.#take(what, (datagram) => this.#deliver(datagram));
+  deliver(selector: string): void {
+    this.#take(selector, (datagram) => this.#deliver(datagram));
   }
 
-  drop(what: string): void {
-    this.#take(what, (datagram) => this.#activeWorld.lose(datagram, 'on the way'));
+  drop(selector: string): void {
+    this.#take(selector, (datagram) => this.#activeWorld.lose(datagram, 'on the way'));
   }
 
-  holdBack(what: string): void {
-    this.#take(what, (datagram) => this.#kept.push(datagram));
+  holdBack(selector: string): void {
+    this.#take(selector, (datagram) => this.#setAside.push(datagram));
   }
 
   #deliver(datagram: Datagram): void {
@@ -284,21 +285,21 @@ export class StoryActions {
     this.at(uid).edit(value);
   }
 
-  forge(from: Uid, to: Uid, named: string): void {
-    const type = FORGERIES.find((known) => known === named);
+  forge(from: Uid, to: Uid, typeName: string): void {
+    const type = FORGERIES.find((candidate) => candidate === typeName);
     if (type === undefined)
-      throw new Error(`\`forge\` takes ${FORGERIES.join(', ')}; not ${named}`);
+      throw new Error(`\`forge\` takes ${FORGERIES.join(', ')}; not ${typeName}`);
     this.#activeWorld.forge(type, from, to);
   }
 
-  submit(uid: Uid, written: string): void {
-    this.#fromClient(uid, { type: 'propose', value: valueIn(written) });
+  submit(uid: Uid, escapedValue: string): void {
+    this.#fromClient(uid, { type: 'propose', value: valueIn(escapedValue) });
   }
 
   /** Sends a client's operation. Repeating the same write or change reuses its request id. */
   ask(uid: Uid, client: string, inquiry: Inquiry): void {
-    const isWish = inquiry.type === 'request' || inquiry.type === 'change';
-    const requestId = this.#clients.requestId(client, isWish ? JSON.stringify(inquiry) : null);
+    const isWrite = inquiry.type === 'request' || inquiry.type === 'change';
+    const requestId = this.#clients.requestId(client, isWrite ? JSON.stringify(inquiry) : null);
     this.#fromClient(uid, { ...inquiry, requestId }, client);
   }
 
@@ -313,15 +314,15 @@ export class StoryActions {
 
   deliverAll(): void {
     while (this.#activeWorld.inFlight.length > 0 && this.parts.length < MAX_DELIVERIES) {
-      this.#take('all', (it) => this.#deliver(it));
+      this.#take('all', (datagram) => this.#deliver(datagram));
     }
     if (this.#activeWorld.inFlight.length > 0)
       this.#note('(and so on: what is left stays in flight)');
   }
 
   /** Removes the matching datagrams from those in flight, and calls `act` for each in turn. */
-  #take(what: string, act: (datagram: Datagram) => void): void {
-    for (const datagram of this.#matching(what)) {
+  #take(selector: string, act: (datagram: Datagram) => void): void {
+    for (const datagram of this.#matching(selector)) {
       const { inFlight } = this.#activeWorld;
       inFlight.splice(inFlight.indexOf(datagram), 1);
       act(datagram);
@@ -329,16 +330,16 @@ export class StoryActions {
   }
 
   /** Returns the matching datagrams in flight, without removing them. */
-  #matching(what: string): Datagram[] {
+  #matching(selector: string): Datagram[] {
     const { inFlight } = this.#activeWorld;
-    const selected = selector(what)(inFlight);
+    const selected = parseSelector(selector)(inFlight);
     if (selected.size === 0) this.#note('(nothing like that is in flight)');
-    return inFlight.filter((_, place) => selected.has(place));
+    return inFlight.filter((_, index) => selected.has(index));
   }
 
   /** Cuts the connections from each server in `from` to each in `to`. Earlier cuts remain. */
   cut(from: string, to: string): void {
-    const [left, right] = [uidsIn(from), uidsIn(to)];
+    const [left, right] = [parseUids(from), parseUids(to)];
     for (const uid of [...left, ...right]) this.at(uid); // throws if there is none
     this.#cuts.push(...left.flatMap((a) => right.map((b): [Uid, Uid] => [a, b])));
     this.#activeWorld.network.cut(this.#cuts);
@@ -355,25 +356,26 @@ export class StoryActions {
 
   /** Restores these connections, or all of them if `from` is empty. */
   mend(from: string, to: string): void {
-    const [left, right] = [uidsIn(from), uidsIn(to)];
-    const isMended = ([a, b]: [Uid, Uid]) => from === '' || (left.includes(a) && right.includes(b));
-    this.#cuts = this.#cuts.filter((link) => !isMended(link));
+    const [left, right] = [parseUids(from), parseUids(to)];
+    const isRestored = ([a, b]: [Uid, Uid]) =>
+      from === '' || (left.includes(a) && right.includes(b));
+    this.#cuts = this.#cuts.filter((connection) => !isRestored(connection));
     this.#activeWorld.network.cut(this.#cuts);
   }
 
   wait(ms: number): void {
     if (ms > MAX_WAIT_MS) throw new Error('a `wait` is an hour at most, 3600000 milliseconds');
-    this.#passTime(this.#activeWorld.nowMs + ms);
+    this.#advanceTime(this.#activeWorld.nowMs + ms);
   }
 
-  get #isFull(): boolean {
+  get #isNetworkFull(): boolean {
     return this.#activeWorld.inFlight.length >= MAX_IN_FLIGHT;
   }
 
   /** Advances time to `untilMs`, but stops early if too many datagrams are in flight. */
-  #passTime(untilMs: number): void {
-    while (!this.#isFull && this.#activeWorld.step(untilMs));
-    if (!this.#isFull) return this.#activeWorld.runUntil(untilMs);
+  #advanceTime(untilMs: number): void {
+    while (!this.#isNetworkFull && this.#activeWorld.step(untilMs));
+    if (!this.#isNetworkFull) return this.#activeWorld.runUntil(untilMs);
     const { length } = this.#activeWorld.inFlight;
     this.#note(
       `(${length} datagrams are in flight: no time passes until some arrive, or are lost)`,
@@ -385,40 +387,42 @@ export class StoryActions {
     this.at(uid).saveMs = saveMs;
   }
 
-  keep(what: string): void {
-    this.#kept.push(...copiesFor(this.#kept, this.#matching(what)));
+  keep(selector: string): void {
+    this.#setAside.push(...checkCopyLimit(this.#setAside, this.#matching(selector)));
   }
 
-  repeat(what: string): void {
+  repeat(selector: string): void {
     const { inFlight } = this.#activeWorld;
-    inFlight.push(...copiesFor(inFlight, this.#matching(what)));
+    inFlight.push(...checkCopyLimit(inFlight, this.#matching(selector)));
   }
 
-  bringBack(what: string): void {
-    const selected = selector(what)(this.#kept);
+  bringBack(selector: string): void {
+    const selected = parseSelector(selector)(this.#setAside);
     if (selected.size === 0) this.#note('(nothing like that was put aside)');
     const { inFlight } = this.#activeWorld;
     inFlight.push(
-      ...copiesFor(
+      ...checkCopyLimit(
         inFlight,
-        this.#kept.filter((_, place) => selected.has(place)),
+        this.#setAside.filter((_, index) => selected.has(index)),
       ),
     );
-    this.#kept = this.#kept.filter((_, place) => !selected.has(place));
+    this.#setAside = this.#setAside.filter((_, index) => !selected.has(index));
   }
 
-  crash(uid: Uid, at: string, powerCut: string): void {
-    this.at(uid).crash(pointOf(at), powerCut !== '');
+  crash(uid: Uid, pointName: string, powerCut: string): void {
+    this.at(uid).crash(parseCrashPoint(pointName), powerCut !== '');
   }
 
-  loseDisk(uid: Uid, at: string): void {
-    this.at(uid).loseDisk(pointOf(at));
+  loseDisk(uid: Uid, pointName: string): void {
+    this.at(uid).loseDisk(parseCrashPoint(pointName));
   }
 
-  failSave(uid: Uid, at: string): void {
-    const step = SAVE_STEPS.find((known) => known === (at === '' ? 'write' : at));
+  failSave(uid: Uid, pointName: string): void {
+    const step = SAVE_STEPS.find(
+      (candidate) => candidate === (pointName === '' ? 'write' : pointName),
+    );
     if (step === undefined) {
-      throw new Error(`a save may fail at: ${SAVE_STEPS.join(', ')}; not at "${at}"`);
+      throw new Error(`a save may fail at: ${SAVE_STEPS.join(', ')}; not at "${pointName}"`);
     }
     this.at(uid).failNextSave(step);
   }
@@ -435,8 +439,8 @@ export class StoryActions {
   listInFlight(): void {
     for (const { from, to, message } of this.#activeWorld.inFlight) {
       const id = 'proposalId' in message ? message.proposalId : null;
-      const words = id === null ? [message.type] : [message.type, `${id.number}.${id.uid}`];
-      this.#note(`${from ?? 'client'}->${to} ${words.join(' ')}`);
+      const fields = id === null ? [message.type] : [message.type, `${id.number}.${id.uid}`];
+      this.#note(`${from ?? 'client'}->${to} ${fields.join(' ')}`);
     }
     if (this.#activeWorld.inFlight.length === 0) this.#note('nothing');
   }
@@ -455,54 +459,59 @@ export class StoryActions {
 }
 
 /** Parses concatenated uids: `AB2` gives A and B2. */
-function uidsIn(text: string): readonly Uid[] {
+function parseUids(text: string): readonly Uid[] {
   return [...new Set(text.match(/[A-Z]\d*/g))];
 }
 
 /** Parses `… clocks A 0.5 C 2` into clock rates, in local milliseconds per true millisecond. */
-function clockRatesIn(kind: string, cluster: readonly Uid[]): Readonly<Record<Uid, number>> {
-  const named = [...kind.matchAll(/ ([A-Z]\d*) ([0-9.]+)/g)].map(([, uid = '', text = '']) => {
+function parseClockRates(kind: string, cluster: readonly Uid[]): Readonly<Record<Uid, number>> {
+  const rates = [...kind.matchAll(/ ([A-Z]\d*) ([0-9.]+)/g)].map(([, uid = '', text = '']) => {
     const rate = Number(text);
     if (!cluster.includes(uid)) throw new Error(`there is no server ${uid}`);
     if (rate >= 1 / MAX_CLOCK_FACTOR && rate <= MAX_CLOCK_FACTOR) return [uid, rate];
     throw new Error(`a clock runs at 0.1 to ${MAX_CLOCK_FACTOR} times the true rate, not ${text}`);
   });
-  return Object.fromEntries(named);
+  return Object.fromEntries(rates);
 }
 
 /** Returns `added`. Throws if it would exceed the limit together with `others`. */
-function copiesFor(others: readonly Datagram[], added: readonly Datagram[]): readonly Datagram[] {
+function checkCopyLimit(
+  others: readonly Datagram[],
+  added: readonly Datagram[],
+): readonly Datagram[] {
   if (added.length === 0 || others.length + added.length <= MAX_COPIES) return added;
   throw new Error(`too many copies: at most ${MAX_COPIES} datagrams may be in flight or put aside`);
 }
 
-function pointOf(at: string): CrashPoint {
-  const point = CRASH_POINTS.find((known) => known === (at === '' ? 'now' : at));
+function parseCrashPoint(pointName: string): CrashPoint {
+  const point = CRASH_POINTS.find(
+    (candidate) => candidate === (pointName === '' ? 'now' : pointName),
+  );
   if (point !== undefined) return point;
-  throw new Error(`a crash may be at: ${CRASH_POINTS.join(', ')}; not at "${at}"`);
+  throw new Error(`a crash may be at: ${CRASH_POINTS.join(', ')}; not at "${pointName}"`);
 }
 
 /**
  * Parses a datagram selector such as `A->BC accept`, `A->B`, `->C`, `accept`, `all` or
  * `A->B accept 2nd`. Returns a function that finds the indexes of the matching datagrams in a list.
  */
-function selector(what: string): (datagrams: readonly Datagram[]) => ReadonlySet<number> {
-  const shape =
+function parseSelector(selector: string): (datagrams: readonly Datagram[]) => ReadonlySet<number> {
+  const pattern =
     /^(?:all|(?:([A-Z\d]*)->([A-Z\d]*))?(?:^| |$)([a-z_]*))(?: ([1-9][0-9]*)[a-z]{2})?$/;
-  const match = shape.exec(what);
-  if (match === null) throw new Error(`"${what}" does not say which datagrams`);
-  const [, fromAll = '', toAll = '', type = '', ordinal] = match;
-  const [from, to] = [uidsIn(fromAll), uidsIn(toAll)];
+  const match = pattern.exec(selector);
+  if (match === null) throw new Error(`"${selector}" does not say which datagrams`);
+  const [, fromText = '', toText = '', type = '', ordinal] = match;
+  const [from, to] = [parseUids(fromText), parseUids(toText)];
   const matches = (datagram: Datagram) =>
     (from.length === 0 || (datagram.from !== null && from.includes(datagram.from))) &&
     (to.length === 0 || to.includes(datagram.to)) &&
     (type === '' || datagram.message.type === type);
   return (datagrams) => {
-    const places = datagrams.flatMap((datagram, place) => (matches(datagram) ? [place] : []));
-    return new Set(ordinal === undefined ? places : places.slice(+ordinal - 1, +ordinal));
+    const indexes = datagrams.flatMap((datagram, index) => (matches(datagram) ? [index] : []));
+    return new Set(ordinal === undefined ? indexes : indexes.slice(+ordinal - 1, +ordinal));
   };
 }
 
-function nameOf(invariant: number): string {
+function invariantName(invariant: number): string {
   return INVARIANTS.find(({ number }) => number === invariant)?.name ?? 'fail-stop';
 }

@@ -13,7 +13,7 @@ import { FIRED, sessionOf } from '../clients.ts';
 
 const TICK_MS = 1e-6;
 
-interface Asked {
+interface LastOperation {
   readonly requestId: RequestId;
   readonly number: number;
   readonly value: string | null;
@@ -21,48 +21,49 @@ interface Asked {
 
 export class StoryClients {
   readonly #nowMs: () => number;
-  readonly #onContradiction: (why: string) => void;
+  readonly #onContradiction: (contradiction: string) => void;
   /** Each client's last operation. `value` is null unless it was a write or a membership change. */
-  readonly #asked = new Map<string, Asked>();
+  readonly #lastOperations = new Map<string, LastOperation>();
   readonly #recorder = new Recorder(false);
-  readonly #ends = new Map<RequestId, End>();
+  readonly #completionCallbacks = new Map<RequestId, End>();
   #ticks = 0;
 
   /** `contradiction` is called with an explanation whenever the history is not linearizable. */
-  constructor(nowMs: () => number, contradiction: (why: string) => void) {
+  constructor(nowMs: () => number, onContradiction: (contradiction: string) => void) {
     this.#nowMs = nowMs;
-    this.#onContradiction = contradiction;
+    this.#onContradiction = onContradiction;
   }
 
   /** Returns the id for a client's next operation. Repeating the last value reuses the last id. */
   requestId(client: string, value: string | null): RequestId {
-    const last = this.#asked.get(client);
+    const last = this.#lastOperations.get(client);
     if (last !== undefined && value !== null && last.value === value) return last.requestId;
     const number = (last?.number ?? 0) + 1;
     const requestId = `${sessionOf(client)}-1-${number}`;
-    this.#asked.set(client, { requestId, number, value });
+    this.#lastOperations.set(client, { requestId, number, value });
     return requestId;
   }
 
   /** Records a client's message. `client` is null for a client that does not wait for an answer. */
   ask(client: string | null, message: ClientMessage): void {
-    const call = this.#nextTimestamp();
-    if (message.type === 'propose') this.#recorder.fire(FIRED, message.value, call);
+    const callMs = this.#nextTimestamp();
+    if (message.type === 'propose') this.#recorder.fire(FIRED, message.value, callMs);
     if (client === null || (message.type !== 'request' && message.type !== 'read')) return;
-    if (this.#ends.has(message.requestId)) return;
-    this.#ends.set(message.requestId, this.#recorder.ask(client, message, call));
+    if (this.#completionCallbacks.has(message.requestId)) return;
+    this.#completionCallbacks.set(message.requestId, this.#recorder.ask(client, message, callMs));
   }
 
   /** Records a reply to a client, and checks the history. */
   hear(reply: Reply): void {
     if (reply.type !== 'chosen' && reply.type !== 'value') return;
-    const ended = { outcome: 'answered', server: '', reply } as const;
-    const told = this.#ends.get(reply.requestId)?.(this.#nextTimestamp(), ended) ?? null;
-    const why = told === null ? null : this.#contradiction();
-    if (why !== null) this.#onContradiction(why);
+    const outcome = { outcome: 'answered', server: '', reply } as const;
+    const operation =
+      this.#completionCallbacks.get(reply.requestId)?.(this.#nextTimestamp(), outcome) ?? null;
+    const contradiction = operation === null ? null : this.#findContradiction();
+    if (contradiction !== null) this.#onContradiction(contradiction);
   }
 
-  #contradiction(): string | null {
+  #findContradiction(): string | null {
     try {
       return contradictionIn(this.#recorder);
     } catch (error) {

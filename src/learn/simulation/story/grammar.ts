@@ -28,9 +28,9 @@ export interface Command {
   readonly needs?: Trait;
 }
 
-const SERVERS = '[A-Z]\\d*(?: [A-Z]\\d*)*';
-const CLUSTER = [
-  `^cluster (${SERVERS})(`,
+const SERVERS_PATTERN = '[A-Z]\\d*(?: [A-Z]\\d*)*';
+const CLUSTER_PATTERN_PARTS = [
+  `^cluster (${SERVERS_PATTERN})(`,
   '(?: of stores| without a leader)?',
   '(?: with leases(?: for [A-Z]\\d*)?)?',
   '(?: with journals)?',
@@ -39,25 +39,35 @@ const CLUSTER = [
   ')(?: seed (\\d+))?$',
 ];
 
-/** Defines a command on one server. `offer` is the verb followed by a server placeholder. */
-function onServer(offer: string, does: string, act: (server: Machine) => void): Command {
-  const verb = offer.slice(0, offer.lastIndexOf(' '));
+/** Defines a command on one server. `completion` is the verb followed by a server placeholder. */
+function serverCommand(
+  completion: string,
+  description: string,
+  act: (server: Machine) => void,
+): Command {
+  const verb = completion.slice(0, completion.lastIndexOf(' '));
   const pattern = new RegExp(`^${verb} ([A-Z]\\d*)$`);
-  const actAt: Command['act'] = (story, uid) => act(story.at(uid));
-  return { usage: `${verb} A`, does, pattern, act: actAt, offers: [offer] };
+  const actOnServer: Command['act'] = (story, uid) => act(story.at(uid));
+  return { usage: `${verb} A`, does: description, pattern, act: actOnServer, offers: [completion] };
 }
 
 /** Defines a command on datagrams in flight. */
-function onFlights(verb: string, does: string, act: Command['act']): Command {
+function datagramCommand(verb: string, description: string, act: Command['act']): Command {
   const offers = [`${verb} all`, `${verb} FLIGHT`];
-  return { usage: `${verb} …`, does, pattern: new RegExp(`^${verb} (.+)$`), act, offers };
+  return {
+    usage: `${verb} …`,
+    does: description,
+    pattern: new RegExp(`^${verb} (.+)$`),
+    act,
+    offers,
+  };
 }
 
-const BEGINNINGS: readonly Command[] = [
+const SETUP_COMMANDS: readonly Command[] = [
   {
     usage: 'cluster A B [of stores | without a leader] [with leases [for B]] [with journals] …',
     does: '… [with members A] [clocks A 0.5 B 2] [seed 7]: servers, not yet running, and a seed',
-    pattern: new RegExp(CLUSTER.join('')),
+    pattern: new RegExp(CLUSTER_PATTERN_PARTS.join('')),
     act: (story, uids, kind, seed) => story.build(uids, kind, seed),
     offers: [
       'cluster A B C',
@@ -72,20 +82,20 @@ const BEGINNINGS: readonly Command[] = [
   {
     usage: 'start A B C',
     does: 'starts servers; a crashed one recovers from its disk',
-    pattern: new RegExp(`^start (${SERVERS})$`),
+    pattern: new RegExp(`^start (${SERVERS_PATTERN})$`),
     act: (story, uids) => story.start(uids),
     offers: ['start NEW', 'start DOWN'],
   },
   {
     usage: 'start C D of the cluster C D',
     does: 'the same with a cluster file that names only these',
-    pattern: new RegExp(`^start (${SERVERS}) of the cluster (${SERVERS})$`),
+    pattern: new RegExp(`^start (${SERVERS_PATTERN}) of the cluster (${SERVERS_PATTERN})$`),
     act: (story, uids, cluster) => story.start(uids, cluster),
     offers: [],
   },
 ];
 
-const CLIENTS: readonly Command[] = [
+const CLIENT_COMMANDS: readonly Command[] = [
   {
     usage: 'submit A hello',
     does: "a client's value arrives at A (in it `\\u202e` is that character, `\\\\` is `\\`)",
@@ -146,7 +156,7 @@ const CLIENTS: readonly Command[] = [
   },
 ];
 
-const NETWORK: readonly Command[] = [
+const NETWORK_COMMANDS: readonly Command[] = [
   {
     usage: 'deliver all',
     does: 'everything arrives, including the replies, until nothing is in flight',
@@ -158,25 +168,27 @@ const NETWORK: readonly Command[] = [
     usage: 'deliver A->BC accept',
     does: 'what matches arrives, oldest first',
     pattern: /^deliver (.+)$/,
-    act: (story, what) => story.deliver(what),
+    act: (story, selector) => story.deliver(selector),
     offers: ['deliver FLIGHT'],
   },
-  onFlights('drop', 'what matches is lost', (story, what) => story.drop(what)),
-  onFlights('keep', 'a copy of what matches is put aside …', (story, what) => story.keep(what)),
+  datagramCommand('drop', 'what matches is lost', (story, selector) => story.drop(selector)),
+  datagramCommand('keep', 'a copy of what matches is put aside …', (story, selector) =>
+    story.keep(selector),
+  ),
   {
     usage: 'bring back …',
     does: '… and is in flight again: a duplicate, or very late',
     pattern: /^bring back (.+)$/,
-    act: (story, what) => story.bringBack(what),
+    act: (story, selector) => story.bringBack(selector),
     offers: ['bring back KEPT'],
   },
-  onFlights(
+  datagramCommand(
     'hold back',
     'what matches itself is put aside, until it is brought back',
-    (story, what) => story.holdBack(what),
+    (story, selector) => story.holdBack(selector),
   ),
-  onFlights('repeat', 'what matches is in flight twice from now on', (story, what) =>
-    story.repeat(what),
+  datagramCommand('repeat', 'what matches is in flight twice from now on', (story, selector) =>
+    story.repeat(selector),
   ),
   {
     usage: 'cut A',
@@ -229,7 +241,7 @@ const NETWORK: readonly Command[] = [
   },
 ];
 
-const MACHINES: readonly Command[] = [
+const MACHINE_COMMANDS: readonly Command[] = [
   {
     usage: 'crash A [at POINT] [with power cut]',
     does: 'kills A now, or at that point of its next turn',
@@ -247,8 +259,8 @@ const MACHINES: readonly Command[] = [
     act: (story, uid, point) => story.loseDisk(uid, point),
     offers: ['lose disk DOWN'],
   },
-  onServer('rejoin DOWN', 'starts A again as with --rejoin', (server) => server.rejoin()),
-  onServer('flip a bit at DOWN', 'corrupts the disk of A, which is down', (server) =>
+  serverCommand('rejoin DOWN', 'starts A again as with --rejoin', (server) => server.rejoin()),
+  serverCommand('flip a bit at DOWN', 'corrupts the disk of A, which is down', (server) =>
     server.flipBit(),
   ),
   {
@@ -287,12 +299,12 @@ const MACHINES: readonly Command[] = [
     act: (story, uid) => story.stop(uid),
     offers: ['stop UP'],
   },
-  onServer('pause UP', 'A is paused, as by Ctrl-Z …', (server) => server.pause()),
-  onServer('resume PAUSED', '… and goes on', (server) => server.resume()),
-  onServer('sleep UP', 'the whole machine sleeps, and its monotonic clock stops …', (server) =>
+  serverCommand('pause UP', 'A is paused, as by Ctrl-Z …', (server) => server.pause()),
+  serverCommand('resume PAUSED', '… and goes on', (server) => server.resume()),
+  serverCommand('sleep UP', 'the whole machine sleeps, and its monotonic clock stops …', (server) =>
     server.sleep(),
   ),
-  onServer('wake ASLEEP', '… and goes on', (server) => server.wake()),
+  serverCommand('wake ASLEEP', '… and goes on', (server) => server.wake()),
   {
     usage: 'save takes 2000 at A',
     does: 'each save at A takes this long; what it does then waits, and so does its next turn',
@@ -309,7 +321,7 @@ const MACHINES: readonly Command[] = [
   },
 ];
 
-const QUESTIONS: readonly Command[] = [
+const INSPECTION_COMMANDS: readonly Command[] = [
   {
     usage: 'disk A',
     does: 'what is on the disk of A',
@@ -335,18 +347,18 @@ const QUESTIONS: readonly Command[] = [
 
 /** All commands. The first whose pattern matches is used. */
 export const GRAMMAR: readonly Command[] = [
-  ...BEGINNINGS,
-  ...CLIENTS,
-  ...NETWORK,
-  ...MACHINES,
-  ...QUESTIONS,
+  ...SETUP_COMMANDS,
+  ...CLIENT_COMMANDS,
+  ...NETWORK_COMMANDS,
+  ...MACHINE_COMMANDS,
+  ...INSPECTION_COMMANDS,
 ];
 
 /** Parses a membership change: `remove B, vote D, join E, follow F`. `level or not` forces it. */
-export function changeIn(words: string): MembersChange {
-  const parts = words.split(', ');
-  const uidsOf = (what: string) =>
-    parts.flatMap((part) => (part.startsWith(`${what} `) ? part.split(' ').slice(1) : []));
+export function changeIn(text: string): MembersChange {
+  const parts = text.split(', ');
+  const uidsOf = (verb: string) =>
+    parts.flatMap((part) => (part.startsWith(`${verb} `) ? part.split(' ').slice(1) : []));
   const isForced = parts.includes('level or not');
   const vote = isForced
     ? placesOf(uidsOf('vote'))

@@ -56,51 +56,54 @@ export interface Told {
 }
 
 /**
- * Runs the commands of a story. `broken` derives a broken replica class from the correct one, to
+ * Runs the commands of a story. `addBug` derives a broken replica class from the correct one, to
  * test whether the story detects the bug. Throws, with the line number, if a command is invalid.
  */
-export function tellStory(story: string, broken?: (right: ReplicaClass) => ReplicaClass): Told {
-  const teller = new StoryTeller(broken);
+export function tellStory(
+  story: string,
+  addBug?: (correctClass: ReplicaClass) => ReplicaClass,
+): Told {
+  const interpreter = new StoryTeller(addBug);
   const lines: string[] = [];
   const steps: ToldStep[] = [];
-  const written = story.trimEnd().split(/\r?\n/);
+  const sourceLines = story.trimEnd().split(/\r?\n/);
   let isRecordedOutput = false; // true from a `----` to the next empty line
-  let isOver = true; // so that an empty line follows what each command prints
-  for (const [index, raw] of written.entries()) {
+  let isAfterBlankOrComment = true; // so that an empty line follows what each command prints
+  for (const [index, raw] of sourceLines.entries()) {
     const line = raw.startsWith('#') ? writtenComment(raw) : writtenLine(raw);
     if (line === '') isRecordedOutput = false;
     if (line === '----') isRecordedOutput = true;
     if (isRecordedOutput) continue;
-    if (!isOver && line !== '') lines.push('');
+    if (!isAfterBlankOrComment && line !== '') lines.push('');
     lines.push(line);
-    isOver = line === '' || line.startsWith('#');
-    if (isOver) continue;
-    const known = teller.violations.length;
-    const printed = obeyAt(index + 1, line, teller);
+    isAfterBlankOrComment = line === '' || line.startsWith('#');
+    if (isAfterBlankOrComment) continue;
+    const violationsBefore = interpreter.violations.length;
+    const printed = executeLine(index + 1, line, interpreter);
     lines.push('----', ...printed);
     steps.push({
       command: line,
       lineNumber: index + 1,
-      recorded: recordedFrom(index + 1, written),
+      recorded: recordedOutputAt(index + 1, sourceLines),
       printed,
-      violations: teller.violations.slice(known),
+      violations: interpreter.violations.slice(violationsBefore),
     });
   }
-  const { violations, events, beliefs } = teller;
+  const { violations, events, beliefs } = interpreter;
   return { text: `${lines.join('\n').trimEnd()}\n`, steps, violations, events, beliefs };
 }
 
 /** Returns the lines from a `----` at `index` to the next empty line, or null without a `----`. */
-function recordedFrom(index: number, written: readonly string[]): readonly string[] | null {
-  if (written[index]?.trimEnd() !== '----') return null;
+function recordedOutputAt(index: number, sourceLines: readonly string[]): readonly string[] | null {
+  if (sourceLines[index]?.trimEnd() !== '----') return null;
   let end = index + 1;
-  while (end < written.length && written[end]?.trim() !== '') end += 1;
-  return written.slice(index + 1, end).map((line) => line.trimEnd());
+  while (end < sourceLines.length && sourceLines[end]?.trim() !== '') end += 1;
+  return sourceLines.slice(index + 1, end).map((line) => line.trimEnd());
 }
 
-function obeyAt(lineNumber: number, command: string, teller: StoryTeller): string[] {
+function executeLine(lineNumber: number, command: string, interpreter: StoryTeller): string[] {
   try {
-    return teller.obey(command).map(({ text }) => text);
+    return interpreter.obey(command).map(({ text }) => text);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     throw new Error(`line ${lineNumber}: ${why}`, { cause: error });
@@ -115,7 +118,7 @@ export class StoryTeller extends StoryActions {
    */
   obey(command: string): readonly Line[] {
     try {
-      return this.#obey(command);
+      return this.#execute(command);
     } catch (error) {
       // An error may quote any part of the command.
       if (error instanceof Error) error.message = abridge(error.message);
@@ -123,20 +126,20 @@ export class StoryTeller extends StoryActions {
     }
   }
 
-  #obey(command: string): readonly Line[] {
+  #execute(command: string): readonly Line[] {
     for (const { pattern, act } of GRAMMAR) {
       const match = pattern.exec(command);
       if (match === null) continue;
       return this.carryOut(() => act(this, match[1] ?? '', match[2] ?? '', match[3] ?? ''));
     }
-    throw new Error(`"${command}" is not a story command${hintFor(command)}`);
+    throw new Error(`"${command}" is not a story command${capitalisationHint(command)}`);
   }
 }
 
 /** Suggests the command with its servers in capitals, if that makes it valid. */
-function hintFor(command: string): string {
-  const meant = [/\b[a-z]\d*\b/, /\b[a-z]\d*\b/g]
-    .map((servers) => command.replace(servers, (uid) => uid.toUpperCase()))
+function capitalisationHint(command: string): string {
+  const corrected = [/\b[a-z]\d*\b/, /\b[a-z]\d*\b/g]
+    .map((uidPattern) => command.replace(uidPattern, (uid) => uid.toUpperCase()))
     .find((line) => GRAMMAR.some(({ pattern }) => pattern.test(line)));
-  return meant === undefined ? '' : `; servers are written in capitals: ${meant}`;
+  return corrected === undefined ? '' : `; servers are written in capitals: ${corrected}`;
 }

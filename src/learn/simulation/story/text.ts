@@ -12,8 +12,10 @@ const UNPRINTABLE = /(\\\\)|(\\?)([\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}])/gu;
 export function writtenLine(line: string): string {
   const text = line.trimEnd();
   // A backslash before such a character must not swallow its escape.
-  return text.replace(UNPRINTABLE, (_, pair: string | undefined, slash: string, it: string) =>
-    pair === undefined ? `${slash}${slash}${printable(it)}` : pair,
+  return text.replace(
+    UNPRINTABLE,
+    (_, pair: string | undefined, slash: string, character: string) =>
+      pair === undefined ? `${slash}${slash}${printable(character)}` : pair,
   );
 }
 
@@ -34,9 +36,9 @@ export function writtenValue(value: string): string {
 }
 
 /** Unescapes a value from a command. */
-export function valueIn(written: string): string {
-  return written.replace(ESCAPES, (_, ...codes: readonly (string | undefined)[]) => {
-    const code = codes.slice(0, 3).find((it) => it !== undefined);
+export function valueIn(escaped: string): string {
+  return escaped.replace(ESCAPES, (_, ...codes: readonly (string | undefined)[]) => {
+    const code = codes.slice(0, 3).find((group) => group !== undefined);
     return code === undefined ? '\\' : String.fromCodePoint(Number.parseInt(code, 16));
   });
 }

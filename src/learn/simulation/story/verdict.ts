@@ -17,7 +17,7 @@ export function verdictOf({ steps }: Told): readonly string[] {
   const violations = steps.flatMap((step) =>
     step.violations.flatMap(({ invariant, why }) => [
       `✗ ${headlineOf(invariant)}`,
-      `  at ${placeOf(step, steps)}`,
+      `  at ${formatLocation(step, steps)}`,
       `  ${shorten(why, MAX_REASON_COLUMNS)}`,
     ]),
   );
@@ -35,29 +35,32 @@ function describeChanges(steps: readonly ToldStep[]): readonly string[] {
   return [
     `✗ the output differs from the story (- recorded, + now) in ${count}`,
     ...shown.flatMap((step, index) => [
-      `  ${index === 0 ? 'first' : 'last'} at ${placeOf(step, steps)}`,
-      ...diffOf(step.recorded ?? [], step.printed),
+      `  ${index === 0 ? 'first' : 'last'} at ${formatLocation(step, steps)}`,
+      ...formatDiff(step.recorded ?? [], step.printed),
     ]),
   ];
 }
 
-function placeOf(step: ToldStep, steps: readonly ToldStep[]): string {
+function formatLocation(step: ToldStep, steps: readonly ToldStep[]): string {
   const command = shorten(step.command, MAX_COMMAND_COLUMNS);
   return `step ${steps.indexOf(step) + 1} (line ${step.lineNumber}): ${command}`;
 }
 
 /** Lists the first lines that differ, without those that both outputs begin and end with. */
-function diffOf(recorded: readonly string[], printed: readonly string[]): readonly string[] {
+function formatDiff(recorded: readonly string[], printed: readonly string[]): readonly string[] {
   const shortest = Math.min(recorded.length, printed.length);
   let start = 0;
   while (start < shortest && recorded[start] === printed[start]) start += 1;
   let end = 0;
   while (start + end < shortest && recorded.at(-1 - end) === printed.at(-1 - end)) end += 1;
-  const listed = (sign: string, output: readonly string[]) => {
+  const formatSide = (sign: string, output: readonly string[]) => {
     const lines = output.slice(start, output.length - end);
-    const more = lines.length - MAX_CHANGED_LINES;
-    const shown = more > 1 ? [...lines.slice(0, MAX_CHANGED_LINES), `(${more} more lines)`] : lines;
+    const hiddenCount = lines.length - MAX_CHANGED_LINES;
+    const shown =
+      hiddenCount > 1
+        ? [...lines.slice(0, MAX_CHANGED_LINES), `(${hiddenCount} more lines)`]
+        : lines;
     return shown.map((line) => `    ${sign} ${shorten(line, MAX_OUTPUT_COLUMNS)}`);
   };
-  return [...listed('-', recorded), ...listed('+', printed)];
+  return [...formatSide('-', recorded), ...formatSide('+', printed)];
 }
