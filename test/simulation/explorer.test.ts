@@ -40,7 +40,7 @@ describe('the explorer, with the correct rules', () => {
     });
   }
 
-  it('reaches every kind of step', () => {
+  it('reaches every coverage point', () => {
     const { sights: coverage } = explore({ ...SMALL, crashes: 1 });
     for (const [point, steps] of Object.entries(coverage)) assert.ok(steps > 0, point);
   });

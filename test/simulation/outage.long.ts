@@ -34,7 +34,7 @@ test('simulate --outage prints the recovery times of a seed', async () => {
   assert.match(stdout, /^1 seed, no failure/m);
 });
 
-test('simulate --outage refuses an option that only random faults have', async () => {
+test('simulate --outage exits with an error if --seconds is given too', async () => {
   const { code, stderr } = await run('src/programs/simulate.ts', '--outage', '--seconds', '5');
   assert.equal(code, 2);
   assert.match(stderr, /^error: --outage cannot be combined with --seconds/);

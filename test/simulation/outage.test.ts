@@ -22,7 +22,7 @@ test('an outage run measures the capacity that the disks allow, and the time to 
   assert.ok(recovery.resumedMs > 0 && recovery.drainedMs > SMALL.lastsMs / 2);
 });
 
-test('an outage run fails if servers never repeat a lost question', () => {
+test('an outage run fails if servers never retransmit a lost message', () => {
   class AsksOnce extends PlainReplica {
     readonly #sent = new WeakSet<object>();
 

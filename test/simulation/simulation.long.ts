@@ -44,8 +44,14 @@ const RARE_WITH_LEASES: readonly Situation[] = [
 
 /** Faults that make many clients wait at once, and make servers finish each other's proposals. */
 const CROWDED: readonly Fault[] = [
-  ...(['rushes', 'crowds', 'loss', 'lateness', 'crashes', 'cuts'] as const),
-  ...(['transfers', 'switches'] as const),
+  'rushes',
+  'crowds',
+  'loss',
+  'lateness',
+  'crashes',
+  'cuts',
+  'transfers',
+  'switches',
 ];
 /** A situation so rare that it only has to occur in one of all the store runs. */
 const RARE_IN_STORES: StoreSituation = 'the reading of a snapshot started again';
@@ -53,7 +59,7 @@ const reachedByStores = new Set<string>();
 
 for (const leases of [false, true]) {
   for (const servers of [3, 5]) {
-    test(`simulations reach every situation: ${servers} servers, leases: ${leases}`, () => {
+    test(`simulations reach every coverage point: ${servers} servers, leases: ${leases}`, () => {
       const reached = situationsIn(
         { leases },
         servers,
@@ -66,7 +72,7 @@ for (const leases of [false, true]) {
       assertReached(required, new Set([...reached, ...rare]));
     });
 
-    test(`stores reach every situation: ${servers} servers, leases: ${leases}`, () => {
+    test(`store runs reach every coverage point: ${servers} servers, leases: ${leases}`, () => {
       const reached = new Set<string>([RARE_IN_STORES]);
       for (const seeds of [{ seeds: 40 }, { seeds: 15, faults: CROWDED }]) {
         const situations = situationsIn(
@@ -76,8 +82,10 @@ for (const leases of [false, true]) {
           (uids) => new StoreSituations(uids),
           (situations, { storeHistory }) => situations.end(storeHistory),
         );
-        for (const situation of situations)
-          for (const set of [reached, reachedByStores]) set.add(situation);
+        for (const situation of situations) {
+          reached.add(situation);
+          reachedByStores.add(situation);
+        }
       }
       assertReached(STORE_SITUATIONS, reached);
     });
@@ -94,5 +102,5 @@ for (const leases of [false, true]) {
   }
 }
 
-test('stores also reach the rarest situation', () =>
+test('at least one store simulation restarts a snapshot transfer', () =>
   assertReached([RARE_IN_STORES], reachedByStores));

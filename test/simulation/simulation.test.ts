@@ -41,7 +41,10 @@ const LEADERLESS = { leases: false, leaderless: true };
 
 /** A set of runs. `types` lists the message types that must occur in them. */
 type Runs = readonly [
-  ...[variant: Variant, sizes: readonly number[], seeds: number, seconds: number],
+  variant: Variant,
+  sizes: readonly number[],
+  seeds: number,
+  seconds: number,
   types: readonly string[],
 ];
 const RUNS: readonly Runs[] = [
@@ -138,7 +141,7 @@ const REGRESSIONS: readonly (readonly [Kind, number, number, string])[] = [
 ];
 
 for (const [kind, servers, seed, description] of REGRESSIONS) {
-  test(`no violation if ${description}`, () => {
+  test(`a simulation finds no violation if ${description}`, () => {
     const schedule = drawFor(kind, seed, servers, SECONDS);
     assert.equal(run(schedule, { leases: false, ...kind }).violation, null);
   });

@@ -10,13 +10,13 @@ import { run, temporaryDirectory } from '../support/processes.ts';
 const HEALTHY = 'cluster A B C\nstart A B C\nsubmit A x\ndeliver all\nshow';
 const BROKEN = 'cluster A B C\nbreak quorum-of-one\nstart A B C\n\nsubmit A x\nshow';
 
-test('verdictOf is empty for a correct run, with or without recorded output', () => {
+test('the verdict on a story is empty for a correct run, with or without recorded output', () => {
   const result = tellStory(HEALTHY);
   assert.deepEqual(verdictOf(result), []);
   assert.deepEqual(verdictOf(tellStory(result.text.replaceAll('\n', ' \r\n'))), []);
 });
 
-test('verdictOf shows output that differs from the recorded one', () => {
+test('the verdict on a story shows output that differs from the recorded one', () => {
   const edited = tellStory(HEALTHY).text.replace('B #2 "x"', 'B #2 "y"');
   const line = edited.split('\n').indexOf('show') + 1;
   assert.deepEqual(verdictOf(tellStory(edited)), [

@@ -2,14 +2,15 @@
  * The clock assumptions of master leases: which guarantees hold, and for which servers, when clocks
  * are faulty.
  *
- * A server *overstays* its lease if it still considers it valid after the others have waited for it
+ * A server *outlasts* its lease if it still considers it valid after the others have waited for it
  * to expire. To elect a successor, a quorum of the *others* must have waited, each a whole window
  * by its own clock. So one fast clock does no harm if every quorum has another clock that is not
  * fast, and a slow clock harms only its own server's lease. The same is true of a machine whose
  * wall clock is set back right before it sleeps: neither of its clocks shows how long it slept.
  *
- * Two servers that cannot overstay are never both master. The cluster recovers in time only if a
- * quorum has roughly accurate clocks. Whatever the clocks do, two values are never chosen.
+ * Two servers that cannot outlast their leases are never both master. The cluster recovers in time
+ * only if a quorum has roughly accurate clocks. Whatever the clocks do, two values are never
+ * chosen.
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS } from '../../master-strategy.ts';

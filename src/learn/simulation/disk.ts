@@ -21,9 +21,16 @@ export const SAVE_STEPS = ['write', 'sync', 'rename', 'sync directory'] as const
 export type SaveStep = (typeof SAVE_STEPS)[number];
 /** The steps and integrity checks that a deliberately broken server may skip. */
 export type Skippable =
-  | (SaveStep | 'checksum' | 'storage ids')
+  | SaveStep
+  | 'checksum'
+  | 'storage ids'
   // Only on a disk with a journal:
-  | ('line sync' | 'load sync' | 'cut' | 'room' | 'hole' | 'bad line');
+  | 'line sync' // fsync after appending a line
+  | 'load sync' // fsync before loading
+  | 'cut' // truncating a torn last line
+  | 'room' // truncating unused preallocated space
+  | 'hole' // treating a last line with missing sectors as torn
+  | 'bad line'; // rejecting a corrupt line
 
 /** A step of a save or a load. */
 export interface Step {
@@ -31,6 +38,7 @@ export interface Step {
   readonly step: SaveStep;
   /** The name by which a broken server skips this step. */
   readonly name: Skippable;
+  /** Performs the step. */
   readonly act: () => void;
   /**
    * Performs part of the step, for a failure or a kill in the middle. `fraction` is from 0 to 1.
@@ -88,6 +96,7 @@ interface StateFile {
   isSynced: boolean;
 }
 
+/** A simulated disk whose state file is replaced atomically on each save. */
 export class Disk implements VirtualDisk {
   #temporary: StateFile | null = null;
   /** The file whose directory entry is fsynced, and so survives a power cut. */
@@ -170,7 +179,10 @@ export class Disk implements VirtualDisk {
   }
 
   lose(): void {
-    this.#temporary = this.#durableFile = this.#tornContent = this.#corruptedState = null;
+    this.#temporary = null;
+    this.#durableFile = null;
+    this.#tornContent = null;
+    this.#corruptedState = null;
     this.#pendingRenames = [];
   }
 

@@ -4,6 +4,7 @@ import { drawLeaderlessSchedule } from './leaderless-schedule.ts';
 import { drawMembersSchedule } from './members-schedule.ts';
 import { drawSchedule, type Fault, type Schedule } from './schedule.ts';
 
+/** Generates the schedule for a seed. If `faults` is null, the seed also picks the faults. */
 export function drawFor(
   { members, leaderless }: Kind,
   seed: number,

@@ -1,5 +1,5 @@
 /**
- * Checks that forwarding never duplicates a fired (fire-and-forget) value. Such a value is chosen
+ * Checks that forwarding never duplicates a fire-and-forget value. Such a value is chosen
  * at most once for each client datagram that delivered it, however often servers forward it.
  */
 import { singlesOf } from '../../beyond/store/links.ts';
@@ -7,9 +7,11 @@ import { isUpdate, type RequestId } from '../../chain.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
 
 export class FiredValues {
-  /** For each value, how often a client fired it, and how often it was chosen. */
+  /** For each value, how often a client sent it, and how often it was chosen. */
   readonly #counts = new Map<string, { sent: number; chosen: number }>();
-  /** The requests of clients that wait for an answer. Their values may equal fired ones. */
+  /**
+   * The requests of clients that wait for an answer. Their values may equal fire-and-forget values.
+   */
   readonly #requests = new Set<RequestId>();
   readonly #forwardedValues = new Set<string>();
   readonly #chosenInstances = new Set<number>();
@@ -33,11 +35,13 @@ export class FiredValues {
     this.#chosenInstances.add(instanceNumber);
     for (const command of singlesOf(link).filter(isUpdate)) {
       const count = this.#counts.get(command.update);
-      if (count === undefined || ('request' in command && this.#requests.has(command.request)))
+      if (count === undefined || ('request' in command && this.#requests.has(command.request))) {
         continue;
+      }
       count.chosen += 1;
       if (count.chosen > count.sent && this.#forwardedValues.has(command.update)) {
-        return `the forwarded value ${JSON.stringify(command.update)} is chosen more often than sent`;
+        const value = JSON.stringify(command.update);
+        return `the forwarded value ${value} is chosen more often than sent`;
       }
     }
     return null;

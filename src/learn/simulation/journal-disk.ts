@@ -3,7 +3,7 @@
  *
  * A save appends a line and fsyncs. While the journal is being rewritten, each save also writes a
  * piece of the new file and fsyncs that. The last piece is followed by a rename and an fsync of the
- * directory. As in a real journal, space is preallocated: the *room* is a run of zeros, which most
+ * directory. As in a real journal, space ("room") is preallocated as a run of zeros, which most
  * lines overwrite. It reaches the disk, wholly or in part, with the line that needed it.
  *
  * A *power cut* loses a random part of the unsynced data: all of it, none, everything after or
@@ -29,7 +29,7 @@ const SECTOR_BYTES = 16;
 
 /** Coverage points for journals. Each must occur in some run, or that case is untested. */
 export const JOURNAL_SITUATIONS = [
-  'a journal begun anew',
+  'a journal begun anew', // a rewrite has replaced the old file
   'a piece of a new journal',
   'a line lost',
   'a line torn',
@@ -37,9 +37,9 @@ export const JOURNAL_SITUATIONS = [
   'a line with some sectors missing',
   'a line lost that was written over zeros',
   'half a line written',
-  'room made, and no line in it',
+  'room made, and no line in it', // a crash between preallocating and writing
   'some of the room lost',
-  'room cut off',
+  'room cut off', // preallocated space was truncated on load
   'a torn line cut off',
   'a journal read again',
   'a new journal lost',
@@ -63,8 +63,11 @@ export class JournalDisk implements VirtualDisk {
   /** How often each situation has occurred on this disk. */
   readonly counts = new Map<JournalSituation, number>();
   #temporary: JournalBytes | null = null;
+  /** The file whose directory entry is fsynced, and so survives a power cut. */
   #durableFile: JournalBytes | null = null;
+  /** The files renamed since the last fsync of the directory, latest last. */
   #pendingRenames: JournalBytes[] = [];
+  /** Whether the marker file exists, which shows that this disk once held a state. */
   #hasMarker = false;
   /** The index of the corrupted bit, or null. */
   #flippedBit: number | null = null;
@@ -116,7 +119,9 @@ export class JournalDisk implements VirtualDisk {
   }
 
   lose(): void {
-    this.#temporary = this.#durableFile = this.#flippedBit = null;
+    this.#temporary = null;
+    this.#durableFile = null;
+    this.#flippedBit = null;
     this.#pendingRenames = [];
   }
 
@@ -160,7 +165,9 @@ export class JournalDisk implements VirtualDisk {
     file.bytes = torn.subarray(0, length);
     const validBytes = hasLostData ? syncedBytes : length;
     file.states = file.states.filter(({ endsAt }) => endsAt <= validBytes);
-    file.syncedBytes = file.syncedLength = file.end = length;
+    file.end = length;
+    file.syncedBytes = length;
+    file.syncedLength = length;
   }
 
   /** Zeroes a random part of the unsynced bytes. Returns whether anything was lost. */
@@ -232,10 +239,12 @@ export class JournalDisk implements VirtualDisk {
       this.#append(line, state);
     };
     const actHalf = (fraction: number) => {
-      const preallocatedFraction = 4 * ((4 * fraction) % 1); // one time in four, it stops before the line
+      // One time in four, the write stops during preallocation, before the line.
+      const preallocatedFraction = 4 * ((4 * fraction) % 1);
       const neededSpace = this.#preallocate(line.length, Math.min(1, preallocatedFraction));
-      if (neededSpace && preallocatedFraction < 1)
+      if (neededSpace && preallocatedFraction < 1) {
         return this.#count('room made, and no line in it');
+      }
       this.#append(line.subarray(0, Math.floor(fraction * line.length)), null);
       this.#count('half a line written');
     };
@@ -258,7 +267,8 @@ export class JournalDisk implements VirtualDisk {
     const rename = () => {
       if (this.#file !== null) this.#count('a journal begun anew');
       if (this.#temporary !== null) this.#pendingRenames.push(this.#temporary);
-      this.#temporary = this.#flippedBit = null;
+      this.#temporary = null;
+      this.#flippedBit = null;
     };
     if (!isLast) this.#count('a piece of a new journal');
     const writeSteps: readonly Step[] = [
@@ -274,7 +284,7 @@ export class JournalDisk implements VirtualDisk {
   }
 
   /**
-   * Preallocates space if `bytes` do not fit, but only the fraction `fraction` of the usual amount.
+   * Preallocates space if `bytes` do not fit, but only `fraction` of the default amount.
    * Returns whether space was lacking.
    */
   #preallocate(bytes: number, fraction: number): boolean {
@@ -312,14 +322,19 @@ export class JournalDisk implements VirtualDisk {
 
 /** Describes a journal, for example "a journal of 3 lines, and 12 bytes of another one". */
 function describeJournal(bytes: Uint8Array): string {
-  let [lines, validBytes] = [0, 0];
+  let lines = 0;
+  let validBytes = 0;
   try {
-    for (const { entry, endsAt } of entriesOf(bytes)) [lines, validBytes] = [entry, endsAt];
+    for (const { entry, endsAt } of entriesOf(bytes)) {
+      lines = entry;
+      validBytes = endsAt;
+    }
   } catch (error) {
     return `a journal, and ${error instanceof Error ? error.message : error}`;
   }
   const tornBytes = dataLength(bytes) - validBytes;
-  return `a journal of ${lines} lines${tornBytes > 0 ? `, and ${tornBytes} bytes of another one` : ''}`;
+  const tornText = tornBytes > 0 ? `, and ${tornBytes} bytes of another one` : '';
+  return `a journal of ${lines} lines${tornText}`;
 }
 
 const EMPTY_FILE: JournalBytes = {

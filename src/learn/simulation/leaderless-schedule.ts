@@ -125,14 +125,15 @@ function generateAbsence(
   const inbound = others.map((uid) => [uid, absentUid] as const);
   return [
     ...submits(1, [absentUid], fromMs, idleMs),
-    ...submits(8, others, idleMs, crashMs), // it compacts its own instances
+    ...submits(8, others, idleMs, crashMs), // so that its own instances are compacted
     { ...crash, atMs: crashMs, downMs: restartMs - crashMs },
     ...submits(12, others, crashMs, restartMs),
     { atMs: restartMs, do: 'cut', links: inbound, forMs: reconnectMs - restartMs },
     ...submits(1, [absentUid], restartMs, busyMs),
     ...submits(5, others, restartMs, busyMs),
     ...submits(1, [absentUid], busyMs, reconnectMs),
-    { ...crash, atMs: random.between(busyMs, reconnectMs), downMs: randomDelayMs() }, // it forgets the commands
+    // This crash makes the absent server forget its commands.
+    { ...crash, atMs: random.between(busyMs, reconnectMs), downMs: randomDelayMs() },
     { atMs: reconnectMs, do: 'weather', conditions, forMs: lossyMs },
     { ...crash, atMs: reconnectMs, downMs: randomDelayMs(), onceInstalled: true },
     ...submits(2, uids, reconnectMs + lossyMs, endMs),

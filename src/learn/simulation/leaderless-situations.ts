@@ -7,25 +7,28 @@ import { Counter, namesIn, type Signs } from './situations.ts';
 
 const COMPACTION_PREDICATES = {
   chosen: {
+    // A no-op was chosen.
     'an instance closed with nothing': ({ value }) => isPlaced(value) && value.placed === null,
   },
   snapshot: {
     'a snapshot for a server that was away': ({ what }) => what === 'installed',
   },
   crash: {
-    'a crash after a snapshot of another server': (_, { hasJumped: hasInstalledSnapshot }) =>
-      hasInstalledSnapshot,
+    'a crash after a snapshot of another server': (_, record) => record.hasJumped,
   },
   send: {
+    // A peer needs a compacted instance, so it is sent a snapshot.
     'a question about a forgotten instance': ({ message }) =>
       message.type === 'snapshot_chunk' && message.offset === 0,
   },
   ignore: {
+    // A reply arrives for an instance that has been compacted.
     'a late answer in a forgotten instance': ({ why }) => why.includes('long ago'),
   },
 } satisfies Signs;
 
 const LATE_ANSWER_TO_OWNER = 'a late answer to the owner of a forgotten instance';
+/** A snapshot is taken while a no-op is known that its barrier does not depend on. */
 const NO_OP_AFTER_BARRIER =
   'a snapshot beside an instance that was closed with nothing after its moment';
 
@@ -58,8 +61,9 @@ export class LeaderlessSituations extends Counter<LeaderlessSituation> {
       this.#lastPreAcceptedTurn.set(event.server, event.turn);
     }
     const isLate = event.event === 'ignore' && event.why.includes('long ago');
-    if (isLate && this.#lastPreAcceptedTurn.get(event.server) === event.turn)
+    if (isLate && this.#lastPreAcceptedTurn.get(event.server) === event.turn) {
       this.reached(LATE_ANSWER_TO_OWNER);
+    }
     if (event.event === 'chosen' || event.event === 'told') {
       const { instanceNumber, value } = event;
       if (!isPlaced(value)) return;

@@ -15,10 +15,10 @@ import { World } from './world.ts';
 
 /** How a master may be lost. */
 export const LOSSES = [
-  'it is stopped in good order',
+  'it is stopped in good order', // a graceful shutdown
   'it is killed',
   'it is killed when half of its renewal is sent',
-  'it reaches one server, and hears none',
+  'it reaches one server, and hears none', // it can send to one peer, and receives nothing
   'it is connected to one server only',
 ] as const;
 export type Loss = (typeof LOSSES)[number];

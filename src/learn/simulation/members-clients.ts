@@ -34,7 +34,7 @@ export class MembersClients {
     this.#world = world;
   }
 
-  /** Starts a client that contacts `server` first. `seed` seeds the choice of the change. */
+  /** Starts a client that contacts `server` first. `seed` determines the change. */
   ask(server: Uid, seed: number): void {
     this.#clientCount += 1;
     const change = pickChange(this.#world, new Random('change', seed));
@@ -89,50 +89,36 @@ function pickChange(world: World, random: Random): MembersChange | null {
   const joining = others.filter((uid) => membership?.members[uid]?.role === 'joining');
   const isForced = random.chance(0.2);
   const pickOne = (uids: readonly Uid[]) => (uids.length === 0 ? [] : [random.pick(uids)]);
-  const withAddresses = (uids: readonly Uid[]) => placesOf(uids);
+  // A new server is named with its address. One that is already joining needs none.
+  const pickNewServer = () => placesOf(pickOne(candidates));
   const withoutAddresses = (uids: readonly Uid[]) =>
     Object.fromEntries(uids.map((uid) => [uid, null]));
+  const pickJoining = () => withoutAddresses(pickOne(joining));
   // While a voter has a lost disk, every change works towards replacing it.
   const withoutDisks = voters.filter((uid) => world.machine(uid).disk.isLost);
   if (withoutDisks.length > 0) {
-    if (joining.length > 0)
-      return { ...NO_CHANGE, remove: withoutDisks, vote: withoutAddresses(pickOne(joining)) };
-    if (!isForced)
-      return candidates.length === 0
-        ? null
-        : { ...NO_CHANGE, join: withAddresses(pickOne(candidates)) };
-    return {
-      ...NO_CHANGE,
-      remove: withoutDisks,
-      vote: withAddresses(pickOne(candidates)),
-      isForced,
-    };
+    if (joining.length > 0) return { ...NO_CHANGE, remove: withoutDisks, vote: pickJoining() };
+    if (isForced) return { ...NO_CHANGE, remove: withoutDisks, vote: pickNewServer(), isForced };
+    return candidates.length === 0 ? null : { ...NO_CHANGE, join: pickNewServer() };
   }
   switch (random.below(6)) {
     case 0:
     case 1:
       if (candidates.length === 0) return null;
-      if (random.chance(0.15)) return { ...NO_CHANGE, follow: withAddresses(pickOne(candidates)) };
-      return { ...NO_CHANGE, join: withAddresses(pickOne(candidates)) };
+      if (random.chance(0.15)) return { ...NO_CHANGE, follow: pickNewServer() };
+      return { ...NO_CHANGE, join: pickNewServer() };
     case 2:
-      if (isForced) return { ...NO_CHANGE, vote: withAddresses(pickOne(candidates)), isForced };
-      return joining.length === 0
-        ? null
-        : { ...NO_CHANGE, vote: withoutAddresses(pickOne(joining)) };
+      if (isForced) return { ...NO_CHANGE, vote: pickNewServer(), isForced };
+      return joining.length === 0 ? null : { ...NO_CHANGE, vote: pickJoining() };
     case 3:
       return { ...NO_CHANGE, remove: pickOne(random.chance(0.2) ? others : voters) };
-    case 4:
-      if (isForced)
-        return {
-          ...NO_CHANGE,
-          remove: pickOne(voters),
-          vote: withAddresses(pickOne(candidates)),
-          isForced,
-        };
-      return { ...NO_CHANGE, remove: pickOne(voters), vote: withoutAddresses(pickOne(joining)) };
+    case 4: {
+      const remove = pickOne(voters);
+      if (isForced) return { ...NO_CHANGE, remove, vote: pickNewServer(), isForced };
+      return { ...NO_CHANGE, remove, vote: pickJoining() };
+    }
     default:
-      return joining.length === 0
-        ? null
-        : { ...NO_CHANGE, remove: voters, vote: withoutAddresses(joining) };
+      if (joining.length === 0) return null;
+      return { ...NO_CHANGE, remove: voters, vote: withoutAddresses(joining) };
   }
 }

@@ -24,7 +24,7 @@ const EXCLUDED_FAULTS: readonly Fault[] = [
   'slow network',
 ];
 
-/** Draws a schedule: `founders` servers vote at first, for `seconds` virtual seconds. */
+/** Generates a schedule of `seconds` simulated seconds, with `founders` initial voters. */
 export function drawMembersSchedule(seed: number, founders: number, seconds: number): Schedule {
   const servers = Math.min(MAX_SERVERS, founders + SPARE_SERVERS);
   const { faults } = drawSchedule(seed, servers, seconds, null);

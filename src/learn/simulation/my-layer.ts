@@ -24,6 +24,7 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       super.stop();
     }
 
+    /** Finishes pending work before a graceful shutdown, and then calls `done`. */
     override retire(done: () => void): void {
       super.retire(done);
     }
@@ -70,46 +71,57 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
 
     // Hooks that drive rounds and react to their progress.
 
+    /** Called when the server may have something to propose. */
     protected override pursue(): void {
       super.pursue();
     }
 
+    /** Starts a round in the open instance. */
     protected override drive(): void {
       super.drive();
     }
 
+    /** Runs phase 2: asks all acceptors to accept a link. */
     protected override lead(): void {
       super.lead();
     }
 
+    /** Returns the link that this server wants to propose next, or null. */
     protected override nextLink(): Link | null {
       return super.nextLink();
     }
 
+    /** Sends a prepare or an accept to all acceptors. */
     protected override ask(question: wire.Question): void {
       super.ask(question);
     }
 
+    /** Gives up being master, and then calls `done`. */
     protected override resign(done: () => void): void {
       super.resign(done);
     }
 
+    /** Tries to become master as soon as that is allowed. */
     protected override stand(): void {
       super.stand();
     }
 
+    /** Called when the acceptor or the learner has learned something new from `from`. */
     protected override heard(from: Uid): void {
       super.heard(from);
     }
 
+    /** Called when `from` has refused the current round, which ends it. */
     protected override preempted(from: Uid): void {
       super.preempted(from);
     }
 
+    /** Called when the current round has nothing to propose. */
     protected override rested(): void {
       super.rested();
     }
 
+    /** Called when the next instance opens: after `link` or, if null, after a catch-up. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
     }

@@ -174,6 +174,7 @@ export function describeAction(action: Action): string {
 
 /** The replica classes and the clients of a run. */
 export interface Cast {
+  /** The replica class under test. */
   readonly own: ReplicaClass;
   /** The replica class in use during a `switch` action. */
   readonly other: ReplicaClass;
@@ -181,8 +182,10 @@ export interface Cast {
   readonly clients: Clients | null;
 }
 
+/** The fault injector of one run. */
 export class Nemesis {
   readonly world: World;
+  /** The replica classes and the clients of the run. */
   readonly cast: Cast;
   readonly membersClients: MembersClients;
   /** Permanent faults that begin when their server next leads a round. */
@@ -205,6 +208,7 @@ export class Nemesis {
     this.#updateNetwork();
   }
 
+  /** Begins an action, and schedules its end if it has a duration. */
   do(action: Action): void {
     const { begin, end } = handlerOf(action);
     begin(this, action);
@@ -231,6 +235,7 @@ export class Nemesis {
     this.world.later(this.#downMs.get(uid) ?? DEFAULT_DOWN_MS, () => this.#start(uid));
   }
 
+  /** Whether the members can change during this run. */
   get hasMembers(): boolean {
     return this.#schedule.founders !== undefined;
   }
@@ -241,6 +246,7 @@ export class Nemesis {
     return this.world.machine(uid);
   }
 
+  /** Resumes a paused server, unless it is paused permanently. */
   resume(uid: Uid): void {
     if (this.spoiled.get(uid)?.how !== 'paused') this.world.machine(uid).resume();
   }
@@ -265,18 +271,23 @@ export class Nemesis {
     if (faultType !== 'down' && faultType !== 'paused') this.world.machine(uid).rejoin();
   }
 
-  /** Tests whether a quorum can vote without this server. If not, lost votes never come back. */
+  /**
+   * Tests whether a quorum can vote without this server. If not, it could never rejoin after losing
+   * its disk.
+   */
   maySpare(uid: Uid): boolean {
     const machines = [...this.world.machines.values()];
     const voters = machines.filter((other) => other.uid !== uid && other.votes).length;
     return voters >= quorumOf(machines.length);
   }
 
+  /** Activates a network fault. */
   worsen(action: Action): void {
     this.#networkFaults.add(action);
     this.#updateNetwork();
   }
 
+  /** Ends a network fault. */
   ease(action: Action): void {
     this.#networkFaults.delete(action);
     this.#updateNetwork();
@@ -296,6 +307,7 @@ export class Nemesis {
     this.world.ask('', uid, { type: 'transfer', requestId, to });
   }
 
+  /** Gives a server a permanent fault. */
   spoil(uid: Uid, fault: Affliction): void {
     this.doomed.delete(uid);
     const machine = this.world.machine(uid);

@@ -18,7 +18,9 @@ export interface Workload {
 /** Longer than any run: a client that gave up would hide a part of the backlog. */
 const TIMEOUT_MS = 3_600_000;
 /** The shares of a mixed workload. The other operations are writes. */
-const [READ_SHARE, LIST_SHARE, LOCK_SHARE] = [0.1, 0.05, 0.05];
+const READ_SHARE = 0.1;
+const LIST_SHARE = 0.05;
+const LOCK_SHARE = 0.05;
 const LOCK_COUNT = 20;
 const LOCK_MS = 1_000;
 

@@ -37,6 +37,7 @@ export interface Outage {
   readonly saveMs: number;
   readonly workload: Workload;
   readonly cause: (typeof OUTAGE_CAUSES)[number];
+  /** The duration of the outage. */
   readonly lastsMs: number;
 }
 
@@ -70,7 +71,7 @@ const HALF_LOAD_MS = 5_000;
 /** As many clients as in the benchmarks, and fewer than a chain remembers. */
 const CLIENT_COUNT = 64;
 
-/** Draws the outage run of a seed. */
+/** Generates the outage run for a seed. */
 export function drawOutage(kind: Kind, seed: number, servers: number): Outage {
   const random = new Random(seed, 'outage');
   const isDatabase = kind.store === true || kind.leaderless === true;

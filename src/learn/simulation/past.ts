@@ -12,8 +12,10 @@ const NEW_SERVER = {
   hasLeases: false,
   /** Whether it has lost its disk and not yet regained its vote. */
   hasLostDisk: false,
+  /** The sequence number of its last datagram. */
   seq: 0,
   seqAtStart: 0,
+  /** The round for which it has a quorum of promises, or null. */
   leads: null as ProposalId | null,
   lastEventAt: 0,
   /** The time at which its lease expires; 0 if it is not master. */
@@ -27,18 +29,20 @@ const NEW_SERVER = {
   // Only for stores:
   /** The length of its update queue. */
   waiting: 0,
-  /**
-   * Whether it is receiving a snapshot, has installed one, has taken one, or has received links.
-   */
+  /** Whether it is receiving a snapshot. */
   isReading: false,
+  /** Whether it has installed another server's snapshot. */
   hasJumped: false,
+  /** Whether it has taken a snapshot. */
   hasTaken: false,
+  /** Whether it has received links to catch up. */
   hasReadLinks: false,
 };
 export type Known = typeof NEW_SERVER;
 
 /** The record of an instance. */
 interface InstanceRecord {
+  /** The servers that have sent a prepare. */
   readonly preparers: Set<Uid>;
   /** By proposal: the servers that have accepted it. */
   readonly accepters: Map<string, Set<Uid>>;
@@ -47,6 +51,7 @@ interface InstanceRecord {
   isChosen: boolean;
 }
 
+/** What has happened in a run so far, as far as coverage points need to know. */
 export class Past {
   readonly quorum: number;
   lastMaster: Uid | null = null;
@@ -73,8 +78,11 @@ export class Past {
 
   instance(instanceNumber: number): InstanceRecord {
     const record = this.#instances.get(instanceNumber) ?? {
-      ...{ preparers: new Set(), accepters: new Map(), values: new Set() },
-      ...{ isLearned: false, isChosen: false },
+      preparers: new Set(),
+      accepters: new Map(),
+      values: new Set(),
+      isLearned: false,
+      isChosen: false,
     };
     this.#instances.set(instanceNumber, record);
     return record;
@@ -98,6 +106,7 @@ export class Past {
     return !this.instance(instanceNumber).isLearned;
   }
 
+  /** Returns the server that was master when the request was first received. */
   masterWhenAsked({ requestId }: Reply): Uid | null {
     return this.#firstMasters.get(requestId) ?? this.lastMaster;
   }
@@ -115,6 +124,7 @@ export class Past {
     return at - lastEventAt > 6_000;
   }
 
+  /** Updates the records with the next event. `record` belongs to the server of the event. */
   learn(event: TraceEvent, record: Known): void {
     record.lastEventAt = event.at;
     switch (event.event) {
@@ -144,13 +154,16 @@ export class Past {
         record.seqAtStart = record.seq;
         record.instanceNumber = event.state.instanceNumber;
         record.hasLeases = event.layers.includes('MasterLeases');
-        record.isRunning = record.hasRun = true;
+        record.isRunning = true;
+        record.hasRun = true;
         record.waiting = 0;
         return;
       case 'stop':
       case 'crash':
       case 'fail':
-        Object.assign(record, { isRunning: false, leads: null, reignsUntil: 0 });
+        record.isRunning = false;
+        record.leads = null;
+        record.reignsUntil = 0;
         if (event.event === 'crash' && event.lost === 'disk') record.hasLostDisk = true;
         return;
       case 'rejoin':
@@ -162,12 +175,21 @@ export class Past {
         record.waiting = event.waiting;
         return;
       case 'snapshot':
-        if (event.what === 'taken') record.hasTaken = true;
-        if (event.what === 'reading') record.isReading = true;
-        if (event.what === 'installed')
-          Object.assign(record, { isReading: false, hasJumped: true });
-        if (event.what !== 'restored') return;
-        Object.assign(record, { isReading: false, hasJumped: false, hasReadLinks: false });
+        return this.#onSnapshot(event, record);
+    }
+  }
+
+  #onSnapshot({ what }: EventOf<'snapshot'>, record: Known): void {
+    if (what === 'taken') record.hasTaken = true;
+    if (what === 'reading') record.isReading = true;
+    if (what === 'installed') {
+      record.isReading = false;
+      record.hasJumped = true;
+    }
+    if (what === 'restored') {
+      record.isReading = false;
+      record.hasJumped = false;
+      record.hasReadLinks = false;
     }
   }
 

@@ -45,7 +45,7 @@ export class Random {
 
   pick<T>(choices: readonly T[]): T {
     const choice = choices[this.below(choices.length)];
-    if (choice === undefined) throw new Error('there is nothing to pick from');
+    if (choice === undefined) throw new Error('cannot pick from an empty list');
     return choice;
   }
 }

@@ -34,7 +34,8 @@ const TEXT_KEYS = ['s0', 's1'] as const;
 const NUMBER_KEYS = ['n0', 'n1'] as const;
 /** Locks, held so briefly that many expire during a run. Only their holders set `FENCED_KEY`. */
 const LOCK_NAMES = ['l0', 'l1'] as const;
-const [MIN_LOCK_MS, LOCK_RANGE_MS] = [300, 12_000];
+const MIN_LOCK_MS = 300;
+const LOCK_RANGE_MS = 12_000;
 const FENCED_KEY = 'w0';
 /** Keys for writes that are conditional on a version. No model here checks them. */
 const VERSIONED_KEYS = ['v0', 'v1'] as const;
@@ -45,7 +46,8 @@ export function commandOf(value: string): string {
   const hash = hashText(value) >>> 0;
   if (hash % 4 > 0) return `set ${REGISTER_KEYS[hash % 3]} ${spelled(value)}`;
   if (hash % 8 > 0) {
-    return `set ${pick(VERSIONED_KEYS, hash)} ${JSON.stringify(`${value} é`)} if ${pickCondition(hash)}`;
+    const key = pick(VERSIONED_KEYS, hash);
+    return `set ${key} ${JSON.stringify(`${value} é`)} if ${pickCondition(hash)}`;
   }
   return `set "${pick(TEXT_KEYS, hash)}" ${JSON.stringify(`${value} é`)}`;
 }
@@ -133,7 +135,8 @@ export class StoreQuestions {
   }
 
   #command(value: string, hash: number): string {
-    const [textKey, numberKey] = [this.#pickKey(TEXT_KEYS, hash), this.#pickKey(NUMBER_KEYS, hash)];
+    const textKey = this.#pickKey(TEXT_KEYS, hash);
+    const numberKey = this.#pickKey(NUMBER_KEYS, hash);
     const lastSeen = (key: string) => spelled(this.#lastSeenValues.get(key) ?? value);
     switch (hash % 10) {
       case 0:

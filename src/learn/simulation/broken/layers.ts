@@ -144,7 +144,9 @@ function withOriginalRequestIds(
   return { ...environment, messenger: { send, canCarry, reply } };
 }
 
-/** Returns a replica class that starts to vote `by` instances before the first safe one. */
+/**
+ * Returns a replica class that starts to vote `instancesEarly` instances before the first safe one.
+ */
 function votesTooSoon(instancesEarly: number) {
   return class VotesTooSoon extends PlainReplica {
     protected override safeInstance(openInstances: readonly number[]): number | null {
@@ -395,8 +397,9 @@ const LAYER_BREAKS = rulesOf([], {
 
       protected override advanced(link: Link | null): void {
         super.advanced(link);
-        if (this.#next !== null && 'update' in this.#next)
+        if (this.#next !== null && 'update' in this.#next) {
           this.#traceUpdate('chosen', this.#next.update);
+        }
         this.#next = null;
       }
 

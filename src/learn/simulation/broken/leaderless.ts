@@ -38,7 +38,9 @@ class ForgetfulConflictIndex extends Places {
   }
 }
 
+/** A deliberate bug of leaderless servers, for both the simulator and the explorer. */
 export interface LeaderlessRule extends Pick<Break, 'name' | 'breaks' | 'invariants'> {
+  /** Adds the bug to a replica class. */
   readonly breaking: BugMixin;
   readonly faults?: Break['faults'];
   readonly servers?: number;

@@ -5,6 +5,7 @@
  */
 import type { Link } from '../../../chain.ts';
 import {
+  type AcceptedMessage,
   type AcceptMessage,
   Acceptor,
   type AcceptorState,
@@ -73,7 +74,7 @@ class HastyProposer extends Proposer<Link> {
 
 /** A learner that counts a duplicate `accepted` message as coming from another acceptor. */
 class DoubleCountingLearner extends Learner<Link> {
-  override receiveAccepted(...[from, message]: Parameters<Learner<Link>['receiveAccepted']>) {
+  override receiveAccepted(from: Uid, message: AcceptedMessage<Link>) {
     const isCopy = this.acceptorsOf(message.proposalId).includes(from);
     return super.receiveAccepted(isCopy ? `copy of ${from}` : from, message);
   }

@@ -7,15 +7,18 @@ export class Catalogue<T> {
   numberOf(item: T, key = JSON.stringify(item)): number {
     const existing = this.#numbers.get(key);
     if (existing !== undefined) return existing;
-    if (this.#items.length > 0xffff)
-      throw new Error('the catalogue is full: more than 65536 distinct items');
+    if (this.#items.length > 0xffff) {
+      throw new Error('the interning table is full: more than 65536 distinct items');
+    }
     this.#numbers.set(key, this.#items.length);
     return this.#items.push(item) - 1;
   }
 
   /** Returns the item with this number. Throws if there is none. */
   item(number: number): T {
-    if (number >= this.#items.length) throw new Error(`the catalogue has no item number ${number}`);
+    if (number >= this.#items.length) {
+      throw new Error(`the interning table has no item number ${number}`);
+    }
     return this.#items[number] as T;
   }
 }

@@ -14,7 +14,7 @@ import type { PeerMessage } from '../../../messages.ts';
 import type { ServerState } from '../../../state.ts';
 import { isRecord } from '../../../wire/shapes.ts';
 
-/** An event at one server. */
+/** An event at one server. `begin` proposes a write, and `hurry` falls back to the slow path. */
 export type Input =
   | { readonly do: 'begin'; readonly key: string }
   | { readonly do: 'receive'; readonly from: Uid; readonly message: PeerMessage }
@@ -60,6 +60,7 @@ class ExploredInstance extends LeaderlessInstance {
 
 /** A replica without timers. The explorer triggers what its layers would do after a timeout. */
 export class ExploredReplica extends Leaderless {
+  /** One line for each instance that this replica has seen chosen, or has executed. */
   readonly facts: string[] = [];
 
   protected override newLinkId(): string {
@@ -105,6 +106,7 @@ export class ExploredReplica extends Leaderless {
     return [...this.all.keys()].filter((number) => this.finished.has(number)).length;
   }
 
+  /** The state of all instances, serialised for comparison. */
   get memory(): string {
     const instances = [...this.all].sort(([a], [b]) => a - b);
     return JSON.stringify(
@@ -130,6 +132,7 @@ export class Numbered<T> {
 export class Pairs<T> {
   readonly #rows = new Map<number, Map<number, T>>();
 
+  /** Returns the cached value for the pair. Calls `create` if there is none yet. */
   of(first: number, second: number, create: () => T): T {
     const row = this.#rows.get(first) ?? new Map<number, T>();
     if (row.size === 0) this.#rows.set(first, row);
@@ -149,6 +152,7 @@ interface StateRecord {
 /** An upper bound on the number of saves in one turn. */
 const MAX_SAVES = 100;
 
+/** The interned states and the cached transitions of all servers. */
 export class Servers {
   readonly uids: readonly Uid[];
   /** All messages sent so far. Each may arrive at any time, and more than once. */
@@ -198,6 +202,7 @@ export class Servers {
     return this.#states.all[state]?.carriedOut ?? 0;
   }
 
+  /** Returns the result of an input in this state, optionally with a crash before a save. */
   effectOf(state: number, input: Input, crashBeforeSave = Number.POSITIVE_INFINITY): Effect {
     const effects = this.#effects.get(input) ?? new Map<number, Effect>();
     this.#effects.set(input, effects);
@@ -211,7 +216,9 @@ export class Servers {
     const { uid, turns } = this.#states.all[state] as StateRecord;
     const storage: { disk: ServerState | null } = { disk: null };
     const sent: number[] = [];
-    let [isLast, saves, crashBeforeSave] = [false, 0, Number.POSITIVE_INFINITY];
+    let isLast = false;
+    let saves = 0;
+    let crashBeforeSave = Number.POSITIVE_INFINITY;
     const send = (to: readonly Uid[], message: PeerMessage) => {
       if (isLast) sent.push(...this.#internMessages(uid, to, message));
     };
@@ -222,7 +229,8 @@ export class Servers {
     let replica = this.#start(uid, storage, send, save);
     for (const [index, { input, crashBeforeSave: crashPoint }] of [...turns, turn].entries()) {
       isLast = index === turns.length;
-      [saves, crashBeforeSave] = [0, crashPoint];
+      saves = 0;
+      crashBeforeSave = crashPoint;
       if (isLast) replica.facts.length = 0;
       try {
         replica.act(input);

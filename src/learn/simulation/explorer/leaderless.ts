@@ -26,7 +26,10 @@ export interface LeaderlessWorld {
   readonly mortal?: readonly Uid[];
   /** One of these servers may recover one of these instances, once. */
   readonly recovered?: { readonly by: readonly Uid[]; readonly instances: readonly number[] };
-  /** Servers that also receive the messages that `matters` in `leaderless-servers.ts` prunes. */
+  /**
+   * Servers that also receive the messages that `mayCauseViolation` in `leaderless-servers.ts`
+   * prunes.
+   */
   readonly told?: readonly Uid[];
   readonly maxStates?: number;
   /** Makes the servers break a rule. */
@@ -55,6 +58,7 @@ interface Node {
   readonly facts: number;
   /** One bit for each server that has proposed its command. */
   readonly proposedMask: number;
+  /** How many crashes and recoveries may still happen. */
   readonly crashes: number;
   readonly recoveries: number;
 }
@@ -136,7 +140,8 @@ class Exploration {
     for (const index of node.servers.keys()) {
       const uid = this.#servers.uids[index] as Uid;
       const mayCrash = node.crashes > 0 && this.#world.mortal?.includes(uid) === true;
-      const [state = 0, inbox = 0] = [node.servers[index], node.inboxes[index]];
+      const state = node.servers[index] ?? 0;
+      const inbox = node.inboxes[index] ?? 0;
       const receiveTurns = this.#receiveTurns.of(state, inbox, () => {
         const messages = this.#inboxes.all[inbox] ?? [];
         return messages
@@ -152,16 +157,18 @@ class Exploration {
       }
       for (const [input, budgetChange] of this.#localInputs(node, index)) {
         for (const turn of this.#variants(state, this.#servers.act(input))) {
-          if (mayCrash || turn.crashBeforeSave === NO_CRASH)
+          if (mayCrash || turn.crashBeforeSave === NO_CRASH) {
             yield this.#applyTurn(node, index, turn, budgetChange);
+          }
         }
       }
     }
   }
 
   #changesState({ inboxes }: Node, state: number, { effect, crashBeforeSave }: Turn): boolean {
-    if (crashBeforeSave !== NO_CRASH || effect.state !== state || effect.facts.length > 0)
+    if (crashBeforeSave !== NO_CRASH || effect.state !== state || effect.facts.length > 0) {
       return true;
+    }
     return effect.sent.some((message) => {
       const to = this.#servers.addresseeOf(message);
       return this.#addToInbox(inboxes[to] as number, message) !== inboxes[to];
@@ -234,8 +241,9 @@ class Exploration {
     for (const fact of facts) {
       const [, subject = '', value = ''] = /^(#\d+ \w+) (.*)$/.exec(fact) ?? [];
       const before = merged.get(subject) ?? value;
-      if (before !== value)
+      if (before !== value) {
         return this.#internFacts(merged, `${subject} ${value}, and it was ${before}`);
+      }
       merged.set(subject, value);
     }
     return merged.size === all.size
@@ -280,8 +288,9 @@ function findMissingDependency(facts: ReadonlyMap<string, string>): string | nul
         storeKeyOf(first) !== storeKeyOf(second)
       )
         continue;
-      if (hasDependencyPath(chosen, first, second) || hasDependencyPath(chosen, second, first))
+      if (hasDependencyPath(chosen, first, second) || hasDependencyPath(chosen, second, first)) {
         continue;
+      }
       return `neither of #${first} and #${second} comes after the other one`;
     }
   }

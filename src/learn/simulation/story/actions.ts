@@ -72,7 +72,7 @@ export class StoryActions {
   #endTurn = () => {};
 
   /**
-   * `broken` derives a broken replica class from the correct one. `turnEnded` follows each turn.
+   * `addBug` derives a broken replica class. `onTurnEnded` is called after each turn.
    */
   constructor(
     addBug: (correctClass: ReplicaClass) => ReplicaClass = (correctClass) => correctClass,
@@ -158,6 +158,7 @@ export class StoryActions {
     this.#output.push({ text, stamp: null });
   }
 
+  /** Creates the world for a `cluster` command. `kind` is the text after the uids. */
   build(uids: string, kind: string, seed: string): void {
     const cluster = uids.split(' ');
     if (cluster.length > MAX_SERVERS) {
@@ -227,11 +228,13 @@ export class StoryActions {
     return preferring(correctClass as typeof MasterReplica, this.#preferred);
   }
 
+  /** Enables or disables leases for servers that start from now on. */
   switchTo(layers: string): void {
     this.#kind = { ...this.#kind, leases: layers === 'leases' };
     this.#activeWorld.replicaClass = this.#replicaClass;
   }
 
+  /** Enables a deliberate bug in servers that start from now on. */
   break(name: string): void {
     const rule = breakNamed(name);
     if (rule === null) throw new Error(`there is no break named "${name}"`);
@@ -247,6 +250,7 @@ export class StoryActions {
     return this.#world;
   }
 
+  /** Returns the machine of a server. Throws if there is none. */
   at(uid: Uid) {
     return this.#activeWorld.machine(uid);
   }
@@ -270,6 +274,7 @@ export class StoryActions {
     this.#take(selector, (datagram) => this.#activeWorld.lose(datagram, 'on the way'));
   }
 
+  /** Takes the matching datagrams out of the network, and puts them aside. */
   holdBack(selector: string): void {
     this.#take(selector, (datagram) => this.#setAside.push(datagram));
   }
@@ -287,8 +292,9 @@ export class StoryActions {
 
   forge(from: Uid, to: Uid, typeName: string): void {
     const type = FORGERIES.find((candidate) => candidate === typeName);
-    if (type === undefined)
+    if (type === undefined) {
       throw new Error(`\`forge\` takes ${FORGERIES.join(', ')}; not ${typeName}`);
+    }
     this.#activeWorld.forge(type, from, to);
   }
 
@@ -316,8 +322,9 @@ export class StoryActions {
     while (this.#activeWorld.inFlight.length > 0 && this.parts.length < MAX_DELIVERIES) {
       this.#take('all', (datagram) => this.#deliver(datagram));
     }
-    if (this.#activeWorld.inFlight.length > 0)
+    if (this.#activeWorld.inFlight.length > 0) {
       this.#note('(and so on: what is left stays in flight)');
+    }
   }
 
   /** Removes the matching datagrams from those in flight, and calls `act` for each in turn. */
@@ -339,16 +346,19 @@ export class StoryActions {
 
   /** Cuts the connections from each server in `from` to each in `to`. Earlier cuts remain. */
   cut(from: string, to: string): void {
-    const [left, right] = [parseUids(from), parseUids(to)];
-    for (const uid of [...left, ...right]) this.at(uid); // throws if there is none
-    this.#cuts.push(...left.flatMap((a) => right.map((b): [Uid, Uid] => [a, b])));
+    const senders = parseUids(from);
+    const receivers = parseUids(to);
+    for (const uid of [...senders, ...receivers]) this.at(uid); // throws if there is none
+    this.#cuts.push(...senders.flatMap((a) => receivers.map((b): [Uid, Uid] => [a, b])));
     this.#activeWorld.network.cut(this.#cuts);
   }
 
+  /** Cuts all connections to and from a server. */
   cutOff(uid: Uid): void {
     this.cutApart(uid, this.#activeWorld.uids.filter((other) => other !== uid).join(''));
   }
 
+  /** Partitions the network between two groups of servers. */
   cutApart(left: string, right: string): void {
     this.cut(left, right);
     this.cut(right, left);
@@ -356,9 +366,10 @@ export class StoryActions {
 
   /** Restores these connections, or all of them if `from` is empty. */
   mend(from: string, to: string): void {
-    const [left, right] = [parseUids(from), parseUids(to)];
+    const senders = parseUids(from);
+    const receivers = parseUids(to);
     const isRestored = ([a, b]: [Uid, Uid]) =>
-      from === '' || (left.includes(a) && right.includes(b));
+      from === '' || (senders.includes(a) && receivers.includes(b));
     this.#cuts = this.#cuts.filter((connection) => !isRestored(connection));
     this.#activeWorld.network.cut(this.#cuts);
   }
@@ -387,25 +398,24 @@ export class StoryActions {
     this.at(uid).saveMs = saveMs;
   }
 
+  /** Puts copies of the matching datagrams aside. */
   keep(selector: string): void {
     this.#setAside.push(...checkCopyLimit(this.#setAside, this.#matching(selector)));
   }
 
+  /** Duplicates the matching datagrams. */
   repeat(selector: string): void {
     const { inFlight } = this.#activeWorld;
     inFlight.push(...checkCopyLimit(inFlight, this.#matching(selector)));
   }
 
+  /** Returns matching datagrams that were put aside to the network. */
   bringBack(selector: string): void {
     const selected = parseSelector(selector)(this.#setAside);
     if (selected.size === 0) this.#note('(nothing like that was put aside)');
     const { inFlight } = this.#activeWorld;
-    inFlight.push(
-      ...checkCopyLimit(
-        inFlight,
-        this.#setAside.filter((_, index) => selected.has(index)),
-      ),
-    );
+    const datagrams = this.#setAside.filter((_, index) => selected.has(index));
+    inFlight.push(...checkCopyLimit(inFlight, datagrams));
     this.#setAside = this.#setAside.filter((_, index) => !selected.has(index));
   }
 
@@ -501,7 +511,8 @@ function parseSelector(selector: string): (datagrams: readonly Datagram[]) => Re
   const match = pattern.exec(selector);
   if (match === null) throw new Error(`"${selector}" does not say which datagrams`);
   const [, fromText = '', toText = '', type = '', ordinal] = match;
-  const [from, to] = [parseUids(fromText), parseUids(toText)];
+  const from = parseUids(fromText);
+  const to = parseUids(toText);
   const matches = (datagram: Datagram) =>
     (from.length === 0 || (datagram.from !== null && from.includes(datagram.from))) &&
     (to.length === 0 || to.includes(datagram.to)) &&

@@ -28,7 +28,7 @@ export class StoryClients {
   readonly #completionCallbacks = new Map<RequestId, End>();
   #ticks = 0;
 
-  /** `contradiction` is called with an explanation whenever the history is not linearizable. */
+  /** `onContradiction` is called with an explanation whenever the history is not linearizable. */
   constructor(nowMs: () => number, onContradiction: (contradiction: string) => void) {
     this.#nowMs = nowMs;
     this.#onContradiction = onContradiction;

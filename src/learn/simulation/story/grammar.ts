@@ -16,6 +16,7 @@ export interface Command {
    * left out, `all` means everything, and `A->B accept 2nd` is the second of those.
    */
   readonly usage: string;
+  /** The description in the help text. */
   readonly does: string;
   readonly pattern: RegExp;
   /** Executes the command. The strings are the pattern's capture groups, empty if unmatched. */
@@ -88,7 +89,7 @@ const SETUP_COMMANDS: readonly Command[] = [
   },
   {
     usage: 'start C D of the cluster C D',
-    does: 'the same with a cluster file that names only these',
+    does: 'starts servers with a cluster file that lists only the given members',
     pattern: new RegExp(`^start (${SERVERS_PATTERN}) of the cluster (${SERVERS_PATTERN})$`),
     act: (story, uids, cluster) => story.start(uids, cluster),
     offers: [],
@@ -139,7 +140,7 @@ const CLIENT_COMMANDS: readonly Command[] = [
   },
   {
     usage: 'change A c1 remove B, vote B2',
-    does: 'client c1 asks A for other members; also join D, follow E',
+    does: 'client c1 asks A to change the members; also join D, follow E',
     pattern: /^change ([A-Z]\d*) (c[0-9]) (.+)$/,
     act: (story, uid, client, change) =>
       story.ask(uid, client, { type: 'change', ...changeIn(change) }),
@@ -166,54 +167,56 @@ const NETWORK_COMMANDS: readonly Command[] = [
   },
   {
     usage: 'deliver A->BC accept',
-    does: 'what matches arrives, oldest first',
+    does: 'delivers the matching datagrams, oldest first',
     pattern: /^deliver (.+)$/,
     act: (story, selector) => story.deliver(selector),
     offers: ['deliver FLIGHT'],
   },
-  datagramCommand('drop', 'what matches is lost', (story, selector) => story.drop(selector)),
-  datagramCommand('keep', 'a copy of what matches is put aside …', (story, selector) =>
+  datagramCommand('drop', 'drops the matching datagrams', (story, selector) =>
+    story.drop(selector),
+  ),
+  datagramCommand('keep', 'puts copies of the matching datagrams aside', (story, selector) =>
     story.keep(selector),
   ),
   {
     usage: 'bring back …',
-    does: '… and is in flight again: a duplicate, or very late',
+    does: 'puts datagrams that were put aside in flight again: duplicates, or very late',
     pattern: /^bring back (.+)$/,
     act: (story, selector) => story.bringBack(selector),
     offers: ['bring back KEPT'],
   },
   datagramCommand(
     'hold back',
-    'what matches itself is put aside, until it is brought back',
+    'puts the matching datagrams aside until they are brought back',
     (story, selector) => story.holdBack(selector),
   ),
-  datagramCommand('repeat', 'what matches is in flight twice from now on', (story, selector) =>
+  datagramCommand('repeat', 'duplicates the matching datagrams', (story, selector) =>
     story.repeat(selector),
   ),
   {
     usage: 'cut A',
-    does: 'from now on nothing gets to A or away from it …',
+    does: 'cuts all connections to and from A',
     pattern: /^cut ([A-Z]\d*)$/,
     act: (story, uid) => story.cutOff(uid),
     offers: ['cut ANY'],
   },
   {
     usage: 'cut A->BC',
-    does: '… nothing gets from A to B or C …',
+    does: 'cuts the connections from A to B and C',
     pattern: /^cut ([A-Z\d]+)->([A-Z\d]+)$/,
     act: (story, from, to) => story.cut(from, to),
     offers: ['cut LINK'],
   },
   {
     usage: 'cut AB|CDE',
-    does: '… nothing gets from one group to the other; cuts add up …',
+    does: 'partitions the network into two groups; earlier cuts remain',
     pattern: /^cut ([A-Z\d]+)\|([A-Z\d]+)$/,
     act: (story, left, right) => story.cutApart(left, right),
     offers: [],
   },
   {
     usage: 'mend [A->BC]',
-    does: '… and now everything does again, or only on these connections',
+    does: 'restores all connections, or only the given ones',
     pattern: /^mend(?: ([A-Z\d]+)->([A-Z\d]+))?$/,
     act: (story, from, to) => story.mend(from, to),
     offers: ['mend', 'mend CUT'],
@@ -227,7 +230,7 @@ const NETWORK_COMMANDS: readonly Command[] = [
   },
   {
     usage: 'forge C->A prepare',
-    does: 'a forger sends A this in the name of C, with a huge number in it',
+    does: 'sends A a forged message from C, with a huge number in it',
     pattern: /^forge ([A-Z]\d*)->([A-Z]\d*) ([a-z]+)$/,
     act: (story, from, to, type) => story.forge(from, to, type),
     offers: ['forge LINK prepare'],
@@ -248,13 +251,16 @@ const MACHINE_COMMANDS: readonly Command[] = [
     pattern: /^crash ([A-Z]\d*)(?: at ([a-z ]+?))?( with power cut)?$/,
     act: (story, uid, point, powerCut) => story.crash(uid, point, powerCut),
     offers: [
-      ...['crash UP', 'crash UP with power cut', 'crash UP at POINT'],
-      ...['crash PAUSED', 'crash ASLEEP'],
+      'crash UP',
+      'crash UP with power cut',
+      'crash UP at POINT',
+      'crash PAUSED',
+      'crash ASLEEP',
     ],
   },
   {
     usage: 'lose disk A [at POINT]',
-    does: '… and takes its state file away',
+    does: 'kills A and removes its state file',
     pattern: /^lose disk ([A-Z]\d*)(?: at ([a-z ]+))?$/,
     act: (story, uid, point) => story.loseDisk(uid, point),
     offers: ['lose disk DOWN'],
@@ -299,15 +305,17 @@ const MACHINE_COMMANDS: readonly Command[] = [
     act: (story, uid) => story.stop(uid),
     offers: ['stop UP'],
   },
-  serverCommand('pause UP', 'A is paused, as by Ctrl-Z …', (server) => server.pause()),
-  serverCommand('resume PAUSED', '… and goes on', (server) => server.resume()),
-  serverCommand('sleep UP', 'the whole machine sleeps, and its monotonic clock stops …', (server) =>
-    server.sleep(),
+  serverCommand('pause UP', 'pauses A, like Ctrl-Z', (server) => server.pause()),
+  serverCommand('resume PAUSED', 'resumes a paused server', (server) => server.resume()),
+  serverCommand(
+    'sleep UP',
+    'puts the machine to sleep, which stops its monotonic clock',
+    (server) => server.sleep(),
   ),
-  serverCommand('wake ASLEEP', '… and goes on', (server) => server.wake()),
+  serverCommand('wake ASLEEP', 'wakes a sleeping machine', (server) => server.wake()),
   {
     usage: 'save takes 2000 at A',
-    does: 'each save at A takes this long; what it does then waits, and so does its next turn',
+    does: 'makes each save at A take this long, which delays its messages and its next turn',
     pattern: /^save takes ([0-9]+(?:\.[0-9]+)?) at ([A-Z]\d*)$/,
     act: (story, ms, uid) => story.slowDown(uid, Number(ms)),
     offers: ['save takes 1000 at UP'],
@@ -324,7 +332,7 @@ const MACHINE_COMMANDS: readonly Command[] = [
 const INSPECTION_COMMANDS: readonly Command[] = [
   {
     usage: 'disk A',
-    does: 'what is on the disk of A',
+    does: 'describes the contents of the disk of A',
     pattern: /^disk ([A-Z]\d*)$/,
     act: (story, uid) => story.showDisk(uid),
     offers: ['disk ANY'],
@@ -338,7 +346,7 @@ const INSPECTION_COMMANDS: readonly Command[] = [
   },
   {
     usage: 'show',
-    does: 'what every server has',
+    does: 'prints the instance and the value of every server',
     pattern: /^show$/,
     act: (story) => story.show(),
     offers: ['show'],
@@ -363,6 +371,7 @@ export function changeIn(text: string): MembersChange {
   const vote = isForced
     ? placesOf(uidsOf('vote'))
     : Object.fromEntries(uidsOf('vote').map((uid) => [uid, null]));
-  const [join, follow] = [placesOf(uidsOf('join')), placesOf(uidsOf('follow'))];
+  const join = placesOf(uidsOf('join'));
+  const follow = placesOf(uidsOf('follow'));
   return { remove: uidsOf('remove'), vote, join, follow, isForced };
 }

@@ -26,7 +26,7 @@ import { writtenComment, writtenLine } from './text.ts';
 export type { Line } from './actions.ts';
 
 /** The usage and description of each command, for help texts. */
-export const COMMANDS: readonly (readonly [usage: string, does: string])[] = GRAMMAR.map(
+export const COMMANDS: readonly (readonly [usage: string, description: string])[] = GRAMMAR.map(
   ({ usage, does }) => [usage, does],
 );
 
