@@ -6,6 +6,6 @@ import { showPage } from './routes.ts';
 if (typeof document === 'undefined') {
   addEventListener('message', ({ data }) => {
     if (typeof data === 'string') findAsWorker(data);
-    else tryLargeWorlds(data, (found) => postMessage(found));
+    else tryLargeWorlds(data, (result) => postMessage(result));
   });
 } else void showPage();

@@ -11,14 +11,14 @@ import { STAGE_STYLE } from '../playground/stage-style.ts';
  *
  * - `program`: the bundled script.
  * - `stories`: the project's stories, compressed with `packed`.
- * - `picture`: the URL of a preview image for shared links, or null.
+ * - `previewImageUrl`: the URL of a preview image for shared links, or null.
  * - `book`: the base URL of the book, or null.
  */
 export function playgroundPage(
   program: string,
   stories: string,
-  picture: string | null = null,
-  book: string | null = null,
+  previewImageUrl: string | null = null,
+  bookUrl: string | null = null,
 ): string {
   return `${[
     '<!doctype html>',
@@ -32,13 +32,13 @@ export function playgroundPage(
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
     '<link rel="icon" href="data:,">',
     '<title>Paxos playground</title>',
-    ...PREVIEW,
-    ...(picture === null
+    ...PREVIEW_META_TAGS,
+    ...(previewImageUrl === null
       ? []
-      : [`<meta property="og:image" content="${escapeAttribute(picture)}">`]),
+      : [`<meta property="og:image" content="${escapeAttribute(previewImageUrl)}">`]),
     `<style>${COLOURS}${STYLE}${STAGE_STYLE}${LESSON_STYLE}${INVENT_STYLE}</style>`,
     '</head>',
-    `<body data-mode="invent"${book === null ? '' : ` data-book="${escapeAttribute(book)}"`}>`,
+    `<body data-mode="invent"${bookUrl === null ? '' : ` data-book="${escapeAttribute(bookUrl)}"`}>`,
     ...INVENT_PLACES,
     ...LESSON_CONTAINERS,
     ...EXPERT_CONTAINERS,
@@ -50,15 +50,15 @@ export function playgroundPage(
   ].join('\n')}\n`;
 }
 
-const ABOUT =
+const DESCRIPTION =
   'Three servers must agree on one value. Answer four questions, see at once what goes wrong, ' +
   'and invent Paxos.';
 /** Metadata for link previews in chats and search engines. */
-const PREVIEW = [
-  `<meta name="description" content="${ABOUT}">`,
+const PREVIEW_META_TAGS = [
+  `<meta name="description" content="${DESCRIPTION}">`,
   '<meta property="og:type" content="website">',
   '<meta property="og:title" content="How should three servers vote?">',
-  `<meta property="og:description" content="${ABOUT}">`,
+  `<meta property="og:description" content="${DESCRIPTION}">`,
   '<meta name="twitter:card" content="summary_large_image">',
 ];
 
@@ -120,21 +120,21 @@ function escapeScript(text: string): string {
 }
 
 /** `--label` is for secondary text. Its contrast is at least 4.5:1 on every pale server colour. */
-const OWN_COLOURS: Readonly<Record<ThemeName, string>> = {
+const PAGE_COLOURS: Readonly<Record<ThemeName, string>> = {
   light: `--panel: #f4f7f9; --strong: #1a1a1a; --onStrong: #ffffff; --good: #05683b;
     --label: #505050;`,
   dark: `--panel: #1b2024; --strong: #eceff1; --onStrong: #14181b; --good: #7fd6a4;
     --label: #c4cacd;`,
 };
 
-function coloursOf(name: ThemeName): string {
-  return `color-scheme: ${name}; ${declareVariables(THEMES[name])} ${OWN_COLOURS[name]}`;
+function colourDeclarations(name: ThemeName): string {
+  return `color-scheme: ${name}; ${declareVariables(THEMES[name])} ${PAGE_COLOURS[name]}`;
 }
 
 const COLOURS = `
-:root, :root[data-theme=light] { ${coloursOf('light')} }
-@media (prefers-color-scheme: dark) { :root { ${coloursOf('dark')} } }
-:root[data-theme=dark] { ${coloursOf('dark')} }
+:root, :root[data-theme=light] { ${colourDeclarations('light')} }
+@media (prefers-color-scheme: dark) { :root { ${colourDeclarations('dark')} } }
+:root[data-theme=dark] { ${colourDeclarations('dark')} }
 `;
 
 const STYLE = growing(`

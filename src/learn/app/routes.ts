@@ -15,15 +15,15 @@ import { readScript, writeScript } from '../playground/script.ts';
 import { unpacked, type Wanted, wantedIn } from '../playground/share.ts';
 
 export async function showPage(): Promise<void> {
-  const packed = part('stories').textContent ?? '';
-  const stories = JSON.parse(await unpacked(packed)) as StoriesOfPage;
-  const routes = new Routes(stories);
-  document.addEventListener('keydown', (event) => routes.press(event));
-  addEventListener('hashchange', () => void routes.open(location.hash.slice(1)));
-  addEventListener('resize', () => routes.resize());
-  addEventListener('pagehide', () => routes.keepRun());
-  await routes.open(location.hash.slice(1));
-  routes.resumeRun();
+  const compressed = part('stories').textContent ?? '';
+  const stories = JSON.parse(await unpacked(compressed)) as StoriesOfPage;
+  const router = new Router(stories);
+  document.addEventListener('keydown', (event) => router.onKeyDown(event));
+  addEventListener('hashchange', () => void router.open(location.hash.slice(1)));
+  addEventListener('resize', () => router.resize());
+  addEventListener('pagehide', () => router.saveRun());
+  await router.open(location.hash.slice(1));
+  router.restoreRun();
 }
 
 /** The stories that `npm run play` embeds in the page. */
@@ -33,18 +33,18 @@ export interface StoriesOfPage {
 }
 
 /** The `sessionStorage` key for this tab's run. The value is the URL fragment, then the story. */
-const RUN = 'paxos-run';
+const RUN_STORAGE_KEY = 'paxos-run';
 
-class Routes {
+class Router {
   readonly #stories: readonly NamedStory[];
   readonly #lessons: LessonPage;
   readonly #exercises: ExercisePage;
   /** The start page for first-time visitors. */
   readonly #invent: InventPage;
   /** What is shown on the stage of the lessons. */
-  #shown: 'lesson' | 'exercise' = 'lesson';
+  #stageContent: 'lesson' | 'exercise' = 'lesson';
   /** The expert view. It is created lazily, so that the lessons start faster. */
-  #free: FreePage | null = null;
+  #expertPage: FreePage | null = null;
 
   constructor({ lessons, stories }: StoriesOfPage) {
     this.#stories = stories;
@@ -52,9 +52,9 @@ class Routes {
       tryGoal: (name) => {
         location.hash = `exercise=${name}`;
       },
-      playFreely: () => this.#playFreely(),
+      playFreely: () => this.#openFreePlay(),
       shown: () => {
-        this.#shown = 'lesson';
+        this.#stageContent = 'lesson';
       },
     });
     this.#exercises = new ExercisePage(this.#lessons.app, () => this.#openExpert());
@@ -73,13 +73,13 @@ class Routes {
     try {
       this.#open(await wantedIn(fragment));
     } catch (error) {
-      this.#showFree().app.say(error);
+      this.#showExpertPage().app.say(error);
     }
   }
 
-  press(event: KeyboardEvent): void {
+  onKeyDown(event: KeyboardEvent): void {
     const { ctrlKey, altKey, metaKey, defaultPrevented } = event;
-    if (document.body.dataset['mode'] === 'free') return this.#free?.press(event);
+    if (document.body.dataset['mode'] === 'free') return this.#expertPage?.press(event);
     if (ctrlKey || altKey || metaKey || defaultPrevented) return;
     if (this.#handleKey(event)) event.preventDefault();
   }
@@ -87,26 +87,29 @@ class Routes {
   /** Passes a key press to the visible page. Returns true if the page handled it. */
   #handleKey(event: KeyboardEvent): boolean {
     if (document.body.dataset['mode'] === 'invent') return this.#invent.press(event);
-    return this.#shown === 'exercise' ? this.#exercises.key(event) : this.#lessons.press(event);
+    return this.#stageContent === 'exercise'
+      ? this.#exercises.key(event)
+      : this.#lessons.press(event);
   }
 
   /** Saves the open run, so that it survives a reload of the page. */
-  keepRun(): void {
-    const isFree = document.body.dataset['mode'] === 'free';
-    const session = isFree ? this.#free?.app.session : this.#exercises.exercise.session;
-    if (session === undefined || (!isFree && this.#shown !== 'exercise')) return;
+  saveRun(): void {
+    const isExpertView = document.body.dataset['mode'] === 'free';
+    const session = isExpertView ? this.#expertPage?.app.session : this.#exercises.exercise.session;
+    if (session === undefined || (!isExpertView && this.#stageContent !== 'exercise')) return;
     const { script, place } = session;
     const story = writeScript(script.slice(0, place.item));
-    keep(RUN, `${location.hash}\n${story}`, 'sessionStorage');
+    keep(RUN_STORAGE_KEY, `${location.hash}\n${story}`, 'sessionStorage');
   }
 
-  resumeRun(): void {
+  restoreRun(): void {
     const [navigation] = performance.getEntriesByType('navigation');
     const isReload = (navigation as PerformanceNavigationTiming | undefined)?.type === 'reload';
-    const [, hash, story = ''] = /^([^\n]*)\n(.*)$/s.exec(kept(RUN, 'sessionStorage')) ?? [];
+    const [, hash, story = ''] =
+      /^([^\n]*)\n(.*)$/s.exec(kept(RUN_STORAGE_KEY, 'sessionStorage')) ?? [];
     if (!isReload || hash !== location.hash || story.trim() === '') return;
-    if (this.#shown === 'exercise') return this.#exercises.resume(story);
-    const app = this.#free?.app;
+    if (this.#stageContent === 'exercise') return this.#exercises.resume(story);
+    const app = this.#expertPage?.app;
     const goal = app?.goal ?? null;
     void app?.paste(story).then(() => app.show({ goal }));
   }
@@ -115,55 +118,55 @@ class Routes {
     const { mode } = document.body.dataset;
     if (mode === 'invent') return this.#invent.render();
     if (mode !== 'lessons') return;
-    if (this.#shown === 'exercise') this.#exercises.render();
+    if (this.#stageContent === 'exercise') this.#exercises.render();
     else this.#lessons.render();
   }
 
-  #open(wanted: Wanted | null): void {
+  #open(route: Wanted | null): void {
     const { app } = this.#lessons;
-    if (wanted === null) return app.hasBegun ? app.resume() : this.#showInvent('');
-    switch (wanted.kind) {
+    if (route === null) return app.hasBegun ? app.resume() : this.#showInvent('');
+    switch (route.kind) {
       case 'invent':
-        return this.#showInvent(wanted.name);
+        return this.#showInvent(route.name);
       case 'lessons':
         return app.resume();
       case 'lesson':
-        return app.openNamed(wanted.name, wanted.pressed);
+        return app.openNamed(route.name, route.pressed);
       case 'lie':
-        return app.openTale(wanted.text);
+        return app.openTale(route.text);
       case 'exercise':
-        this.#shown = 'exercise';
-        return this.#exercises.openGoal(wanted.name);
+        this.#stageContent = 'exercise';
+        return this.#exercises.openGoal(route.name);
       case 'play':
-        this.#shown = 'exercise';
+        this.#stageContent = 'exercise';
         return this.#exercises.openPlay(readScript(THREE_SERVERS));
       default:
-        return this.#showFree().app.open(wanted);
+        return this.#showExpertPage().app.open(route);
     }
   }
 
   #showInvent(protocol: string): void {
-    this.#shown = 'lesson';
+    this.#stageContent = 'lesson';
     this.#lessons.app.stay();
     this.#invent.app.open(protocol);
   }
 
-  #showFree(): FreePage {
+  #showExpertPage(): FreePage {
     // Empty the other stage: the focus is restored by `data-key`, and both stages use the same
     // keys.
     part('lesson-stage').replaceChildren();
-    this.#shown = 'lesson';
+    this.#stageContent = 'lesson';
     this.#lessons.app.stay();
     document.body.dataset['mode'] = 'free';
-    this.#free ??= freePage(this.#stories);
-    return this.#free;
+    this.#expertPage ??= freePage(this.#stories);
+    return this.#expertPage;
   }
 
   /** Switches to free play on the same stage, from the lesson's current state. */
-  #playFreely(): void {
+  #openFreePlay(): void {
     const { session } = this.#lessons.app.lesson;
     history.pushState(null, '', '#play');
-    this.#shown = 'exercise';
+    this.#stageContent = 'exercise';
     this.#exercises.openPlay(session.script.slice(0, session.place.item));
   }
 
@@ -171,7 +174,7 @@ class Routes {
   #openExpert(): void {
     const { story, goal } = this.#exercises.exercise;
     history.pushState(null, '', '#free');
-    const { app } = this.#showFree();
+    const { app } = this.#showExpertPage();
     void app.paste(story).then(() => app.show({ goal }));
   }
 }
