@@ -15,13 +15,21 @@ export interface Blame {
 }
 
 export function blameFor(choice: Choice, fault: Fault): Blame {
-  const wrong = QUESTIONS.map(({ decision }) => decision).filter(
+  const wrongDecisions = QUESTIONS.map(({ decision }) => decision).filter(
     (decision) => choice[decision] !== PAXOS[decision],
   );
-  const pairs = wrong.flatMap((one, index) => wrong.slice(index + 1).map((other) => [one, other]));
+  const pairs = wrongDecisions.flatMap((first, index) =>
+    wrongDecisions.slice(index + 1).map((second) => [first, second]),
+  );
   // Try the quorum size first: while it is wrong, no other change helps for long.
-  const single = wrong.toSorted((a, b) => Number(b === 'quorum') - Number(a === 'quorum'));
-  for (const decisions of [...single.map((decision) => [decision]), ...pairs, wrong]) {
+  const quorumFirst = wrongDecisions.toSorted(
+    (a, b) => Number(b === 'quorum') - Number(a === 'quorum'),
+  );
+  for (const decisions of [
+    ...quorumFirst.map((decision) => [decision]),
+    ...pairs,
+    wrongDecisions,
+  ]) {
     const step = firstDivergence(choice, decisions, fault);
     if (step !== null) return { decisions, step };
   }
@@ -37,23 +45,23 @@ function firstDivergence(
   decisions: readonly Decision[],
   fault: Fault,
 ): number | null {
-  const better = Object.fromEntries(decisions.map((decision) => [decision, PAXOS[decision]]));
-  const world = new World(protocolOf({ ...choice, ...better }), fault.world.proposers);
+  const paxosAnswers = Object.fromEntries(decisions.map((decision) => [decision, PAXOS[decision]]));
+  const world = new World(protocolOf({ ...choice, ...paxosAnswers }), fault.world.proposers);
   let state = world.start;
-  for (const [index, { step, state: then }] of fault.schedule.entries()) {
-    const isEnough = !('asked' in step) || step.asked.length >= world.quorum;
-    const next = isEnough ? world.after(state, step) : null;
-    const value = then.rounds[step.round]?.value;
+  for (const [index, { step, state: originalState }] of fault.schedule.entries()) {
+    const hasQuorum = !('asked' in step) || step.asked.length >= world.quorum;
+    const next = hasQuorum ? world.after(state, step) : null;
+    const value = originalState.rounds[step.round]?.value;
     if (next === null || next.rounds[step.round]?.value !== value) return index;
     state = next;
   }
-  const isWrong =
+  const stillFails =
     fault.down === null ? world.chosen(state).length > 1 : world.missed(state) !== null;
-  return isWrong ? null : fault.schedule.length;
+  return stillFails ? null : fault.schedule.length;
 }
 
 /** Why each wrong answer fails. The answers of Paxos have no entry. */
-const OBJECTIONS: Readonly<Record<Decision, Readonly<Record<string, string>>>> = {
+const EXPLANATIONS: Readonly<Record<Decision, Readonly<Record<string, string>>>> = {
   prepare: {
     yes: 'This yes costs nothing: the server goes on to accept what older proposals ask for.',
     first: 'If the first proposer goes down, nobody else may ever propose.',
@@ -76,5 +84,5 @@ const OBJECTIONS: Readonly<Record<Decision, Readonly<Record<string, string>>>> =
 };
 
 export function objectionTo(choice: Choice, decision: Decision): string {
-  return OBJECTIONS[decision][answerOf(choice, decision).key] ?? '';
+  return EXPLANATIONS[decision][answerOf(choice, decision).key] ?? '';
 }

@@ -65,7 +65,7 @@ export type Step = { readonly round: number } & (
 export const SERVERS: readonly Uid[] = ['A', 'B', 'C'];
 /** The value that each server wants to get chosen. */
 export const WISHES: Readonly<Record<Uid, string>> = { A: 'plum', B: 'pear', C: 'fig' };
-const FRESH: Memory = { promised: 0, accepted: null };
+const INITIAL_MEMORY: Memory = { promised: 0, accepted: null };
 
 /** The model: three servers that follow one protocol, and a fixed list of possible rounds. */
 export class World {
@@ -79,7 +79,7 @@ export class World {
     this.protocol = protocol;
     this.proposers = proposers;
     this.quorum = protocol.quorum(SERVERS.length);
-    const memories = Object.fromEntries(SERVERS.map((uid) => [uid, FRESH]));
+    const memories = Object.fromEntries(SERVERS.map((uid) => [uid, INITIAL_MEMORY]));
     this.start = { memories, rounds: [...proposers].map(() => null) };
   }
 
@@ -89,9 +89,10 @@ export class World {
 
   /** Returns every step that could come next, provided that the servers say yes. */
   steps({ rounds }: State): Step[] {
-    return rounds.flatMap((begun, round): Step[] => {
-      if (begun === null) return groupsOf(SERVERS, this.quorum).map((asked) => ({ round, asked }));
-      const others = SERVERS.filter((uid) => !begun.acceptedBy.includes(uid));
+    return rounds.flatMap((roundState, round): Step[] => {
+      if (roundState === null)
+        return subsets(SERVERS, this.quorum).map((asked) => ({ round, asked }));
+      const others = SERVERS.filter((uid) => !roundState.acceptedBy.includes(uid));
       return others.map((acceptor) => ({ round, acceptor }));
     });
   }
@@ -99,30 +100,32 @@ export class World {
   /** Returns the state after this step, or null if a server refuses. */
   after({ memories, rounds }: State, step: Step): State | null {
     const { number, uid } = this.idOf(step.round);
-    const begun = rounds[step.round] ?? null;
+    const roundState = rounds[step.round] ?? null;
     const servers = 'asked' in step ? step.asked : [step.acceptor];
-    const later = { ...memories };
+    const nextMemories = { ...memories };
     for (const server of servers) {
       const memory = memories[server] as Memory;
       const answer =
-        begun === null
+        roundState === null
           ? this.protocol.prepare(memory, number)
-          : this.protocol.accept(memory, number, begun.value);
+          : this.protocol.accept(memory, number, roundState.value);
       if (answer === null) return null;
-      later[server] = answer;
+      nextMemories[server] = answer;
     }
     const accepted = servers.flatMap((server) => memories[server]?.accepted ?? []);
     const round =
-      begun === null
+      roundState === null
         ? { value: this.protocol.propose(WISHES[uid] as string, accepted), acceptedBy: [] }
-        : { ...begun, acceptedBy: [...begun.acceptedBy, ...servers].sort() };
-    return { memories: later, rounds: rounds.with(step.round, round) };
+        : { ...roundState, acceptedBy: [...roundState.acceptedBy, ...servers].sort() };
+    return { memories: nextMemories, rounds: rounds.with(step.round, round) };
   }
 
   /** Returns the values that a quorum has accepted under one id. There must never be two. */
   chosen({ rounds }: State): string[] {
-    const won = rounds.filter((round) => round !== null && round.acceptedBy.length >= this.quorum);
-    return [...new Set(won.map((round) => (round as Round).value))];
+    const chosenRounds = rounds.filter(
+      (round) => round !== null && round.acceptedBy.length >= this.quorum,
+    );
+    return [...new Set(chosenRounds.map((round) => (round as Round).value))];
   }
 
   /**
@@ -139,13 +142,13 @@ export class World {
   }
 
   #canFinish({ memories, rounds }: State, proposer: Uid, up: readonly Uid[]): boolean {
-    const later = new World(this.protocol, this.proposers + proposer);
+    const extendedWorld = new World(this.protocol, this.proposers + proposer);
     const round = rounds.length;
-    return groupsOf(up, this.quorum).some((asked) => {
-      let state = later.after({ memories, rounds: [...rounds, null] }, { round, asked });
+    return subsets(up, this.quorum).some((asked) => {
+      let state = extendedWorld.after({ memories, rounds: [...rounds, null] }, { round, asked });
       if (state === null) return false;
-      for (const acceptor of up) state = later.after(state, { round, acceptor }) ?? state;
-      return later.chosen(state).length > 0;
+      for (const acceptor of up) state = extendedWorld.after(state, { round, acceptor }) ?? state;
+      return extendedWorld.chosen(state).length > 0;
     });
   }
 }
@@ -157,29 +160,29 @@ export interface Finding {
   readonly schedule: readonly { readonly step: Step; readonly state: State }[] | null;
 }
 
-/** Searches all reachable states, breadth first, for one in which `isWrong` holds. */
-export function search(world: World, isWrong: (state: State) => boolean): Finding {
-  type Reached = { state: State; step: Step | null; from: Reached | null };
-  const wayTo = ({ state, step, from }: Reached): { step: Step; state: State }[] =>
-    step === null || from === null ? [] : [...wayTo(from), { step, state }];
+/** Searches all reachable states, breadth first, for one in which `isViolation` holds. */
+export function search(world: World, isViolation: (state: State) => boolean): Finding {
+  type SearchNode = { state: State; step: Step | null; from: SearchNode | null };
+  const pathTo = ({ state, step, from }: SearchNode): { step: Step; state: State }[] =>
+    step === null || from === null ? [] : [...pathTo(from), { step, state }];
 
-  const seen = new Set([keyOf(world.start)]);
-  const queue: Reached[] = [{ state: world.start, step: null, from: null }];
+  const seen = new Set([stateKey(world.start)]);
+  const queue: SearchNode[] = [{ state: world.start, step: null, from: null }];
   // The queue grows while this loop reads it.
-  for (const reached of queue) {
-    if (isWrong(reached.state)) return { states: seen.size, schedule: wayTo(reached) };
-    for (const step of world.steps(reached.state)) {
-      const state = world.after(reached.state, step);
-      if (state === null || seen.has(keyOf(state))) continue;
-      seen.add(keyOf(state));
-      queue.push({ state, step, from: reached });
+  for (const node of queue) {
+    if (isViolation(node.state)) return { states: seen.size, schedule: pathTo(node) };
+    for (const step of world.steps(node.state)) {
+      const state = world.after(node.state, step);
+      if (state === null || seen.has(stateKey(state))) continue;
+      seen.add(stateKey(state));
+      queue.push({ state, step, from: node });
     }
   }
   return { states: seen.size, schedule: null };
 }
 
 /** Serialises a state. Two states are equal if their keys are equal. */
-function keyOf({ memories, rounds }: State): string {
+function stateKey({ memories, rounds }: State): string {
   let key = '';
   for (const uid of SERVERS) {
     const { promised, accepted } = memories[uid] as Memory;
@@ -190,9 +193,9 @@ function keyOf({ memories, rounds }: State): string {
 }
 
 /** Returns all subsets of `servers` that have `size` elements. */
-function groupsOf(servers: readonly Uid[], size: number): Uid[][] {
+function subsets(servers: readonly Uid[], size: number): Uid[][] {
   if (size === 0) return [[]];
   return servers.flatMap((first, index) =>
-    groupsOf(servers.slice(index + 1), size - 1).map((others) => [first, ...others]),
+    subsets(servers.slice(index + 1), size - 1).map((others) => [first, ...others]),
   );
 }

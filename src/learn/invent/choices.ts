@@ -23,7 +23,7 @@ export interface Question<Name extends Decision = Decision> {
 /** The key of one answer to each question. */
 export type Choice = Readonly<Record<Decision, string>>;
 
-const take = (memory: Memory, id: number, value: string): Memory => ({
+const withAccepted = (memory: Memory, id: number, value: string): Memory => ({
   ...memory,
   accepted: { id, value },
 });
@@ -51,23 +51,24 @@ const ACCEPT: Question<'accept'> = {
   decision: 'accept',
   text: 'Then: “Please accept this value”',
   answers: [
-    { key: 'always', label: 'Always yes', decide: take },
+    { key: 'always', label: 'Always yes', decide: withAccepted },
     {
       key: 'first',
       label: 'Only my first value',
       decide: (memory, id, value) =>
-        value === (memory.accepted?.value ?? value) ? take(memory, id, value) : null,
+        value === (memory.accepted?.value ?? value) ? withAccepted(memory, id, value) : null,
     },
     {
       key: 'unless',
       label: 'Yes, unless I promised a higher id',
-      decide: (memory, id, value) => (id < memory.promised ? null : take(memory, id, value)),
+      decide: (memory, id, value) =>
+        id < memory.promised ? null : withAccepted(memory, id, value),
     },
     {
       key: 'promise',
       label: 'The same, and my yes is a promise too',
       decide: (memory, id, value) =>
-        id < memory.promised ? null : take({ ...memory, promised: id }, id, value),
+        id < memory.promised ? null : withAccepted({ ...memory, promised: id }, id, value),
     },
   ],
 };
@@ -82,7 +83,8 @@ const QUORUM: Question<'quorum'> = {
   ],
 };
 
-const highestOf = (accepted: readonly Accepted[]) => accepted.toSorted((a, b) => b.id - a.id)[0];
+const highestAccepted = (accepted: readonly Accepted[]) =>
+  accepted.toSorted((a, b) => b.id - a.id)[0];
 
 const PROPOSE: Question<'propose'> = {
   decision: 'propose',
@@ -97,7 +99,7 @@ const PROPOSE: Question<'propose'> = {
     {
       key: 'highest',
       label: 'The accepted one with the highest id',
-      decide: (own, accepted) => highestOf(accepted)?.value ?? own,
+      decide: (own, accepted) => highestAccepted(accepted)?.value ?? own,
     },
   ],
 };

@@ -20,17 +20,19 @@ export interface LastTry {
 export function lastTryOf({ world, schedule }: Fault, down: Uid): LastTry {
   const up = SERVERS.filter((uid) => uid !== down);
   const state = schedule.at(-1)?.state ?? world.start;
-  const later = new World(world.protocol, `${world.proposers}${up[0]}`);
+  const extendedWorld = new World(world.protocol, `${world.proposers}${up[0]}`);
   const round = state.rounds.length;
-  const id = later.idOf(round);
+  const id = extendedWorld.idOf(round);
   const promisedBy = up.filter((uid) => {
     return world.protocol.prepare(state.memories[uid] as Memory, id.number) !== null;
   });
-  const none = { down, up, id, promisedBy, value: null, acceptedBy: [] };
-  if (promisedBy.length < world.quorum) return none;
-  const fresh = { ...state, rounds: [...state.rounds, null] };
-  const begun = later.after(fresh, { round, asked: promisedBy });
-  if (begun === null) return none;
-  const acceptedBy = up.filter((acceptor) => later.after(begun, { round, acceptor }) !== null);
-  return { ...none, value: begun.rounds[round]?.value ?? null, acceptedBy };
+  const withoutProposal = { down, up, id, promisedBy, value: null, acceptedBy: [] };
+  if (promisedBy.length < world.quorum) return withoutProposal;
+  const beforePrepare = { ...state, rounds: [...state.rounds, null] };
+  const afterPrepare = extendedWorld.after(beforePrepare, { round, asked: promisedBy });
+  if (afterPrepare === null) return withoutProposal;
+  const acceptedBy = up.filter(
+    (acceptor) => extendedWorld.after(afterPrepare, { round, acceptor }) !== null,
+  );
+  return { ...withoutProposal, value: afterPrepare.rounds[round]?.value ?? null, acceptedBy };
 }

@@ -31,13 +31,13 @@ interface Press {
   readonly label: string;
   readonly told: string;
   /** The delivered message, or null if the server acts alone. */
-  readonly letter: Letter | null;
+  readonly delivery: Delivery | null;
   /** The servers that have already said yes to the proposer that is now asking. */
-  readonly yes: readonly Uid[];
+  readonly promisedBy: readonly Uid[];
   readonly step: number;
 }
 
-type Letter = Pick<MessageOnStage, 'type' | 'to' | 'says'> & { readonly round: number };
+type Delivery = Pick<MessageOnStage, 'type' | 'to' | 'says'> & { readonly round: number };
 
 const OWNERS = new Map(SERVERS.map((uid) => [WISHES[uid] as string, uid]));
 /** More groups would be hard to tell apart on the stage. */
@@ -48,8 +48,8 @@ export function momentsOf(fault: Fault): readonly Moment[] {
   const states = [world.start, ...schedule.map(({ state }) => state)];
   const presses = schedule.flatMap(({ step, state }, index) =>
     'asked' in step
-      ? pressesOfRound(world, states[index] as State, step, state, index)
-      : [pressOfAcceptance(world, state, step, index)],
+      ? preparePresses(world, states[index] as State, step, state, index)
+      : [acceptPress(world, state, step, index)],
   );
   const moments = [...presses, null].map((next, index): Moment => {
     const last = presses[index - 1] ?? null;
@@ -61,7 +61,7 @@ export function momentsOf(fault: Fault): readonly Moment[] {
   return down === null ? moments : withCrash(fault, moments, down);
 }
 
-function pressesOfRound(
+function preparePresses(
   world: World,
   before: State,
   step: Extract<Step, { asked: unknown }>,
@@ -70,29 +70,31 @@ function pressesOfRound(
 ): Press[] {
   const { round, asked } = step;
   const { uid } = world.idOf(round);
-  const proposes = `proposes “${after.rounds[round]?.value}” under ${formatId(world.idOf(round))}`;
+  const proposalText = `proposes “${after.rounds[round]?.value}” under ${formatId(world.idOf(round))}`;
   const others = asked.filter((server) => server !== uid);
-  const own = asked.filter((server) => server === uid);
+  const self = asked.filter((server) => server === uid);
   if (others.length === 0) {
-    const told = `${uid} asks itself, and says yes. One is enough: it ${proposes}.`;
-    return [{ label: `${uid} starts`, told, letter: null, yes: [], step: index }];
+    const narration = `${uid} asks itself, and says yes. One is enough: it ${proposalText}.`;
+    return [
+      { label: `${uid} starts`, told: narration, delivery: null, promisedBy: [], step: index },
+    ];
   }
-  return others.map((to, place) => {
+  return others.map((to, position) => {
     const { accepted } = before.memories[to] as Memory;
-    const said = accepted === null ? 'yes' : `yes, and I have accepted “${accepted.value}”`;
-    const isLast = place === others.length - 1;
-    const then = isLast ? ` ${uid} has enough, and ${proposes}.` : '';
+    const reply = accepted === null ? 'yes' : `yes, and I have accepted “${accepted.value}”`;
+    const isLast = position === others.length - 1;
+    const outcomeText = isLast ? ` ${uid} has enough, and ${proposalText}.` : '';
     return {
       label: `${uid} asks ${to}`,
-      told: `${to} says: ${said}.${then}`,
-      letter: { type: 'prepare', to, says: 'may I propose?', round },
-      yes: [...own, ...others.slice(0, place)],
+      told: `${to} says: ${reply}.${outcomeText}`,
+      delivery: { type: 'prepare', to, says: 'may I propose?', round },
+      promisedBy: [...self, ...others.slice(0, position)],
       step: index,
     };
   });
 }
 
-function pressOfAcceptance(
+function acceptPress(
   world: World,
   after: State,
   step: Extract<Step, { acceptor: Uid }>,
@@ -102,20 +104,26 @@ function pressOfAcceptance(
   const { uid } = world.idOf(round);
   const id = formatId(world.idOf(round));
   const { value, acceptedBy } = after.rounds[round] as NonNullable<State['rounds'][number]>;
-  const isOld = after.rounds.some((other, number) => other !== null && number > round);
+  const isSuperseded = after.rounds.some((other, number) => other !== null && number > round);
   const isChosen = acceptedBy.length === world.quorum;
-  const then = isChosen ? ` Now “${value}” is chosen, by ${listOf(acceptedBy)}.` : '';
-  const told = `${acceptor} accepts “${value}” under ${id}.${then}`;
+  const outcomeText = isChosen ? ` Now “${value}” is chosen, by ${listOf(acceptedBy)}.` : '';
+  const narration = `${acceptor} accepts “${value}” under ${id}.${outcomeText}`;
   if (acceptor === uid) {
-    return { label: `${uid} accepts “${value}”`, told, letter: null, yes: [], step: index };
+    return {
+      label: `${uid} accepts “${value}”`,
+      told: narration,
+      delivery: null,
+      promisedBy: [],
+      step: index,
+    };
   }
-  const says = `please accept “${value}”`;
-  const label = `Deliver ${isOld ? 'the old ' : ''}“${value}” to ${acceptor}`;
+  const text = `please accept “${value}”`;
+  const label = `Deliver ${isSuperseded ? 'the old ' : ''}“${value}” to ${acceptor}`;
   return {
     label,
-    told,
-    letter: { type: 'accept', to: acceptor, says, round },
-    yes: [],
+    told: narration,
+    delivery: { type: 'accept', to: acceptor, says: text, round },
+    promisedBy: [],
     step: index,
   };
 }
@@ -124,9 +132,9 @@ function pressOfAcceptance(
 function stateAt(states: readonly State[], next: Press | null, steps: number): State {
   const before = states[steps] as State;
   const after = states[steps + 1];
-  if (next === null || after === undefined || next.yes.length === 0) return before;
-  const answered = next.yes.map((uid) => [uid, after.memories[uid] as Memory]);
-  return { ...before, memories: { ...before.memories, ...Object.fromEntries(answered) } };
+  if (next === null || after === undefined || next.promisedBy.length === 0) return before;
+  const updatedMemories = next.promisedBy.map((uid) => [uid, after.memories[uid] as Memory]);
+  return { ...before, memories: { ...before.memories, ...Object.fromEntries(updatedMemories) } };
 }
 
 /** Appends a moment in which `down` has crashed and the other servers are stuck. */
@@ -144,8 +152,8 @@ function withCrash(fault: Fault, moments: readonly Moment[], down: Uid): readonl
 }
 
 function sceneAt(world: World, state: State, next: Press | null): Scene {
-  const letter = next?.letter ?? null;
-  const arriving = letter === null ? [] : [messageOf(world, letter)];
+  const delivery = next?.delivery ?? null;
+  const arriving = delivery === null ? [] : [toStageMessage(world, delivery)];
   const waiting = messagesInFlight(world, state).filter(({ name }) => name !== arriving[0]?.name);
   return {
     ...EMPTY_SCENE,
@@ -158,7 +166,7 @@ function sceneAt(world: World, state: State, next: Press | null): Scene {
   };
 }
 
-function messageOf(world: World, { round, type, to, says }: Letter): MessageOnStage {
+function toStageMessage(world: World, { round, type, to, says }: Delivery): MessageOnStage {
   const { uid } = world.idOf(round);
   const id = formatId(world.idOf(round));
   const name = `${type} ${id} ${to}`;
@@ -170,27 +178,28 @@ function messageOf(world: World, { round, type, to, says }: Letter): MessageOnSt
  * may be delayed or lost.
  */
 function messagesInFlight(world: World, { rounds }: State): MessageOnStage[] {
-  return rounds.flatMap((begun, round) => {
+  return rounds.flatMap((roundState, round) => {
     const { uid } = world.idOf(round);
-    const others = SERVERS.filter((to) => to !== uid && !begun?.acceptedBy.includes(to));
-    const says = `please accept “${begun?.value}”`;
-    return begun === null
+    const others = SERVERS.filter((to) => to !== uid && !roundState?.acceptedBy.includes(to));
+    const text = `please accept “${roundState?.value}”`;
+    return roundState === null
       ? []
-      : others.map((to) => messageOf(world, { round, type: 'accept', to, says }));
+      : others.map((to) => toStageMessage(world, { round, type: 'accept', to, says: text }));
   });
 }
 
 function serverAt(world: World, state: State, next: Press | null, uid: Uid): ServerOnStage {
   const { promised, accepted } = state.memories[uid] as Memory;
-  const nameOf = (number: number) => formatId(world.idOf(number - 2));
-  const rounds = state.rounds.map((begun, round) => ({ begun, round }));
-  const latest = rounds.findLast(({ begun, round }) => {
-    return begun !== null && world.idOf(round).uid === uid;
+  const formatIdNumber = (number: number) => formatId(world.idOf(number - 2));
+  const rounds = state.rounds.map((roundState, round) => ({ begun: roundState, round }));
+  const latest = rounds.findLast(({ begun: roundState, round }) => {
+    return roundState !== null && world.idOf(round).uid === uid;
   });
-  const isAsking = next?.letter?.type === 'prepare' && world.idOf(next.letter.round).uid === uid;
-  const by = isAsking ? next.yes : (latest?.begun?.acceptedBy ?? []);
+  const isAsking =
+    next?.delivery?.type === 'prepare' && world.idOf(next.delivery.round).uid === uid;
+  const voters = isAsking ? next.promisedBy : (latest?.begun?.acceptedBy ?? []);
   const isBusy = isAsking || latest !== undefined;
-  const missing = Math.max(0, world.quorum - by.length);
+  const missing = Math.max(0, world.quorum - voters.length);
   const label = isAsking ? 'said yes' : 'accepted by';
   return {
     ...CALM,
@@ -202,11 +211,11 @@ function serverAt(world: World, state: State, next: Press | null, uid: Uid): Ser
         number: 1,
         isChosen: false,
         value: accepted?.value ?? '',
-        id: accepted === null ? '' : nameOf(accepted.id),
+        id: accepted === null ? '' : formatIdNumber(accepted.id),
       },
     ],
-    votes: isBusy ? { label, by, servers: SERVERS.length, missing } : null,
-    notes: promised === 0 ? [] : [`promised ${nameOf(promised)}`],
+    votes: isBusy ? { label, by: voters, servers: SERVERS.length, missing } : null,
+    notes: promised === 0 ? [] : [`promised ${formatIdNumber(promised)}`],
   };
 }
 
@@ -215,9 +224,9 @@ function serverAt(world: World, state: State, next: Press | null, uid: Uid): Ser
  * two quorums if there are that many.
  */
 function groupsAt(world: World, { rounds }: State): Group[] {
-  const groups = rounds.flatMap((begun, round): Group[] => {
-    if (begun === null || begun.acceptedBy.length === 0) return [];
-    const { value, acceptedBy: uids } = begun;
+  const groups = rounds.flatMap((roundState, round): Group[] => {
+    if (roundState === null || roundState.acceptedBy.length === 0) return [];
+    const { value, acceptedBy: uids } = roundState;
     const isQuorum = uids.length >= world.quorum;
     const label = `accepted “${value}”`;
     return [{ kind: 'accepted', uids, owner: world.idOf(round).uid, label, isQuorum }];

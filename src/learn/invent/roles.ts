@@ -22,7 +22,7 @@ import {
 import type { Accepted, Memory, Protocol } from './checker.ts';
 
 /** A placeholder for the proposer's own value. It is not JSON, so no real value equals it. */
-const OWN = 'its own value';
+const OWN_VALUE_PLACEHOLDER = 'its own value';
 /** Encodes proposal ids for up to nine servers as numbers: 2.A is 21, and 3.B is 32. */
 const SERVERS_PER_NUMBER = 10;
 
@@ -36,10 +36,10 @@ class InventedAcceptorState<Value> implements AcceptorState<Value> {
   readonly acceptedValue: Value | null;
   readonly #memory: Memory;
 
-  constructor(memory: Memory, ids: Ids) {
+  constructor(memory: Memory, codec: ProposalIdCodec) {
     const { promised, accepted } = memory;
-    const promisedId = ids.idOf(promised);
-    this.acceptedId = accepted === null ? null : ids.idOf(accepted.id);
+    const promisedId = codec.decode(promised);
+    this.acceptedId = accepted === null ? null : codec.decode(accepted.id);
     this.acceptedValue = accepted === null ? null : JSON.parse(accepted.value);
     const isBelow = compareProposalIds(promisedId, this.acceptedId) < 0;
     this.promisedId = isBelow ? this.acceptedId : promisedId;
@@ -64,62 +64,62 @@ export function rolesOf<Value>(
   restored: AcceptorState<Value>,
 ): PaxosInstance<Value> {
   const quorum = protocol.quorum(uids.length);
-  const ids = new Ids(uids);
+  const codec = new ProposalIdCodec(uids);
   return new PaxosInstance<Value>(
-    new InventedProposer(protocol, ids, uid, quorum, restored.promisedId),
-    new InventedAcceptor(protocol, ids, restored),
+    new InventedProposer(protocol, codec, uid, quorum, restored.promisedId),
+    new InventedAcceptor(protocol, codec, restored),
     new Learner(quorum),
   );
 }
 
 /** Converts proposal ids to plain numbers and back, preserving their order. */
-class Ids {
+class ProposalIdCodec {
   readonly #uids: readonly Uid[];
 
   constructor(uids: readonly Uid[]) {
     this.#uids = uids.toSorted();
   }
 
-  numberOf(id: ProposalId | null): number {
+  encode(id: ProposalId | null): number {
     if (id === null) return 0;
     return id.number * SERVERS_PER_NUMBER + this.#uids.indexOf(id.uid) + 1;
   }
 
-  idOf(number: number): ProposalId | null {
+  decode(number: number): ProposalId | null {
     const uid = this.#uids[(number % SERVERS_PER_NUMBER) - 1];
     if (uid === undefined) return null;
     return { number: Math.floor(number / SERVERS_PER_NUMBER), uid };
   }
 
-  acceptedIn<Value>(id: ProposalId | null, value: Value | null): Accepted | null {
-    return id === null ? null : { id: this.numberOf(id), value: JSON.stringify(value) };
+  toAccepted<Value>(id: ProposalId | null, value: Value | null): Accepted | null {
+    return id === null ? null : { id: this.encode(id), value: JSON.stringify(value) };
   }
 }
 
 class InventedAcceptor<Value> extends Acceptor<Value> {
   readonly #protocol: Protocol;
-  readonly #ids: Ids;
+  readonly #codec: ProposalIdCodec;
 
-  constructor(protocol: Protocol, ids: Ids, restored: AcceptorState<Value>) {
+  constructor(protocol: Protocol, codec: ProposalIdCodec, restored: AcceptorState<Value>) {
     super(restored);
     this.#protocol = protocol;
-    this.#ids = ids;
+    this.#codec = codec;
   }
 
   override receivePrepare({ proposalId }: PrepareMessage): PromiseMessage<Value> | NackMessage {
-    const answer = this.#protocol.prepare(this.#memory, this.#ids.numberOf(proposalId));
-    if (answer === null) return this.nack(proposalId);
+    const nextMemory = this.#protocol.prepare(this.#memory, this.#codec.encode(proposalId));
+    if (nextMemory === null) return this.nack(proposalId);
     const { acceptedId: lastAcceptedId, acceptedValue: lastAcceptedValue } = this.state;
-    this.#remember(answer);
+    this.#setMemory(nextMemory);
     return { type: 'promise', proposalId, lastAcceptedId, lastAcceptedValue };
   }
 
   override receiveAccept(message: AcceptMessage<Value>): AcceptedMessage<Value> | NackMessage {
     const { proposalId, proposalValue } = message;
-    const [id, value] = [this.#ids.numberOf(proposalId), JSON.stringify(proposalValue)];
-    const answer = this.#protocol.accept(this.#memory, id, value);
-    if (answer === null) return this.nack(proposalId);
-    this.#remember(answer);
+    const [id, value] = [this.#codec.encode(proposalId), JSON.stringify(proposalValue)];
+    const nextMemory = this.#protocol.accept(this.#memory, id, value);
+    if (nextMemory === null) return this.nack(proposalId);
+    this.#setMemory(nextMemory);
     return { type: 'accepted', proposalId, proposalValue };
   }
 
@@ -132,28 +132,28 @@ class InventedAcceptor<Value> extends Acceptor<Value> {
   get #memory(): Memory {
     const { state } = this;
     if (state instanceof InventedAcceptorState) return state.memory;
-    const accepted = this.#ids.acceptedIn(state.acceptedId, state.acceptedValue);
-    return { promised: this.#ids.numberOf(state.promisedId), accepted };
+    const accepted = this.#codec.toAccepted(state.acceptedId, state.acceptedValue);
+    return { promised: this.#codec.encode(state.promisedId), accepted };
   }
 
-  #remember(memory: Memory): void {
+  #setMemory(memory: Memory): void {
     if (JSON.stringify(memory) === JSON.stringify(this.#memory)) return;
-    this.state = new InventedAcceptorState(memory, this.#ids);
+    this.state = new InventedAcceptorState(memory, this.#codec);
   }
 }
 
 class InventedProposer<Value> extends Proposer<Value> {
   readonly #protocol: Protocol;
-  readonly #ids: Ids;
+  readonly #codec: ProposalIdCodec;
 
   constructor(
     protocol: Protocol,
-    ids: Ids,
-    ...others: ConstructorParameters<typeof Proposer<Value>>
+    codec: ProposalIdCodec,
+    ...proposerArgs: ConstructorParameters<typeof Proposer<Value>>
   ) {
-    super(...others);
+    super(...proposerArgs);
     this.#protocol = protocol;
-    this.#ids = ids;
+    this.#codec = codec;
   }
 
   /**
@@ -162,13 +162,13 @@ class InventedProposer<Value> extends Proposer<Value> {
    */
   protected override highestAccepted(message: PromiseMessage<Value>) {
     const { heard = [] } = this.state as ProposerState<Value> & { heard?: readonly Accepted[] };
-    const named = this.#ids.acceptedIn(message.lastAcceptedId, message.lastAcceptedValue);
-    const all = named === null ? heard : [...heard, named];
-    const value = this.#protocol.propose(OWN, all);
-    const source = all.find((accepted) => accepted.value === value);
+    const reported = this.#codec.toAccepted(message.lastAcceptedId, message.lastAcceptedValue);
+    const allReported = reported === null ? heard : [...heard, reported];
+    const value = this.#protocol.propose(OWN_VALUE_PLACEHOLDER, allReported);
+    const source = allReported.find((accepted) => accepted.value === value);
     return {
-      heard: all,
-      highestAcceptedId: source === undefined ? null : this.#ids.idOf(source.id),
+      heard: allReported,
+      highestAcceptedId: source === undefined ? null : this.#codec.decode(source.id),
       highestAcceptedValue: source === undefined ? null : (JSON.parse(source.value) as Value),
     };
   }

@@ -40,15 +40,15 @@ export interface Outcome {
 
 export function attempt(protocol: Protocol, trial: Trial): Outcome {
   const world = new World(protocol, trial.proposers);
-  const isSplit = (state: State) => world.chosen(state).length > 1;
-  const isWrong = (state: State) =>
-    isSplit(state) || (trial.isOneDown && world.missed(state) !== null);
-  const { states, schedule } = search(world, isWrong);
+  const hasTwoChosen = (state: State) => world.chosen(state).length > 1;
+  const isViolation = (state: State) =>
+    hasTwoChosen(state) || (trial.isOneDown && world.missed(state) !== null);
+  const { states, schedule } = search(world, isViolation);
   if (schedule === null) return { trial, states, fault: null };
 
   const state = schedule.at(-1)?.state ?? world.start;
-  const chosen = [...new Set(schedule.flatMap((reached) => world.chosen(reached.state)))];
-  const down = isSplit(state) ? null : world.missed(state);
+  const chosen = [...new Set(schedule.flatMap((entry) => world.chosen(entry.state)))];
+  const down = hasTwoChosen(state) ? null : world.missed(state);
   return { trial, states, fault: { world, schedule, chosen, down } };
 }
 

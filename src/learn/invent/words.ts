@@ -17,10 +17,10 @@ export interface Line {
   readonly words: string;
 }
 
-const COLUMNS = { direction: 4, verb: 9, id: 5 };
+const COLUMN_WIDTHS = { direction: 4, verb: 9, id: 5 };
 
 export function formatSaid({ uid, direction, verb, id, words }: Line): string {
-  const { direction: d, verb: v, id: i } = COLUMNS;
+  const { direction: d, verb: v, id: i } = COLUMN_WIDTHS;
   return `${uid} ${direction.padEnd(d)}${verb.padEnd(v)}${id.padEnd(i)}${words}`;
 }
 
@@ -50,11 +50,13 @@ export function linesOf(fault: Fault): Line[][] {
   const { world, schedule, down } = fault;
   let before = world.start;
   const lines = schedule.map(({ step, state }) => {
-    const said = linesOfStep(world, before, step, state);
+    const stepLines = linesOfStep(world, before, step, state);
     before = state;
-    return said;
+    return stepLines;
   });
-  return down === null ? lines : [...lines, linesOfTry(world, before, lastTryOf(fault, down))];
+  return down === null
+    ? lines
+    : [...lines, finalAttemptLines(world, before, lastTryOf(fault, down))];
 }
 
 export function linesOfStep(world: World, before: State, step: Step, after: State): Line[] {
@@ -65,9 +67,15 @@ export function linesOfStep(world: World, before: State, step: Step, after: Stat
   if ('asked' in step) {
     const others = step.asked.filter((server) => server !== uid);
     return [
-      { uid, direction: to(others), verb: 'prepare', id, words: 'may I propose?' },
-      ...step.asked.map((server) => sayYes(world, before, server, uid, id)),
-      { uid, direction: to(without(uid)), verb: 'accept', id, words: `please accept "${value}"` },
+      { uid, direction: formatRecipients(others), verb: 'prepare', id, words: 'may I propose?' },
+      ...step.asked.map((server) => promiseLine(world, before, server, uid, id)),
+      {
+        uid,
+        direction: formatRecipients(otherServers(uid)),
+        verb: 'accept',
+        id,
+        words: `please accept "${value}"`,
+      },
     ];
   }
   const { acceptor } = step;
@@ -85,64 +93,74 @@ export function linesOfStep(world: World, before: State, step: Step, after: Stat
   return [accepted, { uid: acceptor, direction: '·', verb: 'chosen', id, words }];
 }
 
-function sayYes(world: World, { memories }: State, uid: Uid, proposer: Uid, id: string): Line {
+function promiseLine(world: World, { memories }: State, uid: Uid, proposer: Uid, id: string): Line {
   const { accepted } = memories[uid] as Memory;
-  const what =
+  const acceptedText =
     accepted === null
       ? 'I have accepted nothing yet'
-      : `I have accepted "${accepted.value}" under ${nameOf(world, accepted.id)}`;
-  const direction = uid === proposer ? '·' : to([proposer]);
-  return { uid, direction, verb: 'promise', id, words: `yes: ${what}` };
+      : `I have accepted "${accepted.value}" under ${formatIdNumber(world, accepted.id)}`;
+  const direction = uid === proposer ? '·' : formatRecipients([proposer]);
+  return { uid, direction, verb: 'promise', id, words: `yes: ${acceptedText}` };
 }
 
 /** Explains why the other servers cannot finish without the one that is down. */
 export function whyStuck(fault: Fault, down: Uid): string {
   const { up, id, promisedBy, value, acceptedBy } = lastTryOf(fault, down);
   const { quorum } = fault.world;
-  const left = `${listOf(up)} are left`;
-  if (quorum > up.length) return `${left}, and ${quorum} must say yes.`;
-  const said = value === null ? promisedBy : acceptedBy;
-  const refusing = up.filter((uid) => !said.includes(uid));
-  const who = refusing.map((uid) => (uid === id.uid ? `${uid} itself` : uid));
-  const tries = value === null ? 'asks again' : `proposes "${value}"`;
-  return `${left}. ${id.uid} ${tries}, but ${listOf(who)} ${who.length === 1 ? 'says' : 'say'} no.`;
+  const survivorsText = `${listOf(up)} are left`;
+  if (quorum > up.length) return `${survivorsText}, and ${quorum} must say yes.`;
+  const agreeing = value === null ? promisedBy : acceptedBy;
+  const refusing = up.filter((uid) => !agreeing.includes(uid));
+  const refuserNames = refusing.map((uid) => (uid === id.uid ? `${uid} itself` : uid));
+  const attemptText = value === null ? 'asks again' : `proposes "${value}"`;
+  return `${survivorsText}. ${id.uid} ${attemptText}, but ${listOf(refuserNames)} ${refuserNames.length === 1 ? 'says' : 'say'} no.`;
 }
 
-function linesOfTry(world: World, state: State, lastTry: LastTry): Line[] {
-  const { down, up, promisedBy, value, acceptedBy } = lastTry;
-  const { uid } = lastTry.id;
-  const id = formatId(lastTry.id);
-  const says = (server: Uid, verb: string, words: string): Line => {
-    return { uid: server, direction: server === uid ? '·' : to([uid]), verb, id, words };
+function finalAttemptLines(world: World, state: State, attempt: LastTry): Line[] {
+  const { down, up, promisedBy, value, acceptedBy } = attempt;
+  const { uid } = attempt.id;
+  const id = formatId(attempt.id);
+  const replyLine = (server: Uid, verb: string, words: string): Line => {
+    return {
+      uid: server,
+      direction: server === uid ? '·' : formatRecipients([uid]),
+      verb,
+      id,
+      words,
+    };
   };
   const others = up.filter((server) => server !== uid);
-  const begin = [
+  const prepareLines = [
     { uid: down, direction: '·', verb: 'crash', id: '', words: 'I am down' },
-    { uid, direction: to(others), verb: 'prepare', id, words: 'may I propose?' },
+    { uid, direction: formatRecipients(others), verb: 'prepare', id, words: 'may I propose?' },
     ...up.map((server) =>
       promisedBy.includes(server)
-        ? sayYes(world, state, server, uid, id)
-        : says(server, 'nack', 'no'),
+        ? promiseLine(world, state, server, uid, id)
+        : replyLine(server, 'nack', 'no'),
     ),
   ];
   if (value === null) {
-    const why = `${promisedBy.length} said yes, ${world.quorum} must: I can never propose`;
-    return [...begin, says(uid, 'wait', why)];
+    const reason = `${promisedBy.length} said yes, ${world.quorum} must: I can never propose`;
+    return [...prepareLines, replyLine(uid, 'wait', reason)];
   }
   const words = `please accept "${value}"`;
   const votes = up.map((server) =>
     acceptedBy.includes(server)
-      ? says(server, 'accepted', `yes: I accept "${value}"`)
-      : says(server, 'nack', 'no'),
+      ? replyLine(server, 'accepted', `yes: I accept "${value}"`)
+      : replyLine(server, 'nack', 'no'),
   );
-  return [...begin, { uid, direction: to(without(uid)), verb: 'accept', id, words }, ...votes];
+  return [
+    ...prepareLines,
+    { uid, direction: formatRecipients(otherServers(uid)), verb: 'accept', id, words },
+    ...votes,
+  ];
 }
 
 /** Formats a number as a proposal id. A user's protocol may store a number that is not an id. */
-function nameOf(world: World, number: number): string {
+function formatIdNumber(world: World, number: number): string {
   const id = world.idOf(number - 2);
   return id.uid === '' ? `${number}` : formatId(id);
 }
 
-const without = (uid: Uid) => SERVERS.filter((other) => other !== uid);
-const to = (uids: readonly Uid[]) => (uids.length === 0 ? '·' : `→${uids.join('')}`);
+const otherServers = (uid: Uid) => SERVERS.filter((other) => other !== uid);
+const formatRecipients = (uids: readonly Uid[]) => (uids.length === 0 ? '·' : `→${uids.join('')}`);

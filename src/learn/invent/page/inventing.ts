@@ -28,10 +28,10 @@ export class Inventing {
   moments: readonly Moment[] = [];
   #blame: Blame | null = null;
   #cancelTrials = () => {};
-  readonly #changed: () => void;
+  readonly #onChange: () => void;
 
-  constructor(changed: () => void) {
-    this.#changed = changed;
+  constructor(onChange: () => void) {
+    this.#onChange = onChange;
   }
 
   get fault(): Fault | null {
@@ -57,8 +57,8 @@ export class Inventing {
    */
   get blamed(): readonly Decision[] {
     if (this.#blame === null || this.moment === null) return [];
-    const isSeen = this.moment.steps > this.#blame.step || this.hints > 0;
-    return isSeen ? this.#blame.decisions : [];
+    const isRevealed = this.moment.steps > this.#blame.step || this.hints > 0;
+    return isRevealed ? this.#blame.decisions : [];
   }
 
   /** The explanation of why the blamed answers fail. */
@@ -70,9 +70,9 @@ export class Inventing {
   get advice(): string {
     const [decision] = this.blamed;
     if (decision === undefined || this.hints < MAX_HINTS) return '';
-    const question = QUESTIONS.find((one) => one.decision === decision);
-    const better = question?.answers.find(({ key }) => key === PAXOS[decision]);
-    return `Try “${better?.label}”.`;
+    const question = QUESTIONS.find((candidate) => candidate.decision === decision);
+    const paxosAnswer = question?.answers.find(({ key }) => key === PAXOS[decision]);
+    return `Try “${paxosAnswer?.label}”.`;
   }
 
   get hasHint(): boolean {
@@ -80,33 +80,33 @@ export class Inventing {
   }
 
   /** Opens the protocol named in a URL. For an unknown one, opens the plain vote with a notice. */
-  open(address: string): void {
-    const choice = address === '' ? this.choice : parseChoice(address);
+  open(protocolName: string): void {
+    const choice = protocolName === '' ? this.choice : parseChoice(protocolName);
     this.#runTrials(choice ?? PLAIN_VOTE);
     if (choice === null) this.notice = 'This address names no protocol. Here is a plain vote.';
-    this.#changed();
+    this.#onChange();
   }
 
   choose(decision: Decision, key: string): void {
     if (this.choice[decision] === key) return;
     this.#runTrials({ ...this.choice, [decision]: key });
-    this.#changed();
+    this.#onChange();
   }
 
   goTo(pressed: number): void {
     this.pressed = Math.max(0, Math.min(pressed, this.moments.length - 1));
-    this.#changed();
+    this.#onChange();
   }
 
   hint(): void {
     // Skip the first hint if playback has already highlighted the question.
     this.hints = this.blamed.length > 0 ? MAX_HINTS : 1;
-    this.#changed();
+    this.#onChange();
   }
 
   say(notice: string): void {
     this.notice = notice;
-    this.#changed();
+    this.#onChange();
   }
 
   get address(): string {
@@ -130,7 +130,7 @@ export class Inventing {
         this.moments = momentsOf(fault);
         this.#blame = blameFor(choice, fault);
       }
-      if (!isSynchronous) this.#changed();
+      if (!isSynchronous) this.#onChange();
     });
     isSynchronous = false;
   }

@@ -56,18 +56,18 @@ export function tryOut(choice: Choice, onOutcome: (outcome: Outcome) => void): (
 }
 
 /** Runs the larger trials, normally inside the worker, up to the first failure. */
-export function tryLargeWorlds({ invent }: Task, onResult: (sent: Sent) => void): void {
+export function tryLargeWorlds({ invent }: Task, onResult: (outcome: Sent) => void): void {
   const protocol = protocolOf(invent);
   for (const [index, trial] of TRIALS.entries()) {
     if (index < SYNCHRONOUS_TRIALS) continue;
     const { states, fault } = attempt(protocol, trial);
     const { schedule = [], chosen = [], down = null } = fault ?? {};
-    const sent: Sent = {
+    const outcome: Sent = {
       trial: index,
       states,
       fault: fault === null ? null : { schedule, chosen, down },
     };
-    onResult(sent);
+    onResult(outcome);
     if (fault !== null) return;
   }
 }
