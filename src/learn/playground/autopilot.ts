@@ -11,7 +11,7 @@ const [MIN_DELAY_MS, MAX_DELAY_MS] = [20, 80];
 
 export class Autopilot {
   readonly #seed: string | number;
-  /** The simulated time at which each message in flight arrives, keyed by `keyOf`. */
+  /** The simulated time at which each message in flight arrives, keyed by `flightKey`. */
   #dueMs = new Map<string, number>();
 
   constructor(seed: string | number) {
@@ -25,7 +25,7 @@ export class Autopilot {
   next(stage: Stage): readonly string[] {
     const { flights, nowMs, nextTimerMs } = stage;
     this.#drawDelays(flights, nowMs);
-    const dueMs = (flight: Flight) => this.#dueMs.get(keyOf(flight)) ?? nowMs;
+    const dueMs = (flight: Flight) => this.#dueMs.get(flightKey(flight)) ?? nowMs;
     const [first] = flights.toSorted((a, b) => dueMs(a) - dueMs(b));
     const timerMs = nextTimerMs === null ? Number.POSITIVE_INFINITY : Math.ceil(nextTimerMs);
     const waitMs = first === undefined ? timerMs : Math.ceil(dueMs(first) - nowMs);
@@ -39,17 +39,17 @@ export class Autopilot {
   #drawDelays(flights: readonly Flight[], nowMs: number): void {
     const dueMs = new Map<string, number>();
     for (const flight of flights) {
-      const key = keyOf(flight);
+      const key = flightKey(flight);
       // The delay depends only on the seed and the message, not on when it is drawn.
       const random = () => new Random(this.#seed, 'autopilot', key);
-      const drawn = () => nowMs + Math.round(random().between(MIN_DELAY_MS, MAX_DELAY_MS));
-      dueMs.set(key, this.#dueMs.get(key) ?? drawn());
+      const drawDueMs = () => nowMs + Math.round(random().between(MIN_DELAY_MS, MAX_DELAY_MS));
+      dueMs.set(key, this.#dueMs.get(key) ?? drawDueMs());
     }
     this.#dueMs = dueMs;
   }
 }
 
-function keyOf({ from, to, seq }: Flight): string {
+function flightKey({ from, to, seq }: Flight): string {
   return `${from ?? ''}->${to} ${seq}`;
 }
 
@@ -63,13 +63,13 @@ export function stopIn(
   stops: ReadonlySet<Stop>,
 ): { readonly stop: Stop; readonly server: Uid } | null {
   for (const event of events) {
-    const stop = stopOf(event);
+    const stop = stopConditionFor(event);
     if (stop !== null && stops.has(stop)) return { stop, server: event.server };
   }
   return null;
 }
 
-function stopOf(event: TraceEvent): Stop | null {
+function stopConditionFor(event: TraceEvent): Stop | null {
   if (event.event === 'chosen') return 'chosen';
   if (event.event === 'refused') return 'nack';
   return event.event === 'lease' && event.what === 'ours' ? 'master' : null;

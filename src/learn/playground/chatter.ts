@@ -23,8 +23,8 @@ export function nextFlightOf(stage: Stage): Flight | null {
 export function isIdle({ cards, flights, hasLeases }: Stage): boolean {
   const running = cards.filter(({ condition }) => condition === 'running');
   const instances = new Set(running.map(({ instanceNumber }) => instanceNumber));
-  const isOpen = running.some(
+  const hasOpenInstance = running.some(
     ({ round, waiting, promisedId }) => round !== null || waiting > 0 || promisedId !== null,
   );
-  return !hasLeases && !isOpen && instances.size <= 1 && flights.length === 0;
+  return !hasLeases && !hasOpenInstance && instances.size <= 1 && flights.length === 0;
 }

@@ -24,29 +24,32 @@ export function choiceIn(script: readonly Item[]): Choice | null {
   if (cluster === undefined) return null;
   const [, uids = ''] = /^cluster ((?:[A-Z]\d* ?)+)/.exec(cluster) ?? [];
   const [, founders = null] = / with members((?: [A-Z]\d*)+)/.exec(cluster) ?? [];
-  const name = commands.findLast((text) => text.startsWith('break '))?.slice('break '.length);
+  const breakName = commands.findLast((text) => text.startsWith('break '))?.slice('break '.length);
   return {
     servers: (founders ?? uids).trim().split(' ').length,
     store: cluster.includes(' of stores'),
     leases: cluster.includes(' with leases'),
     members: founders !== null,
     seed: / seed ([0-9]+)$/.exec(cluster)?.[1] ?? null,
-    broken: breakNamed(name),
+    broken: breakNamed(breakName),
   };
 }
 
 /** The number of spare servers in a cluster whose membership can change. */
 const SPARE_SERVERS = 2;
-const NAMES = 'ABCDEFGHI';
+const SERVER_NAMES = 'ABCDEFGHI';
 
 /** Returns the commands that create and start a fresh cluster with this configuration. */
-export function commandsOf(choice: Choice): readonly string[] {
-  const { broken, seed } = choice;
-  const kind = broken ?? choice;
-  const founders = [...NAMES].slice(0, kind.servers);
-  const all = [...NAMES].slice(0, kind.servers + (kind.members === true ? SPARE_SERVERS : 0));
+export function commandsOf(settings: Choice): readonly string[] {
+  const { broken, seed } = settings;
+  const kind = broken ?? settings;
+  const founders = [...SERVER_NAMES].slice(0, kind.servers);
+  const uids = [...SERVER_NAMES].slice(
+    0,
+    kind.servers + (kind.members === true ? SPARE_SERVERS : 0),
+  );
   const cluster = [
-    `cluster ${all.join(' ')}`,
+    `cluster ${uids.join(' ')}`,
     ...(kind.store === true ? ['of stores'] : []),
     ...(kind.leases ? ['with leases'] : []),
     ...(broken?.journal === true ? ['with journals'] : []),
@@ -56,7 +59,7 @@ export function commandsOf(choice: Choice): readonly string[] {
   return [
     cluster.join(' '),
     ...(broken === null ? [] : [`break ${broken.name}`]),
-    `start ${all.join(' ')}`,
+    `start ${uids.join(' ')}`,
     'deliver all',
   ];
 }

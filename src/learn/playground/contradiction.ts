@@ -4,10 +4,10 @@ import { compareProposalIds } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
 
-type Test = (earlier: TraceEvent, later: TraceEvent) => boolean;
+type EventPairTest = (earlier: TraceEvent, later: TraceEvent) => boolean;
 
 /** Returns the chain link that the event proposes, accepts, chooses or advances by, or null. */
-function linkIn(event: TraceEvent): Link | null {
+function chainLinkOf(event: TraceEvent): Link | null {
   if (event.event === 'accept' || event.event === 'chosen') return event.value;
   if (event.event === 'send' && event.message.type === 'accept') return event.message.proposalValue;
   return event.event === 'advance' ? event.link : null;
@@ -20,38 +20,40 @@ function instanceOf(event: TraceEvent): number | null {
   return 'instanceNumber' in event ? event.instanceNumber : null;
 }
 
-function proposalIn(event: TraceEvent) {
+function proposalIdOf(event: TraceEvent) {
   if (event.event === 'send' && event.message.type === 'accept') return event.message.proposalId;
   return event.event === 'accept' ? event.proposalId : null;
 }
 
-const isOtherLink: Test = (earlier, later) => {
-  const [a, b] = [linkIn(earlier), linkIn(later)];
+const hasConflictingLink: EventPairTest = (earlier, later) => {
+  const [a, b] = [chainLinkOf(earlier), chainLinkOf(later)];
   return a !== null && b !== null && a.id !== b.id && instanceOf(earlier) === instanceOf(later);
 };
 
-const isSameProposal: Test = (earlier, later) =>
-  proposalIn(earlier) !== null && compareProposalIds(proposalIn(earlier), proposalIn(later)) === 0;
+const isSameProposal: EventPairTest = (earlier, later) =>
+  proposalIdOf(earlier) !== null &&
+  compareProposalIds(proposalIdOf(earlier), proposalIdOf(later)) === 0;
 
-const isOwn: Test = (earlier, later) => earlier.server === later.server;
+const isSameServer: EventPairTest = (earlier, later) => earlier.server === later.server;
 
-const isLeaseOfAnother: Test = (earlier, later) =>
-  earlier.event === 'lease' && earlier.what === 'ours' && !isOwn(earlier, later);
+const isOtherServersLease: EventPairTest = (earlier, later) =>
+  earlier.event === 'lease' && earlier.what === 'ours' && !isSameServer(earlier, later);
 
 /** By invariant number: the test for the earlier event. The latest event that passes is used. */
-const EARLIER: Readonly<Record<number, Test>> = {
-  1: (earlier, later) => earlier.event === 'accept' && isOtherLink(earlier, later),
-  2: (earlier, later) => earlier.event === 'accept' && isOtherLink(earlier, later),
-  4: (earlier, later) => isSameProposal(earlier, later) && isOtherLink(earlier, later),
-  5: (earlier, later) => isOwn(earlier, later) && ['promise', 'accept'].includes(earlier.event),
-  6: (earlier, later) => isOwn(earlier, later) && earlier.event === 'save',
-  7: (earlier, later) => isOwn(earlier, later) && earlier.event === 'advance',
-  8: isLeaseOfAnother,
+const EARLIER_EVENT_TESTS: Readonly<Record<number, EventPairTest>> = {
+  1: (earlier, later) => earlier.event === 'accept' && hasConflictingLink(earlier, later),
+  2: (earlier, later) => earlier.event === 'accept' && hasConflictingLink(earlier, later),
+  4: (earlier, later) => isSameProposal(earlier, later) && hasConflictingLink(earlier, later),
+  5: (earlier, later) =>
+    isSameServer(earlier, later) && ['promise', 'accept'].includes(earlier.event),
+  6: (earlier, later) => isSameServer(earlier, later) && earlier.event === 'save',
+  7: (earlier, later) => isSameServer(earlier, later) && earlier.event === 'advance',
+  8: isOtherServersLease,
   11: (earlier, later) =>
     earlier.event === 'advance' &&
-    !isOwn(earlier, later) &&
+    !isSameServer(earlier, later) &&
     instanceOf(earlier) === instanceOf(later),
-  12: isOtherLink,
+  12: hasConflictingLink,
   9: (earlier, later) =>
     earlier.event === 'reply' && later.event === 'reply' && earlier.message.type === 'chosen',
 };
@@ -65,10 +67,10 @@ export function contradictedEvents(
   events: readonly TraceEvent[],
 ): readonly TraceEvent[] {
   if (later === null) return [];
-  const fits = EARLIER[invariant];
-  if (fits === undefined) return [later];
+  const contradicts = EARLIER_EVENT_TESTS[invariant];
+  if (contradicts === undefined) return [later];
   const before = events.slice(0, events.lastIndexOf(later));
-  const isSameTurn = (event: TraceEvent) => isOwn(event, later) && event.turn === later.turn;
-  const earlier = before.findLast((event) => !isSameTurn(event) && fits(event, later));
+  const isSameTurn = (event: TraceEvent) => isSameServer(event, later) && event.turn === later.turn;
+  const earlier = before.findLast((event) => !isSameTurn(event) && contradicts(event, later));
   return earlier === undefined ? [later] : [earlier, later];
 }

@@ -22,7 +22,7 @@ import { writtenValue } from '../simulation/story/text.ts';
 import { readScript, writeScript } from './script.ts';
 import { ordinal } from './stage.ts';
 
-const SECONDS = 60;
+const RUN_SECONDS = 60;
 
 export interface Found {
   readonly seed: number;
@@ -34,32 +34,32 @@ export interface Found {
 
 /**
  * Runs one seed with a broken rule. Returns null if none of the invariants that the rule protects
- * is violated. Calls `fell` as soon as a violation is found, before the schedule is minimised,
+ * is violated. Calls `onViolation` as soon as a violation is found, before the schedule is minimised,
  * which may take longer than the whole search so far.
  */
-export function trySeed(broken: Break, seed: number, fell = () => {}): Found | null {
+export function trySeed(broken: Break, seed: number, onViolation = () => {}): Found | null {
   const { servers, faults, invariants } = broken;
-  const whole = drawFor(broken, seed, servers, SECONDS, faults);
-  const violationOf = (schedule: Schedule) => {
+  const fullSchedule = drawFor(broken, seed, servers, RUN_SECONDS, faults);
+  const findViolation = (schedule: Schedule) => {
     const { violation } = run(schedule, broken);
     return violation !== null && invariants.includes(violation.invariant) ? violation : null;
   };
-  const schedule = withoutPermanentFaults(whole);
-  const told = violationOf(schedule);
+  const schedule = withoutPermanentFaults(fullSchedule);
+  const reproducible = findViolation(schedule);
   // The violation may depend on exactly those faults that a story cannot express.
-  const isLess = schedule.actions.length < whole.actions.length;
-  const violation = told ?? (isLess ? violationOf(whole) : null);
+  const hasRemovedFaults = schedule.actions.length < fullSchedule.actions.length;
+  const violation = reproducible ?? (hasRemovedFaults ? findViolation(fullSchedule) : null);
   if (violation === null) return null;
-  fell();
+  onViolation();
   const { invariant, why } = violation;
-  if (told === null) return { seed, invariant, why, story: null };
-  const least = minimise(schedule, broken, invariant);
-  const story = upToViolation(storyOf(least, broken, broken.name), invariants);
+  if (reproducible === null) return { seed, invariant, why, story: null };
+  const minimalSchedule = minimise(schedule, broken, invariant);
+  const story = truncateAfterViolation(storyOf(minimalSchedule, broken, broken.name), invariants);
   return { seed, invariant, why, story };
 }
 
 /** Cuts a story off after it first violates one of `invariants`. Returns null if it never does. */
-function upToViolation(story: string, invariants: readonly number[]): string | null {
+function truncateAfterViolation(story: string, invariants: readonly number[]): string | null {
   const teller = new StoryTeller();
   const items = readScript(story);
   for (const [index, { text }] of items.entries()) {
@@ -79,7 +79,7 @@ function withoutPermanentFaults(schedule: Schedule): Schedule {
 
 /** Runs a schedule, and returns a story whose commands reproduce the run. */
 export function storyOf(schedule: Schedule, variant: Variant, broken: string | null): string {
-  const writer = new Writer(schedule, variant, broken);
+  const writer = new StoryWriter(schedule, variant, broken);
   const events: TraceEvent[] = [];
   run(schedule, variant, (event) => events.push(event));
   writer.write(events);
@@ -105,7 +105,7 @@ function formatCrash({ server, where, lost }: Crash): string {
 }
 
 /** Translates the trace of a simulated run into story commands. */
-class Writer {
+class StoryWriter {
   readonly #commands: string[];
   readonly #leases: boolean;
   readonly #broken: string | null;
@@ -136,11 +136,11 @@ class Writer {
       ...(broken === null ? [] : [`break ${broken}`]),
       ...slow.map((uid) => `save takes ${saveMs[uid]} at ${uid}`),
     ];
-    const told = actions.flatMap((action) => {
-      const moreMs = action.do === 'flip bit' ? SHORTLY_AFTER_MS : 0;
-      return toldOf(action).map(({ atMs, command }) => ({ atMs: atMs + moreMs, command }));
+    const timedCommands = actions.flatMap((action) => {
+      const delayMs = action.do === 'flip bit' ? SHORTLY_AFTER_MS : 0;
+      return toldOf(action).map(({ atMs, command }) => ({ atMs: atMs + delayMs, command }));
     });
-    this.#actions = told.sort((a, b) => a.atMs - b.atMs);
+    this.#actions = timedCommands.sort((a, b) => a.atMs - b.atMs);
   }
 
   get text(): string {
@@ -149,7 +149,7 @@ class Writer {
 
   write(events: readonly TraceEvent[]): void {
     const arrivals = new Map<string, number>();
-    const crashes = crashesIn(events);
+    const crashes = firstCrashPerTurn(events);
     for (const event of events) {
       if (event.event !== 'receive' || event.from === null) continue;
       const key = `${event.from}${event.server}${event.seq}`;
@@ -179,19 +179,19 @@ class Writer {
   #repeats: string[] = [];
 
   #repeat(from: Uid, to: Uid, type: string): void {
-    const last = this.#inFlight.filter(
-      (it) => it.from === from && it.to === to && it.type === type,
+    const sameRouteAndType = this.#inFlight.filter(
+      (datagram) => datagram.from === from && datagram.to === to && datagram.type === type,
     );
-    this.#repeats.push(`repeat ${from}->${to} ${type} ${ordinal(last.length)}`);
-    const [copied] = last.slice(-1);
+    this.#repeats.push(`repeat ${from}->${to} ${type} ${ordinal(sameRouteAndType.length)}`);
+    const [copied] = sameRouteAndType.slice(-1);
     if (copied !== undefined) this.#inFlight.push(copied);
   }
 
-  #beginTurn(event: TraceEvent, dies: Crash | null): void {
+  #beginTurn(event: TraceEvent, crashInTurn: Crash | null): void {
     this.#commands.push(...this.#repeats.splice(0));
-    this.#actUntil(event.at);
+    this.#writeActionsUntil(event.at);
     this.#waitUntil(event.at);
-    const crash = event.event === 'crash' ? event : dies;
+    const crash = event.event === 'crash' ? event : crashInTurn;
     if (crash?.lost === 'disk') this.#withoutDisk.add(event.server);
     if (crash !== null) this.#commands.push(formatCrash(crash));
     if (event.event === 'start') this.#start(event);
@@ -201,30 +201,30 @@ class Writer {
   /** Starts a server with the layers that it had in the run, which may not be the cluster's. */
   #start({ server, layers }: EventOf<'start'>): void {
     const hasLeases = layers.includes('MasterLeases');
-    const named = (leases: boolean) => `switch to ${leases ? 'leases' : 'plain'}`;
-    const isOther = hasLeases !== this.#leases;
-    if (isOther) this.#commands.push(named(hasLeases));
+    const switchCommand = (leases: boolean) => `switch to ${leases ? 'leases' : 'plain'}`;
+    const differsFromCluster = hasLeases !== this.#leases;
+    if (differsFromCluster) this.#commands.push(switchCommand(hasLeases));
     this.#commands.push(`${this.#withoutDisk.delete(server) ? 'rejoin' : 'start'} ${server}`);
-    if (!isOther) return;
-    this.#commands.push(named(this.#leases));
+    if (!differsFromCluster) return;
+    this.#commands.push(switchCommand(this.#leases));
     if (this.#broken !== null) this.#commands.push(`break ${this.#broken}`);
   }
 
   #deliver({ server: to, from, seq, message }: EventOf<'receive'>): void {
     if (from === null) {
-      const asked = this.#clientCommand(to, message);
-      if (asked !== null) this.#commands.push(asked);
+      const command = this.#clientCommand(to, message);
+      if (command !== null) this.#commands.push(command);
       return;
     }
     const { type } = message;
-    const alike = this.#inFlight.filter(
-      (it) => it.from === from && it.to === to && it.type === type,
+    const sameRouteAndType = this.#inFlight.filter(
+      (datagram) => datagram.from === from && datagram.to === to && datagram.type === type,
     );
-    const place = alike.findIndex((it) => it.seq === seq);
-    const flying = alike[place];
-    if (flying === undefined) return;
-    this.#commands.push(`deliver ${from}->${to} ${type} ${ordinal(place + 1)}`);
-    this.#inFlight.splice(this.#inFlight.indexOf(flying), 1);
+    const index = sameRouteAndType.findIndex((datagram) => datagram.seq === seq);
+    const delivered = sameRouteAndType[index];
+    if (delivered === undefined) return;
+    this.#commands.push(`deliver ${from}->${to} ${type} ${ordinal(index + 1)}`);
+    this.#inFlight.splice(this.#inFlight.indexOf(delivered), 1);
   }
 
   #clientCommand(to: Uid, message: EventOf<'receive'>['message']): string | null {
@@ -232,30 +232,30 @@ class Writer {
       case 'propose':
         return `submit ${to} ${writtenValue(message.value)}`;
       case 'request':
-        return `request ${to} ${this.#client(message.requestId)} ${writtenValue(message.value)}`;
+        return `request ${to} ${this.#clientName(message.requestId)} ${writtenValue(message.value)}`;
       case 'read':
-        return `read ${to} ${this.#client(message.requestId)}${message.isLocal ? ' locally' : ''}`;
+        return `read ${to} ${this.#clientName(message.requestId)}${message.isLocal ? ' locally' : ''}`;
       case 'query':
         // A local query has no effect on the protocol, so the story omits it.
         if (message.isLocal) return null;
-        return `query ${to} ${this.#client(message.requestId)} ${writtenValue(message.query)}`;
+        return `query ${to} ${this.#clientName(message.requestId)} ${writtenValue(message.query)}`;
       case 'transfer':
-        return `transfer ${to} ${this.#client(message.requestId)} to ${message.to}`;
+        return `transfer ${to} ${this.#clientName(message.requestId)} to ${message.to}`;
       case 'change':
-        return `change ${to} ${this.#client(message.requestId)} ${formatChange(message)}`;
+        return `change ${to} ${this.#clientName(message.requestId)} ${formatChange(message)}`;
       default:
         return null;
     }
   }
 
-  #client(requestId: string): string {
+  #clientName(requestId: string): string {
     const session = requestId.split('-')[0] ?? '';
-    const known = this.#clients.get(session) ?? `c${(this.#clients.size % 9) + 1}`;
-    this.#clients.set(session, known);
-    return known;
+    const clientName = this.#clients.get(session) ?? `c${(this.#clients.size % 9) + 1}`;
+    this.#clients.set(session, clientName);
+    return clientName;
   }
 
-  #actUntil(atMs: number): void {
+  #writeActionsUntil(atMs: number): void {
     for (
       let next = this.#actions[0];
       next !== undefined && next.atMs <= atMs;
@@ -277,12 +277,12 @@ class Writer {
 
 /** Formats a membership change as the arguments of the story command `change`. */
 function formatChange({ remove, vote, join, follow, isForced }: MembersChange): string {
-  const named = { join, vote, follow };
+  const byRole = { join, vote, follow };
   return [
     ...(remove.length === 0 ? [] : [`remove ${remove.join(' ')}`]),
-    ...Object.entries(named)
-      .filter(([, places]) => Object.keys(places).length > 0)
-      .map(([what, places]) => `${what} ${Object.keys(places).join(' ')}`),
+    ...Object.entries(byRole)
+      .filter(([, addresses]) => Object.keys(addresses).length > 0)
+      .map(([role, addresses]) => `${role} ${Object.keys(addresses).join(' ')}`),
     ...(isForced ? ['level or not'] : []),
   ].join(', ');
 }
@@ -291,7 +291,7 @@ function formatChange({ remove, vote, join, follow, isForced }: MembersChange): 
  * Returns the first crash event of each turn, keyed by server and turn. A server that is already
  * down may lose more data in the same turn, but it crashes only once.
  */
-function crashesIn(events: readonly TraceEvent[]): ReadonlyMap<string, Crash> {
+function firstCrashPerTurn(events: readonly TraceEvent[]): ReadonlyMap<string, Crash> {
   const crashes = new Map<string, Crash>();
   for (const event of events) {
     const name = `${event.server} ${event.turn}`;

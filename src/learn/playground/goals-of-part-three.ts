@@ -20,14 +20,14 @@ export const PART_THREE_GOALS: readonly Goal[] = [
       'No order can respect both, and none needs to. All servers carry out such a circle by the ' +
       'numbers of its instances.',
     story: 'cluster A B C without a leader\n\nstart A B C\n\ndeliver all\n',
-    isReached: (played) => {
-      const after = new Map(
-        all(played, 'chosen').flatMap(({ instanceNumber, value }) =>
+    isReached: (run) => {
+      const dependencies = new Map(
+        all(run, 'chosen').flatMap(({ instanceNumber, value }) =>
           isPlaced(value) ? [[instanceNumber, value.after] as const] : [],
         ),
       );
-      return [...after].some(([number, before]) =>
-        before.some((other) => after.get(other)?.includes(number) === true),
+      return [...dependencies].some(([number, dependsOn]) =>
+        dependsOn.some((other) => dependencies.get(other)?.includes(number) === true),
       );
     },
   },

@@ -7,50 +7,65 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
 import { all, type Goal, type Played } from './goal.ts';
 
-const STORES = 'cluster A B C of stores\n\nstart A B C\n\ndeliver all\n';
-const begun = (cluster: string, uids: string, ...more: readonly string[]) =>
-  [`cluster ${cluster}`, `start ${uids}`, 'deliver all', ...more].join('\n\n');
-const SPARE = begun('A B C D with members A B C', 'A B C D', 'submit A hello', 'deliver all');
-const THREE_SPARES = begun('A B C D E F with members A B C', 'A B C D E F');
-const MASTER = begun('A B C with leases with members A B C', 'A B C', 'wait 600', 'deliver all');
+const STORE_CLUSTER = 'cluster A B C of stores\n\nstart A B C\n\ndeliver all\n';
+const setupStory = (cluster: string, uids: string, ...commands: readonly string[]) =>
+  [`cluster ${cluster}`, `start ${uids}`, 'deliver all', ...commands].join('\n\n');
+const CLUSTER_WITH_SPARE = setupStory(
+  'A B C D with members A B C',
+  'A B C D',
+  'submit A hello',
+  'deliver all',
+);
+const CLUSTER_WITH_THREE_SPARES = setupStory('A B C D E F with members A B C', 'A B C D E F');
+const CLUSTER_WITH_MASTER = setupStory(
+  'A B C with leases with members A B C',
+  'A B C',
+  'wait 600',
+  'deliver all',
+);
 
 function votersIn(members: Roster): readonly Uid[] {
   return Object.keys(members).filter((uid) => members[uid]?.role === 'voting');
 }
 
 /** Returns the voters after each chosen membership change, in instance order. */
-function changesIn(played: Played): readonly (readonly Uid[])[] {
+function voterSets(run: Played): readonly (readonly Uid[])[] {
   const changes = new Map<number, readonly Uid[]>();
-  for (const { instanceNumber, value } of all(played, 'chosen')) {
+  for (const { instanceNumber, value } of all(run, 'chosen')) {
     if (isMembers(value)) changes.set(instanceNumber, votersIn(value.members));
   }
   return [...changes].sort(([a], [b]) => a - b).map(([, voters]) => voters);
 }
 
 /**
- * Returns true if `value` is a batch of several commands from `dead`, and `by` is another server.
+ * Returns true if `value` is a batch of several commands from `crashed`, and `by` is another server.
  */
-function isInherited(value: Link, by: Uid, dead: Uid): boolean {
+function isBatchOfCrashedServer(value: Link, proposer: Uid, crashed: Uid): boolean {
   return (
-    isBatch(value) && value.batch.length >= 2 && value.id.startsWith(`${dead}-`) && by !== dead
+    isBatch(value) &&
+    value.batch.length >= 2 &&
+    value.id.startsWith(`${crashed}-`) &&
+    proposer !== crashed
   );
 }
 
 /**
- * Returns true if, in `after`, another server gets a batch of `dead` chosen that was not chosen in
+ * Returns true if, in `after`, another server gets a batch of `crashed` chosen that was not chosen in
  * `before`.
  */
-function isFinished(
+function isBatchRecovered(
   before: readonly TraceEvent[],
   after: readonly TraceEvent[],
-  dead: Uid,
+  crashed: Uid,
 ): boolean {
-  const known = new Set(before.map((event) => (event.event === 'chosen' ? event.value.id : '')));
+  const chosenIds = new Set(
+    before.map((event) => (event.event === 'chosen' ? event.value.id : '')),
+  );
   return after.some(
     (event) =>
       event.event === 'chosen' &&
-      !known.has(event.value.id) &&
-      isInherited(event.value, event.proposalId.uid, dead),
+      !chosenIds.has(event.value.id) &&
+      isBatchOfCrashedServer(event.value, event.proposalId.uid, crashed),
   );
 }
 
@@ -58,29 +73,34 @@ function isFinished(
  * Returns true if two servers gave the same answer to the same request, although a later update was
  * applied between the two answers.
  */
-function isRemembered({ events }: Played): boolean {
-  const answered = events.flatMap(({ server, ...event }, at) =>
+function hasDeduplicatedAnswer({ events }: Played): boolean {
+  const answers = events.flatMap(({ server, ...event }, at) =>
     event.event === 'reply' && event.message.type === 'answered'
       ? [{ server, at, ...event.message }]
       : [],
   );
-  return answered.some((first) =>
-    answered.some(
-      (again) =>
-        again.at > first.at &&
-        again.server !== first.server &&
-        again.requestId === first.requestId &&
-        again.answer === first.answer &&
+  return answers.some((first) =>
+    answers.some(
+      (repeat) =>
+        repeat.at > first.at &&
+        repeat.server !== first.server &&
+        repeat.requestId === first.requestId &&
+        repeat.answer === first.answer &&
         events
-          .slice(first.at, again.at)
+          .slice(first.at, repeat.at)
           .some((event) => event.event === 'advance' && isUpdateAfter(event, first.instanceNumber)),
     ),
   );
 }
 
 /** Returns true if the event applies an update or a batch of an instance above `than`. */
-function isUpdateAfter({ link, instanceNumber }: EventOf<'advance'>, than: number): boolean {
-  return link !== null && ('update' in link || isBatch(link)) && instanceNumber - 1 > than;
+function isUpdateAfter(
+  { link, instanceNumber }: EventOf<'advance'>,
+  earlierInstance: number,
+): boolean {
+  return (
+    link !== null && ('update' in link || isBatch(link)) && instanceNumber - 1 > earlierInstance
+  );
 }
 
 export const PART_TWO_GOALS: readonly Goal[] = [
@@ -99,8 +119,8 @@ export const PART_TWO_GOALS: readonly Goal[] = [
     ],
     lesson:
       'A log must be cut somewhere. A server that needs the part before gets the state itself.',
-    story: STORES,
-    isReached: (played) => all(played, 'snapshot').some(({ what }) => what === 'installed'),
+    story: STORE_CLUSTER,
+    isReached: (run) => all(run, 'snapshot').some(({ what }) => what === 'installed'),
   },
   {
     name: 'remembered-answer',
@@ -114,8 +134,8 @@ export const PART_TWO_GOALS: readonly Goal[] = [
       'Now set “add visits 5” at B. Then let c1 give its first command to C.',
     ],
     lesson: 'The last answer to each client is part of the state. So every store remembers it.',
-    story: STORES,
-    isReached: isRemembered,
+    story: STORE_CLUSTER,
+    isReached: hasDeduplicatedAnswer,
   },
   {
     name: 'lost-disk',
@@ -132,14 +152,14 @@ export const PART_TWO_GOALS: readonly Goal[] = [
     lesson:
       'A server that has lost its disk has forgotten its promises. A new name has promised ' +
       'nothing, so it may start from the beginning.',
-    story: SPARE,
-    isReached: (played) => {
-      const isLost = all(played, 'crash').some(
+    story: CLUSTER_WITH_SPARE,
+    isReached: (run) => {
+      const isLost = all(run, 'crash').some(
         ({ server, lost }) => server === 'B' && lost === 'disk',
       );
-      const isReplaced = changesIn(played).some((voters) => voters.join('') === 'ACD');
-      const d = played.stage?.cards.find(({ uid }) => uid === 'D');
-      return isLost && isReplaced && d?.membership === 'voting';
+      const isReplaced = voterSets(run).some((voters) => voters.join('') === 'ACD');
+      const cardOfD = run.stage?.cards.find(({ uid }) => uid === 'D');
+      return isLost && isReplaced && cardOfD?.membership === 'voting';
     },
   },
   {
@@ -155,13 +175,13 @@ export const PART_TWO_GOALS: readonly Goal[] = [
       'B has the batch now. Deliver it, lose the rest, and set another command at B.',
     ],
     lesson: 'A batch is one link: it is accepted, found and finished as a whole, or not at all.',
-    story: STORES,
+    story: STORE_CLUSTER,
     isReached: ({ events }) =>
       events.some(
         (event, at) =>
           event.event === 'crash' &&
           event.where === 'half a broadcast' &&
-          isFinished(events.slice(0, at), events.slice(at), event.server),
+          isBatchRecovered(events.slice(0, at), events.slice(at), event.server),
       ),
   },
   {
@@ -179,23 +199,23 @@ export const PART_TWO_GOALS: readonly Goal[] = [
     lesson:
       'What was chosen before an instance names its members. So it is always clear who votes, ' +
       'and any change can be made in one step.',
-    story: THREE_SPARES,
-    isReached: (played) => {
-      const changes = changesIn(played);
-      const at = changes.findIndex((voters) => voters.join('') === 'DEF');
-      const before = at === 0 ? 'ABC' : changes[at - 1]?.join('');
+    story: CLUSTER_WITH_THREE_SPARES,
+    isReached: (run) => {
+      const changes = voterSets(run);
+      const changeIndex = changes.findIndex((voters) => voters.join('') === 'DEF');
+      const before = changeIndex === 0 ? 'ABC' : changes[changeIndex - 1]?.join('');
       const left = new Set(
-        all(played, 'members').flatMap(({ what, server }) => (what === 'left' ? [server] : [])),
+        all(run, 'members').flatMap(({ what, server }) => (what === 'left' ? [server] : [])),
       );
-      const cards = played.stage?.cards ?? [];
-      const gone = cards.filter(({ uid, condition }) => left.has(uid) && condition === 'down');
+      const cards = run.stage?.cards ?? [];
+      const stopped = cards.filter(({ uid, condition }) => left.has(uid) && condition === 'down');
       return (
-        at >= 0 &&
+        changeIndex >= 0 &&
         before === 'ABC' &&
-        gone.length === 3 &&
-        all(played, 'chosen').some(({ server, value, proposalId }) => {
-          const isOfNew = 'DEF'.includes(server) && 'DEF'.includes(proposalId.uid);
-          return isOfNew && 'update' in value;
+        stopped.length === 3 &&
+        all(run, 'chosen').some(({ server, value, proposalId }) => {
+          const isByNewMember = 'DEF'.includes(server) && 'DEF'.includes(proposalId.uid);
+          return isByNewMember && 'update' in value;
         })
       );
     },
@@ -214,21 +234,21 @@ export const PART_TWO_GOALS: readonly Goal[] = [
     lesson:
       'When a lease is handed over, the chain ends it for all servers, without waiting. Only ' +
       'then may its holder go.',
-    story: MASTER,
-    isReached: (played) => {
-      const reigns = all(played, 'lease').filter(({ what }) => what === 'ours');
-      const [first] = reigns;
-      const gone = all(played, 'members').find(({ what }) => what === 'removed' || what === 'left');
-      if (first === undefined || gone?.server !== first.server) return false;
-      const next = reigns.find(({ server }) => server !== first.server);
-      const hasForce =
-        all(played, 'crash').length > 0 ||
-        all(played, 'stop').some(({ server }) => server !== first.server);
-      const handed = all(played, 'lease').find(
+    story: CLUSTER_WITH_MASTER,
+    isReached: (run) => {
+      const leaseGrants = all(run, 'lease').filter(({ what }) => what === 'ours');
+      const [first] = leaseGrants;
+      const removal = all(run, 'members').find(({ what }) => what === 'removed' || what === 'left');
+      if (first === undefined || removal?.server !== first.server) return false;
+      const next = leaseGrants.find(({ server }) => server !== first.server);
+      const hasInjectedFault =
+        all(run, 'crash').length > 0 ||
+        all(run, 'stop').some(({ server }) => server !== first.server);
+      const handover = all(run, 'lease').find(
         ({ what, server }) => what === 'handing back' && server === first.server,
       );
-      if (next === undefined || handed === undefined || hasForce) return false;
-      return next.at - handed.at < 5_000;
+      if (next === undefined || handover === undefined || hasInjectedFault) return false;
+      return next.at - handover.at < 5_000;
     },
   },
 ];

@@ -24,14 +24,14 @@ interface Answer extends Pick<Group, 'kind' | 'owner' | 'label'> {
 export function groupsIn(events: readonly TraceEvent[], uids: readonly Uid[]): readonly Group[] {
   const groups = new Map<string, Group & { readonly id: ProposalId | null }>();
   let latest: ProposalId | null = null; // the highest id under which a value was accepted
-  for (const { kind, owner, label, uid, id } of answersIn(events)) {
+  for (const { kind, owner, label, uid, id } of latestAnswers(events)) {
     // Ignore a late promise: its round has already moved on to the second phase.
     if (kind === 'promised' && compareProposalIds(id, latest) <= 0) continue;
     if (kind === 'accepted' && id !== null) {
       if (compareProposalIds(id, latest) > 0) latest = id;
       for (const [name, group] of groups) {
-        const isOver = compareProposalIds(group.id, id) <= 0;
-        if (group.kind === 'promised' && isOver) groups.delete(name);
+        const isSuperseded = compareProposalIds(group.id, id) <= 0;
+        if (group.kind === 'promised' && isSuperseded) groups.delete(name);
       }
     }
     const others = groups.get(label)?.uids.filter((other) => other !== uid) ?? [];
@@ -40,13 +40,13 @@ export function groupsIn(events: readonly TraceEvent[], uids: readonly Uid[]): r
     const isQuorum = members.length >= quorumOf(uids.length);
     groups.set(label, { kind, owner, label, isQuorum, uids: members, id });
   }
-  const inTurn = [...groups.values()];
+  const ordered = [...groups.values()];
   const isAccepted = ({ kind }: Group) => kind === 'accepted';
-  const asked = inTurn.filter((group) => !isAccepted(group));
+  const promiseGroups = ordered.filter((group) => !isAccepted(group));
   // If any server has accepted, show only the latest group of promises next to the acceptances.
   // Otherwise compare the last two groups of promises.
-  const compared = inTurn.some(isAccepted) ? asked.slice(-1) : asked;
-  return [...inTurn.filter(isAccepted), ...compared].slice(-MAX_GROUPS);
+  const shownPromiseGroups = ordered.some(isAccepted) ? promiseGroups.slice(-1) : promiseGroups;
+  return [...ordered.filter(isAccepted), ...shownPromiseGroups].slice(-MAX_GROUPS);
 }
 
 /**
@@ -54,18 +54,20 @@ export function groupsIn(events: readonly TraceEvent[], uids: readonly Uid[]): r
  * the last `chosen` event do not make an instance the latest, so a chosen instance stays visible
  * until something else happens. In a leaderless cluster, returns all `seen` answers instead.
  */
-function answersIn(events: readonly TraceEvent[]): readonly Answer[] {
+function latestAnswers(events: readonly TraceEvent[]): readonly Answer[] {
   const chosen = events.findLast(({ event }) => event === 'chosen');
-  const isOfChoice = ({ server, turn }: TraceEvent) =>
+  const isInChosenTurn = ({ server, turn }: TraceEvent) =>
     server === chosen?.server && turn === chosen.turn;
-  const latest = events.findLast((event) => answerIn(event) !== null && !isOfChoice(event));
-  const number = latest === undefined ? null : answerIn(latest)?.instanceNumber;
-  const all = events.flatMap((event) => answerIn(event) ?? []);
-  const known = all.filter(({ id }) => id === null);
-  return known.length > 0 ? known : all.filter(({ instanceNumber }) => instanceNumber === number);
+  const latest = events.findLast((event) => toAnswer(event) !== null && !isInChosenTurn(event));
+  const number = latest === undefined ? null : toAnswer(latest)?.instanceNumber;
+  const answers = events.flatMap((event) => toAnswer(event) ?? []);
+  const leaderless = answers.filter(({ id }) => id === null);
+  return leaderless.length > 0
+    ? leaderless
+    : answers.filter(({ instanceNumber }) => instanceNumber === number);
 }
 
-function answerIn(event: TraceEvent): Answer | null {
+function toAnswer(event: TraceEvent): Answer | null {
   const { server: uid } = event;
   if (event.event === 'promise') {
     const { instanceNumber, to: owner, proposalId } = event;

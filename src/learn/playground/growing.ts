@@ -8,7 +8,7 @@ const ROOT_FONT_PX = 16;
  * Lengths written as `PX` are left alone: use that inside an SVG, which scales as a whole.
  */
 export function growing(style: string): string {
-  return style.replaceAll(/@media[^{]*|([\d.]+)px/g, (all, px) =>
-    px === undefined ? all : `${Math.round((10_000 * Number(px)) / ROOT_FONT_PX) / 10_000}rem`,
+  return style.replaceAll(/@media[^{]*|([\d.]+)px/g, (match, px) =>
+    px === undefined ? match : `${Math.round((10_000 * Number(px)) / ROOT_FONT_PX) / 10_000}rem`,
   );
 }

@@ -5,16 +5,16 @@ import type { EventOf, TraceEvent } from '../../trace/events.ts';
 import { formatId } from '../../trace/words.ts';
 import { curly, shortValue } from './labels.ts';
 
-type Telling = {
+type EventFormatters = {
   readonly [Kind in TraceEvent['event']]?: (event: EventOf<Kind>) => string | null;
 };
 
-const words = (link: Link) => curly(shortValue(link));
+const formatValue = (link: Link) => curly(shortValue(link));
 
 /** The sentence for each kind of event, most important kind first. */
-const SENTENCES: Telling = {
+const EVENT_FORMATTERS: EventFormatters = {
   chosen: ({ server, value, count }) =>
-    `${server} counts ${count} acceptances: ${words(value)} is chosen.`,
+    `${server} counts ${count} acceptances: ${formatValue(value)} is chosen.`,
   crash: ({ server }) => `${server} has crashed. What it has saved is still on its disk.`,
   refuse: ({ server, to, promisedId }) =>
     `${server} refuses ${to}: it has promised ${formatId(promisedId)}.`,
@@ -23,9 +23,9 @@ const SENTENCES: Telling = {
   lead: ({ server, bound }) =>
     bound === null
       ? `${server} has promises from a quorum, so it may propose.`
-      : `${server} has promises from a quorum. One names ${words(bound)}, so it must propose that.`,
+      : `${server} has promises from a quorum. One names ${formatValue(bound)}, so it must propose that.`,
   accept: ({ server, from, value }) =>
-    server === from ? null : `${server} accepts ${words(value)}, which ${from} proposes.`,
+    server === from ? null : `${server} accepts ${formatValue(value)}, which ${from} proposes.`,
   promise: ({ server, to, proposalId }) =>
     server === to
       ? `${server} promises itself ${formatId(proposalId)}, and asks the others.`
@@ -45,10 +45,10 @@ const SENTENCES: Telling = {
 
 /** Describes the most important of the events of one command. Returns '' if none is of interest. */
 export function happened(events: readonly TraceEvent[]): string {
-  for (const kind of Object.keys(SENTENCES) as (keyof Telling)[]) {
-    const event = events.findLast((it) => it.event === kind);
-    const tell = SENTENCES[kind] as ((event: TraceEvent) => string | null) | undefined;
-    const sentence = event === undefined ? null : (tell?.(event) ?? null);
+  for (const kind of Object.keys(EVENT_FORMATTERS) as (keyof EventFormatters)[]) {
+    const event = events.findLast((candidate) => candidate.event === kind);
+    const format = EVENT_FORMATTERS[kind] as ((event: TraceEvent) => string | null) | undefined;
+    const sentence = event === undefined ? null : (format?.(event) ?? null);
     if (sentence !== null) return sentence;
   }
   return '';

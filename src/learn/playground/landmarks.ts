@@ -10,12 +10,12 @@ export type Landmark = 'chosen' | 'instance' | 'violation';
  */
 export function landmarkAfter(session: StorySession, landmark: Landmark): Place | null {
   const { allEvents, moment } = session;
-  const places = indicesOf(session, landmark, allEvents);
-  const next = places.find((index) => index >= moment.events) ?? places[0];
+  const indices = landmarkIndices(session, landmark, allEvents);
+  const next = indices.find((index) => index >= moment.events) ?? indices[0];
   return next === undefined ? null : session.placeOf(next);
 }
 
-function indicesOf(
+function landmarkIndices(
   session: StorySession,
   landmark: Landmark,
   events: readonly TraceEvent[],
@@ -28,8 +28,8 @@ function indicesOf(
   }
   const seen = new Set<number>();
   return events.flatMap((event, index) => {
-    const isOne = event.event === (landmark === 'chosen' ? 'chosen' : 'advance');
-    if (!isOne || !('instanceNumber' in event) || seen.has(event.instanceNumber)) return [];
+    const isLandmark = event.event === (landmark === 'chosen' ? 'chosen' : 'advance');
+    if (!isLandmark || !('instanceNumber' in event) || seen.has(event.instanceNumber)) return [];
     seen.add(event.instanceNumber);
     return [index];
   });

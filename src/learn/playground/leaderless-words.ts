@@ -8,22 +8,22 @@ import type { Instance, Votes } from './scene.ts';
 import type { Card } from './stage.ts';
 
 /** The number of commands that fit on the widest card. */
-const MAX_SHOWN = 3;
+const MAX_SHOWN_COMMANDS = 3;
 
 /** Returns the latest commands that a server has seen, sorted by instance number. */
 export function chainWithoutLeader(
   { unfinished = [] }: Pick<Card, 'unfinished'>,
-  own: readonly TraceEvent[],
+  serverEvents: readonly TraceEvent[],
 ): readonly Instance[] {
-  const heard = new Map<number, Instance>();
-  for (const event of own) {
+  const instances = new Map<number, Instance>();
+  for (const event of serverEvents) {
     if (event.event !== 'seen' && event.event !== 'done') continue;
     const { instanceNumber: number, value } = event;
     const command = value !== null && 'placed' in value ? value.placed : value;
-    const words = command === null ? '' : wordsOfLink(command);
-    heard.set(number, { number, isChosen: !unfinished.includes(number), value: words, id: '' });
+    const text = command === null ? '' : wordsOfLink(command);
+    instances.set(number, { number, isChosen: !unfinished.includes(number), value: text, id: '' });
   }
-  return [...heard.values()].sort((a, b) => a.number - b.number).slice(-MAX_SHOWN);
+  return [...instances.values()].sort((a, b) => a.number - b.number).slice(-MAX_SHOWN_COMMANDS);
 }
 
 /**
@@ -32,13 +32,13 @@ export function chainWithoutLeader(
 export function countOf(
   uid: Uid,
   servers: number,
-  own: readonly TraceEvent[],
+  serverEvents: readonly TraceEvent[],
   isAnswer: (message: Message) => boolean,
 ): Omit<Votes, 'label'> {
-  const heard = own.flatMap((event) =>
+  const senders = serverEvents.flatMap((event) =>
     event.event === 'receive' && event.from !== null && isAnswer(event.message) ? [event.from] : [],
   );
-  const by = [...new Set([uid, ...heard])];
+  const by = [...new Set([uid, ...senders])];
   return { by, servers, missing: Math.max(0, quorumOf(servers) - by.length) };
 }
 
@@ -49,24 +49,28 @@ export function countOf(
 export function votesWithoutLeader(
   { uid, condition, unfinished = [] }: Card,
   servers: number,
-  own: readonly TraceEvent[],
+  serverEvents: readonly TraceEvent[],
 ): Votes | null {
-  const asked = own.findLast(
+  const preAccept = serverEvents.findLast(
     (event): event is EventOf<'seen'> =>
       event.event === 'seen' && event.from === uid && unfinished.includes(event.instanceNumber),
   );
-  if (condition !== 'running' || asked === undefined) return null;
-  const { instanceNumber } = asked;
-  const proposed = own.find(
+  if (condition !== 'running' || preAccept === undefined) return null;
+  const { instanceNumber } = preAccept;
+  const proposed = serverEvents.find(
     (event): event is EventOf<'accept'> =>
       event.event === 'accept' && event.instanceNumber === instanceNumber,
   );
   const type = proposed === undefined ? 'pre_accepted' : 'accepted';
-  const count = countOf(uid, servers, own, (message) => {
+  const count = countOf(uid, servers, serverEvents, (message) => {
     return message.type === type && message.instanceNumber === instanceNumber;
   });
-  const after = proposed !== undefined && isPlaced(proposed.value) ? proposed.value.after : [];
-  const place = after.length === 0 ? '' : ` after ${after.map((one) => `#${one}`).join(' ')}`;
-  const label = `#${instanceNumber} ${proposed === undefined ? 'answered' : `accepted${place}`} by`;
+  const dependencies =
+    proposed !== undefined && isPlaced(proposed.value) ? proposed.value.after : [];
+  const dependencyText =
+    dependencies.length === 0
+      ? ''
+      : ` after ${dependencies.map((number) => `#${number}`).join(' ')}`;
+  const label = `#${instanceNumber} ${proposed === undefined ? 'answered' : `accepted${dependencyText}`} by`;
   return { label, ...count };
 }

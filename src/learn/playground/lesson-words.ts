@@ -5,17 +5,17 @@ import { nameOf } from './message-words.ts';
 import type { Flight, Stage } from './stage.ts';
 
 /** Command patterns and their button labels. The first pattern that matches wins. */
-const STEPS: readonly (readonly [RegExp, (a: string, b: string) => string])[] = [
+const STEP_LABELS: readonly (readonly [RegExp, (a: string, b: string) => string])[] = [
   [/^crash ([A-Z]\d*)$/, (uid) => `Crash ${uid}`],
   [/^start ([A-Z]\d*)$/, (uid) => `Start ${uid} again`],
   [/^mend$/, () => 'Mend the link'],
   [/^(?:submit|request) ([A-Z]\d*) (?:c\d )?(.+)$/, (uid, value) => `Send “${value}” to ${uid}`],
   [/^deliver [A-Z\d]+->[A-Z\d]+ ([a-z_]+)/, (type) => `Deliver the ${nameOf(type)}`],
-  [/^wait ([0-9.]+)$/, (ms) => `Wait ${timeOf(Number(ms))}`],
+  [/^wait ([0-9.]+)$/, (ms) => `Wait ${formatWait(Number(ms))}`],
   [/^deliver all$/, () => 'Deliver the rest'],
 ];
 
-function timeOf(ms: number): string {
+function formatWait(ms: number): string {
   const seconds = Math.round(ms / 1_000);
   if (seconds === 0) return 'a moment';
   return seconds === 1 ? 'a second' : `${seconds} seconds`;
@@ -23,10 +23,12 @@ function timeOf(ms: number): string {
 
 /** Returns the label of the button that runs these commands. */
 export function labelOfStep(commands: readonly string[]): string {
-  for (const [pattern, words] of STEPS) {
-    const match = commands.map((command) => pattern.exec(command)).find((it) => it !== null);
+  for (const [pattern, formatLabel] of STEP_LABELS) {
+    const match = commands
+      .map((command) => pattern.exec(command))
+      .find((result) => result !== null);
     if (match === undefined) continue;
-    const label = words(match[1] ?? '', match[2] ?? '');
+    const label = formatLabel(match[1] ?? '', match[2] ?? '');
     // Mention the dropped messages, or the user may think that the crash removes them.
     return /^Crash/.test(label) && commands.includes('drop all')
       ? `${label}, lose all messages`
@@ -38,12 +40,12 @@ export function labelOfStep(commands: readonly string[]): string {
 /** Returns the message that these commands deliver first, or null if something else comes first. */
 export function nextFlight(commands: readonly string[], stage: Stage | null): Flight | null {
   const isDelivery = (command: string) => /^deliver [A-Z]/.test(command);
-  const command = commands.find((it) => isDelivery(it) || /^(?:submit|start|wait) /.test(it));
+  const command = commands.find((text) => isDelivery(text) || /^(?:submit|start|wait) /.test(text));
   if (command === undefined || !isDelivery(command)) return null;
   const [, from, to, type] = /^deliver ([A-Z\d]+)->([A-Z\d]+) ([a-z_]+)/.exec(command) ?? [];
-  const isMeant = (it: Flight) =>
-    it.from === from && to?.includes(it.to) === true && it.message.type === type;
-  return stage?.flights.find(isMeant) ?? null;
+  const matchesCommand = (flight: Flight) =>
+    flight.from === from && to?.includes(flight.to) === true && flight.message.type === type;
+  return stage?.flights.find(matchesCommand) ?? null;
 }
 
 /** Maps each value that a client submits in these commands to the server that receives it. */

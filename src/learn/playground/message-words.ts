@@ -10,12 +10,12 @@ import type { MessageOnStage } from './scene.ts';
 import type { Flight } from './stage.ts';
 
 export function messageOf({ message, name, from, to }: Flight): MessageOnStage {
-  const [says, carries] = wordsOf(message);
-  const id = idOf(message);
+  const [says, carries] = describeMessage(message);
+  const id = formatMessageId(message);
   const number = 'instanceNumber' in message ? `#${message.instanceNumber}` : '';
   return {
     ...{ name, from, to, id, carries },
-    type: typeOf(message.type),
+    type: displayName(message.type),
     // A leaderless message without a proposal id already shows its instance as its id.
     instance: id.startsWith('#') ? '' : number,
     says: curly(says),
@@ -24,20 +24,20 @@ export function messageOf({ message, name, from, to }: Flight): MessageOnStage {
 }
 
 /** Returns the message's text in the first person, and the shortest form of its payload. */
-function wordsOf(message: Message): readonly [says: string, carries: string] {
+function describeMessage(message: Message): readonly [says: string, carries: string] {
   switch (message.type) {
     case 'prepare':
       return ['will you promise?', ''];
     case 'promise': {
       const { lastAcceptedId: id, lastAcceptedValue: value } = message;
       if (id === null || value === null) return ['I have accepted nothing', ''];
-      const [words, under] = [shortValue(value), formatId(id)];
-      return [`I hold ${words} ${under}`, `${words}@${under}`];
+      const [valueText, idText] = [shortValue(value), formatId(id)];
+      return [`I hold ${valueText} ${idText}`, `${valueText}@${idText}`];
     }
     case 'accept':
-      return about('please accept', message.proposalValue);
+      return describeValue('please accept', message.proposalValue);
     case 'accepted':
-      return about('I hold', message.proposalValue);
+      return describeValue('I hold', message.proposalValue);
     case 'pre_accept':
       return [`before ${shortValue(message.link)}?`, ''];
     case 'pre_accepted': {
@@ -60,18 +60,18 @@ function wordsOf(message: Message): readonly [says: string, carries: string] {
 /**
  * Prefixes a value with `words`, unless it is a command with dependencies, which fills the line.
  */
-function about(words: string, value: Link): readonly [says: string, carries: string] {
+function describeValue(prefix: string, value: Link): readonly [says: string, carries: string] {
   const short = shortValue(value);
-  return [isPlaced(value) ? short : `${words} ${short}`, short];
+  return [isPlaced(value) ? short : `${prefix} ${short}`, short];
 }
 
 /**
  * Formats the proposal id. Leaderless messages that have none use their instance number instead.
  */
-function idOf(message: Message): string {
+function formatMessageId(message: Message): string {
   if ('proposalId' in message) return formatId(message.proposalId);
-  const isOfOwner = ['pre_accept', 'pre_accepted', 'commit'].includes(message.type);
-  return isOfOwner && 'instanceNumber' in message ? `#${message.instanceNumber}` : '';
+  const isLeaderlessMessage = ['pre_accept', 'pre_accepted', 'commit'].includes(message.type);
+  return isLeaderlessMessage && 'instanceNumber' in message ? `#${message.instanceNumber}` : '';
 }
 
 /** Returns the server whose proposal the message is about, or null if it is about no proposal. */
@@ -83,20 +83,20 @@ export function ownerOf({ message, from, to }: Omit<Flight, 'seq' | 'name'>): Ui
 }
 
 /** Display names that differ from the message type. */
-const NAMES: Readonly<Record<string, string>> = {
+const DISPLAY_NAMES: Readonly<Record<string, string>> = {
   catchup: 'catch-up',
   pre_accept: 'pre-accept',
   pre_accepted: 'answer',
 };
 
 /** Returns the display name of a message type. */
-function typeOf(type: string): string {
-  return NAMES[type] ?? type.replace('_', ' ');
+function displayName(type: string): string {
+  return DISPLAY_NAMES[type] ?? type.replace('_', ' ');
 }
 
 /** Returns a message type's name for use in a sentence. Names that are not nouns get quotes. */
 export function nameOf(type: string): string {
   return ['promise', 'nack', 'catchup', 'pre_accepted'].includes(type)
-    ? typeOf(type)
-    : `“${typeOf(type)}”`;
+    ? displayName(type)
+    : `“${displayName(type)}”`;
 }

@@ -14,31 +14,31 @@ export const ROW_PX = 28;
 /** The padding around the text of a message. */
 const PADDING_PX = 28;
 /** The width of the counter of hidden messages. */
-const COUNT_PX = 40;
+const COUNTER_WIDTH_PX = 40;
 const MAX_WIDTH_PX = 230;
-const OTHERS = { width: 104, height: 26 };
-const CUT = { width: 62, height: 18 };
+const OVERFLOW_COUNTER_SIZE = { width: 104, height: 26 };
+const CUT_LABEL_SIZE = { width: 62, height: 18 };
 /** The label of a cut connection is omitted unless it fits this close to the midpoint. */
-const NEAR_PX = 60;
-const WORDS = { sizePx: 12, isBold: false };
+const MAX_CUT_LABEL_DISTANCE_PX = 60;
+const MESSAGE_FONT = { sizePx: 12, isBold: false };
 
 /** A level of detail: the maximum number of messages per pile, and whether to omit payloads. */
 interface Detail {
-  readonly most: number;
+  readonly maxMessages: number;
   readonly isBrief: boolean;
 }
 
-const MIN_DETAIL: Detail = { most: 1, isBrief: true };
+const MIN_DETAIL: Detail = { maxMessages: 1, isBrief: true };
 /** The levels of detail, from highest to lowest. */
 const DETAILS: readonly Detail[] = [
-  { most: 3, isBrief: false },
-  { most: 2, isBrief: false },
-  { most: 1, isBrief: false },
+  { maxMessages: 3, isBrief: false },
+  { maxMessages: 2, isBrief: false },
+  { maxMessages: 1, isBrief: false },
   MIN_DETAIL,
 ];
 
 /** A pile that has a size but no position yet. */
-interface Sized extends Size {
+interface SizedPile extends Size {
   readonly from: Uid | null;
   readonly to: Uid;
   /** Oldest first. */
@@ -48,7 +48,7 @@ interface Sized extends Size {
 }
 
 /** The messages in flight from one sender to one receiver, with their position. */
-export type Pile = Sized & Box;
+export type Pile = SizedPile & Box;
 
 export interface Piles {
   readonly piles: readonly Pile[];
@@ -69,40 +69,40 @@ export function pilesOn(
   stage: Size,
 ): Piles {
   const obstacles = [...cards.values()].map((at) => ({ ...at, ...card }));
-  const place: Place = (label, taken) => placeBeside(label, cards, taken, stage);
-  const links = groupsOf(messages);
-  const free = areaOf([stage]) - areaOf(obstacles);
+  const place: PlaceLabel = (label, occupied) => placeBeside(label, cards, occupied, stage);
+  const routes = groupByRoute(messages);
+  const freeArea = areaOf([stage]) - areaOf(obstacles);
   for (const detail of DETAILS) {
-    const sized = links.map((messages) => sizedPile(messages, detail, stage));
-    if (areaOf(sized) > free) continue;
+    const sized = routes.map((messages) => sizedPile(messages, detail, stage));
+    if (areaOf(sized) > freeArea) continue;
     const piles = placePiles(sized, obstacles, place);
-    if (piles.length < links.length) continue;
-    const said = placeCuts(cuts, cards, [...obstacles, ...piles], place);
-    return { piles, isBrief: detail.isBrief, others: null, cuts: said };
+    if (piles.length < routes.length) continue;
+    const cutLabels = placeCuts(cuts, cards, [...obstacles, ...piles], place);
+    return { piles, isBrief: detail.isBrief, others: null, cuts: cutLabels };
   }
-  return crowd(links, stage, obstacles, place);
+  return layOutCrowded(routes, stage, obstacles, place);
 }
 
-type Place = (label: Beside, taken: readonly Box[]) => Box | null;
+type PlaceLabel = (label: Beside, occupied: readonly Box[]) => Box | null;
 
 /** The fallback if not all piles fit: shows the oldest, and counts the rest near the centre. */
-function crowd(
-  links: readonly (readonly MessageOnStage[])[],
+function layOutCrowded(
+  routes: readonly (readonly MessageOnStage[])[],
   stage: Size,
   obstacles: readonly Box[],
-  place: Place,
+  place: PlaceLabel,
 ): Piles {
-  const at = place({ from: '', to: '', ...OTHERS }, obstacles);
-  const taken = at === null ? obstacles : [...obstacles, at];
-  const sized = links.map((messages) => sizedPile(messages, MIN_DETAIL, stage));
-  const piles = placePiles(sized, taken, place);
-  const messages = links.slice(piles.length).flat();
+  const at = place({ from: '', to: '', ...OVERFLOW_COUNTER_SIZE }, obstacles);
+  const occupied = at === null ? obstacles : [...obstacles, at];
+  const sized = routes.map((messages) => sizedPile(messages, MIN_DETAIL, stage));
+  const piles = placePiles(sized, occupied, place);
+  const messages = routes.slice(piles.length).flat();
   const others = at === null ? null : { messages, at };
   return { piles, isBrief: true, others, cuts: new Map() };
 }
 
 /** Groups messages by sender and receiver, oldest first. */
-function groupsOf(messages: readonly MessageOnStage[]): readonly (readonly MessageOnStage[])[] {
+function groupByRoute(messages: readonly MessageOnStage[]): readonly (readonly MessageOnStage[])[] {
   const groups = new Map<string, MessageOnStage[]>();
   for (const message of messages) {
     const key = `${message.from} ${message.to}`;
@@ -113,29 +113,31 @@ function groupsOf(messages: readonly MessageOnStage[]): readonly (readonly Messa
 
 function sizedPile(
   messages: readonly MessageOnStage[],
-  { most, isBrief }: Detail,
+  { maxMessages, isBrief }: Detail,
   stage: Size,
-): Sized {
-  const [shown, rest] = [messages.slice(0, most), messages.slice(most)];
+): SizedPile {
+  const [shown, rest] = [messages.slice(0, maxMessages), messages.slice(maxMessages)];
   const { from, to } = messages[0] as MessageOnStage;
-  const widths = shown.map((message) => widthOf(wordsOn(message, isBrief), WORDS) + PADDING_PX);
+  const widths = shown.map(
+    (message) => widthOf(wordsOn(message, isBrief), MESSAGE_FONT) + PADDING_PX,
+  );
   const width = Math.min(stage.width - 16, MAX_WIDTH_PX, Math.max(...widths));
-  const counted = rest.length > 0 ? COUNT_PX : 0;
+  const counterWidth = rest.length > 0 ? COUNTER_WIDTH_PX : 0;
   return {
     from,
     to,
     shown,
     rest,
-    width: Math.ceil(width) + counted,
+    width: Math.ceil(width) + counterWidth,
     height: shown.length * ROW_PX,
   };
 }
 
 /** Places piles in order, and stops at the first one that does not fit. */
 function placePiles(
-  piles: readonly Sized[],
+  piles: readonly SizedPile[],
   obstacles: readonly Box[],
-  place: Place,
+  place: PlaceLabel,
 ): readonly Pile[] {
   const placed: Pile[] = [];
   for (const pile of piles) {
@@ -154,19 +156,19 @@ function placeCuts(
   cuts: Scene['cuts'],
   cards: ReadonlyMap<Uid, Point>,
   obstacles: readonly Box[],
-  place: Place,
+  place: PlaceLabel,
 ): ReadonlyMap<string, Box> {
   const placed = new Map<string, Box>();
   for (const [from, to] of cuts) {
     const ends = [from, to].toSorted();
     const [a, b] = ends.map((uid) => cards.get(uid));
     if (a === undefined || b === undefined || placed.has(ends.join(''))) continue;
-    const label = { from: ends[0] ?? '', to: ends[1] ?? '', ...CUT };
+    const label = { from: ends[0] ?? '', to: ends[1] ?? '', ...CUT_LABEL_SIZE };
     const box = place(label, [...obstacles, ...placed.values()]);
     const middle = { x: (a.x + b.x) / 2, y: (a.y + b.y) / 2 };
-    const far =
+    const distance =
       box === null ? Number.POSITIVE_INFINITY : Math.hypot(box.x - middle.x, box.y - middle.y);
-    if (box !== null && far < NEAR_PX) placed.set(ends.join(''), box);
+    if (box !== null && distance < MAX_CUT_LABEL_DISTANCE_PX) placed.set(ends.join(''), box);
   }
   return placed;
 }

@@ -17,10 +17,10 @@ export interface Size {
   readonly height: number;
 }
 
-const MARGIN = 8;
-/** A label's ideal position: this fraction along its connection, and `ASIDE_PX` to the side. */
-const FORWARD = 0.55;
-const ASIDE_PX = 16;
+const MARGIN_PX = 8;
+/** A label's ideal position: this fraction along its connection, and `LABEL_OFFSET_PX` to the side. */
+const LABEL_POSITION_FRACTION = 0.55;
+const LABEL_OFFSET_PX = 16;
 /** The minimum gap between two boxes. */
 const GAP_PX = 3;
 /** The minimum distance from the edge of the stage. */
@@ -29,50 +29,52 @@ const EDGE_PX = 4;
 const GRID_PX = 6;
 
 /** A stage below this height gets a compact layout, as on a phone in landscape orientation. */
-const LOW_PX = 320;
+const COMPACT_HEIGHT_PX = 320;
 
 /** The size class of a card, which decides how much it shows. */
 export type Form = 'wide' | 'large' | 'medium' | 'small' | 'narrow';
 
 /** Returns the size of a server's card, given the number of servers and the size of the stage. */
 export function cardSize(servers: number, { width, height }: Size): Size & { readonly form: Form } {
-  const room = (most: number, share: number) => Math.min(most, Math.floor(share * width));
-  const [large, medium] = [room(178, 0.4), room(150, 0.3)];
+  const cappedWidth = (maxPx: number, fraction: number) =>
+    Math.min(maxPx, Math.floor(fraction * width));
+  const [large, medium] = [cappedWidth(178, 0.4), cappedWidth(150, 0.3)];
   // On a low stage, smaller cards leave room for the messages.
-  if (servers <= 3 && height < LOW_PX) return { width: medium, height: 98, form: 'medium' };
+  if (servers <= 3 && height < COMPACT_HEIGHT_PX)
+    return { width: medium, height: 98, form: 'medium' };
   if (servers <= 3 && large >= 165) return { width: large, height: 132, form: 'large' };
   if (servers <= 3) return { width: large, height: 114, form: 'medium' };
   if (servers <= 5 && medium >= 128) return { width: medium, height: 114, form: 'medium' };
-  const small = servers <= 5 ? medium : room(124, 0.215);
+  const small = servers <= 5 ? medium : cappedWidth(124, 0.215);
   const form = small >= 104 ? 'small' : 'narrow';
-  const low = Math.floor((servers <= 7 ? 0.18 : 0.165) * height);
-  return { width: small, height: Math.min(82, low), form };
+  const maxHeight = Math.floor((servers <= 7 ? 0.18 : 0.165) * height);
+  return { width: small, height: Math.min(82, maxHeight), form };
 }
 
 /** Returns the centre of each card: the first at the top, the others clockwise. */
 export function placeCards(uids: readonly Uid[], stage: Size, card: Size): ReadonlyMap<Uid, Point> {
   const [rx, ry] = [(stage.width - card.width) / 2, (stage.height - card.height) / 2];
-  const places = uids.map((uid, index) => {
+  const centres = uids.map((uid, index) => {
     const angle = (2 * Math.PI * index) / uids.length - Math.PI / 2;
-    const x = stage.width / 2 + (uids.length === 1 ? 0 : (rx - MARGIN) * Math.cos(angle));
-    const y = stage.height / 2 + (uids.length === 1 ? 0 : (ry - MARGIN) * Math.sin(angle));
+    const x = stage.width / 2 + (uids.length === 1 ? 0 : (rx - MARGIN_PX) * Math.cos(angle));
+    const y = stage.height / 2 + (uids.length === 1 ? 0 : (ry - MARGIN_PX) * Math.sin(angle));
     return [uid, { x, y }] as const;
   });
-  return new Map(spread(places, stage, card));
+  return new Map(stretchVertically(centres, stage, card));
 }
 
 /** Stretches the positions vertically, so that the lowest cards reach the bottom of the stage. */
-function spread(
-  places: readonly (readonly [Uid, Point])[],
+function stretchVertically(
+  centres: readonly (readonly [Uid, Point])[],
   stage: Size,
   card: Size,
 ): readonly (readonly [Uid, Point])[] {
-  const bottom = Math.max(...places.map(([, { y }]) => y));
-  const wanted = stage.height - card.height / 2 - MARGIN;
-  const top = Math.min(...places.map(([, { y }]) => y));
-  if (places.length < 2 || bottom <= top) return places;
-  const scale = (wanted - top) / (bottom - top);
-  return places.map(([uid, { x, y }]) => [uid, { x, y: top + (y - top) * scale }]);
+  const bottom = Math.max(...centres.map(([, { y }]) => y));
+  const targetBottom = stage.height - card.height / 2 - MARGIN_PX;
+  const top = Math.min(...centres.map(([, { y }]) => y));
+  if (centres.length < 2 || bottom <= top) return centres;
+  const scale = (targetBottom - top) / (bottom - top);
+  return centres.map(([uid, { x, y }]) => [uid, { x, y: top + (y - top) * scale }]);
 }
 
 /** A label of a given size that belongs beside the connection between two servers. */
@@ -82,28 +84,28 @@ export interface Beside extends Size {
 }
 
 /**
- * Returns the position nearest to the label's connection that overlaps nothing in `taken`, or null
+ * Returns the position nearest to the label's connection that overlaps nothing in `occupied`, or null
  * if there is no room.
  */
 export function placeBeside(
   label: Beside,
   cards: ReadonlyMap<Uid, Point>,
-  taken: readonly Box[],
+  occupied: readonly Box[],
   stage: Size,
 ): Box | null {
-  const link = linkOf(label, cards, stage);
+  const connection = connectionFor(label, cards, stage);
   const { width, height } = label;
   let best: Box | null = null;
-  let least = Number.POSITIVE_INFINITY;
+  let bestCost = Number.POSITIVE_INFINITY;
   const [right, bottom] = [stage.width - width / 2 - EDGE_PX, stage.height - height / 2 - EDGE_PX];
   for (let x = width / 2 + EDGE_PX; x <= right; x += GRID_PX) {
     for (let y = height / 2 + EDGE_PX; y <= bottom; y += GRID_PX) {
       const box = { x, y, width, height };
-      const near = distance(box, link.anchor);
-      if (near >= least) continue;
-      const far = near + distanceFromLine(box, link);
-      if (far >= least || taken.some((other) => isTooNear(box, other))) continue;
-      [best, least] = [box, far];
+      const anchorDistance = distance(box, connection.anchor);
+      if (anchorDistance >= bestCost) continue;
+      const cost = anchorDistance + distanceFromLine(box, connection);
+      if (cost >= bestCost || occupied.some((other) => isTooNear(box, other))) continue;
+      [best, bestCost] = [box, cost];
     }
   }
   return best;
@@ -114,26 +116,27 @@ export function placeBeside(
  * goes below.
  */
 export function placeMenu(menu: Size, owner: Box, cards: readonly Box[], stage: Size): Box {
-  const across = (owner.width + menu.width) / 2 + MARGIN;
-  const down = (owner.height + menu.height) / 2 + MARGIN;
+  const offsetX = (owner.width + menu.width) / 2 + MARGIN_PX;
+  const offsetY = (owner.height + menu.height) / 2 + MARGIN_PX;
   const sides = [
-    { x: owner.x, y: owner.y + down },
-    { x: owner.x, y: owner.y - down },
-    { x: owner.x + across, y: owner.y },
-    { x: owner.x - across, y: owner.y },
+    { x: owner.x, y: owner.y + offsetY },
+    { x: owner.x, y: owner.y - offsetY },
+    { x: owner.x + offsetX, y: owner.y },
+    { x: owner.x - offsetX, y: owner.y },
   ];
   const boxes = sides.map(({ x, y }) => ({
     x: clampCentre(x, menu.width, stage.width),
     y: clampCentre(y, menu.height, stage.height),
     ...menu,
   }));
-  const hidden = (box: Box) => [owner, ...cards].reduce((sum, it) => sum + overlapArea(box, it), 0);
-  return boxes.reduce((best, box) => (hidden(box) < hidden(best) ? box : best));
+  const coveredArea = (box: Box) =>
+    [owner, ...cards].reduce((sum, other) => sum + overlapArea(box, other), 0);
+  return boxes.reduce((best, box) => (coveredArea(box) < coveredArea(best) ? box : best));
 }
 
-/** Clamps the centre of a span so that it fits into `room`. A longer span aligns at the start. */
-function clampCentre(middle: number, length: number, room: number): number {
-  return Math.max(length / 2 + EDGE_PX, Math.min(room - length / 2 - EDGE_PX, middle));
+/** Clamps the centre of a span so that it fits into `availableLength`. A longer span aligns at the start. */
+function clampCentre(middle: number, length: number, availableLength: number): number {
+  return Math.max(length / 2 + EDGE_PX, Math.min(availableLength - length / 2 - EDGE_PX, middle));
 }
 
 /** Returns the area in which two boxes overlap. */
@@ -143,7 +146,7 @@ function overlapArea(a: Box, b: Box): number {
   return Math.max(0, Math.min(x, a.width, b.width)) * Math.max(0, Math.min(y, a.height, b.height));
 }
 
-interface Link {
+interface Connection {
   readonly from: Point;
   readonly to: Point;
   /** The ideal position of a label: close beside the line. */
@@ -151,14 +154,21 @@ interface Link {
 }
 
 /** Returns the line that a label belongs to. A client has no card, so it starts at the centre. */
-function linkOf({ from, to }: Beside, cards: ReadonlyMap<Uid, Point>, stage: Size): Link {
+function connectionFor(
+  { from, to }: Beside,
+  cards: ReadonlyMap<Uid, Point>,
+  stage: Size,
+): Connection {
   const centre = { x: stage.width / 2, y: stage.height / 2 };
   const [a, b] = [cards.get(from) ?? centre, cards.get(to) ?? centre];
   const length = Math.hypot(b.x - a.x, b.y - a.y) || 1;
   const [nx, ny] = [-(b.y - a.y) / length, (b.x - a.x) / length];
   // Offset towards the receiver and to one side, so that the two directions do not collide.
-  const [x, y] = [a.x + FORWARD * (b.x - a.x), a.y + FORWARD * (b.y - a.y)];
-  return { from: a, to: b, anchor: { x: x + ASIDE_PX * nx, y: y + ASIDE_PX * ny } };
+  const [x, y] = [
+    a.x + LABEL_POSITION_FRACTION * (b.x - a.x),
+    a.y + LABEL_POSITION_FRACTION * (b.y - a.y),
+  ];
+  return { from: a, to: b, anchor: { x: x + LABEL_OFFSET_PX * nx, y: y + LABEL_OFFSET_PX * ny } };
 }
 
 /** Avoids `Math.hypot`, which is much slower: one layout computes thousands of distances. */
@@ -166,13 +176,16 @@ function distance(a: Point, b: Point): number {
   return Math.sqrt((a.x - b.x) ** 2 + (a.y - b.y) ** 2);
 }
 
-function distanceFromLine(point: Point, { from, to }: Link): number {
+function distanceFromLine(point: Point, { from, to }: Connection): number {
   const squared = distance(from, to) ** 2 || 1;
   const along =
     ((point.x - from.x) * (to.x - from.x) + (point.y - from.y) * (to.y - from.y)) / squared;
-  const share = Math.max(0, Math.min(1, along));
-  const foot = { x: from.x + share * (to.x - from.x), y: from.y + share * (to.y - from.y) };
-  return distance(point, foot);
+  const fraction = Math.max(0, Math.min(1, along));
+  const nearestPoint = {
+    x: from.x + fraction * (to.x - from.x),
+    y: from.y + fraction * (to.y - from.y),
+  };
+  return distance(point, nearestPoint);
 }
 
 /** Returns true if two boxes overlap or are less than `GAP_PX` apart. */

@@ -37,14 +37,14 @@ export interface Paragraph {
 
 /** The newest story format. A story that does not declare its format has format 1. */
 export const NEWEST_FORMAT = 2;
-const FORMAT = /^\uFEFF?# *story format ([0-9]+)$/i;
-const ENTRY = /^# ([?+!-]) (.+)$/;
-const COLUMNS = 98;
+const FORMAT_DECLARATION = /^\uFEFF?# *story format ([0-9]+)$/i;
+const QUESTION_ENTRY = /^# ([?+!-]) (.+)$/;
+const MAX_COLUMNS = 98;
 
 /** Returns the format version of a story. Throws an `Error` if the version is not supported. */
 export function formatOf(story: string): number {
   const [first = ''] = story.trimStart().split(/\r?\n/, 1);
-  const format = Number(FORMAT.exec(first.trimEnd())?.[1] ?? 1);
+  const format = Number(FORMAT_DECLARATION.exec(first.trimEnd())?.[1] ?? 1);
   if (format >= 1 && format <= NEWEST_FORMAT) return format;
   throw new Error(
     `this story is of format ${format}, and this program reads up to ${NEWEST_FORMAT}: ` +
@@ -58,7 +58,7 @@ export function formatOf(story: string): number {
  */
 export function paragraphOf(lines: readonly string[], lineNumber: number): Paragraph | null {
   const [first = ''] = lines;
-  if (FORMAT.test(first)) return null;
+  if (FORMAT_DECLARATION.test(first)) return null;
   const text = lines.map((line) => line.replace(/^#+ */, '')).join(' ');
   if (first.startsWith('##')) return { kind: 'paragraph', text, isHeading: true };
   if (first.startsWith('# ? ')) return parseQuestion(lines, lineNumber);
@@ -68,32 +68,33 @@ export function paragraphOf(lines: readonly string[], lineNumber: number): Parag
 function parseQuestion(lines: readonly string[], lineNumber: number): Paragraph {
   const entries: [mark: string, words: string][] = [];
   for (const line of lines) {
-    const [, mark = '', words = ''] = ENTRY.exec(line) ?? [];
+    const [, mark = '', content = ''] = QUESTION_ENTRY.exec(line) ?? [];
     const last = entries.at(-1);
-    if (mark !== '') entries.push([mark, words]);
+    if (mark !== '') entries.push([mark, content]);
     else if (last !== undefined) last[1] += ` ${line.replace(/^# */, '')}`;
   }
-  const wordsOf = (wanted: string) =>
-    entries.flatMap(([mark, it]) => (mark === wanted ? [it] : []));
-  const answers = entries.flatMap(([mark, words]) => {
+  const entriesMarked = (wantedMark: string) =>
+    entries.flatMap(([mark, content]) => (mark === wantedMark ? [content] : []));
+  const answers = entries.flatMap(([mark, content]) => {
     if (mark !== '+' && mark !== '-') return [];
-    const [text = '', why = ''] = words.split(/ +=> +/);
+    const [text = '', why = ''] = content.split(/ +=> +/);
     return [{ text, isRight: mark === '+', why }];
   });
-  const text = wordsOf('?').join(' ');
-  const question = { answers, proof: wordsOf('!').join(' ') };
-  const wrong = faultOf(question);
-  if (wrong !== null) throw new Error(`line ${lineNumber}: the question "${text}" ${wrong}`);
+  const text = entriesMarked('?').join(' ');
+  const question = { answers, proof: entriesMarked('!').join(' ') };
+  const problem = findQuestionProblem(question);
+  if (problem !== null) throw new Error(`line ${lineNumber}: the question "${text}" ${problem}`);
   return { kind: 'paragraph', text, question };
 }
 
-function faultOf({ answers, proof }: Question): string | null {
-  const right = answers.filter(({ isRight }) => isRight).length;
+function findQuestionProblem({ answers, proof }: Question): string | null {
+  const rightCount = answers.filter(({ isRight }) => isRight).length;
   if (answers.length < 2) return 'needs two answers at least';
-  if (right === 0) return 'has no right answer: it begins with "+"';
-  if (right > 1) return `has ${right} right answers, and one is enough`;
-  const silent = answers.find(({ why }) => why === '');
-  if (silent !== undefined) return `says nothing to the answer "${silent.text}": add "=> …"`;
+  if (rightCount === 0) return 'has no right answer: it begins with "+"';
+  if (rightCount > 1) return `has ${rightCount} right answers, and one is enough`;
+  const unexplained = answers.find(({ why }) => why === '');
+  if (unexplained !== undefined)
+    return `says nothing to the answer "${unexplained.text}": add "=> …"`;
   return proof === '' ? 'has no proof: what does a server print next? Add "! …"' : null;
 }
 
@@ -121,7 +122,7 @@ export function wrapped(first: string, others: string, text: string): string {
   let line = first;
   let isEmpty = true;
   for (const word of text.split(/\s+/)) {
-    if (!isEmpty && line.length + 1 + word.length > COLUMNS) {
+    if (!isEmpty && line.length + 1 + word.length > MAX_COLUMNS) {
       lines.push(line);
       line = others;
     }

@@ -20,8 +20,8 @@ export type Density = 'calm' | 'full';
 
 /** On a calm stage: the maximum area of the cards, and the margins below and above it. */
 const MAX_AREA: Size = { width: 700, height: 590 };
-const BELOW_PX = 12;
-const ABOVE_PX = 14;
+const BOTTOM_MARGIN_PX = 12;
+const TOP_MARGIN_PX = 14;
 /** The size class and size of the cards, and the size of the next message. */
 interface Sizes {
   readonly form: Form;
@@ -29,25 +29,25 @@ interface Sizes {
   readonly letter: Size;
 }
 
-const WIDE: Sizes = {
+const WIDE_SIZES: Sizes = {
   form: 'wide',
   card: { width: 228, height: 152 },
   letter: { width: 206, height: 56 },
 };
 /** The gap around a message between two cards. */
 const GAP_PX = 8;
-const NARROW_PX = 520;
-const LOW_PX = 340;
-const NARROW = {
+const SMALL_STAGE_WIDTH_PX = 520;
+const SMALL_STAGE_HEIGHT_PX = 340;
+const NARROW_SIZES = {
   card: { width: 168, height: 98 },
   share: 0.47,
   least: 54,
   low: 66,
   letter: { width: 178, height: 46 },
 };
-/** The spacing of marks along a connection. `ASIDE_PX` is their offset to the side. */
+/** The spacing of marks along a connection. `MARK_OFFSET_PX` is their offset to the side. */
 const MARK_PX = 15;
-const ASIDE_PX = 8;
+const MARK_OFFSET_PX = 8;
 
 /** The mark for a message in flight, with its direction as an angle. */
 export interface Mark extends Point {
@@ -88,47 +88,50 @@ export function roomOf({ alarm }: Pick<Scene, 'alarm'>, stage: Size, density: De
 }
 
 function isSmall({ width, height }: Size): boolean {
-  return width < NARROW_PX || height < LOW_PX;
+  return width < SMALL_STAGE_WIDTH_PX || height < SMALL_STAGE_HEIGHT_PX;
 }
 
 export function placesOf(scene: Scene, stage: Size, density: Density): Places {
-  return density === 'calm' ? calmPlaces(scene, stage) : fullPlaces(scene, stage);
+  return density === 'calm' ? layOutCalm(scene, stage) : layOutFull(scene, stage);
 }
 
-function fullPlaces({ servers, messages, cuts }: Scene, stage: Size): Places {
+function layOutFull({ servers, messages, cuts }: Scene, stage: Size): Places {
   const uids = servers.map(({ uid }) => uid);
   const { form, ...size } = cardSize(uids.length, stage);
-  const middles = placeCards(uids, stage, size);
-  const cards = new Map([...middles].map(([uid, at]) => [uid, { ...at, ...size }]));
-  return { cards, form, letter: null, marks: [], ...pilesOn(messages, cuts, middles, size, stage) };
+  const centres = placeCards(uids, stage, size);
+  const cards = new Map([...centres].map(([uid, at]) => [uid, { ...at, ...size }]));
+  return { cards, form, letter: null, marks: [], ...pilesOn(messages, cuts, centres, size, stage) };
 }
 
-function calmPlaces(scene: Scene, stage: Size): Places {
+function layOutCalm(scene: Scene, stage: Size): Places {
   const { servers, messages, next, cuts } = scene;
   const isNarrow = isSmall(stage);
-  const room = {
+  const area = {
     width: Math.min(MAX_AREA.width, stage.width - (isNarrow ? 16 : 32)),
-    height: Math.min(MAX_AREA.height, stage.height - BELOW_PX - (isNarrow ? 0 : ABOVE_PX)),
+    height: Math.min(
+      MAX_AREA.height,
+      stage.height - BOTTOM_MARGIN_PX - (isNarrow ? 0 : TOP_MARGIN_PX),
+    ),
   };
-  const { form, card, letter: size } = isNarrow ? narrowSizes(room) : WIDE;
-  const left = (stage.width - room.width) / 2;
-  const top = (stage.height - BELOW_PX - room.height + (isNarrow ? 0 : ABOVE_PX)) / 2;
+  const { form, card, letter: size } = isNarrow ? narrowSizes(area) : WIDE_SIZES;
+  const left = (stage.width - area.width) / 2;
+  const top = (stage.height - BOTTOM_MARGIN_PX - area.height + (isNarrow ? 0 : TOP_MARGIN_PX)) / 2;
   const uids = servers.map(({ uid }) => uid);
-  const middles = spread([...placeCards(uids, room, card)], room.width - card.width);
+  const centres = stretchHorizontally([...placeCards(uids, area, card)], area.width - card.width);
   const cards = new Map(
-    middles.map(([uid, { x, y }]) => [uid, { x: x + left, y: y + top, ...card }] as const),
+    centres.map(([uid, { x, y }]) => [uid, { x: x + left, y: y + top, ...card }] as const),
   );
   const arriving = messages.find(({ name }) => name === next);
-  const letter = arriving === undefined ? null : placeLetter(arriving, cards, size, stage);
-  const taken: Box[] = [...cards.values(), ...(letter === null ? [] : [letter])];
+  const letter = arriving === undefined ? null : placeNextMessage(arriving, cards, size, stage);
+  const occupied: Box[] = [...cards.values(), ...(letter === null ? [] : [letter])];
   const marks: Mark[] = [];
   for (const message of messages) {
     if (message === arriving) continue;
-    const mark = placeMark(message, cards, [...taken, ...marks.map(boxOfMark)]);
+    const mark = placeMark(message, cards, [...occupied, ...marks.map(boxOfMark)]);
     if (mark !== null) marks.push(mark);
   }
-  const none = { piles: [], isBrief: false, others: null };
-  return { cards, form, letter, marks, ...none, cuts: placeCuts(cuts, cards, letter, stage) };
+  const noPiles = { piles: [], isBrief: false, others: null };
+  return { cards, form, letter, marks, ...noPiles, cuts: placeCuts(cuts, cards, letter, stage) };
 }
 
 /**
@@ -137,30 +140,40 @@ function calmPlaces(scene: Scene, stage: Size): Places {
  * side, with the message below them.
  */
 function narrowSizes({ width, height }: Size): Sizes {
-  const { letter, card: most, share, least } = NARROW;
-  const card = { width: Math.min(most.width, Math.floor(share * width)), height: most.height };
-  const isBeside = 3 * card.width <= width && card.height + 2 * GAP_PX < height;
-  if (isBeside) return { form: 'medium', card, letter };
-  const left = (height - letter.height - 4 * GAP_PX) / 2;
-  if (left >= least) {
-    return { form: 'medium', card: { ...card, height: Math.min(card.height, left) }, letter };
+  const { letter, card: maxCard, share, least } = NARROW_SIZES;
+  const card = {
+    width: Math.min(maxCard.width, Math.floor(share * width)),
+    height: maxCard.height,
+  };
+  const fitsSideBySide = 3 * card.width <= width && card.height + 2 * GAP_PX < height;
+  if (fitsSideBySide) return { form: 'medium', card, letter };
+  const availableHeight = (height - letter.height - 4 * GAP_PX) / 2;
+  if (availableHeight >= least) {
+    return {
+      form: 'medium',
+      card: { ...card, height: Math.min(card.height, availableHeight) },
+      letter,
+    };
   }
-  const third = Math.floor(width / 3) - 2;
-  const low = { width: third, height: NARROW.low };
-  return { form: 'small', card: low, letter: { ...letter, width: third - 2 } };
+  const thirdOfWidth = Math.floor(width / 3) - 2;
+  const compactCard = { width: thirdOfWidth, height: NARROW_SIZES.low };
+  return { form: 'small', card: compactCard, letter: { ...letter, width: thirdOfWidth - 2 } };
 }
 
 /** Stretches the positions horizontally to `width`, so that a message fits between two cards. */
-function spread(middles: readonly [Uid, Point][], width: number): readonly [Uid, Point][] {
-  const all = middles.map(([, { x }]) => x);
-  const [least, most] = [Math.min(...all), Math.max(...all)];
-  const scale = most > least ? width / (most - least) : 1;
-  const middle = (least + most) / 2;
-  return middles.map(([uid, { x, y }]) => [uid, { x: middle + (x - middle) * scale, y }]);
+function stretchHorizontally(
+  centres: readonly [Uid, Point][],
+  width: number,
+): readonly [Uid, Point][] {
+  const xs = centres.map(([, { x }]) => x);
+  const [minX, maxX] = [Math.min(...xs), Math.max(...xs)];
+  const scale = maxX > minX ? width / (maxX - minX) : 1;
+  const middle = (minX + maxX) / 2;
+  return centres.map(([uid, { x, y }]) => [uid, { x: middle + (x - middle) * scale, y }]);
 }
 
 /** Places the next message at the midpoint of its connection, or nearby if a card is there. */
-function placeLetter(
+function placeNextMessage(
   message: MessageOnStage,
   cards: ReadonlyMap<Uid, Box>,
   size: Size,
@@ -184,7 +197,7 @@ function boxOfMark({ x, y }: Point): Box {
 function placeMark(
   message: MessageOnStage,
   cards: ReadonlyMap<Uid, Box>,
-  taken: readonly Box[],
+  occupied: readonly Box[],
 ): Mark | null {
   const [a, b] = [cards.get(message.from ?? ''), cards.get(message.to)];
   if (a === undefined || b === undefined) return null;
@@ -192,9 +205,9 @@ function placeMark(
   const [dx, dy] = [(b.x - a.x) / length, (b.y - a.y) / length];
   const degrees = Math.round((Math.atan2(dy, dx) * 180) / Math.PI);
   for (let along = MARK_PX; along < length; along += 4) {
-    const x = a.x + along * dx - ASIDE_PX * dy;
-    const y = a.y + along * dy + ASIDE_PX * dx;
-    if (!taken.some((other) => overlap(boxOfMark({ x, y }), other))) {
+    const x = a.x + along * dx - MARK_OFFSET_PX * dy;
+    const y = a.y + along * dy + MARK_OFFSET_PX * dx;
+    if (!occupied.some((other) => overlap(boxOfMark({ x, y }), other))) {
       return { x, y, degrees, message };
     }
   }
@@ -208,7 +221,7 @@ function placeCuts(
   letter: Box | null,
   stage: Size,
 ): ReadonlyMap<string, Point> {
-  const places = new Map<string, Point>();
+  const positions = new Map<string, Point>();
   for (const ends of cuts) {
     const [a, b] = ends.toSorted().map((uid) => cards.get(uid));
     if (a === undefined || b === undefined) continue;
@@ -217,12 +230,12 @@ function placeCuts(
     const isNear = letter !== null && Math.abs(letter.y - y) < letter.height;
     const edge = isNear ? letter.x + (side * letter.width) / 2 : x;
     const outer = side < 0 ? Math.min(x, edge) : Math.max(x, edge);
-    places.set(ends.toSorted().join(''), { x: outer + 30 * side, y });
+    positions.set(ends.toSorted().join(''), { x: outer + 30 * side, y });
   }
-  return places;
+  return positions;
 }
 
 function overlap(a: Box, b: Box): boolean {
-  const isBeside = Math.abs(a.x - b.x) >= (a.width + b.width) / 2;
-  return !isBeside && Math.abs(a.y - b.y) < (a.height + b.height) / 2;
+  const isApartHorizontally = Math.abs(a.x - b.x) >= (a.width + b.width) / 2;
+  return !isApartHorizontally && Math.abs(a.y - b.y) < (a.height + b.height) / 2;
 }

@@ -72,8 +72,8 @@ export interface MessageOnStage {
 /** Formats a message as one line. `isBrief` omits the instance and the payload. */
 export function wordsOn(message: MessageOnStage, isBrief = false): string {
   const { type, id, instance, carries } = message;
-  const words = [wayOf(message), type, id, ...(isBrief ? [] : [instance, carries])];
-  return words.filter((word) => word !== '').join(' ');
+  const fields = [wayOf(message), type, id, ...(isBrief ? [] : [instance, carries])];
+  return fields.filter((field) => field !== '').join(' ');
 }
 
 /** Formats sender and receiver as `A → B`, or as `→ B` for a client's message. */
@@ -157,18 +157,18 @@ export function quorumsIn({ groups, servers }: Pick<Scene, 'groups' | 'servers'>
   const accepted = groups.find(({ kind, isQuorum }) => kind === 'accepted' && isQuorum);
   if (accepted === undefined) return [];
   const promised = groups.find(({ kind }) => kind === 'promised')?.uids ?? [];
-  const all = servers.map(({ uid }) => uid);
-  return choose(all, quorumOf(all.length)).map((uids) => ({
+  const allUids = servers.map(({ uid }) => uid);
+  return subsets(allUids, quorumOf(allUids.length)).map((uids) => ({
     uids,
     know: uids.filter((uid) => accepted.uids.includes(uid)),
     isNow: uids.length === promised.length && uids.every((uid) => promised.includes(uid)),
   }));
 }
 
-/** Returns all subsets of `all` that have `count` elements. */
-function choose(all: readonly Uid[], count: number): readonly (readonly Uid[])[] {
+/** Returns all subsets of `allUids` that have `count` elements. */
+function subsets(allUids: readonly Uid[], count: number): readonly (readonly Uid[])[] {
   if (count === 0) return [[]];
-  return all.flatMap((first, index) =>
-    choose(all.slice(index + 1), count - 1).map((others) => [first, ...others]),
+  return allUids.flatMap((first, index) =>
+    subsets(allUids.slice(index + 1), count - 1).map((others) => [first, ...others]),
   );
 }

@@ -42,9 +42,9 @@ export function readNumbered(story: string): readonly NumberedItem[] {
   const isFirstFormat = formatOf(story) === 1;
   let paragraph: string[] = [];
   let isInOutput = false; // true within a command's recorded output, up to an empty line
-  const endParagraph = (endNumber: number) => {
+  const endParagraph = (endLineNumber: number) => {
     const plain = paragraph.map((line) => line.replace(/^#+ ?/, '')).join(' ');
-    const lineNumber = endNumber - paragraph.length;
+    const lineNumber = endLineNumber - paragraph.length;
     const item = isFirstFormat
       ? ({ kind: 'paragraph', text: plain } as const)
       : paragraphOf(paragraph, lineNumber);
@@ -77,28 +77,28 @@ export function readNumbered(story: string): readonly NumberedItem[] {
 }
 
 /** Returns the length of the common prefix of two scripts. */
-export function sharedBy(one: readonly Item[], other: readonly Item[]): number {
-  const isOther = ({ kind, text }: Item, index: number) =>
-    other[index]?.kind !== kind || other[index]?.text !== text;
-  const at = one.findIndex(isOther);
-  return at < 0 ? one.length : at;
+export function sharedBy(a: readonly Item[], b: readonly Item[]): number {
+  const differs = ({ kind, text }: Item, index: number) =>
+    b[index]?.kind !== kind || b[index]?.text !== text;
+  const index = a.findIndex(differs);
+  return index < 0 ? a.length : index;
 }
 
-/** Formats a script as a story. If `printed` is given, it supplies the output of each command. */
+/** Formats a script as a story. If `outputFor` is given, it supplies the output of each command. */
 export function writeScript(
   items: readonly Item[],
-  printed: ((index: number) => readonly string[]) | null = null,
+  outputFor: ((index: number) => readonly string[]) | null = null,
 ): string {
   const blocks = items.map((item, index) => {
     if (item.kind === 'command') {
-      const lines = printed === null ? [item.text] : [item.text, '----', ...printed(index)];
+      const lines = outputFor === null ? [item.text] : [item.text, '----', ...outputFor(index)];
       return `${lines.join('\n')}\n`;
     }
-    const isGoingOn = items[index + 1]?.kind === 'paragraph';
-    return `${writtenParagraph(item)}\n${isGoingOn ? '#' : ''}`;
+    const isBeforeParagraph = items[index + 1]?.kind === 'paragraph';
+    return `${writtenParagraph(item)}\n${isBeforeParagraph ? '#' : ''}`;
   });
-  const isNew = items.some((item) => item.kind === 'paragraph' && isOfSecondFormat(item));
-  const format = isNew ? `# story format ${NEWEST_FORMAT}\n#\n` : '';
+  const usesFormat2 = items.some((item) => item.kind === 'paragraph' && isOfSecondFormat(item));
+  const format = usesFormat2 ? `# story format ${NEWEST_FORMAT}\n#\n` : '';
   return `${format}${blocks.join('\n').trimEnd()}\n`;
 }
 

@@ -46,9 +46,9 @@ export async function fragmentOf(text: string): Promise<string> {
  * Parses a URL fragment, given without the `#`. Returns null if it is empty. Throws an `Error` with
  * a message for the user if it is truncated or has an unknown form.
  */
-export async function wantedIn(written: string): Promise<Wanted | null> {
+export async function wantedIn(rawFragment: string): Promise<Wanted | null> {
   // Chats and mail filters encode = as %3D, some of them twice. Our own fragments contain no %.
-  const fragment = written.replaceAll(/%(?:25)*([0-7][0-9a-f])/gi, (_, code) => {
+  const fragment = rawFragment.replaceAll(/%(?:25)*([0-7][0-9a-f])/gi, (_, code) => {
     return String.fromCharCode(Number.parseInt(code, 16));
   });
   if (fragment === '') return null;
@@ -75,12 +75,14 @@ export async function wantedIn(written: string): Promise<Wanted | null> {
 
 /** Decompresses the story in a URL. Throws an `Error` for the user if it is corrupt or too long. */
 export async function unpacked(base64: string): Promise<string> {
-  const broken = new Error('the story in the address bar is cut off or damaged');
-  if (!/^[\w-]+$/.test(base64)) throw broken;
+  const corruptError = new Error('the story in the address bar is cut off or damaged');
+  if (!/^[\w-]+$/.test(base64)) throw corruptError;
   try {
     return await unpackedText(base64, MAX_CHARACTERS);
   } catch (error) {
     const isLong = error instanceof RangeError;
-    throw isLong ? new Error('the story in the address bar is too long to be played') : broken;
+    throw isLong
+      ? new Error('the story in the address bar is too long to be played')
+      : corruptError;
   }
 }

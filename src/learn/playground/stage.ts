@@ -96,16 +96,16 @@ export interface Stage {
 /** Takes a snapshot. `standings` has each server's state as derived from its trace events. */
 export function stageOf(
   world: World,
-  kept: readonly Datagram[],
+  heldBack: readonly Datagram[],
   standings: ReadonlyMap<Uid, Standing>,
   { isStore, hasMembers }: Pick<Stage, 'isStore' | 'hasMembers'>,
 ): Stage {
   const { uids, nowMs, nextAtMs } = world;
   // Name the messages lazily: many snapshots are kept, but few are ever shown.
-  const [flying, aside] = [[...world.inFlight], [...kept]];
+  const [flying, aside] = [[...world.inFlight], [...heldBack]];
   let [flights, putAside]: (readonly Flight[] | null)[] = [null, null];
-  const links = uids.flatMap((from) => uids.map((to) => [from, to] as const));
-  const cards = uids.map((uid) => cardOf(world, uid, standings.get(uid) ?? ABSENT));
+  const connections = uids.flatMap((from) => uids.map((to) => [from, to] as const));
+  const cards = uids.map((uid) => buildCard(world, uid, standings.get(uid) ?? ABSENT));
   return {
     uids,
     isStore,
@@ -115,28 +115,28 @@ export function stageOf(
     nowMs,
     cards,
     get flights() {
-      flights ??= flightsOf(flying);
+      flights ??= nameFlights(flying);
       return flights;
     },
     get kept() {
-      putAside ??= flightsOf(aside);
+      putAside ??= nameFlights(aside);
       return putAside;
     },
-    cuts: links.filter(([from, to]) => from !== to && world.network.isCut(from, to)),
+    cuts: connections.filter(([from, to]) => from !== to && world.network.isCut(from, to)),
     nextTimerMs: Number.isFinite(nextAtMs) ? nextAtMs - nowMs : null,
   };
 }
 
-function cardOf(world: World, uid: Uid, standing: Standing): Card {
+function buildCard(world: World, uid: Uid, standing: Standing): Card {
   const machine = world.machine(uid);
   const { replica } = machine;
-  const { condition, holder, chain, ...told } = standing;
+  const { condition, holder, chain, ...traced } = standing;
   const acceptor = replica?.acceptorState ?? null;
   const synced = machine.disk.synced;
-  const disk = synced === null ? null : onDisk(synced);
+  const disk = synced === null ? null : pickDiskFields(synced);
   const isMaster = replica?.isMaster === true;
   return {
-    ...told,
+    ...traced,
     ...acceptor,
     uid,
     currentValue: chain.currentValue,
@@ -147,7 +147,7 @@ function cardOf(world: World, uid: Uid, standing: Standing): Card {
     leaseLeft: Math.min(1, (replica?.leaseLeftMs ?? 0) / LEASE_WINDOW_MS),
     waiting: replica?.waiting ?? 0,
     disk,
-    isDurable: acceptor === null || isCovered(told.instanceNumber, acceptor, disk),
+    isDurable: acceptor === null || isOnDisk(traced.instanceNumber, acceptor, disk),
     membership: membershipOf(uid, replica?.chain ?? chain, machine.members),
     ...(replica instanceof Leaderless ? { unfinished: replica.unfinished } : {}),
   };
@@ -160,12 +160,12 @@ function membershipOf(uid: Uid, { membership }: ChainState, founders: readonly U
   return membership.used.includes(uid) ? 'removed' : 'unknown';
 }
 
-function onDisk({ instanceNumber, promisedId, acceptedId, acceptedValue }: OnDisk): OnDisk {
+function pickDiskFields({ instanceNumber, promisedId, acceptedId, acceptedValue }: OnDisk): OnDisk {
   return { instanceNumber, promisedId, acceptedId, acceptedValue };
 }
 
 /** Returns true if the disk holds everything that the acceptor has promised and accepted. */
-function isCovered(
+function isOnDisk(
   instanceNumber: number,
   { promisedId, acceptedId }: Pick<OnDisk, 'promisedId' | 'acceptedId'>,
   disk: OnDisk | null,
@@ -180,7 +180,7 @@ function isCovered(
 }
 
 /** Gives each datagram the unique name by which story commands refer to it. */
-function flightsOf(datagrams: readonly Datagram[]): Flight[] {
+function nameFlights(datagrams: readonly Datagram[]): Flight[] {
   const counts = new Map<string, number>();
   return datagrams.map(({ from, to, seq, message }) => {
     const kind = `${from ?? ''}->${to} ${message.type}`;
@@ -193,6 +193,6 @@ function flightsOf(datagrams: readonly Datagram[]): Flight[] {
 /** Formats a number as an English ordinal: 1st, 2nd, 3rd, 4th, 11th, 21st. */
 export function ordinal(count: number): string {
   const isTeen = count % 100 >= 11 && count % 100 <= 13;
-  const ending = isTeen ? 'th' : (['th', 'st', 'nd', 'rd'][count % 10] ?? 'th');
-  return `${count}${ending}`;
+  const suffix = isTeen ? 'th' : (['th', 'st', 'nd', 'rd'][count % 10] ?? 'th');
+  return `${count}${suffix}`;
 }

@@ -11,7 +11,7 @@ import type { Flight } from './stage.ts';
 import type { Place, StorySession } from './story-session.ts';
 
 /** The notice for a step that has nothing to do. */
-const IDLE = 'nothing is under way: set the value at a server, or crash one';
+const IDLE_NOTICE = 'nothing is under way: set the value at a server, or crash one';
 
 /** Returns a short description of the next step, and the message that it delivers, if any. */
 export function nextStepOf(session: StorySession): {
@@ -27,7 +27,7 @@ export function nextStepOf(session: StorySession): {
     if (next.kind === 'paragraph') return { words: 'the next paragraph', flight: null };
     return { words: next.text, flight: nextFlight([next.text], stage) };
   }
-  if (stage !== null && isIdle(stage)) return { words: IDLE, flight: null };
+  if (stage !== null && isIdle(stage)) return { words: IDLE_NOTICE, flight: null };
   const flight = stage === null ? null : nextFlightOf(stage);
   const words = flight === null ? 'let time pass' : `deliver ${wordsOn(messageOf(flight), true)}`;
   return { words, flight };
@@ -57,7 +57,7 @@ export function deliverOldest(session: StorySession): void {
     session.do(`deliver ${flight.name}`);
     if (!isChatter(flight, stage)) return;
   }
-  if (session.stage !== null && isIdle(session.stage)) throw new Error(IDLE);
+  if (session.stage !== null && isIdle(session.stage)) throw new Error(IDLE_NOTICE);
   waitForTimer(session);
 }
 
@@ -67,12 +67,16 @@ export function waitForTimer(session: StorySession): void {
   if (step === null) throw new Error('nothing is in flight, and no timer is running');
 }
 
-/** Returns the position of the first new violation after the first `before` events, or null. */
-export function firstViolation({ steps, violations }: StorySession, before: number): Place | null {
+/** Returns the position of the first new violation after the first `eventsBefore` events, or null. */
+export function firstViolation(
+  { steps, violations }: StorySession,
+  eventsBefore: number,
+): Place | null {
   if (violations.length === 0) return null;
   const moments = steps.flatMap(({ moments }, index) =>
     moments.map((moment, place) => ({ moment, place: { item: index + 1, moment: place } })),
   );
-  const known = moments.findLast(({ moment }) => moment.events <= before)?.moment.violations ?? 0;
-  return moments.find(({ moment }) => moment.violations > known)?.place ?? null;
+  const knownViolations =
+    moments.findLast(({ moment }) => moment.events <= eventsBefore)?.moment.violations ?? 0;
+  return moments.find(({ moment }) => moment.violations > knownViolations)?.place ?? null;
 }

@@ -98,19 +98,19 @@ export class StorySession {
   /** The number of items that are shown as executed. */
   #item = 0;
   /** The index of the shown moment within the last of those items, or null for its end. */
-  #shown: number | null = null;
+  #shownMoment: number | null = null;
   #branches: readonly Branch[] = [];
   #forks: readonly Fork[] = [];
   #cachedRuns: readonly Run[] = [];
-  readonly #given: readonly Item[];
+  readonly #builtInScript: readonly Item[];
 
   /**
-   * Creates a session at the start of `script`. `isGiven` marks a script that ships with the
+   * Creates a session at the start of `script`. `isBuiltIn` marks a script that ships with the
    * project, which therefore is not kept as one of the user's own runs.
    */
-  constructor(script: readonly Item[] = [], isGiven = false) {
+  constructor(script: readonly Item[] = [], isBuiltIn = false) {
     this.#script = script;
-    this.#given = isGiven ? script : [];
+    this.#builtInScript = isBuiltIn ? script : [];
   }
 
   /** Creates a session from a story's text. Throws an `Error` for the user if it is invalid. */
@@ -143,13 +143,13 @@ export class StorySession {
    */
   get own(): readonly Branch[] {
     return [...this.#branches, this.#asBranch].filter(
-      ({ script }) => sharedBy(script, this.#given) < script.length,
+      ({ script }) => sharedBy(script, this.#builtInScript) < script.length,
     );
   }
 
   /** Adopts the user's runs from the session that this one replaces, as branches. */
   inherit({ own }: StorySession): void {
-    const others = own.filter(({ script }) => !isSame(script, this.#script));
+    const others = own.filter(({ script }) => !isSameScript(script, this.#script));
     this.#branches = [...others, ...this.#branches];
   }
 
@@ -163,22 +163,26 @@ export class StorySession {
   done(): readonly Item[] {
     const items = this.#itemsToHere();
     const step = this.#step;
-    if (this.#shown === null || step === undefined) return items;
-    const run = this.#runOf(items);
-    const isSame = isAt(run, step.moments[this.#shown] ?? EMPTY_MOMENT);
+    if (this.#shownMoment === null || step === undefined) return items;
+    const run = this.#getOrReplayRun(items);
+    const reachesMoment = endsAt(run, step.moments[this.#shownMoment] ?? EMPTY_MOMENT);
     this.#cache(run);
-    if (isSame) return items;
-    const later = endOfInstant(step, this.#shown);
-    this.#shown = later === this.#shown || later >= lastOf(step) ? null : later;
+    if (reachesMoment) return items;
+    const later = endOfInstant(step, this.#shownMoment);
+    this.#shownMoment =
+      later === this.#shownMoment || later >= lastMomentIndex(step) ? null : later;
     throw new Error(UNCUT);
   }
 
   /** Returns the items that lead to the shown moment, assuming that the command can be split. */
   #itemsToHere(): readonly Item[] {
     const step = this.#step;
-    if (this.#shown === null || step === undefined) return this.#script.slice(0, this.#item);
-    const beganMs = this.known[this.#item - 2]?.moments.at(-1)?.stage?.nowMs ?? 0;
-    return [...this.#script.slice(0, this.#item - 1), ...itemsUntil(step, this.#shown, beganMs)];
+    if (this.#shownMoment === null || step === undefined) return this.#script.slice(0, this.#item);
+    const startMs = this.known[this.#item - 2]?.moments.at(-1)?.stage?.nowMs ?? 0;
+    return [
+      ...this.#script.slice(0, this.#item - 1),
+      ...itemsUntil(step, this.#shownMoment, startMs),
+    ];
   }
 
   /**
@@ -189,17 +193,17 @@ export class StorySession {
   *prepare(branch: Branch | null = null): Generator<number> {
     const items = branch?.script.slice(0, branch.place.item) ?? this.#itemsToHere();
     if (branch === null ? this.#isAtEnd : this.#cachedRunOf(branch) !== undefined) return;
-    if (this.#cachedRuns.some((run) => isSame(run.items, items))) return;
+    if (this.#cachedRuns.some((run) => isSameScript(run.items, items))) return;
     const run = new Run();
     for (const [index, item] of items.entries()) {
-      run.take(item, this.known[index]);
+      run.execute(item, this.known[index]);
       yield index + 1;
     }
     this.#cache(run);
   }
 
   get place(): Place {
-    return { item: this.#item, moment: this.#shown ?? lastOf(this.#step) };
+    return { item: this.#item, moment: this.#shownMoment ?? lastMomentIndex(this.#step) };
   }
 
   /** The moment that is shown. */
@@ -214,8 +218,8 @@ export class StorySession {
   /** The lines that the servers have printed up to the current place. */
   get lines(): readonly Line[] {
     const [earlier, last] = [this.steps.slice(0, -1), this.#step];
-    const ofLast = last === undefined ? [] : last.lines.slice(0, this.moment.lines);
-    return [...earlier.flatMap(({ lines }) => lines), ...ofLast];
+    const lastLines = last === undefined ? [] : last.lines.slice(0, this.moment.lines);
+    return [...earlier.flatMap(({ lines }) => lines), ...lastLines];
   }
 
   /** The trace events up to the current place. */
@@ -255,8 +259,8 @@ export class StorySession {
   do(command: string): Step {
     const before = this.done();
     const run = this.#runFromHere(before);
-    const step = this.#take(run, { kind: 'command', text: writtenLine(command.trim()) });
-    this.#follow(before, run, step);
+    const step = this.#execute(run, { kind: 'command', text: writtenLine(command.trim()) });
+    this.#adoptRun(before, run, step);
     return step;
   }
 
@@ -267,8 +271,8 @@ export class StorySession {
   waitForTimer(): Step | null {
     const before = this.done();
     const run = this.#runFromHere(before);
-    const step = run.takeTimer();
-    if (step !== null) this.#follow(before, run, step);
+    const step = run.executeTimer();
+    if (step !== null) this.#adoptRun(before, run, step);
     return step;
   }
 
@@ -276,9 +280,9 @@ export class StorySession {
   next(): Step {
     const item = this.#script[this.#item];
     if (item === undefined) throw new Error('the story is at its end');
-    const step = this.known[this.#item] ?? this.#take(this.#run, item);
+    const step = this.known[this.#item] ?? this.#execute(this.#run, item);
     this.#item += 1;
-    this.#shown = null;
+    this.#shownMoment = null;
     return step;
   }
 
@@ -289,11 +293,11 @@ export class StorySession {
 
   /** Moves to a place, forwards or backwards. Throws if a command on the way fails. */
   goTo({ item, moment }: Place): void {
-    const wanted = Math.max(0, Math.min(item, this.#script.length));
-    this.#item = Math.min(wanted, this.known.length);
-    this.#shown = null;
-    while (this.#item < wanted) this.next();
-    this.#shown = moment < lastOf(this.#step) ? Math.max(0, moment) : null;
+    const targetItem = Math.max(0, Math.min(item, this.#script.length));
+    this.#item = Math.min(targetItem, this.known.length);
+    this.#shownMoment = null;
+    while (this.#item < targetItem) this.next();
+    this.#shownMoment = moment < lastMomentIndex(this.#step) ? Math.max(0, moment) : null;
   }
 
   /**
@@ -301,16 +305,16 @@ export class StorySession {
    * the command caused a fork, returns to the script and the place from before the fork.
    */
   undo(): boolean {
-    const at = this.#lastCommand;
-    if (at < 0) return false;
-    const fork = this.#forkAt(at);
+    const index = this.#lastCommand;
+    if (index < 0) return false;
+    const fork = this.#forkAt(index);
     if (fork === undefined) {
-      this.goTo({ item: at, moment: END });
+      this.goTo({ item: index, moment: END });
       return true;
     }
-    const after = { script: this.#script, place: { item: at + 1, moment: END } };
-    const now = { ...fork, after };
-    this.#forks = this.#forks.map((known) => (known === fork ? now : known));
+    const after = { script: this.#script, place: { item: index + 1, moment: END } };
+    const updatedFork = { ...fork, after };
+    this.#forks = this.#forks.map((candidate) => (candidate === fork ? updatedFork : candidate));
     this.switchTo(fork.before);
     return true;
   }
@@ -320,10 +324,10 @@ export class StorySession {
   }
 
   /** Returns the fork that the command at index `at` caused, if any. */
-  #forkAt(at: number): Fork | undefined {
+  #forkAt(index: number): Fork | undefined {
     return this.#forks.findLast(
       ({ item, after: { script } }) =>
-        item === at + 1 && sharedBy(script.slice(0, item), this.#script) === item,
+        item === index + 1 && sharedBy(script.slice(0, item), this.#script) === item,
     );
   }
 
@@ -342,7 +346,8 @@ export class StorySession {
    */
   switchTo({ script, place }: Branch): void {
     const run =
-      this.#cachedRunOf({ script, place }) ?? this.#runOf(script.slice(0, Math.max(0, place.item)));
+      this.#cachedRunOf({ script, place }) ??
+      this.#getOrReplayRun(script.slice(0, Math.max(0, place.item)));
     this.#replace(script, run);
     this.goTo(place);
   }
@@ -355,7 +360,7 @@ export class StorySession {
     // In the middle of a command, the recorded output does not fit: the story must be replayed.
     const done = this.done();
     if (done.every(({ kind }) => kind === 'paragraph')) throw new Error('nothing is done yet');
-    if (this.#shown !== null) return tellStory(writeScript(done)).text;
+    if (this.#shownMoment !== null) return tellStory(writeScript(done)).text;
     const printed = (index: number) => this.known[index]?.lines.map(({ text }) => text) ?? [];
     return writeScript(done, printed);
   }
@@ -368,17 +373,17 @@ export class StorySession {
   }
 
   get #isAtEnd(): boolean {
-    return this.#item === this.known.length && this.#shown === null;
+    return this.#item === this.known.length && this.#shownMoment === null;
   }
 
   /** Returns a run that can continue from the current place, to which `items` must lead. */
   #runFromHere(items: readonly Item[]): Run {
-    return this.#isAtEnd ? this.#run : this.#runOf(items);
+    return this.#isAtEnd ? this.#run : this.#getOrReplayRun(items);
   }
 
   /** Returns a run of these items: from the cache, or else replayed, reusing the known steps. */
-  #runOf(items: readonly Item[]): Run {
-    const cached = this.#cachedRuns.find((run) => isSame(run.items, items));
+  #getOrReplayRun(items: readonly Item[]): Run {
+    const cached = this.#cachedRuns.find((run) => isSameScript(run.items, items));
     if (cached === undefined) return Run.of(items, this.known);
     this.#cachedRuns = this.#cachedRuns.filter((run) => run !== cached);
     return cached;
@@ -392,24 +397,24 @@ export class StorySession {
   }
 
   #cache(run: Run): void {
-    const others = this.#cachedRuns.filter((known) => known !== run);
+    const others = this.#cachedRuns.filter((candidate) => candidate !== run);
     this.#cachedRuns = [...others, run].slice(-MAX_CACHED_RUNS);
   }
 
   /** Makes `run`, which has just executed `step`, the current run, and records any fork. */
-  #follow(items: readonly Item[], run: Run, step: Step): void {
+  #adoptRun(items: readonly Item[], run: Run, step: Step): void {
     const before = { script: this.#script, place: this.place };
-    const isGoingOn = run === this.#run && this.#script.length === items.length;
+    const isContinuation = run === this.#run && this.#script.length === items.length;
     this.#replace([...items, step.item], run);
     this.goTo({ item: this.#script.length, moment: END });
     const after = { script: this.#script, place: this.place };
     // After an undo, redo must repeat this command, not an older fork from the same place.
-    const from = isGoingOn ? { ...before, script: this.#script } : null;
+    const from = isContinuation ? { ...before, script: this.#script } : null;
     const others = this.#forks.filter(
-      (known) => from === null || !isSameBranch(known.before, from),
+      (candidate) => from === null || !isSameBranch(candidate.before, from),
     );
     const fork = { before, after, item: after.script.length };
-    this.#forks = isGoingOn ? others : [...others.slice(1 - MAX_FORKS), fork];
+    this.#forks = isContinuation ? others : [...others.slice(1 - MAX_FORKS), fork];
   }
 
   get #step(): Step | undefined {
@@ -424,23 +429,24 @@ export class StorySession {
    * Installs a new script and run. The old script becomes a branch unless the new one extends it.
    */
   #replace(script: readonly Item[], run: Run): void {
-    const left = this.#asBranch;
-    const isGoingOn = sharedBy(left.script, script) === left.script.length;
+    const abandoned = this.#asBranch;
+    const isContinuation = sharedBy(abandoned.script, script) === abandoned.script.length;
     const others = this.#branches.filter(
-      (other) => !isSame(other.script, script) && !isSame(other.script, left.script),
+      (other) =>
+        !isSameScript(other.script, script) && !isSameScript(other.script, abandoned.script),
     );
-    this.#branches = isGoingOn ? others : [...others, left];
+    this.#branches = isContinuation ? others : [...others, abandoned];
     this.#script = script;
     if (run === this.#run) return;
     this.#cache(this.#run);
-    this.#cachedRuns = this.#cachedRuns.filter((known) => known !== run);
+    this.#cachedRuns = this.#cachedRuns.filter((candidate) => candidate !== run);
     this.#run = run;
   }
 
-  #take(run: Run, item: Item): Step {
+  #execute(run: Run, item: Item): Step {
     const { items } = run;
     try {
-      return run.take(item);
+      return run.execute(item);
     } catch (error) {
       // The command may have been partly executed, so rebuild the run without it.
       if (run === this.#run) this.#run = Run.of(items, this.known);
@@ -449,42 +455,42 @@ export class StorySession {
   }
 }
 
-function isSame(one: readonly Item[], other: readonly Item[]): boolean {
-  return one.length === other.length && sharedBy(one, other) === one.length;
+function isSameScript(a: readonly Item[], b: readonly Item[]): boolean {
+  return a.length === b.length && sharedBy(a, b) === a.length;
 }
 
-function isSameBranch(one: Branch, other: Branch): boolean {
-  const isThere = one.place.item === other.place.item && one.place.moment === other.place.moment;
-  return isThere && isSame(one.script, other.script);
+function isSameBranch(a: Branch, b: Branch): boolean {
+  const isSamePlace = a.place.item === b.place.item && a.place.moment === b.place.moment;
+  return isSamePlace && isSameScript(a.script, b.script);
 }
 
-function lastOf(step: Step | undefined): number {
+function lastMomentIndex(step: Step | undefined): number {
   return Math.max(0, (step?.moments.length ?? 1) - 1);
 }
 
-/** Returns the index of the last moment at the same simulated time as the moment `shown`. */
-function endOfInstant({ moments }: Step, shown: number): number {
-  const atMs = Math.ceil((moments[shown]?.stage?.nowMs ?? 0) * 1_000) / 1_000;
+/** Returns the index of the last moment at the same simulated time as the moment `momentIndex`. */
+function endOfInstant({ moments }: Step, momentIndex: number): number {
+  const atMs = Math.ceil((moments[momentIndex]?.stage?.nowMs ?? 0) * 1_000) / 1_000;
   return moments.findLastIndex(({ stage }) => (stage?.nowMs ?? 0) <= atMs);
 }
 
 /** Returns the commands that lead from the start of a step to one of its moments. */
-function itemsUntil({ item, moments, parts }: Step, shown: number, beganMs: number): Item[] {
-  const moment = moments[shown] as Moment;
+function itemsUntil({ item, moments, parts }: Step, momentIndex: number, startMs: number): Item[] {
+  const moment = moments[momentIndex] as Moment;
   const command = (text: string): Item => ({ kind: 'command', text });
   if (parts.length > 0) return parts.slice(0, moment.parts).map(command);
   const [, wait] = /^wait ([0-9.]+)$/.exec(item.text) ?? [];
   if (wait === undefined) return [item];
-  const passedMs = (moment.stage?.nowMs ?? beganMs) - beganMs;
-  return [command(`wait ${Math.ceil(passedMs * 1_000) / 1_000}`)];
+  const elapsedMs = (moment.stage?.nowMs ?? startMs) - startMs;
+  return [command(`wait ${Math.ceil(elapsedMs * 1_000) / 1_000}`)];
 }
 
 /** Returns true if the run has ended at `moment`: with as many events, and the same messages. */
-function isAt({ teller, steps }: Run, moment: Moment): boolean {
+function endsAt({ teller, steps }: Run, moment: Moment): boolean {
   const names = (stage: Stage | null | undefined) =>
     [...(stage?.flights ?? []), ...(stage?.kept ?? [])].map(({ name }) => name).join();
-  const isOver = teller.events.length === moment.events;
-  return isOver && names(steps.at(-1)?.moments.at(-1)?.stage) === names(moment.stage);
+  const hasAllEvents = teller.events.length === moment.events;
+  return hasAllEvents && names(steps.at(-1)?.moments.at(-1)?.stage) === names(moment.stage);
 }
 
 /** One execution of a script, which only moves forwards. */
@@ -500,18 +506,19 @@ class Run {
   #eventsInSteps = 0;
   #moments: Moment[] = [];
   /** True while every item so far had a known step, so that no new snapshots are needed. */
-  #isKnown = true;
+  #isReplayingKnownSteps = true;
 
   constructor() {
     this.teller = new StoryTeller(undefined, () => {
-      if (!this.#isKnown && this.#moments.length < MAX_MOMENTS) this.#moments.push(this.#moment());
+      if (!this.#isReplayingKnownSteps && this.#moments.length < MAX_MOMENTS)
+        this.#moments.push(this.#snapshot());
     });
   }
 
   /** Executes `items` in a new run. Steps in `known` are reused for the common prefix. */
   static of(items: readonly Item[], known: readonly Step[] = []): Run {
     const run = new Run();
-    for (const [index, item] of items.entries()) run.take(item, known[index]);
+    for (const [index, item] of items.entries()) run.execute(item, known[index]);
     return run;
   }
 
@@ -522,11 +529,13 @@ class Run {
   /**
    * Executes an item. `known` is its step from an earlier run, reused if all items so far match.
    */
-  take(item: Item, known?: Step): Step {
-    this.#isKnown = this.#isKnown && known?.item === item;
+  execute(item: Item, known?: Step): Step {
+    this.#isReplayingKnownSteps = this.#isReplayingKnownSteps && known?.item === item;
     this.#moments = [];
     const lines = item.kind === 'command' ? this.teller.obey(item.text) : [];
-    return this.#isKnown && known !== undefined ? this.#reuse(known) : this.#stepOf(item, lines);
+    return this.#isReplayingKnownSteps && known !== undefined
+      ? this.#reuse(known)
+      : this.#recordStep(item, lines);
   }
 
   #reuse(known: Step): Step {
@@ -535,18 +544,18 @@ class Run {
     return known;
   }
 
-  takeTimer(): Step | null {
-    this.#isKnown = false;
+  executeTimer(): Step | null {
+    this.#isReplayingKnownSteps = false;
     this.#moments = [];
     const waited = this.teller.waitForTimer();
     if (waited === null) return null;
-    return this.#stepOf({ kind: 'command', text: waited.command }, waited.lines);
+    return this.#recordStep({ kind: 'command', text: waited.command }, waited.lines);
   }
 
-  #stepOf(item: Item, lines: readonly Line[]): Step {
+  #recordStep(item: Item, lines: readonly Line[]): Step {
     const parts = item.kind === 'command' ? [...this.teller.parts] : [];
-    this.#moments.push(this.#moment());
-    const moments = distinct(this.#moments);
+    this.#moments.push(this.#snapshot());
+    const moments = mergeFinalMoments(this.#moments);
     const firstEvent = this.#eventsInSteps;
     this.#eventsInSteps = this.teller.events.length;
     const step = { item, lines, firstEvent, moments, parts };
@@ -554,7 +563,7 @@ class Run {
     return step;
   }
 
-  #moment(): Moment {
+  #snapshot(): Moment {
     const { world, kept, events, violations, parts, lineCount } = this.teller;
     for (; this.#eventsApplied < events.length; this.#eventsApplied += 1) {
       const event = events[this.#eventsApplied] as TraceEvent;
@@ -573,10 +582,10 @@ class Run {
 }
 
 /** Merges the last two moments if the end of the command is also the end of its last turn. */
-function distinct(moments: readonly Moment[]): readonly Moment[] {
+function mergeFinalMoments(moments: readonly Moment[]): readonly Moment[] {
   const [last, before] = [moments.at(-1), moments.at(-2)];
-  const isSame = last !== undefined && before?.events === last.events;
-  return isSame && before?.stage?.nowMs === last.stage?.nowMs
+  const hasSameEvents = last !== undefined && before?.events === last.events;
+  return hasSameEvents && before?.stage?.nowMs === last.stage?.nowMs
     ? [...moments.slice(0, -2), last]
     : moments;
 }

@@ -23,17 +23,23 @@ export interface Tape {
 export function tapeOf({ known, place }: Pick<StorySession, 'known' | 'place'>): Tape {
   const places: Place[] = [{ item: 0, moment: 0 }];
   const strips: { -readonly [Key in keyof Strip]: Strip[Key] }[] = [];
-  const open = new Map<Uid, (typeof strips)[number]>();
+  const latestStrips = new Map<Uid, (typeof strips)[number]>();
   for (const [index, { moments }] of known.entries()) {
     for (const [moment, { stage }] of moments.entries()) {
-      const at = places.push({ item: index + 1, moment }) - 1;
+      const position = places.push({ item: index + 1, moment }) - 1;
       for (const [lane, card] of (stage?.cards ?? []).entries()) {
-        const kind = kindOf(card);
-        const before = open.get(card.uid);
-        if (before?.kind === kind) before.to = at;
+        const kind = stripKind(card);
+        const previous = latestStrips.get(card.uid);
+        if (previous?.kind === kind) previous.to = position;
         else {
-          const strip = { uid: card.uid, lane, from: Math.max(0, at - 1), to: at, kind };
-          open.set(card.uid, strip);
+          const strip = {
+            uid: card.uid,
+            lane,
+            from: Math.max(0, position - 1),
+            to: position,
+            kind,
+          };
+          latestStrips.set(card.uid, strip);
           strips.push(strip);
         }
       }
@@ -44,13 +50,13 @@ export function tapeOf({ known, place }: Pick<StorySession, 'known' | 'place'>):
 
 /** Returns the index in `places` of the last moment at or before `place`. */
 export function nowIn(places: readonly Place[], place: Place): number {
-  const shown = places.findLastIndex(
+  const index = places.findLastIndex(
     ({ item, moment }) => item < place.item || (item === place.item && moment <= place.moment),
   );
-  return Math.max(0, shown);
+  return Math.max(0, index);
 }
 
-function kindOf({ condition, isMaster, round }: Card): Strip['kind'] {
+function stripKind({ condition, isMaster, round }: Card): Strip['kind'] {
   if (condition !== 'running') return 'down';
   if (isMaster) return 'master';
   return round === null ? 'calm' : 'candidate';

@@ -6,8 +6,8 @@ import { h } from './dom.ts';
 export function bookView({ section, heading }: Pick<Afterwards, 'section' | 'heading'>) {
   const { book } = document.body.dataset;
   const [file] = section.split('#');
-  const words = `“${heading}” in ${file}`;
-  const where =
-    book === undefined ? words : h('a', { href: `${book}/${section}`, target: '_blank' }, words);
-  return h('p.quiet', 'Read on in the book: ', where);
+  const label = `“${heading}” in ${file}`;
+  const reference =
+    book === undefined ? label : h('a', { href: `${book}/${section}`, target: '_blank' }, label);
+  return h('p.quiet', 'Read on in the book: ', reference);
 }

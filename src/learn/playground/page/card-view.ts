@@ -8,25 +8,26 @@ import { huesOf } from './hues.ts';
 import { placed } from './lengths.ts';
 
 /** The number of instances that fit on a card of each size class. */
-const SHOWN = { wide: 2, large: 2, medium: 2, small: 2, narrow: 1 };
+const MAX_INSTANCES_BY_SIZE = { wide: 2, large: 2, medium: 2, small: 2, narrow: 1 };
 
 export function cardView(
   scene: Scene,
   server: ServerOnStage,
   { cards, form }: Places,
   isShared: boolean,
-  act: Props | undefined,
+  handlers: Props | undefined,
 ): HTMLElement | null {
   const { uid, condition, role, membership, headline, chain, votes, notes, leaseLeft } = server;
   const box = cards.get(uid);
   if (box === undefined) return null;
-  const group: Props = act === undefined ? { role: 'group', 'aria-label': `server ${uid}` } : {};
+  const groupProps: Props =
+    handlers === undefined ? { role: 'group', 'aria-label': `server ${uid}` } : {};
   return actor(
-    act,
+    handlers,
     {
       class: `server ${condition} ${role} ${membership}${isShared ? ' shared' : ''}`,
       'data-server': uid,
-      ...group,
+      ...groupProps,
       style: `${placed(box)};${huesOf(scene.servers, uid)}`,
     },
     h(
@@ -39,7 +40,9 @@ export function cardView(
       ? null
       : h(
           'span.chain',
-          ...chain.slice(-SHOWN[form]).map((instance) => instanceView(scene, instance)),
+          ...chain
+            .slice(-MAX_INSTANCES_BY_SIZE[form])
+            .map((instance) => instanceView(scene, instance)),
         ),
     votes === null ? null : votesView(scene, votes),
     notes.length === 0 ? null : h('span.notes', notes.join(', ')),
@@ -49,15 +52,18 @@ export function cardView(
 /** Renders an instance, such as `#1 ★ pear` (chosen) or `#2 plum 2.A` (accepted). */
 function instanceView(scene: Scene, { number, isChosen, value, id }: Instance): HTMLElement {
   const state = isChosen ? 'chosen' : 'open';
-  const nothing = isChosen ? '' : 'nothing';
+  const placeholder = isChosen ? '' : 'nothing';
   return h(
     'span',
-    { class: `instance ${state}`, title: `#${number} ${state}: ${value || nothing} ${id}`.trim() },
+    {
+      class: `instance ${state}`,
+      title: `#${number} ${state}: ${value || placeholder} ${id}`.trim(),
+    },
     h('i', `#${number} `, h('span', state)),
     h(
       'span',
       isChosen ? '★ ' : null,
-      value === '' ? nothing : valueView(scene, value),
+      value === '' ? placeholder : valueView(scene, value),
       id === '' ? null : ` ${id}`,
     ),
   );
@@ -70,25 +76,29 @@ function votesView(
   const slots = Array.from({ length: count }, (_, index) => {
     const uid = by[index];
     const isNeeded = uid === undefined && index < by.length + missing;
-    const kind = uid === undefined ? (isNeeded ? 'slot needed' : 'slot') : 'slot full';
+    const className = uid === undefined ? (isNeeded ? 'slot needed' : 'slot') : 'slot full';
     return h(
       'span',
-      { class: kind, style: uid === undefined ? null : huesOf(servers, uid) },
+      { class: className, style: uid === undefined ? null : huesOf(servers, uid) },
       uid ?? '',
     );
   });
-  const words = missing === 0 ? enough : `needs ${missing === 1 ? 'one' : missing} more`;
-  return h('span.votes', h('small', label), h('span.slots', { title: words }, ...slots));
+  const title = missing === 0 ? enough : `needs ${missing === 1 ? 'one' : missing} more`;
+  return h('span.votes', h('small', label), h('span.slots', { title }, ...slots));
 }
 
-function leaseRing(left: number): SVGElement {
-  const round = 2 * Math.PI * 7;
+function leaseRing(remainingFraction: number): SVGElement {
+  const circumference = 2 * Math.PI * 7;
   const circle = { cx: 9, cy: 9, r: 7 };
-  const label = `${Math.round(100 * left)} % of its lease are left`;
+  const label = `${Math.round(100 * remainingFraction)} % of its lease are left`;
   return s(
     'svg.lease',
     { viewBox: '0 0 18 18', role: 'img', 'aria-label': label },
     s('circle', { ...circle, class: 'whole' }),
-    s('circle', { ...circle, class: 'left', 'stroke-dasharray': `${left * round} ${round}` }),
+    s('circle', {
+      ...circle,
+      class: 'left',
+      'stroke-dasharray': `${remainingFraction * circumference} ${circumference}`,
+    }),
   );
 }

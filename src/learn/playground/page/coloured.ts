@@ -5,15 +5,15 @@ import { h } from './dom.ts';
 import { hueOf } from './hues.ts';
 
 /** The parts of a scene that decide the colour of a value. */
-type Owned = Pick<Scene, 'owners' | 'servers'>;
+type ValueColours = Pick<Scene, 'owners' | 'servers'>;
 
-const MARKED = /(["“][^"“”]*["”]|\*[^*]+\*)/;
+const QUOTED_OR_EMPHASIZED = /(["“][^"“”]*["”]|\*[^*]+\*)/;
 
 /** Renders text, with `*asterisks*` as emphasis and quoted values in colour. */
-export function coloured(scene: Owned, text: string): HTMLElement {
+export function coloured(scene: ValueColours, text: string): HTMLElement {
   const parts = text
     .replaceAll("'", '’')
-    .split(MARKED)
+    .split(QUOTED_OR_EMPHASIZED)
     .map((part) => {
       if (part.startsWith('*')) return h('em', part.slice(1, -1));
       return /^["“]/.test(part) ? valueView(scene, part.slice(1, -1), ['“', '”']) : part;
@@ -22,12 +22,12 @@ export function coloured(scene: Owned, text: string): HTMLElement {
 }
 
 export function valueView(
-  { owners, servers }: Owned,
+  { owners, servers }: ValueColours,
   value: string,
   [before, after]: readonly [string, string] = ['', ''],
 ): Node {
   const owner = owners.get(value);
-  const words = `${before}${value}${after}`;
-  if (owner === undefined) return h('span', words);
-  return h('b.wanted', { style: `--hue:${hueOf(servers, owner)}` }, words);
+  const text = `${before}${value}${after}`;
+  if (owner === undefined) return h('span', text);
+  return h('b.wanted', { style: `--hue:${hueOf(servers, owner)}` }, text);
 }

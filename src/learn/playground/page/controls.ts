@@ -6,44 +6,44 @@ import { h, type Props } from './dom.ts';
 export function button(
   label: string,
   key: string,
-  act: () => void,
+  onActivate: () => void,
   props: Props = {},
 ): HTMLElement {
-  return h('button', { type: 'button', 'data-key': key, onclick: act, ...props }, label);
+  return h('button', { type: 'button', 'data-key': key, onclick: onActivate, ...props }, label);
 }
 
 /** Creates a drop-down list. Each option is a pair of value and label. */
 export function select(
   props: Props,
   options: readonly (readonly [string, string])[],
-  chosen: string,
-  act: (value: string) => void,
+  selected: string,
+  onSelect: (value: string) => void,
 ): HTMLElement {
-  const onchange = (event: Event) => act((event.target as HTMLSelectElement).value);
+  const onchange = (event: Event) => onSelect((event.target as HTMLSelectElement).value);
   return h(
     'select',
     { ...props, onchange },
-    ...options.map(([value, words]) => h('option', { value, selected: value === chosen }, words)),
+    ...options.map(([value, label]) => h('option', { value, selected: value === selected }, label)),
   );
 }
 
 /** Creates a labelled checkbox. */
 export function checkbox(
   key: string,
-  words: string,
+  label: string,
   isChecked: boolean,
-  act: () => void,
+  onActivate: () => void,
 ): HTMLElement {
-  const props = { type: 'checkbox', 'data-key': key, checked: isChecked, onchange: act };
-  return h('label', h('input', props), words);
+  const props = { type: 'checkbox', 'data-key': key, checked: isChecked, onchange: onActivate };
+  return h('label', h('input', props), label);
 }
 
 /** Renders a progress indicator with one dot per step. */
-export function stepsView(shown: number, last: number): HTMLElement {
+export function stepsView(current: number, last: number): HTMLElement {
   const dots = Array.from({ length: last + 1 }, (_, index) =>
-    h('i', { class: index === shown ? 'here' : index < shown ? 'done' : '' }),
+    h('i', { class: index === current ? 'here' : index < current ? 'done' : '' }),
   );
-  return h('span.steps', { role: 'img', 'aria-label': `step ${shown} of ${last}` }, ...dots);
+  return h('span.steps', { role: 'img', 'aria-label': `step ${current} of ${last}` }, ...dots);
 }
 
 const CONTROLS = 'a, button, select, input, [role=button]';
@@ -59,6 +59,6 @@ export function wayOf({ key, target }: KeyboardEvent): 'on' | 'back' | null {
 export function toggleTheme(): void {
   const root = document.documentElement;
   const isDark = matchMedia('(prefers-color-scheme: dark)').matches;
-  const now = root.dataset['theme'] ?? (isDark ? 'dark' : 'light');
-  root.dataset['theme'] = now === 'dark' ? 'light' : 'dark';
+  const theme = root.dataset['theme'] ?? (isDark ? 'dark' : 'light');
+  root.dataset['theme'] = theme === 'dark' ? 'light' : 'dark';
 }

@@ -21,25 +21,33 @@ type Content = readonly [Props, ...Child[]] | readonly Child[];
 
 /** Creates an HTML element. `tag` may include classes, as in `p.quiet`. */
 export function h(tag: string, ...content: Content): HTMLElement {
-  return fill((name) => document.createElement(name), tag, content);
+  return buildElement((name) => document.createElement(name), tag, content);
 }
 
-/** Creates a button with the attributes and listeners in `act`, or a plain `div` without `act`. */
+/** Creates a button with the attributes and listeners in `handlers`, or a plain `div` without `handlers`. */
 export function actor(
-  act: Props | undefined,
+  handlers: Props | undefined,
   props: Props,
   ...children: readonly Child[]
 ): HTMLElement {
-  if (act === undefined) return h('div', props, ...children);
-  return h('button', { type: 'button', ...props, ...act }, ...children);
+  if (handlers === undefined) return h('div', props, ...children);
+  return h('button', { type: 'button', ...props, ...handlers }, ...children);
 }
 
 /** Creates an SVG element. */
 export function s(tag: string, ...content: Content): SVGElement {
-  return fill((name) => document.createElementNS('http://www.w3.org/2000/svg', name), tag, content);
+  return buildElement(
+    (name) => document.createElementNS('http://www.w3.org/2000/svg', name),
+    tag,
+    content,
+  );
 }
 
-function fill<T extends Element>(create: (name: string) => T, tag: string, content: Content): T {
+function buildElement<T extends Element>(
+  create: (name: string) => T,
+  tag: string,
+  content: Content,
+): T {
   const [name = '', ...classes] = tag.split('.');
   const element = create(name);
   if (classes.length > 0) element.setAttribute('class', classes.join(' '));
@@ -52,12 +60,12 @@ function fill<T extends Element>(create: (name: string) => T, tag: string, conte
       element.setAttribute(name, value === true ? '' : String(value));
     }
   }
-  element.append(...shown((hasProps ? content.slice(1) : content) as readonly Child[]));
+  element.append(...presentChildren((hasProps ? content.slice(1) : content) as readonly Child[]));
   return element;
 }
 
 /** Drops the children that are `null` or `false`. */
-function shown(children: readonly Child[]): readonly (Node | string)[] {
+function presentChildren(children: readonly Child[]): readonly (Node | string)[] {
   return children.filter((child) => child !== null && child !== false);
 }
 
@@ -75,34 +83,34 @@ export function drawing(id: string, width: number, height: number, svg: string):
 
 /** Replaces an element's children, preserving the focus and the scroll position. */
 export function replace(parent: Element, ...children: readonly Child[]): void {
-  const focused = document.activeElement?.getAttribute('data-key') ?? null;
-  const isWithin = parent.contains(document.activeElement);
+  const focusedKey = document.activeElement?.getAttribute('data-key') ?? null;
+  const hasFocus = parent.contains(document.activeElement);
   const { scrollTop, scrollLeft } = parent;
-  parent.replaceChildren(...shown(children));
+  parent.replaceChildren(...presentChildren(children));
   parent.scrollTop = scrollTop;
   parent.scrollLeft = scrollLeft;
-  if (!isWithin || focused === null) return;
-  const again = parent.querySelector<HTMLElement>(`[data-key="${CSS.escape(focused)}"]`);
-  again?.focus({ preventScroll: true });
+  if (!hasFocus || focusedKey === null) return;
+  const replacement = parent.querySelector<HTMLElement>(`[data-key="${CSS.escape(focusedKey)}"]`);
+  replacement?.focus({ preventScroll: true });
 }
 
-const shownIn = new WeakMap<Element, readonly unknown[]>();
+const renderedValues = new WeakMap<Element, readonly unknown[]>();
 
 /**
- * Replaces an element's children and calls `then`, but only if `values` have changed since the last
+ * Replaces an element's children and calls `afterReplace`, but only if `values` have changed since the last
  * call for this element.
  */
 export function replaceIfNew(
   parent: Element,
   values: readonly unknown[],
-  make: () => readonly Child[],
-  then: () => void = () => {},
+  render: () => readonly Child[],
+  afterReplace: () => void = () => {},
 ): void {
-  const now = values.flat();
-  const before = shownIn.get(parent);
-  const isSame = (value: unknown, index: number) => Object.is(value, before?.[index]);
-  if (before?.length === now.length && now.every(isSame)) return;
-  shownIn.set(parent, now);
-  replace(parent, ...make());
-  then();
+  const current = values.flat();
+  const previous = renderedValues.get(parent);
+  const isSame = (value: unknown, index: number) => Object.is(value, previous?.[index]);
+  if (previous?.length === current.length && current.every(isSame)) return;
+  renderedValues.set(parent, current);
+  replace(parent, ...render());
+  afterReplace();
 }

@@ -11,11 +11,11 @@ interface Drag {
   isMoving: boolean;
 }
 
-/** Enables dragging. Calls `deliver` for a drop on the receiver, and `dropped` for any other. */
+/** Enables dragging. Calls `onDeliver` for a drop on the receiver, and `onMiss` for any other. */
 export function makeDraggable(
   stage: HTMLElement,
-  deliver: (flight: string) => void,
-  dropped: () => void,
+  onDeliver: (flight: string) => void,
+  onMiss: () => void,
 ): void {
   let drag: Drag | null = null;
   stage.addEventListener('pointerdown', ({ target, button, clientX: x, clientY: y }) => {
@@ -31,20 +31,22 @@ export function makeDraggable(
     drag.chip.classList.add('dragged');
     drag.chip.style.transform = `translate(${dx}px, ${dy}px)`;
   });
-  const end = (event: PointerEvent) => {
-    const ended = drag;
+  const endDrag = (event: PointerEvent) => {
+    const finishedDrag = drag;
     drag = null;
-    if (ended === null || !ended.isMoving) return;
+    if (finishedDrag === null || !finishedDrag.isMoving) return;
     // Suppress the click that follows the drag, which would open the message's menu.
     const swallow = (click: Event) => click.stopPropagation();
     stage.addEventListener('click', swallow, { capture: true, once: true });
     setTimeout(() => stage.removeEventListener('click', swallow, { capture: true }));
-    const below = document.elementsFromPoint(event.clientX, event.clientY);
-    const server = below.find((element) => element.matches('.server'))?.getAttribute('data-server');
-    const { flight = '', to } = ended.chip.dataset;
-    if (event.type === 'pointerup' && server === to) deliver(flight);
-    else dropped();
+    const elementsUnderPointer = document.elementsFromPoint(event.clientX, event.clientY);
+    const server = elementsUnderPointer
+      .find((element) => element.matches('.server'))
+      ?.getAttribute('data-server');
+    const { flight = '', to } = finishedDrag.chip.dataset;
+    if (event.type === 'pointerup' && server === to) onDeliver(flight);
+    else onMiss();
   };
-  stage.addEventListener('pointerup', end);
-  stage.addEventListener('pointercancel', end);
+  stage.addEventListener('pointerup', endDrag);
+  stage.addEventListener('pointercancel', endDrag);
 }

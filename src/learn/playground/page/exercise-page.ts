@@ -17,11 +17,11 @@ import type { Lessons } from './lessons.ts';
 import { Motion } from './motion.ts';
 import { drawStage } from './stage-view.ts';
 
-const FLIGHT_MS = 220;
+const DELIVERY_ANIMATION_MS = 220;
 
 /** Returns the index of the lesson that this goal follows, or -1. */
-function lessonOf(goal: string): number {
-  return Object.values(AFTERWARDS).findIndex((after) => after.goal === goal);
+function lessonIndexForGoal(goal: string): number {
+  return Object.values(AFTERWARDS).findIndex((followUp) => followUp.goal === goal);
 }
 
 export class ExercisePage {
@@ -32,7 +32,7 @@ export class ExercisePage {
   readonly #openExpert: () => void;
   readonly #stage = part('lesson-stage');
   readonly #motion = new Motion(this.#stage);
-  #isMoving = false;
+  #isAnimating = false;
 
   constructor(lessons: Lessons, openExpert: () => void) {
     this.lessons = lessons;
@@ -41,9 +41,9 @@ export class ExercisePage {
 
   /** Starts the exercise with this goal. Throws an `Error` for the user if the goal is unknown. */
   openGoal(name: string): void {
-    const goal = GOALS.find((known) => known.name === name);
+    const goal = GOALS.find((candidate) => candidate.name === name);
     if (goal === undefined) throw new Error(`there is no exercise named "${name}"`);
-    this.lessons.finish(lessonOf(goal.name));
+    this.lessons.finish(lessonIndexForGoal(goal.name));
     this.#show(Exercise.of(goal));
   }
 
@@ -69,37 +69,37 @@ export class ExercisePage {
     replace(part('lesson-text'), ...exerciseTextView(this));
     replace(part('lesson-steps'), ...exerciseStepsView(this));
     part('lesson-lines').hidden = true;
-    if (scene !== null) drawStage(this.#stage, scene, 'full', this.#acts);
-    const time = part('lesson-time');
-    replace(time, ...lessonTimeView(session, next, sizeOf(time)));
+    if (scene !== null) drawStage(this.#stage, scene, 'full', this.#stageHandlers);
+    const diagram = part('lesson-time');
+    replace(diagram, ...lessonTimeView(session, next, sizeOf(diagram)));
     this.#motion.appear();
   }
 
   /** Applies an action to the exercise, and renders the result. */
-  act(does: (exercise: Exercise) => void): void {
+  act(action: (exercise: Exercise) => void): void {
     this.shared = '';
-    does(this.exercise);
+    action(this.exercise);
     this.render();
   }
 
   /** Handles the main button: animates the next message, and then delivers it. */
   press(): void {
-    if (this.#isMoving) return this.#motion.hurry();
+    if (this.#isAnimating) return this.#motion.hurry();
     if (this.exercise.progress === 'reached') return this.goOn();
     if (this.exercise.next === null) return this.act((exercise) => exercise.press());
     const { exercise } = this;
-    this.#isMoving = true;
-    this.#motion.fly(FLIGHT_MS, () => {
-      this.#isMoving = false;
-      if (this.exercise === exercise) this.act((it) => it.press());
+    this.#isAnimating = true;
+    this.#motion.fly(DELIVERY_ANIMATION_MS, () => {
+      this.#isAnimating = false;
+      if (this.exercise === exercise) this.act((exercise) => exercise.press());
     });
   }
 
   /** Opens the next exercise with a broken rule if there is one, or else the next lesson. */
   goOn(): void {
-    const rule = NEXT_RULES[this.exercise.goal?.name ?? ''];
-    if (rule !== undefined) {
-      location.hash = `exercise=${rule}`;
+    const nextGoal = NEXT_RULES[this.exercise.goal?.name ?? ''];
+    if (nextGoal !== undefined) {
+      location.hash = `exercise=${nextGoal}`;
       return;
     }
     const { index, stories } = this.lessons;
@@ -116,9 +116,9 @@ export class ExercisePage {
 
   /** Handles a key press. Returns false if the key has no function here. */
   key(event: KeyboardEvent): boolean {
-    const way = wayOf(event);
-    if (way === 'on') this.press();
-    else if (way === 'back') this.act((exercise) => exercise.back());
+    const direction = wayOf(event);
+    if (direction === 'on') this.press();
+    else if (direction === 'back') this.act((exercise) => exercise.back());
     else if (event.key === 'x') this.act((exercise) => exercise.lose());
     else return false;
     return true;
@@ -126,7 +126,7 @@ export class ExercisePage {
 
   #show(exercise: Exercise): void {
     this.lessons.stay();
-    this.#isMoving = false;
+    this.#isAnimating = false;
     this.act(() => {
       this.exercise = exercise;
     });
@@ -134,28 +134,38 @@ export class ExercisePage {
   }
 
   /** The stage's click handlers: crash a server, cut a connection, or select a message. */
-  get #acts(): NonNullable<Parameters<typeof drawStage>[3]> {
-    const acting = (key: string, title: string, does: (exercise: Exercise) => void): Props => ({
+  get #stageHandlers(): NonNullable<Parameters<typeof drawStage>[3]> {
+    const clickProps = (
+      key: string,
+      title: string,
+      action: (exercise: Exercise) => void,
+    ): Props => ({
       'data-key': key,
       title,
-      onclick: () => this.act(does),
+      onclick: () => this.act(action),
     });
     return {
       server: ({ uid, condition }) => {
         const verb = condition === 'running' ? 'Crash' : 'Start';
-        return acting(`server ${uid}`, `${verb} ${uid}`, (it) => it.toggleServer(uid));
+        return clickProps(`server ${uid}`, `${verb} ${uid}`, (exercise) =>
+          exercise.toggleServer(uid),
+        );
       },
       message: ({ name }) => {
         const key = `flight ${name}`;
-        return acting(key, 'Choose it: then deliver it, or lose it', (it) => it.choose(name));
+        return clickProps(key, 'Choose it: then deliver it, or lose it', (exercise) =>
+          exercise.choose(name),
+        );
       },
-      more: (messages, where, key) => ({
-        ...acting(key, 'Choose the next one', (it) => it.choose(messages[0]?.name ?? '')),
-        'aria-label': `${messages.length} more messages ${where}: choose the next one`,
+      more: (messages, route, key) => ({
+        ...clickProps(key, 'Choose the next one', (exercise) =>
+          exercise.choose(messages[0]?.name ?? ''),
+        ),
+        'aria-label': `${messages.length} more messages ${route}: choose the next one`,
       }),
       link: (a, b, state) => {
         const label = `${state === 'whole' ? 'Cut' : 'Mend'} the link between ${a} and ${b}`;
-        const act = acting(`link ${a}${b}`, label, (it) => it.toggleLink(a, b));
+        const act = clickProps(`link ${a}${b}`, label, (exercise) => exercise.toggleLink(a, b));
         return { ...act, 'aria-label': label };
       },
     };

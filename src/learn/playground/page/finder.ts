@@ -29,19 +29,19 @@ const LIVENESS_INVARIANT = 10;
 const SEEDS_PER_REPORT = 10;
 
 /** Starts a search with the broken rule `name`. Returns a function that cancels the search. */
-export function lookFor(name: string, onProgress: (news: News) => void): () => void {
-  const fail = (why: string) => onProgress({ kind: 'failed', why });
+export function lookFor(name: string, onProgress: (progress: News) => void): () => void {
+  const fail = (reason: string) => onProgress({ kind: 'failed', why: reason });
   return startWorker(name, (data) => onProgress(data as News), fail);
 }
 
 /** Runs the search inside the worker, and posts its progress to the page. */
 export function findAsWorker(name: string): void {
   const broken = breakNamed(name);
-  const report = (news: News) => postMessage(news);
+  const report = (progress: News) => postMessage(progress);
   if (broken === null) return report({ kind: 'failed', why: 'there is no such rule' });
   let withoutStory: Found | null = null;
   let failures = 0;
-  const maxFailures = broken.invariants.every((it) => it === LIVENESS_INVARIANT)
+  const maxFailures = broken.invariants.every((invariant) => invariant === LIVENESS_INVARIANT)
     ? 1
     : MAX_WITHOUT_STORY;
   for (let seed = 1; seed <= MAX_SEEDS && failures < maxFailures; seed += 1) {

@@ -26,24 +26,24 @@ import { choicesView, paceView, pageView, stopsView, timeView } from './top-view
 
 /** Creates the expert view, renders it, and attaches its event listeners. */
 export function freePage(stories: readonly NamedStory[]): FreePage {
-  let isDue = false;
-  let isPressed = false;
+  let needsRender = false;
+  let isPointerDown = false;
   const render = () => {
     // Do not render while the pointer is down: a button that is replaced then gets no click.
-    if (!isDue || isPressed) return;
-    isDue = false;
+    if (!needsRender || isPointerDown) return;
+    needsRender = false;
     page.render();
   };
   const app: FreePlay = new FreePlay(stories, () => {
-    isDue = true;
+    needsRender = true;
     queueMicrotask(render);
   });
   document.addEventListener('pointerdown', () => {
-    isPressed = true;
+    isPointerDown = true;
   });
   for (const type of ['pointerup', 'pointercancel'] as const) {
     addEventListener(type, () => {
-      isPressed = false;
+      isPointerDown = false;
       setTimeout(render); // after the click event
     });
   }
@@ -54,13 +54,13 @@ export function freePage(stories: readonly NamedStory[]): FreePage {
 }
 
 /** Matches text inputs, which need every key. Drop-down lists and sliders need only arrow keys. */
-const TEXTS = 'textarea, input:not([type=checkbox], [type=range])';
+const TEXT_INPUTS = 'textarea, input:not([type=checkbox], [type=range])';
 
 /** Returns true if the focused element handles this key itself. */
-function isTakenBy(target: EventTarget | null, key: string): boolean {
+function isKeyHandledBy(target: EventTarget | null, key: string): boolean {
   if (!(target instanceof Element)) return false;
   const isArrow = key === 'ArrowLeft' || key === 'ArrowRight';
-  return target.matches(TEXTS) || (isArrow && target.matches('select, [type=range]'));
+  return target.matches(TEXT_INPUTS) || (isArrow && target.matches('select, [type=range]'));
 }
 
 export class FreePage {
@@ -69,13 +69,13 @@ export class FreePage {
   readonly #diagram = part('diagram');
   readonly #log = part('log');
   readonly #value = part('value') as HTMLInputElement;
-  readonly #tape: TapeView;
-  #menuOf: string | null = null;
+  readonly #timeline: TapeView;
+  #menuOwner: string | null = null;
   #dialog: string | null = null;
 
   constructor(app: FreePlay) {
     this.app = app;
-    this.#tape = new TapeView(app, part('tape'));
+    this.#timeline = new TapeView(app, part('tape'));
   }
 
   render(): void {
@@ -90,9 +90,9 @@ export class FreePage {
     replaceIfNew(part('choices'), [choice], () => choicesView(app));
     replaceIfNew(part('stops'), [...stops], () => stopsView(app));
     replaceIfNew(part('pick'), [story?.name, goal?.name], () => pickView(app));
-    this.#tape.render();
+    this.#timeline.render();
     replace(part('told'), ...sideView(app));
-    this.#renderAsk(); // first, because its height decides the size of the stage
+    this.#renderSubmitBar(); // first, because its height decides the size of the stage
     this.#renderStage();
     const uids = app.stage?.uids ?? [];
     replaceIfNew(part('options'), [uids.join(), app.hidden], () => optionsView(app));
@@ -106,7 +106,7 @@ export class FreePage {
     this.#value.addEventListener('input', () => {
       app.value = this.#value.value;
     });
-    document.addEventListener('click', ({ target }) => this.#clickElsewhere(target));
+    document.addEventListener('click', ({ target }) => this.#closeMenuOnOutsideClick(target));
     for (const type of ['mouseover', 'focusin'] as const) {
       document.addEventListener(type, ({ target }) => light(document, target));
     }
@@ -128,35 +128,35 @@ export class FreePage {
     if (menu !== null) {
       const view = menuView(app, menu, stage);
       stage.append(view);
-      if (this.#menuOf !== menu.owner) view.querySelector('button')?.focus();
+      if (this.#menuOwner !== menu.owner) view.querySelector('button')?.focus();
     }
-    this.#menuOf = menu?.owner ?? null;
+    this.#menuOwner = menu?.owner ?? null;
     // The focused element may be gone, such as a delivered message. Focus the next message then.
     if (!hadFocus || stage.contains(document.activeElement)) return;
     (stage.querySelector<HTMLElement>('.chip') ?? stage).focus({ preventScroll: true });
   }
 
-  #drawStage(place: HTMLElement): void {
+  #drawStage(container: HTMLElement): void {
     const app = this.app;
     const { stage, session } = app;
     const scene = sceneOf(session, app.nextStep.flight);
     if (stage === null || scene === null) {
-      const how = session.hasNext ? 'go on with the story' : 'choose one above, or a story';
-      return replace(place, h('p.empty', `No cluster yet: ${how}.`));
+      const suggestion = session.hasNext ? 'go on with the story' : 'choose one above, or a story';
+      return replace(container, h('p.empty', `No cluster yet: ${suggestion}.`));
     }
     const voters = stage.cards.filter(({ membership }) => membership === 'voting').length;
     const servers = scene.servers.map((server, index) => {
       const card = stage.cards[index];
       return card === undefined ? server : { ...server, headline: beliefOf(card, voters) };
     });
-    drawStage(place, { ...scene, servers, alarm: null }, 'full', menusOf(app, stage));
+    drawStage(container, { ...scene, servers, alarm: null }, 'full', menusOf(app, stage));
   }
 
-  #renderAsk(): void {
+  #renderSubmitBar(): void {
     const app = this.app;
     if (this.#value.value !== app.value) this.#value.value = app.value;
     const running = (app.stage?.cards ?? []).filter(({ condition }) => condition === 'running');
-    const kept = app.stage?.kept ?? [];
+    const heldBack = app.stage?.kept ?? [];
     replace(
       part('askers'),
       ...(running.length === 0 ? [] : [h('span', { 'aria-hidden': 'true' }, 'set the value at')]),
@@ -167,7 +167,7 @@ export class FreePage {
         }),
       ),
       button('as a command', 'command', () => app.actAsTyped()),
-      ...kept.map(({ name }) =>
+      ...heldBack.map(({ name }) =>
         button(`Bring back ${name}`, `kept ${name}`, () => app.act(`bring back ${name}`), {
           class: 'kept',
         }),
@@ -181,12 +181,12 @@ export class FreePage {
   #renderRun(): void {
     const app = this.app;
     const { events } = app.session;
-    const room = Math.floor(sizeOf(this.#diagram).width) - 2;
+    const widthPx = Math.floor(sizeOf(this.#diagram).width) - 2;
     const latest = events.at(-1) ?? null;
     replaceIfNew(
       this.#diagram,
-      [events.length, latest, room, app.hidden, app.violated, app.isDrawnFar],
-      () => diagramView(app, room),
+      [events.length, latest, widthPx, app.hidden, app.violated, app.isDrawnFar],
+      () => diagramView(app, widthPx),
       () => scrollToNow(this.#diagram),
     );
     const { item, moment } = app.session.place;
@@ -216,7 +216,7 @@ export class FreePage {
     view.querySelector<HTMLElement>('textarea, button')?.focus();
   }
 
-  readonly #keys: Readonly<Record<string, () => void>> = {
+  readonly #shortcuts: Readonly<Record<string, () => void>> = {
     ArrowRight: () => this.app.step(),
     ArrowLeft: () => this.app.back(),
     p: () => this.app.togglePlay(),
@@ -235,14 +235,14 @@ export class FreePage {
     const app = this.app;
     if (event.ctrlKey || event.altKey || event.metaKey || app.dialog !== null) return;
     if (event.key === 'Escape' && app.menu !== null) return closeMenu(app);
-    if (event.defaultPrevented || isTakenBy(event.target, event.key)) return;
-    const act = this.#keys[event.key];
-    if (act === undefined) return;
+    if (event.defaultPrevented || isKeyHandledBy(event.target, event.key)) return;
+    const action = this.#shortcuts[event.key];
+    if (action === undefined) return;
     event.preventDefault();
-    act();
+    action();
   }
 
-  #clickElsewhere(target: EventTarget | null): void {
+  #closeMenuOnOutsideClick(target: EventTarget | null): void {
     const app = this.app;
     if (app.menu === null || !(target instanceof Element) || !target.isConnected) return;
     if (target.closest('.menu, [aria-haspopup]') !== null) return;

@@ -52,7 +52,7 @@ export interface Menu {
 
 export const SPEEDS = [0.5, 1, 2, 5] as const;
 /** Real milliseconds per simulated millisecond, at speed 1. */
-const REAL_PER_VIRTUAL = 8;
+const REAL_MS_PER_SIMULATED_MS = 8;
 /** The longest real pause between two steps, at speed 1. */
 const MAX_WAIT_MS = 900;
 const END = Number.POSITIVE_INFINITY;
@@ -92,20 +92,20 @@ export class FreePlay {
   readonly search = new Search(this);
   /** Whether the user has asked for more rows of a long run's diagram, which is slower to draw. */
   isDrawnFar = false;
-  #loads = 0;
+  #loadCount = 0;
   readonly #replays = new Replays({
     tell: (notice) => {
       this.notice = notice;
       this.changed();
     },
-    attempt: (act) => this.#attempt(act),
+    attempt: (action) => this.#attempt(action),
   });
   #timer: ReturnType<typeof setTimeout> | undefined;
-  readonly #changed: () => void;
+  readonly #onChange: () => void;
 
-  constructor(stories: readonly NamedStory[], changed: () => void) {
+  constructor(stories: readonly NamedStory[], onChange: () => void) {
     this.stories = stories;
-    this.#changed = changed;
+    this.#onChange = onChange;
     this.begin(this.choice);
   }
 
@@ -147,14 +147,14 @@ export class FreePlay {
    * something else was loaded in the meantime.
    */
   async paste(text: string): Promise<boolean> {
-    const load = ++this.#loads;
-    const isCurrent = () => this.#loads === load;
+    const loadId = ++this.#loadCount;
+    const isCurrent = () => this.#loadCount === loadId;
     try {
       const items = readScript(text);
       const session = new StorySession(items);
       await this.#replays.play(session, isCurrent);
       if (!isCurrent()) return false;
-      this.#show(session);
+      this.#setSession(session);
       this.dialog = null;
       this.changed();
       return true;
@@ -173,21 +173,21 @@ export class FreePlay {
 
   /** The value to submit, quoted for a story command: the user's input, or a default. */
   get wanted(): string {
-    const something = this.stage?.isStore === true ? DEFAULT_COMMAND : DEFAULT_VALUE;
-    return this.value.trim() === '' ? something : writtenValue(this.value.trim());
+    const defaultValue = this.stage?.isStore === true ? DEFAULT_COMMAND : DEFAULT_VALUE;
+    return this.value.trim() === '' ? defaultValue : writtenValue(this.value.trim());
   }
 
   /** Executes a command. If it fails, shows the error and changes nothing. */
   act(command: string, whenDone = () => {}): void {
     this.menu = null;
     this.#replays.whenPrepared(this.session, null, () => {
-      const before = this.session.moment.events;
+      const eventsBefore = this.session.moment.events;
       this.session.do(command);
       whenDone();
       // A command can change the configuration too, for example by breaking a rule.
       const choice = choiceIn(this.session.script);
       if (choice !== null && !isSameCluster(choice, this.choice)) this.choice = choice;
-      this.#checkStops(before);
+      this.#checkStops(eventsBefore);
     });
   }
 
@@ -213,9 +213,9 @@ export class FreePlay {
   step(): void {
     this.menu = null;
     this.#attempt(() => {
-      const before = this.session.moment.events;
+      const eventsBefore = this.session.moment.events;
       if (!showNextMoment(this.session)) deliverOldest(this.session);
-      this.#checkStops(before);
+      this.#checkStops(eventsBefore);
     });
   }
 
@@ -237,9 +237,9 @@ export class FreePlay {
   /** Advances time to the next timer that has a visible effect. */
   nextTimer(): void {
     this.#replays.whenPrepared(this.session, null, () => {
-      const before = this.session.moment.events;
+      const eventsBefore = this.session.moment.events;
       waitForTimer(this.session);
-      this.#checkStops(before);
+      this.#checkStops(eventsBefore);
     });
   }
 
@@ -261,11 +261,11 @@ export class FreePlay {
   nextParagraph(): void {
     this.#attempt(() => {
       const { session } = this;
-      const before = session.moment.events;
-      const isTold = () => session.script[session.place.item]?.kind === 'paragraph';
-      while (session.hasNext && !isTold()) session.next();
-      while (session.hasNext && isTold()) session.next();
-      this.#checkStops(before);
+      const eventsBefore = session.moment.events;
+      const isAtParagraph = () => session.script[session.place.item]?.kind === 'paragraph';
+      while (session.hasNext && !isAtParagraph()) session.next();
+      while (session.hasNext && isAtParagraph()) session.next();
+      this.#checkStops(eventsBefore);
     });
   }
 
@@ -282,8 +282,8 @@ export class FreePlay {
     const { story } = this;
     if (story === null) return;
     const script = readScript(story.text);
-    const at = sharedBy(script, this.session.script);
-    this.switchTo({ script, place: { item: at, moment: END } });
+    const commonLength = sharedBy(script, this.session.script);
+    this.switchTo({ script, place: { item: commonLength, moment: END } });
   }
 
   /** Switches to a branch. */
@@ -294,8 +294,8 @@ export class FreePlay {
       this.session.switchTo(branch);
       this.#adaptToCluster();
       // Drop the goal if the branch has a different cluster, in which it might be trivial.
-      const ofGoal = this.goal === null ? null : choiceIn(readScript(this.goal.story));
-      if (ofGoal !== null && !isSameCluster(ofGoal, this.choice)) this.goal = null;
+      const goalSettings = this.goal === null ? null : choiceIn(readScript(this.goal.story));
+      if (goalSettings !== null && !isSameCluster(goalSettings, this.choice)) this.goal = null;
     });
   }
 
@@ -343,9 +343,9 @@ export class FreePlay {
   }
 
   /** Opens what a URL fragment asks for. Shows an error if that does not exist. */
-  open(wanted: WantedByExperts): void {
+  open(route: WantedByExperts): void {
     try {
-      this.#open(wanted);
+      this.#open(route);
     } catch (error) {
       this.say(error);
     }
@@ -378,34 +378,34 @@ export class FreePlay {
   }
 
   changed(): void {
-    this.#changed();
+    this.#onChange();
   }
 
-  #open(wanted: WantedByExperts): void {
-    if (wanted.kind === 'story') {
-      void this.paste(wanted.text);
+  #open(route: WantedByExperts): void {
+    if (route.kind === 'story') {
+      void this.paste(route.text);
       return;
     }
-    if (wanted.kind === 'free') return this.begin(this.choice);
-    const { kind, name } = wanted;
-    const goal = GOALS.find((known) => known.name === name);
+    if (route.kind === 'free') return this.begin(this.choice);
+    const { kind, name } = route;
+    const goal = GOALS.find((candidate) => candidate.name === name);
     const broken = breakNamed(name);
-    const story = this.stories.find((known) => known.name === name);
+    const story = this.stories.find((candidate) => candidate.name === name);
     if (kind === 'goal' && goal !== undefined) this.aimAt(goal);
     else if (kind === 'break' && broken !== null) this.begin({ ...this.choice, broken });
-    else if (kind === 'at' && story !== undefined) this.tell(story, wanted.item);
+    else if (kind === 'at' && story !== undefined) this.tell(story, route.item);
     else throw new Error(`there is no ${kind === 'at' ? 'story' : kind} named "${name}"`);
   }
 
-  #load(items: readonly Item[], isPlayed: boolean): void {
-    this.#loads += 1;
+  #load(items: readonly Item[], playToEnd: boolean): void {
+    this.#loadCount += 1;
     const session = new StorySession(items, true);
-    if (isPlayed) session.goTo({ item: items.length, moment: END });
-    this.#show(session);
+    if (playToEnd) session.goTo({ item: items.length, moment: END });
+    this.#setSession(session);
   }
 
   /** Replaces the session. Of the old one, only the user's own runs are kept, as branches. */
-  #show(session: StorySession): void {
+  #setSession(session: StorySession): void {
     this.#replays.giveUp();
     this.search.stop(); // its result would replace the new session
     this.pause();
@@ -432,15 +432,15 @@ export class FreePlay {
   #playNext(): void {
     if (!this.isPlaying) return;
     const { stage } = this;
-    const before = this.session.moment.events;
+    const eventsBefore = this.session.moment.events;
     const fromMs = stage?.nowMs ?? 0;
-    const isPlayed = this.#attempt(() => {
+    const hasSucceeded = this.#attempt(() => {
       if (!showNextMoment(this.session) && stage !== null) this.#runAutopilot(stage);
     });
-    if (!isPlayed) return this.pause();
-    this.#checkStops(before);
-    const passedMs = (this.stage?.nowMs ?? 0) - fromMs;
-    const waitMs = Math.min(MAX_WAIT_MS, 120 + passedMs * REAL_PER_VIRTUAL) / this.speed;
+    if (!hasSucceeded) return this.pause();
+    this.#checkStops(eventsBefore);
+    const elapsedMs = (this.stage?.nowMs ?? 0) - fromMs;
+    const waitMs = Math.min(MAX_WAIT_MS, 120 + elapsedMs * REAL_MS_PER_SIMULATED_MS) / this.speed;
     if (this.isPlaying) this.#timer = setTimeout(() => this.#playNext(), waitMs);
   }
 
@@ -451,29 +451,31 @@ export class FreePlay {
   }
 
   /**
-   * Pauses automatic play if an event after the first `before` matches one of `stops`. On a
+   * Pauses automatic play if an event after the first `eventsBefore` matches one of `stops`. On a
    * violation, also goes back to the moment at which it happened.
    */
-  #checkStops(before: number): void {
+  #checkStops(eventsBefore: number): void {
     const { session } = this;
-    const stopped = stopIn(session.events.slice(before), this.stops);
+    const stopped = stopIn(session.events.slice(eventsBefore), this.stops);
     if (stopped !== null && this.isPlaying) {
       this.pause();
       this.notice = `stopped: ${stopped.stop} at ${stopped.server}`;
     }
-    const wrong = this.stops.has('violation') ? firstViolation(session, before) : null;
-    if (wrong !== null) {
+    const violationPlace = this.stops.has('violation')
+      ? firstViolation(session, eventsBefore)
+      : null;
+    if (violationPlace !== null) {
       this.pause();
-      session.goTo(wrong);
+      session.goTo(violationPlace);
       this.notice = `stopped: a violation, see the invariants`;
     }
     this.changed();
   }
 
-  #attempt(act: () => void): boolean {
+  #attempt(action: () => void): boolean {
     try {
       this.notice = '';
-      act();
+      action();
       return true;
     } catch (error) {
       this.pause();
@@ -485,7 +487,7 @@ export class FreePlay {
   }
 }
 
-function isSameCluster(one: Choice, other: Choice): boolean {
+function isSameCluster(a: Choice, b: Choice): boolean {
   const keys = ['servers', 'store', 'leases', 'members', 'broken'] as const;
-  return keys.every((key) => one[key] === other[key]);
+  return keys.every((key) => a[key] === b[key]);
 }

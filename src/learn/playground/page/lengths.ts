@@ -14,19 +14,19 @@ function scale(): number {
 
 /** Returns the size of an element in layout pixels. */
 export function sizeOf({ clientWidth, clientHeight }: HTMLElement): Size {
-  const by = scale();
-  return { width: clientWidth / by, height: clientHeight / by };
+  const factor = scale();
+  return { width: clientWidth / factor, height: clientHeight / factor };
 }
 
 /** Returns the box of `element` relative to `outer`, in layout pixels. */
 export function boxIn(outer: HTMLElement, element: Element): Box {
-  const [{ left, top }, inner, by] = [
+  const [{ left, top }, inner, factor] = [
     outer.getBoundingClientRect(),
     element.getBoundingClientRect(),
     scale(),
   ];
-  const [width, height] = [inner.width / by, inner.height / by];
-  const [x, y] = [(inner.left - left) / by, (inner.top - top) / by];
+  const [width, height] = [inner.width / factor, inner.height / factor];
+  const [x, y] = [(inner.left - left) / factor, (inner.top - top) / factor];
   return { x: x + width / 2, y: y + height / 2, width, height };
 }
 

@@ -25,16 +25,16 @@ export interface Outside {
 
 export class LessonPage {
   readonly app: Lessons;
-  readonly #outside: Outside;
+  readonly #callbacks: Outside;
   readonly #stage: HTMLElement;
   readonly #motion: Motion;
   /** The lesson and step whose text was shown last. */
   #shownStep = '';
   /** The URL fragment of the lesson that was shown last. */
-  #address = '';
+  #fragment = '';
 
-  constructor(stories: readonly NamedStory[], outside: Outside) {
-    this.#outside = outside;
+  constructor(stories: readonly NamedStory[], callbacks: Outside) {
+    this.#callbacks = callbacks;
     this.#stage = part('lesson-stage');
     this.#motion = new Motion(this.#stage);
     this.app = new Lessons(stories, this.#motion, () => this.render());
@@ -44,12 +44,12 @@ export class LessonPage {
     const { app } = this;
     // Keep the text unchanged while a series of messages is animated.
     if (app.isStreaming) return this.#renderStage();
-    const { tryGoal, shown } = this.#outside;
+    const { tryGoal, shown } = this.#callbacks;
     document.body.dataset['mode'] = 'lessons';
     shown();
     replace(
       part('lesson-top'),
-      ...topView(app, { label: 'Free play', act: this.#outside.playFreely }),
+      ...topView(app, { label: 'Free play', act: this.#callbacks.playFreely }),
     );
     replace(part('lesson-text'), ...lessonTextView(app, tryGoal));
     replace(part('lesson-steps'), ...this.#stepsView());
@@ -63,37 +63,38 @@ export class LessonPage {
     const { app } = this;
     const { scene } = app;
     if (scene !== null) {
-      const press = { 'data-key': 'letter', tabindex: -1, title: 'deliver it' };
+      const buttonProps = { 'data-key': 'letter', tabindex: -1, title: 'deliver it' };
       drawStage(this.#stage, scene, 'calm', {
-        message: () => ({ ...press, onclick: () => app.press() }),
+        message: () => ({ ...buttonProps, onclick: () => app.press() }),
       });
     }
-    const time = part('lesson-time');
-    replace(time, ...lessonTimeView(app.lesson.session, app.next, sizeOf(time)));
+    const diagram = part('lesson-time');
+    replace(diagram, ...lessonTimeView(app.lesson.session, app.next, sizeOf(diagram)));
     this.#motion.appear();
   }
 
   /** Updates the URL. The browser's history gets one entry per lesson, not one per step. */
   #updateUrl(): void {
     if (!this.app.isOwn) return; // the URL of a shared run already contains the whole run
-    const address = `#lesson=${this.app.address}`;
-    const nameOf = (hash: string) => hash.split(':')[0];
+    const fragment = `#lesson=${this.app.address}`;
+    const withoutStep = (hash: string) => hash.split(':')[0];
     // Replace a URL that the user opened directly, or the Back button would lead to it again.
-    const isFromHere = location.hash === this.#address || /^#(?:exer|lie|play)/.test(location.hash);
-    const isOther = isFromHere && nameOf(location.hash) !== nameOf(address);
-    this.#address = address;
-    if (location.hash !== address) {
-      history[isOther ? 'pushState' : 'replaceState'](null, '', address);
+    const wasNavigatedInPage =
+      location.hash === this.#fragment || /^#(?:exer|lie|play)/.test(location.hash);
+    const isNewLesson = wasNavigatedInPage && withoutStep(location.hash) !== withoutStep(fragment);
+    this.#fragment = fragment;
+    if (location.hash !== fragment) {
+      history[isNewLesson ? 'pushState' : 'replaceState'](null, '', fragment);
     }
   }
 
   /** Handles a key press. Returns false if the key has no function here. */
   press(event: KeyboardEvent): boolean {
     const { app } = this;
-    const way = wayOf(event);
+    const direction = wayOf(event);
     const answer = Number(event.key) - 1;
-    if (way === 'on') app.press();
-    else if (way === 'back') app.back();
+    if (direction === 'on') app.press();
+    else if (direction === 'back') app.back();
     else if (app.lesson.page.asked?.answers[answer] !== undefined) app.choose(answer);
     else return false;
     return true;
@@ -107,7 +108,7 @@ export class LessonPage {
     const isSkipped = lesson.page.asked !== null && lesson.answer === null;
     const step = isSkipped ? 'Show me' : labelOfStep(lesson.nextCommands);
     const label = lesson.isOver ? next : step;
-    const press = () => (isLast ? this.#outside.playFreely() : app.press());
+    const press = () => (isLast ? this.#callbacks.playFreely() : app.press());
     const isFirst = lesson.pressed === 0;
     return [
       button('◀ Back', 'lesson-back', () => app.back(), { disabled: isFirst, title: 'left arrow' }),
@@ -121,19 +122,19 @@ export class LessonPage {
 
   #renderLines(): void {
     const { areLinesShown, lesson } = this.app;
-    const place = part('lesson-lines');
-    place.hidden = !areLinesShown;
+    const container = part('lesson-lines');
+    container.hidden = !areLinesShown;
     if (!areLinesShown) return;
     const lines = lesson.session.lines.slice(-MAX_LINES);
-    replace(place, ...lines.map(({ text }) => h('div.line', text)));
-    place.scrollTop = place.scrollHeight;
+    replace(container, ...lines.map(({ text }) => h('div.line', text)));
+    container.scrollTop = container.scrollHeight;
   }
 
   /** Scrolls to the top when the text has changed. */
   #scrollToTopIfNew(): void {
-    const told = this.app.address;
-    if (told === this.#shownStep) return;
-    this.#shownStep = told;
+    const step = this.app.address;
+    if (step === this.#shownStep) return;
+    this.#shownStep = step;
     part('lesson-text').scrollTop = 0;
     scrollTo({ top: 0 });
   }

@@ -18,16 +18,16 @@ function coloured(app: Lessons, text: string): HTMLElement {
 
 export function lessonTextView(app: Lessons, tryGoal: (name: string) => void): (Node | null)[] {
   const { lesson } = app;
-  const { heading, paragraphs, asked } = lesson.page;
+  const { heading, paragraphs, asked: question } = lesson.page;
   return [
     app.notice === '' ? null : h('p.notice', { role: 'status' }, app.notice),
     h('p.kicker', lesson.title),
     verdictView(app, lesson.verdict),
     h('h2', coloured(app, heading)),
     ...paragraphs.map((text) => h('p', coloured(app, text))),
-    asked === null ? null : questionView(app, asked),
+    question === null ? null : questionView(app, question),
     AFTERWARDS[addressOf(app.name)]?.hasQuorums === true ? quorumsView(app) : null,
-    lesson.isOver ? afterwardsView(app, tryGoal) : null,
+    lesson.isOver ? followUpView(app, tryGoal) : null,
   ];
 }
 
@@ -65,9 +65,9 @@ function quorumsView(app: Lessons): HTMLElement | null {
     'ul.quorums',
     { 'aria-label': 'every quorum' },
     ...quorums.map(({ uids, know, isNow }) => {
-      const words = know.length === uids.length ? 'all know it' : `${know.join(' and ')} knows it`;
+      const text = know.length === uids.length ? 'all know it' : `${know.join(' and ')} knows it`;
       const title = h('b', uids.join(' and '));
-      return h('li', isNow ? { class: 'now', 'aria-current': 'true' } : {}, title, ` ${words}`);
+      return h('li', isNow ? { class: 'now', 'aria-current': 'true' } : {}, title, ` ${text}`);
     }),
   );
 }
@@ -84,25 +84,26 @@ function verdictView(app: Lessons, verdict: Verdict | null): HTMLElement | null 
       coloured(app, right.why),
     );
   }
-  const why = chosen === null ? [] : [h('b', '✗ Not quite. '), coloured(app, chosen.why), h('br')];
+  const correction =
+    chosen === null ? [] : [h('b', '✗ Not quite. '), coloured(app, chosen.why), h('br')];
   return h(
     'div',
     { class: chosen === null ? 'verdict' : 'verdict wrong', role: 'status' },
-    ...why,
+    ...correction,
     h('b', coloured(app, `${right.text}. `)),
     coloured(app, right.why),
   );
 }
 
-function afterwardsView(app: Lessons, tryGoal: (name: string) => void): HTMLElement | null {
-  const after = AFTERWARDS[addressOf(app.name)];
-  const goal = GOALS.find(({ name }) => name === after?.goal);
-  if (after === undefined || goal === undefined) return null;
+function followUpView(app: Lessons, tryGoal: (name: string) => void): HTMLElement | null {
+  const followUp = AFTERWARDS[addressOf(app.name)];
+  const goal = GOALS.find(({ name }) => name === followUp?.goal);
+  if (followUp === undefined || goal === undefined) return null;
   return h(
     'div.question.after',
     h('p', 'Now try it yourself'),
     h('p.task', coloured(app, goal.task)),
     button('Try it', 'try', () => tryGoal(goal.name)),
-    bookView(after),
+    bookView(followUp),
   );
 }

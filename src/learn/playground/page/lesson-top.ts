@@ -10,16 +10,16 @@ export interface Exit {
   readonly act: () => void;
 }
 
-export function topView(app: Lessons, exit: Exit): Node[] {
-  const pips = app.stories.map((_, index) => {
+export function topView(app: Lessons, navigation: Exit): Node[] {
+  const progressDots = app.stories.map((_, index) => {
     const kind = index === app.index ? 'here' : app.isDone(index) ? 'done' : '';
     return h('i', { class: kind });
   });
-  const names = app.stories.map(({ text }, index) => {
-    const title = `Lesson ${index + 1} of ${app.stories.length}: ${titleOf(text)}`;
+  const options = app.stories.map(({ text }, index) => {
+    const title = `Lesson ${index + 1} of ${app.stories.length}: ${parseTitle(text)}`;
     return h('option', { value: index, selected: index === app.index }, title);
   });
-  const choose = (event: Event) => {
+  const onSelect = (event: Event) => {
     const { value } = event.target as HTMLSelectElement;
     if (value === 'invent') location.hash = value;
     else app.open(Number(value));
@@ -31,21 +31,21 @@ export function topView(app: Lessons, exit: Exit): Node[] {
       'div.where',
       h(
         'select',
-        { 'data-key': 'lesson', 'aria-label': 'lesson', onchange: choose },
+        { 'data-key': 'lesson', 'aria-label': 'lesson', onchange: onSelect },
         inventOption,
-        ...names,
+        ...options,
       ),
-      h('span.pips', { 'aria-hidden': 'true' }, ...pips),
+      h('span.pips', { 'aria-hidden': 'true' }, ...progressDots),
     ),
     h(
       'div.buttons',
-      button(exit.label, 'free', exit.act),
+      button(navigation.label, 'free', navigation.act),
       button('◐', 'lesson-theme', toggleTheme, { 'aria-label': 'light or dark' }),
     ),
   ];
 }
 
 /** Returns the first heading of a lesson. */
-function titleOf(story: string): string {
+function parseTitle(story: string): string {
   return /^## (.+)$/m.exec(story)?.[1] ?? 'a story';
 }

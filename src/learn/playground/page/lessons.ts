@@ -12,15 +12,15 @@ import type { Motion } from './motion.ts';
 import { keep, kept } from './storage.ts';
 
 /** The `localStorage` keys for the completed lessons and for the open one. */
-const DONE = 'paxos-lessons-done';
-const OPEN = 'paxos-lesson-open';
+const COMPLETED_STORAGE_KEY = 'paxos-lessons-done';
+const OPEN_LESSON_STORAGE_KEY = 'paxos-lesson-open';
 /** The target duration of all animations of one step. Each is clamped to the limits below. */
 const STEP_MS = 2_400;
-const MAX_FLIGHT_MS = 260;
-const MIN_FLIGHT_MS = 70;
+const MAX_ANIMATION_MS = 260;
+const MIN_ANIMATION_MS = 70;
 
 /** The `index` of a lesson that is not one of the project's, such as a shared run. */
-const NONE = -1;
+const SHARED_RUN_INDEX = -1;
 
 export class Lessons {
   readonly stories: readonly NamedStory[];
@@ -29,11 +29,11 @@ export class Lessons {
   index = 0;
   areLinesShown = false;
   notice = '';
-  readonly #changed: () => void;
+  readonly #onChange: () => void;
   readonly #motion: Motion;
-  readonly #done: Set<string>;
+  readonly #completed: Set<string>;
   /** A token for the press that is being animated, or null. */
-  #moving: symbol | null = null;
+  #animationToken: symbol | null = null;
   /** The number of presses that arrived during the animation. */
   #queuedPresses = 0;
   #hasBegun = false;
@@ -41,11 +41,11 @@ export class Lessons {
   #arriving: Arrival | null = null;
   #isStreaming = false;
 
-  constructor(stories: readonly NamedStory[], motion: Motion, changed: () => void) {
+  constructor(stories: readonly NamedStory[], motion: Motion, onChange: () => void) {
     this.stories = stories;
-    this.#changed = changed;
+    this.#onChange = onChange;
     this.#motion = motion;
-    this.#done = new Set(readDone());
+    this.#completed = new Set(readCompleted());
     this.lesson = new Lesson(stories[0]?.text ?? '');
   }
 
@@ -67,12 +67,12 @@ export class Lessons {
   get scene(): Scene | null {
     const scene = sceneOf(this.lesson.session, this.next);
     // Hide the word "quorum" until the first lesson has introduced it.
-    const isUnknown = this.index === 0 && !this.lesson.hasTold('quorum');
-    return isUnknown && scene !== null ? { ...scene, enough: '' } : scene;
+    const hidesQuorum = this.index === 0 && !this.lesson.hasTold('quorum');
+    return hidesQuorum && scene !== null ? { ...scene, enough: '' } : scene;
   }
 
   isDone(index: number): boolean {
-    return this.#done.has(addressOf(this.stories[index]?.name ?? ''));
+    return this.#completed.has(addressOf(this.stories[index]?.name ?? ''));
   }
 
   /** Opens a lesson after `pressed` presses. */
@@ -99,7 +99,7 @@ export class Lessons {
   openTale(story: string): void {
     this.stay();
     this.lesson = new Lesson(story);
-    this.index = NONE;
+    this.index = SHARED_RUN_INDEX;
     this.goTo(0);
   }
 
@@ -109,40 +109,43 @@ export class Lessons {
     if (index >= 0) return this.open(index, pressed);
     this.open(0);
     this.notice = `There is no lesson "${name}": this is the first one.`;
-    this.#changed();
+    this.#onChange();
   }
 
   /** Handles the main button: plays the next step, or opens the next lesson. */
   press(): void {
-    if (this.#moving !== null) {
+    if (this.#animationToken !== null) {
       this.#queuedPresses += 1;
       return this.#motion.hurry();
     }
     if (this.lesson.isOver) return this.open(this.index + 1);
-    const moving = Symbol('moving');
-    this.#moving = moving;
+    const token = Symbol('moving');
+    this.#animationToken = token;
     const { arrivals } = this.lesson;
-    const lastsMs = Math.max(MIN_FLIGHT_MS, Math.min(MAX_FLIGHT_MS, STEP_MS / arrivals.length));
-    const go = (index: number) => {
-      if (this.#moving !== moving) return;
+    const durationMs = Math.max(
+      MIN_ANIMATION_MS,
+      Math.min(MAX_ANIMATION_MS, STEP_MS / arrivals.length),
+    );
+    const animateFrom = (index: number) => {
+      if (this.#animationToken !== token) return;
       const arrival = arrivals[index];
       // A second press skips the remaining animations.
       if (arrival === undefined || this.#queuedPresses > 0)
-        return this.#arrive(arrivals.length > 1);
+        return this.#finishStep(arrivals.length > 1);
       const isShown = this.next?.name === arrival.flight.name && index === 0;
       this.#arriving = arrival;
       this.lesson.show(arrival);
       this.#isStreaming = !isShown;
-      if (!isShown) this.#changed();
-      this.#motion.fly(lastsMs, () => go(index + 1));
+      if (!isShown) this.#onChange();
+      this.#motion.fly(durationMs, () => animateFrom(index + 1));
     };
-    go(0);
+    animateFrom(0);
   }
 
-  #arrive(isStream: boolean): void {
+  #finishStep(isSeries: boolean): void {
     // A press during a series of messages only skips the animation. A press during a single message
     // also plays the next step.
-    const pressed = Math.max(0, this.#queuedPresses - (isStream ? 1 : 0));
+    const pressed = Math.max(0, this.#queuedPresses - (isSeries ? 1 : 0));
     this.stay();
     this.goTo(this.lesson.pressed + 1);
     this.#queuedPresses = Math.max(0, pressed - 1);
@@ -151,14 +154,14 @@ export class Lessons {
 
   /** Undoes one press, even while it is still being animated. */
   back(): void {
-    if (this.#moving === null) return this.goTo(this.lesson.pressed - 1);
+    if (this.#animationToken === null) return this.goTo(this.lesson.pressed - 1);
     this.stay();
     this.goTo(this.lesson.pressed);
   }
 
   /** Cancels the step that is being animated. */
   stay(): void {
-    this.#moving = null;
+    this.#animationToken = null;
     this.#isStreaming = false;
     this.#arriving = null;
     this.#queuedPresses = 0;
@@ -167,21 +170,21 @@ export class Lessons {
   goTo(pressed: number): void {
     this.notice = '';
     this.lesson.goTo(pressed);
-    if (this.index !== NONE) {
-      if (this.lesson.isOver) this.#saveDone();
-      keep(OPEN, this.address);
+    if (this.index !== SHARED_RUN_INDEX) {
+      if (this.lesson.isOver) this.#saveCompleted();
+      keep(OPEN_LESSON_STORAGE_KEY, this.address);
     }
-    this.#changed();
+    this.#onChange();
   }
 
   choose(answer: number): void {
     this.lesson.choose(answer);
-    this.#changed();
+    this.#onChange();
   }
 
   toggleLines(): void {
     this.areLinesShown = !this.areLinesShown;
-    this.#changed();
+    this.#onChange();
   }
 
   /**
@@ -189,18 +192,18 @@ export class Lessons {
    * lessons, so those count too.
    */
   get hasBegun(): boolean {
-    return this.#hasBegun || kept(OPEN) !== '' || this.#done.size > 0;
+    return this.#hasBegun || kept(OPEN_LESSON_STORAGE_KEY) !== '' || this.#completed.size > 0;
   }
 
   /** Returns to the open lesson, or to the one that was open on the user's last visit. */
   resume(): void {
-    if (this.#hasBegun && this.isOwn) return this.#changed();
-    const [name = '', pressed] = kept(OPEN).split(':');
+    if (this.#hasBegun && this.isOwn) return this.#onChange();
+    const [name = '', pressed] = kept(OPEN_LESSON_STORAGE_KEY).split(':');
     const index = this.stories.findIndex((story) => addressOf(story.name) === name);
     if (index >= 0) return this.open(index, Number(pressed) || 0);
-    const next = this.stories.findIndex((_, place) => !this.isDone(place));
-    if (this.#done.size > 0 && next >= 0) this.open(next);
-    else this.#changed();
+    const next = this.stories.findIndex((_, position) => !this.isDone(position));
+    if (this.#completed.size > 0 && next >= 0) this.open(next);
+    else this.#onChange();
   }
 
   /** Whether a series of messages is being animated. The step's text appears after the last one. */
@@ -210,7 +213,7 @@ export class Lessons {
 
   /** Whether the open lesson is one of the project's, and not a shared run. */
   get isOwn(): boolean {
-    return this.index !== NONE;
+    return this.index !== SHARED_RUN_INDEX;
   }
 
   /** The lesson and step as written in URLs and in `localStorage`, such as `orphan:3`. */
@@ -218,16 +221,16 @@ export class Lessons {
     return `${addressOf(this.name)}:${this.lesson.pressed}`;
   }
 
-  #saveDone(): void {
+  #saveCompleted(): void {
     // Another tab may have completed other lessons in the meantime.
-    for (const name of readDone()) this.#done.add(name);
-    this.#done.add(addressOf(this.name));
-    keep(DONE, [...this.#done].join(' '));
+    for (const name of readCompleted()) this.#completed.add(name);
+    this.#completed.add(addressOf(this.name));
+    keep(COMPLETED_STORAGE_KEY, [...this.#completed].join(' '));
   }
 }
 
-function readDone(): readonly string[] {
-  return kept(DONE)
+function readCompleted(): readonly string[] {
+  return kept(COMPLETED_STORAGE_KEY)
     .split(' ')
     .filter((name) => name !== '');
 }

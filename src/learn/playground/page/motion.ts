@@ -5,58 +5,58 @@ const APPEARANCE_MS = 180;
 
 export class Motion {
   readonly #stage: HTMLElement;
-  #flight: Animation | null = null;
+  #animation: Animation | null = null;
   /** The text of the message that was shown last. Only a different message is animated. */
-  #shown = '';
+  #lastText = '';
 
   constructor(stage: HTMLElement) {
     this.#stage = stage;
   }
 
   /**
-   * Animates the next message into its receiver, and then calls `arrived`. Skips the animation if
+   * Animates the next message into its receiver, and then calls `onArrival`. Skips the animation if
    * the user prefers reduced motion.
    */
-  fly(lastsMs: number, arrived: () => void): void {
-    const message = this.#next;
-    const to = this.#boxOf(message?.dataset['to']);
-    if (message === null || to === null || isCalm()) return arrived();
+  fly(durationMs: number, onArrival: () => void): void {
+    const message = this.#nextMessage;
+    const to = this.#serverRect(message?.dataset['to']);
+    if (message === null || to === null || isCalm()) return onArrival();
     const from = message.getBoundingClientRect();
     const [x, y] = [to.x + to.width / 2 - from.x, to.y + to.height / 2 - from.y];
     const end = `translate(${x - from.width / 2}px, ${y - from.height / 2}px) scale(0.5)`;
-    const way = [{ transform: 'none' }, { transform: end, opacity: 0.4 }];
-    this.#flight = message.animate(way, { duration: lastsMs, easing: 'ease-in' });
-    this.#flight.addEventListener('finish', arrived);
+    const keyframes = [{ transform: 'none' }, { transform: end, opacity: 0.4 }];
+    this.#animation = message.animate(keyframes, { duration: durationMs, easing: 'ease-in' });
+    this.#animation.addEventListener('finish', onArrival);
   }
 
   /** Finishes the running animation immediately. */
   hurry(): void {
-    this.#flight?.finish();
+    this.#animation?.finish();
   }
 
   /** Animates the next message out of its sender, if the message is new. */
   appear(): void {
-    const message = this.#next;
-    const shown = message?.textContent ?? '';
-    const isNew = shown !== this.#shown;
-    this.#shown = shown;
-    const from = this.#boxOf(message?.dataset['from']);
+    const message = this.#nextMessage;
+    const text = message?.textContent ?? '';
+    const isNew = text !== this.#lastText;
+    this.#lastText = text;
+    const from = this.#serverRect(message?.dataset['from']);
     if (message === null || from === null || !isNew || isCalm()) return;
     const to = message.getBoundingClientRect();
     const [x, y] = [from.x + from.width / 2 - to.x, from.y + from.height / 2 - to.y];
     const start = `translate(${x - to.width / 2}px, ${y - to.height / 2}px) scale(0.5)`;
-    const way = [
+    const keyframes = [
       { transform: start, opacity: 0 },
       { transform: 'none', opacity: 1 },
     ];
-    message.animate(way, { duration: APPEARANCE_MS, easing: 'ease-out' });
+    message.animate(keyframes, { duration: APPEARANCE_MS, easing: 'ease-out' });
   }
 
-  get #next(): HTMLElement | null {
+  get #nextMessage(): HTMLElement | null {
     return this.#stage.querySelector<HTMLElement>('.letter, .chip.next');
   }
 
-  #boxOf(uid: string | undefined): DOMRect | null {
+  #serverRect(uid: string | undefined): DOMRect | null {
     const server = this.#stage.querySelector(`[data-server="${CSS.escape(uid ?? '')}"]`);
     return server?.getBoundingClientRect() ?? null;
   }

@@ -9,13 +9,13 @@ interface Page {
   /** Shows the progress of a replay. */
   readonly tell: (notice: string) => void;
   /** Runs an action, and shows the error if it throws. */
-  readonly attempt: (act: () => void) => void;
+  readonly attempt: (action: () => void) => void;
 }
 
 export class Replays {
   readonly #page: Page;
   /** A token for the latest replay. Any earlier replay stops at its next slice. */
-  #latest = Symbol('replay');
+  #latestToken = Symbol('replay');
 
   constructor(page: Page) {
     this.#page = page;
@@ -23,24 +23,24 @@ export class Replays {
 
   /** Cancels the pending `whenPrepared` call, if any. */
   giveUp(): void {
-    this.#latest = Symbol('replay');
+    this.#latestToken = Symbol('replay');
   }
 
   /**
-   * Replays the commands that `act` depends on, and then calls it. This happens synchronously
+   * Replays the commands that `action` depends on, and then calls it. This happens synchronously
    * unless the replay takes more than one slice.
    */
-  whenPrepared(session: StorySession, branch: Branch | null, act: () => void): void {
+  whenPrepared(session: StorySession, branch: Branch | null, action: () => void): void {
     this.giveUp();
-    const [asked, replay] = [this.#latest, session.prepare(branch)];
+    const [token, replay] = [this.#latestToken, session.prepare(branch)];
     const runSlice = () => {
-      if (this.#latest !== asked) return;
+      if (this.#latestToken !== token) return;
       this.#page.attempt(() => {
-        const untilMs = performance.now() + SLICE_MS;
-        let done = replay.next();
-        while (done.done !== true && performance.now() < untilMs) done = replay.next();
-        if (done.done === true) return act();
-        this.#page.tell(`going there: ${done.value} of ${session.script.length}`);
+        const deadlineMs = performance.now() + SLICE_MS;
+        let progress = replay.next();
+        while (progress.done !== true && performance.now() < deadlineMs) progress = replay.next();
+        if (progress.done === true) return action();
+        this.#page.tell(`going there: ${progress.value} of ${session.script.length}`);
         setTimeout(runSlice);
       });
     };
@@ -50,8 +50,8 @@ export class Replays {
   /** Plays a session to its end. Stops early once `isCurrent` returns false. */
   async play(session: StorySession, isCurrent: () => boolean): Promise<void> {
     while (session.hasNext && isCurrent()) {
-      const untilMs = performance.now() + SLICE_MS;
-      while (session.hasNext && performance.now() < untilMs) session.next();
+      const deadlineMs = performance.now() + SLICE_MS;
+      while (session.hasNext && performance.now() < deadlineMs) session.next();
       if (!session.hasNext) return;
       this.#page.tell(`playing: ${session.place.item} of ${session.script.length}`);
       await new Promise((resolve) => setTimeout(resolve));

@@ -17,15 +17,15 @@ import { huedOf, PAINTS } from './hues.ts';
 const MAX_LINES = 300;
 const MAX_ROWS = 300;
 /** The row limit until the user asks for more. Drawing takes most of the time of a step. */
-const FEW_ROWS = 60;
+const DEFAULT_MAX_ROWS = 60;
 const MAX_EVENTS = 4_000;
 
 /** Renders the checkboxes that filter the diagram. */
 export function optionsView(app: FreePlay): Node[] {
   const { kinds, servers } = app.hidden;
-  const toggled = <T>(set: ReadonlySet<T>, one: T): ReadonlySet<T> => {
-    const others = [...set].filter((it) => it !== one);
-    return new Set(set.has(one) ? others : [...others, one]);
+  const toggled = <T>(set: ReadonlySet<T>, item: T): ReadonlySet<T> => {
+    const others = [...set].filter((other) => other !== item);
+    return new Set(set.has(item) ? others : [...others, item]);
   };
   const uids = app.stage?.uids ?? [];
   return [
@@ -43,32 +43,40 @@ export function optionsView(app: FreePlay): Node[] {
   ];
 }
 
-/** Renders the diagram for an available width of `roomPx`. */
-export function diagramView(app: FreePlay, roomPx: number): Node[] {
-  const { events: all, stage, violations, beliefs } = app.session;
-  if (stage === null || all.length === 0) return [];
-  const events = all.slice(-MAX_EVENTS);
-  const known = violations.filter(({ event }) => event !== null && events.includes(event));
+/** Renders the diagram for an available width of `availableWidthPx`. */
+export function diagramView(app: FreePlay, availableWidthPx: number): Node[] {
+  const { events: allEvents, stage, violations, beliefs } = app.session;
+  if (stage === null || allEvents.length === 0) return [];
+  const events = allEvents.slice(-MAX_EVENTS);
+  const visibleViolations = violations.filter(
+    ({ event }) => event !== null && events.includes(event),
+  );
   const { uids } = stage;
-  const options = { uids, traced: uids, violations: known, beliefs, hued: huedOf(stage.uids) };
-  const whole = diagramOf(events, options);
-  const diagram = without(whole, app.hidden);
+  const options = {
+    uids,
+    traced: uids,
+    violations: visibleViolations,
+    beliefs,
+    hued: huedOf(stage.uids),
+  };
+  const unfiltered = diagramOf(events, options);
+  const diagram = without(unfiltered, app.hidden);
   const to = diagram.rows.length;
-  const maxRows = app.isDrawnFar ? MAX_ROWS : FEW_ROWS;
-  const layout = layOut(diagram, { from: Math.max(1, to - maxRows + 1), to }, roomPx);
+  const maxRows = app.isDrawnFar ? MAX_ROWS : DEFAULT_MAX_ROWS;
+  const layout = layOut(diagram, { from: Math.max(1, to - maxRows + 1), to }, availableWidthPx);
   const width = Math.ceil(layout.width);
   const head = drawHead(layout, PAINTS);
   const rows = drawRows(layout, PAINTS);
   const legend = drawLegend(layout, PAINTS);
   const svg = drawing('rows', width, Math.ceil(rows.height), rows.svg);
-  svg.append(rowsOf(app, layout, width));
-  const isCut = events.length < all.length || layout.rows.length < to;
+  svg.append(rowTargetsView(app, layout, width));
+  const isTruncated = events.length < allEvents.length || layout.rows.length < to;
   const patterns = drawPatterns(diagram, PAINTS);
-  const more = app.isDrawnFar
+  const moreButton = app.isDrawnFar
     ? null
     : button('Draw more of it', 'draw-more', () => app.show({ isDrawnFar: true }));
   return [
-    ...(isCut ? [h('p.quiet', 'Only the end of this long run is drawn. ', more)] : []),
+    ...(isTruncated ? [h('p.quiet', 'Only the end of this long run is drawn. ', moreButton)] : []),
     drawing('heads', width, Math.ceil(head.height), `${patterns}${head.svg}`),
     svg,
     drawing('legend', width, Math.ceil(legend.height), legend.svg),
@@ -76,24 +84,24 @@ export function diagramView(app: FreePlay, roomPx: number): Node[] {
 }
 
 /** Renders transparent rectangles over the diagram's rows, as targets for hovering and clicking. */
-function rowsOf(app: FreePlay, { rows }: Layout, width: number): SVGElement {
+function rowTargetsView(app: FreePlay, { rows }: Layout, width: number): SVGElement {
   const latest = app.session.events.at(-1);
-  const wrong = app.violated.map(turnOf);
-  const named = rows.map(({ row }) => (row.turn === null ? '' : `${row.uid} ${row.turn}`));
+  const violatingTurns = app.violated.map(turnOf);
+  const rowTurns = rows.map(({ row }) => (row.turn === null ? '' : `${row.uid} ${row.turn}`));
   // The latest turn may have no row: it has nothing to show, or is merged into a series.
-  const isThere = latest !== undefined && named.includes(turnOf(latest));
-  const now = isThere ? turnOf(latest) : named.at(-1);
-  const shown = rows.map(({ row, top, bottom }, index) => {
-    const turn = named[index] ?? '';
-    const isNow = turn === now;
-    const tip = row.late === null ? null : s('title', row.late);
+  const latestHasRow = latest !== undefined && rowTurns.includes(turnOf(latest));
+  const currentTurn = latestHasRow ? turnOf(latest) : rowTurns.at(-1);
+  const targets = rows.map(({ row, top, bottom }, index) => {
+    const turn = rowTurns[index] ?? '';
+    const isCurrent = turn === currentTurn;
+    const tooltip = row.late === null ? null : s('title', row.late);
     return s(
       'rect',
       {
         id: `row-${row.number}`,
-        class: `row${isNow ? ' now' : ''}${wrong.includes(turn) ? ' violated' : ''}`,
+        class: `row${isCurrent ? ' now' : ''}${violatingTurns.includes(turn) ? ' violated' : ''}`,
         role: 'option',
-        'aria-selected': isNow ? 'true' : 'false',
+        'aria-selected': isCurrent ? 'true' : 'false',
         'aria-label': [row.uid, ...row.phrases.map(({ words }) => textOf(words, 40))].join(' '),
         x: 0,
         y: top,
@@ -102,19 +110,19 @@ function rowsOf(app: FreePlay, { rows }: Layout, width: number): SVGElement {
         'data-turn': turn,
         onclick: () => app.goToTurn(turn),
       },
-      tip,
+      tooltip,
     );
   });
   const list = s('g', { role: 'listbox', tabindex: 0, 'data-key': 'rows', 'aria-label': 'rows' });
-  list.append(...shown);
+  list.append(...targets);
   list.addEventListener('keydown', (event) => moveIn(app, list, event));
   return list;
 }
 
 /** Scrolls the current row into view. */
 export function scrollToNow(diagram: HTMLElement): void {
-  const now = diagram.querySelector('.row.now');
-  if (now !== null) scrollToRow(diagram, now);
+  const currentRow = diagram.querySelector('.row.now');
+  if (currentRow !== null) scrollToRow(diagram, currentRow);
 }
 
 /** Scrolls a row into view. Unlike `scrollIntoView`, this moves only the diagram. */
@@ -141,19 +149,19 @@ export function tabsView(app: FreePlay): Node[] {
 /** Renders the terminal lines, as the servers print them. */
 export function linesView(app: FreePlay): Node[] {
   const last = app.session.events.at(-1);
-  const wrong = app.violated.map(turnOf);
+  const violatingTurns = app.violated.map(turnOf);
   const isShown = (server: string | undefined) =>
     app.linesOf === null || server === undefined || server === app.linesOf;
   const lines = app.session.lines.filter(({ stamp }) => isShown(stamp?.server)).slice(-MAX_LINES);
   return lines.map(({ text, stamp }, index) => {
     const turn = stamp === null ? '' : turnOf(stamp);
-    const isNow = last !== undefined && turn === turnOf(last);
+    const isCurrent = last !== undefined && turn === turnOf(last);
     const isTrouble = /✗|VIOLATES|violates/.test(text);
     const classes = [
       'line',
-      ...(isNow ? ['now'] : []),
+      ...(isCurrent ? ['now'] : []),
       ...(isTrouble ? ['trouble'] : []),
-      ...(wrong.includes(turn) ? ['violated'] : []),
+      ...(violatingTurns.includes(turn) ? ['violated'] : []),
     ];
     return h(
       'div',
@@ -161,7 +169,7 @@ export function linesView(app: FreePlay): Node[] {
         id: `line-${index}`,
         class: classes.join(' '),
         role: 'option',
-        'aria-selected': isNow ? 'true' : 'false',
+        'aria-selected': isCurrent ? 'true' : 'false',
         'data-turn': turn,
         onclick: () => app.goToTurn(turn),
       },
@@ -194,12 +202,12 @@ export function moveIn(app: FreePlay, list: Element, event: KeyboardEvent): void
 
 /** Highlights all lines, rows, messages and servers that belong to the same turn as `target`. */
 export function light(root: ParentNode, target: EventTarget | null): void {
-  for (const lit of root.querySelectorAll('.lit')) lit.classList.remove('lit');
+  for (const element of root.querySelectorAll('.lit')) element.classList.remove('lit');
   const turn =
     target instanceof Element ? target.closest('[data-turn]')?.getAttribute('data-turn') : null;
   if (turn == null || turn === '') return;
-  for (const same of root.querySelectorAll(`[data-turn="${CSS.escape(turn)}"]`)) {
-    same.classList.add('lit');
+  for (const element of root.querySelectorAll(`[data-turn="${CSS.escape(turn)}"]`)) {
+    element.classList.add('lit');
   }
   const server = root.querySelector(`[data-server="${CSS.escape(turn.split(' ')[0] ?? '')}"]`);
   server?.classList.add('lit');

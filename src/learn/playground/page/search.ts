@@ -36,7 +36,7 @@ export class Search {
     if (broken === null) return;
     this.stop();
     try {
-      this.#cancel = lookFor(broken.name, (news) => this.#onProgress(news));
+      this.#cancel = lookFor(broken.name, (progress) => this.#onProgress(progress));
       this.now = { seed: 1, hasFallen: false };
     } catch (error) {
       this.#app.say(error);
@@ -51,25 +51,25 @@ export class Search {
     this.#app.changed();
   }
 
-  #onProgress(news: News): void {
-    if ('seed' in news) {
-      this.now = { seed: news.seed, hasFallen: news.kind === 'fell' };
+  #onProgress(progress: News): void {
+    if ('seed' in progress) {
+      this.now = { seed: progress.seed, hasFallen: progress.kind === 'fell' };
       return this.#app.changed();
     }
     this.stop();
-    if (news.kind === 'failed') return this.#app.say(`the search has failed: ${news.why}`);
-    void this.#play(news);
+    if (progress.kind === 'failed') return this.#app.say(`the search has failed: ${progress.why}`);
+    void this.#play(progress);
   }
 
   async #play({ found, seeds }: Extract<News, { kind: 'found' }>): Promise<void> {
     const app = this.#app;
     if (found === null) return app.say(`none of ${seeds} seeds violates anything`);
     const { seed, invariant, why, story } = found;
-    const words = `seed ${seed} violates ${invariant}: ${why}`;
-    if (story === null) return app.say(`${words}; but no story can tell how`);
+    const summary = `seed ${seed} violates ${invariant}: ${why}`;
+    if (story === null) return app.say(`${summary}; but no story can tell how`);
     if (!(await app.paste(story))) return;
-    const wrong = firstViolation(app.session, 0);
-    if (wrong !== null) app.session.goTo(wrong);
+    const violationPlace = firstViolation(app.session, 0);
+    if (violationPlace !== null) app.session.goTo(violationPlace);
     const { length } = app.session.script;
     app.say(`seed ${seed} violates it: here as a story of ${length} commands`);
   }

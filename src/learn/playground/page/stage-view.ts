@@ -26,53 +26,53 @@ export interface Acts {
   readonly server?: (server: ServerOnStage) => Props;
   readonly message?: (message: MessageOnStage) => Props;
   readonly link?: LinkActs;
-  /** For the counter of hidden messages. `where` describes their route; `key` is its `data-key`. */
-  readonly more?: (messages: readonly MessageOnStage[], where: string, key: string) => Props;
+  /** For the counter of hidden messages. `route` describes their route; `key` is its `data-key`. */
+  readonly more?: (messages: readonly MessageOnStage[], route: string, key: string) => Props;
 }
 
-/** Renders a scene into `place`, sized to fill it. */
+/** Renders a scene into `container`, sized to fill it. */
 export function drawStage(
-  place: HTMLElement,
+  container: HTMLElement,
   scene: Scene,
   density: Density = 'calm',
-  acts: Acts = {},
+  handlers: Acts = {},
 ): void {
-  replace(place, ...stageView(scene, sizeOf(place), density, acts));
+  replace(container, ...stageView(scene, sizeOf(container), density, handlers));
 }
 
-function stageView(scene: Scene, size: Size, density: Density, acts: Acts): (Node | null)[] {
-  const room = roomOf(scene, size, density);
-  const places = placesOf(scene, room, density);
+function stageView(scene: Scene, size: Size, density: Density, handlers: Acts): (Node | null)[] {
+  const area = roomOf(scene, size, density);
+  const layout = placesOf(scene, area, density);
   const shared = sharedServers(scene);
-  const style = `top:${rem(room.top)};height:${rem(room.height)}`;
+  const style = `top:${rem(area.top)};height:${rem(area.height)}`;
   return [
     scene.alarm === null
       ? null
-      : h('p', { class: room.isBelow ? 'alarm below' : 'alarm', role: 'alert' }, scene.alarm),
+      : h('p', { class: area.isBelow ? 'alarm below' : 'alarm', role: 'alert' }, scene.alarm),
     h(
       'div',
-      { class: `scene ${places.form}`, style },
-      linksView(scene, places, room, acts.link),
+      { class: `scene ${layout.form}`, style },
+      linksView(scene, layout, area, handlers.link),
       ...scene.servers.map((server) =>
-        cardView(scene, server, places, shared.includes(server.uid), acts.server?.(server)),
+        cardView(scene, server, layout, shared.includes(server.uid), handlers.server?.(server)),
       ),
-      places.letter === null ? null : letterView(scene, places.letter, acts),
-      ...places.piles.map((pile) => pileView(scene, pile, places.isBrief, acts)),
-      othersView(places, acts),
+      layout.letter === null ? null : nextMessageView(scene, layout.letter, handlers),
+      ...layout.piles.map((pile) => pileView(scene, pile, layout.isBrief, handlers)),
+      overflowCounterView(layout, handlers),
     ),
-    room.isBelow ? null : legendView(scene, shared, places.marks.length > 0),
+    area.isBelow ? null : legendView(scene, shared, layout.marks.length > 0),
   ];
 }
 
 /** Renders the message that arrives next. */
-function letterView(
+function nextMessageView(
   scene: Scene,
   { message, ...box }: NonNullable<Places['letter']>,
-  acts: Acts,
+  handlers: Acts,
 ): HTMLElement {
   const { type, id, instance, says, from, to } = message;
   return actor(
-    acts.message?.(message),
+    handlers.message?.(message),
     {
       class: `letter ${type}`,
       'data-from': from,
@@ -88,29 +88,29 @@ function pileView(
   scene: Scene,
   { shown, rest, from, to, ...box }: Places['piles'][number],
   isBrief: boolean,
-  acts: Acts,
+  handlers: Acts,
 ): HTMLElement {
-  const where = `from ${from ?? 'a client'} to ${to}`;
+  const route = `from ${from ?? 'a client'} to ${to}`;
   const key = `more ${from ?? ''}${to}`;
-  const more =
+  const counter =
     rest.length === 0
       ? null
-      : actor(acts.more?.(rest, where, key), { class: 'more' }, `+${rest.length}`);
+      : actor(handlers.more?.(rest, route, key), { class: 'more' }, `+${rest.length}`);
   return h(
     'div.pile',
     { style: placed(box) },
     ...shown.map((message, index) => {
-      const chip = chipView(scene, message, isBrief, acts);
-      return index < shown.length - 1 ? chip : h('div.last', chip, more);
+      const chip = chipView(scene, message, isBrief, handlers);
+      return index < shown.length - 1 ? chip : h('div.last', chip, counter);
     }),
   );
 }
 
-function chipView(scene: Scene, message: MessageOnStage, isBrief: boolean, acts: Acts) {
+function chipView(scene: Scene, message: MessageOnStage, isBrief: boolean, handlers: Acts) {
   const { name, type, id, instance, carries, to } = message;
   const isNext = scene.next === name;
   return actor(
-    acts.message?.(message),
+    handlers.message?.(message),
     {
       class: `chip ${type.replaceAll(/[ -]/g, '_')}${isNext ? ' next' : ''}`,
       'data-flight': name,
@@ -126,11 +126,11 @@ function chipView(scene: Scene, message: MessageOnStage, isBrief: boolean, acts:
 }
 
 /** Renders the counter of the messages that do not fit beside their connection. */
-function othersView({ others }: Places, acts: Acts): HTMLElement | null {
+function overflowCounterView({ others }: Places, handlers: Acts): HTMLElement | null {
   if (others === null) return null;
   const { messages, at } = others;
-  const act = acts.more?.(messages, 'on other links', 'more');
-  return actor(act, { class: 'more apart', style: placed(at) }, `+${messages.length} more`);
+  const props = handlers.more?.(messages, 'on other links', 'more');
+  return actor(props, { class: 'more apart', style: placed(at) }, `+${messages.length} more`);
 }
 
 /** Renders the legend: what each group's shape means, and which servers are in both groups. */

@@ -1,22 +1,22 @@
 /// <reference lib="dom" />
 /** Reads and writes `localStorage` and `sessionStorage`. The data never leaves the browser. */
 
-/** Reads the text stored under `name`. Returns '' if there is none. */
-export function kept(name: string, where: 'localStorage' | 'sessionStorage' = 'localStorage') {
+/** Reads the text stored under `key`. Returns '' if there is none. */
+export function kept(key: string, storageArea: 'localStorage' | 'sessionStorage' = 'localStorage') {
   try {
-    return globalThis[where].getItem(name) ?? '';
+    return globalThis[storageArea].getItem(key) ?? '';
   } catch {
     return ''; // the browser denies access to storage
   }
 }
 
 export function keep(
-  name: string,
+  key: string,
   text: string,
-  where: 'localStorage' | 'sessionStorage' = 'localStorage',
+  storageArea: 'localStorage' | 'sessionStorage' = 'localStorage',
 ): void {
   try {
-    globalThis[where].setItem(name, text);
+    globalThis[storageArea].setItem(key, text);
   } catch {
     // Storage is denied or full. The page works without it.
   }

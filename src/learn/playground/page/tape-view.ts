@@ -14,42 +14,42 @@ import { hueOf } from './hues.ts';
 export class TapeView {
   readonly #app: FreePlay;
   readonly #strips = h('div.strips');
-  readonly #handle: HTMLInputElement;
+  readonly #slider: HTMLInputElement;
   readonly #label = h('output');
-  #tape: Tape = { places: [{ item: 0, moment: 0 }], now: 0, strips: [] };
+  #timeline: Tape = { places: [{ item: 0, moment: 0 }], now: 0, strips: [] };
   /** The last step of the cached tape. The tape is rebuilt only when this step changes. */
-  #last: Step | undefined;
+  #lastStep: Step | undefined;
 
-  constructor(app: FreePlay, place: HTMLElement) {
+  constructor(app: FreePlay, container: HTMLElement) {
     this.#app = app;
-    const oninput = () => this.#goTo(Number(this.#handle.value));
+    const oninput = () => this.#goTo(Number(this.#slider.value));
     const props = { type: 'range', min: 0, 'data-key': 'tape', 'aria-label': 'tape', oninput };
-    this.#handle = h('input', props) as HTMLInputElement;
-    place.append(this.#strips, this.#handle, this.#label);
+    this.#slider = h('input', props) as HTMLInputElement;
+    container.append(this.#strips, this.#slider, this.#label);
   }
 
   render(): void {
     const { session, stage } = this.#app;
-    const last = session.known.at(-1);
-    if (last !== this.#last) this.#tape = tapeOf(session);
-    this.#last = last;
-    const { places } = this.#tape;
-    const now = nowIn(places, session.place);
-    const said = `moment ${now + 1} of ${places.length} · ${clockOf(stage?.nowMs ?? 0)}`;
-    this.#handle.max = String(Math.max(1, places.length - 1));
-    this.#handle.value = String(now);
-    this.#handle.setAttribute('aria-valuetext', said);
-    this.#label.textContent = said;
-    replaceIfNew(this.#strips, [places.length, last, stage?.uids.length], () => [this.#draw()]);
+    const lastStep = session.known.at(-1);
+    if (lastStep !== this.#lastStep) this.#timeline = tapeOf(session);
+    this.#lastStep = lastStep;
+    const { places } = this.#timeline;
+    const currentIndex = nowIn(places, session.place);
+    const label = `moment ${currentIndex + 1} of ${places.length} · ${clockOf(stage?.nowMs ?? 0)}`;
+    this.#slider.max = String(Math.max(1, places.length - 1));
+    this.#slider.value = String(currentIndex);
+    this.#slider.setAttribute('aria-valuetext', label);
+    this.#label.textContent = label;
+    replaceIfNew(this.#strips, [places.length, lastStep, stage?.uids.length], () => [this.#draw()]);
   }
 
   #goTo(index: number): void {
-    const place = this.#tape.places[index];
+    const place = this.#timeline.places[index];
     if (place !== undefined) this.#app.goTo(place);
   }
 
   #draw(): SVGElement {
-    const { places, strips } = this.#tape;
+    const { places, strips } = this.#timeline;
     const box = `0 0 ${Math.max(1, places.length - 1)} 100`;
     return s(
       'svg',

@@ -25,7 +25,7 @@ export function paceView(app: FreePlay): Node[] {
   return [
     button('Redo', 'redo', () => app.redo(), { title: 'y' }),
     button('Next timer', 'next-timer', () => app.nextTimer(), { title: 't' }),
-    choose(app, 'speed', 'speed', speeds, `${app.speed}`, (value) => {
+    rerenderingSelect(app, 'speed', 'speed', speeds, `${app.speed}`, (value) => {
       app.speed = Number(value);
     }),
   ];
@@ -45,16 +45,16 @@ export function pageView(app: FreePlay): Node[] {
 }
 
 /** Creates a drop-down list that renders the page again after each change. */
-function choose(
+function rerenderingSelect(
   app: FreePlay,
   key: string,
   label: string,
   options: readonly (readonly [string, string])[],
-  chosen: string,
-  act: (value: string) => void,
+  selected: string,
+  onSelect: (value: string) => void,
 ): HTMLElement {
-  return select({ 'data-key': key, 'aria-label': label }, options, chosen, (value) => {
-    act(value);
+  return select({ 'data-key': key, 'aria-label': label }, options, selected, (value) => {
+    onSelect(value);
     app.changed();
   });
 }
@@ -76,24 +76,29 @@ export function choicesView(app: FreePlay): HTMLElement[] {
     ['store members', 'stores, members change'],
     ['store leases members', 'stores with master, members change'],
   ] as const;
-  const words = ['store', 'leases', 'members'] as const;
-  const layers = words.filter((word) => choice[word]).join(' ');
+  const layerNames = ['store', 'leases', 'members'] as const;
+  const layers = layerNames.filter((name) => choice[name]).join(' ');
   const kind = layers === '' ? 'plain' : layers;
   const rules = [
     ['', 'all rules on'],
     ...ALL_BREAKS.map(({ name }) => [name, `broken: ${name}`] as const),
   ] as const;
   return [
-    choose(app, 'servers', 'how many servers', counts, `${choice.servers}`, (value) =>
+    rerenderingSelect(app, 'servers', 'how many servers', counts, `${choice.servers}`, (value) =>
       app.begin({ ...choice, broken: null, servers: Number(value) }),
     ),
-    choose(app, 'leases', 'with or without a master', kinds, kind, (value) => {
-      const [store, leases, members] = words.map((word) => value.includes(word));
+    rerenderingSelect(app, 'leases', 'with or without a master', kinds, kind, (value) => {
+      const [store, leases, members] = layerNames.map((name) => value.includes(name));
       const layers = { store: store === true, leases: leases === true, members: members === true };
       app.begin({ ...choice, ...layers, broken: null });
     }),
-    choose(app, 'rules', 'which rule is broken', rules, choice.broken?.name ?? '', (value) =>
-      app.begin({ ...choice, broken: breakNamed(value) }),
+    rerenderingSelect(
+      app,
+      'rules',
+      'which rule is broken',
+      rules,
+      choice.broken?.name ?? '',
+      (value) => app.begin({ ...choice, broken: breakNamed(value) }),
     ),
     seedView(app),
   ];
@@ -102,7 +107,7 @@ export function choicesView(app: FreePlay): HTMLElement[] {
 /** Renders the input for the random seed. The same seed gives the same run. */
 function seedView(app: FreePlay): HTMLElement {
   const { choice } = app;
-  const begin = (event: Event) => {
+  const onSeedChange = (event: Event) => {
     const input = event.target as HTMLInputElement;
     const typed = input.value.trim();
     if (/^[0-9]*$/.test(typed)) return app.begin({ ...choice, seed: typed === '' ? null : typed });
@@ -117,11 +122,11 @@ function seedView(app: FreePlay): HTMLElement {
     inputmode: 'numeric',
     maxlength: 9,
     value: choice.seed ?? '',
-    onchange: begin,
+    onchange: onSeedChange,
   });
 }
 
-const STOP_WORDS: Readonly<Record<Stop, string>> = {
+const STOP_LABELS: Readonly<Record<Stop, string>> = {
   chosen: 'a chosen value',
   nack: 'a refusal',
   master: 'a new master',
@@ -130,9 +135,9 @@ const STOP_WORDS: Readonly<Record<Stop, string>> = {
 
 /** Renders the checkboxes for the events at which automatic play pauses. */
 export function stopsView(app: FreePlay): Node[] {
-  const box = (stop: Stop) =>
-    checkbox(`stop ${stop}`, STOP_WORDS[stop], app.stops.has(stop), () => {
+  const stopCheckbox = (stop: Stop) =>
+    checkbox(`stop ${stop}`, STOP_LABELS[stop], app.stops.has(stop), () => {
       if (!app.stops.delete(stop)) app.stops.add(stop);
     });
-  return [h('span', 'stop at'), ...STOPS.map(box)];
+  return [h('span', 'stop at'), ...STOPS.map(stopCheckbox)];
 }

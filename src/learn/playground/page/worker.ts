@@ -8,7 +8,7 @@
 export function startWorker(
   task: unknown,
   onMessage: (data: unknown) => void,
-  onError: (why: string) => void = () => {},
+  onError: (reason: string) => void = () => {},
 ): () => void {
   const program = document.getElementById('unpacked')?.textContent ?? '';
   const url = URL.createObjectURL(new Blob([program], { type: 'text/javascript' }));
