@@ -24,13 +24,13 @@ const MAX_CHARACTERS = 400_000;
 /** Ten times the startup time on a laptop, since other tests run in parallel. */
 const MAX_START_MS = 5_000;
 /** The text fields, in which letters are typed instead of acting as shortcuts. */
-const TEXTS = ['seed', 'value'];
+const TEXT_FIELDS = ['seed', 'value'];
 const PHONE = { width: 390, height: 844 };
 
 /** Delivers as many messages of this type as are in flight now, using the keyboard. */
 async function deliverWave(page: Page, type: string): Promise<void> {
   const chips = page.locator(`.chip.${type}`);
-  for (let left = await chips.count(); left > 0; left -= 1) {
+  for (let remaining = await chips.count(); remaining > 0; remaining -= 1) {
     await chips.first().focus();
     await page.keyboard.press('d');
   }
@@ -60,7 +60,7 @@ suite('The playground in a browser', { skip }, () => {
   test('is small, starts quickly, and makes no network requests', async (t) => {
     const requests: string[] = [];
     const { page, text } = await openPlayground(t, {
-      prepare: (fresh) => fresh.on('request', (request) => requests.push(request.url())),
+      prepare: (newPage) => newPage.on('request', (request) => requests.push(request.url())),
     });
     assert.ok(text.length < MAX_CHARACTERS, `${text.length} characters`);
     const startMs = Number(await page.evaluate('performance.now()'));
@@ -104,21 +104,21 @@ suite('The playground in a browser', { skip }, () => {
 
   test('has keyboard shortcuts that do the same as its buttons', async (t) => {
     const { page } = await openPlayground(t);
-    const events = () => page.locator('#log .line').count();
-    const before = await events();
+    const lineCount = () => page.locator('#log .line').count();
+    const before = await lineCount();
     await page.click(key('ask A'));
     await page.keyboard.press('ArrowRight');
-    assert.ok((await events()) > before);
+    assert.ok((await lineCount()) > before);
     await page.keyboard.press('a');
     assert.equal(await count(page, '.chip'), 0);
-    const place = await page.innerText('output');
+    const position = await page.innerText('output');
     await page.keyboard.press('ArrowLeft');
-    assert.notEqual(await page.innerText('output'), place);
+    assert.notEqual(await page.innerText('output'), position);
     await page.keyboard.press('ArrowRight');
-    assert.equal(await page.innerText('output'), place);
+    assert.equal(await page.innerText('output'), position);
     await page.keyboard.press('u');
     await page.keyboard.press('y');
-    assert.equal(await page.innerText('output'), place);
+    assert.equal(await page.innerText('output'), position);
     await page.keyboard.press('c');
     assert.match(await page.innerText('.line.now >> nth=-1'), /CHOSEN/);
     await page.keyboard.press('?');
@@ -167,16 +167,16 @@ suite('The playground in a browser', { skip }, () => {
   test('delivers a message that is dragged to its server, and only there', async (t) => {
     const { page } = await openPlayground(t);
     await page.click(key('ask A'));
-    const middleOf = async (name: string) => {
+    const centreOf = async (name: string) => {
       const box = await page.locator(key(name)).boundingBox();
       assert.ok(box);
       return { x: box.x + box.width / 2, y: box.y + box.height / 2 };
     };
     const drag = async (to: string) => {
-      const [from, there] = [await middleOf('flight A->B prepare 1st'), await middleOf(to)];
+      const [from, target] = [await centreOf('flight A->B prepare 1st'), await centreOf(to)];
       await page.mouse.move(from.x, from.y);
       await page.mouse.down();
-      await page.mouse.move(there.x, there.y, { steps: 5 });
+      await page.mouse.move(target.x, target.y, { steps: 5 });
       await page.mouse.up();
     };
     await drag('server C');
@@ -205,16 +205,16 @@ suite('The playground in a browser', { skip }, () => {
     await page.hover('.chip >> nth=0');
     assert.ok((await count(page, '.line.lit')) > 0);
     await page.focus('#log');
-    const place = await page.innerText('output');
+    const position = await page.innerText('output');
     for (let step = 0; step < 5; step += 1) await page.keyboard.press('ArrowUp');
     await page.keyboard.press('Enter');
-    assert.notEqual(await page.innerText('output'), place);
+    assert.notEqual(await page.innerText('output'), position);
   });
 
   test('highlights a turn selected with the keyboard, and jumps to it on Enter', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
     await page.focus(key('rows'));
-    const place = await page.innerText('output');
+    const position = await page.innerText('output');
     for (let step = 0; step < 4; step += 1) await page.keyboard.press('ArrowUp');
     assert.equal(await count(page, '.row.lit'), 1);
     assert.equal(await count(page, '.server.lit'), 1);
@@ -223,7 +223,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(await page.locator('.row.lit').getAttribute('id'), id);
     const turn = await page.locator('.row.lit').getAttribute('data-turn');
     await page.keyboard.press('Enter');
-    assert.notEqual(await page.innerText('output'), place);
+    assert.notEqual(await page.innerText('output'), position);
     assert.equal(await page.locator('.row.now').getAttribute('data-turn'), turn);
     await page.keyboard.press('ArrowUp'); // the diagram still has the focus
     await page.keyboard.press('ArrowUp');
@@ -236,23 +236,23 @@ suite('The playground in a browser', { skip }, () => {
       (await page.evaluate(`[...document.querySelectorAll('input, select, .line, button')]
       .filter((it) => it.dataset.key !== undefined && !it.matches(':disabled, .server, .chip'))
       .map((it) => it.dataset.key)`)) as string[];
-    const [texts, others] = [names.filter((name) => TEXTS.includes(name)), names.slice()];
-    assert.ok(others.length > 30 && texts.length === TEXTS.length);
+    const [texts, others] = [names.filter((name) => TEXT_FIELDS.includes(name)), names.slice()];
+    assert.ok(others.length > 30 && texts.length === TEXT_FIELDS.length);
     for (const name of others) {
       await page.click(key('copy'));
       const before = await page.inputValue('dialog textarea');
       await page.click(key('close'));
       await page.focus(key(name));
-      const events = await page.innerText('output');
+      const position = await page.innerText('output');
       await page.keyboard.press('t');
-      const isDone = (await page.innerText('output')) !== events;
-      assert.equal(isDone, !TEXTS.includes(name), `t on ${name}`);
+      const hasActed = (await page.innerText('output')) !== position;
+      assert.equal(hasActed, !TEXT_FIELDS.includes(name), `t on ${name}`);
       assert.equal(
         await page.evaluate('document.activeElement?.dataset?.key'),
         name,
         'the focus stays',
       );
-      if (isDone) await page.keyboard.press('u');
+      if (hasActed) await page.keyboard.press('u');
       else await page.keyboard.press('Backspace');
       assert.equal(await storyIn(page), before, `u on ${name}`);
     }
@@ -261,10 +261,10 @@ suite('The playground in a browser', { skip }, () => {
   test('leaves the arrow keys to a focused timeline slider or drop-down list', async (t) => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
     await page.focus(key('tape'));
-    const place = await page.innerText('output');
+    const position = await page.innerText('output');
     await page.keyboard.press('ArrowLeft');
     await page.keyboard.press('ArrowRight');
-    assert.equal(await page.innerText('output'), place);
+    assert.equal(await page.innerText('output'), position);
     const story = await storyIn(page);
     await page.focus(key('speed'));
     await page.keyboard.press('ArrowRight');
@@ -289,8 +289,8 @@ suite('The playground in a browser', { skip }, () => {
           assert.deepEqual(await findOverlaps(page), [], where);
         }
       }
-      const across = Number(await page.evaluate('document.documentElement.scrollWidth'));
-      assert.ok(across <= width, `${across} of ${width}`);
+      const pageWidth = Number(await page.evaluate('document.documentElement.scrollWidth'));
+      assert.ok(pageWidth <= width, `${pageWidth} of ${width}`);
     }
   });
 
@@ -380,8 +380,8 @@ suite('The playground in a browser', { skip }, () => {
     await page.click(key('deliver-all'));
     const story = await storyIn(page);
     await page.click(key('share'));
-    const address = await page.inputValue('dialog textarea');
-    const { page: other } = await openPlayground(t, { hash: address.slice(address.indexOf('#')) });
+    const url = await page.inputValue('dialog textarea');
+    const { page: other } = await openPlayground(t, { hash: url.slice(url.indexOf('#')) });
     await other.waitForSelector('#log .line >> nth=10');
     assert.equal(await storyIn(other), story);
     await tell(other, '# Two.\n\ncluster A B\n\nstart A B\n');
@@ -395,8 +395,8 @@ suite('The playground in a browser', { skip }, () => {
     await page.waitForSelector('#notice >> text=/99-nothing/');
     await page.click(key('ask A'));
     const story = await storyIn(page);
-    const bad = ['', 'no story', 'cluster A B C\n\ndance', 'wait 1\n\n'.repeat(10_001)];
-    for (const text of bad) {
+    const invalidStories = ['', 'no story', 'cluster A B C\n\ndance', 'wait 1\n\n'.repeat(10_001)];
+    for (const text of invalidStories) {
       await page.click(key('paste'));
       await fill(page, text);
       await page.click(key('play-it'));
@@ -410,10 +410,10 @@ suite('The playground in a browser', { skip }, () => {
     const { page } = await openPlayground(t);
     // Record the progress messages, which may disappear before the test can read them.
     await page.evaluate(() => {
-      const said: string[] = [];
-      Reflect.set(globalThis, 'said', said);
+      const notices: string[] = [];
+      Reflect.set(globalThis, 'said', notices);
       new MutationObserver(() => {
-        said.push(document.querySelector('dialog .notice')?.textContent ?? '');
+        notices.push(document.querySelector('dialog .notice')?.textContent ?? '');
       }).observe(document.body, { subtree: true, childList: true, characterData: true });
     });
     await tell(
@@ -421,8 +421,8 @@ suite('The playground in a browser', { skip }, () => {
       `cluster A B C\n\nstart A B C\n\n${'submit A v\n\ndrop all\n\n'.repeat(1_500)}`,
     );
     await page.waitForSelector('dialog', { state: 'detached' });
-    const said = await page.evaluate(() => Reflect.get(globalThis, 'said') as string[]);
-    assert.ok(said.some((words) => words.startsWith('playing: ')));
+    const notices = await page.evaluate(() => Reflect.get(globalThis, 'said') as string[]);
+    assert.ok(notices.some((notice) => notice.startsWith('playing: ')));
     assert.ok((await count(page, '#log .line')) <= 300);
     assert.ok((await count(page, '#rows .row')) <= 300);
   });
@@ -535,8 +535,8 @@ suite('The playground in a browser', { skip }, () => {
 
   test('refuses to copy a story in the middle of a command, and says why', async (t) => {
     const { page } = await openPlayground(t);
-    const begin = 'cluster A B C\n\nstart A B C\n\npause A\n\nsubmit B v\n\nsubmit C w\n\n';
-    await tell(page, `${begin}deliver all\n\nwait 3000\n\nresume A\n`);
+    const setup = 'cluster A B C\n\nstart A B C\n\npause A\n\nsubmit B v\n\nsubmit C w\n\n';
+    await tell(page, `${setup}deliver all\n\nwait 3000\n\nresume A\n`);
     await page.waitForSelector('dialog', { state: 'detached' });
     await page.keyboard.press('ArrowLeft');
     await page.click(key('copy'));

@@ -11,8 +11,8 @@ import { checkLesson, Lesson } from '../../src/learn/playground/lesson.ts';
 import { readScript } from '../../src/learn/playground/script.ts';
 import { taleOf } from '../../src/learn/playground/tale.ts';
 
-function exerciseOf(name: string): Exercise {
-  const goal = GOALS.find((known) => known.name === name);
+function startExercise(name: string): Exercise {
+  const goal = GOALS.find((candidate) => candidate.name === name);
   assert.ok(goal !== undefined, name);
   return Exercise.of(goal);
 }
@@ -23,19 +23,19 @@ function exerciseOf(name: string): Exercise {
  * accept` drops it.
  */
 function play(exercise: Exercise, moves: string): void {
-  for (const move of moves.split(',').map((it) => it.trim())) {
-    const [, lose, way = '', type = ''] = /^(lose )?(\w+->\w+) (\w+)$/.exec(move) ?? [];
-    const [verb, what = ''] = move.split(' ');
-    if (way !== '') {
+  for (const move of moves.split(',').map((text) => text.trim())) {
+    const [, lose, route = '', type = ''] = /^(lose )?(\w+->\w+) (\w+)$/.exec(move) ?? [];
+    const [verb, argument = ''] = move.split(' ');
+    if (route !== '') {
       const { flights = [] } = exercise.session.stage ?? {};
-      const flight = flights.find(({ name }) => name.startsWith(`${way} ${type} `));
+      const flight = flights.find(({ name }) => name.startsWith(`${route} ${type} `));
       assert.ok(flight !== undefined, `${move}: ${flights.map(({ name }) => name).join(', ')}`);
       exercise.choose(flight.name);
       if (lose === undefined) exercise.press();
       else exercise.lose();
-    } else if (verb === 'ask') exercise.ask(what);
-    else if (verb === 'crash' || verb === 'start') exercise.toggleServer(what);
-    else if (verb === 'cut') exercise.toggleLink(what.charAt(0), what.charAt(1));
+    } else if (verb === 'ask') exercise.ask(argument);
+    else if (verb === 'crash' || verb === 'start') exercise.toggleServer(argument);
+    else if (verb === 'cut') exercise.toggleLink(argument.charAt(0), argument.charAt(1));
     else if (verb === 'wait') exercise.wait();
     else exercise.press();
     assert.doesNotMatch(exercise.said, /^(?:cannot|there is no)/, move);
@@ -63,7 +63,7 @@ const SOLUTIONS: Readonly<Record<string, string>> = {
 suite('An exercise', () => {
   for (const [name, moves] of Object.entries(SOLUTIONS)) {
     test(`${name} can be solved with the available buttons`, () => {
-      const exercise = exerciseOf(name);
+      const exercise = startExercise(name);
       assert.equal(exercise.progress, 'open');
       play(exercise, moves);
       assert.equal(exercise.progress, 'reached', exercise.session.story());
@@ -71,15 +71,15 @@ suite('An exercise', () => {
   }
 
   test('exists for each goal that a lesson or a broken rule names', () => {
-    const named = [
+    const goalNames = [
       ...Object.values(AFTERWARDS).map(({ goal }) => goal),
       ...Object.values(NEXT_RULES),
     ];
-    for (const name of named) exerciseOf(name);
+    for (const name of goalNames) startExercise(name);
   });
 
   test('says what has just happened', () => {
-    const exercise = exerciseOf('refused');
+    const exercise = startExercise('refused');
     play(exercise, 'ask A, ask B');
     assert.equal(exercise.said, 'B promises itself 2.B, and asks the others.');
     play(exercise, 'B->C prepare, A->C prepare');
@@ -87,7 +87,7 @@ suite('An exercise', () => {
   });
 
   test('reports when its goal has become unreachable, and recovers after an undo', () => {
-    const exercise = exerciseOf('without-one');
+    const exercise = startExercise('without-one');
     play(exercise, 'ask A, A->D prepare');
     assert.deepEqual(
       [exercise.progress, exercise.whyLost],
@@ -108,17 +108,17 @@ suite('An exercise', () => {
   test('gives each client a different value', () => {
     const exercise = new Exercise(null, readScript(THREE_SERVERS));
     play(exercise, 'ask A, ask B');
-    const wanted = exercise.session.script.slice(-2).map(({ text }) => text);
-    assert.deepEqual(wanted, ['submit A apple', 'submit B pear']);
+    const commands = exercise.session.script.slice(-2).map(({ text }) => text);
+    assert.deepEqual(commands, ['submit A apple', 'submit B pear']);
   });
 });
 
 test('that ends in a violation can be replayed as a lesson, one move per press', () => {
-  const exercise = exerciseOf('broken-word');
+  const exercise = startExercise('broken-word');
   play(exercise, SOLUTIONS['broken-word'] ?? '');
-  const tale = taleOf(exercise.session, exercise.given);
-  checkLesson(tale);
-  const lesson = new Lesson(tale);
+  const story = taleOf(exercise.session, exercise.given);
+  checkLesson(story);
+  const lesson = new Lesson(story);
   assert.equal(lesson.page.heading, `I made Paxos lie in ${exercise.moves} moves`);
   assert.equal(lesson.presses, exercise.moves);
   assert.equal(lesson.session.violations.length, 0);

@@ -9,39 +9,41 @@ import { count, key, openPlayground, storyIn, tell } from '../support/playground
 
 const CLICKS = 150;
 /** Controls that are not clicked, because they restart the run, cover the page or autoplay. */
-const LEFT_ALONE =
+const EXCLUDED_CONTROLS =
   /^(?:copy|paste|share|keys|play|speed|servers|leases|rules|stories|goals|text|lessons)$/;
 
-async function clickAnything(page: Page, random: Random): Promise<void> {
+async function clickRandomControl(page: Page, random: Random): Promise<void> {
   const script = `[...document.querySelectorAll('[data-key]')]
     .filter((it) => it.matches('button:not(:disabled), .link')).map((it) => it.dataset.key)`;
-  const names = ((await page.evaluate(script)) as string[]).filter((it) => !LEFT_ALONE.test(it));
+  const names = ((await page.evaluate(script)) as string[]).filter(
+    (control) => !EXCLUDED_CONTROLS.test(control),
+  );
   const name = random.pick(names);
   await page.locator(key(name)).first().dispatchEvent('click');
   assert.equal(await count(page, 'dialog'), 0);
 }
 
-function lineTextsOf(page: Page): Promise<string[]> {
+function readLogLines(page: Page): Promise<string[]> {
   return page.locator('#log .line').allInnerTexts();
 }
 
-async function playAround(t: TestContext, servers: string, kind: string, seed: number) {
+async function fuzzAndReplay(t: TestContext, servers: string, kind: string, seed: number) {
   const random = new Random(seed, 'clicks');
   const { page } = await openPlayground(t);
   await page.selectOption(key('servers'), servers);
   await page.selectOption(key('leases'), kind);
-  for (let click = 0; click < CLICKS; click += 1) await clickAnything(page, random);
+  for (let click = 0; click < CLICKS; click += 1) await clickRandomControl(page, random);
   assert.equal(await count(page, '.violation'), 0);
 
   const story = await storyIn(page);
-  const told = tellStory(story);
-  assert.equal(told.text, story);
-  assert.deepEqual(told.violations, []);
+  const replay = tellStory(story);
+  assert.equal(replay.text, story);
+  assert.deepEqual(replay.violations, []);
   await page.click(key('lines all servers'));
-  const lines = await lineTextsOf(page);
+  const lines = await readLogLines(page);
   await tell(page, story);
   await page.waitForSelector('dialog', { state: 'detached' });
-  assert.deepEqual(await lineTextsOf(page), lines);
+  assert.deepEqual(await readLogLines(page), lines);
 }
 
 suite('Random clicks in the playground cause no error, and can be replayed', { skip }, () => {
@@ -55,7 +57,8 @@ suite('Random clicks in the playground cause no error, and can be replayed', { s
     ['9', 'plain'],
   ] as const) {
     for (let seed = 1; seed <= 2; seed += 1) {
-      test(`${servers} servers, ${kind}, seed ${seed}`, (t) => playAround(t, servers, kind, seed));
+      test(`${servers} servers, ${kind}, seed ${seed}`, (t) =>
+        fuzzAndReplay(t, servers, kind, seed));
     }
   }
 });

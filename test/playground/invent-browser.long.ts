@@ -9,9 +9,9 @@ import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
 import { count, key, openPlayground, violationsOfAxe } from '../support/playground-page.ts';
 
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
-const CALM = { reducedMotion: 'reduce' } as const;
+const REDUCED_MOTION = { reducedMotion: 'reduce' } as const;
 
-const verdict = (page: Page) => page.innerText('#invent-verdict h3');
+const readVerdict = (page: Page) => page.innerText('#invent-verdict h3');
 
 /** Presses the main button until the schedule ends, and returns the number of presses. */
 async function playToEnd(page: Page): Promise<number> {
@@ -27,8 +27,8 @@ suite('Invent it in a browser', { skip }, () => {
   after(closeBrowser);
 
   test('opens for a new reader, and hints lead to Paxos and to the lessons', async (t) => {
-    const { page } = await openPlayground(t, { ...CALM, hash: '' });
-    assert.equal(await verdict(page), '✗ “plum” is chosen, and then “pear”');
+    const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash: '' });
+    assert.equal(await readVerdict(page), '✗ “plum” is chosen, and then “pear”');
     assert.equal(await playToEnd(page), 4);
     assert.equal(await count(page, '.ask.blamed'), 1);
 
@@ -38,9 +38,9 @@ suite('Invent it in a browser', { skip }, () => {
       await page.waitForSelector('#invent-verdict .bad, .paxos');
       if ((await count(page, '.paxos')) > 0) break;
       while ((await count(page, key('hint'))) > 0) await page.click(key('hint'));
-      const why = await page.innerText('#invent-verdict .why');
-      const [, better = ''] = /Try “(.*)”\.$/.exec(why) ?? [];
-      await page.click(`.ask.blamed >> nth=0 >> button:text-is("${better}")`);
+      const explanation = await page.innerText('#invent-verdict .why');
+      const [, suggestedAnswer = ''] = /Try “(.*)”\.$/.exec(explanation) ?? [];
+      await page.click(`.ask.blamed >> nth=0 >> button:text-is("${suggestedAnswer}")`);
       changes += 1;
     }
     assert.equal(await page.evaluate('location.hash'), '#invent=promise,promise,majority,highest');
@@ -56,16 +56,17 @@ suite('Invent it in a browser', { skip }, () => {
   });
 
   test('is skipped for a reader who did lessons in an earlier release', async (t) => {
-    const done = "localStorage.setItem('paxos-lessons-done', 'first-round a-quorum-is-enough')";
-    const prepare = (page: Page) => void page.addInitScript(done);
-    const { page } = await openPlayground(t, { ...CALM, hash: '', prepare });
+    const initScript =
+      "localStorage.setItem('paxos-lessons-done', 'first-round a-quorum-is-enough')";
+    const prepare = (page: Page) => void page.addInitScript(initScript);
+    const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash: '', prepare });
     await page.waitForSelector('#lesson-text h2');
     assert.match((await page.evaluate('location.hash')) as string, /^#lesson=two-at-once/);
   });
 
   test('highlights the faulty answer at the step where it causes the failure', async (t) => {
     const hash = '#invent=promise,unless,majority,highest';
-    const { page } = await openPlayground(t, { ...CALM, hash });
+    const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash });
     await page.waitForSelector('#invent-verdict .bad');
     for (let press = 1; press <= 4; press += 1) await page.keyboard.press('ArrowRight');
     assert.equal(await page.innerText(key('invent-press')), 'Deliver the old “plum” to C ▶');
@@ -80,7 +81,7 @@ suite('Invent it in a browser', { skip }, () => {
   });
 
   test('fits on a phone, and can be used with a finger', async (t) => {
-    const { page } = await openPlayground(t, { ...PHONE, ...CALM, hash: '#invent' });
+    const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, hash: '#invent' });
     assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
     await page.tap(key('invent-press'));
     await page.tap(key('quorum majority'));
@@ -96,9 +97,9 @@ suite('Invent it in a browser', { skip }, () => {
   ] as const) {
     test(`shows whole cards and the message on ${width}×${height} pixels`, async (t) => {
       const [viewport, hash] = [{ width, height }, '#invent=yes,always,majority,accepted'];
-      const { page } = await openPlayground(t, { ...PHONE, ...CALM, viewport, hash });
+      const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, viewport, hash });
       await page.waitForSelector('#invent-stage .letter');
-      const cut = () =>
+      const findClippedElements = () =>
         page.evaluate(`[...document.querySelectorAll(
         '#invent-stage :is(.server, .server .headline b, .server .instance > span, .letter)',
       )].filter((element) => {
@@ -108,31 +109,31 @@ suite('Invent it in a browser', { skip }, () => {
           element.scrollHeight > element.clientHeight + 1;
         return isCut || top < stage.top || bottom > stage.bottom;
       }).map((element) => element.textContent)`);
-      assert.deepEqual(await cut(), []);
+      assert.deepEqual(await findClippedElements(), []);
       assert.equal(await count(page, '#invent-stage .server'), 3);
       // The text is longest at the end, which leaves the least space for the stage.
       await playToEnd(page);
       while ((await count(page, key('hint'))) > 0) await page.click(key('hint'));
-      assert.deepEqual(await cut(), []);
+      assert.deepEqual(await findClippedElements(), []);
     });
   }
 
   test('explains an invalid URL fragment, and falls back to the plain vote', async (t) => {
-    const { page } = await openPlayground(t, { ...CALM, hash: '#invent=yes,<b>' });
+    const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash: '#invent=yes,<b>' });
     assert.match(await page.innerText('#invent-verdict .said'), /^This address names no protocol/);
     assert.equal(await page.evaluate('location.hash'), '#invent=yes,always,one,own');
   });
 
   test('is accessible: at the beginning, with an answer marked, and at the end', async (t) => {
     for (const colorScheme of ['light', 'dark'] as const) {
-      for (const [hash, sight] of [
+      for (const [hash, readySelector] of [
         ['#invent', '#invent-verdict .bad'],
         ['#invent=yes,first,majority,own', '#invent-verdict .bad'],
         ['#invent=promise,promise,majority,highest', '.paxos'],
       ] as const) {
-        const { page } = await openPlayground(t, { ...CALM, hash, colorScheme });
-        await page.waitForSelector(sight);
-        if (sight !== '.paxos' && hash !== '#invent') await playToEnd(page);
+        const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash, colorScheme });
+        await page.waitForSelector(readySelector);
+        if (readySelector !== '.paxos' && hash !== '#invent') await playToEnd(page);
         assert.deepEqual(await violationsOfAxe(page), [], `${hash} ${colorScheme}`);
       }
     }

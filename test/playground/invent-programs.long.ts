@@ -12,20 +12,20 @@ const INVENT = 'src/programs/invent/invent.ts';
 test('npm run invent creates its file once, and checks it on every save', async (t) => {
   const file = join(temporaryDirectory(t), 'my-paxos.ts');
   const program = new Program(INVENT, [file]);
-  const saying = (words: string) =>
+  const waitForOutput = (text: string) =>
     new Promise<void>((resolve) => {
-      const look = () => program.stdout.includes(words) && resolve();
-      program.onText(look);
-      look();
+      const check = () => program.stdout.includes(text) && resolve();
+      program.onText(check);
+      check();
     });
-  await saying('★ "pear" is CHOSEN: A accepted it');
+  await waitForOutput('★ "pear" is CHOSEN: A accepted it');
   assert.equal(readFileSync(file, 'utf8'), TEMPLATE);
   writeFileSync(file, changed({ 'return own;': 'for (;;);' }));
-  await saying('propose does not terminate');
+  await waitForOutput('propose does not terminate');
   rmSync(file);
-  await saying('\nmy-paxos.ts is gone: I wait until it is back\n');
+  await waitForOutput('\nmy-paxos.ts is gone: I wait until it is back\n');
   writeFileSync(file, PAXOS);
-  await saying('This is Paxos');
+  await waitForOutput('This is Paxos');
   program.signal('SIGINT');
   const { code, stdout, stderr } = await program.end();
   assert.deepEqual([code, stderr], [0, '']);
@@ -33,8 +33,8 @@ test('npm run invent creates its file once, and checks it on every save', async 
   assert.match(stdout, /✓ four rounds: 31,400 states, and nothing goes wrong/);
   assert.match(stdout, /✓ two rounds with every message, loss and crash: 59,572 states/);
 
-  const again = await run(INVENT, '--once', file);
-  assert.match(again.stdout, /my-paxos\.ts is there already/);
-  assert.equal(again.code, 0);
+  const secondRun = await run(INVENT, '--once', file);
+  assert.match(secondRun.stdout, /my-paxos\.ts is there already/);
+  assert.equal(secondRun.code, 0);
   assert.equal(readFileSync(file, 'utf8'), PAXOS);
 });

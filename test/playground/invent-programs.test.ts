@@ -15,7 +15,7 @@ const INVENT = 'src/programs/invent/invent.ts';
 /** The timeout for detecting an endless loop. A normal call takes about a thousandth of this. */
 const CALL_TIMEOUT_MS = 1_500;
 
-function fileWith(t: TestContext, text: string, name = 'mine.ts'): string {
+function writeTempFile(t: TestContext, text: string, name = 'mine.ts'): string {
   const path = join(temporaryDirectory(t), name);
   writeFileSync(path, text);
   return path;
@@ -26,18 +26,23 @@ const NEEDS_THREAD = /for|exit|\.\./;
 
 /** Checks a file with this text in a worker thread, and returns the reports. */
 async function checkInWorker(t: TestContext, text: string): Promise<News[]> {
-  const path = fileWith(t, text);
-  const all: News[] = [];
-  await judge(path, (news) => all.push(news), new AbortController().signal, CALL_TIMEOUT_MS);
-  return all;
+  const path = writeTempFile(t, text);
+  const reports: News[] = [];
+  await judge(
+    path,
+    (report) => reports.push(report),
+    new AbortController().signal,
+    CALL_TIMEOUT_MS,
+  );
+  return reports;
 }
 
 /** Like `checkInWorker`, but in the current thread. */
-async function checked(t: TestContext, text: string): Promise<News[]> {
-  const all: News[] = [];
-  const path = fileWith(t, text, 'mine.mts');
-  await checkFile(path, new Int32Array(PROGRESS.length), (news) => all.push(news));
-  return all;
+async function checkInThread(t: TestContext, text: string): Promise<News[]> {
+  const reports: News[] = [];
+  const path = writeTempFile(t, text, 'mine.mts');
+  await checkFile(path, new Int32Array(PROGRESS.length), (report) => reports.push(report));
+  return reports;
 }
 
 /** Mistakes as [original code, replacement, expected line number, expected message]. */
@@ -55,32 +60,35 @@ const MISTAKES: readonly (readonly [string, string, number | null, RegExp])[] = 
 ];
 
 suite('npm run invent reports the mistake in', () => {
-  for (const [before, after, line, why] of MISTAKES) {
-    test(after, async (t: TestContext) => {
-      const text = changed({ [before]: after });
-      const [news, ...others] = await (NEEDS_THREAD.test(after) ? checkInWorker : checked)(t, text);
-      assert.ok(news?.kind === 'error' && others.length === 0);
-      assert.equal(news.line, line);
-      assert.match(news.why, why);
+  for (const [original, replacement, line, expectedMessage] of MISTAKES) {
+    test(replacement, async (t: TestContext) => {
+      const text = changed({ [original]: replacement });
+      const [report, ...others] = await (NEEDS_THREAD.test(replacement)
+        ? checkInWorker
+        : checkInThread)(t, text);
+      assert.ok(report?.kind === 'error' && others.length === 0);
+      assert.equal(report.line, line);
+      assert.match(report.why, expectedMessage);
     });
   }
 });
 
 test('an endless loop in a file that has been removed is reported without a line', async (t) => {
-  const removed = "process.getBuiltinModule('fs').rmSync(new URL(import.meta.url)); for (;;);";
-  const [news] = await checkInWorker(t, changed({ 'return own;': removed }));
+  const selfDeletingLoop =
+    "process.getBuiltinModule('fs').rmSync(new URL(import.meta.url)); for (;;);";
+  const [report] = await checkInWorker(t, changed({ 'return own;': selfDeletingLoop }));
   const why = 'propose does not terminate';
-  assert.deepEqual(news, { kind: 'error', line: null, why });
+  assert.deepEqual(report, { kind: 'error', line: null, why });
 });
 
 test('a timer in the checked file does not keep the check from finishing', async (t) => {
-  const news = await checkInWorker(t, `${TEMPLATE}setInterval(() => {}, 1_000);\n`);
-  assert.equal(news.length, 1);
+  const reports = await checkInWorker(t, `${TEMPLATE}setInterval(() => {}, 1_000);\n`);
+  assert.equal(reports.length, 1);
 });
 
 test('npm run invent reports an unwritable path, and rejects an unknown flag', async (t) => {
-  const nowhere = join(temporaryDirectory(t), 'none', 'my-paxos.ts');
-  const failed = await run(INVENT, nowhere);
+  const unwritablePath = join(temporaryDirectory(t), 'none', 'my-paxos.ts');
+  const failed = await run(INVENT, unwritablePath);
   assert.equal(failed.code, 1);
   assert.match(failed.stderr, /^error: .* cannot be written: no such file or directory .*\n$/);
   assert.equal((await run(INVENT, '--twice')).code, 2);

@@ -45,17 +45,17 @@ const FAULTS = OUTCOMES.flatMap(({ choice, outcome: { fault } }) =>
 
 test('of the 108 protocols, only Paxos passes all trials', () => {
   assert.equal(new Set(ALL_CHOICES.map(formatChoice)).size, 108);
-  const holding = OUTCOMES.filter(({ outcome }) => outcome.fault === null);
+  const passing = OUTCOMES.filter(({ outcome }) => outcome.fault === null);
   assert.deepEqual(
-    holding.map(({ choice }) => choice),
+    passing.map(({ choice }) => choice),
     [PAXOS],
   );
-  assert.equal(holding[0]?.outcome.trial.name, 'four rounds');
+  assert.equal(passing[0]?.outcome.trial.name, 'four rounds');
 });
 
 function faultOf(choice: Choice): Fault | null {
-  const address = formatChoice(choice);
-  const found = OUTCOMES.find((one) => formatChoice(one.choice) === address);
+  const protocolName = formatChoice(choice);
+  const found = OUTCOMES.find((entry) => formatChoice(entry.choice) === protocolName);
   assert.ok(found !== undefined);
   return found.outcome.fault;
 }
@@ -73,15 +73,15 @@ const FAILURE_COUNTS = {
 };
 
 test('the other 107 protocols fail within eight steps', () => {
-  const falls: Record<string, number> = {};
+  const failureCounts: Record<string, number> = {};
   for (const { outcome } of OUTCOMES) {
     if (outcome.fault === null) continue;
     const { schedule, down } = outcome.fault;
     const kind = down === null ? 'two values' : 'stuck';
-    const fall = `${outcome.trial.name}, ${schedule.length} steps, ${kind}`;
-    falls[fall] = (falls[fall] ?? 0) + 1;
+    const failure = `${outcome.trial.name}, ${schedule.length} steps, ${kind}`;
+    failureCounts[failure] = (failureCounts[failure] ?? 0) + 1;
   }
-  assert.deepEqual(falls, FAILURE_COUNTS);
+  assert.deepEqual(failureCounts, FAILURE_COUNTS);
 });
 
 /**
@@ -98,7 +98,7 @@ const PATH_TO_PAXOS: readonly (readonly [string, number])[] = [
 ];
 
 test('a custom protocol may mutate the memory object that it is given', () => {
-  const changing = ownProtocol({
+  const mutatingProtocol = ownProtocol({
     prepare(memory: { promised: number }, id: number) {
       if (id < memory.promised) return null;
       memory.promised = id;
@@ -115,7 +115,7 @@ test('a custom protocol may mutate the memory object that it is given', () => {
       accepted.sort((a, b) => a.id - b.id).pop()?.value ?? own,
   });
   for (const trial of TRIALS.slice(0, -1)) {
-    assert.deepEqual(attempt(changing, trial), attempt(protocolOf(PAXOS), trial));
+    assert.deepEqual(attempt(mutatingProtocol, trial), attempt(protocolOf(PAXOS), trial));
   }
 });
 
@@ -125,29 +125,29 @@ test('an id that belongs to no proposal is shown as a plain number', () => {
   };
   const outcome = [...attemptAll({ ...protocolOf(PLAIN_VOTE), accept })].at(-1);
   assert.ok(outcome?.fault);
-  const words = linesOf(outcome.fault).flatMap((lines) => lines.map((line) => line.words));
-  assert.ok(words.includes('yes: I have accepted "plum" under 0'));
+  const texts = linesOf(outcome.fault).flatMap((lines) => lines.map((line) => line.words));
+  assert.ok(texts.includes('yes: I have accepted "plum" under 0'));
 });
 
 test('the counterexamples for the protocols in the chapter have the expected lengths', () => {
-  for (const [address, steps] of PATH_TO_PAXOS) {
-    const choice = parseChoice(address);
+  for (const [protocolName, steps] of PATH_TO_PAXOS) {
+    const choice = parseChoice(protocolName);
     assert.ok(choice !== null);
-    assert.equal(faultOf(choice)?.schedule.length, steps, address);
+    assert.equal(faultOf(choice)?.schedule.length, steps, protocolName);
   }
   assert.deepEqual(parseChoice('yes,always,one,own'), PLAIN_VOTE);
-  for (const wrong of ['', 'yes', 'yes,always,one,own,own', 'yes,always,one,toString']) {
-    assert.equal(parseChoice(wrong), null, wrong);
+  for (const invalidName of ['', 'yes', 'yes,always,one,own,own', 'yes,always,one,toString']) {
+    assert.equal(parseChoice(invalidName), null, invalidName);
   }
 });
 
-type Create = (uid: Uid) => PaxosInstance<string>;
+type CreateInstance = (uid: Uid) => PaxosInstance<string>;
 
 /**
  * Replays a counterexample with these roles until they deviate from it. Returns the number of
  * completed steps, and the values that the learners announced.
  */
-function playWithRoles(create: Create, { world, schedule }: Fault) {
+function playWithRoles(create: CreateInstance, { world, schedule }: Fault) {
   const servers = Object.fromEntries(SERVERS.map((uid) => [uid, create(uid)]));
   const serverOf = (uid: Uid) => servers[uid] as PaxosInstance<string>;
   // A learner announces one value only, so each round is counted by a learner of its own.
@@ -185,7 +185,7 @@ function playWithRoles(create: Create, { world, schedule }: Fault) {
 test('every counterexample replays on the real roles, and chooses the same values', () => {
   for (const { choice, fault } of FAULTS) {
     const protocol = protocolOf(choice);
-    const create: Create = (uid) => rolesOf(protocol, uid, SERVERS, UNTOUCHED);
+    const create: CreateInstance = (uid) => rolesOf(protocol, uid, SERVERS, UNTOUCHED);
     const { steps, announced } = playWithRoles(create, fault);
     assert.equal(steps, fault.schedule.length, formatChoice(choice));
     assert.deepEqual([...new Set(announced)], fault.chosen, formatChoice(choice));
@@ -194,7 +194,7 @@ test('every counterexample replays on the real roles, and chooses the same value
 
 test('unmodified Paxos departs from each counterexample before it disagrees', () => {
   for (const { choice, fault } of FAULTS.filter(({ fault }) => fault.down === null)) {
-    const create: Create = (uid) => PaxosInstance.restore(uid, 2, UNTOUCHED);
+    const create: CreateInstance = (uid) => PaxosInstance.restore(uid, 2, UNTOUCHED);
     const { steps, announced } = playWithRoles(create, fault);
     assert.ok(steps < fault.schedule.length, formatChoice(choice));
     assert.ok(announced.length <= 1, formatChoice(choice));
@@ -220,16 +220,16 @@ test('every counterexample can be shown on the stage, one message at a time', ()
 });
 
 test('the chapter shows the shortest schedule of each protocol on the way to Paxos', () => {
-  const shown = LISTINGS.filter(({ title }) => title.startsWith('`#invent='));
+  const listings = LISTINGS.filter(({ title }) => title.startsWith('`#invent='));
   assert.deepEqual(
-    shown.map(({ title }) => title.slice('`#invent='.length, title.indexOf('`', 1))),
-    PATH_TO_PAXOS.map(([address]) => address),
+    listings.map(({ title }) => title.slice('`#invent='.length, title.indexOf('`', 1))),
+    PATH_TO_PAXOS.map(([protocolName]) => protocolName),
   );
-  for (const { title, text } of shown) {
-    const [, address = '', what = ''] = /^`#invent=(.*)`: (.*)$/.exec(title) ?? [];
-    const fault = faultOf(parseChoice(address) ?? PAXOS);
+  for (const { title, text } of listings) {
+    const [, protocolName = '', description = ''] = /^`#invent=(.*)`: (.*)$/.exec(title) ?? [];
+    const fault = faultOf(parseChoice(protocolName) ?? PAXOS);
     assert.ok(fault !== null);
-    assert.equal(what, faultText(fault));
+    assert.equal(description, faultText(fault));
     const lines = linesOf(fault).map((step) => step.map(formatSaid));
     assert.deepEqual(missingIn(formatSchedule(lines).join('\n'), partsOf(text)), []);
   }
@@ -276,8 +276,8 @@ test('from any protocol, hints lead to Paxos in four changes at most', () => {
 test('without hints, trying the next answer reaches Paxos within nine changes', () => {
   const next = (choice: Choice, decision: Decision): Choice => {
     const answers = QUESTIONS.find((question) => question.decision === decision)?.answers ?? [];
-    const place = answers.findIndex(({ key }) => key === choice[decision]);
-    return { ...choice, [decision]: answers[(place + 1) % answers.length]?.key ?? '' };
+    const index = answers.findIndex(({ key }) => key === choice[decision]);
+    return { ...choice, [decision]: answers[(index + 1) % answers.length]?.key ?? '' };
   };
   assert.equal(changesFrom(PLAIN_VOTE, next), 8);
   for (const start of ALL_CHOICES) assert.ok(changesFrom(start, next) <= 9);

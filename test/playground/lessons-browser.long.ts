@@ -6,23 +6,23 @@ import { AFTERWARDS } from '../../src/learn/playground/after-lessons.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
 import { key, openPlayground, storyIn, violationsOfAxe } from '../support/playground-page.ts';
 
-const LESSONS = Object.keys(AFTERWARDS).length;
+const LESSON_COUNT = Object.keys(AFTERWARDS).length;
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
 const LAPTOP = { viewport: { width: 1280, height: 720 } };
 /** The time limit for animating one message and showing the next. */
-const MAX_MOTION_MS = 500;
+const MAX_ANIMATION_MS = 500;
 
-async function heading(page: Page): Promise<string> {
+async function readHeading(page: Page): Promise<string> {
   return page.innerText('#lesson-text h2');
 }
 
-/** Records the expression `noted` in `window.moved` for each animation from now on. */
-async function recordAnimations(page: Page, noted: string): Promise<void> {
+/** Records the expression `expression` in `window.moved` for each animation from now on. */
+async function recordAnimations(page: Page, expression: string): Promise<void> {
   await page.evaluate(`{
     const { animate } = Element.prototype;
     window.moved = [];
     Element.prototype.animate = function (frames, options) {
-      window.moved.push(${noted});
+      window.moved.push(${expression});
       return animate.call(this, frames, options);
     };
   }`);
@@ -34,7 +34,7 @@ suite('The lessons in a browser', { skip }, () => {
 
   test('open directly, and one button steps through all of them', async (t) => {
     const { page } = await openPlayground(t, { hash: '#lessons', reducedMotion: 'reduce' });
-    assert.equal(await heading(page), 'Three servers, one value');
+    assert.equal(await readHeading(page), 'Three servers, one value');
     assert.match(await page.innerText(key('press')), /^Deliver the “prepare”/);
     const seen = new Set<string>();
     for (let press = 0; press < 150; press += 1) {
@@ -42,11 +42,11 @@ suite('The lessons in a browser', { skip }, () => {
       if ((await page.innerText(key('press'))).startsWith('Free play')) break;
       await page.click(key('press'));
     }
-    const lessons = new Set([...seen].map((address) => address.split(':')[0]));
-    assert.equal(lessons.size, LESSONS);
+    const lessons = new Set([...seen].map((url) => url.split(':')[0]));
+    assert.equal(lessons.size, LESSON_COUNT);
     await page.click(key('press'));
     await page.waitForSelector(key('ask A'));
-    assert.equal(await page.locator('.pips .done, .pips .here').count(), LESSONS);
+    assert.equal(await page.locator('.pips .done, .pips .here').count(), LESSON_COUNT);
   });
 
   test('accept an answer from the keyboard, and show the solution next', async (t) => {
@@ -92,28 +92,28 @@ suite('The lessons in a browser', { skip }, () => {
     await recordAnimations(page, 'options.duration');
     await page.click(key('press'));
     await page.waitForSelector('text=B makes a promise');
-    const moved = (await page.evaluate('window.moved')) as number[];
-    assert.equal(moved.length, 2);
-    assert.ok(moved[0] !== undefined && moved[1] !== undefined);
-    assert.ok(moved[0] + moved[1] < MAX_MOTION_MS, `${moved}`);
+    const animations = (await page.evaluate('window.moved')) as number[];
+    assert.equal(animations.length, 2);
+    assert.ok(animations[0] !== undefined && animations[1] !== undefined);
+    assert.ok(animations[0] + animations[1] < MAX_ANIMATION_MS, `${animations}`);
     for (let press = 0; press < 4; press += 1) await page.keyboard.press('ArrowRight');
     await page.waitForSelector('text=All three know it');
   });
 
   test('let the reader navigate away during an animation', async (t) => {
     const hash = '#lesson=orphan:4';
-    const elsewhere = {
+    const navigations = {
       '#lesson=orphan:4': `document.querySelector('[data-key=lesson-back]').click()`,
       '#lesson=a-master:0': `location.hash = '#lesson=a-master'`,
       '#play': `document.querySelector('[data-key=free]').click()`,
     };
-    for (const [address, act] of Object.entries(elsewhere)) {
+    for (const [url, script] of Object.entries(navigations)) {
       const { page } = await openPlayground(t, { hash, reducedMotion: 'no-preference' });
       // Do both in one event-loop turn, then wait until the animation would have ended.
-      await page.evaluate(`document.querySelector('[data-key=press]').click(); ${act}`);
-      const still = `new Promise((done) => setTimeout(done, ${MAX_MOTION_MS}))`;
-      await page.evaluate(still);
-      assert.equal(await page.evaluate('location.hash'), address);
+      await page.evaluate(`document.querySelector('[data-key=press]').click(); ${script}`);
+      const waitScript = `new Promise((done) => setTimeout(done, ${MAX_ANIMATION_MS}))`;
+      await page.evaluate(waitScript);
+      assert.equal(await page.evaluate('location.hash'), url);
     }
   });
 
@@ -132,7 +132,7 @@ suite('The lessons in a browser', { skip }, () => {
         reducedMotion: 'reduce',
       });
       for (let press = 0; press < 60; press += 1) {
-        const covered = await page.evaluate(`(() => {
+        const overlaps = await page.evaluate(`(() => {
           const things = '#lesson-stage :is(.server, .letter, .alarm)';
           const boxes = [...document.querySelectorAll(things)].map((element) => {
             return { element, box: element.getBoundingClientRect() };
@@ -142,7 +142,7 @@ suite('The lessons in a browser', { skip }, () => {
               box.top < other.bottom && other.top < box.bottom)
             .map((other) => element.textContent + ' / ' + other.element.textContent));
         })()`);
-        assert.deepEqual(covered, [], await page.evaluate('location.hash'));
+        assert.deepEqual(overlaps, [], await page.evaluate('location.hash'));
         await page.keyboard.press('ArrowRight');
       }
     }
@@ -168,7 +168,7 @@ suite('The lessons in a browser', { skip }, () => {
       /^# story format 2\n[\s\S]*crash A[\s\S]*deliver C->B prepare/,
     );
     await page.click(key('lessons'));
-    assert.equal(await heading(page), 'A is dead. What becomes of its value?');
+    assert.equal(await readHeading(page), 'A is dead. What becomes of its value?');
   });
 
   test('animate the remaining messages; a second press skips that', async (t) => {
@@ -177,11 +177,11 @@ suite('The lessons in a browser', { skip }, () => {
     await recordAnimations(page, 'this.textContent');
     await page.click(key('press'));
     await page.waitForSelector('text=All three know it');
-    const moved = (await page.evaluate('window.moved')) as string[];
+    const animations = (await page.evaluate('window.moved')) as string[];
     for (const kind of ['A → C  prepare', 'C → B  accepted']) {
       assert.ok(
-        moved.some((words) => words.startsWith(kind)),
-        `${kind}: ${moved}`,
+        animations.some((text) => text.startsWith(kind)),
+        `${kind}: ${animations}`,
       );
     }
     await page.evaluate('window.moved = []');
@@ -214,7 +214,7 @@ suite('The lessons in a browser', { skip }, () => {
         await page.innerText('#lesson-text .notice'),
         /^There is no lesson ".*": this is/,
       );
-      assert.equal(await heading(page), 'Three servers, one value');
+      assert.equal(await readHeading(page), 'Three servers, one value');
       await page.click(key('press'));
       await page.waitForSelector('#lesson-text .notice', { state: 'detached' });
     }
@@ -249,10 +249,10 @@ suite('The exercises in a browser', { skip }, () => {
     assert.deepEqual(await violationsOfAxe(page), []);
 
     await page.click(key('share-lie'));
-    const address = await page.inputValue(key('address'));
-    const told = address.slice(address.indexOf('#'));
-    const { page: other } = await openPlayground(t, { hash: told, reducedMotion: 'reduce' });
-    assert.equal(await heading(other), 'I made Paxos lie in 10 moves');
+    const url = await page.inputValue(key('address'));
+    const fragment = url.slice(url.indexOf('#'));
+    const { page: other } = await openPlayground(t, { hash: fragment, reducedMotion: 'reduce' });
+    assert.equal(await readHeading(other), 'I made Paxos lie in 10 moves');
     for (let press = 0; press < 10; press += 1) await other.keyboard.press('ArrowRight');
     assert.match(await other.innerText('.alarm'), /^✗ Agreement: .*“apple” and now “pear”/);
   });

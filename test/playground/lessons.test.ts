@@ -23,7 +23,7 @@ import { tellStory } from '../../src/learn/simulation/story/story.ts';
 import { projectUrl } from '../support/project.ts';
 
 const DIRECTORY = projectUrl('test/stories/lessons/');
-const EARLIER = projectUrl('test/earlier/b0a1f58/');
+const VERSION_1_DIRECTORY = projectUrl('test/earlier/b0a1f58/');
 const LESSONS = readdirSync(DIRECTORY).map((file) => {
   return {
     name: file.replace(/\.txt$/, ''),
@@ -31,27 +31,27 @@ const LESSONS = readdirSync(DIRECTORY).map((file) => {
   };
 });
 /** The lessons that disable a rule, and the invariants that they then violate. */
-const VIOLATED: Readonly<Record<string, readonly number[]>> = {
+const EXPECTED_VIOLATIONS: Readonly<Record<string, readonly number[]>> = {
   'a-forgotten-promise': [5, 1, 2, 9],
 };
 
-function lessonOf(name: string): Lesson {
+function loadLesson(name: string): Lesson {
   const found = LESSONS.find((lesson) => addressOf(lesson.name) === name);
   return new Lesson(found?.story ?? '');
 }
 
-function sceneIn({ session, nextCommands }: Lesson): Scene {
+function currentScene({ session, nextCommands }: Lesson): Scene {
   const scene = sceneOf(session, nextFlight(nextCommands, session.stage));
   assert.ok(scene !== null);
   return scene;
 }
 
 /** Formats a server's chain, for example `#1 ★ bread | #2 milk 2.A`. */
-function chainOn({ chain }: ServerOnStage): string {
-  const words = chain.map(({ number, isChosen, value, id }) =>
+function formatChain({ chain }: ServerOnStage): string {
+  const instances = chain.map(({ number, isChosen, value, id }) =>
     [`#${number}`, isChosen ? '★' : '', value, id].filter((word) => word !== '').join(' '),
   );
-  return words.join(' | ');
+  return instances.join(' | ');
 }
 
 suite('Each lesson', () => {
@@ -60,7 +60,7 @@ suite('Each lesson', () => {
       const { text, violations } = tellStory(story);
       if (process.env['REWRITE'] === '1') writeFileSync(new URL(`${name}.txt`, DIRECTORY), text);
       else assert.equal(text, story);
-      const expected = VIOLATED[addressOf(name)] ?? [];
+      const expected = EXPECTED_VIOLATIONS[addressOf(name)] ?? [];
       assert.deepEqual(
         violations.map(({ invariant }) => invariant),
         expected,
@@ -77,22 +77,22 @@ suite('Each lesson', () => {
         headings.add(lesson.page.heading);
         assert.ok(lesson.page.paragraphs.length > 0, lesson.page.heading);
         if (lesson.isOver) continue;
-        const why = `lesson-words.ts has no label for ${lesson.nextCommands.join(', ')}`;
-        assert.notEqual(labelOfStep(lesson.nextCommands), 'Go on', why);
+        const message = `lesson-words.ts has no label for ${lesson.nextCommands.join(', ')}`;
+        assert.notEqual(labelOfStep(lesson.nextCommands), 'Go on', message);
       }
       assert.equal(headings.size, lesson.presses + 1);
     });
 
     test(`${name} links to its own goal and to a section of the book`, () => {
-      const after = AFTERWARDS[addressOf(name)];
-      assert.ok(after !== undefined, `add ${addressOf(name)} to after-lessons.ts`);
-      assert.ok(GOALS.some(({ name: known }) => known === after.goal));
-      const leading = Object.values(AFTERWARDS).filter(({ goal }) => goal === after.goal);
-      assert.equal(leading.length, 1, `another lesson has the goal ${after.goal}`);
-      const [page = '', id] = after.section.split('#');
+      const followUp = AFTERWARDS[addressOf(name)];
+      assert.ok(followUp !== undefined, `add ${addressOf(name)} to after-lessons.ts`);
+      assert.ok(GOALS.some(({ name: goalName }) => goalName === followUp.goal));
+      const withSameGoal = Object.values(AFTERWARDS).filter(({ goal }) => goal === followUp.goal);
+      assert.equal(withSameGoal.length, 1, `another lesson has the goal ${followUp.goal}`);
+      const [page = '', id] = followUp.section.split('#');
       const text = readFileSync(projectUrl(`${page}`), 'utf8');
       const [, heading] = text.split(`[#${id}]\n`);
-      assert.ok(heading?.split('\n')[0]?.endsWith(after.heading), after.section);
+      assert.ok(heading?.split('\n')[0]?.endsWith(followUp.heading), followUp.section);
     });
   }
 
@@ -112,7 +112,7 @@ suite('Each lesson', () => {
 
 suite('The lesson "orphan"', () => {
   test('takes an answer before the step, and shows the solution after it', () => {
-    const lesson = lessonOf('orphan');
+    const lesson = loadLesson('orphan');
     lesson.goTo(4);
     const { asked } = lesson.page;
     assert.equal(asked?.text, 'What will C propose?');
@@ -129,15 +129,15 @@ suite('The lesson "orphan"', () => {
   });
 
   test('shows the promises, the disks, and the next message', () => {
-    const lesson = lessonOf('orphan');
+    const lesson = loadLesson('orphan');
     lesson.goTo(4);
     const { stage, events } = lesson.session;
     assert.ok(stage !== null);
     const next = nextFlight(lesson.nextCommands, stage);
     assert.equal(next?.name, 'B->C promise 1st');
-    const scene = sceneIn(lesson);
+    const scene = currentScene(lesson);
     const [a, b, c] = scene.servers;
-    assert.deepEqual(scene.servers.map(chainOn), ['#1 orphan 2.A', '#1 orphan 2.A', '#1']);
+    assert.deepEqual(scene.servers.map(formatChain), ['#1 orphan 2.A', '#1 orphan 2.A', '#1']);
     assert.deepEqual([a?.headline, a?.notes], ['crashed', ['this is on its disk']]);
     assert.deepEqual([b?.headline, b?.notes], ['has promised', ['promised 2.C']]);
     assert.deepEqual([c?.votes?.by, c?.votes?.missing], [['C'], 1]);
@@ -171,7 +171,7 @@ const CLAIMS: readonly (readonly [
   ],
   [
     /\b([A-C]) is sure of "(\w+)"/g,
-    ({ chain }, value) => chain.some((it) => it.isChosen && it.value === value),
+    ({ chain }, value) => chain.some((instance) => instance.isChosen && instance.value === value),
   ],
   [
     /\b([A-C] and [A-C]) have closed #1 and opened #2/g,
@@ -199,14 +199,17 @@ test('every claim that a lesson makes about a server matches the stage', () => {
     for (let pressed = 0; pressed <= lesson.presses; pressed += 1) {
       lesson.goTo(pressed);
       const { heading, paragraphs } = lesson.page;
-      const { servers } = sceneIn(lesson);
+      const { servers } = currentScene(lesson);
       for (const [pattern, isTrue] of CLAIMS) {
         for (const [claim, uids = '', value = ''] of [heading, ...paragraphs]
           .join('. ')
           .matchAll(pattern)) {
           claims += 1;
           for (const server of servers.filter(({ uid }) => uids.split(' and ').includes(uid))) {
-            assert.ok(isTrue(server, value), `${name}:${pressed}: ${claim}: ${chainOn(server)}`);
+            assert.ok(
+              isTrue(server, value),
+              `${name}:${pressed}: ${claim}: ${formatChain(server)}`,
+            );
           }
         }
       }
@@ -218,9 +221,9 @@ test('every claim that a lesson makes about a server matches the stage', () => {
 suite('The groups of servers on a lesson stage', () => {
   /** Returns the groups, such as `accepted “hello”: A B`, then the servers that they share. */
   function groupsAt(name: string, pressed: number): readonly string[] {
-    const lesson = lessonOf(name);
+    const lesson = loadLesson(name);
     lesson.goTo(pressed);
-    const scene = sceneIn(lesson);
+    const scene = currentScene(lesson);
     const groups = scene.groups.map(({ label, uids }) => `${label}: ${uids.toSorted().join(' ')}`);
     return [...groups, sharedServers(scene).join(' ')];
   }
@@ -233,9 +236,9 @@ suite('The groups of servers on a lesson stage', () => {
   });
 
   test('show that every quorum has a server that knows the chosen value', () => {
-    const lesson = lessonOf('why-it-stays-chosen');
+    const lesson = loadLesson('why-it-stays-chosen');
     lesson.goTo(4);
-    const quorums = quorumsIn(sceneIn(lesson)).map(({ uids, know, isNow }) => [
+    const quorums = quorumsIn(currentScene(lesson)).map(({ uids, know, isNow }) => [
       uids.join(''),
       know.join(''),
       isNow,
@@ -259,37 +262,37 @@ suite('The groups of servers on a lesson stage', () => {
 });
 
 suite('The lesson "nobody-leads"', () => {
-  const lesson = lessonOf('nobody-leads');
+  const lesson = loadLesson('nobody-leads');
   const serversAt = (pressed: number) => {
     lesson.goTo(pressed);
-    return sceneIn(lesson).servers;
+    return currentScene(lesson).servers;
   };
 
   test('shows which commands are open, and which servers have replied', () => {
     const [a, b, c] = serversAt(8);
     assert.ok(a !== undefined && b !== undefined && c !== undefined);
-    assert.match(chainOn(a), /\| #4 ★ set lamp on \| #5 set lamp off$/);
-    assert.match(chainOn(c), /\| #4 set lamp on \| #5 set lamp off$/);
+    assert.match(formatChain(a), /\| #4 ★ set lamp on \| #5 set lamp off$/);
+    assert.match(formatChain(c), /\| #4 set lamp on \| #5 set lamp off$/);
     assert.deepEqual(b.votes, { label: '#5 answered by', by: ['B'], servers: 3, missing: 1 });
-    const [, again] = serversAt(9);
+    const [, laterB] = serversAt(9);
     const votes = { label: '#5 accepted after #4 by', by: ['B'], servers: 3, missing: 1 };
-    assert.deepEqual(again?.votes, votes);
+    assert.deepEqual(laterB?.votes, votes);
   });
 
   test('ends with the same command order on every server', () => {
     const order = '#2 ★ set fan 3 | #4 ★ set lamp on | #5 ★ set lamp off';
-    assert.deepEqual(serversAt(lesson.presses).map(chainOn), [order, order, order]);
+    assert.deepEqual(serversAt(lesson.presses).map(formatChain), [order, order, order]);
   });
 });
 
 suite('Lesson validation', () => {
   const question = ['# ? Who?', '# - A => No.', '# + B => Yes.', '# ! with a new state'];
-  const storyOf = (...lines: readonly string[]) =>
+  const buildStory = (...lines: readonly string[]) =>
     ['# story format 2', '', 'cluster A B', '', ...lines, '', 'start A B', ''].join('\n');
 
-  test('accepts a valid lesson', () => checkLesson(storyOf(...question)));
+  test('accepts a valid lesson', () => checkLesson(buildStory(...question)));
 
-  const wrong: readonly (readonly [RegExp, readonly string[]])[] = [
+  const invalidLessons: readonly (readonly [RegExp, readonly string[]])[] = [
     [
       /^line 5: the question "Who\?" has no right answer/,
       ['# ? Who?', '# - A => No.', '# - B => No.'],
@@ -305,9 +308,9 @@ suite('Lesson validation', () => {
     [/^line 10: this step has a question already/, [...question, '#', ...question]],
     [/^line 5: there is nothing here for "deliver A->B accept"$/, ['deliver A->B accept']],
   ];
-  for (const [message, lines] of wrong) {
+  for (const [message, lines] of invalidLessons) {
     test(`rejects an invalid lesson with ${message}`, () => {
-      assert.throws(() => checkLesson(storyOf(...lines)), { message });
+      assert.throws(() => checkLesson(buildStory(...lines)), { message });
     });
   }
 
@@ -325,19 +328,19 @@ suite('Lesson validation', () => {
 });
 
 suite('Playground data written by version 1.0', () => {
-  const story = readFileSync(new URL('story.txt', EARLIER), 'utf8');
+  const story = readFileSync(new URL('story.txt', VERSION_1_DIRECTORY), 'utf8');
 
   test('a story opens, and its prose is not parsed as a question', () => {
     assert.equal(tellStory(story).text, story);
-    const [heading, words] = readScript(story);
+    const [heading, paragraph] = readScript(story);
     assert.deepEqual(heading, { kind: 'paragraph', text: "A heading of somebody's own" });
-    assert.ok(words !== undefined && !('question' in words));
+    assert.ok(paragraph !== undefined && !('question' in paragraph));
   });
 
   test('a shared URL opens as the same story', async () => {
-    const address = readFileSync(new URL('playground-address.txt', EARLIER), 'utf8').trim();
-    const wanted = await wantedIn(address.slice(1));
-    assert.ok(wanted?.kind === 'story');
-    assert.deepEqual(readScript(wanted.text), readScript(story));
+    const url = readFileSync(new URL('playground-address.txt', VERSION_1_DIRECTORY), 'utf8').trim();
+    const route = await wantedIn(url.slice(1));
+    assert.ok(route?.kind === 'story');
+    assert.deepEqual(readScript(route.text), readScript(story));
   });
 });

@@ -11,24 +11,24 @@ const PLAY = 'src/programs/play/play.ts';
 suite('npm run story', { concurrency: true }, () => {
   test('reports an invalid or missing story file with exit code 1', async (t: TestContext) => {
     const directory = temporaryDirectory(t);
-    const bad = { 'words.txt': '# only words\n', 'dance.txt': 'cluster A\n\ndance\n' };
-    const said = {
+    const invalidStories = { 'words.txt': '# only words\n', 'dance.txt': 'cluster A\n\ndance\n' };
+    const expectedErrors = {
       'words.txt': /contains no story commands/,
       'dance.txt': /^error: line 3: "dance" is not/,
     };
     for (const name of ['words.txt', 'dance.txt'] as const) {
       const file = join(directory, name);
-      writeFileSync(file, bad[name]);
+      writeFileSync(file, invalidStories[name]);
       const { code, stdout, stderr } = await run(STORY, file);
       assert.deepEqual([code, stdout], [1, '']);
-      assert.match(stderr, said[name]);
+      assert.match(stderr, expectedErrors[name]);
     }
     const question = '# ? Who?\n# + A => Yes.\n# - B => No.\n# ! never printed\n';
     const lesson = join(directory, 'lesson.txt');
     writeFileSync(lesson, `# story format 2\n\ncluster A B\n\n${question}\nstart A B\n`);
-    const told = await run(STORY, lesson);
-    assert.equal(told.code, 1);
-    assert.match(told.stderr, /^error: line 5: .* does not print "never printed"$/m);
+    const result = await run(STORY, lesson);
+    assert.equal(result.code, 1);
+    assert.match(result.stderr, /^error: line 5: .* does not print "never printed"$/m);
     const { code, stderr } = await run(STORY, join(directory, 'nothing.txt'));
     assert.equal(code, 1);
     assert.match(stderr, /^error: the story .* cannot be read: /);
@@ -39,17 +39,17 @@ suite('npm run play', { concurrency: true }, () => {
   test('serves the page on loopback until it is stopped', async (t: TestContext) => {
     const program = new Program(PLAY, []);
     t.after(() => program.signal('SIGKILL'));
-    const isServed = new Promise<void>((served) => {
-      program.onText(() => program.stdout.includes('Ctrl-C') && served());
+    const isServed = new Promise<void>((resolve) => {
+      program.onText(() => program.stdout.includes('Ctrl-C') && resolve());
     });
     await Promise.race([isServed, program.exited]);
-    const [address = ''] = /http:\/\/127\.0\.0\.1:[0-9]+\//.exec(program.stdout) ?? [];
-    const page = await fetch(address);
+    const [url = ''] = /http:\/\/127\.0\.0\.1:[0-9]+\//.exec(program.stdout) ?? [];
+    const page = await fetch(url);
     assert.equal(page.status, 200);
     assert.match(await page.text(), /<title>Paxos playground<\/title>/);
-    assert.equal((await fetch(`${address}package.json`)).status, 404);
+    assert.equal((await fetch(`${url}package.json`)).status, 404);
     // Some chat programs percent-encode the `#` of a shared URL.
-    const rewritten = await fetch(`${address}%23lesson%3Dorphan`, { redirect: 'manual' });
+    const rewritten = await fetch(`${url}%23lesson%3Dorphan`, { redirect: 'manual' });
     assert.deepEqual(
       [rewritten.status, rewritten.headers.get('location')],
       [302, '/#lesson%3Dorphan'],

@@ -15,12 +15,12 @@ const PLAY = 'src/programs/play/play.ts';
 const DUEL = 'test/stories/02-duel.txt';
 
 /** Types these lines at the story prompt, and returns its output. */
-async function prompted(...lines: readonly string[]): Promise<string> {
+async function runPrompt(...lines: readonly string[]): Promise<string> {
   const output = new PassThrough();
-  const said = textOf(output);
+  const printed = textOf(output);
   await promptForCommands(Readable.from(`${lines.join('\n')}\n`), output);
   output.end();
-  return said;
+  return printed;
 }
 
 suite('npm run story', { concurrency: true }, () => {
@@ -35,14 +35,14 @@ suite('npm run story', { concurrency: true }, () => {
     const file = join(temporaryDirectory(t), 'mine.txt');
     const lines = ['cluster A B', 'start A B', 'dance', 'submit A x', 'undo', 'redo', 'help'];
     const more = [`save ${file}/below`, 'save', 'save takes 5 at A', 'undo'];
-    const said = await prompted(...lines, `save ${file}`, `save ${file}`, 'redo', ...more);
-    assert.match(said, /"dance" is not a story command/);
-    assert.match(said, /A ←cl propose[\s\S]*back before: submit A x[\s\S]*A ←cl propose/);
-    assert.ok(said.includes(`the story is in ${file}`));
-    assert.ok(said.includes(`${file} exists: choose another name`));
-    assert.ok(said.includes(`the story cannot be written to ${file}/below: `));
-    assert.match(said, /save it where\? "save FILE"/);
-    assert.match(said, /there is nothing to redo/);
+    const printed = await runPrompt(...lines, `save ${file}`, `save ${file}`, 'redo', ...more);
+    assert.match(printed, /"dance" is not a story command/);
+    assert.match(printed, /A ←cl propose[\s\S]*back before: submit A x[\s\S]*A ←cl propose/);
+    assert.ok(printed.includes(`the story is in ${file}`));
+    assert.ok(printed.includes(`${file} exists: choose another name`));
+    assert.ok(printed.includes(`the story cannot be written to ${file}/below: `));
+    assert.match(printed, /save it where\? "save FILE"/);
+    assert.match(printed, /there is nothing to redo/);
     const saved = readFileSync(file, 'utf8');
     assert.match(saved, /^submit A x$/m);
     assert.equal(tellStory(saved).text, saved);
@@ -51,28 +51,28 @@ suite('npm run story', { concurrency: true }, () => {
 
 suite('a lesson in a terminal', () => {
   const orphan = readFileSync('test/stories/lessons/04-orphan.txt', 'utf8');
-  const told = async (typed: string) => {
+  const runLesson = async (typed: string) => {
     const output = new PassThrough();
-    const said = textOf(output);
+    const printed = textOf(output);
     await tellAndAsk(orphan, Readable.from(typed === '' ? [] : [typed]), output);
     output.end();
-    return said;
+    return printed;
   };
 
   test('asks, shows the step, and then says whether the answer was right', async () => {
-    const said = await told('2\n');
+    const printed = await runLesson('2\n');
     const order = ['What will C propose?', '1 to 3? ', 'bound to "orphan"', 'You were right.'];
-    const places = order.map((words) => said.indexOf(words));
+    const positions = order.map((text) => printed.indexOf(text));
     assert.ok(
-      places.every((place, index) => place > (places[index - 1] ?? 0)),
-      `${places}`,
+      positions.every((position, index) => position > (positions[index - 1] ?? 0)),
+      `${positions}`,
     );
   });
 
   test('rejects a number that is no answer, and continues at the end of input', async () => {
-    assert.match(await told('7\n1\n'), /Type the number of an answer[\s\S]*Not quite\. Then/);
+    assert.match(await runLesson('7\n1\n'), /Type the number of an answer[\s\S]*Not quite\. Then/);
     assert.match(
-      await told(''),
+      await runLesson(''),
       /1 to 3\? [\s\S]*The answer is: "orphan"[\s\S]*Both values are chosen/,
     );
   });
@@ -86,16 +86,16 @@ suite('npm run play', { concurrency: true }, () => {
     assert.match(stdout, /^the playground is in .*playground\.html: [0-9]+ kB$/m);
     assert.match(readFileSync(file, 'utf8'), /^<!doctype html>\n/);
     assert.doesNotMatch(readFileSync(file, 'utf8'), /og:image/);
-    const addresses = [
+    const urlFlags = [
       '--picture',
       'https://example.org/a.png?b=1&c="',
       '--book',
       'https://b.org/m',
     ];
-    const shared = ['--output', file, ...addresses];
-    const again = await run(PLAY, ...shared);
-    assert.equal(again.code, 0);
-    assert.match(again.stdout, / kB \(replaced the earlier file\)$/m);
+    const args = ['--output', file, ...urlFlags];
+    const secondRun = await run(PLAY, ...args);
+    assert.equal(secondRun.code, 0);
+    assert.match(secondRun.stdout, / kB \(replaced the earlier file\)$/m);
     const image = '<meta property="og:image" content="https://example.org/a.png?b=1&amp;c=&quot;">';
     assert.ok(readFileSync(file, 'utf8').includes(image));
     assert.match(
@@ -103,9 +103,9 @@ suite('npm run play', { concurrency: true }, () => {
       /^<body data-mode="invent" data-book="https:\/\/b.org\/m">$/m,
     );
     assert.equal((await run(PLAY, '--picture', 'a.png')).code, 2);
-    const nowhere = join(file, 'below');
-    const failed = await run(PLAY, '--output', nowhere);
-    assert.deepEqual([failed.code, existsSync(nowhere)], [1, false]);
+    const unwritablePath = join(file, 'below');
+    const failed = await run(PLAY, '--output', unwritablePath);
+    assert.deepEqual([failed.code, existsSync(unwritablePath)], [1, false]);
     assert.match(failed.stderr, /^error: the playground .* cannot be written: /);
   });
 

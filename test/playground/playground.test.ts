@@ -19,11 +19,11 @@ import { begun, doAll, playAll } from '../support/replayed-story.ts';
 import { SOLUTIONS, TOO_CHEAP } from '../support/solutions.ts';
 
 /** A seed whose violation needs a permanent fault, so it cannot be turned into a story. */
-const UNTOLD_SEED = 33;
+const SEED_WITHOUT_STORY = 33;
 const DIRECTORY = projectUrl('test/stories/');
 const STORIES = readdirSync(DIRECTORY).filter((name) => name.endsWith('.txt'));
 
-function playBy(autopilot: Autopilot, session: StorySession, steps: number): void {
+function runAutopilot(autopilot: Autopilot, session: StorySession, steps: number): void {
   for (let step = 0; step < steps && session.stage !== null; step += 1) {
     for (const command of autopilot.next(session.stage)) session.do(command);
   }
@@ -41,14 +41,14 @@ suite('Playground autoplay', () => {
   test('is deterministic for a seed, and its commands replay as a story', () => {
     const play = (seed: number) => {
       const session = begun('cluster A B C with leases', 'start A B C', 'submit A hello');
-      playBy(new Autopilot(seed), session, 120);
+      runAutopilot(new Autopilot(seed), session, 120);
       return session;
     };
-    const [one, again, other] = [play(1), play(1), play(2)];
-    assert.deepEqual(one.script, again.script);
-    assert.notDeepEqual(one.script, other.script);
-    assert.ok(one.events.some(({ event }) => event === 'chosen'));
-    assert.deepEqual(playAll(StorySession.ofStory(one.story())).events, one.events);
+    const [first, repeated, other] = [play(1), play(1), play(2)];
+    assert.deepEqual(first.script, repeated.script);
+    assert.notDeepEqual(first.script, other.script);
+    assert.ok(first.events.some(({ event }) => event === 'chosen'));
+    assert.deepEqual(playAll(StorySession.ofStory(first.story())).events, first.events);
   });
 
   test('delivers every message within the maximum delay', () => {
@@ -61,7 +61,7 @@ suite('Playground autoplay', () => {
       for (const key of keys) sentMs.set(key, sentMs.get(key) ?? nowMs);
       for (const key of keys) assert.ok(nowMs - (sentMs.get(key) ?? 0) <= 80);
       if (step === 20) session.do('submit B x');
-      playBy(autopilot, session, 1);
+      runAutopilot(autopilot, session, 1);
     }
     assert.ok(sentMs.size > 10);
   });
@@ -70,15 +70,15 @@ suite('Playground autoplay', () => {
     const session = begun('cluster A B C seed 7', 'start A B C', 'deliver all', 'submit A hello');
     const place = session.place;
     const play = () => {
-      playBy(new Autopilot('7'), session, 30);
+      runAutopilot(new Autopilot('7'), session, 30);
       return session.script;
     };
     const first = play();
     session.goTo(place);
     session.do('drop A->C prepare');
     session.undo();
-    const again = play();
-    assert.deepEqual(again, first);
+    const repeated = play();
+    assert.deepEqual(repeated, first);
   });
 
   test('keeps the seed and the cluster settings in the story', () => {
@@ -111,7 +111,7 @@ suite('Playground autoplay', () => {
 
   test('can stop at a selected kind of event', () => {
     const session = begun('cluster A B C with leases', 'start A B C');
-    playBy(new Autopilot(3), session, 100);
+    runAutopilot(new Autopilot(3), session, 100);
     assert.equal(stopIn(session.events, new Set(['master']))?.stop, 'master');
     assert.equal(stopIn(session.events, new Set()), null);
     assert.ok(STOPS.length === 4);
@@ -132,9 +132,10 @@ suite('Command completion', () => {
     for (const session of sessions) {
       const { place, stage } = session;
       // Servers in the same condition are equivalent, so trying one of them is enough.
-      const stateOf = (uid: string) => stage?.cards.find((it) => it.uid === uid)?.condition ?? uid;
-      const alike = (command: string) => command.replace(/\b[A-C]\b/g, stateOf);
-      const commands = new Map(commandsNow(stage).map((command) => [alike(command), command]));
+      const conditionOf = (uid: string) =>
+        stage?.cards.find((card) => card.uid === uid)?.condition ?? uid;
+      const normalize = (command: string) => command.replace(/\b[A-C]\b/g, conditionOf);
+      const commands = new Map(commandsNow(stage).map((command) => [normalize(command), command]));
       for (const command of commands.values()) {
         session.do(command.replace('…', 'hello'));
         session.goTo(place);
@@ -143,13 +144,13 @@ suite('Command completion', () => {
   });
 
   test('covers every story command', () => {
-    const known = [null, ...sessions.map(({ stage }) => stage)].flatMap(commandsNow);
+    const offered = [null, ...sessions.map(({ stage }) => stage)].flatMap(commandsNow);
     const usages = COMMANDS.flatMap(([usage]) => usage.replace(' / plain', '').split(' / '));
     const verbs = usages
       .map((usage) => /^[a-z-]+(?: [a-z]+)*/.exec(usage)?.[0] ?? '')
-      .map((words) => words.replace(/ (?:hello|all)$/, ''));
+      .map((verb) => verb.replace(/ (?:hello|all)$/, ''));
     assert.ok(verbs.length > 40);
-    const missing = verbs.filter((verb) => !known.some((command) => command.startsWith(verb)));
+    const missing = verbs.filter((verb) => !offered.some((command) => command.startsWith(verb)));
     assert.deepEqual(missing, []);
   });
 });
@@ -199,19 +200,19 @@ suite('A playground URL', () => {
   });
 
   test('is rejected with a message if it is truncated, corrupt, hostile or huge', async () => {
-    const good = await fragmentOf('cluster A B C\n\nstart A B C\n');
-    for (let length = 7; length < good.length; length += 1) {
-      await assert.rejects(wantedIn(good.slice(0, length)), /cut off or damaged/);
+    const valid = await fragmentOf('cluster A B C\n\nstart A B C\n');
+    for (let length = 7; length < valid.length; length += 1) {
+      await assert.rejects(wantedIn(valid.slice(0, length)), /cut off or damaged/);
     }
     const random = new Random('hostile');
     for (let i = 0; i < 200; i += 1) {
-      const place = 6 + random.below(good.length - 6);
-      const bad = `${good.slice(0, place)}${random.pick([...'AZaz09-_'])}${good.slice(place + 1)}`;
-      await wantedIn(bad).catch((error: Error) =>
+      const index = 6 + random.below(valid.length - 6);
+      const invalid = `${valid.slice(0, index)}${random.pick([...'AZaz09-_'])}${valid.slice(index + 1)}`;
+      await wantedIn(invalid).catch((error: Error) =>
         assert.match(error.message, /cut off or damaged/),
       );
     }
-    for (const bad of [
+    for (const invalid of [
       'story=',
       'story=<script>',
       'goal=../../x y',
@@ -221,7 +222,7 @@ suite('A playground URL', () => {
       '%00',
       'break=',
     ]) {
-      await assert.rejects(wantedIn(bad), /^Error: the (?:URL|story) in the address bar/);
+      await assert.rejects(wantedIn(invalid), /^Error: the (?:URL|story) in the address bar/);
     }
     await assert.rejects(wantedIn('lie=AZ'), /cut off or damaged/);
     const bomb = deflateRawSync(Buffer.alloc(50_000_000, 'a')).toString('base64url');
@@ -233,7 +234,7 @@ suite('The search for a violation', () => {
   test('also reports a violation that cannot be turned into a story', () => {
     const rule = breakNamed('repetition-is-news');
     assert.ok(rule !== null);
-    const found = trySeed(rule, UNTOLD_SEED);
+    const found = trySeed(rule, SEED_WITHOUT_STORY);
     assert.deepEqual([found?.invariant, found?.story], [10, null]);
   });
 
@@ -255,7 +256,7 @@ suite('The cluster of a story', () => {
   });
 
   test('rejects invalid clock rates, and broken rules that do not fit it', () => {
-    const wrong: [readonly string[], RegExp][] = [
+    const invalidCases: [readonly string[], RegExp][] = [
       [['cluster A B clocks C 2'], /^there is no server C$/],
       [['cluster A B clocks A 0'], /^a clock runs at 0\.1 to 10 times the true rate, not 0$/],
       [['cluster A B clocks A ..'], /not \.\.$/],
@@ -263,13 +264,14 @@ suite('The cluster of a story', () => {
       [['cluster A B', 'break applies-twice'], /in a cluster of stores without leases only$/],
       [['cluster A B of stores', 'break first-value'], /of servers without leases only$/],
     ];
-    for (const [commands, why] of wrong) assert.throws(() => begun(...commands), { message: why });
+    for (const [commands, expectedError] of invalidCases)
+      assert.throws(() => begun(...commands), { message: expectedError });
   });
 });
 
 suite('Goals', () => {
-  const begunGoal = (name: string) => {
-    const goal = GOALS.find((known) => known.name === name);
+  const startGoal = (name: string) => {
+    const goal = GOALS.find((candidate) => candidate.name === name);
     assert.ok(goal !== undefined, name);
     return { goal, session: playAll(StorySession.ofStory(goal.story)) };
   };
@@ -288,7 +290,7 @@ suite('Goals', () => {
 
   for (const { goal: name, commands } of SOLUTIONS) {
     test(`${name} is reached by the last command of its solution, and not before`, () => {
-      const { goal, session } = begunGoal(name);
+      const { goal, session } = startGoal(name);
       for (const command of commands) {
         assert.equal(goal.isReached(session), false, `before ${command}`);
         session.do(command);
@@ -299,7 +301,7 @@ suite('Goals', () => {
 
   for (const { goal: name, why, commands } of TOO_CHEAP) {
     test(`${name} is not reached if ${why}`, () => {
-      const { goal, session } = begunGoal(name);
+      const { goal, session } = startGoal(name);
       assert.equal(goal.isReached(doAll(session, ...commands)), false, session.story());
     });
   }

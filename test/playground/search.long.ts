@@ -9,8 +9,8 @@ import { tellStory } from '../../src/learn/simulation/story/story.ts';
 const MAX_SEEDS = 400;
 
 /** Returns the story of the first violating seed from `from` on, or '' if none is found. */
-function firstStory(rule: Break, from: number): string {
-  for (let seed = from; seed < from + MAX_SEEDS; seed += 1) {
+function findFirstStory(rule: Break, firstSeed: number): string {
+  for (let seed = firstSeed; seed < firstSeed + MAX_SEEDS; seed += 1) {
     const story = trySeed(rule, seed)?.story ?? null;
     if (story !== null) return story;
   }
@@ -19,7 +19,7 @@ function firstStory(rule: Break, from: number): string {
 
 // Each row has a broken rule, a seed known to fail (to avoid a long search), and a pattern that the
 // story must match.
-const told = [
+const CASES = [
   ['quorum-of-one', 1, /^cluster A B C seed [0-9]+$/m],
   ['promises-to-anybody', 180, /^cluster A B C with leases clocks [A-C] [0-9.]+/m],
   ['number-one-again', 78, /^cluster A B C with leases/m],
@@ -33,12 +33,12 @@ const told = [
   ['jumps-over-links', 3, /^cluster A B C of stores seed [0-9]+$/m],
   ['owner-goes-on', 1, /^cluster A B C without a leader seed [0-9]+$/m],
 ] as const;
-for (const [name, seed, begins] of told) {
+for (const [name, seed, expectedPattern] of CASES) {
   test(`the search turns a violation of ${name} into a story that reproduces it`, () => {
     const rule = breakNamed(name);
     assert.ok(rule !== null);
-    const story = firstStory(rule, seed);
-    assert.match(story, begins);
+    const story = findFirstStory(rule, seed);
+    assert.match(story, expectedPattern);
     const { violations, text } = tellStory(story);
     assert.ok(violations.some(({ invariant }) => rule.invariants.includes(invariant)));
     assert.equal(tellStory(text).text, text);

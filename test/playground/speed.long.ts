@@ -30,18 +30,18 @@ function longStory(commands: number): string {
   return script.join('\n\n');
 }
 
-/** Measures the CPU time that the page spends on `act`, in milliseconds. */
-async function costOf(page: Page, act: () => Promise<unknown>): Promise<number> {
+/** Measures the CPU time that the page spends on `action`, in milliseconds. */
+async function measureCpuMs(page: Page, action: () => Promise<unknown>): Promise<number> {
   const client = await page.context().newCDPSession(page);
   await client.send('Performance.enable', { timeDomain: 'threadTicks' });
-  const spent = async () => {
+  const readCpuSeconds = async () => {
     const { metrics } = await client.send('Performance.getMetrics');
     return metrics.find(({ name }) => name === 'TaskDuration')?.value ?? 0;
   };
-  const begin = await spent();
-  await act();
+  const start = await readCpuSeconds();
+  await action();
   await page.evaluate('new Promise((drawn) => requestAnimationFrame(() => setTimeout(drawn)))');
-  const costMs = 1_000 * ((await spent()) - begin);
+  const costMs = 1_000 * ((await readCpuSeconds()) - start);
   await client.detach();
   return costMs;
 }
@@ -53,7 +53,7 @@ suite('Playground performance', { skip }, () => {
   test('the page starts within 500 ms in "Invent it", the lessons and free play', async (t) => {
     for (const hash of ['#invent', '#lessons', '#free']) {
       const { page } = await openPlayground(t, { hash });
-      const startMs = await costOf(page, async () => {
+      const startMs = await measureCpuMs(page, async () => {
         await page.reload();
         await page.waitForSelector('.invariants, #lesson-text h2, #invent-verdict h3');
       });
@@ -63,21 +63,21 @@ suite('Playground performance', { skip }, () => {
 
   test('one step back costs little compared with playing the run', async (t) => {
     const { page } = await openPlayground(t);
-    const playMs = await costOf(page, async () => {
+    const playMs = await measureCpuMs(page, async () => {
       await tell(page, longStory(500));
       await page.waitForSelector('dialog[open]', { state: 'detached' });
     });
-    const steps: number[] = [];
+    const stepCostsMs: number[] = [];
     for (let step = 0; step < 8; step += 1) {
-      steps.push(await costOf(page, () => page.keyboard.press('ArrowLeft')));
+      stepCostsMs.push(await measureCpuMs(page, () => page.keyboard.press('ArrowLeft')));
     }
-    const typical = steps.toSorted((a, b) => a - b)[3] ?? 0;
+    const medianMs = stepCostsMs.toSorted((a, b) => a - b)[3] ?? 0;
     // Redrawing the whole diagram would cost two fifths or more.
-    assert.ok(typical < playMs / 3, `${steps.map(Math.round)} ms; to play it ${playMs} ms`);
+    assert.ok(medianMs < playMs / 3, `${stepCostsMs.map(Math.round)} ms; to play it ${playMs} ms`);
   });
 
-  /** Measures the longest time for which the page's event loop is blocked during `act`. */
-  async function blockedMs(page: Page, act: () => Promise<unknown>): Promise<number> {
+  /** Measures the longest time for which the page's event loop is blocked during `action`. */
+  async function measureBlockedMs(page: Page, action: () => Promise<unknown>): Promise<number> {
     await page.evaluate(`{
       window.blockedMs = 0;
       let last = performance.now();
@@ -89,27 +89,27 @@ suite('Playground performance', { skip }, () => {
       };
       look();
     }`);
-    await act();
+    await action();
     return Number(await page.evaluate('clearTimeout(window.looking), window.blockedMs'));
   }
 
   test('the page stays responsive after an undo in a story of 4,000 commands', async (t) => {
     const { page } = await openPlayground(t);
-    const begin = performance.now();
+    const start = performance.now();
     await tell(page, longStory(4_000));
     await page.waitForSelector('dialog[open]', { state: 'detached' });
-    const playMs = performance.now() - begin;
+    const playMs = performance.now() - start;
     await page.keyboard.press('u');
-    const actMs = await blockedMs(page, async () => {
+    const actMs = await measureBlockedMs(page, async () => {
       await page.click(key('ask B'));
       await page.waitForSelector('.branch');
     });
     const before = await page.innerText('output');
-    const undoMs = await blockedMs(page, async () => {
+    const undoMs = await measureBlockedMs(page, async () => {
       await page.keyboard.press('u');
       await page.locator('output', { hasNotText: before }).waitFor();
     });
-    const waitMs = await blockedMs(page, async () => {
+    const waitMs = await measureBlockedMs(page, async () => {
       await tell(page, 'cluster A B C with leases\n\nstart A B C\n\ndeliver all\n\nwait 3600000');
       await page.waitForSelector('dialog[open]', { state: 'detached' });
     });

@@ -32,48 +32,55 @@ const STAGES: readonly Size[] = [
   { width: 360, height: 520 },
   { width: 400, height: 340 },
 ];
-const SERVERS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
+const SERVER_COUNTS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 
 function uidsOf(servers: number): readonly string[] {
   return [...'ABCDEFGHI'].slice(0, servers);
 }
 
 /** Builds a message with a proposal id. An `accept` carries a long value. */
-function sent(type: 'prepare' | 'nack' | 'accept', uid: string): Message {
-  const of = { seq: 1, instanceNumber: 12, proposalId: { number: 12, uid } };
-  if (type === 'prepare') return { type, ...of } as Message;
-  if (type === 'nack') return { type, ...of, promisedProposalId: { number: 99, uid } } as Message;
+function buildMessage(type: 'prepare' | 'nack' | 'accept', uid: string): Message {
+  const common = { seq: 1, instanceNumber: 12, proposalId: { number: 12, uid } };
+  if (type === 'prepare') return { type, ...common } as Message;
+  if (type === 'nack')
+    return { type, ...common, promisedProposalId: { number: 99, uid } } as Message;
   const proposalValue = { update: 'a rather long value', id: `${uid}-1` };
-  return { type, ...of, proposalValue } as Message;
+  return { type, ...common, proposalValue } as Message;
 }
 
 /** Generates random in-flight messages and cut connections. */
-function busyLinks(servers: number, flights: number, seed: number) {
+function randomTraffic(servers: number, flights: number, seed: number) {
   const random = new Random('stage', servers, seed);
   const uids = uidsOf(servers);
-  const links = uids.flatMap((a) => uids.filter((b) => b !== a).map((b) => [a, b] as const));
-  const some = Array.from(
-    { length: links.length === 0 ? 0 : flights },
+  const connections = uids.flatMap((a) => uids.filter((b) => b !== a).map((b) => [a, b] as const));
+  const messages = Array.from(
+    { length: connections.length === 0 ? 0 : flights },
     (_, seq): MessageOnStage => {
-      const [from, to] = random.pick(links);
+      const [from, to] = random.pick(connections);
       const type = random.pick(['prepare', 'nack', 'accept'] as const);
-      return messageOf({ from, to, seq, message: sent(type, from), name: `${from}->${to} ${seq}` });
+      return messageOf({
+        from,
+        to,
+        seq,
+        message: buildMessage(type, from),
+        name: `${from}->${to} ${seq}`,
+      });
     },
   );
-  return { uids, flights: some, cuts: links.filter(() => random.chance(0.2)) };
+  return { uids, flights: messages, cuts: connections.filter(() => random.chance(0.2)) };
 }
 
 /** Lays out a random stage, and returns its named boxes. */
-function placedOn(stage: Size, servers: number, flights: number, seed: number) {
-  const { uids, flights: some, cuts } = busyLinks(servers, flights, seed);
+function layOutRandomStage(stage: Size, servers: number, flights: number, seed: number) {
+  const { uids, flights: messages, cuts } = randomTraffic(servers, flights, seed);
   const { width, height } = cardSize(servers, stage);
-  const places = placeCards(uids, stage, { width, height });
-  const piles = pilesOn(some, cuts, places, { width, height }, stage);
-  const cards = [...places].map(([uid, at]) => ({ name: uid, ...at, width, height }));
-  return { cards, piles, labels: labelsOf(piles), flights: some };
+  const centres = placeCards(uids, stage, { width, height });
+  const piles = pilesOn(messages, cuts, centres, { width, height }, stage);
+  const cards = [...centres].map(([uid, at]) => ({ name: uid, ...at, width, height }));
+  return { cards, piles, labels: labelBoxes(piles), flights: messages };
 }
 
-function labelsOf({ piles, others, cuts }: Piles): readonly (Box & { readonly name: string })[] {
+function labelBoxes({ piles, others, cuts }: Piles): readonly (Box & { readonly name: string })[] {
   return [
     ...piles.map((pile) => ({ ...pile, name: `pile ${pile.from}${pile.to}` })),
     ...(others === null ? [] : [{ ...others.at, name: 'others' }]),
@@ -82,31 +89,40 @@ function labelsOf({ piles, others, cuts }: Piles): readonly (Box & { readonly na
 }
 
 /** Asserts that all boxes are inside the stage, and that no two overlap. */
-function assertApart(boxes: readonly (Box & { readonly name: string })[], stage: Size, where = '') {
+function assertNoOverlap(
+  boxes: readonly (Box & { readonly name: string })[],
+  stage: Size,
+  where = '',
+) {
   for (const [index, box] of boxes.entries()) {
-    const [across, down] = [box.width / 2, box.height / 2];
+    const [halfWidth, halfHeight] = [box.width / 2, box.height / 2];
     const isInside =
-      box.x >= across &&
-      box.x <= stage.width - across &&
-      box.y >= down &&
-      box.y <= stage.height - down;
+      box.x >= halfWidth &&
+      box.x <= stage.width - halfWidth &&
+      box.y >= halfHeight &&
+      box.y <= stage.height - halfHeight;
     assert.ok(isInside, `${where}: ${box.name} is not on the stage`);
     for (const other of boxes.slice(0, index)) {
       const isApart =
-        Math.abs(box.x - other.x) >= across + other.width / 2 ||
-        Math.abs(box.y - other.y) >= down + other.height / 2;
+        Math.abs(box.x - other.x) >= halfWidth + other.width / 2 ||
+        Math.abs(box.y - other.y) >= halfHeight + other.height / 2;
       assert.ok(isApart, `${where}: ${box.name} is upon ${other.name}`);
     }
   }
 }
 
 suite('The stage layout', () => {
-  for (const servers of SERVERS) {
+  for (const servers of SERVER_COUNTS) {
     test(`has no overlaps and omits no message with ${servers} servers`, () => {
       for (const stage of STAGES) {
-        for (const many of [3, 20, 100]) {
-          const { cards, piles, labels, flights } = placedOn(stage, servers, many, many);
-          assertApart([...cards, ...labels], stage);
+        for (const messageCount of [3, 20, 100]) {
+          const { cards, piles, labels, flights } = layOutRandomStage(
+            stage,
+            servers,
+            messageCount,
+            messageCount,
+          );
+          assertNoOverlap([...cards, ...labels], stage);
           // Each message is shown, counted in its pile, or counted among the others.
           const inPiles = piles.piles.flatMap(({ shown, rest }) => [...shown, ...rest]);
           const all = [...inPiles, ...(piles.others?.messages ?? [])].map(({ name }) => name);
@@ -117,14 +133,14 @@ suite('The stage layout', () => {
   }
 
   test('shows every message with its contents if there is room', () => {
-    const { piles } = placedOn(STAGES[0] as Size, 3, 4, 1);
+    const { piles } = layOutRandomStage(STAGES[0] as Size, 3, 4, 1);
     assert.deepEqual([piles.isBrief, piles.others], [false, null]);
     assert.ok(piles.piles.every(({ rest }) => rest.length === 0));
   });
 
   test('shows the oldest message of every connection with three servers', () => {
     for (const stage of STAGES.slice(0, 3)) {
-      const { piles, flights } = placedOn(stage, 3, 60, 2);
+      const { piles, flights } = layOutRandomStage(stage, 3, 60, 2);
       assert.equal(piles.others, null);
       for (const { from, to, shown } of piles.piles) {
         const oldest = flights.find((flight) => flight.from === from && flight.to === to);
@@ -134,7 +150,7 @@ suite('The stage layout', () => {
   });
 
   test('puts a message near its connection if nothing is in the way', () => {
-    const { cards, piles } = placedOn(STAGES[1] as Size, 3, 1, 3);
+    const { cards, piles } = layOutRandomStage(STAGES[1] as Size, 3, 1, 3);
     const [pile] = piles.piles;
     const [from, to] = [pile?.from, pile?.to].map((uid) => cards.find(({ name }) => name === uid));
     assert.ok(pile !== undefined && from !== undefined && to !== undefined);
@@ -145,9 +161,9 @@ suite('The stage layout', () => {
   test('keeps a menu inside the stage, and clear of servers if possible', () => {
     const menu = { width: 246, height: 122 };
     for (const stage of STAGES) {
-      const { cards, piles } = placedOn(stage, 5, 6, 4);
+      const { cards, piles } = layOutRandomStage(stage, 5, 6, 4);
       for (const owner of [...cards, ...piles.piles]) {
-        assertApart([{ ...placeMenu(menu, owner, cards, stage), name: 'menu' }], stage);
+        assertNoOverlap([{ ...placeMenu(menu, owner, cards, stage), name: 'menu' }], stage);
       }
     }
     const stage = { width: 800, height: 600 };
@@ -169,7 +185,7 @@ suite('The stage layout', () => {
   });
 
   test('labels a message with its sender and its receiver', () => {
-    const flight = { from: 'A', to: 'B', seq: 1, message: sent('accept', 'A'), name: '' };
+    const flight = { from: 'A', to: 'B', seq: 1, message: buildMessage('accept', 'A'), name: '' };
     const message = messageOf(flight);
     assert.equal(wordsOn(message), 'A → B accept 12.A #12 "a rather long…"');
     assert.equal(wordsOn(message, true), 'A → B accept 12.A');
@@ -204,37 +220,37 @@ suite('The stage of each lesson', () => {
   for (const [screen, stage] of Object.entries(LESSON_STAGES)) {
     test(`fits without overlaps on ${screen}`, () => {
       for (const { where, scene } of scenes) {
-        const room = roomOf(scene, stage, 'calm');
-        const { cards, letter } = placesOf(scene, room, 'calm');
+        const area = roomOf(scene, stage, 'calm');
+        const { cards, letter } = placesOf(scene, area, 'calm');
         assert.equal(letter?.message.name ?? null, scene.next, where);
         const boxes = [...cards].map(([name, card]) => ({ name, ...card }));
         const next = letter === null ? [] : [{ ...letter, name: 'the next message' }];
-        assertApart([...boxes, ...next], room, where);
+        assertNoOverlap([...boxes, ...next], area, where);
       }
     });
   }
 });
 
 suite('Membership on the stage', () => {
-  function played(): StorySession {
+  function startCluster(): StorySession {
     return begun('cluster A B C D with members A B C', 'start A B C D', 'deliver all');
   }
 
-  function cardIn({ stage }: StorySession, uid: string): Card {
-    const card = stage?.cards.find((it) => it.uid === uid);
+  function findCard({ stage }: StorySession, uid: string): Card {
+    const card = stage?.cards.find((candidate) => candidate.uid === uid);
     assert.ok(card !== undefined);
     return card;
   }
 
   test('a server without a vote is marked', () => {
-    const card = cardIn(played(), 'A');
-    const said = (membership: Membership, condition: Card['condition']) =>
+    const card = findCard(startCluster(), 'A');
+    const status = (membership: Membership, condition: Card['condition']) =>
       beliefOf({ ...card, membership, condition }, 3);
-    assert.equal(said('voting', 'running'), 'idle');
-    assert.equal(said('passive', 'running'), 'no vote');
-    assert.equal(said('unknown', 'running'), 'no member');
-    assert.equal(said('removed', 'down'), 'down, removed');
-    assert.equal(said('unknown', 'absent'), 'not started, no member');
+    assert.equal(status('voting', 'running'), 'idle');
+    assert.equal(status('passive', 'running'), 'no vote');
+    assert.equal(status('unknown', 'running'), 'no member');
+    assert.equal(status('removed', 'down'), 'down, removed');
+    assert.equal(status('unknown', 'absent'), 'not started, no member');
   });
 
   test('membership changes are sent to the master, if there is one', () => {
@@ -243,13 +259,13 @@ suite('Membership on the stage', () => {
     assert.ok(session.stage !== null);
     const master = session.stage.cards.find(({ isMaster }) => isMaster)?.uid ?? '';
     assert.ok(/^[BC]$/.test(master), `A would be asked anyway, not ${master}`);
-    const changes = membersChanges(session.stage, cardIn(session, 'D'));
+    const changes = membersChanges(session.stage, findCard(session, 'D'));
     for (const { command } of changes) assert.match(command, new RegExp(`^change ${master} c4 `));
     assert.match(severalChanges(session.stage), new RegExp(`^change ${master} c4 `));
   });
 
   test('the suggested multi-server change fits the servers of the cluster', () => {
-    const several = (cluster: string) => {
+    const runExampleChange = (cluster: string) => {
       const uids = cluster.split(' with')[0] ?? '';
       const session = begun(`cluster ${cluster}`, `start ${uids}`);
       assert.ok(session.stage !== null);
@@ -257,30 +273,39 @@ suite('Membership on the stage', () => {
       session.do(command);
       return command;
     };
-    assert.equal(several('A B C D E with members A B C'), 'change A c4 remove B C, vote D E');
-    assert.equal(several('A B C D E with members D E'), 'change D c4 remove D E, vote A B C');
-    assert.equal(several('A B C with members A B C'), 'change A c4 remove C');
+    assert.equal(
+      runExampleChange('A B C D E with members A B C'),
+      'change A c4 remove B C, vote D E',
+    );
+    assert.equal(
+      runExampleChange('A B C D E with members D E'),
+      'change D c4 remove D E, vote A B C',
+    );
+    assert.equal(runExampleChange('A B C with members A B C'), 'change A c4 remove C');
   });
 
   test('the menu of a server can let it join, give it a vote, and remove it', () => {
-    const session = played();
+    const session = startCluster();
     const change = (label: RegExp) => {
       assert.ok(session.stage !== null);
-      const changes = membersChanges(session.stage, cardIn(session, 'D'));
-      const found = changes.find((it) => label.test(it.label));
-      assert.ok(found !== undefined, `${label} of ${changes.map((it) => it.label).join(', ')}`);
+      const changes = membersChanges(session.stage, findCard(session, 'D'));
+      const found = changes.find((candidate) => label.test(candidate.label));
+      assert.ok(
+        found !== undefined,
+        `${label} of ${changes.map((candidate) => candidate.label).join(', ')}`,
+      );
       doAll(session, found.command, 'deliver all', 'submit A news', 'deliver all');
     };
     change(/^Let it join \(client c4 asks A\)$/);
-    assert.equal(cardIn(session, 'D').membership, 'passive');
+    assert.equal(findCard(session, 'D').membership, 'passive');
     change(/^Give it a vote/);
-    assert.equal(cardIn(session, 'D').membership, 'voting');
+    assert.equal(findCard(session, 'D').membership, 'voting');
     change(/^Remove it/);
-    assert.equal(cardIn(session, 'D').membership, 'removed');
+    assert.equal(findCard(session, 'D').membership, 'removed');
     assert.ok(session.stage !== null);
-    assert.deepEqual(membersChanges(session.stage, cardIn(session, 'D')), []);
+    assert.deepEqual(membersChanges(session.stage, findCard(session, 'D')), []);
     assert.deepEqual(
-      membersChanges({ ...session.stage, hasMembers: false }, cardIn(session, 'A')),
+      membersChanges({ ...session.stage, hasMembers: false }, findCard(session, 'A')),
       [],
     );
   });

@@ -19,27 +19,27 @@ suite('A long session', () => {
       );
     }
     /** Returns the fastest of five timings, since other tests run in parallel. */
-    const timeOf = (act: () => void) => {
+    const measureMs = (action: () => void) => {
       const times = Array.from({ length: 5 }, () => {
-        const begin = performance.now();
-        act();
-        return performance.now() - begin;
+        const startMs = performance.now();
+        action();
+        return performance.now() - startMs;
       });
       return Math.min(...times);
     };
-    const forwards = () => playAll(new StorySession(session.script));
-    forwards();
-    const shown = timeOf(() => {
+    const replay = () => playAll(new StorySession(session.script));
+    replay();
+    const seekMs = measureMs(() => {
       session.goTo({ item: session.script.length, moment: END });
       session.goTo({ item: 250, moment: END });
     });
-    const fresh = timeOf(forwards);
-    assert.ok(shown < Math.max(50, fresh / 4), `${shown} ms; replayed in ${fresh} ms`);
-    const branched = timeOf(() => {
+    const replayMs = measureMs(replay);
+    assert.ok(seekMs < Math.max(50, replayMs / 4), `${seekMs} ms; replayed in ${replayMs} ms`);
+    const branchMs = measureMs(() => {
       session.goTo({ item: 499, moment: END });
       session.do('wait 1');
     });
-    assert.ok(branched < Math.max(50, 3 * fresh), `${branched} ms; replayed in ${fresh} ms`);
+    assert.ok(branchMs < Math.max(50, 3 * replayMs), `${branchMs} ms; replayed in ${replayMs} ms`);
   });
 });
 

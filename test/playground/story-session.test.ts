@@ -31,7 +31,7 @@ function quietCluster(uids = 'A B C', leases = ''): StorySession {
 }
 
 /** Characters that a value may contain, and texts that could be mistaken for something else. */
-const NASTY = [
+const SPECIAL_TEXTS = [
   '\u202e',
   '\0',
   '\\',
@@ -45,41 +45,45 @@ const NASTY = [
   '\u2028',
   '\ufeff',
 ];
-NASTY.push('\ud800', '\u{e0001}', '#', '----', 'u{41}', '"', '\u00a0', '\x1b[2J', '\r');
+SPECIAL_TEXTS.push('\ud800', '\u{e0001}', '#', '----', 'u{41}', '"', '\u00a0', '\x1b[2J', '\r');
 
 suite('A value in a story', () => {
-  const valuesIn = ({ events }: Pick<StorySession, 'events'>) =>
+  const proposedValues = ({ events }: Pick<StorySession, 'events'>) =>
     events.flatMap((event) => {
-      const isAsked = event.event === 'receive' && event.message.type === 'propose';
-      return isAsked && event.message.type === 'propose' ? [event.message.value] : [];
+      const isPropose = event.event === 'receive' && event.message.type === 'propose';
+      return isPropose && event.message.type === 'propose' ? [event.message.value] : [];
     });
 
   test('is unchanged when its story is played again, whatever it contains', () => {
     const random = new Random('values');
-    for (let time = 0; time < 80; time += 1) {
-      const value = Array.from({ length: 1 + random.below(6) }, () => random.pick(NASTY)).join('');
+    for (let round = 0; round < 80; round += 1) {
+      const value = Array.from({ length: 1 + random.below(6) }, () =>
+        random.pick(SPECIAL_TEXTS),
+      ).join('');
       const story = `cluster A B\n\nstart A\n\nsubmit A ${writtenValue(value)}\n`;
-      const told = tellStory(story);
-      assert.deepEqual(valuesIn(told), [value]);
-      assert.equal(printable(told.text.replaceAll('\n', '')), told.text.replaceAll('\n', ''));
-      assert.deepEqual(readScript(told.text), readScript(story));
-      assert.equal(tellStory(told.text).text, told.text);
-      assert.equal(playAll(StorySession.ofStory(story)).story(), told.text);
+      const replay = tellStory(story);
+      assert.deepEqual(proposedValues(replay), [value]);
+      assert.equal(printable(replay.text.replaceAll('\n', '')), replay.text.replaceAll('\n', ''));
+      assert.deepEqual(readScript(replay.text), readScript(story));
+      assert.equal(tellStory(replay.text).text, replay.text);
+      assert.equal(playAll(StorySession.ofStory(story)).story(), replay.text);
     }
   });
 
   test('is shown safely if it is written raw, in a command or in a paragraph', () => {
     const random = new Random('raw');
-    for (let time = 0; time < 80; time += 1) {
-      const nasty = Array.from({ length: 1 + random.below(6) }, () => random.pick(NASTY)).join('');
-      const raw = `a${nasty.replaceAll(/\r?\n/g, '')}z`;
+    for (let round = 0; round < 80; round += 1) {
+      const special = Array.from({ length: 1 + random.below(6) }, () =>
+        random.pick(SPECIAL_TEXTS),
+      ).join('');
+      const raw = `a${special.replaceAll(/\r?\n/g, '')}z`;
       const story = `# ${raw}\n\ncluster A B\n\nstart A\n\nsubmit A ${raw}\n`;
       const printed = tellStory(story).text.split('\n').map(printable).join('\n');
       assert.deepEqual(readScript(printed), readScript(story));
-      assert.deepEqual(valuesIn(tellStory(printed)), valuesIn(tellStory(story)));
+      assert.deepEqual(proposedValues(tellStory(printed)), proposedValues(tellStory(story)));
       const session = quietCluster('A B');
       session.do(`submit A ${raw}`);
-      assert.deepEqual(valuesIn(session), valuesIn(tellStory(story)));
+      assert.deepEqual(proposedValues(session), proposedValues(tellStory(story)));
     }
   });
 });
@@ -156,7 +160,7 @@ suite('StorySession', () => {
     session.goTo({ item: 8, moment: END });
     session.do('submit C mine');
     assert.equal(session.script.length, 9);
-    const mine = seen(session);
+    const ownRun = seen(session);
     const [branch] = session.branches;
     assert.ok(branch !== undefined);
     assert.deepEqual(branch.script, script);
@@ -166,14 +170,14 @@ suite('StorySession', () => {
     const [other] = session.branches;
     assert.ok(other !== undefined && session.branches.length === 1);
     session.switchTo(other);
-    assert.deepEqual(seen(session), mine);
+    assert.deepEqual(seen(session), ownRun);
   });
 
   test('keeps all branches when the script is forked again at an earlier point', () => {
     const story = readScript(storyOf('03-orphan.txt'));
     const session = playAll(new StorySession(story));
     const end = seen(session);
-    const own = [12, 5].map((item) => {
+    const ownScripts = [12, 5].map((item) => {
       session.goTo({ item, moment: END });
       doAll(session, `submit C after ${item}`, 'drop all');
       return session.script;
@@ -184,13 +188,13 @@ suite('StorySession', () => {
     assert.deepEqual(seen(session), end);
 
     const scripts = () => session.branches.map(({ script }) => script);
-    for (let time = 0; time < 2; time += 1) {
+    for (let round = 0; round < 2; round += 1) {
       session.goTo({ item: 3, moment: 0 });
-      session.do(`submit B time ${time}`);
-      own.push(session.script);
+      session.do(`submit B time ${round}`);
+      ownScripts.push(session.script);
       session.switchTo({ script: story, place: { item: 3, moment: END } });
       assert.deepEqual([session.script, session.place.item], [story, 3]);
-      assert.deepEqual(scripts(), own);
+      assert.deepEqual(scripts(), ownScripts);
     }
     assert.deepEqual(seen(playAll(session)), end);
   });
@@ -201,7 +205,7 @@ suite('StorySession', () => {
     first.goTo({ item: 8, moment: END });
     assert.deepEqual(first.own, []);
     first.do('submit C mine');
-    const mine = first.script;
+    const ownRun = first.script;
     const [story] = first.branches;
     assert.ok(story !== undefined);
     first.switchTo(story);
@@ -211,18 +215,18 @@ suite('StorySession', () => {
     const third = quietCluster();
     third.inherit(second);
     const scripts = ({ branches }: StorySession) => branches.map(({ script }) => script);
-    assert.deepEqual([scripts(second), scripts(third)], [[mine], [mine]]);
+    assert.deepEqual([scripts(second), scripts(third)], [[ownRun], [ownRun]]);
 
     const fourth = new StorySession(given, true);
     fourth.inherit(third);
-    assert.deepEqual(scripts(fourth), [mine, third.script]);
+    assert.deepEqual(scripts(fourth), [ownRun, third.script]);
     const [branch] = fourth.branches;
     assert.ok(branch !== undefined);
     fourth.switchTo(branch);
     assert.equal(fourth.stage?.cards.length, 3);
-    assert.deepEqual(fourth.script, mine);
+    assert.deepEqual(fourth.script, ownRun);
     // An equal branch is not listed twice.
-    const fifth = new StorySession(mine);
+    const fifth = new StorySession(ownRun);
     fifth.inherit(fourth);
     assert.deepEqual(scripts(fifth), [third.script]);
   });
@@ -239,9 +243,9 @@ suite('StorySession', () => {
   test('can show every moment within a command, and continue from it', () => {
     const session = doAll(quietCluster(), 'submit A hello', 'deliver all');
     const { item } = session.place;
-    const all = session.steps.at(-1)?.moments.length ?? 0;
-    assert.ok(all > 6, `${all} moments`);
-    for (let moment = 0; moment < all - 1; moment += 1) {
+    const momentCount = session.steps.at(-1)?.moments.length ?? 0;
+    assert.ok(momentCount > 6, `${momentCount} moments`);
+    for (let moment = 0; moment < momentCount - 1; moment += 1) {
       session.goTo({ item, moment });
       const shown = session.stage;
       const copy = new StorySession(readScript(session.story()));
@@ -258,19 +262,19 @@ suite('StorySession', () => {
   test('keeps stage, lines, events and story consistent in the middle of a command', () => {
     const session = doAll(quietCluster(), 'submit A hello', 'deliver all');
     const { item } = session.place;
-    const all = session.lines;
+    const allLines = session.lines;
     const counts = (session.steps.at(-1)?.moments ?? []).map((_, moment) => {
       session.goTo({ item, moment });
-      const told = tellStory(session.story());
-      assert.deepEqual(told.events, session.events);
+      const replay = tellStory(session.story());
+      assert.deepEqual(replay.events, session.events);
       const printed = session.lines.map(({ text }) => text);
       assert.deepEqual(
-        told.text.split('\n').filter((line) => printed.includes(line)),
+        replay.text.split('\n').filter((line) => printed.includes(line)),
         printed,
       );
       return printed.length;
     });
-    assert.ok(new Set(counts).size > 6 && counts.at(-1) === all.length, counts.join());
+    assert.ok(new Set(counts).size > 6 && counts.at(-1) === allLines.length, counts.join());
   });
 
   test('can undo back into the middle of a command, and redo from there', () => {
@@ -278,12 +282,12 @@ suite('StorySession', () => {
       const session = doAll(quietCluster(), 'submit A hello', 'deliver all');
       session.goTo({ item: session.place.item, moment: 2 });
       const before = seen(session);
-      const known = session.known.length;
+      const knownSteps = session.known.length;
       doAll(session, 'drop all', ...between);
       const after = seen(session);
-      for (let time = 0; time < 2; time += 1) {
+      for (let round = 0; round < 2; round += 1) {
         for (const _ of ['', ...between]) assert.ok(session.undo());
-        assert.deepEqual([seen(session), session.known.length], [before, known]);
+        assert.deepEqual([seen(session), session.known.length], [before, knownSteps]);
         for (const _ of ['', ...between]) session.redo();
         assert.deepEqual(seen(session), after);
       }
@@ -316,10 +320,14 @@ suite('StorySession', () => {
     const session = doAll(quietCluster(), ...commands, 'resume B');
     const [end, { item }] = [seen(session), session.place];
     assert.ok((session.steps.at(-1)?.moments.length ?? 0) > 2);
-    for (const act of [() => session.do('crash B'), () => session.story(), () => session.done()]) {
+    for (const action of [
+      () => session.do('crash B'),
+      () => session.story(),
+      () => session.done(),
+    ]) {
       session.goTo({ item, moment: 0 });
       assert.ok(session.events.length < end.events.length);
-      assert.throws(act, { message: UNCUT });
+      assert.throws(action, { message: UNCUT });
       assert.deepEqual(seen(session), end);
     }
     session.do('crash B');
@@ -380,15 +388,15 @@ suite('StorySession', () => {
     const session = playAll(StorySession.ofStory(storyOf('14-retransmission.txt')));
     session.goTo({ item: 0, moment: 0 });
     const visited = ['chosen', 'chosen', 'chosen', 'instance', 'instance'] as const;
-    const places = visited.map((landmark) => {
+    const chosenCounts = visited.map((landmark) => {
       const place = landmarkAfter(session, landmark);
       assert.ok(place !== null);
       session.goTo(place);
       return session.events.filter(({ event }) => event === 'chosen').length;
     });
-    const [first, second, around] = places;
+    const [first, second, afterWrap] = chosenCounts;
     assert.ok(first !== undefined && second !== undefined && first < second);
-    assert.equal(around, first);
+    assert.equal(afterWrap, first);
     assert.equal(landmarkAfter(session, 'violation'), null);
   });
 
@@ -421,18 +429,18 @@ suite('StorySession', () => {
   });
 
   test('shows the membership role of each server, as that server knows it', () => {
-    const membersIn = ({ stage }: StorySession) =>
+    const formatMembership = ({ stage }: StorySession) =>
       stage?.cards.map(({ uid, membership }) => `${uid} ${membership}`).join(', ');
     const session = quietCluster('A B C D', ' with members A B C');
     assert.equal(session.stage?.hasMembers, true);
-    assert.equal(membersIn(session), 'A voting, B voting, C voting, D unknown');
-    const change = (words: string) => doAll(session, `change A c1 ${words}`, 'deliver all');
+    assert.equal(formatMembership(session), 'A voting, B voting, C voting, D unknown');
+    const change = (changes: string) => doAll(session, `change A c1 ${changes}`, 'deliver all');
     change('follow D');
-    assert.equal(membersIn(session), 'A voting, B voting, C voting, D unknown');
+    assert.equal(formatMembership(session), 'A voting, B voting, C voting, D unknown');
     doAll(session, 'submit A news', 'deliver all');
-    assert.equal(membersIn(session), 'A voting, B voting, C voting, D passive');
+    assert.equal(formatMembership(session), 'A voting, B voting, C voting, D passive');
     change('remove C');
-    assert.equal(membersIn(session), 'A voting, B voting, C removed, D passive');
+    assert.equal(formatMembership(session), 'A voting, B voting, C removed, D passive');
     assert.equal(quietCluster().stage?.hasMembers, false);
   });
 
