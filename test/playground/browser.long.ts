@@ -173,7 +173,8 @@ suite('The playground in a browser', { skip }, () => {
       return { x: box.x + box.width / 2, y: box.y + box.height / 2 };
     };
     const drag = async (to: string) => {
-      const [from, target] = [await centreOf('flight A->B prepare 1st'), await centreOf(to)];
+      const from = await centreOf('flight A->B prepare 1st');
+      const target = await centreOf(to);
       await page.mouse.move(from.x, from.y);
       await page.mouse.down();
       await page.mouse.move(target.x, target.y, { steps: 5 });
@@ -236,7 +237,8 @@ suite('The playground in a browser', { skip }, () => {
       (await page.evaluate(`[...document.querySelectorAll('input, select, .line, button')]
       .filter((it) => it.dataset.key !== undefined && !it.matches(':disabled, .server, .chip'))
       .map((it) => it.dataset.key)`)) as string[];
-    const [texts, others] = [names.filter((name) => TEXT_FIELDS.includes(name)), names.slice()];
+    const texts = names.filter((name) => TEXT_FIELDS.includes(name));
+    const others = names.slice();
     assert.ok(others.length > 30 && texts.length === TEXT_FIELDS.length);
     for (const name of others) {
       await page.click(key('copy'));

@@ -96,7 +96,8 @@ suite('Invent it in a browser', { skip }, () => {
     [667, 331], // with the browser's own bar
   ] as const) {
     test(`shows whole cards and the message on ${width}×${height} pixels`, async (t) => {
-      const [viewport, hash] = [{ width, height }, '#invent=yes,always,majority,accepted'];
+      const viewport = { width, height };
+      const hash = '#invent=yes,always,majority,accepted';
       const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, viewport, hash });
       await page.waitForSelector('#invent-stage .letter');
       const findClippedElements = () =>

@@ -147,8 +147,12 @@ suite('The lesson "orphan"', () => {
       ['B accepts “orphan”', 'A ✗ crashes'],
     );
     assert.deepEqual(lines.at(-1), {
-      ...{ type: 'promise', from: 'B', to: 'C', owner: 'C' },
-      ...{ fromRow: rows.length - 1, toRow: null },
+      type: 'promise',
+      from: 'B',
+      to: 'C',
+      owner: 'C',
+      fromRow: rows.length - 1,
+      toRow: null,
     });
   });
 });

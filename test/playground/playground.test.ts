@@ -44,7 +44,9 @@ suite('Playground autoplay', () => {
       runAutopilot(new Autopilot(seed), session, 120);
       return session;
     };
-    const [first, repeated, other] = [play(1), play(1), play(2)];
+    const first = play(1);
+    const repeated = play(1);
+    const other = play(2);
     assert.deepEqual(first.script, repeated.script);
     assert.notDeepEqual(first.script, other.script);
     assert.ok(first.events.some(({ event }) => event === 'chosen'));
@@ -168,7 +170,8 @@ suite('A playground URL', () => {
   test('holds two hundred commands in 8,000 characters', async () => {
     const random = new Random('commands');
     const commands = Array.from({ length: 200 }, () => {
-      const [from, to] = [random.pick([...'ABCDE']), random.pick([...'ABCDE'])];
+      const from = random.pick([...'ABCDE']);
+      const to = random.pick([...'ABCDE']);
       const types = ['prepare', 'promise', 'accept', 'accepted', 'nack'];
       const verb = random.pick(['deliver', 'drop', 'hold back', 'repeat']);
       return `${verb} ${from}->${to} ${random.pick(types)} ${1 + random.below(9)}th`;

@@ -95,7 +95,8 @@ function assertNoOverlap(
   where = '',
 ) {
   for (const [index, box] of boxes.entries()) {
-    const [halfWidth, halfHeight] = [box.width / 2, box.height / 2];
+    const halfWidth = box.width / 2;
+    const halfHeight = box.height / 2;
     const isInside =
       box.x >= halfWidth &&
       box.x <= stage.width - halfWidth &&
@@ -152,7 +153,8 @@ suite('The stage layout', () => {
   test('puts a message near its connection if nothing is in the way', () => {
     const { cards, piles } = layOutRandomStage(STAGES[1] as Size, 3, 1, 3);
     const [pile] = piles.piles;
-    const [from, to] = [pile?.from, pile?.to].map((uid) => cards.find(({ name }) => name === uid));
+    const from = cards.find(({ name }) => name === pile?.from);
+    const to = cards.find(({ name }) => name === pile?.to);
     assert.ok(pile !== undefined && from !== undefined && to !== undefined);
     const middle = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
     assert.ok(Math.hypot(pile.x - middle.x, pile.y - middle.y) < 120);
@@ -169,11 +171,9 @@ suite('The stage layout', () => {
     const stage = { width: 800, height: 600 };
     const owner = { x: 400, y: 300, width: 130, height: 26 };
     const size = { width: 178, height: 132 };
-    const [below, above, right] = [
-      { x: 400, y: 400, ...size },
-      { x: 400, y: 200, ...size },
-      { x: 600, y: 300, ...size },
-    ];
+    const below = { x: 400, y: 400, ...size };
+    const above = { x: 400, y: 200, ...size };
+    const right = { x: 600, y: 300, ...size };
     const sideOf = (cards: readonly Box[]) => {
       const { x, y } = placeMenu(menu, owner, cards, stage);
       return [Math.sign(x - owner.x), Math.sign(y - owner.y)];

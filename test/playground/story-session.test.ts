@@ -318,7 +318,8 @@ suite('StorySession', () => {
   test('finishes a command that cannot be split before it runs the next one', () => {
     const commands = ['submit A hello', 'pause B', 'deliver all', 'submit B mine'];
     const session = doAll(quietCluster(), ...commands, 'resume B');
-    const [end, { item }] = [seen(session), session.place];
+    const end = seen(session);
+    const { item } = session.place;
     assert.ok((session.steps.at(-1)?.moments.length ?? 0) > 2);
     for (const action of [
       () => session.do('crash B'),

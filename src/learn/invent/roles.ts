@@ -116,7 +116,8 @@ class InventedAcceptor<Value> extends Acceptor<Value> {
 
   override receiveAccept(message: AcceptMessage<Value>): AcceptedMessage<Value> | NackMessage {
     const { proposalId, proposalValue } = message;
-    const [id, value] = [this.#codec.encode(proposalId), JSON.stringify(proposalValue)];
+    const id = this.#codec.encode(proposalId);
+    const value = JSON.stringify(proposalValue);
     const nextMemory = this.#protocol.accept(this.#memory, id, value);
     if (nextMemory === null) return this.nack(proposalId);
     this.#setMemory(nextMemory);

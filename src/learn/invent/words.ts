@@ -20,8 +20,12 @@ export interface Line {
 const COLUMN_WIDTHS = { direction: 4, verb: 9, id: 5 };
 
 export function formatSaid({ uid, direction, verb, id, words }: Line): string {
-  const { direction: d, verb: v, id: i } = COLUMN_WIDTHS;
-  return `${uid} ${direction.padEnd(d)}${verb.padEnd(v)}${id.padEnd(i)}${words}`;
+  const columns = [
+    direction.padEnd(COLUMN_WIDTHS.direction),
+    verb.padEnd(COLUMN_WIDTHS.verb),
+    id.padEnd(COLUMN_WIDTHS.id),
+  ];
+  return `${uid} ${columns.join('')}${words}`;
 }
 
 /** Numbers the steps, and indents the lines of each. */

@@ -7,7 +7,8 @@ import type { TraceEvent } from '../../trace/events.ts';
 import { Random } from '../simulation/random.ts';
 import type { Flight, Stage } from './stage.ts';
 
-const [MIN_DELAY_MS, MAX_DELAY_MS] = [20, 80];
+const MIN_DELAY_MS = 20;
+const MAX_DELAY_MS = 80;
 
 export class Autopilot {
   readonly #seed: string | number;

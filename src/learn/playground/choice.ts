@@ -48,18 +48,13 @@ export function commandsOf(settings: Choice): readonly string[] {
     0,
     kind.servers + (kind.members === true ? SPARE_SERVERS : 0),
   );
-  const cluster = [
-    `cluster ${uids.join(' ')}`,
-    ...(kind.store === true ? ['of stores'] : []),
-    ...(kind.leases ? ['with leases'] : []),
-    ...(broken?.journal === true ? ['with journals'] : []),
-    ...(kind.members === true ? [`with members ${founders.join(' ')}`] : []),
-    ...(seed === null ? [] : [`seed ${seed}`]),
-  ];
-  return [
-    cluster.join(' '),
-    ...(broken === null ? [] : [`break ${broken.name}`]),
-    `start ${uids.join(' ')}`,
-    'deliver all',
-  ];
+  const cluster = [`cluster ${uids.join(' ')}`];
+  if (kind.store === true) cluster.push('of stores');
+  if (kind.leases) cluster.push('with leases');
+  if (broken?.journal === true) cluster.push('with journals');
+  if (kind.members === true) cluster.push(`with members ${founders.join(' ')}`);
+  if (seed !== null) cluster.push(`seed ${seed}`);
+  const commands = [cluster.join(' ')];
+  if (broken !== null) commands.push(`break ${broken.name}`);
+  return [...commands, `start ${uids.join(' ')}`, 'deliver all'];
 }

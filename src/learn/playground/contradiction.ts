@@ -26,7 +26,8 @@ function proposalIdOf(event: TraceEvent) {
 }
 
 const hasConflictingLink: EventPairTest = (earlier, later) => {
-  const [a, b] = [chainLinkOf(earlier), chainLinkOf(later)];
+  const a = chainLinkOf(earlier);
+  const b = chainLinkOf(later);
   return a !== null && b !== null && a.id !== b.id && instanceOf(earlier) === instanceOf(later);
 };
 

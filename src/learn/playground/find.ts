@@ -122,20 +122,19 @@ class StoryWriter {
     this.#leases = leases;
     this.#broken = broken;
     const rates = uids.filter((uid) => (clockRates[uid] ?? 1) !== 1);
-    const kind = [
-      ...(store === true ? ['of stores'] : []),
-      ...(leaderless === true ? ['without a leader'] : []),
-      ...(leases ? ['with leases'] : []),
-      ...(journal === true ? ['with journals'] : []),
-      ...(founders === undefined ? [] : ['with members', ...founders]),
-      ...(rates.length > 0 ? ['clocks', ...rates.map((uid) => `${uid} ${clockRates[uid]}`)] : []),
-    ];
+    const cluster = ['cluster', ...uids];
+    if (store === true) cluster.push('of stores');
+    if (leaderless === true) cluster.push('without a leader');
+    if (leases) cluster.push('with leases');
+    if (journal === true) cluster.push('with journals');
+    if (founders !== undefined) cluster.push('with members', ...founders);
+    if (rates.length > 0)
+      cluster.push('clocks', ...rates.map((uid) => `${uid} ${clockRates[uid]}`));
+    cluster.push(`seed ${seed}`);
     const slow = uids.filter((uid) => (saveMs[uid] ?? 0) > 0);
-    this.#commands = [
-      ['cluster', ...uids, ...kind, `seed ${seed}`].join(' '),
-      ...(broken === null ? [] : [`break ${broken}`]),
-      ...slow.map((uid) => `save takes ${saveMs[uid]} at ${uid}`),
-    ];
+    this.#commands = [cluster.join(' ')];
+    if (broken !== null) this.#commands.push(`break ${broken}`);
+    for (const uid of slow) this.#commands.push(`save takes ${saveMs[uid]} at ${uid}`);
     const timedCommands = actions.flatMap((action) => {
       const delayMs = action.do === 'flip bit' ? SHORTLY_AFTER_MS : 0;
       return toldOf(action).map(({ atMs, command }) => ({ atMs: atMs + delayMs, command }));
@@ -278,13 +277,14 @@ class StoryWriter {
 /** Formats a membership change as the arguments of the story command `change`. */
 function formatChange({ remove, vote, join, follow, isForced }: MembersChange): string {
   const byRole = { join, vote, follow };
-  return [
-    ...(remove.length === 0 ? [] : [`remove ${remove.join(' ')}`]),
-    ...Object.entries(byRole)
-      .filter(([, addresses]) => Object.keys(addresses).length > 0)
-      .map(([role, addresses]) => `${role} ${Object.keys(addresses).join(' ')}`),
-    ...(isForced ? ['level or not'] : []),
-  ].join(', ');
+  const clauses: string[] = [];
+  if (remove.length > 0) clauses.push(`remove ${remove.join(' ')}`);
+  for (const [role, addresses] of Object.entries(byRole)) {
+    const uids = Object.keys(addresses);
+    if (uids.length > 0) clauses.push(`${role} ${uids.join(' ')}`);
+  }
+  if (isForced) clauses.push('level or not');
+  return clauses.join(', ');
 }
 
 /**

@@ -14,7 +14,11 @@ export function messageOf({ message, name, from, to }: Flight): MessageOnStage {
   const id = formatMessageId(message);
   const number = 'instanceNumber' in message ? `#${message.instanceNumber}` : '';
   return {
-    ...{ name, from, to, id, carries },
+    name,
+    from,
+    to,
+    id,
+    carries,
     type: displayName(message.type),
     // A leaderless message without a proposal id already shows its instance as its id.
     instance: id.startsWith('#') ? '' : number,
@@ -31,7 +35,8 @@ function describeMessage(message: Message): readonly [says: string, carries: str
     case 'promise': {
       const { lastAcceptedId: id, lastAcceptedValue: value } = message;
       if (id === null || value === null) return ['I have accepted nothing', ''];
-      const [valueText, idText] = [shortValue(value), formatId(id)];
+      const valueText = shortValue(value);
+      const idText = formatId(id);
       return [`I hold ${valueText} ${idText}`, `${valueText}@${idText}`];
     }
     case 'accept':

@@ -116,7 +116,8 @@ function sizedPile(
   { maxMessages, isBrief }: Detail,
   stage: Size,
 ): SizedPile {
-  const [shown, rest] = [messages.slice(0, maxMessages), messages.slice(maxMessages)];
+  const shown = messages.slice(0, maxMessages);
+  const rest = messages.slice(maxMessages);
   const { from, to } = messages[0] as MessageOnStage;
   const widths = shown.map(
     (message) => widthOf(wordsOn(message, isBrief), MESSAGE_FONT) + PADDING_PX,

@@ -38,7 +38,8 @@ export type Form = 'wide' | 'large' | 'medium' | 'small' | 'narrow';
 export function cardSize(servers: number, { width, height }: Size): Size & { readonly form: Form } {
   const cappedWidth = (maxPx: number, fraction: number) =>
     Math.min(maxPx, Math.floor(fraction * width));
-  const [large, medium] = [cappedWidth(178, 0.4), cappedWidth(150, 0.3)];
+  const large = cappedWidth(178, 0.4);
+  const medium = cappedWidth(150, 0.3);
   // On a low stage, smaller cards leave room for the messages.
   if (servers <= 3 && height < COMPACT_HEIGHT_PX)
     return { width: medium, height: 98, form: 'medium' };
@@ -53,7 +54,8 @@ export function cardSize(servers: number, { width, height }: Size): Size & { rea
 
 /** Returns the centre of each card: the first at the top, the others clockwise. */
 export function placeCards(uids: readonly Uid[], stage: Size, card: Size): ReadonlyMap<Uid, Point> {
-  const [rx, ry] = [(stage.width - card.width) / 2, (stage.height - card.height) / 2];
+  const rx = (stage.width - card.width) / 2;
+  const ry = (stage.height - card.height) / 2;
   const centres = uids.map((uid, index) => {
     const angle = (2 * Math.PI * index) / uids.length - Math.PI / 2;
     const x = stage.width / 2 + (uids.length === 1 ? 0 : (rx - MARGIN_PX) * Math.cos(angle));
@@ -97,7 +99,8 @@ export function placeBeside(
   const { width, height } = label;
   let best: Box | null = null;
   let bestCost = Number.POSITIVE_INFINITY;
-  const [right, bottom] = [stage.width - width / 2 - EDGE_PX, stage.height - height / 2 - EDGE_PX];
+  const right = stage.width - width / 2 - EDGE_PX;
+  const bottom = stage.height - height / 2 - EDGE_PX;
   for (let x = width / 2 + EDGE_PX; x <= right; x += GRID_PX) {
     for (let y = height / 2 + EDGE_PX; y <= bottom; y += GRID_PX) {
       const box = { x, y, width, height };
@@ -105,7 +108,8 @@ export function placeBeside(
       if (anchorDistance >= bestCost) continue;
       const cost = anchorDistance + distanceFromLine(box, connection);
       if (cost >= bestCost || occupied.some((other) => isTooNear(box, other))) continue;
-      [best, bestCost] = [box, cost];
+      best = box;
+      bestCost = cost;
     }
   }
   return best;
@@ -160,14 +164,14 @@ function connectionFor(
   stage: Size,
 ): Connection {
   const centre = { x: stage.width / 2, y: stage.height / 2 };
-  const [a, b] = [cards.get(from) ?? centre, cards.get(to) ?? centre];
+  const a = cards.get(from) ?? centre;
+  const b = cards.get(to) ?? centre;
   const length = Math.hypot(b.x - a.x, b.y - a.y) || 1;
-  const [nx, ny] = [-(b.y - a.y) / length, (b.x - a.x) / length];
+  const nx = -(b.y - a.y) / length;
+  const ny = (b.x - a.x) / length;
   // Offset towards the receiver and to one side, so that the two directions do not collide.
-  const [x, y] = [
-    a.x + LABEL_POSITION_FRACTION * (b.x - a.x),
-    a.y + LABEL_POSITION_FRACTION * (b.y - a.y),
-  ];
+  const x = a.x + LABEL_POSITION_FRACTION * (b.x - a.x);
+  const y = a.y + LABEL_POSITION_FRACTION * (b.y - a.y);
   return { from: a, to: b, anchor: { x: x + LABEL_OFFSET_PX * nx, y: y + LABEL_OFFSET_PX * ny } };
 }
 

@@ -166,7 +166,8 @@ function stretchHorizontally(
   width: number,
 ): readonly [Uid, Point][] {
   const xs = centres.map(([, { x }]) => x);
-  const [minX, maxX] = [Math.min(...xs), Math.max(...xs)];
+  const minX = Math.min(...xs);
+  const maxX = Math.max(...xs);
   const scale = maxX > minX ? width / (maxX - minX) : 1;
   const middle = (minX + maxX) / 2;
   return centres.map(([uid, { x, y }]) => [uid, { x: middle + (x - middle) * scale, y }]);
@@ -180,7 +181,8 @@ function placeNextMessage(
   stage: Size,
 ): Places['letter'] {
   const { from, to } = message;
-  const [a, b] = [cards.get(from ?? ''), cards.get(to)];
+  const a = cards.get(from ?? '');
+  const b = cards.get(to);
   if (a === undefined || b === undefined) return null;
   const middle = { x: (a.x + b.x) / 2, y: (a.y + b.y) / 2, ...size };
   const boxes = [...cards.values()];
@@ -199,10 +201,12 @@ function placeMark(
   cards: ReadonlyMap<Uid, Box>,
   occupied: readonly Box[],
 ): Mark | null {
-  const [a, b] = [cards.get(message.from ?? ''), cards.get(message.to)];
+  const a = cards.get(message.from ?? '');
+  const b = cards.get(message.to);
   if (a === undefined || b === undefined) return null;
   const length = Math.hypot(b.x - a.x, b.y - a.y);
-  const [dx, dy] = [(b.x - a.x) / length, (b.y - a.y) / length];
+  const dx = (b.x - a.x) / length;
+  const dy = (b.y - a.y) / length;
   const degrees = Math.round((Math.atan2(dy, dx) * 180) / Math.PI);
   for (let along = MARK_PX; along < length; along += 4) {
     const x = a.x + along * dx - MARK_OFFSET_PX * dy;
@@ -225,7 +229,8 @@ function placeCuts(
   for (const ends of cuts) {
     const [a, b] = ends.toSorted().map((uid) => cards.get(uid));
     if (a === undefined || b === undefined) continue;
-    const [x, y] = [(a.x + b.x) / 2, (a.y + b.y) / 2];
+    const x = (a.x + b.x) / 2;
+    const y = (a.y + b.y) / 2;
     const side = Math.sign(Math.round(x - stage.width / 2));
     const isNear = letter !== null && Math.abs(letter.y - y) < letter.height;
     const edge = isNear ? letter.x + (side * letter.width) / 2 : x;

@@ -102,8 +102,10 @@ export function stageOf(
 ): Stage {
   const { uids, nowMs, nextAtMs } = world;
   // Name the messages lazily: many snapshots are kept, but few are ever shown.
-  const [flying, aside] = [[...world.inFlight], [...heldBack]];
-  let [flights, putAside]: (readonly Flight[] | null)[] = [null, null];
+  const inFlightDatagrams = [...world.inFlight];
+  const heldBackDatagrams = [...heldBack];
+  let flights: readonly Flight[] | null = null;
+  let heldBackFlights: readonly Flight[] | null = null;
   const connections = uids.flatMap((from) => uids.map((to) => [from, to] as const));
   const cards = uids.map((uid) => buildCard(world, uid, standings.get(uid) ?? ABSENT));
   return {
@@ -115,12 +117,12 @@ export function stageOf(
     nowMs,
     cards,
     get flights() {
-      flights ??= nameFlights(flying);
+      flights ??= nameFlights(inFlightDatagrams);
       return flights;
     },
     get kept() {
-      putAside ??= nameFlights(aside);
-      return putAside;
+      heldBackFlights ??= nameFlights(heldBackDatagrams);
+      return heldBackFlights;
     },
     cuts: connections.filter(([from, to]) => from !== to && world.network.isCut(from, to)),
     nextTimerMs: Number.isFinite(nextAtMs) ? nextAtMs - nowMs : null,

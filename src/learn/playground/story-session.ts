@@ -217,7 +217,8 @@ export class StorySession {
 
   /** The lines that the servers have printed up to the current place. */
   get lines(): readonly Line[] {
-    const [earlier, last] = [this.steps.slice(0, -1), this.#step];
+    const earlier = this.steps.slice(0, -1);
+    const last = this.#step;
     const lastLines = last === undefined ? [] : last.lines.slice(0, this.moment.lines);
     return [...earlier.flatMap(({ lines }) => lines), ...lastLines];
   }
@@ -583,7 +584,8 @@ class Run {
 
 /** Merges the last two moments if the end of the command is also the end of its last turn. */
 function mergeFinalMoments(moments: readonly Moment[]): readonly Moment[] {
-  const [last, before] = [moments.at(-1), moments.at(-2)];
+  const last = moments.at(-1);
+  const before = moments.at(-2);
   const hasSameEvents = last !== undefined && before?.events === last.events;
   return hasSameEvents && before?.stage?.nowMs === last.stage?.nowMs
     ? [...moments.slice(0, -2), last]

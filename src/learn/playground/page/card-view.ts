@@ -76,14 +76,16 @@ function votesView(
   const slots = Array.from({ length: count }, (_, index) => {
     const uid = by[index];
     const isNeeded = uid === undefined && index < by.length + missing;
-    const className = uid === undefined ? (isNeeded ? 'slot needed' : 'slot') : 'slot full';
+    const emptyClass = isNeeded ? 'slot needed' : 'slot';
+    const className = uid === undefined ? emptyClass : 'slot full';
     return h(
       'span',
       { class: className, style: uid === undefined ? null : huesOf(servers, uid) },
       uid ?? '',
     );
   });
-  const title = missing === 0 ? enough : `needs ${missing === 1 ? 'one' : missing} more`;
+  const missingText = missing === 1 ? 'one' : missing;
+  const title = missing === 0 ? enough : `needs ${missingText} more`;
   return h('span.votes', h('small', label), h('span.slots', { title }, ...slots));
 }
 

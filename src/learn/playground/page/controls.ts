@@ -40,9 +40,11 @@ export function checkbox(
 
 /** Renders a progress indicator with one dot per step. */
 export function stepsView(current: number, last: number): HTMLElement {
-  const dots = Array.from({ length: last + 1 }, (_, index) =>
-    h('i', { class: index === current ? 'here' : index < current ? 'done' : '' }),
-  );
+  const dotClass = (index: number) => {
+    if (index === current) return 'here';
+    return index < current ? 'done' : '';
+  };
+  const dots = Array.from({ length: last + 1 }, (_, index) => h('i', { class: dotClass(index) }));
   return h('span.steps', { role: 'img', 'aria-label': `step ${current} of ${last}` }, ...dots);
 }
 

@@ -24,7 +24,8 @@ export function makeDraggable(
   });
   stage.addEventListener('pointermove', ({ clientX, clientY, pointerId }) => {
     if (drag === null) return;
-    const [dx, dy] = [clientX - drag.x, clientY - drag.y];
+    const dx = clientX - drag.x;
+    const dy = clientY - drag.y;
     if (!drag.isMoving && Math.hypot(dx, dy) < DRAG_THRESHOLD_PX) return;
     if (!drag.isMoving) drag.chip.setPointerCapture(pointerId);
     drag.isMoving = true;

@@ -57,7 +57,8 @@ const REAL_MS_PER_SIMULATED_MS = 8;
 const MAX_WAIT_MS = 900;
 const END = Number.POSITIVE_INFINITY;
 /** The default input for plain servers and for stores. */
-const [DEFAULT_VALUE, DEFAULT_COMMAND] = ['hello', 'set color blue'] as const;
+const DEFAULT_VALUE = 'hello';
+const DEFAULT_COMMAND = 'set color blue';
 /** The seed for message delays if the story sets none. */
 const DEFAULT_SEED = 'play';
 

@@ -25,6 +25,8 @@ export function hueOf(servers: ServerList, uid: string): string {
 /** Returns CSS variables for a server's colour, its pale variant, and the text colour on it. */
 export function huesOf(servers: ServerList, uid: string): string {
   const index = hueIndex(servers, uid);
-  const [hue, pale, onHue] = [PAINTS.hue(index), PAINTS.pale(index), PAINTS.onHue(index)];
+  const hue = PAINTS.hue(index);
+  const pale = PAINTS.pale(index);
+  const onHue = PAINTS.onHue(index);
   return `--hue:${hue};--pale:${pale};--onHue:${onHue}`;
 }

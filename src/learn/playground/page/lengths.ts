@@ -20,13 +20,13 @@ export function sizeOf({ clientWidth, clientHeight }: HTMLElement): Size {
 
 /** Returns the box of `element` relative to `outer`, in layout pixels. */
 export function boxIn(outer: HTMLElement, element: Element): Box {
-  const [{ left, top }, inner, factor] = [
-    outer.getBoundingClientRect(),
-    element.getBoundingClientRect(),
-    scale(),
-  ];
-  const [width, height] = [inner.width / factor, inner.height / factor];
-  const [x, y] = [(inner.left - left) / factor, (inner.top - top) / factor];
+  const { left, top } = outer.getBoundingClientRect();
+  const inner = element.getBoundingClientRect();
+  const factor = scale();
+  const width = inner.width / factor;
+  const height = inner.height / factor;
+  const x = (inner.left - left) / factor;
+  const y = (inner.top - top) / factor;
   return { x: x + width / 2, y: y + height / 2, width, height };
 }
 
@@ -36,6 +36,7 @@ export function rem(px: number): string {
 
 /** Returns the CSS declarations that position an element at this box. */
 export function placed({ x, y, width, height }: Box): string {
-  const [left, top] = [rem(x - width / 2), rem(y - height / 2)];
+  const left = rem(x - width / 2);
+  const top = rem(y - height / 2);
   return `left:${left};top:${top};width:${rem(width)};height:${rem(height)}`;
 }

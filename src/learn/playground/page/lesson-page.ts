@@ -104,7 +104,8 @@ export class LessonPage {
     const { app } = this;
     const { lesson } = app;
     const isLast = lesson.isOver && !app.hasNextLesson;
-    const next = isLast ? 'Free play' : app.isOwn ? 'Next lesson' : 'Learn how it works';
+    const nextLesson = app.isOwn ? 'Next lesson' : 'Learn how it works';
+    const next = isLast ? 'Free play' : nextLesson;
     const isSkipped = lesson.page.asked !== null && lesson.answer === null;
     const step = isSkipped ? 'Show me' : labelOfStep(lesson.nextCommands);
     const label = lesson.isOver ? next : step;

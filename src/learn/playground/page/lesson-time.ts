@@ -74,7 +74,8 @@ function arrowView(
   yOf: (row: number) => number,
   bottomY: number,
 ): Node[] {
-  const [x1, y1] = [xOf(from), yOf(fromRow)];
+  const x1 = xOf(from);
+  const y1 = yOf(fromRow);
   const isNext = toRow === null;
   // A message that is still in flight ends between the lanes.
   const [x2, y2] = isNext

@@ -12,8 +12,8 @@ export interface Exit {
 
 export function topView(app: Lessons, navigation: Exit): Node[] {
   const progressDots = app.stories.map((_, index) => {
-    const kind = index === app.index ? 'here' : app.isDone(index) ? 'done' : '';
-    return h('i', { class: kind });
+    if (index === app.index) return h('i', { class: 'here' });
+    return h('i', { class: app.isDone(index) ? 'done' : '' });
   });
   const options = app.stories.map(({ text }, index) => {
     const title = `Lesson ${index + 1} of ${app.stories.length}: ${parseTitle(text)}`;

@@ -27,9 +27,9 @@ export function linksView(
   const pairs = uids.flatMap((a, index) => uids.slice(index + 1).map((b) => [a, b] as const));
   const isCut = (a: string, b: string) => cuts.some(([from, to]) => from === a && to === b);
   const connections = pairs.map(([a, b]) => {
-    const [from, to] = [layout.cards.get(a), layout.cards.get(b)];
-    const state: LinkState =
-      isCut(a, b) && isCut(b, a) ? 'cut' : isCut(a, b) || isCut(b, a) ? 'half' : 'whole';
+    const from = layout.cards.get(a);
+    const to = layout.cards.get(b);
+    const state = connectionState(isCut(a, b), isCut(b, a));
     const line = { x1: from?.x ?? 0, y1: from?.y ?? 0, x2: to?.x ?? 0, y2: to?.y ?? 0 };
     const cutDirection = isCut(a, b) ? `${a} → ${b}` : `${b} → ${a}`;
     const label = { cut: '✗ cut', half: `✗ ${cutDirection}`, whole: '' }[state];
@@ -51,6 +51,11 @@ export function linksView(
   const arrow = nextMessage === null ? [] : arrowView(scene, nextMessage, layout);
   const viewBox = `0 0 ${width} ${height}`;
   return s('svg.links', { viewBox }, ...shapes, ...connections, ...arrow, ...marks);
+}
+
+function connectionState(isForwardCut: boolean, isBackwardCut: boolean): LinkState {
+  if (isForwardCut && isBackwardCut) return 'cut';
+  return isForwardCut || isBackwardCut ? 'half' : 'whole';
 }
 
 /** Gives an SVG element the role and the keyboard behaviour of a button. */
@@ -95,7 +100,8 @@ export function hueOfOwner({ servers }: Scene, { owner }: MessageOnStage): strin
 /** Renders an arrow from the sender, behind the message, to the edge of the receiver's card. */
 function arrowView(scene: Scene, nextMessage: NonNullable<Places['letter']>, { cards }: Places) {
   const { message } = nextMessage;
-  const [from, to] = [cards.get(message.from ?? ''), cards.get(message.to)];
+  const from = cards.get(message.from ?? '');
+  const to = cards.get(message.to);
   if (from === undefined || to === undefined) return [];
   const { x, y } = edgePoint(to, nextMessage);
   const degrees = (Math.atan2(to.y - nextMessage.y, to.x - nextMessage.x) * 180) / Math.PI;
@@ -112,7 +118,8 @@ function arrowView(scene: Scene, nextMessage: NonNullable<Places['letter']>, { c
 
 /** Returns the point at which the line from `from` to the centre of `box` crosses its edge. */
 function edgePoint(box: Box, from: Point): Point {
-  const [dx, dy] = [from.x - box.x, from.y - box.y];
+  const dx = from.x - box.x;
+  const dy = from.y - box.y;
   const fraction = Math.min(
     dx === 0 ? 1 : box.width / 2 / Math.abs(dx),
     dy === 0 ? 1 : box.height / 2 / Math.abs(dy),

@@ -22,7 +22,8 @@ export class Motion {
     const to = this.#serverRect(message?.dataset['to']);
     if (message === null || to === null || isCalm()) return onArrival();
     const from = message.getBoundingClientRect();
-    const [x, y] = [to.x + to.width / 2 - from.x, to.y + to.height / 2 - from.y];
+    const x = to.x + to.width / 2 - from.x;
+    const y = to.y + to.height / 2 - from.y;
     const end = `translate(${x - from.width / 2}px, ${y - from.height / 2}px) scale(0.5)`;
     const keyframes = [{ transform: 'none' }, { transform: end, opacity: 0.4 }];
     this.#animation = message.animate(keyframes, { duration: durationMs, easing: 'ease-in' });
@@ -43,7 +44,8 @@ export class Motion {
     const from = this.#serverRect(message?.dataset['from']);
     if (message === null || from === null || !isNew || isCalm()) return;
     const to = message.getBoundingClientRect();
-    const [x, y] = [from.x + from.width / 2 - to.x, from.y + from.height / 2 - to.y];
+    const x = from.x + from.width / 2 - to.x;
+    const y = from.y + from.height / 2 - to.y;
     const start = `translate(${x - to.width / 2}px, ${y - to.height / 2}px) scale(0.5)`;
     const keyframes = [
       { transform: start, opacity: 0 },

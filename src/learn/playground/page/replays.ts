@@ -32,7 +32,8 @@ export class Replays {
    */
   whenPrepared(session: StorySession, branch: Branch | null, action: () => void): void {
     this.giveUp();
-    const [token, replay] = [this.#latestToken, session.prepare(branch)];
+    const token = this.#latestToken;
+    const replay = session.prepare(branch);
     const runSlice = () => {
       if (this.#latestToken !== token) return;
       this.#page.attempt(() => {

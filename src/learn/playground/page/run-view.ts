@@ -157,12 +157,10 @@ export function linesView(app: FreePlay): Node[] {
     const turn = stamp === null ? '' : turnOf(stamp);
     const isCurrent = last !== undefined && turn === turnOf(last);
     const isTrouble = /✗|VIOLATES|violates/.test(text);
-    const classes = [
-      'line',
-      ...(isCurrent ? ['now'] : []),
-      ...(isTrouble ? ['trouble'] : []),
-      ...(violatingTurns.includes(turn) ? ['violated'] : []),
-    ];
+    const classes = ['line'];
+    if (isCurrent) classes.push('now');
+    if (isTrouble) classes.push('trouble');
+    if (violatingTurns.includes(turn)) classes.push('violated');
     return h(
       'div',
       {

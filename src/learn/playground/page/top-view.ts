@@ -88,9 +88,13 @@ export function choicesView(app: FreePlay): HTMLElement[] {
       app.begin({ ...choice, broken: null, servers: Number(value) }),
     ),
     rerenderingSelect(app, 'leases', 'with or without a master', kinds, kind, (value) => {
-      const [store, leases, members] = layerNames.map((name) => value.includes(name));
-      const layers = { store: store === true, leases: leases === true, members: members === true };
-      app.begin({ ...choice, ...layers, broken: null });
+      app.begin({
+        ...choice,
+        store: value.includes('store'),
+        leases: value.includes('leases'),
+        members: value.includes('members'),
+        broken: null,
+      });
     }),
     rerenderingSelect(
       app,
