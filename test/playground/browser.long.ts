@@ -39,9 +39,9 @@ async function deliverWave(page: Page, type: string): Promise<void> {
 /** Returns the messages and counters on the stage that overlap each other or a server. */
 function findOverlaps(page: Page): Promise<readonly string[]> {
   return page.evaluate(`(() => {
-    const boxesOf = (selector) => [...document.querySelectorAll(selector)].map((it) => {
-      const { left, right, top, bottom } = it.getBoundingClientRect();
-      return { name: it.dataset.key, left, right, top, bottom };
+    const boxesOf = (selector) => [...document.querySelectorAll(selector)].map((element) => {
+      const { left, right, top, bottom } = element.getBoundingClientRect();
+      return { name: element.dataset.key, left, right, top, bottom };
     });
     const isOver = (a, b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 0.5 &&
       Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 0.5;
@@ -49,7 +49,7 @@ function findOverlaps(page: Page): Promise<readonly string[]> {
     const all = [...boxesOf('#stage .server'), ...messages];
     return messages.flatMap((a, index) => all.flatMap((b) =>
       b !== a && !messages.slice(0, index).includes(b) && isOver(a, b)
-        ? [a.name + ' upon ' + b.name] : []));
+        ? [a.name + ' overlaps ' + b.name] : []));
   })()`);
 }
 
@@ -93,7 +93,8 @@ suite('The playground in a browser', { skip }, () => {
       reached.add(String(await page.evaluate('document.activeElement?.dataset?.key')));
     }
     const all = (await page.evaluate(
-      `[...document.querySelectorAll('[data-key]:not(:disabled)')].map((it) => it.dataset.key)`,
+      `[...document.querySelectorAll('[data-key]:not(:disabled)')]
+        .map((element) => element.dataset.key)`,
     )) as string[];
     assert.ok(all.length > 40, `${all.length}`);
     assert.deepEqual(
@@ -235,8 +236,9 @@ suite('The playground in a browser', { skip }, () => {
     const { page } = await openPlayground(t, { hash: '#at=02-duel:30' });
     const names =
       (await page.evaluate(`[...document.querySelectorAll('input, select, .line, button')]
-      .filter((it) => it.dataset.key !== undefined && !it.matches(':disabled, .server, .chip'))
-      .map((it) => it.dataset.key)`)) as string[];
+      .filter((element) => element.dataset.key !== undefined)
+      .filter((element) => !element.matches(':disabled, .server, .chip'))
+      .map((element) => element.dataset.key)`)) as string[];
     const texts = names.filter((name) => TEXT_FIELDS.includes(name));
     const others = names.slice();
     assert.ok(others.length > 30 && texts.length === TEXT_FIELDS.length);
@@ -413,7 +415,7 @@ suite('The playground in a browser', { skip }, () => {
     // Record the progress messages, which may disappear before the test can read them.
     await page.evaluate(() => {
       const notices: string[] = [];
-      Reflect.set(globalThis, 'said', notices);
+      Reflect.set(globalThis, 'notices', notices);
       new MutationObserver(() => {
         notices.push(document.querySelector('dialog .notice')?.textContent ?? '');
       }).observe(document.body, { subtree: true, childList: true, characterData: true });
@@ -423,7 +425,7 @@ suite('The playground in a browser', { skip }, () => {
       `cluster A B C\n\nstart A B C\n\n${'submit A v\n\ndrop all\n\n'.repeat(1_500)}`,
     );
     await page.waitForSelector('dialog', { state: 'detached' });
-    const notices = await page.evaluate(() => Reflect.get(globalThis, 'said') as string[]);
+    const notices = await page.evaluate(() => Reflect.get(globalThis, 'notices') as string[]);
     assert.ok(notices.some((notice) => notice.startsWith('playing: ')));
     assert.ok((await count(page, '#log .line')) <= 300);
     assert.ok((await count(page, '#rows .row')) <= 300);

@@ -78,7 +78,7 @@ suite('An exercise', () => {
     for (const name of goalNames) startExercise(name);
   });
 
-  test('says what has just happened', () => {
+  test('describes the effect of the last move', () => {
     const exercise = startExercise('refused');
     play(exercise, 'ask A, ask B');
     assert.equal(exercise.said, 'B promises itself 2.B, and asks the others.');
@@ -113,7 +113,7 @@ suite('An exercise', () => {
   });
 });
 
-test('that ends in a violation can be replayed as a lesson, one move per press', () => {
+test('an exercise that ends in a violation replays as a lesson, one move per press', () => {
   const exercise = startExercise('broken-word');
   play(exercise, SOLUTIONS['broken-word'] ?? '');
   const story = taleOf(exercise.session, exercise.given);

@@ -14,7 +14,8 @@ const EXCLUDED_CONTROLS =
 
 async function clickRandomControl(page: Page, random: Random): Promise<void> {
   const script = `[...document.querySelectorAll('[data-key]')]
-    .filter((it) => it.matches('button:not(:disabled), .link')).map((it) => it.dataset.key)`;
+    .filter((element) => element.matches('button:not(:disabled), .link'))
+    .map((element) => element.dataset.key)`;
   const names = ((await page.evaluate(script)) as string[]).filter(
     (control) => !EXCLUDED_CONTROLS.test(control),
   );

@@ -19,7 +19,7 @@ async function playToEnd(page: Page): Promise<number> {
     if ((await page.innerText(key('invent-press'))) === 'Change an answer') return presses;
     await page.click(key('invent-press'));
   }
-  throw new Error('the schedule has no end');
+  throw new Error('the counterexample did not end within 20 presses');
 }
 
 suite('Invent it in a browser', { skip }, () => {
@@ -80,7 +80,7 @@ suite('Invent it in a browser', { skip }, () => {
     assert.equal(await page.evaluate('document.activeElement.dataset.key'), 'accept unless');
   });
 
-  test('fits on a phone, and can be used with a finger', async (t) => {
+  test('fits on a phone, and works by touch', async (t) => {
     const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, hash: '#invent' });
     assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
     await page.tap(key('invent-press'));
@@ -121,11 +121,14 @@ suite('Invent it in a browser', { skip }, () => {
 
   test('explains an invalid URL fragment, and falls back to the plain vote', async (t) => {
     const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash: '#invent=yes,<b>' });
-    assert.match(await page.innerText('#invent-verdict .said'), /^This address names no protocol/);
+    assert.match(
+      await page.innerText('#invent-verdict .said'),
+      /^This URL does not name a protocol/,
+    );
     assert.equal(await page.evaluate('location.hash'), '#invent=yes,always,one,own');
   });
 
-  test('is accessible: at the beginning, with an answer marked, and at the end', async (t) => {
+  test('passes the accessibility checks at the start, on a failure and at the end', async (t) => {
     for (const colorScheme of ['light', 'dark'] as const) {
       for (const [hash, readySelector] of [
         ['#invent', '#invent-verdict .bad'],

@@ -192,7 +192,7 @@ test('every counterexample replays on the real roles, and chooses the same value
   }
 });
 
-test('unmodified Paxos departs from each counterexample before it disagrees', () => {
+test('unmodified Paxos rejects a step of each counterexample with two chosen values', () => {
   for (const { choice, fault } of FAULTS.filter(({ fault }) => fault.down === null)) {
     const create: CreateInstance = (uid) => PaxosInstance.restore(uid, 2, UNTOUCHED);
     const { steps, announced } = playWithRoles(create, fault);

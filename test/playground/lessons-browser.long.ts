@@ -16,13 +16,13 @@ async function readHeading(page: Page): Promise<string> {
   return page.innerText('#lesson-text h2');
 }
 
-/** Records the expression `expression` in `window.moved` for each animation from now on. */
+/** Records the expression `expression` in `window.animations` for each animation from now on. */
 async function recordAnimations(page: Page, expression: string): Promise<void> {
   await page.evaluate(`{
     const { animate } = Element.prototype;
-    window.moved = [];
+    window.animations = [];
     Element.prototype.animate = function (frames, options) {
-      window.moved.push(${expression});
+      window.animations.push(${expression});
       return animate.call(this, frames, options);
     };
   }`);
@@ -92,7 +92,7 @@ suite('The lessons in a browser', { skip }, () => {
     await recordAnimations(page, 'options.duration');
     await page.click(key('press'));
     await page.waitForSelector('text=B makes a promise');
-    const animations = (await page.evaluate('window.moved')) as number[];
+    const animations = (await page.evaluate('window.animations')) as number[];
     assert.equal(animations.length, 2);
     assert.ok(animations[0] !== undefined && animations[1] !== undefined);
     assert.ok(animations[0] + animations[1] < MAX_ANIMATION_MS, `${animations}`);
@@ -120,7 +120,8 @@ suite('The lessons in a browser', { skip }, () => {
   test('show no animation if the reader prefers reduced motion', async (t) => {
     const { page } = await openPlayground(t, { hash: '#lessons', reducedMotion: 'reduce' });
     await page.click(key('press'));
-    const running = 'document.getAnimations().filter((it) => it.playState === "running").length';
+    const running =
+      'document.getAnimations().filter(({ playState }) => playState === "running").length';
     assert.equal(await page.evaluate(running), 0);
   });
 
@@ -177,14 +178,14 @@ suite('The lessons in a browser', { skip }, () => {
     await recordAnimations(page, 'this.textContent');
     await page.click(key('press'));
     await page.waitForSelector('text=All three know it');
-    const animations = (await page.evaluate('window.moved')) as string[];
+    const animations = (await page.evaluate('window.animations')) as string[];
     for (const kind of ['A → C  prepare', 'C → B  accepted']) {
       assert.ok(
         animations.some((text) => text.startsWith(kind)),
         `${kind}: ${animations}`,
       );
     }
-    await page.evaluate('window.moved = []');
+    await page.evaluate('window.animations = []');
     await page.keyboard.press('ArrowLeft');
     await page.evaluate(`{
       const press = () => document.querySelector('[data-key=press]').click();
@@ -192,7 +193,7 @@ suite('The lessons in a browser', { skip }, () => {
       press();
     }`);
     await page.waitForSelector('text=All three know it');
-    assert.ok(Number(await page.evaluate('window.moved.length')) < 4);
+    assert.ok(Number(await page.evaluate('window.animations.length')) < 4);
   });
 
   test('resume where the reader left off; Back goes to the last lesson', async (t) => {

@@ -77,7 +77,7 @@ suite('Each lesson', () => {
         headings.add(lesson.page.heading);
         assert.ok(lesson.page.paragraphs.length > 0, lesson.page.heading);
         if (lesson.isOver) continue;
-        const message = `lesson-words.ts has no label for ${lesson.nextCommands.join(', ')}`;
+        const message = `STEP_LABELS has no label for ${lesson.nextCommands.join(', ')}`;
         assert.notEqual(labelOfStep(lesson.nextCommands), 'Go on', message);
       }
       assert.equal(headings.size, lesson.presses + 1);
@@ -85,7 +85,7 @@ suite('Each lesson', () => {
 
     test(`${name} links to its own goal and to a section of the book`, () => {
       const followUp = AFTERWARDS[addressOf(name)];
-      assert.ok(followUp !== undefined, `add ${addressOf(name)} to after-lessons.ts`);
+      assert.ok(followUp !== undefined, `the lesson ${addressOf(name)} has no follow-up entry`);
       assert.ok(GOALS.some(({ name: goalName }) => goalName === followUp.goal));
       const withSameGoal = Object.values(AFTERWARDS).filter(({ goal }) => goal === followUp.goal);
       assert.equal(withSameGoal.length, 1, `another lesson has the goal ${followUp.goal}`);
@@ -102,7 +102,7 @@ suite('Each lesson', () => {
     assert.deepEqual(listed, Object.keys(AFTERWARDS));
   });
 
-  test('has an entry in AFTERWARDS, in the same order', () => {
+  test('has a follow-up entry, in the same order as the lesson files', () => {
     assert.deepEqual(
       LESSONS.map(({ name }) => addressOf(name)),
       Object.keys(AFTERWARDS),
@@ -302,15 +302,18 @@ suite('Lesson validation', () => {
       ['# ? Who?', '# - A => No.', '# - B => No.'],
     ],
     [/^line 5: .* has 2 right answers/, ['# ? Who?', '# + A => Yes.', '# + B => Yes.']],
-    [/^line 5: .* needs two answers at least/, ['# ? Who?', '# + A => Yes.']],
-    [/^line 5: .* says nothing to the answer "A"/, ['# ? Who?', '# + A', '# - B => No.']],
+    [/^line 5: .* needs at least two answers/, ['# ? Who?', '# + A => Yes.']],
+    [/^line 5: .* has no explanation for the answer "A"/, ['# ? Who?', '# + A', '# - B => No.']],
     [/^line 5: .* has no proof/, question.slice(0, 3)],
     [
       /^line 5: the step after this question does not print "never"$/,
       [...question.slice(0, 3), '# ! never'],
     ],
     [/^line 10: this step has a question already/, [...question, '#', ...question]],
-    [/^line 5: there is nothing here for "deliver A->B accept"$/, ['deliver A->B accept']],
+    [
+      /^line 5: "deliver A->B accept" matches no message or running server$/,
+      ['deliver A->B accept'],
+    ],
   ];
   for (const [message, lines] of invalidLessons) {
     test(`rejects an invalid lesson with ${message}`, () => {
@@ -320,10 +323,12 @@ suite('Lesson validation', () => {
 
   test('rejects a question that comes before the cluster line', () => {
     const story = ['# story format 2', '', ...question, '', 'cluster A B', '', 'start A B', ''];
-    assert.throws(() => checkLesson(story.join('\n')), { message: /^line 3: a question comes/ });
+    assert.throws(() => checkLesson(story.join('\n')), {
+      message: /^line 3: a question must come/,
+    });
   });
 
-  test('reports a newer story format as newer', () => {
+  test('rejects a newer story format, and suggests a newer version', () => {
     const story = '# story format 3\n\ncluster A B\n';
     assert.throws(() => readScript(story), {
       message: /^this story is of format 3, .* use a newer version/,

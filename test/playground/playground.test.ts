@@ -210,7 +210,8 @@ suite('A playground URL', () => {
     const random = new Random('hostile');
     for (let i = 0; i < 200; i += 1) {
       const index = 6 + random.below(valid.length - 6);
-      const invalid = `${valid.slice(0, index)}${random.pick([...'AZaz09-_'])}${valid.slice(index + 1)}`;
+      const character = random.pick([...'AZaz09-_']);
+      const invalid = `${valid.slice(0, index)}${character}${valid.slice(index + 1)}`;
       await wantedIn(invalid).catch((error: Error) =>
         assert.match(error.message, /cut off or damaged/),
       );
@@ -279,7 +280,7 @@ suite('Goals', () => {
     return { goal, session: playAll(StorySession.ofStory(goal.story)) };
   };
 
-  test('number at least twelve, are sorted by difficulty, and have hints', () => {
+  test('are sorted by difficulty, and have unique names, hints and solutions', () => {
     assert.ok(GOALS.length >= 12);
     assert.equal(new Set(GOALS.map(({ name }) => name)).size, GOALS.length);
     const levels = GOALS.map(({ level }) => level);

@@ -8,7 +8,7 @@ import { tellStory } from '../../src/learn/simulation/story/story.ts';
 
 const MAX_SEEDS = 400;
 
-/** Returns the story of the first violating seed from `from` on, or '' if none is found. */
+/** Returns the story of the first violating seed from `firstSeed` on, or '' if none is found. */
 function findFirstStory(rule: Break, firstSeed: number): string {
   for (let seed = firstSeed; seed < firstSeed + MAX_SEEDS; seed += 1) {
     const story = trySeed(rule, seed)?.story ?? null;

@@ -81,16 +81,16 @@ suite('Playground performance', { skip }, () => {
     await page.evaluate(`{
       window.blockedMs = 0;
       let last = performance.now();
-      const look = () => {
+      const probe = () => {
         const now = performance.now();
         window.blockedMs = Math.max(window.blockedMs, now - last);
         last = now;
-        window.looking = setTimeout(look);
+        window.probeTimer = setTimeout(probe);
       };
-      look();
+      probe();
     }`);
     await action();
-    return Number(await page.evaluate('clearTimeout(window.looking), window.blockedMs'));
+    return Number(await page.evaluate('clearTimeout(window.probeTimer), window.blockedMs'));
   }
 
   test('the page stays responsive after an undo in a story of 4,000 commands', async (t) => {

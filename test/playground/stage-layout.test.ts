@@ -107,7 +107,7 @@ function assertNoOverlap(
       const isApart =
         Math.abs(box.x - other.x) >= halfWidth + other.width / 2 ||
         Math.abs(box.y - other.y) >= halfHeight + other.height / 2;
-      assert.ok(isApart, `${where}: ${box.name} is upon ${other.name}`);
+      assert.ok(isApart, `${where}: ${box.name} overlaps ${other.name}`);
     }
   }
 }

@@ -312,7 +312,7 @@ suite('StorySession', () => {
   test('has no story before the first command', () => {
     const session = StorySession.ofStory('# Words.\n\ncluster A\n');
     session.next();
-    assert.throws(() => session.story(), { message: 'nothing is done yet' });
+    assert.throws(() => session.story(), { message: 'no command has been executed yet' });
   });
 
   test('finishes a command that cannot be split before it runs the next one', () => {

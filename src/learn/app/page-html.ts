@@ -12,7 +12,7 @@ import { STAGE_STYLE } from '../playground/stage-style.ts';
  * - `program`: the bundled script.
  * - `stories`: the project's stories, compressed with `packed`.
  * - `previewImageUrl`: the URL of a preview image for shared links, or null.
- * - `book`: the base URL of the book, or null.
+ * - `bookUrl`: the base URL of the book, or null.
  */
 export function playgroundPage(
   program: string,
@@ -20,6 +20,11 @@ export function playgroundPage(
   previewImageUrl: string | null = null,
   bookUrl: string | null = null,
 ): string {
+  const bookAttribute = bookUrl === null ? '' : ` data-book="${escapeAttribute(bookUrl)}"`;
+  const metaTags = [...PREVIEW_META_TAGS];
+  if (previewImageUrl !== null) {
+    metaTags.push(`<meta property="og:image" content="${escapeAttribute(previewImageUrl)}">`);
+  }
   return `${[
     '<!doctype html>',
     '<html lang="en">',
@@ -32,13 +37,10 @@ export function playgroundPage(
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
     '<link rel="icon" href="data:,">',
     '<title>Paxos playground</title>',
-    ...PREVIEW_META_TAGS,
-    ...(previewImageUrl === null
-      ? []
-      : [`<meta property="og:image" content="${escapeAttribute(previewImageUrl)}">`]),
+    ...metaTags,
     `<style>${COLOURS}${STYLE}${STAGE_STYLE}${LESSON_STYLE}${INVENT_STYLE}</style>`,
     '</head>',
-    `<body data-mode="invent"${bookUrl === null ? '' : ` data-book="${escapeAttribute(bookUrl)}"`}>`,
+    `<body data-mode="invent"${bookAttribute}>`,
     ...INVENT_PLACES,
     ...LESSON_CONTAINERS,
     ...EXPERT_CONTAINERS,

@@ -33,7 +33,7 @@ export function blameFor(choice: Choice, fault: Fault): Blame {
     const step = firstDivergence(choice, decisions, fault);
     if (step !== null) return { decisions, step };
   }
-  throw new Error(`Paxos itself would allow this: ${JSON.stringify(choice)}`);
+  throw new Error(`no decision explains the failure of the protocol ${JSON.stringify(choice)}`);
 }
 
 /**
@@ -83,6 +83,7 @@ const EXPLANATIONS: Readonly<Record<Decision, Readonly<Record<string, string>>>>
   },
 };
 
+/** Explains why the chosen answer to this question fails. Returns '' for Paxos's answer. */
 export function objectionTo(choice: Choice, decision: Decision): string {
   return EXPLANATIONS[decision][answerOf(choice, decision).key] ?? '';
 }

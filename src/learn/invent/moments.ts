@@ -16,6 +16,7 @@ import { type Memory, SERVERS, type State, type Step, WISHES, type World } from 
 import type { Fault } from './trials.ts';
 import { listOf, whyStuck } from './words.ts';
 
+/** What the page shows between two button presses. */
 export interface Moment {
   readonly scene: Scene;
   /** A sentence on what has just happened. Empty at the beginning. */
@@ -70,7 +71,8 @@ function preparePresses(
 ): Press[] {
   const { round, asked } = step;
   const { uid } = world.idOf(round);
-  const proposalText = `proposes “${after.rounds[round]?.value}” under ${formatId(world.idOf(round))}`;
+  const id = formatId(world.idOf(round));
+  const proposalText = `proposes “${after.rounds[round]?.value}” under ${id}`;
   const others = asked.filter((server) => server !== uid);
   const self = asked.filter((server) => server === uid);
   if (others.length === 0) {

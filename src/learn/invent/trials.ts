@@ -5,6 +5,7 @@
 import type { Uid } from '../../composable-paxos.ts';
 import { type Protocol, type State, type Step, search, World } from './checker.ts';
 
+/** One model to check, and the properties to check in it. */
 export interface Trial {
   readonly name: string;
   /** The proposer of each round: see `World`. */
@@ -21,6 +22,7 @@ export const TRIALS: readonly Trial[] = [
   { name: 'four rounds', proposers: 'ABAB', isOneDown: true },
 ];
 
+/** A failed trial: two values are chosen (safety), or none can be (liveness). */
 export interface Fault {
   readonly world: World;
   /** A shortest counterexample: each step, and the state after it. */
@@ -38,6 +40,7 @@ export interface Outcome {
   readonly fault: Fault | null;
 }
 
+/** Model-checks the protocol in one trial. */
 export function attempt(protocol: Protocol, trial: Trial): Outcome {
   const world = new World(protocol, trial.proposers);
   const hasTwoChosen = (state: State) => world.chosen(state).length > 1;

@@ -14,6 +14,7 @@ export interface Line {
   readonly direction: string;
   readonly verb: string;
   readonly id: string;
+  /** What the server says, such as `may I propose?`. */
   readonly words: string;
 }
 
@@ -117,7 +118,8 @@ export function whyStuck(fault: Fault, down: Uid): string {
   const refusing = up.filter((uid) => !agreeing.includes(uid));
   const refuserNames = refusing.map((uid) => (uid === id.uid ? `${uid} itself` : uid));
   const attemptText = value === null ? 'asks again' : `proposes "${value}"`;
-  return `${survivorsText}. ${id.uid} ${attemptText}, but ${listOf(refuserNames)} ${refuserNames.length === 1 ? 'says' : 'say'} no.`;
+  const verb = refuserNames.length === 1 ? 'says' : 'say';
+  return `${survivorsText}. ${id.uid} ${attemptText}, but ${listOf(refuserNames)} ${verb} no.`;
 }
 
 function finalAttemptLines(world: World, state: State, attempt: LastTry): Line[] {

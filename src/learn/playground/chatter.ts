@@ -1,6 +1,6 @@
 /**
- * Detects "chatter": the sync requests that servers keep exchanging when all are caught up. A user
- * should not have to step through them.
+ * Detects idle traffic: the sync requests that servers keep exchanging when all are caught up. A
+ * user should not have to step through them.
  */
 import type { Flight, Stage } from './stage.ts';
 
@@ -12,14 +12,14 @@ export function isChatter({ message, to }: Flight, { cards }: Pick<Stage, 'cards
 }
 
 /**
- * Returns the oldest message in flight that is not chatter, or null if there is none. A step
- * delivers this message and all chatter before it.
+ * Returns the oldest message in flight that is not idle traffic, or null if there is none. A step
+ * delivers this message and all idle traffic before it.
  */
 export function nextFlightOf(stage: Stage): Flight | null {
   return stage.flights.find((flight) => !isChatter(flight, stage)) ?? null;
 }
 
-/** Returns true if no message is in flight and the timers will produce nothing but chatter. */
+/** Returns true if no message is in flight and the timers will produce only idle traffic. */
 export function isIdle({ cards, flights, hasLeases }: Stage): boolean {
   const running = cards.filter(({ condition }) => condition === 'running');
   const instances = new Set(running.map(({ instanceNumber }) => instanceNumber));

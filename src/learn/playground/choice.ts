@@ -14,6 +14,7 @@ export interface Choice {
   readonly members: boolean;
   /** The random seed for timers and delays, or null if the story does not set one. */
   readonly seed: string | null;
+  /** The rule that is broken on purpose, or null. */
   readonly broken: Break | null;
 }
 

@@ -27,6 +27,7 @@ const RUN_SECONDS = 60;
 export interface Found {
   readonly seed: number;
   readonly invariant: number;
+  /** What exactly violated the invariant. */
   readonly why: string;
   /** Null if no story reproduces the violation. */
   readonly story: string | null;
@@ -34,8 +35,8 @@ export interface Found {
 
 /**
  * Runs one seed with a broken rule. Returns null if none of the invariants that the rule protects
- * is violated. Calls `onViolation` as soon as a violation is found, before the schedule is minimised,
- * which may take longer than the whole search so far.
+ * is violated. Calls `onViolation` as soon as a violation is found, before the schedule is
+ * minimised, which may take longer than the whole search so far.
  */
 export function trySeed(broken: Break, seed: number, onViolation = () => {}): Found | null {
   const { servers, faults, invariants } = broken;
@@ -231,23 +232,24 @@ class StoryWriter {
       case 'propose':
         return `submit ${to} ${writtenValue(message.value)}`;
       case 'request':
-        return `request ${to} ${this.#clientName(message.requestId)} ${writtenValue(message.value)}`;
+        return `request ${to} ${this.#alias(message.requestId)} ${writtenValue(message.value)}`;
       case 'read':
-        return `read ${to} ${this.#clientName(message.requestId)}${message.isLocal ? ' locally' : ''}`;
+        return `read ${to} ${this.#alias(message.requestId)}${message.isLocal ? ' locally' : ''}`;
       case 'query':
         // A local query has no effect on the protocol, so the story omits it.
         if (message.isLocal) return null;
-        return `query ${to} ${this.#clientName(message.requestId)} ${writtenValue(message.query)}`;
+        return `query ${to} ${this.#alias(message.requestId)} ${writtenValue(message.query)}`;
       case 'transfer':
-        return `transfer ${to} ${this.#clientName(message.requestId)} to ${message.to}`;
+        return `transfer ${to} ${this.#alias(message.requestId)} to ${message.to}`;
       case 'change':
-        return `change ${to} ${this.#clientName(message.requestId)} ${formatChange(message)}`;
+        return `change ${to} ${this.#alias(message.requestId)} ${formatChange(message)}`;
       default:
         return null;
     }
   }
 
-  #clientName(requestId: string): string {
+  /** Returns the story's name (`c1` to `c9`) for the client that sent this request. */
+  #alias(requestId: string): string {
     const session = requestId.split('-')[0] ?? '';
     const clientName = this.#clients.get(session) ?? `c${(this.#clients.size % 9) + 1}`;
     this.#clients.set(session, clientName);

@@ -38,7 +38,8 @@ function voterSets(run: Played): readonly (readonly Uid[])[] {
 }
 
 /**
- * Returns true if `value` is a batch of several commands from `crashed`, and `by` is another server.
+ * Returns true if `value` is a batch of several commands from `crashed`, and `proposer` is another
+ * server.
  */
 function isBatchOfCrashedServer(value: Link, proposer: Uid, crashed: Uid): boolean {
   return (
@@ -50,8 +51,8 @@ function isBatchOfCrashedServer(value: Link, proposer: Uid, crashed: Uid): boole
 }
 
 /**
- * Returns true if, in `after`, another server gets a batch of `crashed` chosen that was not chosen in
- * `before`.
+ * Returns true if, in `after`, another server gets a batch of `crashed` chosen that was not chosen
+ * in `before`.
  */
 function isBatchRecovered(
   before: readonly TraceEvent[],
@@ -93,7 +94,9 @@ function hasDeduplicatedAnswer({ events }: Played): boolean {
   );
 }
 
-/** Returns true if the event applies an update or a batch of an instance above `than`. */
+/**
+ * Returns true if the event applies an update or a batch of an instance above `earlierInstance`.
+ */
 function isUpdateAfter(
   { link, instanceNumber }: EventOf<'advance'>,
   earlierInstance: number,

@@ -20,10 +20,11 @@ const EVENT_FORMATTERS: EventFormatters = {
     `${server} refuses ${to}: it has promised ${formatId(promisedId)}.`,
   refused: ({ server, from }) =>
     `${server} hears that ${from} refuses. It steps down, and tries again later.`,
-  lead: ({ server, bound }) =>
-    bound === null
-      ? `${server} has promises from a quorum, so it may propose.`
-      : `${server} has promises from a quorum. One names ${formatValue(bound)}, so it must propose that.`,
+  lead: ({ server, bound }) => {
+    const start = `${server} has promises from a quorum`;
+    if (bound === null) return `${start}, so it may propose.`;
+    return `${start}. One names ${formatValue(bound)}, so it must propose that.`;
+  },
   accept: ({ server, from, value }) =>
     server === from ? null : `${server} accepts ${formatValue(value)}, which ${from} proposes.`,
   promise: ({ server, to, proposalId }) =>

@@ -71,6 +71,7 @@ export function votesWithoutLeader(
     dependencies.length === 0
       ? ''
       : ` after ${dependencies.map((number) => `#${number}`).join(' ')}`;
-  const label = `#${instanceNumber} ${proposed === undefined ? 'answered' : `accepted${dependencyText}`} by`;
+  const verb = proposed === undefined ? 'answered' : `accepted${dependencyText}`;
+  const label = `#${instanceNumber} ${verb} by`;
   return { label, ...count };
 }

@@ -63,7 +63,7 @@ function describeMessage(message: Message): readonly [says: string, carries: str
 }
 
 /**
- * Prefixes a value with `words`, unless it is a command with dependencies, which fills the line.
+ * Prefixes a value with `prefix`, unless it is a command with dependencies, which fills the line.
  */
 function describeValue(prefix: string, value: Link): readonly [says: string, carries: string] {
   const short = shortValue(value);

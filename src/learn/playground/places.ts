@@ -18,7 +18,9 @@ export interface Size {
 }
 
 const MARGIN_PX = 8;
-/** A label's ideal position: this fraction along its connection, and `LABEL_OFFSET_PX` to the side. */
+/**
+ * A label's ideal position: this fraction along its connection, and `LABEL_OFFSET_PX` to the side.
+ */
 const LABEL_POSITION_FRACTION = 0.55;
 const LABEL_OFFSET_PX = 16;
 /** The minimum gap between two boxes. */
@@ -86,8 +88,8 @@ export interface Beside extends Size {
 }
 
 /**
- * Returns the position nearest to the label's connection that overlaps nothing in `occupied`, or null
- * if there is no room.
+ * Returns the position nearest to the label's connection that overlaps nothing in `occupied`, or
+ * null if there is no room.
  */
 export function placeBeside(
   label: Beside,
@@ -138,7 +140,10 @@ export function placeMenu(menu: Size, owner: Box, cards: readonly Box[], stage: 
   return boxes.reduce((best, box) => (coveredArea(box) < coveredArea(best) ? box : best));
 }
 
-/** Clamps the centre of a span so that it fits into `availableLength`. A longer span aligns at the start. */
+/**
+ * Clamps the centre of a span so that it fits into `availableLength`. A longer span aligns at the
+ * start.
+ */
 function clampCentre(middle: number, length: number, availableLength: number): number {
   return Math.max(length / 2 + EDGE_PX, Math.min(availableLength - length / 2 - EDGE_PX, middle));
 }

@@ -89,13 +89,13 @@ function parseQuestion(lines: readonly string[], lineNumber: number): Paragraph 
 
 function findQuestionProblem({ answers, proof }: Question): string | null {
   const rightCount = answers.filter(({ isRight }) => isRight).length;
-  if (answers.length < 2) return 'needs two answers at least';
-  if (rightCount === 0) return 'has no right answer: it begins with "+"';
-  if (rightCount > 1) return `has ${rightCount} right answers, and one is enough`;
+  if (answers.length < 2) return 'needs at least two answers';
+  if (rightCount === 0) return 'has no right answer: mark one with "+"';
+  if (rightCount > 1) return `has ${rightCount} right answers; expected exactly one`;
   const unexplained = answers.find(({ why }) => why === '');
   if (unexplained !== undefined)
-    return `says nothing to the answer "${unexplained.text}": add "=> …"`;
-  return proof === '' ? 'has no proof: what does a server print next? Add "! …"' : null;
+    return `has no explanation for the answer "${unexplained.text}": add "=> …"`;
+  return proof === '' ? 'has no proof: add "! …" with text that a server prints next' : null;
 }
 
 /** Returns true if the paragraph needs story format 2. */

@@ -38,11 +38,12 @@ const WIDE_SIZES: Sizes = {
 const GAP_PX = 8;
 const SMALL_STAGE_WIDTH_PX = 520;
 const SMALL_STAGE_HEIGHT_PX = 340;
+/** Sizes for a small stage, in pixels. `widthFraction` is the share of one card. */
 const NARROW_SIZES = {
   card: { width: 168, height: 98 },
-  share: 0.47,
-  least: 54,
-  low: 66,
+  widthFraction: 0.47,
+  minHeight: 54,
+  compactHeight: 66,
   letter: { width: 178, height: 46 },
 };
 /** The spacing of marks along a connection. `MARK_OFFSET_PX` is their offset to the side. */
@@ -55,6 +56,7 @@ export interface Mark extends Point {
   readonly degrees: number;
 }
 
+/** The positions of everything on the stage. */
 export interface Places {
   readonly cards: ReadonlyMap<Uid, Box>;
   readonly form: Form;
@@ -140,15 +142,15 @@ function layOutCalm(scene: Scene, stage: Size): Places {
  * side, with the message below them.
  */
 function narrowSizes({ width, height }: Size): Sizes {
-  const { letter, card: maxCard, share, least } = NARROW_SIZES;
+  const { letter, card: maxCard, widthFraction, minHeight } = NARROW_SIZES;
   const card = {
-    width: Math.min(maxCard.width, Math.floor(share * width)),
+    width: Math.min(maxCard.width, Math.floor(widthFraction * width)),
     height: maxCard.height,
   };
   const fitsSideBySide = 3 * card.width <= width && card.height + 2 * GAP_PX < height;
   if (fitsSideBySide) return { form: 'medium', card, letter };
   const availableHeight = (height - letter.height - 4 * GAP_PX) / 2;
-  if (availableHeight >= least) {
+  if (availableHeight >= minHeight) {
     return {
       form: 'medium',
       card: { ...card, height: Math.min(card.height, availableHeight) },
@@ -156,7 +158,7 @@ function narrowSizes({ width, height }: Size): Sizes {
     };
   }
   const thirdOfWidth = Math.floor(width / 3) - 2;
-  const compactCard = { width: thirdOfWidth, height: NARROW_SIZES.low };
+  const compactCard = { width: thirdOfWidth, height: NARROW_SIZES.compactHeight };
   return { form: 'small', card: compactCard, letter: { ...letter, width: thirdOfWidth - 2 } };
 }
 

@@ -70,7 +70,7 @@ export async function wantedIn(rawFragment: string): Promise<Wanted | null> {
   } else if (kind !== undefined && /^[\w-]{1,80}$/.test(value)) {
     return { kind: kind as 'break' | 'goal' | 'exercise', name: value };
   }
-  throw new Error('the URL in the address bar does not say what to play');
+  throw new Error('the URL in the address bar does not name a story, lesson or exercise');
 }
 
 /** Decompresses the story in a URL. Throws an `Error` for the user if it is corrupt or too long. */

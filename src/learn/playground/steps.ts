@@ -11,7 +11,7 @@ import type { Flight } from './stage.ts';
 import type { Place, StorySession } from './story-session.ts';
 
 /** The notice for a step that has nothing to do. */
-const IDLE_NOTICE = 'nothing is under way: set the value at a server, or crash one';
+const IDLE_NOTICE = 'no message is in flight: set the value at a server, or crash one';
 
 /** Returns a short description of the next step, and the message that it delivers, if any. */
 export function nextStepOf(session: StorySession): {
@@ -46,7 +46,8 @@ export function showNextMoment(session: StorySession): boolean {
 }
 
 /**
- * Delivers messages, oldest first, up to and including the first that is not chatter. If there is
+ * Delivers messages, oldest first, up to and including the first that is not an idle sync request.
+ * If there is
  * no such message, waits for a timer. Throws an `Error` for the user if the cluster is idle.
  */
 export function deliverOldest(session: StorySession): void {
@@ -67,7 +68,9 @@ export function waitForTimer(session: StorySession): void {
   if (step === null) throw new Error('nothing is in flight, and no timer is running');
 }
 
-/** Returns the position of the first new violation after the first `eventsBefore` events, or null. */
+/**
+ * Returns the position of the first new violation after the first `eventsBefore` events, or null.
+ */
 export function firstViolation(
   { steps, violations }: StorySession,
   eventsBefore: number,

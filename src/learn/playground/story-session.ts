@@ -89,7 +89,7 @@ const MAX_MOMENTS = 1_000;
 
 /** The error message for acting in the middle of a command that cannot be split there. */
 export const UNCUT =
-  'a story cannot stop in the middle of this command: go on from here, a little later';
+  'a story cannot stop in the middle of this command: moved to a later moment, try again';
 
 export class StorySession {
   #script: readonly Item[];
@@ -280,7 +280,7 @@ export class StorySession {
   /** Executes the next item of the script. If that fails, throws and changes nothing. */
   next(): Step {
     const item = this.#script[this.#item];
-    if (item === undefined) throw new Error('the story is at its end');
+    if (item === undefined) throw new Error('the story has no further paragraph or command');
     const step = this.known[this.#item] ?? this.#execute(this.#run, item);
     this.#item += 1;
     this.#shownMoment = null;
@@ -324,7 +324,7 @@ export class StorySession {
     return this.steps.findLastIndex(({ item }) => item.kind === 'command');
   }
 
-  /** Returns the fork that the command at index `at` caused, if any. */
+  /** Returns the fork that the command at `index` caused, if any. */
   #forkAt(index: number): Fork | undefined {
     return this.#forks.findLast(
       ({ item, after: { script } }) =>
@@ -360,7 +360,8 @@ export class StorySession {
   story(): string {
     // In the middle of a command, the recorded output does not fit: the story must be replayed.
     const done = this.done();
-    if (done.every(({ kind }) => kind === 'paragraph')) throw new Error('nothing is done yet');
+    if (done.every(({ kind }) => kind === 'paragraph'))
+      throw new Error('no command has been executed yet');
     if (this.#shownMoment !== null) return tellStory(writeScript(done)).text;
     const printed = (index: number) => this.known[index]?.lines.map(({ text }) => text) ?? [];
     return writeScript(done, printed);

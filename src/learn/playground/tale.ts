@@ -4,7 +4,10 @@ import { happened } from './happened.ts';
 import { type Item, writeScript } from './script.ts';
 import type { StorySession } from './story-session.ts';
 
-/** Returns the lesson as a story. The first `setupLength` items are the setup, and the rest are moves. */
+/**
+ * Returns the lesson as a story. The first `setupLength` items are the setup, and the rest are
+ * moves.
+ */
 export function taleOf({ steps, events, violations }: StorySession, setupLength: number): string {
   const heading = (text: string): Item => ({ kind: 'paragraph', text, isHeading: true });
   const moves = steps.slice(setupLength);

@@ -1,4 +1,4 @@
-/** The data of the timeline ("tape"): all moments of a session, and each server's state in them. */
+/** The data of the timeline: all moments of a session, and each server's state in them. */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Card } from './stage.ts';
 import type { Place, StorySession } from './story-session.ts';
@@ -9,6 +9,7 @@ export interface Strip {
   readonly lane: number;
   readonly from: number;
   readonly to: number;
+  /** `calm`: running without a round. `candidate`: running a round of its own. */
   readonly kind: 'down' | 'calm' | 'candidate' | 'master';
 }
 

@@ -23,6 +23,7 @@ export class Inventing {
   outcomes: readonly Outcome[] = [];
   /** The number of presses so far in the counterexample. */
   pressed = 0;
+  /** The number of hints that the user has asked for. */
   hints = 0;
   notice = '';
   moments: readonly Moment[] = [];
@@ -34,6 +35,7 @@ export class Inventing {
     this.#onChange = onChange;
   }
 
+  /** The failure of the latest trial, or null if it has passed. */
   get fault(): Fault | null {
     return this.outcomes.at(-1)?.fault ?? null;
   }
@@ -47,6 +49,7 @@ export class Inventing {
     return this.moments[this.pressed] ?? null;
   }
 
+  /** Whether the counterexample has been played to its end. */
   get isOver(): boolean {
     return this.pressed >= this.moments.length - 1;
   }
@@ -83,7 +86,7 @@ export class Inventing {
   open(protocolName: string): void {
     const choice = protocolName === '' ? this.choice : parseChoice(protocolName);
     this.#runTrials(choice ?? PLAIN_VOTE);
-    if (choice === null) this.notice = 'This address names no protocol. Here is a plain vote.';
+    if (choice === null) this.notice = 'This URL does not name a protocol. Here is a plain vote.';
     this.#onChange();
   }
 
@@ -104,11 +107,13 @@ export class Inventing {
     this.#onChange();
   }
 
+  /** Shows a notice. */
   say(notice: string): void {
     this.notice = notice;
     this.#onChange();
   }
 
+  /** The URL fragment of the current protocol, including the `#`. */
   get address(): string {
     return `#invent=${formatChoice(this.choice)}`;
   }

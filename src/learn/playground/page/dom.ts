@@ -12,7 +12,7 @@ export type Props = Readonly<Record<string, string | number | boolean | null | L
 /** Returns the element with this id. Throws if there is none. */
 export function part(id: string): HTMLElement {
   const element = document.getElementById(id);
-  if (element === null) throw new Error(`the page has no ${id}`);
+  if (element === null) throw new Error(`the page has no element with the id "${id}"`);
   return element;
 }
 
@@ -24,7 +24,10 @@ export function h(tag: string, ...content: Content): HTMLElement {
   return buildElement((name) => document.createElement(name), tag, content);
 }
 
-/** Creates a button with the attributes and listeners in `handlers`, or a plain `div` without `handlers`. */
+/**
+ * Creates a button with the attributes and listeners in `handlers`, or a plain `div` without
+ * `handlers`.
+ */
 export function actor(
   handlers: Props | undefined,
   props: Props,
@@ -97,8 +100,8 @@ export function replace(parent: Element, ...children: readonly Child[]): void {
 const renderedValues = new WeakMap<Element, readonly unknown[]>();
 
 /**
- * Replaces an element's children and calls `afterReplace`, but only if `values` have changed since the last
- * call for this element.
+ * Replaces an element's children and calls `afterReplace`, but only if `values` have changed since
+ * the last call for this element.
  */
 export function replaceIfNew(
   parent: Element,

@@ -57,7 +57,7 @@ function reachedView(page: ExercisePageApi): HTMLElement {
     readonly: true,
     value: shared,
     'data-key': 'address',
-    'aria-label': 'address that plays it again',
+    'aria-label': 'URL that replays this run',
   });
   const isUrlShown = hasViolation && shared !== '';
   return h(
@@ -68,7 +68,7 @@ function reachedView(page: ExercisePageApi): HTMLElement {
     hasViolation && !isUrlShown
       ? button('Show others how', 'share-lie', () => void page.share())
       : null,
-    isUrlShown ? h('p', 'This address plays it again:') : null,
+    isUrlShown ? h('p', 'This URL replays your run:') : null,
     isUrlShown ? urlField : null,
   );
 }

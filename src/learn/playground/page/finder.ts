@@ -38,7 +38,7 @@ export function lookFor(name: string, onProgress: (progress: News) => void): () 
 export function findAsWorker(name: string): void {
   const broken = breakNamed(name);
   const report = (progress: News) => postMessage(progress);
-  if (broken === null) return report({ kind: 'failed', why: 'there is no such rule' });
+  if (broken === null) return report({ kind: 'failed', why: `there is no rule named "${name}"` });
   let withoutStory: Found | null = null;
   let failures = 0;
   const maxFailures = broken.invariants.every((invariant) => invariant === LIVENESS_INVARIANT)

@@ -69,6 +69,7 @@ export class FreePlay {
   story: NamedStory | null = null;
   goal: Goal | null = null;
   hintsShown = 0;
+  /** The settings of the current cluster. */
   choice: Choice = {
     servers: 3,
     store: false,
@@ -83,6 +84,7 @@ export class FreePlay {
   notice = '';
   isPlaying = false;
   speed: number = 1;
+  /** The kinds of event at which automatic play pauses. */
   stops = new Set<Stop>(['violation']);
   /** The server whose terminal lines are shown, or null for all servers. */
   linesOf: string | null = null;
@@ -165,6 +167,7 @@ export class FreePlay {
     }
   }
 
+  /** Loads the starting position of a goal. */
   aimAt(goal: Goal): void {
     this.#load(readScript(goal.story), true);
     this.goal = goal;
@@ -203,7 +206,7 @@ export class FreePlay {
   compose(command: string): void {
     this.menu = null;
     this.value = command;
-    this.notice = 'change it where the value is, then do it as a command';
+    this.notice = 'edit the command in the value field, then press "as a command"';
     this.changed();
     setTimeout(() => document.getElementById('value')?.focus());
   }
@@ -248,13 +251,13 @@ export class FreePlay {
     this.menu = null;
     this.pause();
     this.#replays.whenPrepared(this.session, this.session.undone, () => {
-      if (!this.session.undo()) this.notice = 'there is nothing to take back';
+      if (!this.session.undo()) this.notice = 'there is nothing to undo';
     });
   }
 
   redo(): void {
     this.#attempt(() => {
-      if (this.session.redo() === null) this.notice = 'there is nothing to do again';
+      if (this.session.redo() === null) this.notice = 'there is nothing to redo';
     });
   }
 
@@ -300,6 +303,7 @@ export class FreePlay {
     });
   }
 
+  /** Whether the user's run has diverged from the loaded story. */
   get isOffStory(): boolean {
     if (this.story === null) return false;
     const script = readScript(this.story.text);
@@ -352,6 +356,7 @@ export class FreePlay {
     }
   }
 
+  /** Opens the dialog that shows a URL for this run. */
   async share(): Promise<void> {
     const story = writeScript(this.session.done());
     readScript(story); // throws if the story could not be opened again
@@ -361,6 +366,7 @@ export class FreePlay {
     this.changed();
   }
 
+  /** Opens the dialog that shows the run as a story. */
   copy(): void {
     this.#attempt(() => {
       this.dialogText = this.session.story();
@@ -368,6 +374,7 @@ export class FreePlay {
     });
   }
 
+  /** Shows an error, or any other value, as a notice. */
   say(error: unknown): void {
     this.show({ notice: error instanceof Error ? error.message : String(error) });
   }
@@ -378,6 +385,7 @@ export class FreePlay {
     this.changed();
   }
 
+  /** Requests a render. */
   changed(): void {
     this.#onChange();
   }

@@ -2,6 +2,7 @@
 /** The servers' colours, which are the same as in the space-time diagram. */
 import { MOST_HUES, variablePaints } from '../../diagram/palette.ts';
 
+/** The palette, as references to CSS variables that follow the theme. */
 export const PAINTS = variablePaints();
 
 type ServerList = readonly { readonly uid: string }[];

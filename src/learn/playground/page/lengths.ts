@@ -30,6 +30,7 @@ export function boxIn(outer: HTMLElement, element: Element): Box {
   return { x: x + width / 2, y: y + height / 2, width, height };
 }
 
+/** Formats a length in layout pixels as a CSS length in `rem`. */
 export function rem(px: number): string {
   return `${px / ROOT_FONT_PX}rem`;
 }

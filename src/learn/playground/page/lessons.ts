@@ -177,6 +177,7 @@ export class Lessons {
     this.#onChange();
   }
 
+  /** Records the user's answer to the current question. */
   choose(answer: number): void {
     this.lesson.choose(answer);
     this.#onChange();

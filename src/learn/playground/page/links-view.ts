@@ -7,12 +7,15 @@ import type { Mark, Places } from '../scene-places.ts';
 import { type Props, s } from './dom.ts';
 import { hueOf } from './hues.ts';
 
+/** `cut`: cut in both directions. `half`: cut in one direction. `whole`: intact. */
 export type LinkState = 'cut' | 'half' | 'whole';
 
 /** Returns the attributes and listeners that make a connection interactive. */
 export type LinkActs = (a: Uid, b: Uid, state: LinkState) => Props;
 
-/** How far a group's shape extends around its cards. `GROUP_BRIDGE_PX` is its width between them. */
+/**
+ * How far a group's shape extends around its cards. `GROUP_BRIDGE_PX` is its width between them.
+ */
 const GROUP_PADDING_PX = 13;
 const GROUP_BRIDGE_PX = 84;
 

@@ -41,7 +41,7 @@ export class Replays {
         let progress = replay.next();
         while (progress.done !== true && performance.now() < deadlineMs) progress = replay.next();
         if (progress.done === true) return action();
-        this.#page.tell(`going there: ${progress.value} of ${session.script.length}`);
+        this.#page.tell(`replaying: ${progress.value} of ${session.script.length}`);
         setTimeout(runSlice);
       });
     };

@@ -12,6 +12,7 @@ import { lookFor, type News } from './finder.ts';
 interface Page {
   readonly choice: Choice;
   readonly session: StorySession;
+  /** Shows an error or a message as a notice. */
   readonly say: (error: unknown) => void;
   readonly changed: () => void;
   /** Plays a story to its end. Resolves to true on success. */
@@ -63,10 +64,10 @@ export class Search {
 
   async #play({ found, seeds }: Extract<News, { kind: 'found' }>): Promise<void> {
     const app = this.#app;
-    if (found === null) return app.say(`none of ${seeds} seeds violates anything`);
+    if (found === null) return app.say(`none of ${seeds} seeds violates an invariant`);
     const { seed, invariant, why, story } = found;
     const summary = `seed ${seed} violates ${invariant}: ${why}`;
-    if (story === null) return app.say(`${summary}; but no story can tell how`);
+    if (story === null) return app.say(`${summary}; no story can reproduce this run`);
     if (!(await app.paste(story))) return;
     const violationPlace = firstViolation(app.session, 0);
     if (violationPlace !== null) app.session.goTo(violationPlace);

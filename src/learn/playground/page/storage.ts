@@ -10,6 +10,7 @@ export function kept(key: string, storageArea: 'localStorage' | 'sessionStorage'
   }
 }
 
+/** Stores `text` under `key`. Does nothing if storage is unavailable. */
 export function keep(
   key: string,
   text: string,

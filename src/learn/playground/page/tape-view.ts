@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 /**
- * Renders the timeline ("tape"): all moments from left to right, a lane per server, and a slider.
+ * Renders the timeline: all moments from left to right, a lane per server, and a slider.
  */
 
 import { clockOf } from '../labels.ts';
@@ -17,7 +17,7 @@ export class TapeView {
   readonly #slider: HTMLInputElement;
   readonly #label = h('output');
   #timeline: Tape = { places: [{ item: 0, moment: 0 }], now: 0, strips: [] };
-  /** The last step of the cached tape. The tape is rebuilt only when this step changes. */
+  /** The last step of the cached timeline, which is rebuilt only when this step changes. */
   #lastStep: Step | undefined;
 
   constructor(app: FreePlay, container: HTMLElement) {

@@ -116,12 +116,12 @@ function seedView(app: FreePlay): HTMLElement {
     const typed = input.value.trim();
     if (/^[0-9]*$/.test(typed)) return app.begin({ ...choice, seed: typed === '' ? null : typed });
     input.value = choice.seed ?? '';
-    app.say(`a seed is a number, and not "${typed}"`);
+    app.say(`the seed must be a number, not "${typed}"`);
   };
   return h('input.seed', {
     'data-key': 'seed',
-    'aria-label': 'seed of chance: timers and delays',
-    title: 'the seed of chance: timers and delays',
+    'aria-label': 'random seed for timers and delays',
+    title: 'the random seed for timers and delays',
     placeholder: 'seed',
     inputmode: 'numeric',
     maxlength: 9,
