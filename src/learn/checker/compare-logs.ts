@@ -26,16 +26,16 @@ export class ToldLog {
 
   /** Records the links and digests of an event. Pass the events in order. */
   observe(event: Decision | TraceEvent): void {
-    if (event.event === 'apply') return this.#state(event.instanceNumber + 1, event.digest);
+    if (event.event === 'apply') return this.#recordDigest(event.instanceNumber + 1, event.digest);
     if (event.event === 'snapshot') {
       const { what, instanceNumber, digest } = event;
       if (what === 'reading') return;
       this.end = Math.max(this.end, instanceNumber);
-      if (digest !== null) this.#state(instanceNumber, digest);
+      if (digest !== null) this.#recordDigest(instanceNumber, digest);
     }
     if (event.event !== 'advance') return;
     this.end = Math.max(this.end, event.instanceNumber);
-    if (event.link !== null) this.#link(event.instanceNumber - 1, event.link);
+    if (event.link !== null) this.#recordLink(event.instanceNumber - 1, event.link);
   }
 
   /**
@@ -52,16 +52,16 @@ export class ToldLog {
     return null;
   }
 
-  #link(instanceNumber: number, link: Link): void {
-    const known = this.links.get(instanceNumber);
+  #recordLink(instanceNumber: number, link: Link): void {
+    const previous = this.links.get(instanceNumber);
     this.links.set(instanceNumber, link);
-    if (known === undefined || isSame(known, link)) return;
-    const both = `${nameOf(known)} and ${nameOf(link)}`;
-    this.contradiction ??= `${this.name} has two links in instance ${instanceNumber}: ${both}`;
+    if (previous === undefined || areLinksEqual(previous, link)) return;
+    const details = `${formatLink(previous)} and ${formatLink(link)}`;
+    this.contradiction ??= `${this.name} has two links in instance ${instanceNumber}: ${details}`;
   }
 
   /** Records a digest. If an instance has several, the last one counts. */
-  #state(instanceNumber: number, digest: string): void {
+  #recordDigest(instanceNumber: number, digest: string): void {
     this.states.set(instanceNumber, digest);
   }
 }
@@ -77,25 +77,25 @@ export interface Comparison {
 
 /** Compares the logs pairwise. Reports the earliest difference, or how far the servers are. */
 export function compareLogs(logs: readonly ToldLog[]): Comparison {
-  const wrong = { isSame: false, isLevel: false };
+  const mismatch = { isSame: false, isLevel: false };
   for (const { contradiction } of logs) {
-    if (contradiction !== null) return { ...wrong, sentence: contradiction };
+    if (contradiction !== null) return { ...mismatch, sentence: contradiction };
   }
-  const differences = logs.flatMap((one, index) =>
-    logs.slice(index + 1).flatMap((other) => differencesOf(one, other)),
+  const differences = logs.flatMap((log, index) =>
+    logs.slice(index + 1).flatMap((otherLog) => findDifferences(log, otherLog)),
   );
   const [first] = differences.sort((a, b) => a.instanceNumber - b.instanceNumber);
-  if (first !== undefined) return { ...wrong, sentence: first.sentence };
+  if (first !== undefined) return { ...mismatch, sentence: first.sentence };
 
   const names = logs.map(({ name }) => name).join(', ');
   const end = Math.max(...logs.map((log) => log.end));
-  const late = logs.filter((log) => log.end < end);
-  if (late.length === 0) {
+  const lagging = logs.filter((log) => log.end < end);
+  if (lagging.length === 0) {
     const digest = logs.map((log) => log.stateAt(end)).find((state) => state !== null);
     const sentence = `${names} have the same log and the same state: they are at instance ${end}`;
     return { isSame: true, isLevel: true, sentence: `${sentence}, digest ${digest ?? 'unknown'}` };
   }
-  const behind = late.map(({ name, end: at }) => `${name} at ${at}`).join(', ');
+  const behind = lagging.map(({ name, end: position }) => `${name} at ${position}`).join(', ');
   const sentence = `${names} have no conflicting links, but ${behind} is behind ${end}`;
   return { isSame: true, isLevel: false, sentence };
 }
@@ -105,26 +105,31 @@ interface Difference {
   readonly sentence: string;
 }
 
-function differencesOf(one: ToldLog, other: ToldLog): Difference[] {
-  return [differentLink(one, other), differentState(one, other)].filter((found) => found !== null);
+function findDifferences(log: ToldLog, otherLog: ToldLog): Difference[] {
+  return [findLinkDifference(log, otherLog), findStateDifference(log, otherLog)].filter(
+    (difference) => difference !== null,
+  );
 }
 
-function differentLink(one: ToldLog, other: ToldLog): Difference | null {
-  for (const [instanceNumber, link] of [...one.links].sort(([a], [b]) => a - b)) {
-    const theirs = other.links.get(instanceNumber);
-    if (theirs === undefined || isSame(link, theirs)) continue;
-    const both = `${one.name} has ${nameOf(link)}, and ${other.name} has ${nameOf(theirs)}`;
-    return { instanceNumber, sentence: `in instance ${instanceNumber} ${both}` };
+function findLinkDifference(log: ToldLog, otherLog: ToldLog): Difference | null {
+  for (const [instanceNumber, link] of [...log.links].sort(([a], [b]) => a - b)) {
+    const otherLink = otherLog.links.get(instanceNumber);
+    if (otherLink === undefined || areLinksEqual(link, otherLink)) continue;
+    const details = `${log.name} has ${formatLink(link)}, and ${otherLog.name} has ${formatLink(otherLink)}`;
+    return { instanceNumber, sentence: `in instance ${instanceNumber} ${details}` };
   }
   return null;
 }
 
-function differentState(one: ToldLog, other: ToldLog): Difference | null {
-  const told = new Set([...one.states.keys(), ...other.states.keys()]);
-  for (const instanceNumber of [...told].sort((a, b) => a - b)) {
-    const [ours, theirs] = [one.stateAt(instanceNumber), other.stateAt(instanceNumber)];
-    if (ours === null || theirs === null || ours === theirs) continue;
-    const digests = `${ours} at ${one.name}, and ${theirs} at ${other.name}`;
+function findStateDifference(log: ToldLog, otherLog: ToldLog): Difference | null {
+  const instanceNumbers = new Set([...log.states.keys(), ...otherLog.states.keys()]);
+  for (const instanceNumber of [...instanceNumbers].sort((a, b) => a - b)) {
+    const [ownDigest, otherDigest] = [
+      log.stateAt(instanceNumber),
+      otherLog.stateAt(instanceNumber),
+    ];
+    if (ownDigest === null || otherDigest === null || ownDigest === otherDigest) continue;
+    const digests = `${ownDigest} at ${log.name}, and ${otherDigest} at ${otherLog.name}`;
     return {
       instanceNumber,
       sentence: `the state before instance ${instanceNumber} is ${digests}`,
@@ -134,14 +139,14 @@ function differentState(one: ToldLog, other: ToldLog): Difference | null {
 }
 
 /** Compares two links, ignoring the order of their fields. */
-function isSame(one: Link, other: Link): boolean {
-  return keyOf(one) === keyOf(other);
+function areLinksEqual(log: Link, otherLog: Link): boolean {
+  return canonicalJson(log) === canonicalJson(otherLog);
 }
 
-function keyOf(link: Link): string {
+function canonicalJson(link: Link): string {
   return JSON.stringify(Object.entries(link).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-function nameOf(link: Link): string {
+function formatLink(link: Link): string {
   return `${formatValue(link, (text) => JSON.stringify(text))} (${link.id})`;
 }

@@ -23,21 +23,21 @@ export function contradictionIn({ operations, ofStore }: History): string | null
 }
 
 /** A request, and the time of its call in milliseconds. */
-interface Asked {
+interface PendingRequest {
   readonly client: string;
   readonly inquiry: Inquiry;
   readonly call: number;
 }
 
 /** Completes a request. Returns the recorded operation, or null if none is recorded. */
-export type End = (endMs: number, ended: Outcome) => Operation | StoreOperation | null;
+export type End = (endMs: number, result: Outcome) => Operation | StoreOperation | null;
 
 export class Recorder implements History {
   readonly #isStore: boolean;
   readonly #operations: Operation[] = [];
-  readonly #ofStore: StoreOperation[] = [];
+  readonly #storeOperations: StoreOperation[] = [];
   /** The requests in flight. */
-  readonly #open = new Set<Asked>();
+  readonly #pending = new Set<PendingRequest>();
 
   constructor(isStore: boolean) {
     this.#isStore = isStore;
@@ -45,11 +45,15 @@ export class Recorder implements History {
 
   /** The register operations. Those still in flight are included with an unknown outcome. */
   get operations(): readonly Operation[] {
-    return this.#isStore ? [] : [...this.#operations, ...this.#openOnes(registerOperationOf)];
+    return this.#isStore
+      ? []
+      : [...this.#operations, ...this.#pendingOperations(toRegisterOperation)];
   }
 
   get ofStore(): readonly StoreOperation[] {
-    return this.#isStore ? [...this.#ofStore, ...this.#openOnes(storeOperationOf)] : [];
+    return this.#isStore
+      ? [...this.#storeOperations, ...this.#pendingOperations(toStoreOperation)]
+      : [];
   }
 
   /**
@@ -57,68 +61,81 @@ export class Recorder implements History {
    */
   fire(client: string, text: string, call: number): Operation | StoreOperation | null {
     const inquiry = { type: 'request', value: text } as const;
-    return this.ask(client, inquiry, call)(call, UNKNOWN);
+    return this.ask(client, inquiry, call)(call, UNKNOWN_OUTCOME);
   }
 
   /** Records the call of a request. Call the returned function when the request ends. */
   ask(client: string, inquiry: Inquiry, call: number): End {
-    const asked = { client, inquiry, call };
-    this.#open.add(asked);
-    return (endMs, ended) => {
-      if (!this.#open.delete(asked)) return null;
+    const request = { client, inquiry, call };
+    this.#pending.add(request);
+    return (endMs, result) => {
+      if (!this.#pending.delete(request)) return null;
       return this.#isStore
-        ? noted(this.#ofStore, storeOperationOf(asked, endMs, ended))
-        : noted(this.#operations, registerOperationOf(asked, endMs, ended));
+        ? appendIfPresent(this.#storeOperations, toStoreOperation(request, endMs, result))
+        : appendIfPresent(this.#operations, toRegisterOperation(request, endMs, result));
     };
   }
 
-  #openOnes<T>(operationOf: (asked: Asked, endMs: number, ended: Outcome) => T | null): T[] {
-    const all = [...this.#open].map((asked) => operationOf(asked, asked.call, UNKNOWN));
-    return all.filter((operation) => operation !== null);
+  #pendingOperations<T>(
+    convert: (request: PendingRequest, endMs: number, result: Outcome) => T | null,
+  ): T[] {
+    const operations = [...this.#pending].map((request) =>
+      convert(request, request.call, UNKNOWN_OUTCOME),
+    );
+    return operations.filter((operation) => operation !== null);
   }
 }
 
-const UNKNOWN = { outcome: 'unknown', lastWord: '' } as const;
+const UNKNOWN_OUTCOME = { outcome: 'unknown', lastWord: '' } as const;
 
-function noted<T>(all: T[], operation: T | null): T | null {
-  if (operation !== null) all.push(operation);
+function appendIfPresent<T>(operations: T[], operation: T | null): T | null {
+  if (operation !== null) operations.push(operation);
   return operation;
 }
 
 /** Converts a request to a register operation; null for local reads and unrelated requests. */
-function registerOperationOf(asked: Asked, endMs: number, ended: Outcome): Operation | null {
-  const { client, inquiry, call } = asked;
+function toRegisterOperation(
+  request: PendingRequest,
+  endMs: number,
+  result: Outcome,
+): Operation | null {
+  const { client, inquiry, call } = request;
   const isWrite = inquiry.type === 'request';
   if (!isWrite && (inquiry.type !== 'read' || inquiry.isLocal)) return null;
-  const written = isWrite ? inquiry.value : null;
-  const told = { client, op: isWrite ? 'write' : 'read', call } as const;
-  if (ended.outcome !== 'answered') {
-    return { ...told, value: written, return: null, outcome: 'unknown' };
+  const writtenValue = isWrite ? inquiry.value : null;
+  const common = { client, op: isWrite ? 'write' : 'read', call } as const;
+  if (result.outcome !== 'answered') {
+    return { ...common, value: writtenValue, return: null, outcome: 'unknown' };
   }
-  const { reply } = ended;
-  const read = reply.type === 'value' ? reply.value : null;
-  return { ...told, value: isWrite ? written : read, return: endMs, outcome: 'ok' };
+  const { reply } = result;
+  const readValue = reply.type === 'value' ? reply.value : null;
+  return { ...common, value: isWrite ? writtenValue : readValue, return: endMs, outcome: 'ok' };
 }
 
 /** Converts a request to a store operation; null for local reads and unless it is about one key. */
-function storeOperationOf(asked: Asked, endMs: number, ended: Outcome): StoreOperation | null {
-  const { client, inquiry, call } = asked;
-  const line = lineOf(inquiry);
+function toStoreOperation(
+  request: PendingRequest,
+  endMs: number,
+  result: Outcome,
+): StoreOperation | null {
+  const { client, inquiry, call } = request;
+  const line = extractCommand(inquiry);
   if (line === null || !isOfOneKey(line)) return null;
-  if (ended.outcome !== 'answered') {
-    const outcome = ended.outcome === 'refused' ? 'refused' : 'unknown';
+  if (result.outcome !== 'answered') {
+    const outcome = result.outcome === 'refused' ? 'refused' : 'unknown';
     return { client, line, call, answer: null, return: null, outcome };
   }
-  const { reply } = ended;
+  const { reply } = result;
   const found = reply.type === 'found' ? reply.found : null;
   const answer = reply.type === 'answered' ? reply.answer : found;
-  const told = { client, line, call, answer, return: endMs, outcome: 'ok' } as const;
-  const isOfLock = reply.type === 'answered' && askedOfLock(line) !== null;
-  return isOfLock ? { ...told, instanceNumber: reply.instanceNumber } : told;
+  const operation = { client, line, call, answer, return: endMs, outcome: 'ok' } as const;
+  const isLockOperation = reply.type === 'answered' && askedOfLock(line) !== null;
+  return isLockOperation ? { ...operation, instanceNumber: reply.instanceNumber } : operation;
 }
 
-function lineOf(inquiry: Inquiry): string | null {
+function extractCommand(inquiry: Inquiry): string | null {
   if (inquiry.type === 'request') return inquiry.value;
-  const isFresh = inquiry.type === 'quorum_query' || (inquiry.type === 'query' && !inquiry.isLocal);
-  return isFresh ? inquiry.query : null;
+  const isLinearizableRead =
+    inquiry.type === 'quorum_query' || (inquiry.type === 'query' && !inquiry.isLocal);
+  return isLinearizableRead ? inquiry.query : null;
 }

@@ -24,7 +24,7 @@ export interface OfLock extends Timed {
 }
 
 /** What is known of a lock after some operations. */
-interface State {
+interface LockState {
   readonly owner: string | null;
   /** The fencing token; null if the client that took the lock got no answer. */
   readonly token: number | null;
@@ -33,16 +33,16 @@ interface State {
   readonly last: number;
 }
 
-const FREE: State = { owner: null, token: null, since: null, last: 0 };
+const FREE: LockState = { owner: null, token: null, since: null, last: 0 };
 
 /** Parses a command or query about a lock. Returns null for any other line. */
 export function askedOfLock(line: string) {
   const words = wordsOf(line) ?? [];
-  const [verb = '', name = '', word = ''] = words;
-  const number = wholeNumberOf(word) ?? 0;
+  const [verb = '', name = '', argument = ''] = words;
+  const number = wholeNumberOf(argument) ?? 0;
   const shape = `${verb} ${words.length}`;
   if (shape === 'lock 2') return { name, verb: 'find', owner: '', number: 0 } as const;
-  if (shape === 'lock 4') return { name, verb: 'lock', owner: word, number: 0 } as const;
+  if (shape === 'lock 4') return { name, verb: 'lock', owner: argument, number: 0 } as const;
   if (shape === 'renew 4') return { name, verb: 'renew', owner: '', number } as const;
   if (shape === 'unlock 3') return { name, verb: 'unlock', owner: '', number } as const;
   if (shape === 'expire 3') return { name, verb: 'expire', owner: '', number } as const;
@@ -56,8 +56,11 @@ export const ONE_LOCK: Model<OfLock> = {
   initial: JSON.stringify(FREE),
 
   after(text, operation) {
-    const state = JSON.parse(text ?? '') as State;
-    const after = operation.outcome === 'ok' ? answered(state, operation) : done(state, operation);
+    const state = JSON.parse(text ?? '') as LockState;
+    const after =
+      operation.outcome === 'ok'
+        ? applyAnswered(state, operation)
+        : applyUnanswered(state, operation);
     return after === null ? undefined : JSON.stringify(after);
   },
 
@@ -74,14 +77,14 @@ export const ONE_LOCK: Model<OfLock> = {
   },
 
   nameOfState(text) {
-    const { owner, token, last } = JSON.parse(text ?? '') as State;
+    const { owner, token, last } = JSON.parse(text ?? '') as LockState;
     if (owner === null) return `no holder after token ${last}`;
     return `the holder ${owner}, token ${token ?? 'unknown'}`;
   },
 };
 
 /** Returns the state after an answered operation, or null if the answer is impossible. */
-function answered(state: State, operation: OfLock): State | null {
+function applyAnswered(state: LockState, operation: OfLock): LockState | null {
   const { verb, owner, number } = operation;
   const answer = operation.answer ?? '';
   const instance = operation.instanceNumber ?? null;
@@ -94,7 +97,7 @@ function answered(state: State, operation: OfLock): State | null {
   if (verb === 'fenced') return isHeldWith(state, number) ? state : null;
   if (verb !== 'lock') {
     if (answer !== 'ok' || !isHeldWith(state, number)) return null;
-    return verb === 'renew' ? { ...state, token: number, since: instance } : freed(state, number);
+    return verb === 'renew' ? { ...state, token: number, since: instance } : release(state, number);
   }
   const token = tokenIn(answer);
   if (token === null) return null;
@@ -102,39 +105,39 @@ function answered(state: State, operation: OfLock): State | null {
     const isNew = token > state.last && (instance === null || token === instance);
     return isNew ? { owner, token, since: instance, last: state.last } : null;
   }
-  const isAgain = state.owner === owner && isHeldWith(state, token);
-  return isAgain ? { ...state, token, since: instance } : null;
+  const isReacquired = state.owner === owner && isHeldWith(state, token);
+  return isReacquired ? { ...state, token, since: instance } : null;
 }
 
 /** Returns the state after an operation with an unknown outcome, if it took effect. */
-function done(state: State, { verb, owner, number }: OfLock): State {
+function applyUnanswered(state: LockState, { verb, owner, number }: OfLock): LockState {
   const isHeld = state.owner !== null;
   if (verb === 'lock' && !isHeld) return { ...FREE, owner, last: state.last };
   if (verb === 'lock') return state.owner === owner ? { ...state, since: null } : state;
   if (verb === 'expire') {
-    const isOver = state.since === null ? number > state.last : state.since === number;
-    return isHeld && isOver ? freed(state, state.token ?? number) : state;
+    const matchesGrant = state.since === null ? number > state.last : state.since === number;
+    return isHeld && matchesGrant ? release(state, state.token ?? number) : state;
   }
   if (!isHeldWith(state, number)) return state;
   if (verb === 'renew') return { ...state, since: null };
-  return verb === 'unlock' ? freed(state, number) : state;
+  return verb === 'unlock' ? release(state, number) : state;
 }
 
-function freed(state: State, token: number): State {
+function release(state: LockState, token: number): LockState {
   return { ...FREE, last: Math.max(state.last, token) };
 }
 
 /** Returns whether the lock may be held with this token. An unknown token matches any new one. */
-function isHeldWith({ owner, token, last }: State, number: number): boolean {
+function isHeldWith({ owner, token, last }: LockState, number: number): boolean {
   return owner !== null && (token === null ? number > last : token === number);
 }
 
-function isHeldBy(state: State, holder: { readonly owner: string; readonly token: number }) {
+function isHeldBy(state: LockState, holder: { readonly owner: string; readonly token: number }) {
   return state.owner === holder.owner && isHeldWith(state, holder.token);
 }
 
 /** Returns whether the caller is the holder, and so cannot be told that the lock is taken. */
-function isFromHolder({ owner, token }: State, operation: OfLock): boolean {
+function isFromHolder({ owner, token }: LockState, operation: OfLock): boolean {
   if (operation.verb === 'find') return false;
   return operation.verb === 'lock' ? owner === operation.owner : token === operation.number;
 }

@@ -7,7 +7,7 @@ import { RecentMap } from '../../trace/recent.ts';
 /** The maximum lookahead in a trace, in events, when searching for the send of a datagram. */
 const MAX_READ_AHEAD = 10_000;
 /** How many sent datagrams are remembered. */
-const MAX_SENT = 20_000;
+const MAX_REMEMBERED_SENDS = 20_000;
 
 /**
  * Merges traces by timestamp (`at`), with two constraints that take priority: each trace keeps its
@@ -26,10 +26,10 @@ export function mergeStreams(traces: readonly Iterator<TraceEvent>[]): Generator
 /** One input trace, with a buffer of events that are read but not yet emitted. */
 class Source {
   readonly #trace: Iterator<TraceEvent>;
-  #ahead: TraceEvent[] = [];
-  #taken = 0;
+  #buffer: TraceEvent[] = [];
+  #consumed = 0;
   /** Whether the last read reached the end. A growing trace may continue later. */
-  isRead = false;
+  isAtEnd = false;
   /** The sequence number of the latest send that was read. It restarts when the server does. */
   latestSeq = 0;
 
@@ -38,29 +38,29 @@ class Source {
   }
 
   get next(): TraceEvent | undefined {
-    return this.#ahead[this.#taken];
+    return this.#buffer[this.#consumed];
   }
 
   get readAhead(): number {
-    return this.#ahead.length - this.#taken;
+    return this.#buffer.length - this.#consumed;
   }
 
   /** Reads one more event into the buffer. Returns undefined at the current end of the trace. */
   read(): TraceEvent | undefined {
     const { value, done = false } = this.#trace.next();
-    this.isRead = done;
+    this.isAtEnd = done;
     if (done) return undefined;
-    this.#ahead.push(value);
+    this.#buffer.push(value);
     if (value.event === 'start') this.latestSeq = 0;
     if (value.event === 'send') this.latestSeq = value.seq;
     return value;
   }
 
   take(): void {
-    this.#taken += 1;
-    if (this.#taken < 1_000 && this.#taken < this.#ahead.length) return;
-    this.#ahead = this.#ahead.slice(this.#taken);
-    this.#taken = 0;
+    this.#consumed += 1;
+    if (this.#consumed < 1_000 && this.#consumed < this.#buffer.length) return;
+    this.#buffer = this.#buffer.slice(this.#consumed);
+    this.#consumed = 0;
   }
 }
 
@@ -78,10 +78,10 @@ export class Merge {
   cutAt: TraceEvent | null = null;
   readonly #isSettled: ((event: TraceEvent) => boolean) | null;
   readonly #sources: readonly Source[];
-  readonly #sourceOf = new Map<Uid, Source>();
+  readonly #sourceByServer = new Map<Uid, Source>();
   /** The datagrams whose send event is read but not yet emitted. */
-  readonly #unsent = new Set<string>();
-  readonly #sent = new RecentMap<string, true>(MAX_SENT);
+  readonly #bufferedSends = new Set<string>();
+  readonly #emittedSends = new RecentMap<string, true>(MAX_REMEMBERED_SENDS);
 
   constructor(
     traces: readonly Iterator<TraceEvent>[],
@@ -97,42 +97,43 @@ export class Merge {
 
   /** Returns the next event, or undefined if none is available now. */
   next(): TraceEvent | undefined {
-    let isAnyShort = false;
+    let isAnyExhausted = false;
     for (const source of this.#sources) {
-      if (source.next === undefined && !this.#read(source)) isAnyShort = true;
+      if (source.next === undefined && !this.#read(source)) isAnyExhausted = true;
     }
-    const ready = this.#earliest((event) => !this.#waits(event));
+    const ready = this.#earliest((event) => !this.#mustWaitForSend(event));
     const source = ready ?? this.#earliest(() => true);
     const event = source?.next;
     if (source === null || event === undefined) return undefined;
-    const mayWait = isAnyShort || ready === null;
+    const mayWait = isAnyExhausted || ready === null;
     if (mayWait && this.#isSettled?.(event) === false) return undefined;
-    if (this.#endedBefore(event) !== null) this.cutAt ??= event;
+    if (this.#findTruncatedSender(event) !== null) this.cutAt ??= event;
     source.take();
-    if (event.event === 'send') this.#markSent(nameOf(event.server, event.seq, event.message));
+    if (event.event === 'send') this.#markSent(datagramKey(event.server, event.seq, event.message));
     return event;
   }
 
   #read(source: Source): boolean {
     const event = source.read();
     if (event === undefined) return false;
-    if (!this.#sourceOf.has(event.server)) this.#sourceOf.set(event.server, source);
-    if (event.event === 'send') this.#unsent.add(nameOf(event.server, event.seq, event.message));
+    if (!this.#sourceByServer.has(event.server)) this.#sourceByServer.set(event.server, source);
+    if (event.event === 'send')
+      this.#bufferedSends.add(datagramKey(event.server, event.seq, event.message));
     return true;
   }
 
-  #markSent(name: string): void {
-    this.#unsent.delete(name);
-    this.#sent.set(name, true);
+  #markSent(key: string): void {
+    this.#bufferedSends.delete(key);
+    this.#emittedSends.set(key, true);
   }
 
   /** Returns the source with the earliest next event among those that match, or null. */
-  #earliest(isWanted: (event: TraceEvent) => boolean): Source | null {
+  #earliest(predicate: (event: TraceEvent) => boolean): Source | null {
     let earliest: Source | null = null;
     let atMs = Number.POSITIVE_INFINITY;
     for (const source of this.#sources) {
       const event = source.next;
-      if (event === undefined || event.at >= atMs || !isWanted(event)) continue;
+      if (event === undefined || event.at >= atMs || !predicate(event)) continue;
       earliest = source;
       atMs = event.at;
     }
@@ -143,33 +144,33 @@ export class Merge {
    * Returns whether this is a receive that must wait for its send. Sequence numbers restart with
    * each run of a server, so the first matching send is enough.
    */
-  #waits(event: TraceEvent): boolean {
+  #mustWaitForSend(event: TraceEvent): boolean {
     if (event.event !== 'receive' || event.from === null) return false;
-    const name = nameOf(event.from, event.seq, event.message);
-    if (this.#unsent.has(name)) return true;
-    const source = this.#sourceOf.get(event.from);
-    if (source === undefined || this.#sent.has(name)) return false;
+    const key = datagramKey(event.from, event.seq, event.message);
+    if (this.#bufferedSends.has(key)) return true;
+    const source = this.#sourceByServer.get(event.from);
+    if (source === undefined || this.#emittedSends.has(key)) return false;
     while (source.readAhead < MAX_READ_AHEAD && this.#read(source)) {
-      if (this.#unsent.has(name)) return true;
+      if (this.#bufferedSends.has(key)) return true;
     }
     if (this.#isSettled !== null) return !this.#isSettled(event);
-    return this.#endedBefore(event)?.next !== undefined;
+    return this.#findTruncatedSender(event)?.next !== undefined;
   }
 
   /** Returns the sender's trace if it ends before the send of this datagram, or else null. */
-  #endedBefore(event: TraceEvent): Source | null {
+  #findTruncatedSender(event: TraceEvent): Source | null {
     if (this.#isSettled !== null || event.event !== 'receive' || event.from === null) return null;
-    const name = nameOf(event.from, event.seq, event.message);
-    if (this.#unsent.has(name) || this.#sent.has(name)) return null;
-    const source = this.#sourceOf.get(event.from);
-    if (source?.isRead !== true) return null;
+    const key = datagramKey(event.from, event.seq, event.message);
+    if (this.#bufferedSends.has(key) || this.#emittedSends.has(key)) return null;
+    const source = this.#sourceByServer.get(event.from);
+    if (source?.isAtEnd !== true) return null;
     if (event.seq > source.latestSeq) return source;
     // The server may have started again, and count from the beginning.
-    return source.next === undefined && !this.#sent.hasForgotten ? source : null;
+    return source.next === undefined && !this.#emittedSends.hasForgotten ? source : null;
   }
 }
 
-function nameOf(sender: Uid, seq: number, message: Message): string {
+function datagramKey(sender: Uid, seq: number, message: Message): string {
   const instanceNumber = 'instanceNumber' in message ? message.instanceNumber : 0;
   const id = 'proposalId' in message ? message.proposalId : null;
   return `${sender} ${seq} ${message.type} ${instanceNumber} ${id?.number}${id?.uid}`;

@@ -71,14 +71,14 @@ const MAX_COMPARISONS = 10_000_000;
  * thousands of operations; that can only be if values are written more than once.
  */
 export function findContradiction(history: readonly Operation[]): string | null {
-  return new Sweep(history).toTheEnd();
+  return new Sweep(history).run();
 }
 
-/** A change of the register, forced by the return of `by`. `by` is null for the initial value. */
-interface Step {
+/** A change of the register, forced by the return of `forcedBy` (null for the initial value). */
+interface RegisterChange {
   readonly value: string | null;
-  readonly by: Operation | null;
-  readonly before: Step | null;
+  readonly forcedBy: Operation | null;
+  readonly previous: RegisterChange | null;
 }
 
 /** One configuration that the register may be in. */
@@ -87,16 +87,16 @@ interface Possibility {
   /** When it was replaced for the last time. */
   readonly replacedMs: number;
   /** The operations in flight that are already linearized. */
-  readonly done: Set<Operation>;
+  readonly linearized: Set<Operation>;
   /** How many writes of unknown outcome were taken, for values that are still to be read. */
-  readonly taken: Map<string | null, number>;
-  readonly latest: Step;
+  readonly unknownUsed: Map<string | null, number>;
+  readonly latest: RegisterChange;
   /** Whether a later read needs a value that no remaining write can provide. */
-  readonly isHopeless: boolean;
+  readonly isDeadEnd: boolean;
 }
 
 /** What is known of the operations with one value, at the present time of the sweep. */
-interface OfValue {
+interface ValueStats {
   readsToCall: number;
   readsToReturn: number;
   writesToCall: number;
@@ -108,21 +108,21 @@ class Sweep {
   readonly #history: readonly Operation[];
   /** The relevant operations: writes that may have had an effect, and answered reads. */
   readonly #operations: readonly Operation[];
-  readonly #values = new Map<string | null, OfValue>();
+  readonly #statsByValue = new Map<string | null, ValueStats>();
   /** The operations in flight. */
   readonly #inFlight = new Set<Operation>();
   #possibilities: readonly Possibility[] = [
     {
       value: null,
       replacedMs: Number.NEGATIVE_INFINITY,
-      done: new Set(),
-      taken: new Map(),
-      latest: { value: null, by: null, before: null },
-      isHopeless: false,
+      linearized: new Set(),
+      unknownUsed: new Map(),
+      latest: { value: null, forcedBy: null, previous: null },
+      isDeadEnd: false,
     },
   ];
   #comparisons = 0;
-  #areAllFollowed = true;
+  #isExhaustive = true;
 
   constructor(history: readonly Operation[]) {
     this.#history = history;
@@ -135,14 +135,14 @@ class Sweep {
         (outcome === 'ok' || (outcome === 'unknown' && valuesRead.has(value))),
     );
     for (const { value } of reads) {
-      this.#of(value).readsToCall += 1;
-      this.#of(value).readsToReturn += 1;
+      this.#statsFor(value).readsToCall += 1;
+      this.#statsFor(value).readsToReturn += 1;
     }
-    for (const { value } of writes) this.#of(value).writesToCall += 1;
+    for (const { value } of writes) this.#statsFor(value).writesToCall += 1;
     this.#operations = [...reads, ...writes];
   }
 
-  toTheEnd(): string | null {
+  run(): string | null {
     for (const { operation, isCall } of eventsOf(this.#operations)) {
       if (isCall) {
         this.#call(operation);
@@ -151,161 +151,166 @@ class Sweep {
       const [first] = this.#possibilities;
       this.#return(operation);
       if (this.#possibilities.length > 0) continue;
-      if (!this.#areAllFollowed) throw new Undecided();
+      if (!this.#isExhaustive) throw new Undecided();
       return this.#explain(operation, first?.latest ?? null);
     }
     return null;
   }
 
-  #of(value: string | null): OfValue {
-    const known = this.#values.get(value);
-    if (known !== undefined) return known;
-    const nothing = { readsToCall: 0, readsToReturn: 0, writesToCall: 0, unknownCalls: [] };
-    this.#values.set(value, nothing);
-    return nothing;
+  #statsFor(value: string | null): ValueStats {
+    const existing = this.#statsByValue.get(value);
+    if (existing !== undefined) return existing;
+    const empty = { readsToCall: 0, readsToReturn: 0, writesToCall: 0, unknownCalls: [] };
+    this.#statsByValue.set(value, empty);
+    return empty;
   }
 
   #call(operation: Operation): void {
     const { op, value, outcome, call } = operation;
-    const ofValue = this.#of(value);
-    if (op === 'write') ofValue.writesToCall -= 1;
+    const stats = this.#statsFor(value);
+    if (op === 'write') stats.writesToCall -= 1;
     if (outcome === 'unknown') {
-      ofValue.unknownCalls.push(call);
+      stats.unknownCalls.push(call);
       return;
     }
     this.#inFlight.add(operation);
     if (op === 'write') return;
-    ofValue.readsToCall -= 1;
+    stats.readsToCall -= 1;
     for (const possibility of this.#possibilities) {
-      if (possibility.value === value) possibility.done.add(operation);
+      if (possibility.value === value) possibility.linearized.add(operation);
     }
   }
 
   #return(operation: Operation): void {
-    const all = this.#possibilities.flatMap((possibility) =>
-      possibility.done.has(operation)
+    const successors = this.#possibilities.flatMap((possibility) =>
+      possibility.linearized.has(operation)
         ? [possibility]
-        : this.#linearizationsOf(operation, possibility),
+        : this.#linearizeReturning(operation, possibility),
     );
-    this.#forget(operation, all);
-    const hopeful = all.filter(({ isHopeless }) => !isHopeless);
+    this.#retire(operation, successors);
+    const viable = successors.filter(({ isDeadEnd }) => !isDeadEnd);
     // If all are bound to fail, keep one to find the read that fails.
-    this.#possibilities = hopeful.length > 0 ? this.#bestOf(hopeful) : all.slice(0, 1);
+    this.#possibilities = viable.length > 0 ? this.#prune(viable) : successors.slice(0, 1);
   }
 
-  #forget(operation: Operation, possibilities: readonly Possibility[]): void {
+  #retire(operation: Operation, possibilities: readonly Possibility[]): void {
     const { op, value } = operation;
     this.#inFlight.delete(operation);
-    for (const { done } of possibilities) done.delete(operation);
+    for (const { linearized } of possibilities) linearized.delete(operation);
     if (op === 'write') return;
-    const ofValue = this.#of(value);
-    ofValue.readsToReturn -= 1;
-    if (ofValue.readsToReturn > 0) return;
-    for (const { taken } of possibilities) taken.delete(value);
+    const stats = this.#statsFor(value);
+    stats.readsToReturn -= 1;
+    if (stats.readsToReturn > 0) return;
+    for (const { unknownUsed } of possibilities) unknownUsed.delete(value);
   }
 
-  /** Returns the possibilities after `by`, which returns now, is linearized. */
-  #linearizationsOf(by: Operation, from: Possibility): Possibility[] {
-    const hidden = this.#hide(by, from);
-    if (hidden !== null && !this.#isWanted(by.value, hidden)) return [hidden];
-    const shown = this.#show(by, from);
-    if (shown !== null && !this.#isWanted(from.value, from)) return [shown];
+  /** Returns the possibilities after `returning`, which returns now, is linearized. */
+  #linearizeReturning(returning: Operation, from: Possibility): Possibility[] {
+    const hidden = this.#hide(returning, from);
+    if (hidden !== null && !this.#isNeeded(returning.value, hidden)) return [hidden];
+    const shown = this.#show(returning, from);
+    if (shown !== null && !this.#isNeeded(from.value, from)) return [shown];
     return [shown, hidden].filter((possibility) => possibility !== null);
   }
 
-  /** Linearizes `by` just before the last replacement of the register. Null if impossible. */
-  #hide(by: Operation, from: Possibility): Possibility | null {
-    if (by.call > from.replacedMs) return null;
-    const to = this.#write(by, from, from.replacedMs);
+  /** Linearizes `returning` just before the last replacement of the register. Null if impossible. */
+  #hide(returning: Operation, from: Possibility): Possibility | null {
+    if (returning.call > from.replacedMs) return null;
+    const to = this.#write(returning, from, from.replacedMs);
     if (to === null) return null;
-    return { ...to, isHopeless: from.isHopeless || this.#isLost(by.value, to) };
+    return { ...to, isDeadEnd: from.isDeadEnd || this.#isLost(returning.value, to) };
   }
 
-  /** Linearizes `by` now. This counts as a replacement even if the value stays the same. */
-  #show(by: Operation, from: Possibility): Possibility | null {
-    const atMs = endOf(by);
-    const to = this.#write(by, from, atMs);
+  /** Linearizes `returning` now. This counts as a replacement even if the value stays the same. */
+  #show(returning: Operation, from: Possibility): Possibility | null {
+    const atMs = deadlineMs(returning);
+    const to = this.#write(returning, from, atMs);
     if (to === null) return null;
-    const { value } = by;
-    const isHopeless = from.isHopeless || (value !== from.value && this.#isLost(from.value, to));
-    const latest = { value, by, before: from.latest };
-    return { ...to, value, replacedMs: atMs, latest, isHopeless };
+    const { value } = returning;
+    const isDeadEnd = from.isDeadEnd || (value !== from.value && this.#isLost(from.value, to));
+    const latest = { value, forcedBy: returning, previous: from.latest };
+    return { ...to, value, replacedMs: atMs, latest, isDeadEnd };
   }
 
   /**
-   * Linearizes a write of `by.value` at `atMs`, and the reads that wait for it. Null if no write
+   * Linearizes a write of `returning.value` at `atMs`, and the reads that wait for it. Null if no write
    * fits.
    */
-  #write(by: Operation, from: Possibility, atMs: number): Possibility | null {
-    const { value } = by;
-    const open = this.#open(value, from).filter(({ call }) => call <= atMs);
-    const seen = open.filter(({ op }) => op === 'read');
-    const [first] = open.filter(({ op }) => op === 'write').sort(byReturn);
-    const writer = by.op === 'write' ? by : first;
-    if (writer !== undefined) return { ...from, done: new Set([...from.done, ...seen, writer]) };
+  #write(returning: Operation, from: Possibility, atMs: number): Possibility | null {
+    const { value } = returning;
+    const pending = this.#pendingWithValue(value, from).filter(({ call }) => call <= atMs);
+    const reads = pending.filter(({ op }) => op === 'read');
+    const [first] = pending.filter(({ op }) => op === 'write').sort(byReturn);
+    const writer = returning.op === 'write' ? returning : first;
+    if (writer !== undefined)
+      return { ...from, linearized: new Set([...from.linearized, ...reads, writer]) };
 
-    const count = from.taken.get(value) ?? 0;
-    const unknownCall = this.#of(value).unknownCalls[count];
+    const count = from.unknownUsed.get(value) ?? 0;
+    const unknownCall = this.#statsFor(value).unknownCalls[count];
     if (unknownCall === undefined || unknownCall > atMs) return null;
-    const taken = new Map(from.taken).set(value, count + 1);
-    return { ...from, done: new Set([...from.done, ...seen]), taken };
+    const unknownUsed = new Map(from.unknownUsed).set(value, count + 1);
+    return { ...from, linearized: new Set([...from.linearized, ...reads]), unknownUsed };
   }
 
   /** Returns the operations in flight with this value that are not linearized yet. */
-  #open(value: string | null, { done }: Possibility): Operation[] {
-    return [...this.#inFlight].filter((one) => one.value === value && !done.has(one));
+  #pendingWithValue(value: string | null, { linearized }: Possibility): Operation[] {
+    return [...this.#inFlight].filter(
+      (operation) => operation.value === value && !linearized.has(operation),
+    );
   }
 
   /** Does a read still need this value? */
-  #isWanted(value: string | null, possibility: Possibility): boolean {
-    if (this.#of(value).readsToCall > 0) return true;
-    return this.#open(value, possibility).some(({ op }) => op === 'read');
+  #isNeeded(value: string | null, possibility: Possibility): boolean {
+    if (this.#statsFor(value).readsToCall > 0) return true;
+    return this.#pendingWithValue(value, possibility).some(({ op }) => op === 'read');
   }
 
   /** Does a read still need this value, which no write can bring back? */
   #isLost(value: string | null, possibility: Possibility): boolean {
-    const { writesToCall, unknownCalls } = this.#of(value);
-    if (writesToCall > 0 || unknownCalls.length > (possibility.taken.get(value) ?? 0)) return false;
-    if (this.#open(value, possibility).some(({ op }) => op === 'write')) return false;
-    return this.#isWanted(value, possibility);
+    const { writesToCall, unknownCalls } = this.#statsFor(value);
+    if (writesToCall > 0 || unknownCalls.length > (possibility.unknownUsed.get(value) ?? 0))
+      return false;
+    if (this.#pendingWithValue(value, possibility).some(({ op }) => op === 'write')) return false;
+    return this.#isNeeded(value, possibility);
   }
 
   /** Drops the possibilities that another one dominates, and limits the number of the rest. */
-  #bestOf(possibilities: readonly Possibility[]): readonly Possibility[] {
+  #prune(possibilities: readonly Possibility[]): readonly Possibility[] {
     if (possibilities.length === 1) return possibilities;
     let best: Possibility[] = [];
-    for (const one of possibilities) {
-      if (best.some((other) => this.#isAsGood(other, one))) continue;
-      best = best.filter((other) => !this.#isAsGood(one, other));
-      best.push(one);
+    for (const candidate of possibilities) {
+      if (best.some((other) => this.#dominates(other, candidate))) continue;
+      best = best.filter((other) => !this.#dominates(candidate, other));
+      best.push(candidate);
     }
     const limit = this.#comparisons < MAX_COMPARISONS ? MAX_POSSIBILITIES : REDUCED_POSSIBILITIES;
     if (best.length <= limit) return best;
-    this.#areAllFollowed = false;
+    this.#isExhaustive = false;
     return best.slice(0, limit);
   }
 
-  /** Does every continuation that fits `other` also fit `one`? */
-  #isAsGood(one: Possibility, other: Possibility): boolean {
+  /** Does every continuation that fits `other` also fit `candidate`? */
+  #dominates(candidate: Possibility, other: Possibility): boolean {
     this.#comparisons += 1;
-    const isWanted = this.#of(other.value).readsToCall > 0;
-    if (isWanted && (one.value !== other.value || one.replacedMs < other.replacedMs)) return false;
+    const isNeeded = this.#statsFor(other.value).readsToCall > 0;
+    if (isNeeded && (candidate.value !== other.value || candidate.replacedMs < other.replacedMs))
+      return false;
     for (const operation of this.#inFlight) {
-      const isDone = one.done.has(operation);
-      if (isDone === other.done.has(operation)) continue;
+      const isLinearized = candidate.linearized.has(operation);
+      if (isLinearized === other.linearized.has(operation)) continue;
       // A pending write may help or hinder, so neither possibility dominates.
-      if (operation.op === 'write' || !isDone) return false;
+      if (operation.op === 'write' || !isLinearized) return false;
     }
-    return this.#hasEnoughFor(one, other);
+    return this.#hasEnoughUnknownWrites(candidate, other);
   }
 
-  /** Has `one` at least as many writes of unknown outcome left, or one for each read to come? */
-  #hasEnoughFor(one: Possibility, other: Possibility): boolean {
-    for (const [value, count] of one.taken) {
-      if (count <= (other.taken.get(value) ?? 0)) continue;
-      const { unknownCalls, readsToReturn } = this.#of(value);
+  /** Has `candidate` at least as many writes of unknown outcome left, or one for each read to come? */
+  #hasEnoughUnknownWrites(candidate: Possibility, other: Possibility): boolean {
+    for (const [value, count] of candidate.unknownUsed) {
+      if (count <= (other.unknownUsed.get(value) ?? 0)) continue;
+      const { unknownCalls, readsToReturn } = this.#statsFor(value);
       const last = unknownCalls[count + readsToReturn - 1];
-      if (last === undefined || last > one.replacedMs) return false;
+      if (last === undefined || last > candidate.replacedMs) return false;
     }
     return true;
   }
@@ -313,54 +318,59 @@ class Sweep {
   /**
    * Explains a failure. It is always a read that fails, because a write can always be linearized.
    */
-  #explain(read: Operation, latest: Step | null): string {
+  #explain(read: Operation, latest: RegisterChange | null): string {
     const value = quote(read.value);
-    let replaced: Step | null = null;
+    let replaced: RegisterChange | null = null;
     let step = latest;
     while (step !== null && step.value !== read.value) {
       replaced = step;
-      step = step.before;
+      step = step.previous;
     }
     if (step !== null && replaced !== null) return this.#explainStale(read, step, replaced);
 
     const writes = this.#history.filter(({ op, value: v }) => op === 'write' && v === read.value);
     const [first] = writes.filter(({ outcome }) => outcome !== 'refused').sort(byCall);
-    if (writes.length === 0) return `${describe(read)} is impossible: nobody wrote ${value}`;
+    if (writes.length === 0) return `${formatOperation(read)} is impossible: nobody wrote ${value}`;
     if (first === undefined)
-      return `${describe(read)} is impossible: every write of it was refused`;
+      return `${formatOperation(read)} is impossible: every write of it was refused`;
     if (first.call > (read.return ?? 0)) {
-      return `${describe(read)} cannot come before ${describe(first)}`;
+      return `${formatOperation(read)} cannot come before ${formatOperation(first)}`;
     }
-    return `${describe(read)} is impossible: every write of ${value} was overwritten by then`;
+    return `${formatOperation(read)} is impossible: every write of ${value} was overwritten by then`;
   }
 
-  #explainStale(read: Operation, there: Step, replaced: Step): string {
+  #explainStale(read: Operation, original: RegisterChange, replaced: RegisterChange): string {
     const value = quote(read.value);
-    const since = there.by === null ? 'at first' : `at the latest with ${describe(there.by)}`;
-    const words = `the register held ${value} ${since}`;
-    const later = replaced.by === null ? '' : describe(replaced.by);
-    const why = this.#whyNotBefore(there, replaced);
-    return `${describe(read)} cannot come after ${later}: ${words}${why}`;
+    const since =
+      original.forcedBy === null
+        ? 'at first'
+        : `at the latest with ${formatOperation(original.forcedBy)}`;
+    const heldText = `the register held ${value} ${since}`;
+    const later = replaced.forcedBy === null ? '' : formatOperation(replaced.forcedBy);
+    const why = this.#explainOrder(original, replaced);
+    return `${formatOperation(read)} cannot come after ${later}: ${heldText}${why}`;
   }
 
-  /** Explains why the later value cannot have come first, unless `replaced.by` already shows it. */
-  #whyNotBefore(there: Step, replaced: Step): string {
-    const thereMs = there.by?.return ?? Number.NEGATIVE_INFINITY;
-    if (replaced.by === null || replaced.by.call > thereMs) return '';
+  /** Explains why the later value cannot have come first, unless `replaced.forcedBy` already shows it. */
+  #explainOrder(original: RegisterChange, replaced: RegisterChange): string {
+    const originalMs = original.forcedBy?.return ?? Number.NEGATIVE_INFINITY;
+    if (replaced.forcedBy === null || replaced.forcedBy.call > originalMs) return '';
     const witness = this.#operations.find(
-      ({ value, call }) => value === replaced.value && call > thereMs,
+      ({ value, call }) => value === replaced.value && call > originalMs,
     );
-    return witness === undefined ? '' : `, and ${quote(replaced.value)} with ${describe(witness)}`;
+    return witness === undefined
+      ? ''
+      : `, and ${quote(replaced.value)} with ${formatOperation(witness)}`;
   }
 }
 
 /** Returns the latest time at which the operation can be linearized. */
-function endOf({ return: end }: Operation): number {
+function deadlineMs({ return: end }: Operation): number {
   return end ?? Number.POSITIVE_INFINITY;
 }
 
 function byReturn(a: Operation, b: Operation): number {
-  return endOf(a) - endOf(b);
+  return deadlineMs(a) - deadlineMs(b);
 }
 
 function byCall(a: Operation, b: Operation): number {
@@ -368,16 +378,16 @@ function byCall(a: Operation, b: Operation): number {
 }
 
 /** Formats an operation, as in `the read of "v7" by c2 [12..13.5]`. */
-function describe(operation: Operation): string {
+function formatOperation(operation: Operation): string {
   const { op, value } = operation;
   return `the ${op} of ${quote(value)} by ${whoAndWhen(operation)}`;
 }
 
-const SHOWN_CHARACTERS = 40;
+const MAX_SHOWN_CHARACTERS = 40;
 
 function quote(value: string | null): string {
   if (value === null) return 'nothing';
   const characters = Array.from(value);
-  if (characters.length <= SHOWN_CHARACTERS) return JSON.stringify(value);
-  return JSON.stringify(`${characters.slice(0, SHOWN_CHARACTERS).join('')}…`);
+  if (characters.length <= MAX_SHOWN_CHARACTERS) return JSON.stringify(value);
+  return JSON.stringify(`${characters.slice(0, MAX_SHOWN_CHARACTERS).join('')}…`);
 }

@@ -21,11 +21,11 @@ export function placeInRun({ event, instanceNumber }: Violation): string {
   if (event === null) return 'at the end of the run';
   const { server, at } = event;
   const message = 'message' in event ? event.message : null;
-  const what = message === null ? event.event : `${event.event} ${message.type}`;
-  const about = 'proposalId' in event ? event : message;
-  const hasId = about !== null && 'proposalId' in about;
-  const id = hasId ? ` ${formatId(about.proposalId)}` : '';
-  const where = instanceNumber ?? instanceOf(event);
-  const instance = where === null ? '' : `, instance ${where}`;
-  return `server ${server}${instance}, at ${formatTime(at)}: ${what}${id}`;
+  const eventText = message === null ? event.event : `${event.event} ${message.type}`;
+  const subject = 'proposalId' in event ? event : message;
+  const hasId = subject !== null && 'proposalId' in subject;
+  const id = hasId ? ` ${formatId(subject.proposalId)}` : '';
+  const eventInstance = instanceNumber ?? instanceOf(event);
+  const instance = eventInstance === null ? '' : `, instance ${eventInstance}`;
+  return `server ${server}${instance}, at ${formatTime(at)}: ${eventText}${id}`;
 }

@@ -46,27 +46,27 @@ export interface Watched {
 /** Replays the links and returns all changes, in order. Throws if a link is missing. */
 export function changesOf(links: ReadonlyMap<number, Link>): LoggedChange[] {
   const machine = new KeyValue();
-  const answers = new Answers(MAX_ANSWERED_CLIENTS);
-  const all: LoggedChange[] = [];
+  const clientTable = new Answers(MAX_ANSWERED_CLIENTS);
+  const logged: LoggedChange[] = [];
   for (let instanceNumber = 1; instanceNumber <= links.size; instanceNumber += 1) {
     const link = links.get(instanceNumber);
     if (link === undefined)
       throw new Error(`no trace contains the link of instance ${instanceNumber}`);
     const changes: Change[] = [];
-    for (const one of singlesOf(link).filter(isUpdate)) {
-      const request = 'request' in one ? one.request : null;
-      if (request !== null && answers.standingOf(request) !== 'new') continue;
-      const answer = machine.apply(one.update, instanceNumber);
+    for (const single of singlesOf(link).filter(isUpdate)) {
+      const request = 'request' in single ? single.request : null;
+      if (request !== null && clientTable.standingOf(request) !== 'new') continue;
+      const answer = machine.apply(single.update, instanceNumber);
       changes.push(...machine.changes);
-      if (request !== null) answers.remember(request, instanceNumber, answer);
+      if (request !== null) clientTable.remember(request, instanceNumber, answer);
     }
     for (const [index, change] of changes.entries()) {
       const isLast = index === changes.length - 1;
       const id = isLast ? `${instanceNumber}` : `${instanceNumber}:${index + 1}`;
-      all.push({ ...change, id, instanceNumber });
+      logged.push({ ...change, id, instanceNumber });
     }
   }
-  return all;
+  return logged;
 }
 
 /**
@@ -74,101 +74,110 @@ export function changesOf(links: ReadonlyMap<number, Link>): LoggedChange[] {
  * not have reached the end of the log: see `missingIn`.
  */
 export function findWatchContradiction(
-  watched: Watched,
+  record: Watched,
   changes: readonly LoggedChange[],
 ): string | null {
-  return followed(watched, changes).wrong;
+  return compareWithLog(record, changes).problem;
 }
 
 /**
  * Returns the next undelivered change; null if there is none, or the record contradicts the log.
  */
-export function missingIn(watched: Watched, changes: readonly LoggedChange[]): LoggedChange | null {
-  return followed(watched, changes).next;
+export function missingIn(record: Watched, changes: readonly LoggedChange[]): LoggedChange | null {
+  return compareWithLog(record, changes).next;
 }
 
-interface Followed {
-  readonly wrong: string | null;
+interface ComparisonResult {
+  readonly problem: string | null;
   readonly next: LoggedChange | null;
 }
 
-function followed({ name, prefix, notes }: Watched, changes: readonly LoggedChange[]): Followed {
-  const its = changesUnder(prefix, changes);
-  let told = 0; // the number of changes delivered so far
+function compareWithLog(
+  { name, prefix, notes }: Watched,
+  changes: readonly LoggedChange[],
+): ComparisonResult {
+  const expected = filterByPrefix(prefix, changes);
+  let deliveredCount = 0; // the number of changes delivered so far
   for (const note of notes) {
-    const wrong = whatIsWrong(note, its, told);
-    if (wrong !== null) return { wrong: `${name} ${wrong}`, next: null };
-    if (note.note === 'change') told += 1;
-    if (note.note === 'read') told = countUpTo(its, note.upTo);
+    const problem = checkEntry(note, expected, deliveredCount);
+    if (problem !== null) return { problem: `${name} ${problem}`, next: null };
+    if (note.note === 'change') deliveredCount += 1;
+    if (note.note === 'read') deliveredCount = countUpTo(expected, note.upTo);
   }
-  return { wrong: null, next: its[told] ?? null };
+  return { problem: null, next: expected[deliveredCount] ?? null };
 }
 
 /** The changes of these keys. The last of them in an instance has the id of the whole instance. */
-function changesUnder(prefix: string, changes: readonly LoggedChange[]): readonly LoggedChange[] {
-  const its = changes.filter(({ key }) => key.startsWith(prefix));
-  return its.map((change, index) => {
+function filterByPrefix(prefix: string, changes: readonly LoggedChange[]): readonly LoggedChange[] {
+  const expected = changes.filter(({ key }) => key.startsWith(prefix));
+  return expected.map((change, index) => {
     const { instanceNumber } = change;
-    const isLast = its[index + 1]?.instanceNumber !== instanceNumber;
+    const isLast = expected[index + 1]?.instanceNumber !== instanceNumber;
     return isLast ? { ...change, id: `${instanceNumber}` } : change;
   });
 }
 
-function whatIsWrong(note: WatchNote, its: readonly LoggedChange[], told: number): string | null {
-  const next = its[told];
+function checkEntry(
+  note: WatchNote,
+  expected: readonly LoggedChange[],
+  deliveredCount: number,
+): string | null {
+  const next = expected[deliveredCount];
   if (note.note === 'change') {
     const { change } = note;
-    if (next !== undefined && isSame(change, next)) return null;
-    const place = its.findIndex((one) => isSame(one, change));
-    if (place < 0) return `was told ${nameOf(change)}, which is not in the log`;
-    if (place < told) return `was told ${nameOf(change)} twice, or too late`;
-    return `was told ${nameOf(change)} before ${nameOf(next as LoggedChange)}`;
+    if (next !== undefined && isSameChange(change, next)) return null;
+    const index = expected.findIndex((candidate) => isSameChange(candidate, change));
+    if (index < 0) return `was told ${formatChange(change)}, which is not in the log`;
+    if (index < deliveredCount) return `was told ${formatChange(change)} twice, or too late`;
+    return `was told ${formatChange(change)} before ${formatChange(next as LoggedChange)}`;
   }
   const { upTo } = note;
   if (note.note === 'all told') {
     const isMissing = next !== undefined && next.instanceNumber <= upTo;
-    return isMissing ? `was never told ${nameOf(next)}, despite progress up to ${upTo}` : null;
+    return isMissing
+      ? `was never told ${formatChange(next)}, despite progress up to ${upTo}`
+      : null;
   }
-  const known = its[told - 1];
-  if (known !== undefined && known.instanceNumber > upTo) {
-    return `read the keys of ${upTo} after it was told ${nameOf(known)}`;
+  const lastDelivered = expected[deliveredCount - 1];
+  if (lastDelivered !== undefined && lastDelivered.instanceNumber > upTo) {
+    return `read the keys of ${upTo} after it was told ${formatChange(lastDelivered)}`;
   }
-  return wrongInKeys(note.keys, its.slice(0, countUpTo(its, upTo)), upTo);
+  return checkKeys(note.keys, expected.slice(0, countUpTo(expected, upTo)), upTo);
 }
 
-function wrongInKeys(
+function checkKeys(
   keys: readonly KeptKey[],
-  its: readonly LoggedChange[],
+  expected: readonly LoggedChange[],
   upTo: number,
 ): string | null {
-  const held = new Map(its.map((change) => [change.key, change]));
+  const latestByKey = new Map(expected.map((change) => [change.key, change]));
   for (const { key, value, version } of keys) {
-    const right = held.get(key);
-    if (right?.value !== value || right.version !== version) {
+    const latest = latestByKey.get(key);
+    if (latest?.value !== value || latest.version !== version) {
       return `read that ${key} is ${JSON.stringify(value)} after ${upTo}, but the log disagrees`;
     }
-    held.delete(key);
+    latestByKey.delete(key);
   }
-  const left = [...held.values()].find(({ value }) => value !== null);
-  return left === undefined ? null : `did not find ${left.key} after ${upTo}, but it exists`;
+  const unread = [...latestByKey.values()].find(({ value }) => value !== null);
+  return unread === undefined ? null : `did not find ${unread.key} after ${upTo}, but it exists`;
 }
 
-function countUpTo(its: readonly LoggedChange[], upTo: number): number {
-  const after = its.findIndex(({ instanceNumber }) => instanceNumber > upTo);
-  return after < 0 ? its.length : after;
+function countUpTo(expected: readonly LoggedChange[], upTo: number): number {
+  const after = expected.findIndex(({ instanceNumber }) => instanceNumber > upTo);
+  return after < 0 ? expected.length : after;
 }
 
-function isSame(one: LoggedChange, other: LoggedChange): boolean {
+function isSameChange(a: LoggedChange, b: LoggedChange): boolean {
   return (
-    one.id === other.id &&
-    one.instanceNumber === other.instanceNumber &&
-    one.key === other.key &&
-    one.value === other.value &&
-    one.version === other.version
+    a.id === b.id &&
+    a.instanceNumber === b.instanceNumber &&
+    a.key === b.key &&
+    a.value === b.value &&
+    a.version === b.version
   );
 }
 
-function nameOf({ id, key, value, version }: LoggedChange): string {
+function formatChange({ id, key, value, version }: LoggedChange): string {
   const what = value === null ? `delete ${key}` : `set ${key} ${JSON.stringify(value)}`;
   return `"${what}" (${id}, version ${version})`;
 }

@@ -17,8 +17,8 @@ export const AGREEMENT: Invariant = {
       if (id === null || link === null || chosen === null || isSameLink(chosen, link)) return null;
       const proposal = proposalIn(instance, id);
       if (proposal === null || !evidence.isAccepted(proposal, instanceNumber)) return null;
-      const both = `${describe(chosen)} and now ${describe(link)}`;
-      return `in instance ${instanceNumber} a quorum accepted ${both}`;
+      const values = `${describe(chosen)} and now ${describe(link)}`;
+      return `in instance ${instanceNumber} a quorum accepted ${values}`;
     };
     return {
       accept: ({ instanceNumber, proposalId, value }) => check(instanceNumber, proposalId, value),

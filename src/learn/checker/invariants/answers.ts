@@ -14,16 +14,16 @@ export const ANSWERS: Invariant = {
   sentence: 'an update answered as chosen is in the chain, exactly once',
   paper: '"Linearizability" (Herlihy and Wing, 1990): the part of it that traces show',
   watch(evidence) {
-    const requests = new Requests(evidence);
+    const requests = new RequestEffects(evidence);
     const changes = new Changes(evidence);
     /** The number of values that wait at a server; null if unknown. */
     const queueOf = ofEach(evidence, () => ({ waiting: 0 as number | null }));
     /** Servers of earlier versions refuse changes without reading the chain. */
-    const reads = ofEach(evidence, () => ({ isSo: false }));
+    const readsChain = ofEach(evidence, () => ({ isEnabled: false }));
     return {
       start: (event, server) => {
         queueOf(server).waiting = 0;
-        reads(server).isSo = event.layers.includes('MemberChanges');
+        readsChain(server).isEnabled = event.layers.includes('MemberChanges');
         return server.began === 'first' ? requests.adopt(event) : null;
       },
       resume: (event, server) => {
@@ -37,16 +37,18 @@ export const ANSWERS: Invariant = {
       },
       choose: (choice) => {
         changes.choose(choice);
-        return chosenTwice(choice) ?? requests.choose(choice) ?? tooOften(evidence, choice);
+        return (
+          checkChosenOnce(choice) ?? requests.choose(choice) ?? checkChosenCount(evidence, choice)
+        );
       },
       apply: (event) => requests.apply(event),
       update: (event, server) => {
-        const why = event.what === 'chosen' ? notInChain(evidence, event, server) : null;
-        return why ?? miscounted(queueOf(server), event);
+        const problem = event.what === 'chosen' ? checkInChain(evidence, event, server) : null;
+        return problem ?? checkWaitingCount(queueOf(server), event);
       },
       reply: ({ message }, server) => {
         if (!evidence.isComplete) return null;
-        if (message.type === 'refused' && message.isFinal && reads(server).isSo) {
+        if (message.type === 'refused' && message.isFinal && readsChain(server).isEnabled) {
           return changes.refuse(message.requestId, server);
         }
         if (message.type !== 'changed') return requests.answer(message);
@@ -58,20 +60,21 @@ export const ANSWERS: Invariant = {
   },
 };
 
-function chosenTwice({ link, isAgain }: Choice): string | null {
+function checkChosenOnce({ link, isAgain }: Choice): string | null {
   return isAgain && isUpdate(link) ? `${describe(link)} is chosen for a second time` : null;
 }
 
-function tooOften({ servers, hasGap }: Evidence, { link, isAgain }: Choice): string | null {
-  const asker = servers.get(askerOf(link));
-  if (isAgain || isLease(link) || hasGap || asker?.isTraced !== true) return null;
-  const wish = asker.wishes.ofLink(link);
-  if (wish === undefined || asker.wishes.haveForgotten || wish.chosen <= wish.asked) return null;
+function checkChosenCount({ servers, hasGap }: Evidence, { link, isAgain }: Choice): string | null {
+  const origin = servers.get(askerOf(link));
+  if (isAgain || isLease(link) || hasGap || origin?.isTraced !== true) return null;
+  const counts = origin.wishes.ofLink(link);
+  if (counts === undefined || origin.wishes.haveForgotten || counts.chosen <= counts.asked)
+    return null;
   return `${describe(link)} is chosen more often than it was asked for`;
 }
 
 /** A value that its server reports as chosen must be in the chain, as many times as reported. */
-function notInChain(evidence: Evidence, { id, value }: EventOf<'update'>, { wishes }: Server) {
+function checkInChain(evidence: Evidence, { id, value }: EventOf<'update'>, { wishes }: Server) {
   if (!evidence.isComplete) return null;
   const wasChosen = id === null ? false : evidence.wasChosen(id);
   const mayBeEarlier = evidence.hasGap || wishes.haveForgotten;
@@ -82,19 +85,22 @@ function notInChain(evidence: Evidence, { id, value }: EventOf<'update'>, { wish
     : 'the answered value is not in the chain, or not that often';
 }
 
-const WAITING_CHANGE = { queued: 1, refused: 0, chosen: -1, dropped: -1, lost: -1 } as const;
+const QUEUE_DELTA = { queued: 1, refused: 0, chosen: -1, dropped: -1, lost: -1 } as const;
 
 /** The number of waiting values must match what was queued and answered. */
-function miscounted(queue: { waiting: number | null }, { what, waiting }: EventOf<'update'>) {
-  const before = queue.waiting ?? waiting - WAITING_CHANGE[what];
-  queue.waiting = before + WAITING_CHANGE[what];
+function checkWaitingCount(
+  queue: { waiting: number | null },
+  { what, waiting }: EventOf<'update'>,
+) {
+  const before = queue.waiting ?? waiting - QUEUE_DELTA[what];
+  queue.waiting = before + QUEUE_DELTA[what];
   // A server that stops gives up all waiting values at once, but reports them one by one.
   if (what === 'lost' || waiting === queue.waiting) return null;
   return `it reports ${waiting} waiting values, but ${queue.waiting} are unanswered`;
 }
 
 /** The instance in which each request of a client took effect. */
-class Requests {
+class RequestEffects {
   readonly #evidence: Evidence;
   /** By the client and the number of the request there. */
   readonly #effects = new RecentMap<string, number>(MOST_REMEMBERED);
@@ -119,7 +125,7 @@ class Requests {
     if (standingOf(before, link.request) !== 'new') return null;
     const isSecond = this.#effects.has(nameOf(link.request));
     this.#effects.set(nameOf(link.request), instanceNumber);
-    return isSecond ? takesEffectAgain(link.request) : null;
+    return isSecond ? describeRepeatedEffect(link.request) : null;
   }
 
   /** A store remembers more requests than the chain, and reports which of them took effect. */
@@ -128,32 +134,32 @@ class Requests {
       if (request === null) continue;
       const before = this.#effects.get(nameOf(request)) ?? instanceNumber;
       this.#effects.set(nameOf(request), before);
-      if (before !== instanceNumber) return takesEffectAgain(request);
+      if (before !== instanceNumber) return describeRepeatedEffect(request);
     }
     return null;
   }
 
   answer(message: Reply): string | null {
-    if (message.type === 'value') return this.#value(message);
+    if (message.type === 'value') return this.#checkRead(message);
     if (message.type !== 'chosen' && message.type !== 'answered') return null;
     const { requestId, instanceNumber } = message;
     const effect = this.#effects.get(nameOf(requestId));
     if (effect === instanceNumber) return null;
     const isForgotten = this.#evidence.hasGap || this.#effects.hasForgotten;
     if (effect === undefined && isForgotten) return null;
-    const truth = effect === undefined ? 'nowhere' : `in instance ${effect}`;
-    return `request ${requestId} took effect ${truth}`;
+    const actual = effect === undefined ? 'nowhere' : `in instance ${effect}`;
+    return `request ${requestId} took effect ${actual}`;
   }
 
   /** Checks a read. Even a stale value must be the one that the chain had at that instance. */
-  #value({ value, instanceNumber }: ValueReply): string | null {
+  #checkRead({ value, instanceNumber }: ValueReply): string | null {
     const before = this.#evidence.instances.chainBefore(instanceNumber);
     if (before === null || before.currentValue === value) return null;
-    const [told, truth] = [value, before.currentValue].map((it) => JSON.stringify(it));
-    return `it answers ${told}, but the value before instance ${instanceNumber} was ${truth}`;
+    const [reported, actual] = [value, before.currentValue].map((it) => JSON.stringify(it));
+    return `it answers ${reported}, but the value before instance ${instanceNumber} was ${actual}`;
   }
 }
 
-function takesEffectAgain(request: RequestId): string {
+function describeRepeatedEffect(request: RequestId): string {
   return `request ${request} takes effect for a second time`;
 }

@@ -26,7 +26,9 @@ export const BOUND: Invariant = {
       promise: ({ to, instanceNumber, proposalId }, server) =>
         to === server.uid ? proposerOf(server).begin(server, instanceNumber, proposalId) : null,
       receive: ({ from, message }, server) =>
-        from !== null && message.type === 'promise' ? proposerOf(server).hear(from, message) : null,
+        from !== null && message.type === 'promise'
+          ? proposerOf(server).receivePromise(from, message)
+          : null,
       lead: (event, server) =>
         event.proposalId.number === RESERVED_NUMBER ? proposerOf(server).lead(server, event) : null,
       send: ({ message }, server) => {
@@ -63,28 +65,28 @@ class Proposer {
   readonly #evidence: Evidence;
   #round: Round | null = null;
   /** The common part of all link ids that it has made since its start; null if there are none. */
-  #run: string | null = null;
+  #linkIdPrefix: string | null = null;
 
   constructor(evidence: Evidence) {
     this.#evidence = evidence;
   }
 
   start(): null {
-    this.#round = this.#run = null;
+    this.#round = this.#linkIdPrefix = null;
     return null;
   }
 
   /** Its own promise is the first one of a round, and counts like the others. */
   begin({ disk, bit }: Server, instanceNumber: number, id: ProposalId): null {
-    const isHere = disk.instanceNumber === instanceNumber;
-    const highestId = isHere ? disk.acceptedId : null;
-    const highestLink = isHere ? disk.acceptedValue : null;
+    const isSameInstance = disk.instanceNumber === instanceNumber;
+    const highestId = isSameInstance ? disk.acceptedId : null;
+    const highestLink = isSameInstance ? disk.acceptedValue : null;
     const heard = { promisedBy: bit, highestId, highestLink, hasProposed: false };
     this.#round = { instanceNumber, id, ...heard };
     return null;
   }
 
-  hear(from: Uid, promise: Promised): null {
+  receivePromise(from: Uid, promise: Promised): null {
     const round = this.#round;
     if (round === null || round.hasProposed) return null;
     if (round.instanceNumber !== promise.instanceNumber) return null;
@@ -111,17 +113,17 @@ class Proposer {
     if (lease?.holder !== uid) {
       return `it uses the reserved number, but ${lease?.holder ?? 'nobody'} holds the lease`;
     }
-    if (resumedIn > 0 || runOf(lease.id) === this.#run) return null;
-    const wrong = `the lease ${lease.id}, which it did not ask for in this run`;
-    return `it uses the reserved number for ${wrong}`;
+    if (resumedIn > 0 || linkIdPrefix(lease.id) === this.#linkIdPrefix) return null;
+    const staleLease = `the lease ${lease.id}, which it did not ask for in this run`;
+    return `it uses the reserved number for ${staleLease}`;
   }
 
   /** The first proposal of a round must be the value that the promises of this round demand. */
   propose(server: Server, instanceNumber: number, id: ProposalId, link: Link): string | null {
     const round = this.#round;
-    const isOfRound =
+    const isCurrentRound =
       round?.instanceNumber === instanceNumber && compareProposalIds(round.id, id) === 0;
-    if (!isOfRound) {
+    if (!isCurrentRound) {
       if (instanceNumber <= server.resumedIn) return null;
       return `it proposes under ${show(id)}, which is not its present round`;
     }
@@ -129,7 +131,8 @@ class Proposer {
 
     round.hasProposed = true;
     const { highestLink, highestId, promisedBy } = round;
-    if (highestLink === null && askerOf(link) === server.uid) this.#run = runOf(link.id);
+    if (highestLink === null && askerOf(link) === server.uid)
+      this.#linkIdPrefix = linkIdPrefix(link.id);
     if (id.number === RESERVED_NUMBER) return null;
     const { bits, count, quorum } = this.#evidence.votersIn(instanceNumber);
     const promises = bitsIn(promisedBy & bits);
@@ -141,6 +144,6 @@ class Proposer {
 }
 
 /** The part that all link ids of a server have in common until it restarts. */
-function runOf(id: LinkId): string {
+function linkIdPrefix(id: LinkId): string {
   return id.slice(0, id.lastIndexOf('-'));
 }

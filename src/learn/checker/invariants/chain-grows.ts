@@ -10,18 +10,19 @@ export const CHAIN_GROWS: Invariant = {
   paper: '"Paxos Made Simple", §3: the commands are executed in the order of their instances',
   watch(evidence) {
     /** The instance of the latest catch-up that the server received. */
-    const toldOf = ofEach(evidence, () => ({ instanceNumber: 0 }));
+    const lastCatchUpOf = ofEach(evidence, () => ({ instanceNumber: 0 }));
     return {
-      start: (_, { lastDisk, disk }) => backOnDisk(lastDisk.instanceNumber, disk.instanceNumber),
+      start: (_, { lastDisk, disk }) =>
+        checkDiskInstance(lastDisk.instanceNumber, disk.instanceNumber),
       save: ({ instanceNumber }, server) => {
         if (instanceNumber === server.instanceNumber) {
-          return backOnDisk(server.lastDisk.instanceNumber, instanceNumber);
+          return checkDiskInstance(server.lastDisk.instanceNumber, instanceNumber);
         }
         return `it is at instance ${server.instanceNumber}, but the disk says ${instanceNumber}`;
       },
       receive: ({ message }, server) => {
         if (message.type === 'catchup' || message.type === 'snapshot_chunk') {
-          toldOf(server).instanceNumber = message.instanceNumber;
+          lastCatchUpOf(server).instanceNumber = message.instanceNumber;
         }
         return null;
       },
@@ -30,13 +31,13 @@ export const CHAIN_GROWS: Invariant = {
         const step = `from instance ${cameFrom} to ${instanceNumber}`;
         if (instanceNumber <= cameFrom) return `it goes back ${step}`;
         if (link !== null) return instanceNumber === cameFrom + 1 ? null : `it skips ${step}`;
-        if (instanceNumber === toldOf(server).instanceNumber) return null;
+        if (instanceNumber === lastCatchUpOf(server).instanceNumber) return null;
         return `it goes ${step} without a catch-up`;
       },
     };
   },
 };
 
-function backOnDisk(from: number, to: number): string | null {
+function checkDiskInstance(from: number, to: number): string | null {
   return to < from ? `the disk goes back from instance ${from} to ${to}` : null;
 }

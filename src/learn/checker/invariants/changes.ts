@@ -10,13 +10,13 @@ import { bitsIn, type Choice, type Evidence, MOST_REMEMBERED, type Server } from
 export class Changes {
   readonly #evidence: Evidence;
   /** The new members, by the instance that chose them. */
-  readonly #made = new RecentMap<number, MembersLink>(MOST_REMEMBERED);
+  readonly #applied = new RecentMap<number, MembersLink>(MOST_REMEMBERED);
   /** The requested changes, by request. */
-  readonly #wanted = new RecentMap<RequestId, ChangeMessage>(MOST_REMEMBERED);
+  readonly #requested = new RecentMap<RequestId, ChangeMessage>(MOST_REMEMBERED);
 
   /** The instance of the latest acknowledged change: now, and when each request arrived. */
-  #told = 0;
-  readonly #toldBefore = new RecentMap<RequestId, number>(MOST_REMEMBERED);
+  #lastAcknowledged = 0;
+  readonly #acknowledgedAtArrival = new RecentMap<RequestId, number>(MOST_REMEMBERED);
 
   constructor(evidence: Evidence) {
     this.#evidence = evidence;
@@ -24,19 +24,20 @@ export class Changes {
 
   want(message: ChangeMessage): void {
     const { requestId } = message;
-    if (!this.#toldBefore.has(requestId)) this.#toldBefore.set(requestId, this.#told);
-    this.#wanted.set(requestId, message);
+    if (!this.#acknowledgedAtArrival.has(requestId))
+      this.#acknowledgedAtArrival.set(requestId, this.#lastAcknowledged);
+    this.#requested.set(requestId, message);
   }
 
   choose({ instanceNumber, link, before, isAgain }: Choice): void {
     if (isAgain || !isMembers(link) || before === null) return;
-    if (link.of === (before.membership?.since ?? 0)) this.#made.set(instanceNumber, link);
+    if (link.of === (before.membership?.since ?? 0)) this.#applied.set(instanceNumber, link);
   }
 
   /** Checks the reply that this change was made in this instance. Returns the problem, or null. */
   answer(request: RequestId, instanceNumber: number): string | null {
-    this.#told = Math.max(this.#told, instanceNumber);
-    if (this.#wasMade(request, instanceNumber)) return this.left(instanceNumber);
+    this.#lastAcknowledged = Math.max(this.#lastAcknowledged, instanceNumber);
+    if (this.#wasApplied(request, instanceNumber)) return this.left(instanceNumber);
     return `the change ${request} did not take effect in instance ${instanceNumber}`;
   }
 
@@ -45,9 +46,9 @@ export class Changes {
    * all changes that were acknowledged before this one was requested.
    */
   refuse(request: RequestId, { uid, instanceNumber }: Server): string | null {
-    const told = this.#toldBefore.get(request) ?? 0;
-    if (instanceNumber > told) return null;
-    return `${uid} is at instance ${instanceNumber}, but the members changed in instance ${told}`;
+    const acknowledged = this.#acknowledgedAtArrival.get(request) ?? 0;
+    if (instanceNumber > acknowledged) return null;
+    return `${uid} is at instance ${instanceNumber}, but the members changed in instance ${acknowledged}`;
   }
 
   /** Removed members may stop when a quorum of the new ones has the change on disk. */
@@ -55,20 +56,21 @@ export class Changes {
     const { instances, servers, isComplete } = this.#evidence;
     if (!isComplete || instances.chainBefore(since + 1) === null) return null;
     const { bits, quorum } = this.#evidence.votersIn(since + 1);
-    let past = 0;
-    for (const { bit, disk } of servers.values()) if (disk.instanceNumber > since) past |= bit;
-    const count = bitsIn(past & bits);
+    let advancedBits = 0;
+    for (const { bit, disk } of servers.values())
+      if (disk.instanceNumber > since) advancedBits |= bit;
+    const count = bitsIn(advancedBits & bits);
     if (count >= quorum) return null;
     const members = `${count} of the new members are past instance ${since}`;
     return `it reports the change as done, but only ${members}`;
   }
 
   /** Whether the members after this instance are the requested ones. */
-  #wasMade(request: RequestId, instanceNumber: number): boolean {
-    const wanted = this.#wanted.get(request);
-    const made = this.#made.get(instanceNumber);
-    if (made === undefined) return this.#evidence.hasGap || this.#made.hasForgotten;
-    if (made.by === request) return true;
-    return wanted === undefined ? this.#wanted.hasForgotten : isAlreadySo(made, wanted);
+  #wasApplied(request: RequestId, instanceNumber: number): boolean {
+    const requested = this.#requested.get(request);
+    const applied = this.#applied.get(instanceNumber);
+    if (applied === undefined) return this.#evidence.hasGap || this.#applied.hasForgotten;
+    if (applied.by === request) return true;
+    return requested === undefined ? this.#requested.hasForgotten : isAlreadySo(applied, requested);
   }
 }

@@ -29,13 +29,13 @@ export interface Violation {
  */
 const CAUSES_FIRST = [7, 5, 4, 2, 1, 11, 9, 3, 12, 8];
 
-interface Question {
-  readonly of: Invariant;
-  readonly ask: (about: never, server: Server) => string | null;
+interface Check {
+  readonly invariant: Invariant;
+  readonly check: (subject: never, server: Server) => string | null;
 }
 
-interface Finding {
-  readonly of: Invariant;
+interface Failure {
+  readonly invariant: Invariant;
   readonly why: string;
 }
 
@@ -45,7 +45,7 @@ export class Invariants {
   /** Checks servers without a leader, which have no chain; null for all others. */
   #leaderless: LeaderlessInvariants | null = null;
   /** The checks for each kind of event, causes first. */
-  readonly #questions: ReadonlyMap<string, readonly Question[]>;
+  readonly #checks: ReadonlyMap<string, readonly Check[]>;
 
   /**
    * `uids` are all servers of the cluster, and `traced` those whose events will be given. If events
@@ -61,13 +61,13 @@ export class Invariants {
   ) {
     this.#uids = uids;
     this.#evidence = new Evidence(uids, traced, resumed, clocks);
-    const questions = new Map<string, Question[]>();
-    for (const of of INVARIANTS.toSorted((a, b) => placeOf(a) - placeOf(b))) {
-      for (const [name, ask] of Object.entries(of.watch(this.#evidence))) {
-        questions.set(name, [...(questions.get(name) ?? []), { of, ask }]);
+    const checks = new Map<string, Check[]>();
+    for (const invariant of INVARIANTS.toSorted((a, b) => priorityOf(a) - priorityOf(b))) {
+      for (const [name, check] of Object.entries(invariant.watch(this.#evidence))) {
+        checks.set(name, [...(checks.get(name) ?? []), { invariant, check }]);
       }
     }
-    this.#questions = questions;
+    this.#checks = checks;
   }
 
   /** Remarks about things that are no violation but should not happen. */
@@ -77,23 +77,27 @@ export class Invariants {
 
   /** Reads the next event. Returns the violation, or null. */
   observe(event: TraceEvent): Violation | null {
-    const begins = event.event === 'start' || event.event === 'resume';
-    if (begins && event.layers.includes('Leaderless')) {
+    const isStart = event.event === 'start' || event.event === 'resume';
+    if (isStart && event.layers.includes('Leaderless')) {
       const { isComplete, hasGap } = this.#evidence;
       this.#leaderless ??= new LeaderlessInvariants(this.#uids, isComplete && !hasGap);
     }
-    if (this.#leaderless !== null) return foundBy(this.#leaderless.observe(event), event);
+    if (this.#leaderless !== null)
+      return fromLeaderlessFailure(this.#leaderless.observe(event), event);
     const server = this.#evidence.take(event);
-    let found = this.#ask(event.event, event, server);
+    let failure = this.#runChecks(event.event, event, server);
     for (const choice of this.#evidence.choices) {
-      const other = this.#ask('choose', choice, server);
-      if (found === null || (other !== null && placeOf(other.of) < placeOf(found.of))) {
-        found = other;
+      const other = this.#runChecks('choose', choice, server);
+      if (
+        failure === null ||
+        (other !== null && priorityOf(other.invariant) < priorityOf(failure.invariant))
+      ) {
+        failure = other;
       }
     }
-    if (found === null) return null;
+    if (failure === null) return null;
     const instanceNumber = instanceOf(event) ?? server.instanceNumber;
-    return { ...violationOf(found, event), instanceNumber };
+    return { ...toViolation(failure, event), instanceNumber };
   }
 
   /**
@@ -103,35 +107,39 @@ export class Invariants {
   end(healed: boolean, uids?: readonly Uid[]): Violation | null {
     if (!healed || this.#leaderless !== null) return null;
     const servers = [...this.#evidence.servers.values()];
-    const running = servers.filter((one) => one.isRunning && (uids?.includes(one.uid) ?? true));
-    for (const { of, ask } of this.#questions.get('end') ?? []) {
-      const why = (ask as (running: readonly Server[]) => string | null)(running);
-      if (why !== null) return violationOf({ of, why }, null);
+    const running = servers.filter(
+      (server) => server.isRunning && (uids?.includes(server.uid) ?? true),
+    );
+    for (const { invariant, check } of this.#checks.get('end') ?? []) {
+      const why = (check as (running: readonly Server[]) => string | null)(running);
+      if (why !== null) return toViolation({ invariant, why }, null);
     }
     return null;
   }
 
   /** Runs all checks for an event, since each keeps state. Returns the first violation. */
-  #ask(name: string, about: TraceEvent | Choice, server: Server): Finding | null {
-    let found: Finding | null = null;
-    for (const { of, ask } of this.#questions.get(name) ?? []) {
-      const why = ask(about as never, server);
-      if (why !== null) found ??= { of, why };
+  #runChecks(name: string, subject: TraceEvent | Choice, server: Server): Failure | null {
+    let failure: Failure | null = null;
+    for (const { invariant, check } of this.#checks.get(name) ?? []) {
+      const why = check(subject as never, server);
+      if (why !== null) failure ??= { invariant, why };
     }
-    return found;
+    return failure;
   }
 }
 
-function placeOf({ number }: Invariant): number {
-  const place = CAUSES_FIRST.indexOf(number);
-  return place < 0 ? CAUSES_FIRST.length : place;
+function priorityOf({ number }: Invariant): number {
+  const index = CAUSES_FIRST.indexOf(number);
+  return index < 0 ? CAUSES_FIRST.length : index;
 }
 
-function violationOf({ of, why }: Finding, event: TraceEvent | null): Violation {
-  return { invariant: of.number, sentence: of.sentence, event, why };
+function toViolation({ invariant, why }: Failure, event: TraceEvent | null): Violation {
+  return { invariant: invariant.number, sentence: invariant.sentence, event, why };
 }
 
-function foundBy(wrong: Wrong | null, event: TraceEvent): Violation | null {
-  const of = INVARIANTS.find(({ number }) => number === wrong?.[0]);
-  return wrong === null || of === undefined ? null : violationOf({ of, why: wrong[1] }, event);
+function fromLeaderlessFailure(failure: Wrong | null, event: TraceEvent): Violation | null {
+  const invariant = INVARIANTS.find(({ number }) => number === failure?.[0]);
+  return failure === null || invariant === undefined
+    ? null
+    : toViolation({ invariant, why: failure[1] }, event);
 }

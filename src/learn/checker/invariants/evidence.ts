@@ -37,7 +37,7 @@ export interface Clocks {
   readonly overstayers: ReadonlySet<Uid>;
 }
 
-const GOOD_CLOCKS: Clocks = { rates: {}, overstayers: new Set() };
+const ACCURATE_CLOCKS: Clocks = { rates: {}, overstayers: new Set() };
 
 /** The contents of a disk that must be compared. */
 export interface Disk extends AcceptorState<Link> {
@@ -104,7 +104,7 @@ export interface Choice {
   readonly isAgain: boolean;
 }
 
-const NOTHING: readonly Choice[] = [];
+const NO_CHOICES: readonly Choice[] = [];
 
 export class Evidence {
   readonly servers: ReadonlyMap<Uid, Server>;
@@ -121,8 +121,8 @@ export class Evidence {
   /** The members until the chain changes them. */
   founders: readonly Uid[];
   /** The links that are chosen because of the latest event. */
-  choices = NOTHING;
-  readonly #votersBy = new Map<Membership | undefined, Voters>();
+  choices = NO_CHOICES;
+  readonly #votersByMembership = new Map<Membership | undefined, Voters>();
   readonly #linkIds = new RecentMap<LinkId, true>(MOST_REMEMBERED);
   #eventsSeen = 0;
 
@@ -131,14 +131,14 @@ export class Evidence {
     uids: readonly Uid[],
     traced: readonly Uid[],
     resumed: readonly ServerState[],
-    clocks = GOOD_CLOCKS,
+    clocks = ACCURATE_CLOCKS,
   ) {
     const server = (uid: Uid, index: number) => new Server(uid, 1 << index, traced.includes(uid));
     this.servers = new Map(uids.map((uid, index) => [uid, server(uid, index)]));
     this.isComplete = uids.every((uid) => traced.includes(uid));
     this.founders = uids;
     this.clocks = clocks;
-    for (const state of resumed) this.#beginLater(state);
+    for (const state of resumed) this.#beginAfterGap(state);
   }
 
   /** Notes the next event, and returns the server that it happened to. */
@@ -147,7 +147,7 @@ export class Evidence {
     if (server === undefined) throw new Error(`there is no server ${event.server} in this cluster`);
     this.#eventsSeen += 1;
     server.lastSeenAt = this.#eventsSeen;
-    this.choices = NOTHING;
+    this.choices = NO_CHOICES;
     switch (event.event) {
       case 'start':
         this.#start(server, event);
@@ -166,14 +166,14 @@ export class Evidence {
       case 'send': {
         const { message } = event;
         if (message.type !== 'accept') break;
-        this.#nameProposal(message.instanceNumber, message.proposalId, message.proposalValue);
+        this.#recordProposal(message.instanceNumber, message.proposalId, message.proposalValue);
         break;
       }
       case 'accept':
         this.#accept(server, event.instanceNumber, event.proposalId, event.value);
         break;
       case 'chosen':
-        this.#announce(event.instanceNumber, event.value);
+        this.#trustAnnouncement(event.instanceNumber, event.value);
         break;
       case 'advance':
         this.#advance(server, event);
@@ -182,7 +182,7 @@ export class Evidence {
       case 'update':
       case 'forward':
       case 'lease':
-        this.#noteWish(server, event);
+        this.#countRequest(server, event);
         break;
     }
     return server;
@@ -191,15 +191,15 @@ export class Evidence {
   /** The servers that vote in this instance, according to the chain before it. */
   votersIn(instanceNumber: number): Voters {
     const membership = this.instances.at(instanceNumber).before?.membership;
-    let known = this.#votersBy.get(membership);
-    if (known === undefined) {
+    let cached = this.#votersByMembership.get(membership);
+    if (cached === undefined) {
       const { voters, others } = membersByVote(membership, this.founders);
-      const bits = voters.reduce((all, uid) => all | (this.servers.get(uid)?.bit ?? 0), 0);
+      const bits = voters.reduce((mask, uid) => mask | (this.servers.get(uid)?.bit ?? 0), 0);
       const count = voters.length;
-      known = { bits, count, quorum: quorumOf(count), listeners: count + others.length };
-      this.#votersBy.set(membership, known);
+      cached = { bits, count, quorum: quorumOf(count), listeners: count + others.length };
+      this.#votersByMembership.set(membership, cached);
     }
-    return known;
+    return cached;
   }
 
   /** Whether a quorum has accepted this. */
@@ -223,19 +223,19 @@ export class Evidence {
     // A server that has lost its disk may start over, since it has no vote.
     const isLost = state.votesFrom === null && state.instanceNumber === 1;
     const { disk } = server;
-    this.#begin(server, event);
+    this.#loadState(server, event);
     server.began = isFirst ? 'first' : 'start';
     server.lastDisk = isLost ? server.disk : disk;
-    this.#comeTo(state.instanceNumber, server.digest, state);
+    this.#recordArrival(state.instanceNumber, server.digest, state);
     // A value on the disk is accepted, even if the server crashed before it could say so.
     if (state.acceptedId === null || state.acceptedValue === null) return;
     this.#accept(server, state.instanceNumber, state.acceptedId, state.acceptedValue);
   }
 
-  #begin(server: Server, { state, layers }: EventOf<'start' | 'resume'>): void {
+  #loadState(server: Server, { state, layers }: EventOf<'start' | 'resume'>): void {
     if (layers.includes('Members') && this.founders.length !== state.members.length) {
       this.founders = state.members;
-      this.#votersBy.clear();
+      this.#votersByMembership.clear();
     }
     const { instanceNumber, votesFrom, promisedId, acceptedId, acceptedValue } = state;
     server.isRunning = true;
@@ -260,14 +260,14 @@ export class Evidence {
       server.instanceNumber === instanceNumber &&
       compareProposalIds(server.disk.promisedId, state.promisedId) === 0;
     server.began = isSeamless ? 'seamless' : 'gap';
-    if (isSeamless) return this.#comeTo(instanceNumber, digestOf(state), null);
-    this.#beginLater(state);
+    if (isSeamless) return this.#recordArrival(instanceNumber, digestOf(state), null);
+    this.#beginAfterGap(state);
     this.#adopt(event);
-    this.#begin(server, event);
+    this.#loadState(server, event);
     server.resumedIn = instanceNumber;
   }
 
-  #beginLater(state: ServerState): void {
+  #beginAfterGap(state: ServerState): void {
     this.instances.beginAt(state.instanceNumber, chainOf(state));
     this.hasGap = true;
   }
@@ -282,8 +282,8 @@ export class Evidence {
     }
     const { acceptedValue: link } = state;
     if (link === null) return;
-    const asker = this.servers.get(askerOf(link));
-    for (const one of singlesOf(link)) asker?.wishes.adopt(one);
+    const origin = this.servers.get(askerOf(link));
+    for (const single of singlesOf(link)) origin?.wishes.adopt(single);
   }
 
   #save(server: Server, event: EventOf<'save'>): void {
@@ -291,7 +291,7 @@ export class Evidence {
     server.lastDisk = server.disk;
     const acceptor = { promisedId, acceptedId, acceptedValue };
     server.disk = { instanceNumber, votesFrom, digest, ...acceptor };
-    if (instanceNumber === server.instanceNumber) this.#comeTo(instanceNumber, digest, null);
+    if (instanceNumber === server.instanceNumber) this.#recordArrival(instanceNumber, digest, null);
   }
 
   #advance(server: Server, event: EventOf<'advance'>): void {
@@ -302,13 +302,13 @@ export class Evidence {
     server.instanceNumber = instanceNumber;
     server.chain = chain ?? before ?? chainAfter(server.chain, event);
     server.digest = digest;
-    if (link !== null && instanceNumber === from + 1) this.#announce(from, link);
-    this.#comeTo(instanceNumber, digest, server.chain);
+    if (link !== null && instanceNumber === from + 1) this.#trustAnnouncement(from, link);
+    this.#recordArrival(instanceNumber, digest, server.chain);
     this.#forgetOldInstances();
   }
 
   /** A server has reached this instance, with this digest, and this chain if it is known. */
-  #comeTo(instanceNumber: number, digest: string, chain: ChainState | null): void {
+  #recordArrival(instanceNumber: number, digest: string, chain: ChainState | null): void {
     const instance = this.instances.at(instanceNumber);
     // no chosen link leads to this instance, which invariant 2 reports
     if (instance.before === null && this.isComplete && !instance.isForgotten) return;
@@ -326,7 +326,10 @@ export class Evidence {
     this.instances.forgetBefore(oldest);
   }
 
-  #noteWish({ wishes }: Server, event: EventOf<'receive' | 'update' | 'forward' | 'lease'>): void {
+  #countRequest(
+    { wishes }: Server,
+    event: EventOf<'receive' | 'update' | 'forward' | 'lease'>,
+  ): void {
     if (event.event === 'forward') {
       // A server that has become master repeats its request to itself, without a datagram.
       if (event.to === event.server) wishes.ask(event.value);
@@ -357,10 +360,10 @@ export class Evidence {
   // Accepted and chosen links.
 
   /** Remembers the link of this proposal id, if it is new. */
-  #nameProposal(instanceNumber: number, id: ProposalId, link: Link): Proposal {
+  #recordProposal(instanceNumber: number, id: ProposalId, link: Link): Proposal {
     const instance = this.instances.at(instanceNumber);
-    const known = proposalIn(instance, id);
-    if (known !== null) return known;
+    const existing = proposalIn(instance, id);
+    if (existing !== null) return existing;
     const proposal = { id, link, acceptedBy: 0 };
     instance.proposals.push(proposal);
     return proposal;
@@ -368,7 +371,7 @@ export class Evidence {
 
   /** One more server has accepted this link, so it may be chosen. */
   #accept(server: Server, instanceNumber: number, id: ProposalId, link: Link): void {
-    const proposal = this.#nameProposal(instanceNumber, id, link);
+    const proposal = this.#recordProposal(instanceNumber, id, link);
     if (!isSameLink(proposal.link, link)) return;
     proposal.acceptedBy |= server.bit;
     const instance = this.instances.at(instanceNumber);
@@ -377,7 +380,7 @@ export class Evidence {
   }
 
   /** Accepts a server's claim that a link is chosen, but only if events are missing. */
-  #announce(instanceNumber: number, link: Link): void {
+  #trustAnnouncement(instanceNumber: number, link: Link): void {
     const instance = this.instances.at(instanceNumber);
     if (instance.chosen !== null || (this.isComplete && !instance.isForgotten)) return;
     this.#choose(instance, link);
@@ -391,11 +394,16 @@ export class Evidence {
     if (before !== null) next.before ??= applyLink(before, link, instanceNumber);
     if (isForgotten) return;
     // The links of a batch count one by one.
-    this.choices = singlesOf(link).map((one) => {
-      const choice = { instanceNumber, link: one, before, isAgain: this.#linkIds.has(one.id) };
-      this.#linkIds.set(one.id, true);
-      if (!choice.isAgain) this.servers.get(askerOf(one))?.wishes.choose(one);
-      before = before === null ? null : applyLink(before, one, instanceNumber);
+    this.choices = singlesOf(link).map((single) => {
+      const choice = {
+        instanceNumber,
+        link: single,
+        before,
+        isAgain: this.#linkIds.has(single.id),
+      };
+      this.#linkIds.set(single.id, true);
+      if (!choice.isAgain) this.servers.get(askerOf(single))?.wishes.choose(single);
+      before = before === null ? null : applyLink(before, single, instanceNumber);
       return choice;
     });
   }
@@ -403,12 +411,12 @@ export class Evidence {
 
 /** Creates one value per server with `make`, and returns a function that looks it up. */
 export function ofEach<T>({ servers }: Evidence, make: () => T): (server: Server) => T {
-  const all = new Map([...servers.values()].map((server) => [server, make()]));
-  return (server) => all.get(server) as T;
+  const values = new Map([...servers.values()].map((server) => [server, make()]));
+  return (server) => values.get(server) as T;
 }
 
-export function bitsIn(set: number): number {
+export function bitsIn(mask: number): number {
   let bits = 0;
-  for (let left = set; left !== 0; left &= left - 1) bits += 1;
+  for (let remaining = mask; remaining !== 0; remaining &= remaining - 1) bits += 1;
   return bits;
 }

@@ -17,9 +17,9 @@ export const HEALING: Invariant = {
         for (const other of others) {
           if (first === undefined) return null;
           if (other.instanceNumber !== first.instanceNumber) {
-            const where = `${first.uid} at instance ${first.instanceNumber}`;
-            const elsewhere = `${other.uid} at ${other.instanceNumber}`;
-            return `at the end ${where} and ${elsewhere} have not converged`;
+            const firstPosition = `${first.uid} at instance ${first.instanceNumber}`;
+            const otherPosition = `${other.uid} at ${other.instanceNumber}`;
+            return `at the end ${firstPosition} and ${otherPosition} have not converged`;
           }
           if (other.digest !== first.digest) {
             return `at the end ${first.uid} and ${other.uid} have different chains`;

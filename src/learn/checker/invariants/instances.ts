@@ -26,23 +26,23 @@ export interface Instance {
 }
 
 export class Instances {
-  readonly #all = new Map<number, Instance>();
+  readonly #byNumber = new Map<number, Instance>();
   /** Nothing is known about instances below this one. */
   #knownFrom = 1;
   /** The instance of the last call. It is usually that of the next one, too. */
-  #latest: Instance = { ...freshInstance(1, false), before: EMPTY_CHAIN };
+  #latest: Instance = { ...createInstance(1, false), before: EMPTY_CHAIN };
 
   constructor() {
-    this.#all.set(1, this.#latest);
+    this.#byNumber.set(1, this.#latest);
   }
 
   at(number: number): Instance {
     if (this.#latest.number === number) return this.#latest;
-    let instance = this.#all.get(number);
+    let instance = this.#byNumber.get(number);
     if (instance === undefined) {
-      instance = freshInstance(number, number < this.#knownFrom);
+      instance = createInstance(number, number < this.#knownFrom);
       if (number < this.#knownFrom) return instance;
-      this.#all.set(number, instance);
+      this.#byNumber.set(number, instance);
     }
     this.#latest = instance;
     return instance;
@@ -50,29 +50,29 @@ export class Instances {
 
   /** The chain before this instance; null if unknown. */
   chainBefore(number: number): ChainState | null {
-    return this.#all.get(number)?.before ?? null;
+    return this.#byNumber.get(number)?.before ?? null;
   }
 
   /** Starts at this instance: earlier ones are unknown, except for the resulting chain. */
   beginAt(number: number, chain: ChainState): void {
     if (number < this.#knownFrom) return;
     this.#knownFrom = number + 1;
-    for (const known of this.#all.keys()) if (known <= number) this.#all.delete(known);
-    this.#latest = { ...freshInstance(number, true), before: chain };
-    this.#all.set(number, this.#latest);
+    for (const known of this.#byNumber.keys()) if (known <= number) this.#byNumber.delete(known);
+    this.#latest = { ...createInstance(number, true), before: chain };
+    this.#byNumber.set(number, this.#latest);
   }
 
   /** Forgets instances before `oldest`, since no server returns to them. */
   forgetBefore(oldest: number): void {
-    for (const number of this.#all.keys()) {
-      if (number >= oldest && this.#all.size <= MAX_INSTANCES) return;
-      this.#all.delete(number);
+    for (const number of this.#byNumber.keys()) {
+      if (number >= oldest && this.#byNumber.size <= MAX_INSTANCES) return;
+      this.#byNumber.delete(number);
       this.#knownFrom = Math.max(this.#knownFrom, number + 1);
     }
   }
 }
 
-function freshInstance(number: number, isForgotten: boolean): Instance {
+function createInstance(number: number, isForgotten: boolean): Instance {
   return { number, isForgotten, proposals: [], chosen: null, before: null, digest: null };
 }
 

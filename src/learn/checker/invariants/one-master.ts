@@ -14,13 +14,13 @@ export const ONE_MASTER: Invariant = {
     'application values enter the chain only through the master',
   paper: '"Paxos Made Live", §5.2: master leases',
   watch(evidence) {
-    const masters = new Masters(evidence);
+    const masters = new MasterTracker(evidence);
     return {
       start: (_, server) => masters.begin(server),
       resume: (event, server) => masters.resume(server, event),
-      stop: (_, server) => masters.endReign(server),
-      fail: (_, server) => masters.endReign(server),
-      crash: (_, server) => masters.endReign(server),
+      stop: (_, server) => masters.endTerm(server),
+      fail: (_, server) => masters.endTerm(server),
+      crash: (_, server) => masters.endTerm(server),
       lease: (event, server) => masters.lease(server, event),
       lead: (event, server) => masters.lead(server, event),
       send: ({ message }, server) =>
@@ -29,69 +29,69 @@ export const ONE_MASTER: Invariant = {
           : null,
       accept: ({ from, proposalId, value }, server) =>
         from === server.uid ? masters.propose(server, proposalId, value) : null,
-      advance: (_, server) => masters.noticeMix(server),
+      advance: (_, server) => masters.warnAboutMixedModes(server),
     };
   },
 };
 
 /** The slowest clock with which leases still work, in local seconds per second. */
-const SLOWEST_CLOCK = 0.95;
+const MIN_CLOCK_RATE = 0.95;
 const NEVER = Number.NEGATIVE_INFINITY;
 
 /** The time during which a server believes that it is master. */
-interface Reign {
+interface MasterTerm {
   fromMs: number;
   untilMs: number;
   /** A slow or changed clock may extend the reign, but not beyond this time. */
-  atMostUntilMs: number;
+  maxUntilMs: number;
   /** A round in which it may propose any value although it is not master. */
-  unentitledRound: ProposalId | null;
+  unauthorizedRound: ProposalId | null;
 }
 
-class Masters {
+class MasterTracker {
   readonly #evidence: Evidence;
-  readonly #reignOf: (server: Server) => Reign;
+  readonly #termOf: (server: Server) => MasterTerm;
   #isMixed = false;
 
   constructor(evidence: Evidence) {
     this.#evidence = evidence;
-    const none = { fromMs: NEVER, untilMs: NEVER, atMostUntilMs: NEVER, unentitledRound: null };
-    this.#reignOf = ofEach(evidence, () => ({ ...none }));
+    const noTerm = { fromMs: NEVER, untilMs: NEVER, maxUntilMs: NEVER, unauthorizedRound: null };
+    this.#termOf = ofEach(evidence, () => ({ ...noTerm }));
   }
 
   begin(server: Server): null {
-    this.#reignOf(server).unentitledRound = null;
-    return this.endReign(server);
+    this.#termOf(server).unauthorizedRound = null;
+    return this.endTerm(server);
   }
 
   resume(server: Server, { at }: EventOf<'resume'>): null {
     if (server.began === 'seamless') return null;
     this.begin(server);
-    this.#reignOf(server).atMostUntilMs = at + HOLDER_WINDOW_MS / SLOWEST_CLOCK;
+    this.#termOf(server).maxUntilMs = at + HOLDER_WINDOW_MS / MIN_CLOCK_RATE;
     return null;
   }
 
-  endReign(server: Server): null {
-    const reign = this.#reignOf(server);
-    reign.untilMs = reign.atMostUntilMs = NEVER;
+  endTerm(server: Server): null {
+    const term = this.#termOf(server);
+    term.untilMs = term.maxUntilMs = NEVER;
     return null;
   }
 
   lease(server: Server, { what, at, lastsMs }: EventOf<'lease'>): string | null {
     if (what === 'wanted') return null;
-    this.endReign(server);
+    this.endTerm(server);
     if (what !== 'ours') return null;
     const { rates, overstayers } = this.#evidence.clocks;
     const rate = rates[server.uid] ?? 1;
-    const reign = this.#reignOf(server);
-    reign.fromMs = at;
-    reign.untilMs = at + lastsMs / rate;
-    reign.atMostUntilMs = at + HOLDER_WINDOW_MS / Math.min(SLOWEST_CLOCK, rate);
+    const term = this.#termOf(server);
+    term.fromMs = at;
+    term.untilMs = at + lastsMs / rate;
+    term.maxUntilMs = at + HOLDER_WINDOW_MS / Math.min(MIN_CLOCK_RATE, rate);
     if (overstayers.has(server.uid)) return null;
     for (const other of this.#evidence.servers.values()) {
-      const { fromMs, untilMs } = this.#reignOf(other);
+      const { fromMs, untilMs } = this.#termOf(other);
       if (other === server || untilMs <= at || overstayers.has(other.uid)) continue;
-      if (fromMs >= reign.untilMs) continue;
+      if (fromMs >= term.untilMs) continue;
       return `${other.uid} and ${server.uid} both act as master at the same time`;
     }
     return null;
@@ -99,14 +99,14 @@ class Masters {
 
   lead(server: Server, { proposalId, bound, at }: EventOf<'lead'>): null {
     // Servers with and without leases refuse each other. Those without may go on if none is master.
-    const isBeside = this.#masterBeside(server) !== null && this.#hasMaster(at);
-    const reign = this.#reignOf(server);
-    const isEntitled =
-      !(server.hasLeases || isBeside) ||
+    const hasOtherMaster = this.#findPeerWithLeases(server) !== null && this.#hasMaster(at);
+    const term = this.#termOf(server);
+    const isAuthorized =
+      !(server.hasLeases || hasOtherMaster) ||
       bound !== null ||
-      at <= reign.atMostUntilMs ||
+      at <= term.maxUntilMs ||
       this.#evidence.clocks.overstayers.has(server.uid);
-    reign.unentitledRound = isEntitled ? null : proposalId;
+    term.unauthorizedRound = isAuthorized ? null : proposalId;
     return null;
   }
 
@@ -118,23 +118,23 @@ class Masters {
   propose(server: Server, id: ProposalId, link: Link): string | null {
     if (isLease(link)) {
       // From now on the others may learn that the holder has resigned.
-      if (link.lease === null && askerOf(link) === server.uid) this.endReign(server);
+      if (link.lease === null && askerOf(link) === server.uid) this.endTerm(server);
       return null;
     }
-    const { unentitledRound } = this.#reignOf(server);
-    if (unentitledRound === null || compareProposalIds(unentitledRound, id) !== 0) return null;
-    const who = server.hasLeases ? server.uid : `${server.uid}, which runs without leases,`;
-    return `${who} proposes ${describe(link)} and is not master`;
+    const { unauthorizedRound } = this.#termOf(server);
+    if (unauthorizedRound === null || compareProposalIds(unauthorizedRound, id) !== 0) return null;
+    const proposer = server.hasLeases ? server.uid : `${server.uid}, which runs without leases,`;
+    return `${proposer} proposes ${describe(link)} and is not master`;
   }
 
   /** Remarks on servers without leases that run beside some with leases. */
-  noticeMix(server: Server): null {
+  warnAboutMixedModes(server: Server): null {
     if (this.#isMixed || server.hasLeases) return null;
-    const master = this.#masterBeside(server);
+    const master = this.#findPeerWithLeases(server);
     if (master === null) return null;
     this.#isMixed = true;
-    const both = `server ${master.uid} runs with master leases and server ${server.uid} without`;
-    const remark = `${both}: guarantees about masters and reads need one mode on all servers`;
+    const modes = `server ${master.uid} runs with master leases and server ${server.uid} without`;
+    const remark = `${modes}: guarantees about masters and reads need one mode on all servers`;
     this.#evidence.remarks.push(remark);
     return null;
   }
@@ -143,7 +143,7 @@ class Masters {
    * A server with leases that runs beside this one, as far as events show. A killed server cannot
    * report its end, so it counts as running only after its next event.
    */
-  #masterBeside(server: Server): Server | null {
+  #findPeerWithLeases(server: Server): Server | null {
     for (const other of this.#evidence.servers.values()) {
       if (other.isRunning && other.hasLeases && other.lastSeenAt > server.startedAt) return other;
     }
@@ -151,7 +151,7 @@ class Masters {
   }
 
   #hasMaster(atMs: number): boolean {
-    const all = [...this.#evidence.servers.values()];
-    return all.some((one) => one.isRunning && this.#reignOf(one).untilMs > atMs);
+    const servers = [...this.#evidence.servers.values()];
+    return servers.some((server) => server.isRunning && this.#termOf(server).untilMs > atMs);
   }
 }

@@ -13,18 +13,19 @@ export const ONE_STATE: Invariant = {
     const states = new StoreStates();
     /** Checks that the chain at an instance is the result of all links chosen before it. */
     const check = (instanceNumber: number, digest: string) => {
-      const right = instances.at(instanceNumber).digest;
-      if (right === null || right === digest) return null;
-      const wrong = `its chain before instance ${instanceNumber} has the digest ${digest}`;
-      return `${wrong}, but the chosen links give ${right}`;
+      const expected = instances.at(instanceNumber).digest;
+      if (expected === null || expected === digest) return null;
+      const reported = `its chain before instance ${instanceNumber} has the digest ${digest}`;
+      return `${reported}, but the chosen links give ${expected}`;
     };
     return {
       start: ({ state }) => check(state.instanceNumber, digestOf(state)),
       resume: ({ state }) => check(state.instanceNumber, digestOf(state)),
       save: ({ instanceNumber, digest }) => check(instanceNumber, digest),
       advance: ({ instanceNumber, chain, digest }) => {
-        const own = chain === null ? digest : digestOf(chain);
-        if (own !== digest) return `it reports digest ${digest} for a chain whose digest is ${own}`;
+        const computed = chain === null ? digest : digestOf(chain);
+        if (computed !== digest)
+          return `it reports digest ${digest} for a chain whose digest is ${computed}`;
         return check(instanceNumber, digest);
       },
       apply: (event) => states.apply(event),

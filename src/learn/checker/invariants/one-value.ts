@@ -16,10 +16,10 @@ export const ONE_VALUE: Invariant = {
 
     const check = (instanceNumber: number, id: ProposalId | null, link: Link | null) => {
       if (id === null || link === null) return null;
-      const known = proposalIn(evidence.instances.at(instanceNumber), id);
-      if (known === null || isSameLink(known.link, link)) return null;
-      const both = `${describe(known.link)} and for ${describe(link)}`;
-      return `in instance ${instanceNumber} ${show(id)} stands for ${both}`;
+      const proposal = proposalIn(evidence.instances.at(instanceNumber), id);
+      if (proposal === null || isSameLink(proposal.link, link)) return null;
+      const values = `${describe(proposal.link)} and for ${describe(link)}`;
+      return `in instance ${instanceNumber} ${show(id)} stands for ${values}`;
     };
 
     return {

@@ -14,7 +14,7 @@ export const PROMISES: Invariant = {
     const votesOf = ofEach(evidence, () => ({ upTo: 0 }));
 
     /** Checks that a rejoining server votes only in instances in which it has never voted. */
-    const regained = (server: Server) => {
+    const checkRejoin = (server: Server) => {
       const { votesFrom, instanceNumber, promisedId } = server.disk;
       const votes = votesOf(server);
       if (promisedId !== null) votes.upTo = Math.max(votes.upTo, instanceNumber);
@@ -24,42 +24,42 @@ export const PROMISES: Invariant = {
     };
 
     return {
-      start: (_, server) => onDisk(server) ?? regained(server),
-      save: (_, server) => onDisk(server) ?? regained(server),
-      accept: ({ instanceNumber }, server) => mayVote(evidence, server, instanceNumber),
+      start: (_, server) => checkDisk(server) ?? checkRejoin(server),
+      save: (_, server) => checkDisk(server) ?? checkRejoin(server),
+      accept: ({ instanceNumber }, server) => checkMayVote(evidence, server, instanceNumber),
       promise: ({ instanceNumber, proposalId }, server) => {
         const { disk } = server;
         const isBelow =
           instanceNumber === disk.instanceNumber &&
           compareProposalIds(proposalId, disk.promisedId) < 0;
-        const why = isBelow ? `it has promised ${show(disk.promisedId)} before` : null;
-        return mayVote(evidence, server, instanceNumber) ?? why;
+        const problem = isBelow ? `it has promised ${show(disk.promisedId)} before` : null;
+        return checkMayVote(evidence, server, instanceNumber) ?? problem;
       },
-      choose: (choice) => givenTwice(evidence, choice),
+      choose: (choice) => checkNameReuse(evidence, choice),
     };
   },
 };
 
 /** Checks that the stored ids never decrease, and that accepted is at most promised. */
-function onDisk({ lastDisk, disk }: Server): string | null {
+function checkDisk({ lastDisk, disk }: Server): string | null {
   const { acceptedId, promisedId } = disk;
   if (compareProposalIds(acceptedId, promisedId) > 0) {
     return `the disk says accepted ${show(acceptedId)}, but promised ${show(promisedId)}`;
   }
   if (disk.instanceNumber !== lastDisk.instanceNumber) return null;
   if (compareProposalIds(promisedId, lastDisk.promisedId) < 0) {
-    const then = show(lastDisk.promisedId);
-    return `the disk says promised ${show(promisedId)}, and it said ${then} before`;
+    const previous = show(lastDisk.promisedId);
+    return `the disk says promised ${show(promisedId)}, and it said ${previous} before`;
   }
   if (compareProposalIds(acceptedId, lastDisk.acceptedId) < 0) {
-    const then = show(lastDisk.acceptedId);
-    return `the disk says accepted ${show(acceptedId)}, and it said ${then} before`;
+    const previous = show(lastDisk.acceptedId);
+    return `the disk says accepted ${show(acceptedId)}, and it said ${previous} before`;
   }
   return null;
 }
 
 /** Checks that a server promises or accepts only in instances in which it has a vote. */
-function mayVote(evidence: Evidence, { bit, disk }: Server, instanceNumber: number) {
+function checkMayVote(evidence: Evidence, { bit, disk }: Server, instanceNumber: number) {
   if ((evidence.votersIn(instanceNumber).bits & bit) === 0) {
     return `it votes in instance ${instanceNumber}, where it is not a member`;
   }
@@ -68,11 +68,11 @@ function mayVote(evidence: Evidence, { bit, disk }: Server, instanceNumber: numb
 }
 
 /** Checks that no server name is reused: the new server would lack the old one's promises. */
-function givenTwice({ founders }: Evidence, { link, before, isAgain }: Choice): string | null {
+function checkNameReuse({ founders }: Evidence, { link, before, isAgain }: Choice): string | null {
   if (isAgain || !isMembers(link) || before === null) return null;
   const { since = 0, used = founders, members } = before.membership ?? {};
   if (link.of !== since) return null;
   const isMember = (uid: string) => (members === undefined ? used.includes(uid) : uid in members);
-  const twice = Object.keys(link.members).find((uid) => used.includes(uid) && !isMember(uid));
-  return twice === undefined ? null : `the name ${twice} is reused for a new server`;
+  const reused = Object.keys(link.members).find((uid) => used.includes(uid) && !isMember(uid));
+  return reused === undefined ? null : `the name ${reused} is reused for a new server`;
 }

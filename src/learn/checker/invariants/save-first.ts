@@ -10,11 +10,12 @@ export const SAVE_FIRST: Invariant = {
   sentence: 'no promise or accepted message is sent before the state that it reports is durable',
   paper: '"Paxos Made Simple", §2.5: an acceptor writes down its answer before it sends it',
   watch: () => ({
-    send: ({ message }, { disk }) => (speaksOfDisk(message) ? wrongIn(message, disk) : null),
+    send: ({ message }, { disk }) =>
+      reportsSavedState(message) ? checkAgainstDisk(message, disk) : null,
   }),
 };
 
-function speaksOfDisk(message: PeerMessage): message is Prepare | Promised | Accepted {
+function reportsSavedState(message: PeerMessage): message is Prepare | Promised | Accepted {
   return ['prepare', 'promise', 'accepted'].includes(message.type);
 }
 
@@ -22,19 +23,19 @@ function speaksOfDisk(message: PeerMessage): message is Prepare | Promised | Acc
  * Checks a message against the disk. A prepare needs the sender's own promise saved, and a promise
  * also needs the acceptance that it reports.
  */
-function wrongIn(message: Prepare | Promised | Accepted, disk: Disk): string | null {
+function checkAgainstDisk(message: Prepare | Promised | Accepted, disk: Disk): string | null {
   const { type, instanceNumber, proposalId } = message;
   if (disk.instanceNumber > instanceNumber) return null;
   if (disk.instanceNumber < instanceNumber) {
     return `the disk is still at instance ${disk.instanceNumber}`;
   }
-  const accepted = `the disk says accepted ${show(disk.acceptedId)}`;
+  const acceptedMismatch = `the disk says accepted ${show(disk.acceptedId)}`;
   if (type === 'accepted') {
-    return compareProposalIds(disk.acceptedId, proposalId) === 0 ? null : accepted;
+    return compareProposalIds(disk.acceptedId, proposalId) === 0 ? null : acceptedMismatch;
   }
   if (compareProposalIds(disk.promisedId, proposalId) < 0) {
     return `the disk says promised ${show(disk.promisedId)}`;
   }
   if (type === 'prepare') return null;
-  return compareProposalIds(disk.acceptedId, message.lastAcceptedId) >= 0 ? null : accepted;
+  return compareProposalIds(disk.acceptedId, message.lastAcceptedId) >= 0 ? null : acceptedMismatch;
 }

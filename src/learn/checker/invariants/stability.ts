@@ -11,7 +11,7 @@ export const STABILITY: Invariant = {
   watch(evidence) {
     const { instances, isComplete } = evidence;
 
-    const announced = (instanceNumber: number, link: Link) => {
+    const checkAnnounced = (instanceNumber: number, link: Link) => {
       const { chosen, isForgotten } = instances.at(instanceNumber);
       if (chosen === null && isForgotten) return null;
       if (chosen === null) return `no quorum has accepted ${describe(link)} yet`;
@@ -20,17 +20,18 @@ export const STABILITY: Invariant = {
     };
 
     /** Checks that a server opens an instance only after the previous one is decided. */
-    const opened = (instanceNumber: number) => {
+    const checkOpened = (instanceNumber: number) => {
       const { before, isForgotten } = instances.at(instanceNumber);
       if (before !== null || !isComplete || isForgotten) return null;
       return `nothing is chosen yet in instance ${instanceNumber - 1}`;
     };
 
     return {
-      chosen: ({ instanceNumber, value }) => announced(instanceNumber, value),
+      chosen: ({ instanceNumber, value }) => checkAnnounced(instanceNumber, value),
       advance: ({ instanceNumber, link }) =>
-        (link === null ? null : announced(instanceNumber - 1, link)) ?? opened(instanceNumber),
-      start: ({ state }) => opened(state.instanceNumber),
+        (link === null ? null : checkAnnounced(instanceNumber - 1, link)) ??
+        checkOpened(instanceNumber),
+      start: ({ state }) => checkOpened(state.instanceNumber),
     };
   },
 };

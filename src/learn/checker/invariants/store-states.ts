@@ -12,12 +12,12 @@ export class StoreStates {
 
   /** Compares a store's answers and state with the others'. Returns the difference, or null. */
   apply({ instanceNumber, digest, answers }: EventOf<'apply'>): string | null {
-    const said = answers.map((answer) => JSON.stringify(answer)).join(' ');
-    const known = this.#answers.get(instanceNumber) ?? said;
-    this.#answers.set(instanceNumber, known);
-    if (known !== said) {
-      const both = `${said}, but another server reported ${known}`;
-      return `for the commands of instance ${instanceNumber} it reports ${both}`;
+    const reported = answers.map((answer) => JSON.stringify(answer)).join(' ');
+    const expected = this.#answers.get(instanceNumber) ?? reported;
+    this.#answers.set(instanceNumber, expected);
+    if (expected !== reported) {
+      const details = `${reported}, but another server reported ${expected}`;
+      return `for the commands of instance ${instanceNumber} it reports ${details}`;
     }
     return this.#compare(instanceNumber + 1, digest);
   }
@@ -32,9 +32,9 @@ export class StoreStates {
   }
 
   #compare(instanceNumber: number, digest: string): string | null {
-    const known = this.#digests.get(instanceNumber) ?? digest;
-    this.#digests.set(instanceNumber, known);
-    if (known === digest) return null;
-    return `its state before instance ${instanceNumber} is ${digest}, and elsewhere it is ${known}`;
+    const expected = this.#digests.get(instanceNumber) ?? digest;
+    this.#digests.set(instanceNumber, expected);
+    if (expected === digest) return null;
+    return `its state before instance ${instanceNumber} is ${digest}, and elsewhere it is ${expected}`;
   }
 }

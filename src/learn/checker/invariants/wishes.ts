@@ -13,33 +13,33 @@ export interface Wish {
   answered: number;
 }
 
-const noWish = (): Wish => ({ asked: 0, chosen: 0, answered: 0 });
+const zeroCounts = (): Wish => ({ asked: 0, chosen: 0, answered: 0 });
 
 export class Wishes {
   /** The counts for the server's own lease requests. */
-  readonly leases = noWish();
-  readonly #all = new RecentMap<string, Wish>(MAX_REMEMBERED);
+  readonly leases = zeroCounts();
+  readonly #countsByValue = new RecentMap<string, Wish>(MAX_REMEMBERED);
 
   /** Whether any entry was evicted. If so, an unknown value may have been requested. */
   get haveForgotten(): boolean {
-    return this.#all.hasForgotten;
+    return this.#countsByValue.hasForgotten;
   }
 
   /** Returns the counts for a value; undefined if it was not requested or is fully answered. */
   ofValue(value: string): Wish | undefined {
-    return this.#all.get(value);
+    return this.#countsByValue.get(value);
   }
 
   ofLink(link: Link): Wish | undefined {
-    return isLease(link) ? this.leases : this.#all.get(nameOf(link));
+    return isLease(link) ? this.leases : this.#countsByValue.get(linkKey(link));
   }
 
   ask(value: string): void {
-    this.#wish(value).asked += 1;
+    this.#countsFor(value).asked += 1;
   }
 
   askForChange(request: RequestId): void {
-    this.ask(nameOfChange(request));
+    this.ask(changeKey(request));
   }
 
   /**
@@ -47,44 +47,44 @@ export class Wishes {
    */
   adopt(link: Link): void {
     if (isLease(link)) this.leases.asked += 1;
-    else if (isUpdate(link) || isMembers(link)) this.ask(nameOf(link));
+    else if (isUpdate(link) || isMembers(link)) this.ask(linkKey(link));
   }
 
   choose(link: Link): void {
-    const wish = this.ofLink(link);
-    if (wish !== undefined && (wish.asked > 0 || isLease(link))) wish.chosen += 1;
+    const counts = this.ofLink(link);
+    if (counts !== undefined && (counts.asked > 0 || isLease(link))) counts.chosen += 1;
   }
 
   /** Cancels one request for this value. */
   refuse(value: string): void {
-    const wish = this.#wish(value);
-    if (wish.asked > 0) wish.asked -= 1;
-    if (wish.asked === 0 && wish.chosen === 0) this.#all.delete(value);
+    const counts = this.#countsFor(value);
+    if (counts.asked > 0) counts.asked -= 1;
+    if (counts.asked === 0 && counts.chosen === 0) this.#countsByValue.delete(value);
   }
 
   answer(value: string): void {
-    const wish = this.#wish(value);
-    wish.answered += 1;
+    const counts = this.#countsFor(value);
+    counts.answered += 1;
     // All that was asked for is done: there is nothing to remember.
-    const isDone = wish.asked === wish.chosen && wish.chosen === wish.answered;
-    if (isDone) this.#all.delete(value);
+    const isDone = counts.asked === counts.chosen && counts.chosen === counts.answered;
+    if (isDone) this.#countsByValue.delete(value);
   }
 
-  #wish(value: string): Wish {
-    let wish = this.#all.get(value);
-    if (wish === undefined) {
-      wish = noWish();
-      this.#all.set(value, wish);
+  #countsFor(value: string): Wish {
+    let counts = this.#countsByValue.get(value);
+    if (counts === undefined) {
+      counts = zeroCounts();
+      this.#countsByValue.set(value, counts);
     }
-    return wish;
+    return counts;
   }
 }
 
-function nameOf(link: Link): string {
-  if (isMembers(link)) return nameOfChange(link.by);
+function linkKey(link: Link): string {
+  if (isMembers(link)) return changeKey(link.by);
   return isUpdate(link) ? link.update : '';
 }
 
-function nameOfChange(request: RequestId): string {
+function changeKey(request: RequestId): string {
   return `change ${request}`;
 }
