@@ -135,11 +135,11 @@ export interface EarlierRun {
 const NO_PAST = { standings: new Map<Uid, Standing>(), chosenUpTo: 0 };
 
 /** A silence of this many milliseconds is folded. */
-const SILENCE_MS = 100;
+const MIN_SILENCE_MS = 100;
 /** A timestamp that goes back by more than this is treated as clock skew. */
-const CLOCKS_DIFFER_MS = 1_000;
+const MIN_CLOCK_SKEW_MS = 1_000;
 /** The minimum number of identical consecutive rows that are folded into one. */
-const MIN_SERIES = 3;
+const MIN_REPEATED_ROWS = 3;
 
 /** The diagram of these events, which come in the order in which they happened. */
 export function diagramOf(events: readonly TraceEvent[], options: DiagramOptions = {}): Diagram {
@@ -149,20 +149,20 @@ export function diagramOf(events: readonly TraceEvent[], options: DiagramOptions
   const turns = turnsOf(events);
   const past = options.past ?? { ...NO_PAST, startMs: turns.turns[0]?.at ?? 0 };
   const beliefs = options.beliefs ?? new Map<TraceEvent, boolean>();
-  const draft = new Draft(turns, violations, past, beliefs);
-  const { rows, numberOf, arrows, clocksDifferMs } = draft;
+  const builder = new RowBuilder(turns, violations, past, beliefs);
+  const { rows, rowOf, arrows, clocksDifferMs } = builder;
   const endRow = rows.length + 1;
-  const { stretches, standings } = livesOf(turns.turns, numberOf, endRow, past, beliefs);
+  const { stretches, standings } = buildTimelines(turns.turns, rowOf, endRow, past, beliefs);
   return {
     uids,
-    hued: options.hued ?? huedOf(uids, arrows),
+    hued: options.hued ?? pickColouredServers(uids, arrows),
     traced,
     hasClients: arrows.some(({ from, to }) => from === null || to === null),
     rows,
     arrows,
     stretches,
     standings,
-    violations: draft.violations,
+    violations: builder.violations,
     startMs: past.startMs,
     durationMs: (rows.at(-1)?.atMs ?? 0) - (rows[0]?.atMs ?? 0),
     endMs: rows.at(-1)?.atMs ?? 0,
@@ -170,7 +170,7 @@ export function diagramOf(events: readonly TraceEvent[], options: DiagramOptions
   };
 }
 
-function huedOf(uids: readonly Uid[], arrows: readonly Arrow[]): readonly Uid[] {
+function pickColouredServers(uids: readonly Uid[], arrows: readonly Arrow[]): readonly Uid[] {
   if (uids.length <= MOST_HUES) return uids;
   const counts = new Map<Uid, number>();
   for (const { owner } of arrows) {
@@ -197,88 +197,90 @@ export function violationsIn(
   traced: readonly Uid[],
 ): Violation[] {
   const invariants = new Invariants(uids, traced, resumedIn(events));
-  const found = new Map<number, Violation>();
+  const firstByInvariant = new Map<number, Violation>();
   for (const event of events) {
     const violation = invariants.observe(event);
-    if (violation === null || found.has(violation.invariant)) continue;
-    found.set(violation.invariant, violation);
+    if (violation === null || firstByInvariant.has(violation.invariant)) continue;
+    firstByInvariant.set(violation.invariant, violation);
   }
-  return [...found.values()];
+  return [...firstByInvariant.values()];
 }
 
 /** A turn that may become a row. */
 interface Candidate {
   readonly turn: Turn;
   readonly phrases: Phrase[];
-  isTouched: boolean;
+  hasArrow: boolean;
   /** A key for its messages, if none of them arrives; null if one arrives or it receives one. */
-  vain: string | null;
+  undeliveredKey: string | null;
 }
 
 /** Decides which turns become rows, and numbers them. */
-class Draft {
+class RowBuilder {
   readonly rows: readonly Row[];
   readonly arrows: readonly Arrow[];
   readonly violations: readonly ViolationAt[];
-  readonly #numbers = new Map<Turn, number>();
-  readonly #withRow = new Set<Turn>();
+  readonly #rowNumbers = new Map<Turn, number>();
+  readonly #turnsWithRow = new Set<Turn>();
   clocksDifferMs = 0;
 
   constructor(turns: Turns, violations: readonly Violation[], past: EarlierRun, beliefs: Beliefs) {
     const narrator = new Narrator(past.standings.keys(), past.chosenUpTo);
     const candidates = new Map<Turn, Candidate>();
     for (const turn of turns.turns) {
-      const phrases = [...narrator.tell(turn, beliefOf(turn, beliefs))];
-      candidates.set(turn, { turn, phrases, isTouched: false, vain: '' });
+      const phrases = [...narrator.tell(turn, believesItIsMaster(turn, beliefs))];
+      candidates.set(turn, { turn, phrases, hasArrow: false, undeliveredKey: '' });
     }
     const last = turns.turns.at(-1);
-    const marked = violations.flatMap((violation) => {
+    const violatedTurns = violations.flatMap((violation) => {
       const turn = (violation.event && turns.turnOf(violation.event)) ?? last;
       if (turn === undefined) return [];
-      candidates.get(turn)?.phrases.push(sayViolation(violation));
+      candidates.get(turn)?.phrases.push(violationCaption(violation));
       return [{ turn, violation }];
     });
-    const datagrams = turns.datagrams.filter(isWorthAnArrow);
+    const datagrams = turns.datagrams.filter(needsArrow);
     for (const { sent, ended, end, message, to } of datagrams) {
       for (const turn of end === 'arrived' ? [sent, ended] : [sent]) {
         const candidate = turn === null ? undefined : candidates.get(turn);
         if (candidate === undefined) continue;
-        candidate.isTouched = true;
-        const isVain = end !== 'arrived' && candidate.vain !== null;
-        candidate.vain = isVain ? `${candidate.vain} ${message.type} ${to}` : null;
+        candidate.hasArrow = true;
+        const isUndelivered = end !== 'arrived' && candidate.undeliveredKey !== null;
+        candidate.undeliveredKey = isUndelivered
+          ? `${candidate.undeliveredKey} ${message.type} ${to}`
+          : null;
       }
     }
-    const folded = seriesIn([...candidates.values()].filter(isRow));
-    this.rows = this.#number([...candidates.values()], past.startMs, folded);
+    const folded = findRepeatedTurns([...candidates.values()].filter(isRow));
+    this.rows = this.#buildRows([...candidates.values()], past.startMs, folded);
     const shown = datagrams.filter(({ sent }) => sent === null || !folded.has(sent));
-    const answers = turns.turns.flatMap((turn) => this.#answersIn(turn));
-    this.arrows = [...shown.map((datagram) => this.#arrow(datagram)), ...answers];
-    this.violations = marked
-      .map(({ turn, violation }) => ({ row: this.numberOf(turn), violation }))
+    const answers = turns.turns.flatMap((turn) => this.#buildReplyArrows(turn));
+    this.arrows = [...shown.map((datagram) => this.#buildArrow(datagram)), ...answers];
+    this.violations = violatedTurns
+      .map(({ turn, violation }) => ({ row: this.rowOf(turn), violation }))
       .sort((a, b) => a.row - b.row);
   }
 
   /** The row of a turn, or of the next one that has a row. */
-  readonly numberOf = (turn: Turn): number => this.#numbers.get(turn) ?? 1;
+  readonly rowOf = (turn: Turn): number => this.#rowNumbers.get(turn) ?? 1;
 
   /** Returns this turn's row, or the previous row: a datagram may be lost in a turn without one. */
   #lastRowUntil(turn: Turn): number {
-    const number = this.numberOf(turn);
-    return this.#withRow.has(turn) ? number : Math.max(1, number - 1);
+    const number = this.rowOf(turn);
+    return this.#turnsWithRow.has(turn) ? number : Math.max(1, number - 1);
   }
 
-  #number(candidates: readonly Candidate[], startMs: number, folded: ReadonlySet<Turn>): Row[] {
+  #buildRows(candidates: readonly Candidate[], startMs: number, folded: ReadonlySet<Turn>): Row[] {
     const rows: Row[] = [];
     let latestMs = candidates[0]?.turn.at ?? 0;
     let repeats = 0;
     for (const candidate of candidates) {
       const { turn, phrases } = candidate;
-      this.#numbers.set(turn, rows.length + 1);
+      this.#rowNumbers.set(turn, rows.length + 1);
       if (folded.has(turn)) repeats += 1;
       if (!isRow(candidate) || folded.has(turn)) continue;
-      this.#withRow.add(turn);
+      this.#turnsWithRow.add(turn);
       const behindMs = latestMs - turn.at;
-      if (behindMs > CLOCKS_DIFFER_MS) {
+      if (behindMs > MIN_CLOCK_SKEW_MS) {
         this.clocksDifferMs = Math.max(this.clocksDifferMs, behindMs);
       }
       const silenceMs = Math.max(0, -behindMs);
@@ -288,12 +290,12 @@ class Draft {
         uid: turn.server,
         turn: turn.events[0]?.turn ?? null,
         // Keep the displayed time from jumping back when a server's clock is far behind.
-        atMs: (behindMs > CLOCKS_DIFFER_MS ? latestMs : turn.at) - startMs,
-        silenceMs: silenceMs >= SILENCE_MS ? silenceMs : 0,
+        atMs: (behindMs > MIN_CLOCK_SKEW_MS ? latestMs : turn.at) - startMs,
+        silenceMs: silenceMs >= MIN_SILENCE_MS ? silenceMs : 0,
         repeats,
-        late: phrases.length === 0 ? lateIn(turn) : null,
+        late: phrases.length === 0 ? describeLateMessage(turn) : null,
         phrases,
-        asked: askedIn(turn),
+        asked: describeClientRequest(turn),
       });
       repeats = 0;
     }
@@ -301,9 +303,9 @@ class Draft {
   }
 
   /** Returns arrows for replies to clients. They end in the same row: clients are not traced. */
-  #answersIn(turn: Turn): Arrow[] {
-    if (!this.#withRow.has(turn)) return [];
-    const row = this.numberOf(turn);
+  #buildReplyArrows(turn: Turn): Arrow[] {
+    if (!this.#turnsWithRow.has(turn)) return [];
+    const row = this.rowOf(turn);
     return turn.events.flatMap((event): Arrow[] => {
       if (event.event !== 'reply' || event.message.type === 'status_report') return [];
       const ends = { fromRow: row, toRow: row, end: 'arrived' } as const;
@@ -311,9 +313,9 @@ class Draft {
     });
   }
 
-  #arrow({ message, from, to, sent, ended, end }: Datagram): Arrow {
+  #buildArrow({ message, from, to, sent, ended, end }: Datagram): Arrow {
     const toRow = this.#lastRowUntil(ended);
-    const fromRow = sent === null ? toRow : this.numberOf(sent);
+    const fromRow = sent === null ? toRow : this.rowOf(sent);
     const isCut = sent === null && from !== null;
     const arrival = end === 'arrived' && isLate(ended) ? 'late' : end;
     const owner = 'proposalId' in message ? message.proposalId.uid : null;
@@ -321,32 +323,34 @@ class Draft {
   }
 }
 
-function isRow({ phrases, isTouched }: Candidate): boolean {
-  return phrases.length > 0 || isTouched;
+function isRow({ phrases, hasArrow }: Candidate): boolean {
+  return phrases.length > 0 || hasArrow;
 }
 
 /** Returns the turns to fold: the repeats of an identical row whose messages never arrive. */
-function seriesIn(rows: readonly Candidate[]): ReadonlySet<Turn> {
+function findRepeatedTurns(rows: readonly Candidate[]): ReadonlySet<Turn> {
   const folded = new Set<Turn>();
-  const keyOf = ({ turn, phrases, vain }: Candidate) =>
-    vain === null || vain === '' ? null : `${turn.server} ${vain} ${JSON.stringify(phrases)}`;
+  const keyOf = ({ turn, phrases, undeliveredKey }: Candidate) =>
+    undeliveredKey === null || undeliveredKey === ''
+      ? null
+      : `${turn.server} ${undeliveredKey} ${JSON.stringify(phrases)}`;
   for (let from = 0, to = 0; from < rows.length; from = to) {
     const key = keyOf(rows[from] as Candidate);
     to = from + 1;
     while (key !== null && to < rows.length && keyOf(rows[to] as Candidate) === key) to += 1;
-    if (to - from < MIN_SERIES) continue;
+    if (to - from < MIN_REPEATED_ROWS) continue;
     for (const { turn } of rows.slice(from + 1, to)) folded.add(turn);
   }
   return folded;
 }
 
 /** Returns whether the server considered itself master after this turn, or null if unknown. */
-function beliefOf({ events }: Turn, beliefs: Beliefs): boolean | null {
+function believesItIsMaster({ events }: Turn, beliefs: Beliefs): boolean | null {
   const last = events.at(-1);
   return (last && beliefs.get(last)) ?? null;
 }
 
-function sayViolation({ invariant }: Violation): Phrase {
+function violationCaption({ invariant }: Violation): Phrase {
   const words = { before: `VIOLATES ${invariant}: ${nameOf(invariant)}` };
   return { icon: null, words, mood: 'alarm' };
 }
@@ -357,15 +361,15 @@ export function nameOf(invariant: number): string {
 }
 
 /** Filters out sync polls that get no answer, which would clutter the diagram. */
-function isWorthAnArrow({ message, ended, end }: Datagram): boolean {
+function needsArrow({ message, ended, end }: Datagram): boolean {
   if (message.type !== 'sync_request' && message.type !== 'progress') return true;
   return end === 'arrived' && ended.events.some(({ event }) => event === 'send');
 }
 
 /** Returns whether the message of this turn came too late to have any effect. */
 function isLate({ events }: Turn): boolean {
-  const [, decision, more] = events;
-  if (decision === undefined || more !== undefined) return false;
+  const [, decision, thirdEvent] = events;
+  if (decision === undefined || thirdEvent !== undefined) return false;
   if (decision.event === 'ignore') return !isRefusal(decision);
   if (decision.event !== 'count') return false;
   const { of, count, servers } = decision;
@@ -373,7 +377,7 @@ function isLate({ events }: Turn): boolean {
 }
 
 /** Returns the tooltip for a row whose message came too late, or null. */
-function lateIn(turn: Turn): string | null {
+function describeLateMessage(turn: Turn): string | null {
   const [received, decision] = turn.events;
   if (received?.event !== 'receive' || decision === undefined || !isLate(turn)) return null;
   const { message, from } = received;
@@ -382,7 +386,7 @@ function lateIn(turn: Turn): string | null {
   return `${message.type}${id} from ${from ?? 'a client'} comes too late: ${why}`;
 }
 
-function askedIn({ events }: Turn): Words | null {
+function describeClientRequest({ events }: Turn): Words | null {
   const [first] = events;
   if (first?.event !== 'receive') return null;
   const { message } = first;
@@ -404,35 +408,35 @@ function askedIn({ events }: Turn): Words | null {
 }
 
 /** Computes each server's state changes, and the row ranges in which its condition is constant. */
-function livesOf(
+function buildTimelines(
   turns: readonly Turn[],
-  numberOf: (turn: Turn) => number,
+  rowOf: (turn: Turn) => number,
   endRow: number,
   past: EarlierRun,
   beliefs: Beliefs,
 ): { readonly stretches: readonly Stretch[]; readonly standings: readonly StandingAt[] } {
   const standings: StandingAt[] = [];
-  const now = new Map<Uid, StandingAt>();
+  const latest = new Map<Uid, StandingAt>();
   for (const [uid, standing] of past.standings) {
-    const at = { row: 1, uid, standing };
-    now.set(uid, at);
-    standings.push(at);
+    const entry = { row: 1, uid, standing };
+    latest.set(uid, entry);
+    standings.push(entry);
   }
   for (const turn of turns) {
     const { server: uid, events } = turn;
-    const before = now.get(uid)?.standing ?? ABSENT;
-    const told =
+    const before = latest.get(uid)?.standing ?? ABSENT;
+    const traced =
       events.length === 0 ? standingAfterDeath(before) : events.reduce(standingAfter, before);
-    const standing = standingOfBelief(told, beliefOf(turn, beliefs));
+    const standing = standingOfBelief(traced, believesItIsMaster(turn, beliefs));
     if (standing === before) continue;
-    const at = { row: Math.min(numberOf(turn), endRow - 1), uid, standing };
-    now.set(uid, at);
-    standings.push(at);
+    const entry = { row: Math.min(rowOf(turn), endRow - 1), uid, standing };
+    latest.set(uid, entry);
+    standings.push(entry);
   }
-  return { stretches: stretchesOf(standings, endRow), standings };
+  return { stretches: buildStretches(standings, endRow), standings };
 }
 
-function stretchesOf(standings: readonly StandingAt[], endRow: number): Stretch[] {
+function buildStretches(standings: readonly StandingAt[], endRow: number): Stretch[] {
   const stretches: Stretch[] = [];
   const open = new Map<Uid, Omit<Stretch, 'toRow'>>();
   const close = (uid: Uid, toRow: number) => {

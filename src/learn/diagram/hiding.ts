@@ -45,11 +45,11 @@ const KINDS: Readonly<Record<PeerMessage['type'], ArrowKind>> = {
   forward: 'clients',
   forward_refused: 'clients',
 };
-const KIND_OF: ReadonlyMap<string, ArrowKind> = new Map(Object.entries(KINDS));
+const KIND_BY_TYPE: ReadonlyMap<string, ArrowKind> = new Map(Object.entries(KINDS));
 
 /** Returns the group of a message type. Types that are not in `KINDS` are client messages. */
 export function kindOf(type: Arrow['type']): ArrowKind {
-  return KIND_OF.get(type) ?? 'clients';
+  return KIND_BY_TYPE.get(type) ?? 'clients';
 }
 
 export interface Hidden {
@@ -59,11 +59,11 @@ export interface Hidden {
 
 /** Returns the diagram without the hidden lanes and arrows. The rows are unchanged. */
 export function without(diagram: Diagram, { kinds, servers }: Hidden): Diagram {
-  const isSeen = ({ type, from, to }: Arrow) =>
+  const isVisible = ({ type, from, to }: Arrow) =>
     !kinds.has(kindOf(type)) && ![from, to].some((uid) => uid !== null && servers.has(uid));
   return {
     ...diagram,
     uids: diagram.uids.filter((uid) => !servers.has(uid)),
-    arrows: diagram.arrows.filter(isSeen),
+    arrows: diagram.arrows.filter(isVisible),
   };
 }

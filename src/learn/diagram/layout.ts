@@ -94,16 +94,16 @@ export interface Window {
 }
 
 /** The label width of a lane, indexed by the number of servers. */
-const WORDS_PX = [0, 420, 290, 208, 184, 164, 146, 132, 124, 118];
-const TIMES_TO = 50;
+const LABEL_WIDTHS_PX = [0, 420, 290, 208, 184, 164, 146, 132, 124, 118];
+const MIN_TIME_COLUMN_PX = 50;
 /** Distances from the time column: to the clients' line, and to the end of the clients' area. */
-const CLIENT_PX = 34;
-const CLIENTS_PX = 118;
+const CLIENT_LINE_PX = 34;
+const CLIENT_AREA_PX = 118;
 /** The gaps between a lane and its labels, and between the labels and the next lane. */
-const BESIDE_PX = 19;
+const LABEL_GAP_PX = 19;
 const GUTTER_PX = 36;
 /** The distance between the first two lanes when their labels are on the outer sides. */
-const CLOSE_PX = 124;
+const MIRRORED_LANE_GAP_PX = 124;
 const MARGIN_PX = 16;
 const MIN_WIDTH_PX = 760;
 /** The default width limit. Lanes are narrowed if they do not fit. */
@@ -113,9 +113,9 @@ const NARROW = { clientsPx: 54, closePx: 72, gutterPx: 24, leastWordsPx: 76 };
 
 const TOP_PX = 8;
 const ROW_PX = 21;
-const QUIET_ROW_PX = 13;
+const EMPTY_ROW_PX = 13;
 const LINE_PX = 15;
-const ASKED_PX = 18;
+const REQUEST_LABEL_PX = 18;
 const FOLD_PX = 26;
 
 /** Distances from a lane: to the tip of an arrow, and to the cross that marks a lost message. */
@@ -126,20 +126,24 @@ const BEND_PX = 12;
 const BELOW_PX = 2;
 const ABOVE_PX = 1;
 /** The clearance between a label and an arrow that bends around it. */
-const CLEAR_PX = 6;
+const CLEARANCE_PX = 6;
 /** The distance from the clients' line to the arrowhead of a reply. */
-const ANSWER_PX = 4;
+const REPLY_TIP_PX = 4;
 
 const ICON_GAP_PX = 4;
 
-/** Lays out the rows in `window`. Labels are wrapped to fit the width `roomPx` if possible. */
-export function layOut(diagram: Diagram, window: Window, roomPx: number | null = null): Layout {
+/** Lays out the rows in `window`. Labels are wrapped to fit the width `availablePx` if possible. */
+export function layOut(
+  diagram: Diagram,
+  window: Window,
+  availablePx: number | null = null,
+): Layout {
   const { uids, hasClients } = diagram;
-  const timesTo = endOfTimes(diagram);
-  const clientX = hasClients ? timesTo + CLIENT_PX : null;
-  const lanes = placeLanes(uids, hasClients, timesTo, roomPx ?? MAX_WIDTH_PX);
+  const timesTo = timeColumnRight(diagram);
+  const clientX = hasClients ? timesTo + CLIENT_LINE_PX : null;
+  const lanes = placeLanes(uids, hasClients, timesTo, availablePx ?? MAX_WIDTH_PX);
   // A client's request is labelled above its row, so the text can extend to the first lane.
-  const clientWordsTo = (lanes[0]?.x ?? timesTo + CLIENTS_PX) - BESIDE_PX;
+  const clientWordsTo = (lanes[0]?.x ?? timesTo + CLIENT_AREA_PX) - LABEL_GAP_PX;
   const sizePx = uids.length > 5 ? 11 : 12;
   const right = Math.max(...lanes.map(({ x, wordsTo }) => Math.max(x, wordsTo)), 0);
   const rows = placeRows(diagram, window, lanes, sizePx);
@@ -155,7 +159,7 @@ export function layOut(diagram: Diagram, window: Window, roomPx: number | null =
   );
   return {
     diagram,
-    width: Math.max(right + MARGIN_PX, roomPx ?? MIN_WIDTH_PX),
+    width: Math.max(right + MARGIN_PX, availablePx ?? MIN_WIDTH_PX),
     lanes,
     clientX,
     clientWordsTo,
@@ -169,11 +173,11 @@ export function layOut(diagram: Diagram, window: Window, roomPx: number | null =
 }
 
 /** Returns the right edge of the time column, which widens for long timestamps. */
-function endOfTimes(diagram: Diagram): number {
+function timeColumnRight(diagram: Diagram): number {
   const { startMs, endMs } = diagram;
   const texts = [timeOf(diagram, endMs), clockOf(startMs)];
   const widths = texts.map((text) => widthOf(text, { sizePx: 10.5, isBold: false }));
-  return Math.max(TIMES_TO, Math.ceil(Math.max(...widths)) + 10);
+  return Math.max(MIN_TIME_COLUMN_PX, Math.ceil(Math.max(...widths)) + 10);
 }
 
 /** Timestamps below this (September 2001) are simulated time, not wall-clock time. */
@@ -194,37 +198,40 @@ export function unitOf({ endMs }: Diagram): string {
 
 /** Formats a time in milliseconds, or in a long run as `1:02:03.004`. */
 export function timeOf({ endMs }: Pick<Diagram, 'endMs'>, ms: number): string {
-  const whole = Math.round(ms);
-  if (endMs < LONG_MS) return String(whole);
-  const seconds = Math.floor(whole / 1_000);
-  const two = (part: number) => String(part).padStart(2, '0');
-  const clock = `${two(Math.floor(seconds / 60) % 60)}:${two(seconds % 60)}`;
+  const roundedMs = Math.round(ms);
+  if (endMs < LONG_MS) return String(roundedMs);
+  const seconds = Math.floor(roundedMs / 1_000);
+  const twoDigits = (part: number) => String(part).padStart(2, '0');
+  const clock = `${twoDigits(Math.floor(seconds / 60) % 60)}:${twoDigits(seconds % 60)}`;
   const hours = Math.floor(seconds / 3_600);
-  return `${hours}:${clock}.${String(whole % 1_000).padStart(3, '0')}`;
+  return `${hours}:${clock}.${String(roundedMs % 1_000).padStart(3, '0')}`;
 }
 
 function placeLanes(
   uids: readonly Uid[],
   hasClients: boolean,
   timesTo: number,
-  roomPx: number,
+  availablePx: number,
 ): Lane[] {
-  const wide = WORDS_PX[uids.length] ?? WORDS_PX.at(-1) ?? 0;
+  const fullLabelPx = LABEL_WIDTHS_PX[uids.length] ?? LABEL_WIDTHS_PX.at(-1) ?? 0;
   const gaps = {
-    left: timesTo + (hasClients ? CLIENTS_PX : 0),
-    closePx: CLOSE_PX,
+    left: timesTo + (hasClients ? CLIENT_AREA_PX : 0),
+    closePx: MIRRORED_LANE_GAP_PX,
     gutterPx: GUTTER_PX,
-    words: wide,
+    labelPx: fullLabelPx,
   };
-  const lanes = lanesWith(uids, gaps);
-  const widthOfAll = (lanes.at(-1)?.wordsTo ?? 0) + MARGIN_PX;
-  if (widthOfAll <= roomPx) return lanes;
+  const lanes = placeLanesWithGaps(uids, gaps);
+  const totalPx = (lanes.at(-1)?.wordsTo ?? 0) + MARGIN_PX;
+  if (totalPx <= availablePx) return lanes;
 
   const { clientsPx, closePx, gutterPx, leastWordsPx } = NARROW;
-  const narrow = { left: timesTo + (hasClients ? clientsPx : 0), closePx, gutterPx, words: 0 };
-  const bare = (lanesWith(uids, narrow).at(-1)?.wordsTo ?? 0) + MARGIN_PX;
-  const words = Math.min(wide, Math.max(leastWordsPx, (roomPx - bare) / uids.length));
-  return lanesWith(uids, { ...narrow, words });
+  const narrow = { left: timesTo + (hasClients ? clientsPx : 0), closePx, gutterPx, labelPx: 0 };
+  const withoutLabelsPx = (placeLanesWithGaps(uids, narrow).at(-1)?.wordsTo ?? 0) + MARGIN_PX;
+  const labelPx = Math.min(
+    fullLabelPx,
+    Math.max(leastWordsPx, (availablePx - withoutLabelsPx) / uids.length),
+  );
+  return placeLanesWithGaps(uids, { ...narrow, labelPx });
 }
 
 interface Gaps {
@@ -233,23 +240,26 @@ interface Gaps {
   readonly closePx: number;
   readonly gutterPx: number;
   /** The label width of a lane. */
-  readonly words: number;
+  readonly labelPx: number;
 }
 
-function lanesWith(uids: readonly Uid[], { left, closePx, gutterPx, words }: Gaps): Lane[] {
+function placeLanesWithGaps(
+  uids: readonly Uid[],
+  { left, closePx, gutterPx, labelPx }: Gaps,
+): Lane[] {
   const isMirrored = uids.length === 2 || uids.length === 3;
   const lanes: Lane[] = [];
-  let x = left + (isMirrored ? MARGIN_PX + words + BESIDE_PX : gutterPx);
+  let x = left + (isMirrored ? MARGIN_PX + labelPx + LABEL_GAP_PX : gutterPx);
   for (const [index, uid] of uids.entries()) {
     if (isMirrored && index === 0) {
-      const wordsTo = x - BESIDE_PX;
-      lanes.push({ uid, index, x, side: 'left', wordsFrom: wordsTo - words, wordsTo });
+      const wordsTo = x - LABEL_GAP_PX;
+      lanes.push({ uid, index, x, side: 'left', wordsFrom: wordsTo - labelPx, wordsTo });
       x += closePx;
       continue;
     }
-    const wordsFrom = x + BESIDE_PX;
-    lanes.push({ uid, index, x, side: 'right', wordsFrom, wordsTo: wordsFrom + words });
-    x = wordsFrom + words + gutterPx;
+    const wordsFrom = x + LABEL_GAP_PX;
+    lanes.push({ uid, index, x, side: 'right', wordsFrom, wordsTo: wordsFrom + labelPx });
+    x = wordsFrom + labelPx + gutterPx;
   }
   return lanes;
 }
@@ -262,7 +272,7 @@ function placeRows(
 ): PlacedRow[] {
   const placed: PlacedRow[] = [];
   let top = TOP_PX;
-  let latest = '';
+  let previousTime = '';
   for (const row of diagram.rows.slice(window.from - 1, window.to)) {
     const lane = lanes.find(({ uid }) => uid === row.uid);
     if (lane === undefined) continue;
@@ -271,14 +281,23 @@ function placeRows(
       foldY = top + FOLD_PX / 2;
       top += FOLD_PX;
     }
-    const hasWords = row.phrases.length > 0;
-    const middle = (hasWords ? ROW_PX : QUIET_ROW_PX) / 2;
-    const y = top + (row.asked === null ? 0 : ASKED_PX) + middle;
+    const hasLabel = row.phrases.length > 0;
+    const middle = (hasLabel ? ROW_PX : EMPTY_ROW_PX) / 2;
+    const y = top + (row.asked === null ? 0 : REQUEST_LABEL_PX) + middle;
     const lines = placeLines(row.phrases, lane, y, sizePx);
     const bottom = y + middle + LINE_PX * Math.max(0, lines.length - 1);
-    const time = hasWords ? timeOf(diagram, row.atMs) : latest;
-    placed.push({ row, lane, top, bottom, y, lines, foldY, time: time === latest ? null : time });
-    latest = time;
+    const time = hasLabel ? timeOf(diagram, row.atMs) : previousTime;
+    placed.push({
+      row,
+      lane,
+      top,
+      bottom,
+      y,
+      lines,
+      foldY,
+      time: time === previousTime ? null : time,
+    });
+    previousTime = time;
     top = bottom;
   }
   return placed;
@@ -293,21 +312,21 @@ function placeLines(
   const lines: PlacedLine[] = [];
   for (const { icon, words, mood } of phrases) {
     const style = { sizePx, isBold: isBold(mood) };
-    const room = lane.wordsTo - lane.wordsFrom;
+    const availablePx = lane.wordsTo - lane.wordsFrom;
     const iconPx = icon === null ? 0 : iconWidth(icon) + ICON_GAP_PX;
-    const fitted = fitWords(words, room - iconPx, style);
-    const whole = textOf(words, 1_000);
-    const isWhole = fitted.join(' ') === whole;
-    const away = lane.side === 'left' ? -1 : 1;
+    const fitted = fitWords(words, availablePx - iconPx, style);
+    const fullText = textOf(words, 1_000);
+    const isComplete = fitted.join(' ') === fullText;
+    const direction = lane.side === 'left' ? -1 : 1;
     const edge = lane.side === 'left' ? lane.wordsTo : lane.wordsFrom;
     for (const [index, text] of fitted.entries()) {
       lines.push({
         text,
-        whole: isWhole ? null : whole,
+        whole: isComplete ? null : fullText,
         mood,
         icon: index === 0 ? icon : null,
         iconX: edge,
-        x: edge + away * iconPx,
+        x: edge + direction * iconPx,
         y: y + LINE_PX * lines.length,
       });
     }
@@ -324,33 +343,33 @@ export function isBold(mood: PhraseMood): boolean {
   return mood === 'strong' || mood === 'alarm';
 }
 
-const SQUARE_STYLE: TextStyle = { sizePx: 10, isBold: true };
+const INSTANCE_ICON_STYLE: TextStyle = { sizePx: 10, isBold: true };
 
 export function iconWidth(icon: Icon): number {
   if (icon === 'star') return 14;
   if (icon === 'tick') return 11;
-  return Math.max(14, Math.ceil(widthOf(String(icon.accepted), SQUARE_STYLE)) + 6);
+  return Math.max(14, Math.ceil(widthOf(String(icon.accepted), INSTANCE_ICON_STYLE)) + 6);
 }
 
 /** Whether the row has a label on this side of its lane: 1 is right, -1 is left. */
-function hasWordsAt({ lines, lane }: PlacedRow, side: number): boolean {
+function hasLabelOnSide({ lines, lane }: PlacedRow, side: number): boolean {
   return lines.length > 0 && side > 0 === (lane.side === 'right');
 }
 
 /** Returns the y where an arrow starts: below the row's label if it would cross it. */
-function leavesAt(row: PlacedRow, ahead: number): number {
-  return hasWordsAt(row, ahead) ? row.bottom - BELOW_PX : row.y;
+function arrowStartY(row: PlacedRow, direction: number): number {
+  return hasLabelOnSide(row, direction) ? row.bottom - BELOW_PX : row.y;
 }
 
 /** Returns the bends that lead an arrow over the row's label, if it arrives from that side. */
-function bendsOf(row: PlacedRow, ahead: number, sizePx: number): readonly Point[] {
-  if (!hasWordsAt(row, -ahead)) return [];
+function bendsAroundLabel(row: PlacedRow, direction: number, sizePx: number): readonly Point[] {
+  if (!hasLabelOnSide(row, -direction)) return [];
   const { lane, lines, top } = row;
-  const near = lane.x - ahead * (TIP_PX + BEND_PX);
+  const near = lane.x - direction * (TIP_PX + BEND_PX);
   const lengths = lines.map((line) => {
     return Math.abs(line.x - lane.x) + widthOf(line.text, styleOf(line, sizePx));
   });
-  const far = lane.x - ahead * (Math.max(...lengths) + CLEAR_PX);
+  const far = lane.x - direction * (Math.max(...lengths) + CLEARANCE_PX);
   return [far, near].map((x) => ({ x, y: top + ABOVE_PX }));
 }
 
@@ -369,38 +388,38 @@ function placeArrow(
   if (arrow.to === null) {
     if (from === undefined || start === undefined) return [];
     const y = start.bottom - 1;
-    const ends = { x1: from.x - TIP_PX + 1, y1: y, x2: clientX + ANSWER_PX, y2: y };
+    const ends = { x1: from.x - TIP_PX + 1, y1: y, x2: clientX + REPLY_TIP_PX, y2: y };
     return [{ arrow, ...ends, bends: [], isStub: false, arrives: true }];
   }
   if (to === undefined) return [];
   if (arrow.from === null) {
     if (end === undefined) return [];
-    const y1 = end.y - ASKED_PX + 6;
+    const y1 = end.y - REQUEST_LABEL_PX + 6;
     const ends = { x1: clientX, y1, x2: to.x - TIP_PX, y2: end.y };
     const bends = to.side === 'left' ? [{ x: ends.x2 - BEND_PX, y: y1 }] : [];
     return [{ arrow, ...ends, bends, isStub: false, arrives: true }];
   }
   if (from === undefined) return [];
 
-  const ahead = Math.sign(to.x - from.x);
-  const x1 = from.x + ahead * (TIP_PX - 1);
-  const startY = start === undefined ? 0 : leavesAt(start, ahead);
+  const direction = Math.sign(to.x - from.x);
+  const x1 = from.x + direction * (TIP_PX - 1);
+  const startY = start === undefined ? 0 : arrowStartY(start, direction);
   if (arrow.end === 'unknown' || (arrow.end !== 'cut' && arrow.toRow > window.to)) {
     if (start === undefined) return [];
-    const ends = { x1, y1: startY, x2: x1 + ahead * STUB_PX, y2: startY + QUIET_ROW_PX };
+    const ends = { x1, y1: startY, x2: x1 + direction * STUB_PX, y2: startY + EMPTY_ROW_PX };
     return [{ arrow, ...ends, bends: [], isStub: true, arrives: false }];
   }
   if (end === undefined) return [];
   const isLost = arrow.end === 'lost';
-  const x2 = to.x - ahead * (isLost ? LOST_PX : TIP_PX);
+  const x2 = to.x - direction * (isLost ? LOST_PX : TIP_PX);
   const y2 = isLost ? end.bottom : end.y;
   if (arrow.end !== 'cut' && start !== undefined) {
-    const bends = isLost ? [] : bendsOf(end, ahead, sizePx);
+    const bends = isLost ? [] : bendsAroundLabel(end, direction, sizePx);
     const ends = { x1, y1: Math.min(startY, bends[0]?.y ?? y2), x2, y2 };
     return [{ arrow, ...ends, bends, isStub: false, arrives: !isLost }];
   }
   if (isLost) return [];
-  const [, bend] = bendsOf(end, ahead, sizePx);
-  const ends = { x1: x2 - ahead * STUB_PX, y1: bend?.y ?? y2 - QUIET_ROW_PX, x2, y2 };
+  const [, bend] = bendsAroundLabel(end, direction, sizePx);
+  const ends = { x1: x2 - direction * STUB_PX, y1: bend?.y ?? y2 - EMPTY_ROW_PX, x2, y2 };
   return [{ arrow, ...ends, bends: bend === undefined ? [] : [bend], isStub: true, arrives: true }];
 }

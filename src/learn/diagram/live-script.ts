@@ -15,26 +15,26 @@ import type { DiagramPage } from './page-script.ts';
 class LivePage {
   readonly #page: DiagramPage;
   /** Whether the view is at the bottom and should follow new rows. */
-  #follows = true;
+  #isFollowing = true;
   #events: EventSource | null = null;
-  #isOver = false;
+  #hasEnded = false;
   /** A channel to the other tabs that show this server's page. */
-  readonly #others = new BroadcastChannel('live pages');
+  readonly #tabChannel = new BroadcastChannel('live pages');
   /** True until another tab has announced itself. */
-  #isAlone = true;
+  #isOnlyTab = true;
 
   constructor(page: DiagramPage) {
     this.#page = page;
     addEventListener('scroll', () => {
       const { scrollHeight } = document.documentElement;
-      this.#setFollows(innerHeight + scrollY >= scrollHeight - 60);
+      this.#setFollowing(innerHeight + scrollY >= scrollHeight - 60);
     });
     page.byId('newest').addEventListener('click', (event) => {
       event.preventDefault();
       this.#goToEnd();
     });
-    this.#others.addEventListener('message', () => {
-      this.#isAlone = false;
+    this.#tabChannel.addEventListener('message', () => {
+      this.#isOnlyTab = false;
       this.#updateConnection();
     });
     document.addEventListener('visibilitychange', () => this.#updateConnection());
@@ -42,38 +42,38 @@ class LivePage {
   }
 
   #updateConnection(): void {
-    const isToListen = this.#isAlone || document.visibilityState === 'visible';
-    if (this.#isOver || isToListen === (this.#events !== null)) return;
+    const shouldListen = this.#isOnlyTab || document.visibilityState === 'visible';
+    if (this.#hasEnded || shouldListen === (this.#events !== null)) return;
     this.#events?.close();
-    this.#events = isToListen ? this.#listen() : null;
-    if (isToListen) this.#others.postMessage('I need a connection');
+    this.#events = shouldListen ? this.#listen() : null;
+    if (shouldListen) this.#tabChannel.postMessage('I need a connection');
   }
 
   #listen(): EventSource {
     const events = new EventSource('events');
-    const tell = (text: string) => {
+    const showStatus = (text: string) => {
       this.#page.byId('connection').textContent = text;
     };
-    events.addEventListener('open', () => tell(''));
+    events.addEventListener('open', () => showStatus(''));
     events.addEventListener('error', () => {
-      tell('The server does not answer: trying again \u2026');
+      showStatus('The server does not answer: trying again \u2026');
     });
     events.addEventListener('page', ({ data }) => this.#applyPage(JSON.parse(data)));
     events.addEventListener('end', ({ data }) => {
-      this.#isOver = true;
+      this.#hasEnded = true;
       events.close();
-      tell(JSON.parse(data));
+      showStatus(JSON.parse(data));
     });
     return events;
   }
 
-  #setFollows(isFollowing: boolean): void {
-    this.#follows = isFollowing;
+  #setFollowing(isFollowing: boolean): void {
+    this.#isFollowing = isFollowing;
     this.#page.byId('newest').hidden = isFollowing;
   }
 
   #goToEnd(): void {
-    this.#setFollows(true);
+    this.#setFollowing(true);
     const top = document.documentElement.scrollHeight;
     window.scrollTo({ top, left: scrollX, behavior: 'instant' });
   }
@@ -91,11 +91,11 @@ class LivePage {
   #applyPage(html: string): void {
     const page = this.#page;
     const before = page.data;
-    const wasFollowing = this.#follows;
-    const seen = wasFollowing ? null : this.#firstVisibleRow();
+    const wasFollowing = this.#isFollowing;
+    const anchor = wasFollowing ? null : this.#firstVisibleRow();
     const isFirst = page.current < 0;
     const wasLast = page.current === before.rows.length - 1;
-    const chosen = (before.rows[page.current]?.number ?? 0) + before.before;
+    const selectedRow = (before.rows[page.current]?.number ?? 0) + before.before;
     const next = new DOMParser().parseFromString(html, 'text/html');
     this.#patch(document.head, next.head);
     this.#patch(document.body, next.body);
@@ -103,35 +103,39 @@ class LivePage {
     if (isFirst) page.showLanes();
     const { linked, data } = page;
     if (isFirst && linked >= 0) {
-      this.#setFollows(false);
+      this.#setFollowing(false);
       return page.moveTo(linked, true);
     }
-    const isToFollow = linked < 0 && (wasFollowing || wasLast);
-    page.moveTo(isToFollow ? data.rows.length - 1 : page.indexOf(chosen - data.before), false);
+    const shouldFollow = linked < 0 && (wasFollowing || wasLast);
+    page.moveTo(
+      shouldFollow ? data.rows.length - 1 : page.indexOf(selectedRow - data.before),
+      false,
+    );
     if (wasFollowing) return this.#goToEnd();
-    const again = seen === null ? undefined : data.rows[page.indexOf(seen.number - data.before)];
-    if (seen !== null && again !== undefined) {
-      scrollBy(0, page.picture.getBoundingClientRect().top + again.top - seen.y);
+    const anchorRow =
+      anchor === null ? undefined : data.rows[page.indexOf(anchor.number - data.before)];
+    if (anchor !== null && anchorRow !== undefined) {
+      scrollBy(0, page.picture.getBoundingClientRect().top + anchorRow.top - anchor.y);
     }
-    this.#setFollows(false);
+    this.#setFollowing(false);
   }
 
-  /** Patches `now` to match `next` in place, which preserves the state of its controls. */
-  #patch(now: Element, next: Element): void {
-    if (now.hasAttribute('data-own') || now.isEqualNode(next)) return;
-    for (const { name } of [...now.attributes]) {
-      if (!next.hasAttribute(name)) now.removeAttribute(name);
+  /** Patches `current` to match `next` in place, which preserves the state of its controls. */
+  #patch(current: Element, next: Element): void {
+    if (current.hasAttribute('data-own') || current.isEqualNode(next)) return;
+    for (const { name } of [...current.attributes]) {
+      if (!next.hasAttribute(name)) current.removeAttribute(name);
     }
-    for (const { name, value } of next.attributes) now.setAttribute(name, value);
-    const nodes = [...now.childNodes];
-    for (const [place, wanted] of [...next.childNodes].entries()) {
-      const known = nodes[place];
-      if (known === undefined) now.append(wanted);
-      else if (known.nodeName !== wanted.nodeName) known.replaceWith(wanted);
-      else if (known instanceof Element) this.#patch(known, wanted as Element);
-      else known.nodeValue = wanted.nodeValue;
+    for (const { name, value } of next.attributes) current.setAttribute(name, value);
+    const nodes = [...current.childNodes];
+    for (const [index, newNode] of [...next.childNodes].entries()) {
+      const oldNode = nodes[index];
+      if (oldNode === undefined) current.append(newNode);
+      else if (oldNode.nodeName !== newNode.nodeName) oldNode.replaceWith(newNode);
+      else if (oldNode instanceof Element) this.#patch(oldNode, newNode as Element);
+      else oldNode.nodeValue = newNode.nodeValue;
     }
-    for (const known of nodes.slice(next.childNodes.length)) known.remove();
+    for (const oldNode of nodes.slice(next.childNodes.length)) oldNode.remove();
   }
 }
 

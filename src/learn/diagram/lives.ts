@@ -59,47 +59,47 @@ const NO_ROUND = { round: null, promises: 0, leads: false } as const;
 
 /** Returns a server's state after one of its own events. */
 export function standingAfter(before: Standing, event: TraceEvent): Standing {
-  const after = changed(before, event);
+  const after = applyEvent(before, event);
   if (after === before) return before;
-  return { ...after, condition: conditionOf(after, event) };
+  return { ...after, condition: deriveRole(after, event) };
 }
 
 /** Returns the state of a server that has gone down. A killed server traces no event for this. */
 export function standingAfterDeath(before: Standing): Standing {
-  const nothing = { holder: null, waiting: 0, leaseUntilMs: null };
-  return { ...before, ...NO_ROUND, ...nothing, condition: 'down' };
+  const volatileState = { holder: null, waiting: 0, leaseUntilMs: null };
+  return { ...before, ...NO_ROUND, ...volatileState, condition: 'down' };
 }
 
 /** Overrides the traced role with the server's own `isMaster`, unless that is unknown (null). */
-export function standingOfBelief(told: Standing, isMaster: boolean | null): Standing {
-  const { condition, round, holder } = told;
+export function standingOfBelief(traced: Standing, isMaster: boolean | null): Standing {
+  const { condition, round, holder } = traced;
   if (isMaster === null || condition === 'down' || isMaster === (condition === 'master')) {
-    return told;
+    return traced;
   }
-  if (isMaster) return { ...told, condition: 'master' };
-  const calm = holder === null ? 'idle' : 'follows';
-  return { ...told, condition: round === null ? calm : 'candidate' };
+  if (isMaster) return { ...traced, condition: 'master' };
+  const passiveRole = holder === null ? 'idle' : 'follows';
+  return { ...traced, condition: round === null ? passiveRole : 'candidate' };
 }
 
-function conditionOf({ condition, holder, round }: Standing, { server }: TraceEvent): Condition {
+function deriveRole({ condition, holder, round }: Standing, { server }: TraceEvent): Condition {
   if (condition === 'down') return condition;
   if (holder === server) return 'master';
   if (round !== null) return 'candidate';
   return holder === null ? 'idle' : 'follows';
 }
 
-function changed(before: Standing, event: TraceEvent): Standing {
+function applyEvent(before: Standing, event: TraceEvent): Standing {
   switch (event.event) {
     case 'start':
-      return withState(event.state);
+      return fromSavedState(event.state);
     case 'resume':
-      return before.condition === 'absent' ? withState(event.state) : before;
+      return before.condition === 'absent' ? fromSavedState(event.state) : before;
     case 'stop':
     case 'crash':
     case 'fail':
       return standingAfterDeath(before);
     case 'save':
-      return { ...before, ...acceptorOf(event) };
+      return { ...before, ...acceptorFields(event) };
     case 'promise':
       return afterPromise(before, event);
     case 'accept':
@@ -128,12 +128,12 @@ function changed(before: Standing, event: TraceEvent): Standing {
 }
 
 /** Returns the state of a server that has just started from its saved state. */
-function withState(state: ServerState): Standing {
-  return { ...ABSENT, condition: 'idle', ...acceptorOf(state), chain: chainOf(state) };
+function fromSavedState(state: ServerState): Standing {
+  return { ...ABSENT, condition: 'idle', ...acceptorFields(state), chain: chainOf(state) };
 }
 
-function acceptorOf(holder: AcceptorState<Link> & { readonly instanceNumber: number }) {
-  const { instanceNumber, promisedId, acceptedId, acceptedValue } = holder;
+function acceptorFields(source: AcceptorState<Link> & { readonly instanceNumber: number }) {
+  const { instanceNumber, promisedId, acceptedId, acceptedValue } = source;
   return { instanceNumber, promisedId, acceptedId, acceptedValue };
 }
 
@@ -147,8 +147,8 @@ function afterPromise(
 }
 
 function afterAdvance(before: Standing, instanceNumber: number, chain: ChainState) {
-  const open = { promisedId: null, acceptedId: null, acceptedValue: null };
-  return { ...before, ...open, ...NO_ROUND, instanceNumber, chain };
+  const emptyAcceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
+  return { ...before, ...emptyAcceptor, ...NO_ROUND, instanceNumber, chain };
 }
 
 /** Returns when the server's own lease expires after this event. `wanted` does not change it. */

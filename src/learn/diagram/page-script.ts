@@ -51,24 +51,24 @@ export interface ViolationData {
 }
 
 export class DiagramPage {
-  data = this.#read();
+  data = this.#readData();
   readonly picture = this.byId('rows');
   readonly heads = this.byId('heads');
   /** The index of the row under the cursor, or -1. */
   current = -1;
-  #touched: readonly Element[] = [];
+  #highlighted: readonly Element[] = [];
   /** Whether the cursor is pinned to its row, and so does not follow the mouse. */
   #isPinned = false;
   /** Whether the page is static. A live page follows its newest row and does not pin the cursor. */
   readonly #isStatic = document.getElementById('newest') === null;
   #mouseY: number | null = null;
   /** The scroll containers of the picture's parts. They scroll horizontally together. */
-  readonly #boxes = [...document.querySelectorAll('.across')];
+  readonly #scrollers = [...document.querySelectorAll('.across')];
   readonly #keys: Readonly<Record<string, () => void>> = {
-    j: () => this.#link(this.current + 1),
-    k: () => this.#link(this.current - 1),
-    n: () => this.#jump(1),
-    p: () => this.#jump(-1),
+    j: () => this.#selectRow(this.current + 1),
+    k: () => this.#selectRow(this.current - 1),
+    n: () => this.#jumpToViolation(1),
+    p: () => this.#jumpToViolation(-1),
     c: () => this.#jumpToMark('chosen'),
     i: () => this.#jumpToMark('instance'),
     Escape: () => {
@@ -81,7 +81,7 @@ export class DiagramPage {
     this.#listenToMouse();
     this.#listenToPanel();
     addEventListener('hashchange', () => this.#followFragment());
-    if (innerWidth < 700) this.#fold();
+    if (innerWidth < 700) this.#togglePanel();
     if (this.data.rows.length === 0) return;
     this.showLanes();
     const [first] = this.shownViolations();
@@ -94,20 +94,20 @@ export class DiagramPage {
     return document.getElementById(id) as HTMLElement;
   }
 
-  #read(): PageData {
+  #readData(): PageData {
     return JSON.parse(this.byId('data').textContent ?? '');
   }
 
   /** Reloads the embedded data after a live update has replaced the page's content. */
   readAgain(): void {
-    this.data = this.#read();
+    this.data = this.#readData();
     this.current = -1;
     this.showColumn();
     this.show();
   }
 
   shownViolations(): readonly ViolationData[] {
-    return this.data.violations.filter((it) => this.indexOf(it.row) >= 0);
+    return this.data.violations.filter((violation) => this.indexOf(violation.row) >= 0);
   }
 
   get rowsBefore(): number {
@@ -136,38 +136,39 @@ export class DiagramPage {
     return from;
   }
 
-  moveTo(index: number, isToBeSeen: boolean): void {
+  moveTo(index: number, shouldScroll: boolean): void {
     const { rows } = this.data;
-    const place = Math.max(0, Math.min(rows.length - 1, index));
-    const row = rows[place];
+    const clamped = Math.max(0, Math.min(rows.length - 1, index));
+    const row = rows[clamped];
     if (row === undefined) return;
-    this.current = place;
+    this.current = clamped;
     const cursor = this.byId('cursor');
     cursor.setAttribute('y', `${row.top}`);
     cursor.setAttribute('height', `${row.bottom - row.top}`);
     cursor.removeAttribute('visibility');
-    for (const arrow of this.#touched) arrow.classList.remove('touched');
-    const ends = `[data-from="${row.number}"],[data-to="${row.number}"]`;
-    this.#touched = [...this.picture.querySelectorAll(ends)];
-    for (const arrow of this.#touched) arrow.classList.add('touched');
+    for (const arrow of this.#highlighted) arrow.classList.remove('touched');
+    const selector = `[data-from="${row.number}"],[data-to="${row.number}"]`;
+    this.#highlighted = [...this.picture.querySelectorAll(selector)];
+    for (const arrow of this.#highlighted) arrow.classList.add('touched');
     this.#showPanel(row);
-    if (isToBeSeen) this.#scrollTo(row);
+    if (shouldScroll) this.#scrollTo(row);
   }
 
   #scrollTo(row: RowData): void {
     const top = this.picture.getBoundingClientRect().top + row.top;
     const bottom = top + row.bottom - row.top;
     const aside = document.querySelector('aside')?.getBoundingClientRect();
-    const seenFrom = this.heads.getBoundingClientRect().height + 20;
-    const seenTo = (aside?.left === 0 ? aside.top : innerHeight) - 20;
-    if (top < seenFrom || bottom > seenTo) scrollBy(0, top - (seenFrom + seenTo) / 2);
+    const visibleTop = this.heads.getBoundingClientRect().height + 20;
+    const visibleBottom = (aside?.left === 0 ? aside.top : innerHeight) - 20;
+    if (top < visibleTop || bottom > visibleBottom)
+      scrollBy(0, top - (visibleTop + visibleBottom) / 2);
   }
 
   #showPanel(row: RowData): void {
-    const words = row.words === '' ? '' : `: ${row.words}`;
+    const caption = row.words === '' ? '' : `: ${row.words}`;
     const times = row.clock === '' ? row.time : `${row.time} \u00b7 ${row.clock} UTC`;
     const where = `row ${row.number + this.rowsBefore} \u00b7 ${times} \u00b7 ${row.server}`;
-    this.byId('where').textContent = where + words;
+    this.byId('where').textContent = where + caption;
     const latest = new Map<string, StandingData>();
     for (const standing of this.data.standings) {
       if (standing.row > row.number) break;
@@ -178,8 +179,8 @@ export class DiagramPage {
       card.classList.toggle('acting', server === row.server);
       this.#showCard(card, latest.get(server), row);
     }
-    const wrong = this.shownViolations().filter((it) => it.row === row.number);
-    this.byId('violation').textContent = wrong.map((it) => it.words).join(' ');
+    const violations = this.shownViolations().filter((violation) => violation.row === row.number);
+    this.byId('violation').textContent = violations.map((violation) => violation.words).join(' ');
   }
 
   #showCard(card: HTMLElement, standing: StandingData | undefined, row: RowData): void {
@@ -187,14 +188,14 @@ export class DiagramPage {
       const name = field.dataset['field'] as keyof StandingData | 'lease';
       if (name === 'lease') {
         const leftMs = (standing?.leaseUntil ?? 0) - row.at;
-        const isLeft = standing !== undefined && leftMs > 0;
-        field.textContent = isLeft ? `${(leftMs / 1000).toFixed(1)} s left` : 'none';
+        const hasLease = standing !== undefined && leftMs > 0;
+        field.textContent = hasLease ? `${(leftMs / 1000).toFixed(1)} s left` : 'none';
       } else field.textContent = `${standing?.[name] ?? ''}`;
     }
   }
 
   /** Moves the cursor to a row and puts the row in the URL fragment, so that it can be shared. */
-  #link(index: number): void {
+  #selectRow(index: number): void {
     if (this.data.rows.length === 0) return;
     this.#isPinned = this.#isStatic;
     this.moveTo(index, true);
@@ -203,12 +204,12 @@ export class DiagramPage {
   }
 
   /** Jumps to the next violation, or to the previous one if `step` is negative. Wraps around. */
-  #jump(step: number): void {
-    const rows = this.shownViolations().map((it) => this.indexOf(it.row));
+  #jumpToViolation(step: number): void {
+    const rows = this.shownViolations().map((violation) => this.indexOf(violation.row));
     const later = rows.find((row) => row > this.current) ?? rows[0];
     const earlier = rows.findLast((row) => row < this.current) ?? rows.at(-1);
     const next = step > 0 ? later : earlier;
-    if (next !== undefined) this.#link(next);
+    if (next !== undefined) this.#selectRow(next);
   }
 
   /** Returns the indexes of the rows in which the first server reaches a new instance. */
@@ -227,7 +228,7 @@ export class DiagramPage {
         ? this.#newInstances().filter((index) => index >= 0)
         : this.data.rows.flatMap((row, index) => (row.marks.includes(mark) ? [index] : []));
     const next = rows.find((row) => row > this.current) ?? rows[0];
-    if (next !== undefined) this.#link(next);
+    if (next !== undefined) this.#selectRow(next);
   }
 
   #followFragment(): void {
@@ -242,7 +243,7 @@ export class DiagramPage {
     const hidden = new Set(boxes.filter((box) => !box.checked).map(({ value }) => value));
     for (const arrow of this.picture.querySelectorAll<SVGElement>('.arrow')) {
       const { kind = '', between = '' } = arrow.dataset;
-      const isHidden = [kind, ...between.split(' ')].some((what) => hidden.has(what));
+      const isHidden = [kind, ...between.split(' ')].some((name) => hidden.has(name));
       arrow.style.display = isHidden ? 'none' : '';
     }
     for (const part of this.picture.querySelectorAll<SVGElement>('[data-of], [data-lane]')) {
@@ -263,7 +264,7 @@ export class DiagramPage {
     }
   }
 
-  #fold(): void {
+  #togglePanel(): void {
     const button = this.byId('fold');
     const isFolded = document.documentElement.classList.toggle('folded');
     button.textContent = isFolded ? 'unfold' : 'fold';
@@ -271,16 +272,16 @@ export class DiagramPage {
   }
 
   #listenToKeys(): void {
-    const isOther = (event: KeyboardEvent) => event.ctrlKey || event.altKey || event.metaKey;
+    const hasModifier = (event: KeyboardEvent) => event.ctrlKey || event.altKey || event.metaKey;
     document.addEventListener('keydown', (event) => {
-      if (!isOther(event)) this.#keys[event.key]?.();
+      if (!hasModifier(event)) this.#keys[event.key]?.();
     });
     // Keyboard users who have focused the rows with Tab can move with the arrow keys.
     this.picture.parentElement?.addEventListener('keydown', (event) => {
       const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-      if (step === undefined || isOther(event)) return;
+      if (step === undefined || hasModifier(event)) return;
       event.preventDefault();
-      this.#link(this.current + step);
+      this.#selectRow(this.current + step);
     });
   }
 
@@ -292,16 +293,16 @@ export class DiagramPage {
     });
     this.picture.addEventListener('click', (event) => {
       event.preventDefault();
-      this.#link(rowOf(event.clientY));
+      this.#selectRow(rowOf(event.clientY));
     });
     // While scrolling, select the row under the mouse, or else the first visible row.
     addEventListener('scroll', () => {
       if (!this.#isStatic || this.#isPinned) return;
       this.moveTo(rowOf(this.#mouseY ?? this.heads.getBoundingClientRect().bottom + 20), false);
     });
-    for (const box of this.#boxes) {
+    for (const box of this.#scrollers) {
       const follow = () => {
-        for (const other of this.#boxes) other.scrollLeft = box.scrollLeft;
+        for (const other of this.#scrollers) other.scrollLeft = box.scrollLeft;
       };
       box.addEventListener('scroll', follow, { passive: true });
     }
@@ -311,21 +312,21 @@ export class DiagramPage {
     for (const button of document.querySelectorAll<HTMLElement>('[data-jump]')) {
       const to = button.dataset['jump'] ?? '';
       const isMark = to === 'chosen' || to === 'instance';
-      const jump = () => (isMark ? this.#jumpToMark(to) : this.#jump(Number(to)));
+      const jump = () => (isMark ? this.#jumpToMark(to) : this.#jumpToViolation(Number(to)));
       button.addEventListener('click', jump);
     }
     this.byId('shown').addEventListener('change', () => this.show());
     document.addEventListener('change', ({ target }) => {
       if ((target as Element).id === 'column') this.showColumn();
     });
-    this.byId('fold').addEventListener('click', () => this.#fold());
+    this.byId('fold').addEventListener('click', () => this.#togglePanel());
   }
 
   /** On a narrow screen, scrolls horizontally so that the lanes are visible. */
   showLanes(): void {
     const lane = this.heads.querySelector('rect')?.getBoundingClientRect();
     if (innerWidth >= 700 || lane === undefined) return;
-    for (const box of this.#boxes) box.scrollLeft += lane.left - innerWidth / 3;
+    for (const box of this.#scrollers) box.scrollLeft += lane.left - innerWidth / 3;
   }
 }
 

@@ -26,10 +26,10 @@ const PAINTS = variablePaints();
 const VALUE_COLUMNS = 200;
 
 /** The messages that a page shows beside its picture. Each may be empty. */
-interface Told {
+interface PageMessages {
   /** General notes. `bad` explains why traces are excluded. */
-  readonly news?: string;
-  readonly bad?: string;
+  readonly notes?: string;
+  readonly errors?: string;
   /** A notice that the picture shows only part of the run. */
   readonly notice: string;
   /** The number of dropped rows before the first one shown, or null for a static page. */
@@ -44,7 +44,7 @@ export function pageOf(
 ): string {
   const shown = noticeOf(diagram, window);
   const notice = `The picture shows ${shown}: at most ${MOST_ROWS}, unless more are asked for.`;
-  return documentOf(layOut(diagram, window), theme, {
+  return renderDocument(layOut(diagram, window), theme, {
     notice: shown === null ? '' : notice,
     rowsBefore: null,
   });
@@ -63,26 +63,28 @@ export const NO_RUN: LatestPart = { diagram: diagramOf([]), rowsBefore: 0, earli
  * Renders the current state of a live page, which updates itself once it is open. `news` holds
  * general notes, and `bad` explains why traces are excluded.
  */
-export function livePageOf(latest: LatestPart, news = '', bad = ''): string {
+export function livePageOf(latest: LatestPart, notes = '', errors = ''): string {
   const { diagram, rowsBefore, earlier } = latest;
   const layout = layOut(diagram, { from: 1, to: diagram.rows.length });
   const before = `${rowsBefore} rows before it are only in the traces`;
-  return documentOf(layout, null, {
-    news: [news, ...earlier.map(sayEarlier)].filter((text) => text !== '').join('\n'),
-    bad,
+  return renderDocument(layout, null, {
+    notes: [notes, ...earlier.map(describeEarlierViolation)]
+      .filter((text) => text !== '')
+      .join('\n'),
+    errors,
     notice: rowsBefore === 0 ? '' : `This is the latest part of the run: ${before}.`,
     rowsBefore,
   });
 }
 
-function sayEarlier(violation: Violation): string {
+function describeEarlierViolation(violation: Violation): string {
   const where = placeInRun(violation);
   return `Before this part, ${headlineOf(violation.invariant)}. At ${where}: ${violation.why}.`;
 }
 
-function documentOf(layout: Layout, theme: ThemeName | null, told: Told): string {
-  const isLive = told.rowsBefore !== null;
-  const before = told.rowsBefore ?? 0;
+function renderDocument(layout: Layout, theme: ThemeName | null, messages: PageMessages): string {
+  const isLive = messages.rowsBefore !== null;
+  const before = messages.rowsBefore ?? 0;
   return `${[
     '<!doctype html>',
     '<html lang="en">',
@@ -91,13 +93,13 @@ function documentOf(layout: Layout, theme: ThemeName | null, told: Told): string
     `<meta http-equiv="Content-Security-Policy" content="${isLive ? LIVE_POLICY : POLICY}">`,
     '<meta name="viewport" content="width=device-width">',
     '<link rel="icon" href="data:,">',
-    `<title>${escapeXml(titleFor(layout.diagram))}</title>`,
+    `<title>${escapeXml(pageTitle(layout.diagram))}</title>`,
     `<style>${coloursFor(theme)}${pageStyle(Math.ceil(layout.width))}</style>`,
     '</head>',
     '<body>',
     '<main>',
     drawPicture(layout, before),
-    `<aside><div id="panel">\n${panelOf(layout, told)}\n</div></aside>`,
+    `<aside><div id="panel">\n${renderPanel(layout, messages)}\n</div></aside>`,
     '</main>',
     ...(isLive ? ['<a id="newest" href="#newest" hidden>to the newest row</a>'] : []),
     `<script type="application/json" id="data">${toJson({ ...dataOf(layout), before })}</script>`,
@@ -107,7 +109,7 @@ function documentOf(layout: Layout, theme: ThemeName | null, told: Told): string
   ].join('\n')}\n`;
 }
 
-function titleFor(diagram: Diagram): string {
+function pageTitle(diagram: Diagram): string {
   return diagram.uids.length === 0 ? 'Waiting for the first event' : titleOf(diagram);
 }
 
@@ -162,28 +164,29 @@ export const LEGEND_PX = 290;
  * Renders the side panel. Every element is always present, and empty ones are hidden. Elements
  * marked `data-own` are filled by the script and left alone by live updates.
  */
-function panelOf(layout: Layout, { news = '', bad = '', notice }: Told): string {
+function renderPanel(layout: Layout, { notes = '', errors = '', notice }: PageMessages): string {
   const { diagram } = layout;
   const { uids, hued, violations, clocksDifferMs } = diagram;
-  const differ =
+  const skewNotice =
     `Clocks of these servers differ by ${timeOf(diagram, clocksDifferMs)} at least: ` +
     'times are those of the clock that is ahead.';
-  const many = violations.length === 1 ? 'An invariant is' : `${violations.length} invariants are`;
-  const isRight = violations.length === 0;
-  return `<h1>${escapeXml(titleFor(diagram))}</h1>
+  const subject =
+    violations.length === 1 ? 'An invariant is' : `${violations.length} invariants are`;
+  const hasNoViolations = violations.length === 0;
+  return `<h1>${escapeXml(pageTitle(diagram))}</h1>
 <button type="button" id="fold" aria-expanded="true" data-own>fold</button>
 <p id="connection" role="status" data-own></p>
-<p id="bad" role="status">${escapeLines(bad)}</p>
+<p id="bad" role="status">${escapeLines(errors)}</p>
 <p id="where" aria-live="polite" data-own></p>
 <div id="more">
 <p class="quiet"><kbd>j</kbd> <kbd>k</kbd> next row and the one before, or point at one; a click, \
 and it stays, until <kbd>Esc</kbd></p>
 <p><button type="button" data-jump="chosen">next chosen value <kbd>c</kbd></button>
 <button type="button" data-jump="instance">next instance <kbd>i</kbd></button></p>
-<p id="news" role="status">${escapeLines(news)}</p>
-<p class="notice">${clocksDifferMs > 0 ? differ : ''}</p>
+<p id="news" role="status">${escapeLines(notes)}</p>
+<p class="notice">${clocksDifferMs > 0 ? skewNotice : ''}</p>
 <p class="notice" id="notice">${escapeXml(notice)}</p>
-<div id="violations"${isRight ? ' hidden' : ''}><p id="wrong">${isRight ? '' : many} violated</p>
+<div id="violations"${hasNoViolations ? ' hidden' : ''}><p id="wrong">${hasNoViolations ? '' : subject} violated</p>
 <button type="button" data-jump="1">next <kbd>n</kbd></button>
 <button type="button" data-jump="-1">before <kbd>p</kbd></button>
 <p id="violation"></p></div>
@@ -204,18 +207,18 @@ export function columnOf({ startMs }: Pick<Diagram, 'startMs'>): string {
     'time since the first',
     ...(clockOf(startMs) === '' ? [] : ['time of day (UTC)']),
   ];
-  const options = [...choices, 'number'].map((words) => `<option>${words}</option>`);
+  const options = [...choices, 'number'].map((label) => `<option>${label}</option>`);
   return `<p><label>rows by <select id="column">${options.join('')}</select></label></p>`;
 }
 
 /** Renders the checkboxes that show or hide kinds of arrows and servers. */
 export function boxesOf(uids: readonly Uid[]): string {
-  return `show ${[...ARROW_KINDS, ...uids].map(boxOf).join(' ')}`;
+  return `show ${[...ARROW_KINDS, ...uids].map(renderCheckbox).join(' ')}`;
 }
 
 /** Renders the checkbox for one kind of arrow or one server. */
-function boxOf(what: string): string {
-  const value = escapeXml(what);
+function renderCheckbox(name: string): string {
+  const value = escapeXml(name);
   return `<label><input type="checkbox" value="${value}" checked>${value}</label>`;
 }
 
@@ -236,13 +239,13 @@ export function cardOf(uid: Uid, index: number): string {
 export function dataOf({ diagram, rows }: Layout): Omit<PageData, 'before'> {
   const last = rows.at(-1)?.row.number ?? 0;
   return {
-    rows: rows.map((placed) => dataOfRow(placed, diagram)),
+    rows: rows.map((placed) => buildRowData(placed, diagram)),
     standings: [
       ...diagram.uids.map((uid) => ({ row: 0, uid, standing: ABSENT })),
       ...diagram.standings,
     ]
       .filter(({ row }) => row <= last)
-      .map(({ row, uid, standing }) => ({ row, server: uid, ...describe(standing) })),
+      .map(({ row, uid, standing }) => ({ row, server: uid, ...formatCardFields(standing) })),
     violations: diagram.violations.map(({ row, violation }) => {
       const { invariant, sentence, why } = violation;
       return { row, words: `${invariant}. ${nameOf(invariant)}: ${sentence}. Here ${why}.` };
@@ -250,11 +253,11 @@ export function dataOf({ diagram, rows }: Layout): Omit<PageData, 'before'> {
   };
 }
 
-function dataOfRow({ row, top, bottom, time: short }: PlacedRow, diagram: Diagram) {
+function buildRowData({ row, top, bottom, time: short }: PlacedRow, diagram: Diagram) {
   const { number, uid: server, atMs, phrases, asked, late } = row;
-  const question = asked === null ? [] : [`is asked ${textOf(asked, VALUE_COLUMNS)}`];
-  const told = phrases.map((phrase) => textOf(phrase.words, VALUE_COLUMNS));
-  const words = [...question, ...told, ...(late === null ? [] : [late])].join('; ');
+  const request = asked === null ? [] : [`is asked ${textOf(asked, VALUE_COLUMNS)}`];
+  const captions = phrases.map((phrase) => textOf(phrase.words, VALUE_COLUMNS));
+  const words = [...request, ...captions, ...(late === null ? [] : [late])].join('; ');
   const marks = phrases.flatMap(({ icon }) => (icon === 'star' ? ['chosen'] : []));
   const time = diagram.endMs < LONG_MS ? `${Math.round(atMs)} ms` : timeOf(diagram, atMs);
   const at = diagram.startMs + atMs;
@@ -263,7 +266,7 @@ function dataOfRow({ row, top, bottom, time: short }: PlacedRow, diagram: Diagra
 }
 
 /** Formats a server's state for its card. */
-function describe(standing: Standing) {
+function formatCardFields(standing: Standing) {
   const { round, promises, leads, waiting, leaseUntilMs } = standing;
   const { instanceNumber, promisedId, acceptedId, acceptedValue, chain } = standing;
   const { currentValue } = chain;
@@ -272,7 +275,7 @@ function describe(standing: Standing) {
       ? 'nothing'
       : textOf({ before: `${formatId(acceptedId)} `, value: acceptedValue }, VALUE_COLUMNS);
   return {
-    belief: beliefOf(standing),
+    belief: describeRole(standing),
     instance: `#${instanceNumber} is open`,
     number: instanceNumber,
     round:
@@ -287,12 +290,12 @@ function describe(standing: Standing) {
   };
 }
 
-function beliefOf({ condition, holder, round, leads }: Standing): string {
+function describeRole({ condition, holder, round, leads }: Standing): string {
   if (condition === 'absent') return 'nothing known yet';
   if (condition === 'down') return 'down';
-  const about = round === null ? '' : `${leads ? 'leads' : 'asks with'} ${formatId(round)}`;
-  if (condition === 'master') return about === '' ? 'is master' : `is master, ${about}`;
-  if (about !== '') return about;
+  const roundText = round === null ? '' : `${leads ? 'leads' : 'asks with'} ${formatId(round)}`;
+  if (condition === 'master') return roundText === '' ? 'is master' : `is master, ${roundText}`;
+  if (roundText !== '') return roundText;
   return holder === null ? 'idle' : `takes ${holder} for master`;
 }
 

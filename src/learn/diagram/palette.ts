@@ -87,13 +87,21 @@ export function literalPaints(theme: Theme): Paints {
   };
 }
 
-const PLAIN_NAMES = ['background', 'ink', 'quiet', 'guide', 'trouble', 'down', 'paleDown'] as const;
+const FIXED_COLOUR_NAMES = [
+  'background',
+  'ink',
+  'quiet',
+  'guide',
+  'trouble',
+  'down',
+  'paleDown',
+] as const;
 
 /** Returns references to CSS variables, so that a page can switch between light and dark. */
 export function variablePaints(): Paints {
-  const plain = Object.fromEntries(PLAIN_NAMES.map((name) => [name, `var(--${name})`]));
+  const fixed = Object.fromEntries(FIXED_COLOUR_NAMES.map((name) => [name, `var(--${name})`]));
   return {
-    ...(plain as Record<(typeof PLAIN_NAMES)[number], string>),
+    ...(fixed as Record<(typeof FIXED_COLOUR_NAMES)[number], string>),
     hue: (index) => `var(--hue${index})`,
     pale: (index) => `var(--pale${index})`,
     onHue: (index) => `var(--onHue${index})`,
@@ -103,7 +111,7 @@ export function variablePaints(): Paints {
 /** Returns the CSS declarations of all colour variables. */
 export function declareVariables(theme: Theme): string {
   const paints = literalPaints(theme);
-  const lines = PLAIN_NAMES.map((name) => `--${name}: ${paints[name]};`);
+  const lines = FIXED_COLOUR_NAMES.map((name) => `--${name}: ${paints[name]};`);
   for (let index = NO_HUE; index < MOST_HUES; index += 1) {
     lines.push(`--hue${index}: ${paints.hue(index)};`);
     lines.push(`--pale${index}: ${paints.pale(index)};`);
@@ -112,21 +120,21 @@ export function declareVariables(theme: Theme): string {
   return lines.join(' ');
 }
 
-function channelsOf(colour: string): readonly number[] {
+function parseChannels(colour: string): readonly number[] {
   return [1, 3, 5].map((start) => Number.parseInt(colour.slice(start, start + 2), 16));
 }
 
 function mix(colour: string, background: string, share: number): string {
-  const below = channelsOf(background);
-  const mixed = channelsOf(colour).map((channel, index) =>
-    Math.round(channel * share + (below[index] ?? 0) * (1 - share)),
+  const backgroundChannels = parseChannels(background);
+  const mixed = parseChannels(colour).map((channel, index) =>
+    Math.round(channel * share + (backgroundChannels[index] ?? 0) * (1 - share)),
   );
   return `#${mixed.map((channel) => channel.toString(16).padStart(2, '0')).join('')}`;
 }
 
 /** Relative luminance as WCAG 2 defines it, from 0 to 1. */
 export function luminance(colour: string): number {
-  const [red = 0, green = 0, blue = 0] = channelsOf(colour).map((channel) => {
+  const [red = 0, green = 0, blue = 0] = parseChannels(colour).map((channel) => {
     const part = channel / 255;
     return part <= 0.04045 ? part / 12.92 : ((part + 0.055) / 1.055) ** 2.4;
   });

@@ -17,8 +17,8 @@ export const MOST_ROWS = 2_000;
 export function defaultWindow({ rows, violations }: Diagram): Window {
   const last = rows.length;
   if (last <= MOST_ROWS) return { from: 1, to: last };
-  const wrong = violations[0]?.row ?? 1;
-  const from = Math.max(1, Math.min(wrong - MOST_ROWS / 2, last - MOST_ROWS + 1));
+  const violationRow = violations[0]?.row ?? 1;
+  const from = Math.max(1, Math.min(violationRow - MOST_ROWS / 2, last - MOST_ROWS + 1));
   return { from, to: from + MOST_ROWS - 1 };
 }
 
@@ -38,14 +38,14 @@ export function svgOf(diagram: Diagram, theme: Theme, window = defaultWindow(dia
   const layout = layOut(diagram, window);
   const paints = literalPaints(theme);
   const notice = noticeOf(diagram, window);
-  const told: Part = {
+  const noticePart: Part = {
     svg: drawText(notice ?? '', 20, 10, { sizePx: 11, fill: paints.quiet }),
     height: 20,
   };
   const parts = [
     drawLegend(layout, paints),
     drawOverview(layout, paints),
-    ...(notice === null ? [] : [told]),
+    ...(notice === null ? [] : [noticePart]),
     drawHead(layout, paints),
     drawRows(layout, paints),
   ];

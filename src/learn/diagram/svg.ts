@@ -48,29 +48,29 @@ export function drawText(text: string, x: number, y: number, options: TextOption
   const weight = bold ? ' font-weight="bold"' : '';
   const anchored = anchor === 'start' ? '' : ` text-anchor="${anchor}"`;
   const width = widthOf(text, { sizePx, isBold: bold });
-  const forced = isMeasured(text)
+  const lengthAttributes = isMeasured(text)
     ? ''
     : ` textLength="${px(width)}" lengthAdjust="spacingAndGlyphs"`;
-  const place = `x="${px(x)}" y="${px(y + sizePx * 0.36)}" font-size="${sizePx}"`;
-  const tip = title === null ? '' : `<title>${escapeXml(title)}</title>`;
-  const attributes = `${place} fill="${fill}"${weight}${anchored}${forced}${more}`;
-  return `<text ${attributes}>${tip}${escapeXml(text)}</text>`;
+  const position = `x="${px(x)}" y="${px(y + sizePx * 0.36)}" font-size="${sizePx}"`;
+  const tooltip = title === null ? '' : `<title>${escapeXml(title)}</title>`;
+  const attributes = `${position} fill="${fill}"${weight}${anchored}${lengthAttributes}${more}`;
+  return `<text ${attributes}>${tooltip}${escapeXml(text)}</text>`;
 }
 
 /** Defines the hatch patterns that every diagram uses. */
 export function drawPatterns({ uids, hued }: Diagram, paints: Paints): string {
-  const places = new Set(uids.map((uid) => hued.indexOf(uid)));
-  const hatches = [...places].map((place) =>
-    hatch(`hatch${place}`, paints.pale(place), paints.hue(place)),
+  const hueIndexes = new Set(uids.map((uid) => hued.indexOf(uid)));
+  const hatches = [...hueIndexes].map((hueIndex) =>
+    hatch(`hatch${hueIndex}`, paints.pale(hueIndex), paints.hue(hueIndex)),
   );
   return `<defs>${hatches.join('')}${hatch('hatchDown', paints.paleDown, paints.down)}</defs>`;
 }
 
-function hatch(id: string, below: string, line: string): string {
+function hatch(id: string, background: string, line: string): string {
   const attributes = `id="${id}" patternUnits="userSpaceOnUse" width="5" height="5"`;
   return (
     `<pattern ${attributes} patternTransform="rotate(45)"><rect width="5" height="5" ` +
-    `fill="${below}"/><rect width="1.6" height="5" fill="${line}"/></pattern>`
+    `fill="${background}"/><rect width="1.6" height="5" fill="${line}"/></pattern>`
   );
 }
 
@@ -103,8 +103,8 @@ export function drawHead(
     const index = diagram.hued.indexOf(uid);
     const isTraced = diagram.traced.includes(uid);
     const fill = isTraced ? paints.hue(index) : paints.paleDown;
-    const place = `x="${px(x - 14)}" y="8" width="28" height="24" rx="5"`;
-    parts.push(`<rect ${place} fill="${fill}"/>`);
+    const position = `x="${px(x - 14)}" y="8" width="28" height="24" rx="5"`;
+    parts.push(`<rect ${position} fill="${fill}"/>`);
     const ink = isTraced ? paints.onHue(index) : paints.quiet;
     const options = { sizePx: 15, fill: ink, isBold: true, anchor: 'middle' } as const;
     parts.push(drawText(uid.slice(0, 2), x, 20, options));
@@ -135,16 +135,16 @@ export function drawLayers(
     lanes: drawLanes(layout, paints),
     arrows: layout.arrows.map((arrow) => drawArrow(arrow, layout, paints)),
     rows: layout.rows.map((row) => drawRow(row, layout, paints, rowsBefore)),
-    violated: drawViolated(layout, paints),
+    violated: drawViolationTint(layout, paints),
   };
 }
 
 /** A tint over rows in which an invariant is violated. */
-function drawViolated({ rows, diagram, width }: Layout, paints: Paints): string[] {
+function drawViolationTint({ rows, diagram, width }: Layout, paints: Paints): string[] {
   return rows.flatMap(({ row, top, bottom }) => {
     if (!diagram.violations.some((violated) => violated.row === row.number)) return [];
-    const place = `y="${px(top)}" width="${px(width)}" height="${px(bottom - top)}"`;
-    return [`<rect ${place} fill="${paints.trouble}" opacity="0.12" pointer-events="none"/>`];
+    const position = `y="${px(top)}" width="${px(width)}" height="${px(bottom - top)}"`;
+    return [`<rect ${position} fill="${paints.trouble}" opacity="0.12" pointer-events="none"/>`];
   });
 }
 
@@ -169,10 +169,10 @@ function drawLanes(layout: Layout, paints: Paints): string[] {
       const [y1, y2] = [yOf(stretch.fromRow), yOf(stretch.toRow)];
       if (fill === null || y2 <= y1) continue;
       const width = STRIPE_PX[stretch.condition];
-      const place = `x="${px(x - width / 2)}" y="${px(y1)}"`;
+      const position = `x="${px(x - width / 2)}" y="${px(y1)}"`;
       const size = `width="${width}" height="${px(y2 - y1)}"`;
-      const of = `data-of="${escapeXml(uid)}"`;
-      parts.push(`<rect ${place} ${size} ${of} fill="${fill}"/>`);
+      const serverAttribute = `data-of="${escapeXml(uid)}"`;
+      parts.push(`<rect ${position} ${size} ${serverAttribute} fill="${fill}"/>`);
       if (stretch.condition !== 'follows') continue;
       const hue = hueOf(stretch.owner, diagram, paints);
       parts.push(`<path d="M${px(x)} ${px(y1)}V${px(y2)}" stroke="${hue}"/>`);
@@ -192,57 +192,57 @@ interface LineStyle {
   readonly head: 'open' | 'full' | 'diamond' | 'bar';
 }
 
-const [ASKING, QUIET] = ['5 3', '1.5 3'];
-const clients = (dash: string, head: LineStyle['head']) => ({ width: 1.1, dash, head });
-/** The style of sync messages, and of any type that is not in `LOOKS`. */
-const OTHER: LineStyle = { width: 1.2, dash: QUIET, head: 'open' };
+const [DASHED, DOTTED] = ['5 3', '1.5 3'];
+const clientStyle = (dash: string, head: LineStyle['head']) => ({ width: 1.1, dash, head });
+/** The style of sync messages, and of any type that is not in `STYLE_GROUPS`. */
+const DEFAULT_STYLE: LineStyle = { width: 1.2, dash: DOTTED, head: 'open' };
 
 /** The line styles, each with the message types that use it. */
-const LOOKS: readonly (readonly [LineStyle, ...Arrow['type'][]])[] = [
-  [{ width: 1.5, dash: ASKING, head: 'open' }, 'prepare', 'promise'],
-  [{ width: 1.5, dash: ASKING, head: 'bar' }, 'nack'],
+const STYLE_GROUPS: readonly (readonly [LineStyle, ...Arrow['type'][]])[] = [
+  [{ width: 1.5, dash: DASHED, head: 'open' }, 'prepare', 'promise'],
+  [{ width: 1.5, dash: DASHED, head: 'bar' }, 'nack'],
   [{ width: 2.5, dash: '', head: 'full' }, 'accept'],
   [{ width: 1.8, dash: '', head: 'full' }, 'accepted', 'accepted_id'],
   [{ width: 2, dash: '7 3', head: 'full' }, 'pre_accept'],
   [{ width: 1.5, dash: '7 3', head: 'open' }, 'pre_accepted'],
   [{ width: 1.2, dash: '', head: 'diamond' }, 'chosen_id', 'commit'],
-  [{ width: 1.2, dash: QUIET, head: 'diamond' }, 'catchup', 'links', 'snapshot_chunk'],
-  [clients('', 'full'), 'propose', 'request', 'chosen', 'answered', 'transferred', 'changed'],
-  [clients(QUIET, 'full'), 'read', 'query', 'quorum_query', 'value', 'found'],
-  [clients(QUIET, 'open'), 'reach', 'reached', 'status', 'status_report'],
-  [clients(QUIET, 'open'), 'members', 'members_report'],
-  [clients('', 'open'), 'transfer', 'change', 'forward'],
-  [clients('', 'bar'), 'refused', 'forward_refused'],
+  [{ width: 1.2, dash: DOTTED, head: 'diamond' }, 'catchup', 'links', 'snapshot_chunk'],
+  [clientStyle('', 'full'), 'propose', 'request', 'chosen', 'answered', 'transferred', 'changed'],
+  [clientStyle(DOTTED, 'full'), 'read', 'query', 'quorum_query', 'value', 'found'],
+  [clientStyle(DOTTED, 'open'), 'reach', 'reached', 'status', 'status_report'],
+  [clientStyle(DOTTED, 'open'), 'members', 'members_report'],
+  [clientStyle('', 'open'), 'transfer', 'change', 'forward'],
+  [clientStyle('', 'bar'), 'refused', 'forward_refused'],
 ];
 
 export const LINES: Partial<Record<Arrow['type'], LineStyle>> = Object.fromEntries(
-  LOOKS.flatMap(([look, ...types]) => types.map((type) => [type, look])),
+  STYLE_GROUPS.flatMap(([style, ...types]) => types.map((type) => [type, style])),
 );
 
 export function lineOf(type: Arrow['type']): LineStyle {
-  return LINES[type] ?? OTHER;
+  return LINES[type] ?? DEFAULT_STYLE;
 }
 
-const FAINT = 0.28;
-const FADED = 0.55;
+const LATE_OPACITY = 0.28;
+const INCOMPLETE_OPACITY = 0.55;
 
 function drawArrow(placed: PlacedArrow, { diagram }: Layout, paints: Paints): string {
   const { arrow, x1, y1, x2, y2, bends, isStub } = placed;
   const { type, owner, end, fromRow, toRow } = arrow;
   const style = lineOf(type);
   const hue = hueOf(owner, diagram, paints);
-  const opacity = end === 'late' ? FAINT : end === 'lost' || isStub ? FADED : 1;
+  const opacity = end === 'late' ? LATE_OPACITY : end === 'lost' || isStub ? INCOMPLETE_OPACITY : 1;
   const width = end === 'late' ? Math.min(style.width, 1.2) : style.width;
   const ends = [arrow.from, arrow.to].filter((uid) => uid !== null).map(escapeXml);
-  const rows =
+  const dataAttributes =
     ` data-from="${fromRow}" data-to="${toRow}" data-kind="${kindOf(type)}"` +
     ` data-between="${ends.join(' ')}"`;
-  const faint = opacity === 1 ? '' : ` opacity="${opacity}"`;
+  const opacityAttribute = opacity === 1 ? '' : ` opacity="${opacity}"`;
   const last = bends.at(-1) ?? { x: x1, y: y1 };
   const line = drawPath([{ x: x1, y: y1 }, ...bends, { x: x2, y: y2 }], hue, width, style.dash);
   const direction = { x1: last.x, y1: last.y, x2, y2 };
   const head = placed.arrives ? drawHeadOf(style.head, direction, hue, paints) : '';
-  const group = `<g class="arrow"${rows}><g${faint}>${line}${head}</g>`;
+  const group = `<g class="arrow"${dataAttributes}><g${opacityAttribute}>${line}${head}</g>`;
   return `${group}${end === 'lost' ? drawCross(x2, y2, paints.trouble) : ''}</g>`;
 }
 
@@ -282,16 +282,16 @@ export function drawHeadOf(
   paints: Paints,
 ): string {
   const degrees = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
-  const place = `transform="translate(${px(x2)} ${px(y2)}) rotate(${px(degrees)})"`;
+  const transform = `transform="translate(${px(x2)} ${px(y2)}) rotate(${px(degrees)})"`;
   switch (head) {
     case 'open':
-      return `<path d="M-6 -4L0 0L-6 4" fill="none" stroke="${hue}" stroke-width="1.6" ${place}/>`;
+      return `<path d="M-6 -4L0 0L-6 4" fill="none" stroke="${hue}" stroke-width="1.6" ${transform}/>`;
     case 'full':
-      return `<path d="M-8 -3.5L0 0L-8 3.5Z" fill="${hue}" ${place}/>`;
+      return `<path d="M-8 -3.5L0 0L-8 3.5Z" fill="${hue}" ${transform}/>`;
     case 'diamond':
-      return `<path d="M-9 0L-4.5 -3.5L0 0L-4.5 3.5Z" fill="${hue}" ${place}/>`;
+      return `<path d="M-9 0L-4.5 -3.5L0 0L-4.5 3.5Z" fill="${hue}" ${transform}/>`;
     case 'bar':
-      return `<path d="M-1 -5.5V5.5" stroke="${paints.trouble}" stroke-width="2.4" ${place}/>`;
+      return `<path d="M-1 -5.5V5.5" stroke="${paints.trouble}" stroke-width="2.4" ${transform}/>`;
   }
 }
 
@@ -311,27 +311,34 @@ function drawRow(
     const isLink = time !== null && rowsBefore !== null;
     parts.push(isLink ? `<a href="#${row.number + rowsBefore}">${drawn}</a>` : drawn);
   }
-  if (row.asked !== null) parts.push(drawAsked(placed, row.asked, layout, paints));
+  if (row.asked !== null) parts.push(drawClientRequest(placed, row.asked, layout, paints));
   const dot =
     lines.length > 0
       ? `r="4.5" fill="${paints.background}" stroke="${paints.ink}" stroke-width="1.6"`
       : `r="2" fill="${paints.quiet}"`;
-  const tip = row.late === null ? '' : `<title>${escapeXml(row.late)}</title>`;
-  const of = `data-of="${escapeXml(lane.uid)}"`;
-  parts.push(`<circle cx="${px(lane.x)}" cy="${px(y)}" ${of} ${dot}>${tip}</circle>`);
-  for (const line of lines) parts.push(drawWords(line, placed, layout, paints));
+  const tooltip = row.late === null ? '' : `<title>${escapeXml(row.late)}</title>`;
+  const serverAttribute = `data-of="${escapeXml(lane.uid)}"`;
+  parts.push(
+    `<circle cx="${px(lane.x)}" cy="${px(y)}" ${serverAttribute} ${dot}>${tooltip}</circle>`,
+  );
+  for (const line of lines) parts.push(drawLabelLine(line, placed, layout, paints));
   return parts.join('\n');
 }
 
-function drawAsked(placed: PlacedRow, asked: Words, layout: Layout, paints: Paints): string {
+function drawClientRequest(
+  placed: PlacedRow,
+  asked: Words,
+  layout: Layout,
+  paints: Paints,
+): string {
   const x = layout.clientX ?? 0;
   const y = placed.y - 12;
-  const room = layout.clientWordsTo - x - 8;
-  const text = fitLine(asked, room, { sizePx: 11, isBold: true });
+  const availablePx = layout.clientWordsTo - x - 8;
+  const text = fitLine(asked, availablePx, { sizePx: 11, isBold: true });
   const dot = `<circle cx="${px(x)}" cy="${px(y)}" r="3.5" fill="${paints.quiet}"/>`;
   const more = `${rim(paints)} data-lane="client"`;
-  const whole = textOf(asked, 1_000);
-  const title = text === whole ? null : whole;
+  const fullText = textOf(asked, 1_000);
+  const title = text === fullText ? null : fullText;
   const options = { sizePx: 11, fill: paints.ink, isBold: true, more, title };
   return dot + drawText(text, x + 8, y - 6, options);
 }
@@ -339,20 +346,20 @@ function drawAsked(placed: PlacedRow, asked: Words, layout: Layout, paints: Pain
 const FOLD_STEP_PX = 12;
 
 function drawFold(y: number, row: Row, width: number, paints: Paints): string {
-  const words = wordsOfFold(row);
+  const label = formatFoldLabel(row);
   const style = { sizePx: 10.5, isBold: false };
-  const left = 20 + widthOf(words, style) + 8;
+  const left = 20 + widthOf(label, style) + 8;
   const steps = Math.floor((width - 16 - left) / FOLD_STEP_PX);
   const zigzag = Array.from({ length: steps }, (_, step) => (step % 2 === 0 ? -8 : 8));
   const path = `M${px(left)} ${px(y + 4)}${zigzag.map((dy) => `l${FOLD_STEP_PX} ${dy}`).join('')}`;
-  const drawn = drawText(words, 20, y, { ...style, fill: paints.quiet, more: rim(paints) });
+  const drawn = drawText(label, 20, y, { ...style, fill: paints.quiet, more: rim(paints) });
   return `<path d="${path}" fill="none" stroke="${paints.guide}"/>${drawn}`;
 }
 
-function wordsOfFold({ silenceMs, repeats }: Row): string {
+function formatFoldLabel({ silenceMs, repeats }: Row): string {
   if (repeats === 0) return `${formatSilence(silenceMs)} of silence`;
-  const often = `${repeats} times more, in vain`;
-  return silenceMs > 0 ? `${often}, in ${formatSilence(silenceMs)}` : often;
+  const repeatsText = `${repeats} times more, in vain`;
+  return silenceMs > 0 ? `${repeatsText}, in ${formatSilence(silenceMs)}` : repeatsText;
 }
 
 function formatSilence(ms: number): string {
@@ -367,11 +374,16 @@ export function rim({ background }: Paints): string {
 }
 
 /** The height of the background rectangle behind text. */
-const GROUND_PX = 14;
-const BESIDE_WORDS_PX = 3;
+const BACKDROP_HEIGHT_PX = 14;
+const BACKDROP_PADDING_PX = 3;
 
-function drawWords(line: PlacedLine, placed: PlacedRow, layout: Layout, paints: Paints): string {
-  const { text, whole, mood, icon, iconX, x, y } = line;
+function drawLabelLine(
+  line: PlacedLine,
+  placed: PlacedRow,
+  layout: Layout,
+  paints: Paints,
+): string {
+  const { text, whole: fullText, mood, icon, iconX, x, y } = line;
   const { lane } = placed;
   const fills = {
     plain: paints.ink,
@@ -380,25 +392,25 @@ function drawWords(line: PlacedLine, placed: PlacedRow, layout: Layout, paints: 
     alarm: paints.trouble,
     quiet: paints.quiet,
   };
-  const of = ` data-lane="${escapeXml(lane.uid)}"`;
+  const serverAttribute = ` data-lane="${escapeXml(lane.uid)}"`;
   const style = styleOf(line, layout.sizePx);
   const drawn = drawText(text, x, y, {
     ...style,
     fill: fills[mood],
     anchor: lane.side === 'left' ? 'end' : 'start',
-    more: of,
-    title: whole,
+    more: serverAttribute,
+    title: fullText,
   });
   // A background rectangle keeps arrows from crossing the text.
-  const away = lane.side === 'left' ? -1 : 1;
-  const near = (icon === null ? x : iconX) - away * BESIDE_WORDS_PX;
-  const far = x + away * (widthOf(text, style) + BESIDE_WORDS_PX);
-  const place = `x="${px(Math.min(near, far))}" y="${px(y - GROUND_PX / 2)}"`;
-  const size = `width="${px(Math.abs(far - near))}" height="${GROUND_PX}"`;
-  const ground = `<rect ${place} ${size} fill="${paints.background}"/>`;
-  const middle = iconX + (away * (icon === null ? 0 : iconWidth(icon))) / 2;
-  const sign = icon === null ? '' : drawIcon(icon, middle, y, layout.diagram, paints);
-  return `<g data-of="${escapeXml(lane.uid)}">${ground}${sign}</g>${drawn}`;
+  const direction = lane.side === 'left' ? -1 : 1;
+  const near = (icon === null ? x : iconX) - direction * BACKDROP_PADDING_PX;
+  const far = x + direction * (widthOf(text, style) + BACKDROP_PADDING_PX);
+  const position = `x="${px(Math.min(near, far))}" y="${px(y - BACKDROP_HEIGHT_PX / 2)}"`;
+  const size = `width="${px(Math.abs(far - near))}" height="${BACKDROP_HEIGHT_PX}"`;
+  const backdrop = `<rect ${position} ${size} fill="${paints.background}"/>`;
+  const middle = iconX + (direction * (icon === null ? 0 : iconWidth(icon))) / 2;
+  const iconSvg = icon === null ? '' : drawIcon(icon, middle, y, layout.diagram, paints);
+  return `<g data-of="${escapeXml(lane.uid)}">${backdrop}${iconSvg}</g>${drawn}`;
 }
 
 const STAR = 'M0 -7L1.7 -2.3L6.7 -2.2L2.7 0.9L4.1 5.7L0 2.9L-4.1 5.7L-2.7 0.9L-6.7 -2.2L-1.7 -2.3Z';
@@ -412,11 +424,11 @@ export function drawIcon(
   diagram: Diagram,
   paints: Paints,
 ): string {
-  const place = `transform="translate(${px(x)} ${px(y)})"`;
+  const transform = `transform="translate(${px(x)} ${px(y)})"`;
   const edge = `stroke="${paints.background}" stroke-width="1.5" paint-order="stroke"`;
-  if (icon === 'star') return `<path d="${STAR}" fill="${paints.ink}" ${edge} ${place}/>`;
+  if (icon === 'star') return `<path d="${STAR}" fill="${paints.ink}" ${edge} ${transform}/>`;
   if (icon === 'tick') {
-    return `<path d="${TICK}" fill="none" stroke="${paints.ink}" stroke-width="1.8" ${place}/>`;
+    return `<path d="${TICK}" fill="none" stroke="${paints.ink}" stroke-width="1.8" ${transform}/>`;
   }
   const width = iconWidth(icon);
   const hue = hueOf(icon.owner, diagram, paints);

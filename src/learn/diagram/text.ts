@@ -26,12 +26,12 @@ const BOLD_WIDTHS = (
   '72 35 35 67 35 105 72 69 72 72 50 60 48 72 66 93 65 66 59 72 37 72 84'
 ).split(' ');
 const FIRST_CODE = 32;
-const ARROW_OR_ELLIPSIS = 100;
+const ARROW_OR_ELLIPSIS_WIDTH = 100;
 /** The estimate for accented Latin, Greek and Cyrillic. Other scripts count as square or wider. */
-const ACCENTED = 70;
+const ACCENTED_WIDTH = 70;
 const LAST_ACCENTED = '\u052f';
-const SQUARE = 100;
-const WIDE = 140;
+const SQUARE_WIDTH = 100;
+const WIDE_WIDTH = 140;
 
 /** Whether the widths of all characters in the text are known, and not just estimated. */
 export function isMeasured(text: string): boolean {
@@ -41,16 +41,16 @@ export function isMeasured(text: string): boolean {
 /** Returns the width in pixels: an upper bound if `isMeasured(text)`, otherwise an estimate. */
 export function widthOf(text: string, { sizePx, isBold }: TextStyle): number {
   let hundredths = 0;
-  for (const character of text) hundredths += widthOfCharacter(character, isBold);
+  for (const character of text) hundredths += measureCharacter(character, isBold);
   return (hundredths * sizePx) / 100;
 }
 
-function widthOfCharacter(character: string, isBold: boolean): number {
+function measureCharacter(character: string, isBold: boolean): number {
   const width = (isBold ? BOLD_WIDTHS : WIDTHS)[(character.codePointAt(0) ?? 0) - FIRST_CODE];
   if (width !== undefined) return Number(width);
-  if (character === '→' || character === '…') return ARROW_OR_ELLIPSIS;
-  if (character <= LAST_ACCENTED) return ACCENTED;
-  return columnsOf(character) > 1 ? WIDE : SQUARE;
+  if (character === '→' || character === '…') return ARROW_OR_ELLIPSIS_WIDTH;
+  if (character <= LAST_ACCENTED) return ACCENTED_WIDTH;
+  return columnsOf(character) > 1 ? WIDE_WIDTH : SQUARE_WIDTH;
 }
 
 /** Wraps text into lines of at most `maxPx` pixels, at spaces where possible. */
@@ -64,7 +64,7 @@ export function wrap(text: string, maxPx: number, style: TextStyle): string[] {
       continue;
     }
     if (line !== '') lines.push(line);
-    const pieces = cut(word, maxPx, style);
+    const pieces = splitWord(word, maxPx, style);
     line = pieces.pop() ?? '';
     lines.push(...pieces);
   }
@@ -72,7 +72,7 @@ export function wrap(text: string, maxPx: number, style: TextStyle): string[] {
 }
 
 /** Splits a word into pieces that fit, with at least one character each. */
-function cut(word: string, maxPx: number, style: TextStyle): string[] {
+function splitWord(word: string, maxPx: number, style: TextStyle): string[] {
   const pieces: string[] = [];
   let piece = '';
   for (const character of word) {
@@ -93,40 +93,41 @@ const PREFERRED_MAX_LINES = 2;
 const MAX_LINES = 4;
 
 /** Wraps a label into few lines. Truncates its value, and as a last resort the label itself. */
-export function fitWords(words: Words, maxPx: number, style: TextStyle): readonly string[] {
-  for (const columns of words.value === undefined ? [0] : VALUE_COLUMNS) {
-    const text = textOf(words, columns);
+export function fitWords(label: Words, maxPx: number, style: TextStyle): readonly string[] {
+  for (const columns of label.value === undefined ? [0] : VALUE_COLUMNS) {
+    const text = textOf(label, columns);
     if (wrap(text, maxPx, style).length <= PREFERRED_MAX_LINES) return balance(text, maxPx, style);
   }
-  const lines = wrap(textOf(words, MIN_VALUE_COLUMNS), maxPx, style);
+  const lines = wrap(textOf(label, MIN_VALUE_COLUMNS), maxPx, style);
   if (lines.length <= MAX_LINES) return lines;
-  const kept = lines.slice(0, MAX_LINES);
-  return [...kept.slice(0, -1), withEllipsis(kept.at(-1) ?? '', maxPx, style)];
+  const firstLines = lines.slice(0, MAX_LINES);
+  return [...firstLines.slice(0, -1), withEllipsis(firstLines.at(-1) ?? '', maxPx, style)];
 }
 
 /** Fits a label on one line. Truncates its value, and as a last resort the label itself. */
-export function fitLine(words: Words, maxPx: number, style: TextStyle): string {
+export function fitLine(label: Words, maxPx: number, style: TextStyle): string {
   for (let columns: number = VALUE_COLUMNS[0]; columns > 0; columns -= 1) {
-    const text = textOf(words, columns);
+    const text = textOf(label, columns);
     if (widthOf(text, style) <= maxPx) return text;
   }
-  return withEllipsis(textOf(words, 1), maxPx, style);
+  return withEllipsis(textOf(label, 1), maxPx, style);
 }
 
 /** Wraps text into the fewest lines, and makes them similar in length. */
 function balance(text: string, maxPx: number, style: TextStyle): readonly string[] {
-  const few = wrap(text, maxPx, style);
+  const greedy = wrap(text, maxPx, style);
   for (let px = maxPx / 2; px < maxPx; px += maxPx / 20) {
     const lines = wrap(text, px, style);
-    if (lines.length === few.length) return lines;
+    if (lines.length === greedy.length) return lines;
   }
-  return few;
+  return greedy;
 }
 
 function withEllipsis(line: string, maxPx: number, style: TextStyle): string {
-  const kept = Array.from(line);
-  while (kept.length > 0 && widthOf(`${kept.join('')}…`, style) > maxPx) kept.pop();
-  return `${kept.join('')}…`;
+  const characters = Array.from(line);
+  while (characters.length > 0 && widthOf(`${characters.join('')}…`, style) > maxPx)
+    characters.pop();
+  return `${characters.join('')}…`;
 }
 
 /** Returns a label as printable text, with values truncated to `valueColumns`. */
@@ -147,5 +148,8 @@ const REPLACEMENTS: Readonly<Record<string, string>> = {
 
 /** Escapes text for XML and HTML, in elements and attributes. Replaces forbidden characters. */
 export function escapeXml(text: string): string {
-  return printable(text).replace(/[&<>"'\ufffe\uffff]/g, (it) => REPLACEMENTS[it] ?? '\ufffd');
+  return printable(text).replace(
+    /[&<>"'\ufffe\uffff]/g,
+    (character) => REPLACEMENTS[character] ?? '\ufffd',
+  );
 }

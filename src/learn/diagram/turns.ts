@@ -38,17 +38,17 @@ export interface Turns {
 
 /** Groups the events of a run. They must be in the order in which they happened. */
 export function turnsOf(events: readonly TraceEvent[]): Turns {
-  const grouping = new Grouping();
-  for (const event of events) grouping.add(event);
-  return grouping.result();
+  const grouper = new TurnGrouper();
+  for (const event of events) grouper.add(event);
+  return grouper.result();
 }
 
-interface GrowingTurn extends Turn {
+interface MutableTurn extends Turn {
   readonly events: TraceEvent[];
 }
 
 /** A datagram sent to one server. `isSettled` means that it is known to be received or lost. */
-interface Sent {
+interface SentDatagram {
   readonly event: EventOf<'send'>;
   readonly to: Uid;
   readonly turn: Turn;
@@ -56,19 +56,19 @@ interface Sent {
 }
 
 /** One incarnation of a server, from one start to the next. */
-interface Life {
+interface Incarnation {
   readonly number: number;
   lastTurn: Turn | null;
   hasEnded: boolean;
 }
 
-class Grouping {
-  readonly #turns: GrowingTurn[] = [];
-  readonly #turnsByName = new Map<string, GrowingTurn>();
+class TurnGrouper {
+  readonly #turns: MutableTurn[] = [];
+  readonly #turnsByKey = new Map<string, MutableTurn>();
   readonly #turnOfEvent = new Map<TraceEvent, Turn>();
-  readonly #lives = new Map<Uid, Life>();
-  readonly #sent: Sent[] = [];
-  readonly #sentByName = new Map<string, Sent>();
+  readonly #incarnations = new Map<Uid, Incarnation>();
+  readonly #sent: SentDatagram[] = [];
+  readonly #sentByKey = new Map<string, SentDatagram>();
   readonly #datagrams: Datagram[] = [];
   readonly #downtimes: { readonly uid: Uid; readonly from: number; to: number }[] = [];
   /** Starts that follow no stop, crash or failure: the server must have been killed before. */
@@ -79,27 +79,27 @@ class Grouping {
   }[] = [];
 
   add(event: TraceEvent): void {
-    if (event.event === 'lost') return this.#lose(event);
-    const before = this.#lives.get(event.server);
-    if (event.event === 'start') this.#beginLife(event);
+    if (event.event === 'lost') return this.#recordLoss(event);
+    const before = this.#incarnations.get(event.server);
+    if (event.event === 'start') this.#beginIncarnation(event);
     const turn = this.#turnOf(event);
     turn.events.push(event);
     this.#turnOfEvent.set(event, turn);
-    const life = this.#life(event.server);
-    life.lastTurn = turn;
-    if (event.event === 'send') return this.#send(event, turn);
-    if (event.event === 'receive') return this.#receive(event, turn);
-    if (event.event === 'start') this.#checkEnd(event, before, turn);
+    const incarnation = this.#incarnation(event.server);
+    incarnation.lastTurn = turn;
+    if (event.event === 'send') return this.#recordSend(event, turn);
+    if (event.event === 'receive') return this.#recordReceive(event, turn);
+    if (event.event === 'start') this.#recordRestart(event, before, turn);
     if (!['stop', 'crash', 'fail'].includes(event.event)) return;
-    life.hasEnded = true;
+    incarnation.hasEnded = true;
     this.#downtimes.push({ uid: event.server, from: turn.position, to: Number.POSITIVE_INFINITY });
   }
 
   result(): Turns {
-    const deaths = this.#restartsAfterKill.map(({ uid, last, start }) =>
+    const kills = this.#restartsAfterKill.map(({ uid, last, start }) =>
       this.#inferKill(uid, last, start),
     );
-    const turns = [...this.#turns, ...deaths].sort((a, b) => a.position - b.position);
+    const turns = [...this.#turns, ...kills].sort((a, b) => a.position - b.position);
     for (const { event, to, turn, isSettled } of this.#sent) {
       if (isSettled) continue;
       const end = this.#isDown(to, turn) ? 'lost' : 'unknown';
@@ -113,22 +113,22 @@ class Grouping {
     };
   }
 
-  #life(uid: Uid): Life {
-    let life = this.#lives.get(uid);
-    if (life === undefined) {
-      life = { number: 0, lastTurn: null, hasEnded: true };
-      this.#lives.set(uid, life);
+  #incarnation(uid: Uid): Incarnation {
+    let incarnation = this.#incarnations.get(uid);
+    if (incarnation === undefined) {
+      incarnation = { number: 0, lastTurn: null, hasEnded: true };
+      this.#incarnations.set(uid, incarnation);
     }
-    return life;
+    return incarnation;
   }
 
-  #beginLife({ server }: TraceEvent): void {
-    const { number } = this.#life(server);
-    this.#lives.set(server, { number: number + 1, lastTurn: null, hasEnded: false });
+  #beginIncarnation({ server }: TraceEvent): void {
+    const { number } = this.#incarnation(server);
+    this.#incarnations.set(server, { number: number + 1, lastTurn: null, hasEnded: false });
   }
 
-  #checkEnd({ server: uid }: TraceEvent, before: Life | undefined, start: Turn): void {
-    const downtime = this.#downtimes.findLast((known) => known.uid === uid);
+  #recordRestart({ server: uid }: TraceEvent, before: Incarnation | undefined, start: Turn): void {
+    const downtime = this.#downtimes.findLast((entry) => entry.uid === uid);
     if (downtime !== undefined) downtime.to = Math.min(downtime.to, start.position);
     if (before === undefined || before.hasEnded) return;
     this.#restartsAfterKill.push({ uid, last: before.lastTurn, start });
@@ -141,40 +141,40 @@ class Grouping {
   }
 
   /** Finds or creates an event's turn. Turn numbers start over when a server restarts. */
-  #turnOf({ server, turn, at }: TraceEvent): GrowingTurn {
-    const name = `${server} ${this.#life(server).number} ${turn}`;
-    let found = this.#turnsByName.get(name);
+  #turnOf({ server, turn, at }: TraceEvent): MutableTurn {
+    const key = `${server} ${this.#incarnation(server).number} ${turn}`;
+    let found = this.#turnsByKey.get(key);
     if (found === undefined) {
       found = { position: this.#turns.length, at, server, events: [] };
       this.#turns.push(found);
-      this.#turnsByName.set(name, found);
+      this.#turnsByKey.set(key, found);
     }
     return found;
   }
 
-  #send(event: EventOf<'send'>, turn: Turn): void {
+  #recordSend(event: EventOf<'send'>, turn: Turn): void {
     for (const to of event.to) {
       const sent = { event, to, turn, isSettled: false };
       this.#sent.push(sent);
       // Sequence numbers are reused after a restart, so the latest send replaces an earlier one.
-      this.#sentByName.set(nameOf(event.server, event.seq, to), sent);
+      this.#sentByKey.set(datagramKey(event.server, event.seq, to), sent);
     }
   }
 
-  #receive({ server: to, from, seq, message }: EventOf<'receive'>, turn: Turn): void {
-    const sent = from === null ? undefined : this.#sentByName.get(nameOf(from, seq, to));
+  #recordReceive({ server: to, from, seq, message }: EventOf<'receive'>, turn: Turn): void {
+    const sent = from === null ? undefined : this.#sentByKey.get(datagramKey(from, seq, to));
     const isSame = sent !== undefined && isSameMessage(sent.event.message, message);
     if (isSame) sent.isSettled = true;
     const origin = isSame ? sent.turn : null;
     this.#datagrams.push({ message, from, to, sent: origin, ended: turn, end: 'arrived' });
   }
 
-  #lose(event: EventOf<'lost'>): void {
+  #recordLoss(event: EventOf<'lost'>): void {
     const { server, seq } = event;
     const ended = this.#turns.at(-1);
     for (const to of event.to) {
       // A receiver can also trace a loss, but then `seq` is not one of its own sequence numbers.
-      const sent = to === server ? undefined : this.#sentByName.get(nameOf(server, seq, to));
+      const sent = to === server ? undefined : this.#sentByKey.get(datagramKey(server, seq, to));
       if (sent === undefined || ended === undefined) continue;
       sent.isSettled = true;
       const { message } = sent.event;
@@ -201,17 +201,17 @@ class Grouping {
   }
 }
 
-function nameOf(sender: Uid, seq: number, receiver: Uid): string {
+function datagramKey(sender: Uid, seq: number, receiver: Uid): string {
   return `${sender} ${seq} ${receiver}`;
 }
 
 /** Compares type, instance and proposal, because a restarted sender reuses sequence numbers. */
 function isSameMessage(a: Message, b: Message): boolean {
-  return a.type === b.type && placeOf(a) === placeOf(b);
+  return a.type === b.type && proposalKey(a) === proposalKey(b);
 }
 
 /** Returns a key for the instance and proposal that a message refers to. */
-function placeOf(message: Message): string {
+function proposalKey(message: Message): string {
   const instanceNumber = 'instanceNumber' in message ? message.instanceNumber : 0;
   const id = 'proposalId' in message ? message.proposalId : null;
   return `${instanceNumber} ${id?.number} ${id?.uid}`;

@@ -43,47 +43,47 @@ export class Narrator {
     }
     const phrases: Phrase[] = [];
     for (const event of turn.events) {
-      const phrase = this.#say(event, turn.events);
-      if (phrase !== null) phrases.push(asBelieved(phrase, event, isMaster));
+      const phrase = this.#caption(event, turn.events);
+      if (phrase !== null) phrases.push(flagStaleMaster(phrase, event, isMaster));
     }
     return phrases;
   }
 
-  #say(event: TraceEvent, turn: readonly TraceEvent[]): Phrase | null {
+  #caption(event: TraceEvent, turn: readonly TraceEvent[]): Phrase | null {
     switch (event.event) {
       case 'start':
-        return this.#sayStart(event);
+        return this.#captionStart(event);
       case 'chosen':
-        return this.#sayChosen(event);
+        return this.#captionChosen(event);
       case 'promise':
-        return sayPromise(event, turn);
+        return captionPromise(event, turn);
       case 'refuse':
-        return sayRefuse(event);
+        return captionRefuse(event);
       case 'accept':
-        return sayAccept(event);
+        return captionAccept(event);
       case 'send':
-        return saySend(event, turn);
+        return captionSend(event, turn);
       case 'update':
-        return sayUpdate(event, turn);
+        return captionUpdate(event, turn);
       default:
-        return sayOther(event, turn);
+        return captionOther(event, turn);
     }
   }
 
-  #sayStart({ server, restored, state }: EventOf<'start'>): Phrase {
-    const isAgain = this.#started.has(server);
+  #captionStart({ server, restored, state }: EventOf<'start'>): Phrase {
+    const isRestart = this.#started.has(server);
     this.#started.add(server);
-    if (!restored) return plain(isAgain ? 'RESTART: its disk is empty' : 'starts');
+    if (!restored) return plain(isRestart ? 'RESTART: its disk is empty' : 'starts');
     const { instanceNumber, promisedId, acceptedId } = state;
-    const what = isAgain ? 'RESTART from disk' : 'starts from disk';
+    const what = isRestart ? 'RESTART from disk' : 'starts from disk';
     const promised = promisedId === null ? '' : `, promised ${formatId(promisedId)}`;
     const accepted = acceptedId === null ? '' : `, accepted ${formatId(acceptedId)}`;
     const words = `${what}: at #${instanceNumber}${promised}${accepted}`;
-    return isAgain ? strong(words) : plain(words);
+    return isRestart ? strong(words) : plain(words);
   }
 
   /** Gives a star to the first server that sees a value chosen, and a tick to the others. */
-  #sayChosen({ instanceNumber, value }: EventOf<'chosen'>): Phrase {
+  #captionChosen({ instanceNumber, value }: EventOf<'chosen'>): Phrase {
     if (instanceNumber <= this.#chosenUpTo || this.#chosen.has(instanceNumber)) {
       return {
         icon: 'tick',
@@ -97,33 +97,36 @@ export class Narrator {
 }
 
 /** Replaces the "lease over" caption if a broken server still acts as master. */
-function asBelieved(phrase: Phrase, event: TraceEvent, isMaster: boolean | null): Phrase {
+function flagStaleMaster(phrase: Phrase, event: TraceEvent, isMaster: boolean | null): Phrase {
   if (event.event !== 'lease' || event.what !== 'over' || isMaster !== true) return phrase;
   return alarm('lease over, and it goes on as MASTER');
 }
 
-const say =
+const captionWithMood =
   (mood: PhraseMood) =>
   (words: Words | string): Phrase => {
     return { icon: null, words: typeof words === 'string' ? { before: words } : words, mood };
   };
-const plain = say('plain');
-const quiet = say('quiet');
-const strong = say('strong');
-const trouble = say('trouble');
-const alarm = say('alarm');
+const plain = captionWithMood('plain');
+const quiet = captionWithMood('quiet');
+const strong = captionWithMood('strong');
+const trouble = captionWithMood('trouble');
+const alarm = captionWithMood('alarm');
 
 /** `2.A in #1` */
-function about(event: { readonly proposalId: ProposalId; readonly instanceNumber: number }) {
+function formatProposal(event: {
+  readonly proposalId: ProposalId;
+  readonly instanceNumber: number;
+}) {
   return `${formatId(event.proposalId)} in #${event.instanceNumber}`;
 }
 
 /** Captions a promise. A promise to the server itself starts a round. */
-function sayPromise(event: EventOf<'promise'>, turn: readonly TraceEvent[]): Phrase {
-  if (event.to === event.server) return plain(`prepares ${about(event)}`);
+function captionPromise(event: EventOf<'promise'>, turn: readonly TraceEvent[]): Phrase {
+  if (event.to === event.server) return plain(`prepares ${formatProposal(event)}`);
   const answer = turn.find(isPromise)?.message as Promised | undefined;
   const { lastAcceptedId = null, lastAcceptedValue = null } = answer ?? {};
-  const before = `promises ${about(event)}`;
+  const before = `promises ${formatProposal(event)}`;
   if (lastAcceptedId === null || lastAcceptedValue === null) return plain({ before });
   return plain({ before: `${before}, has ${formatId(lastAcceptedId)} `, value: lastAcceptedValue });
 }
@@ -132,41 +135,46 @@ function isPromise(event: TraceEvent): event is EventOf<'send'> {
   return event.event === 'send' && event.message.type === 'promise';
 }
 
-function sayRefuse(event: EventOf<'refuse'>): Phrase {
+function captionRefuse(event: EventOf<'refuse'>): Phrase {
   const { to, server, promisedId } = event;
   const promised = formatId(promisedId);
-  if (to === server) return plain(`has promised ${promised}: no ${about(event)}`);
-  return plain(`refuses ${about(event)}, promised ${promised}`);
+  if (to === server) return plain(`has promised ${promised}: no ${formatProposal(event)}`);
+  return plain(`refuses ${formatProposal(event)}, promised ${promised}`);
 }
 
-/** Captions an acceptance, except of the server's own proposal, which `saySend` covers. */
-function sayAccept({ server, from, instanceNumber, proposalId, value }: EventOf<'accept'>) {
+/** Captions an acceptance, except of the server's own proposal, which `captionSend` covers. */
+function captionAccept({ server, from, instanceNumber, proposalId, value }: EventOf<'accept'>) {
   if (from === server) return null;
   const icon = { accepted: instanceNumber, owner: proposalId.uid };
   return { icon, words: { before: `accepts #${instanceNumber} `, value }, mood: 'plain' } as const;
 }
 
 /** Captions a new proposal. A retransmission is covered by the caption of its timer. */
-function saySend({ server, message }: EventOf<'send'>, turn: readonly TraceEvent[]): Phrase | null {
+function captionSend(
+  { server, message }: EventOf<'send'>,
+  turn: readonly TraceEvent[],
+): Phrase | null {
   if (message.type !== 'accept') return null;
   const { instanceNumber, proposalId, proposalValue: value } = message;
-  const ofThis = (it: TraceEvent) =>
-    'instanceNumber' in it && it.instanceNumber === instanceNumber && it.server === server;
-  const accepts = turn.some((it) => it.event === 'accept' && it.from === server && ofThis(it));
-  const leads = turn.some((it) => it.event === 'lead' && ofThis(it));
+  const isSameInstance = (other: TraceEvent) =>
+    'instanceNumber' in other && other.instanceNumber === instanceNumber && other.server === server;
+  const accepts = turn.some(
+    (other) => other.event === 'accept' && other.from === server && isSameInstance(other),
+  );
+  const leads = turn.some((other) => other.event === 'lead' && isSameInstance(other));
   if (!accepts && !leads) return null;
   const icon = accepts ? { accepted: instanceNumber, owner: proposalId.uid } : null;
   return { icon, words: { before: `proposes #${instanceNumber} `, value }, mood: 'plain' };
 }
 
-function sayUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): Phrase | null {
+function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): Phrase | null {
   const { what, value, waiting, why } = event;
   switch (what) {
     case 'queued': {
-      const isPursued = turn.some(({ event: name }) => name === 'promise' || name === 'lead');
-      if (isPursued) return null;
-      const place = waiting > 1 ? `, number ${waiting} in line` : '';
-      return quiet({ before: 'keeps ', value, after: ` waiting${place}` });
+      const startsRound = turn.some(({ event: name }) => name === 'promise' || name === 'lead');
+      if (startsRound) return null;
+      const queuePosition = waiting > 1 ? `, number ${waiting} in line` : '';
+      return quiet({ before: 'keeps ', value, after: ` waiting${queuePosition}` });
     }
     case 'refused':
       return trouble({ before: `no, ${why}: `, value });
@@ -179,7 +187,7 @@ function sayUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): Phras
   }
 }
 
-function sayForward({ what, value, to, server, why }: EventOf<'forward'>): Phrase | null {
+function captionForward({ what, value, to, server, why }: EventOf<'forward'>): Phrase | null {
   switch (what) {
     case 'held':
       return quiet({ before: 'holds ', value, after: `: ${why}` });
@@ -192,41 +200,41 @@ function sayForward({ what, value, to, server, why }: EventOf<'forward'>): Phras
   }
 }
 
-function sayOther(event: TraceEvent, turn: readonly TraceEvent[]): Phrase | null {
+function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Phrase | null {
   switch (event.event) {
     case 'lead':
-      return sayLead(event);
+      return captionLead(event);
     case 'rest':
       return quiet(`nothing to propose in #${event.instanceNumber}`);
     case 'advance':
-      return sayAdvance(event);
+      return captionAdvance(event);
     case 'refused':
-      return event.from === event.server ? null : plain(stepsDown(turn));
+      return event.from === event.server ? null : plain(describeStepDown(turn));
     case 'backoff':
-      return turn.some((it) => it.event === 'refused' && it.from !== it.server)
+      return turn.some((other) => other.event === 'refused' && other.from !== other.server)
         ? null
         : plain(`backs off ${formatWait(event.delayMs)}`);
     case 'ignore':
       if (event.why.startsWith(NOT_BELIEVED)) return alarm(event.why);
       return isRefusal(event) ? quiet(`no answer: ${event.why}`) : null;
     case 'timer':
-      return sayTimer(event, turn);
+      return captionTimer(event, turn);
     case 'forward':
-      return sayForward(event);
+      return captionForward(event);
     case 'lease':
-      return sayLease(event);
+      return captionLease(event);
     case 'rejoin':
-      return sayRejoin(event);
+      return captionRejoin(event);
     case 'snapshot':
-      return saySnapshot(event);
+      return captionSnapshot(event);
     case 'crash':
-      return alarm(`CRASH${whereOf(event)}: ${whatIsLost(event)}`);
+      return alarm(`CRASH${describeCrashPoint(event)}: ${describeCrashLoss(event)}`);
     case 'fail':
       return alarm(`FAILS: ${event.why}`);
     case 'stop':
       return plain('stops in good order');
     case 'reply':
-      return sayReply(event, turn);
+      return captionReply(event, turn);
     case 'differs':
       return alarm(`has another state than ${event.from}: one is wrong`);
     case 'address':
@@ -238,16 +246,16 @@ function sayOther(event: TraceEvent, turn: readonly TraceEvent[]): Phrase | null
   }
 }
 
-function sayReply({ message }: EventOf<'reply'>, turn: readonly TraceEvent[]): Phrase | null {
+function captionReply({ message }: EventOf<'reply'>, turn: readonly TraceEvent[]): Phrase | null {
   switch (message.type) {
     case 'chosen':
       return quiet(`answers: chosen in #${message.instanceNumber}`);
     case 'value':
-      return sayFound(message.value, 'no value yet', message.isCurrent);
+      return captionReadResult(message.value, 'no value yet', message.isCurrent);
     case 'answered':
       return quiet({ before: 'answers ', value: message.answer });
     case 'found':
-      return sayFound(message.found, 'not there', message.isCurrent);
+      return captionReadResult(message.found, 'not there', message.isCurrent);
     case 'reached':
       return quiet(`answers: the chain is at #${message.instanceNumber}`);
     case 'refused':
@@ -258,28 +266,28 @@ function sayReply({ message }: EventOf<'reply'>, turn: readonly TraceEvent[]): P
   }
 }
 
-function sayFound(value: string | null, nothing: string, isCurrent: boolean): Phrase {
+function captionReadResult(value: string | null, emptyText: string, isCurrent: boolean): Phrase {
   const after = isCurrent ? '' : ', may be old';
-  if (value === null) return quiet(`answers: ${nothing}${after}`);
+  if (value === null) return quiet(`answers: ${emptyText}${after}`);
   return quiet({ before: 'answers ', value, after });
 }
 
 /** Captions a timer. A send without a new promise or acceptance is a retransmission. */
-function sayTimer({ why }: EventOf<'timer'>, turn: readonly TraceEvent[]): Phrase {
-  const asked = turn.find((it) => it.event === 'send')?.message.type;
+function captionTimer({ why }: EventOf<'timer'>, turn: readonly TraceEvent[]): Phrase {
+  const sentType = turn.find((other) => other.event === 'send')?.message.type;
   const isNew = turn.some(({ event }) => event === 'promise' || event === 'accept');
-  return quiet(asked === undefined || isNew ? why : `no quorum yet: ${asked} again`);
+  return quiet(sentType === undefined || isNew ? why : `no quorum yet: ${sentType} again`);
 }
 
 /** Captions a won phase 1. A master skips that phase (`count` is 0) and gets no caption. */
-function sayLead({ proposalId, count, servers, bound }: EventOf<'lead'>): Phrase | null {
+function captionLead({ proposalId, count, servers, bound }: EventOf<'lead'>): Phrase | null {
   if (count === 0) return null;
   const end = bound === null ? '' : ', must finish';
   return strong(`${count} of ${servers}: LEADS ${formatId(proposalId)}${end}`);
 }
 
 /** Captions a catch-up. An advance by one link is covered by the `chosen` caption. */
-function sayAdvance({ instanceNumber, chain }: EventOf<'advance'>): Phrase | null {
+function captionAdvance({ instanceNumber, chain }: EventOf<'advance'>): Phrase | null {
   if (chain === null) return null;
   const { currentValue: value } = chain;
   const before = `jumps to #${instanceNumber}`;
@@ -287,8 +295,8 @@ function sayAdvance({ instanceNumber, chain }: EventOf<'advance'>): Phrase | nul
   return { icon: 'tick', words, mood: 'plain' };
 }
 
-function stepsDown(turn: readonly TraceEvent[]): string {
-  const backoff = turn.find((it) => it.event === 'backoff');
+function describeStepDown(turn: readonly TraceEvent[]): string {
+  const backoff = turn.find((other) => other.event === 'backoff');
   const wait = backoff === undefined ? '' : `, backs off ${formatWait(backoff.delayMs)}`;
   return `steps down${wait}`;
 }
@@ -297,28 +305,28 @@ function formatWait(ms: number): string {
   return `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;
 }
 
-function sayLease(event: EventOf<'lease'>): Phrase | null {
+function captionLease(event: EventOf<'lease'>): Phrase | null {
   const { server, what, holder, lastsMs } = event;
-  const isMine = holder === server;
+  const isHolder = holder === server;
   switch (what) {
     case 'wanted':
-      if (isMine) return plain('asks for its lease again');
+      if (isHolder) return plain('asks for its lease again');
       return plain(holder === null ? 'no master: stands' : `lease of ${holder} over: stands`);
     case 'handing back':
       return plain('hands its lease back');
     case 'ours':
       return strong(`MASTER for ${(lastsMs / 1_000).toFixed(1)} s`);
     case 'unknown':
-      return quiet(isMine ? 'its lease may be over' : `${holder} may be master: waits`);
+      return quiet(isHolder ? 'its lease may be over' : `${holder} may be master: waits`);
     case 'over':
-      if (isMine) return strong('lease over: MASTER NO MORE');
+      if (isHolder) return strong('lease over: MASTER NO MORE');
       return quiet('no master any more');
     default:
       return null;
   }
 }
 
-function sayRejoin({ what, votesFrom, answers, quorum }: EventOf<'rejoin'>): Phrase {
+function captionRejoin({ what, votesFrom, answers, quorum }: EventOf<'rejoin'>): Phrase {
   switch (what) {
     case 'asking':
       return trouble('LOST ITS VOTES: asks the others');
@@ -333,7 +341,7 @@ function sayRejoin({ what, votesFrom, answers, quorum }: EventOf<'rejoin'>): Phr
   }
 }
 
-function saySnapshot({ what, instanceNumber, from }: EventOf<'snapshot'>): Phrase | null {
+function captionSnapshot({ what, instanceNumber, from }: EventOf<'snapshot'>): Phrase | null {
   switch (what) {
     case 'taken':
       return plain(`takes a snapshot before #${instanceNumber}`);
@@ -349,7 +357,7 @@ export function isRefusal({ why }: EventOf<'ignore'>): boolean {
   return why.includes('lease') || why.includes('vote');
 }
 
-function whatIsLost({ lost }: EventOf<'crash'>): string {
+function describeCrashLoss({ lost }: EventOf<'crash'>): string {
   switch (lost) {
     case 'save':
       return 'memory lost, and the latest save';
@@ -362,6 +370,6 @@ function whatIsLost({ lost }: EventOf<'crash'>): string {
   }
 }
 
-function whereOf({ where }: EventOf<'crash'>): string {
+function describeCrashPoint({ where }: EventOf<'crash'>): string {
   return where === 'now' ? '' : ` at ${where}`;
 }
