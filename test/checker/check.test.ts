@@ -21,7 +21,7 @@ import { asLines, tracesOf, writeFiles } from '../support/trace-files.ts';
 
 const X = update('x');
 
-function afterX(): HandMadeRun {
+function runWithXChosen(): HandMadeRun {
   return new HandMadeRun().startAll().ask('A', X).round(id(2, 'A'), X);
 }
 
@@ -40,7 +40,9 @@ test('a correct run passes the check wherever one of its traces is cut off', () 
   let cuts = 0;
   for (const [index, trace] of traces.entries()) {
     for (let end = 1; end < trace.length; end += 7) {
-      const merge = new Merge(traces.with(index, trace.slice(0, end)).map((one) => one.values()));
+      const merge = new Merge(
+        traces.with(index, trace.slice(0, end)).map((events) => events.values()),
+      );
       const run = {
         ...{ uids: UIDS, traced: UIDS, resumed: [], events: merge.all() },
         get cutAt() {
@@ -55,49 +57,49 @@ test('a correct run passes the check wherever one of its traces is cut off', () 
   assert.ok(cuts > 50, `${cuts}`);
 });
 
-/** Asserts the program's exit code, and that `words` matches its whole output. */
-async function assertSays(args: readonly string[], code: number, words: string): Promise<void> {
+/** Asserts the program's exit code, and that `remark` matches its whole output. */
+async function assertOutput(args: readonly string[], code: number, pattern: string): Promise<void> {
   const exit = await run('src/programs/check/check.ts', ...args);
-  assert.match(exit.stdout + exit.stderr, new RegExp(`^${words}\n$`));
+  assert.match(exit.stdout + exit.stderr, new RegExp(`^${pattern}\n$`));
   assert.equal(exit.code, code);
 }
 
 /** Returns a pattern that matches exactly this text. */
-function literally(text: string): string {
+function escapeRegExp(text: string): string {
   return text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
 }
 
 suite('npm run check', () => {
   test('reports no violation for a correct run', async (t) => {
-    const words = '[0-9]+ events of A, B, C: all invariants hold';
-    await assertSays(['--healed', ...writeFiles(t, ...simulatedTraces())], 0, words);
+    const pattern = '[0-9]+ events of A, B, C: all invariants hold';
+    await assertOutput(['--healed', ...writeFiles(t, ...simulatedTraces())], 0, pattern);
   });
 
   test('names the invariant, the place and the event that violates it', async (t) => {
-    const made = afterX().ask('B', update('y\u202e', 'B'));
-    made.sayUpdate('B', 'chosen', update('y\u202e', 'B'), -1);
-    const traces = tracesOf(made.events);
-    const words =
+    const builder = runWithXChosen().ask('B', update('y\u202e', 'B'));
+    builder.sayUpdate('B', 'chosen', update('y\u202e', 'B'), -1);
+    const traces = tracesOf(builder.events);
+    const pattern =
       'invariant 9 is violated. No answer is a lie: ' +
       'an update answered as chosen is in the chain, exactly once\n' +
       `  \\S+b.ndjson:${traces[1]?.length}: server B, instance 2, at 00:00.0[0-9]{2}: update\n` +
       '  the answered value is not in the chain, or not that often';
-    await assertSays(writeFiles(t, ...traces), 1, words);
+    await assertOutput(writeFiles(t, ...traces), 1, pattern);
   });
 
   test('reports running servers that have not caught up by the end of a healed run', async (t) => {
-    const made = new HandMadeRun().startAll().ask('A', X).round(id(2, 'A'), X, ['A', 'B']);
-    const paths = writeFiles(t, ...tracesOf(made.events));
-    await assertSays(paths, 0, '.*: all invariants but 10 hold');
+    const builder = new HandMadeRun().startAll().ask('A', X).round(id(2, 'A'), X, ['A', 'B']);
+    const paths = writeFiles(t, ...tracesOf(builder.events));
+    await assertOutput(paths, 0, '.*: all invariants but 10 hold');
     const why = 'at the end A at instance 2 and C at 1 have not converged';
-    await assertSays(['--healed', ...paths], 1, `invariant 10 is violated.*\n  ${why}`);
+    await assertOutput(['--healed', ...paths], 1, `invariant 10 is violated.*\n  ${why}`);
   });
 
   test('reports which checks it skips if a trace is empty', async (t) => {
     const paths = writeFiles(t, ...simulatedTraces().with(1, []));
     const empty = 'note: there is no event in .*b.ndjson';
     const note = 'note: no trace of B: invariants 1, 2, 3 and 9 are only partly checked';
-    await assertSays(
+    await assertOutput(
       paths,
       0,
       `${empty}\n${note}\n[0-9]+ events of A, C: all invariants but 10 hold`,
@@ -109,41 +111,42 @@ suite('npm run check', () => {
     const paths = writeFiles(t, a, b.slice(0, b.length / 2), c);
     const note =
       'note: \\S*b.ndjson ends before its server stopped: \\S*[ac].ndjson:[0-9]+ has a later';
-    await assertSays(['--healed', ...paths], 0, `${note}.*\n.*: all invariants but 10 hold`);
+    await assertOutput(['--healed', ...paths], 0, `${note}.*\n.*: all invariants but 10 hold`);
   });
 
   test('skips the truncated last line of a killed server, and reports that', async (t) => {
-    const [a = [], b = [], c = []] = tracesOf(afterX().events);
+    const [a = [], b = [], c = []] = tracesOf(runWithXChosen().events);
     const paths = writeFiles(t, a, b, `${asLines(c)}{"at":99,"server":"C","tu`);
     const note = 'note: .*c.ndjson:[0-9]+ is not a whole line: its server was killed.*';
-    await assertSays(paths, 0, `${note}\n.*: all invariants but 10 hold`);
+    await assertOutput(paths, 0, `${note}\n.*: all invariants but 10 hold`);
   });
 
   test('checks the client history for linearizability', async (t) => {
     const schedule = drawSchedule(3, UIDS.length, 30, []);
     const { history } = runSchedule(schedule, { leases: false });
-    const atLastMs = 1 + Math.max(...history.map((one) => one.return ?? one.call));
-    const ok = { outcome: 'ok', call: atLastMs, return: atLastMs + 1 } as const;
-    const lie = { client: 'c\u202e', op: 'read', value: null, ...ok } as const;
-    const [path = '', more = ''] = writeFiles(t, `${asLines(history)}{"client":`, [lie]);
+    const afterLastMs =
+      1 + Math.max(...history.map((operation) => operation.return ?? operation.call));
+    const ok = { outcome: 'ok', call: afterLastMs, return: afterLastMs + 1 } as const;
+    const staleRead = { client: 'c\u202e', op: 'read', value: null, ...ok } as const;
+    const [path = '', stalePath = ''] = writeFiles(t, `${asLines(history)}{"client":`, [staleRead]);
     const note = 'note: .*a.ndjson:[0-9]+ is not a whole line: its client was.*\n';
     const size =
       '[0-9]+ operations of [0-9]+ clients \\([0-9]+ answered, [0-9]+ unknown\\): the answers are ';
-    await assertSays(['--history', path], 0, `${note}${size}those of one register`);
+    await assertOutput(['--history', path], 0, `${note}${size}those of one register`);
     const why =
       'invariant 9 is violated. No answer is a lie: .*\n' +
       '  the read of nothing by c\\\\u202e \\[.* cannot come after the .*';
-    const wrong = `${note}${size}not those of one register\n${why}`;
-    await assertSays(['--history', path, more], 1, wrong);
+    const failureOutput = `${note}${size}not those of one register\n${why}`;
+    await assertOutput(['--history', path, stalePath], 1, failureOutput);
   });
 
-  const noSave = '{"at":99,"server":"A","turn":9,"event":"save"}\n';
+  const incompleteSave = '{"at":99,"server":"A","turn":9,"event":"save"}\n';
   for (const [what, flags, content, why] of [
     ['a trace', [], '{"at":1\n{}\n', '1 is not JSON'],
     [
       'an event that lacks what its kind must have',
       [],
-      asLines(new HandMadeRun(['A']).startAll().events) + noSave,
+      asLines(new HandMadeRun(['A']).startAll().events) + incompleteSave,
       '2 is not an event of a trace: in "save", instanceNumber is missing: expected .*',
     ],
     ['a history', ['--history'], '{"client":\n{}\n', '1 is not JSON'],
@@ -156,27 +159,27 @@ suite('npm run check', () => {
   ] as const) {
     test(`ends with one sentence about ${what} that it cannot use`, async (t) => {
       const [path = ''] = writeFiles(t, content);
-      await assertSays([...flags, path], 1, `error: ${literally(path)}:${why}`);
+      await assertOutput([...flags, path], 1, `error: ${escapeRegExp(path)}:${why}`);
     });
   }
 
   test('fails if there is nothing to check', async (t) => {
     const [path = ''] = writeFiles(t, '\n');
     const nothing = (what: string) =>
-      `error: nothing was checked: there is no ${what} in ${literally(path)}; .*`;
-    await assertSays([path], 1, nothing('event'));
-    await assertSays(['--history', path], 1, nothing('operation'));
+      `error: nothing was checked: there is no ${what} in ${escapeRegExp(path)}; .*`;
+    await assertOutput([path], 1, nothing('event'));
+    await assertOutput(['--history', path], 1, nothing('operation'));
   });
 
   test('exits with a usage error if no trace is given', async () => {
-    await assertSays([], 2, "error: missing required argument 'traces'; see --help");
+    await assertOutput([], 2, "error: missing required argument 'traces'; see --help");
   });
 });
 
 suite('The reader of traces', () => {
   const start = asLines(new HandMadeRun(['A']).startAll().events);
 
-  const refused: readonly [string, string, RegExp][] = [
+  const invalidTraces: readonly [string, string, RegExp][] = [
     ['a line that is not JSON', `${start}\nhello\n`, /a\.ndjson:3 is not JSON$/],
     ['a half line in the middle', `${start}{"at":\n${start}x\n`, /a\.ndjson:4 is not JSON$/],
     ['a half line before anything but a start', `{"at":\n{"at":2}\n`, /:1 is not JSON$/],
@@ -204,9 +207,9 @@ suite('The reader of traces', () => {
       /:1: the start of server A is missing before this event$/,
     ],
   ];
-  for (const [what, text, sentence] of refused) {
+  for (const [what, text, pattern] of invalidTraces) {
     test(`refuses ${what}`, (t) => {
-      assert.throws(() => readTraces(writeFiles(t, text)), sentence);
+      assert.throws(() => readTraces(writeFiles(t, text)), pattern);
     });
   }
 
@@ -223,8 +226,8 @@ suite('The reader of traces', () => {
   test('warns if the times of a trace match no other trace: it may be of another run', (t) => {
     const [a = [], b = [], c = []] = simulatedTraces();
     const remarksOn = (...traces: readonly TraceEvent[][]) =>
-      readTraces(writeFiles(t, ...traces)).remarks.map((words) =>
-        words.replaceAll(/\S+[/\\]/g, ''),
+      readTraces(writeFiles(t, ...traces)).remarks.map((remark) =>
+        remark.replaceAll(/\S+[/\\]/g, ''),
       );
     const dayLater = b.map((event) => ({ ...event, at: event.at + 86_400_000 }));
     const warning = (files: string) => [
@@ -243,19 +246,19 @@ suite('The reader of traces', () => {
   });
 
   test('refuses a server that is not in the cluster', (t) => {
-    const stranger = new HandMadeRun(['A', 'B']).startAll().sendPrepare('A', id(2, 'A'));
-    const [a = '', b = ''] = tracesOf(stranger.events).map(asLines);
-    const alone = a.replaceAll('"uids":["A","B"]', '"uids":["A"]');
+    const twoServerRun = new HandMadeRun(['A', 'B']).startAll().sendPrepare('A', id(2, 'A'));
+    const [a = '', b = ''] = tracesOf(twoServerRun.events).map(asLines);
+    const singleServerTrace = a.replaceAll('"uids":["A","B"]', '"uids":["A"]');
     assert.throws(
-      () => readTraces(writeFiles(t, alone)),
+      () => readTraces(writeFiles(t, singleServerTrace)),
       /:2 mentions server B, but the cluster is A$/,
     );
-    assert.equal(readTraces(writeFiles(t, alone, b)).events.length, 3);
+    assert.equal(readTraces(writeFiles(t, singleServerTrace, b)).events.length, 3);
   });
 });
 
 /** Files that earlier versions wrote: see `test/earlier/`. */
-function earlier(version: string, ...names: readonly string[]): string[] {
+function earlierReleaseFiles(version: string, ...names: readonly string[]): string[] {
   return names.map((name) => join(PROJECT, 'test', 'earlier', version, `${name}.ndjson`));
 }
 
@@ -266,7 +269,7 @@ suite('Traces and histories of other versions', () => {
     ['80536e9', 'version 1.1 in leaderless mode'],
   ] as const) {
     test(`traces of ${what} are read completely`, () => {
-      const traces = readTraces(earlier(version, ...UIDS));
+      const traces = readTraces(earlierReleaseFiles(version, ...UIDS));
       const { violation, events } = checkTraces(traces, true);
       assert.equal(violation, null);
       assert.ok(events > 200, `${events}`);
@@ -275,27 +278,30 @@ suite('Traces and histories of other versions', () => {
   }
 
   test('a violation in a trace of the preview release is still found', () => {
-    const { violation } = checkTraces(readTraces(earlier('627b37e', 'forgotten-promise')), false);
+    const { violation } = checkTraces(
+      readTraces(earlierReleaseFiles('627b37e', 'forgotten-promise')),
+      false,
+    );
     assert.equal(violation?.invariant, 5);
     assert.match(violation.why, /^the disk says promised nothing, and it said 2\.C before$/);
   });
 
   test('a server may append to a trace of the preview release', (t) => {
     const path = join(temporaryDirectory(t), 'A.ndjson');
-    const [early = '', ...others] = earlier('627b37e', ...UIDS);
-    copyFileSync(early, path);
-    const before = readTraces([early]).events;
+    const [previewTrace = '', ...others] = earlierReleaseFiles('627b37e', ...UIDS);
+    copyFileSync(previewTrace, path);
+    const before = readTraces([previewTrace]).events;
     const last = before.at(-1) as TraceEvent;
     const beginning = new Beginning();
     for (const event of before) beginning.follow(event);
-    const begun = beginning.resume() as EventOf<'resume'>;
-    const start = { ...last, ...begun, turn: 1, event: 'start', restored: true } as const;
+    const resumeEvent = beginning.resume() as EventOf<'resume'>;
+    const start = { ...last, ...resumeEvent, turn: 1, event: 'start', restored: true } as const;
     const file = new TraceFile(path);
     file.show(start);
     file.close();
     const traces = readTraces([path, ...others]);
-    const told = traces.events.filter(({ server }) => server === 'A');
-    assert.deepEqual(told, [...before, start]);
+    const eventsOfA = traces.events.filter(({ server }) => server === 'A');
+    assert.deepEqual(eventsOfA, [...before, start]);
     assert.equal(checkTraces(traces, false).violation, null);
   });
 
@@ -309,22 +315,28 @@ suite('Traces and histories of other versions', () => {
   });
 
   test('histories of version 1.0 are read completely', () => {
-    const [history = '', ofStore = ''] = earlier('b0a1f58', 'history', 'store-history');
-    const [said] = checkHistory([history]).lines;
-    assert.match(said ?? '', /^41 .*: the answers are those of one reg/);
-    const [saidOfStore] = checkHistory([ofStore]).lines;
-    assert.match(saidOfStore ?? '', /^55 .*: the answers are those of one sto/);
+    const [history = '', storeHistory = ''] = earlierReleaseFiles(
+      'b0a1f58',
+      'history',
+      'store-history',
+    );
+    const [summary] = checkHistory([history]).lines;
+    assert.match(summary ?? '', /^41 .*: the answers are those of one reg/);
+    const [storeSummary] = checkHistory([storeHistory]).lines;
+    assert.match(storeSummary ?? '', /^55 .*: the answers are those of one sto/);
   });
 });
 
 suite('Merging traces', () => {
-  const isWhole = (merged: readonly TraceEvent[], traces: readonly (readonly TraceEvent[])[]) =>
-    assert.deepEqual(tracesOf(merged), traces);
+  const assertKeepsTraces = (
+    merged: readonly TraceEvent[],
+    traces: readonly (readonly TraceEvent[])[],
+  ) => assert.deepEqual(tracesOf(merged), traces);
 
   test('orders events by time, and keeps the order of each trace', () => {
     const traces = simulatedTraces();
     const merged = mergeTraces(traces);
-    isWhole(merged, traces);
+    assertKeepsTraces(merged, traces);
     for (const [index, { at }] of merged.entries()) assert.ok(at >= (merged[index - 1]?.at ?? 0));
   });
 
@@ -333,24 +345,28 @@ suite('Merging traces', () => {
       trace.map((event) => ({ ...event, at: event.at + 300 * index })),
     );
     const merged = mergeTraces(traces);
-    isWhole(merged, traces);
+    assertKeepsTraces(merged, traces);
     const invariants = new Invariants(UIDS);
     for (const event of merged) assert.equal(invariants.observe(event), null);
   });
 
   test('terminates even if each trace receives messages before the other has sent them', () => {
-    const [a = [], b = []] = tracesOf(afterX().events);
+    const [a = [], b = []] = tracesOf(runWithXChosen().events);
     const message = { type: 'sync_request', instanceNumber: 2, digest: '01234567' } as const;
-    const heard = { event: 'receive', from: 'B', seq: 99, message } as const;
-    const sent = { event: 'send', to: ['B'], seq: 99, message } as const;
+    const receive = { event: 'receive', from: 'B', seq: 99, message } as const;
+    const send = { event: 'send', to: ['B'], seq: 99, message } as const;
     const stamp = { at: 99, turn: 99 };
     // Each server receives the message of the other before it sends its own, so no order is right.
-    const one = [...a, { ...stamp, server: 'A', ...heard }, { ...stamp, server: 'A', ...sent }];
-    const other: TraceEvent[] = [
-      ...b,
-      { ...stamp, server: 'B', ...heard, from: 'A' },
-      { ...stamp, server: 'B', ...sent, to: ['A'] },
+    const traceA = [
+      ...a,
+      { ...stamp, server: 'A', ...receive },
+      { ...stamp, server: 'A', ...send },
     ];
-    assert.equal(mergeTraces([one, other]).length, one.length + other.length);
+    const traceB: TraceEvent[] = [
+      ...b,
+      { ...stamp, server: 'B', ...receive, from: 'A' },
+      { ...stamp, server: 'B', ...send, to: ['A'] },
+    ];
+    assert.equal(mergeTraces([traceA, traceB]).length, traceA.length + traceB.length);
   });
 });

@@ -31,28 +31,33 @@ function links(count: number): Link[] {
 }
 
 /** Returns the log that is reconstructed from the trace of a store that applies these links. */
-function toldBy(name: string, all: readonly Link[]): ToldLog {
-  const { decisions } = storeAfter(name, all);
+function tracedLog(name: string, chosenLinks: readonly Link[]): ToldLog {
+  const { decisions } = storeAfter(name, chosenLinks);
   const log = new ToldLog(name);
   for (const decision of decisions) log.observe(decision);
   return log;
 }
 
-function storeAfter(uid: string, all: readonly Link[]): OneReplica {
-  const one = new OneReplica(StoreReplica, [uid, ...UIDS.filter((other) => other !== uid)]);
-  one.replica.start();
-  const message = { type: 'links', instanceNumber: all.length + 1, first: 1, links: all } as const;
-  one.replica.receive(uid === 'A' ? 'B' : 'A', message);
-  one.wait(200); // until it has saved them
-  return one;
+function storeAfter(uid: string, chosenLinks: readonly Link[]): OneReplica {
+  const harness = new OneReplica(StoreReplica, [uid, ...UIDS.filter((other) => other !== uid)]);
+  harness.replica.start();
+  const message = {
+    type: 'links',
+    instanceNumber: chosenLinks.length + 1,
+    first: 1,
+    links: chosenLinks,
+  } as const;
+  harness.replica.receive(uid === 'A' ? 'B' : 'A', message);
+  harness.wait(200); // until it has saved them
+  return harness;
 }
 
 /** Writes the state files of A, B and C after each has applied its links. Returns the directory. */
-function storedIn(t: TestContext, read: readonly (readonly Link[])[]): string {
+function writeStateFiles(t: TestContext, linksByServer: readonly (readonly Link[])[]): string {
   const directory = temporaryDirectory(t);
-  for (const [index, all] of read.entries()) {
+  for (const [index, chosenLinks] of linksByServer.entries()) {
     const uid = UIDS[index] ?? '';
-    const { saved } = storeAfter(uid, all);
+    const { saved } = storeAfter(uid, chosenLinks);
     if (saved !== null) new JsonStateFile(directory, uid).save(saved);
   }
   return directory;
@@ -60,13 +65,13 @@ function storedIn(t: TestContext, read: readonly (readonly Link[])[]): string {
 
 suite('Compared logs', () => {
   test('are equal and caught up if all stores applied the same links', () => {
-    const { isSame, isLevel, sentence } = compareLogs(UIDS.map((uid) => toldBy(uid, links(5))));
+    const { isSame, isLevel, sentence } = compareLogs(UIDS.map((uid) => tracedLog(uid, links(5))));
     assert.deepEqual([isSame, isLevel], [true, true]);
     assert.match(sentence, /^A, B, C have the same log and the same state: .* instance 6, digest /);
   });
 
   test('are consistent if one store is merely behind', () => {
-    assert.deepEqual(compareLogs([toldBy('A', links(5)), toldBy('B', links(3))]), {
+    assert.deepEqual(compareLogs([tracedLog('A', links(5)), tracedLog('B', links(3))]), {
       isSame: true,
       isLevel: false,
       sentence: 'A, B have no conflicting links, but B at 4 is behind 6',
@@ -75,7 +80,7 @@ suite('Compared logs', () => {
 
   test('are reported to differ at the first link that is not the same', () => {
     const other = [...links(2), link(7, 'set k "x y"'), link(8)];
-    assert.deepEqual(compareLogs([toldBy('A', links(4)), toldBy('B', other)]), {
+    assert.deepEqual(compareLogs([tracedLog('A', links(4)), tracedLog('B', other)]), {
       isSame: false,
       isLevel: false,
       sentence:
@@ -85,7 +90,7 @@ suite('Compared logs', () => {
   });
 
   test('differ if the state digests after the same link differ', () => {
-    const [one, other] = [toldBy('A', links(4)), toldBy('B', links(4))];
+    const [log, other] = [tracedLog('A', links(4)), tracedLog('B', links(4))];
     other.observe({
       event: 'apply',
       instanceNumber: 4,
@@ -93,23 +98,23 @@ suite('Compared logs', () => {
       answers: ['11'],
       digest: '01234567',
     });
-    const { isSame, sentence } = compareLogs([one, other]);
+    const { isSame, sentence } = compareLogs([log, other]);
     assert.equal(isSame, false);
     assert.match(sentence, /^the state before instance 5 is [0-9a-f]{8} at A, and 01234567 at B$/);
   });
 
   test('are the same if a store was killed before it reported the effect of a link', () => {
-    const killed = toldBy('B', links(3));
+    const killed = tracedLog('B', links(3));
     killed.observe({ event: 'advance', instanceNumber: 5, link: link(4), chain: null, digest: '' });
-    const { isSame, isLevel, sentence } = compareLogs([toldBy('A', links(4)), killed]);
+    const { isSame, isLevel, sentence } = compareLogs([tracedLog('A', links(4)), killed]);
     assert.deepEqual([isSame, isLevel], [true, true], sentence);
   });
 
   test('differ if a server reports two links for one instance', () => {
-    const log = toldBy('A', links(4));
+    const log = tracedLog('A', links(4));
     const digest = '01234567';
     log.observe({ event: 'advance', instanceNumber: 3, link: link(9), chain: null, digest });
-    const { isSame, sentence } = compareLogs([log, toldBy('B', links(4))]);
+    const { isSame, sentence } = compareLogs([log, tracedLog('B', links(4))]);
     assert.equal(isSame, false);
     assert.match(sentence, /^A has two links in instance 2: "add n 2" .* and "add n 9" /);
   });
@@ -117,22 +122,22 @@ suite('Compared logs', () => {
 
 suite('npm run check -- --store', () => {
   test('compares state files, and lets a store that is behind catch up first', (t) => {
-    const level = compareLogFiles([storedIn(t, [links(5), links(5), links(5)])]);
-    assert.match(level.sentence, /^A, B, C have the same log and the same state/);
-    const late = compareLogFiles([storedIn(t, [links(5), links(2), links(5)])]);
-    assert.equal(late.sentence, 'A, B, C have no conflicting links, but B at 3 is behind 6');
+    const caughtUp = compareLogFiles([writeStateFiles(t, [links(5), links(5), links(5)])]);
+    assert.match(caughtUp.sentence, /^A, B, C have the same log and the same state/);
+    const lagging = compareLogFiles([writeStateFiles(t, [links(5), links(2), links(5)])]);
+    assert.equal(lagging.sentence, 'A, B, C have no conflicting links, but B at 3 is behind 6');
     const other = [...links(4), link(7)];
-    const differ = compareLogFiles([storedIn(t, [links(5), links(4), other])]);
-    assert.match(differ.sentence, /^in instance 5 [AB] has "add n 5" .*, and C has "add n 7" /);
+    const diverged = compareLogFiles([writeStateFiles(t, [links(5), links(4), other])]);
+    assert.match(diverged.sentence, /^in instance 5 [AB] has "add n 5" .*, and C has "add n 7" /);
   });
 
   test('notices a state that does not follow from its links', (t) => {
-    const directory = storedIn(t, [links(5), links(3)]);
+    const directory = writeStateFiles(t, [links(5), links(3)]);
     const { saved } = storeAfter('B', [link(1, 'add n 2'), ...links(3).slice(1)]);
-    const { saved: right } = storeAfter('B', links(3));
-    assert.ok(saved !== null && right !== null);
+    const { saved: correct } = storeAfter('B', links(3));
+    assert.ok(saved !== null && correct !== null);
     const kept = { first: 4, blocks: [], links: [], snapshot: snapshotAfter(saved) };
-    new JsonStateFile(directory, 'B').save({ ...right, kept });
+    new JsonStateFile(directory, 'B').save({ ...correct, kept });
     const { isSame, sentence } = compareLogFiles([directory]);
     assert.match(sentence, /^the state before instance [0-9]+ is .* at A, and .* at B$/);
     assert.equal(isSame, false);
@@ -146,7 +151,9 @@ suite('npm run check -- --store', () => {
     });
     const directory = temporaryDirectory(t);
     for (const uid of UIDS) {
-      const lines = events.filter(({ server }) => server === uid).map((it) => JSON.stringify(it));
+      const lines = events
+        .filter(({ server }) => server === uid)
+        .map((event) => JSON.stringify(event));
       writeFileSync(join(directory, `${uid}.ndjson`), `${lines.join('\n')}\n`);
     }
     const { code, stdout, stderr } = await run('src/programs/check/check.ts', '--store', directory);

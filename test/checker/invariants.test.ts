@@ -20,7 +20,7 @@ const Y = update('y', 'B', 1);
 const Z = update('z', 'A', 2);
 const MORE = update('more', 'A', 3);
 
-function violationsIn(
+function collectViolations(
   events: readonly TraceEvent[],
   invariants = new Invariants(UIDS),
 ): Violation[] {
@@ -28,22 +28,27 @@ function violationsIn(
 }
 
 /** Defines a test that this run satisfies all invariants. */
-function keeps(what: string, run: () => HandMadeRun): void {
-  test(what, () => assert.deepEqual(violationsIn(run().events), []));
+function testNoViolation(title: string, run: () => HandMadeRun): void {
+  test(title, () => assert.deepEqual(collectViolations(run().events), []));
 }
 
 /** Defines a test that this run violates only `invariant`, and only at its last event. */
-function breaks(invariant: number, what: string, why: RegExp, act: () => HandMadeRun): void {
+function testViolation(
+  invariant: number,
+  title: string,
+  expectedMessage: RegExp,
+  buildRun: () => HandMadeRun,
+): void {
   const { name, sentence } = INVARIANTS[invariant - 1] as (typeof INVARIANTS)[number];
-  test(`${invariant} ${name} is violated by ${what}`, () => {
-    const run = act();
-    const violations = violationsIn(run.events, new Invariants(run.uids));
+  test(`${invariant} ${name} is violated by ${title}`, () => {
+    const run = buildRun();
+    const violations = collectViolations(run.events, new Invariants(run.uids));
     assert.deepEqual(
       violations.map((violation) => [violation.invariant, violation.sentence, violation.event]),
       [[invariant, sentence, run.last]],
       violations.map((violation) => violation.why).join('; '),
     );
-    assert.match(violations[0]?.why ?? '', why);
+    assert.match(violations[0]?.why ?? '', expectedMessage);
   });
 }
 
@@ -52,7 +57,7 @@ function started(layers: readonly string[] = []): HandMadeRun {
 }
 
 /** Returns a run in which A has started a round to propose x. */
-function askingForX(): HandMadeRun {
+function preparingX(): HandMadeRun {
   return started().ask('A', X).prepare('A', id(2, 'A'));
 }
 
@@ -62,17 +67,17 @@ function acceptedX(): HandMadeRun {
 }
 
 /** x was chosen in instance 1, and these servers have learned it. */
-function afterX(learners = UIDS): HandMadeRun {
+function runWithXChosen(learners = UIDS): HandMadeRun {
   return started().ask('A', X).round(id(2, 'A'), X, learners);
 }
 
 /** C has missed two links. */
-function twoAhead(): HandMadeRun {
-  return afterX(['A', 'B']).ask('A', Z).round(id(2, 'A'), Z, ['A', 'B']);
+function runWithCBehind(): HandMadeRun {
+  return runWithXChosen(['A', 'B']).ask('A', Z).round(id(2, 'A'), Z, ['A', 'B']);
 }
 
 /** A run with leases in which A holds the first one, for 9,000 ms. */
-function underA(run = started(LEASES)): HandMadeRun {
+function runWithMasterA(run = started(LEASES)): HandMadeRun {
   return run.ask('A', lease('A')).round(id(2, 'A'), lease('A')).sayLease('A', 'ours', 9_000);
 }
 
@@ -82,7 +87,7 @@ test('The invariants are numbered 1 to 13, in order', () => {
 });
 
 suite('The checker finds no violation in a correct run', () => {
-  keeps('whose earlier history was not traced', () => {
+  testNoViolation('whose earlier history was not traced', () => {
     const run = new HandMadeRun();
     const before = { currentValue: 'old', latestUpdateIds: { B: 'B-00000000-9' } };
     const accepted = { promisedId: id(2, 'A'), acceptedId: id(2, 'A'), acceptedValue: X };
@@ -95,68 +100,84 @@ suite('The checker finds no violation in a correct run', () => {
     run.accept('A', id(2, 'B'), Y).accept('C', id(2, 'B'), Y);
     run.learn('A', id(2, 'B'), Y).learn('C', id(2, 'B'), Y);
     run.catchUp('B', 'C').sayUpdate('B', 'chosen', Y, -1);
-    const seen = run.events.filter(({ server }) => server === 'B');
-    assert.deepEqual(violationsIn(seen, new Invariants(UIDS, ['B'])), []);
+    const tracedEvents = run.events.filter(({ server }) => server === 'B');
+    assert.deepEqual(collectViolations(tracedEvents, new Invariants(UIDS, ['B'])), []);
   });
 
-  keeps('with a lease that is renewed, handed back, and then goes to another server', () => {
-    const run = underA().ask('A', X).wait(4_000).round(id(1, 'A'), X);
-    const renewed = lease('A', 2);
-    run.ask('A', renewed).round(id(1, 'A'), renewed).sayLease('A', 'ours', 8_990).wait(7_000);
-    // Servers that know that the lease is free need not wait until A knows it, too.
-    const back = lease('A', 3, null);
-    run.ask('A', back).lead('A', id(1, 'A')).sendAccept('A', id(1, 'A'), back);
-    for (const uid of UIDS) run.accept(uid, id(1, 'A'), back);
-    run.learn('B', id(1, 'A'), back).learn('C', id(1, 'A'), back);
-    run.ask('B', lease('B')).round(id(2, 'B'), lease('B'), ['B', 'C']);
-    return run.sayLease('B', 'ours', 9_000).sayLease('C', 'theirs', 0);
-  });
+  testNoViolation(
+    'with a lease that is renewed, handed back, and then goes to another server',
+    () => {
+      const run = runWithMasterA().ask('A', X).wait(4_000).round(id(1, 'A'), X);
+      const renewed = lease('A', 2);
+      run.ask('A', renewed).round(id(1, 'A'), renewed).sayLease('A', 'ours', 8_990).wait(7_000);
+      // Servers that know that the lease is free need not wait until A knows it, too.
+      const handBack = lease('A', 3, null);
+      run.ask('A', handBack).lead('A', id(1, 'A')).sendAccept('A', id(1, 'A'), handBack);
+      for (const uid of UIDS) run.accept(uid, id(1, 'A'), handBack);
+      run.learn('B', id(1, 'A'), handBack).learn('C', id(1, 'A'), handBack);
+      run.ask('B', lease('B')).round(id(2, 'B'), lease('B'), ['B', 'C']);
+      return run.sayLease('B', 'ours', 9_000).sayLease('C', 'theirs', 0);
+    },
+  );
 });
 
 suite('Checking accepted and chosen values:', () => {
-  breaks(1, 'a quorum that accepts a second value', /quorum accepted "x".*"y"/, () =>
+  testViolation(1, 'a quorum that accepts a second value', /quorum accepted "x".*"y"/, () =>
     acceptedX().accept('C', id(3, 'B'), Y).vote('B', id(3, 'B'), Y),
   );
-  breaks(1, 'a restored state that forms a second quorum', /quorum/, () => {
+  testViolation(1, 'a restored state that forms a second quorum', /quorum/, () => {
     const saved = { promisedId: id(3, 'B'), acceptedId: id(3, 'B'), acceptedValue: Y };
     return acceptedX().accept('C', id(3, 'B'), Y).crash('B').start('B', [], saved);
   });
 
-  breaks(2, 'counting one acceptor twice for a quorum', /no quorum/, () => {
+  testViolation(2, 'counting one acceptor twice for a quorum', /no quorum/, () => {
     const run = started().ask('A', X).accept('A', id(2, 'A'), X).accept('A', id(2, 'A'), X);
     return run.sayChosen('B', id(2, 'A'), X);
   });
-  breaks(2, 'another text under the id of the chosen link', /"x".* was chosen/, () =>
+  testViolation(2, 'another text under the id of the chosen link', /"x".* was chosen/, () =>
     acceptedX().sayChosen('C', id(2, 'A'), update('y', 'A', 1)),
   );
-  breaks(2, 'a catch-up to an unreached instance', /nothing is chosen yet in instance 4/, () => {
-    const there = { instanceNumber: 5, ...EMPTY_CHAIN };
-    const message = { type: 'catchup', ...there } as const;
-    const run = started().tell('C', { event: 'receive', from: 'A', seq: 1, message });
-    return run.sayAdvance('C', null, there);
-  });
-  breaks(2, 'a saved state in an unreached instance', /nothing is chosen yet in instance 4/, () =>
-    afterX().crash('C').start('C', [], { instanceNumber: 5 }),
+  testViolation(
+    2,
+    'a catch-up to an unreached instance',
+    /nothing is chosen yet in instance 4/,
+    () => {
+      const unreached = { instanceNumber: 5, ...EMPTY_CHAIN };
+      const message = { type: 'catchup', ...unreached } as const;
+      const run = started().tell('C', { event: 'receive', from: 'A', seq: 1, message });
+      return run.sayAdvance('C', null, unreached);
+    },
+  );
+  testViolation(
+    2,
+    'a saved state in an unreached instance',
+    /nothing is chosen yet in instance 4/,
+    () => runWithXChosen().crash('C').start('C', [], { instanceNumber: 5 }),
   );
 
-  breaks(3, 'choosing a value that was refused', /nobody asked for "x"/, () => {
+  testViolation(3, 'choosing a value that was refused', /nobody asked for "x"/, () => {
     const message = { type: 'propose', value: 'x' } as const;
     const run = started().tell('A', { event: 'receive', from: null, seq: 0, message });
     run.sayUpdate('A', 'refused', X, 0).accept('A', id(2, 'A'), X);
     return run.vote('B', id(2, 'A'), X);
   });
-  breaks(3, 'a lease that no server wanted', /nobody asked for lease/, () =>
+  testViolation(3, 'a lease that no server wanted', /nobody asked for lease/, () =>
     started(LEASES).accept('A', id(2, 'A'), lease('A')).vote('B', id(2, 'A'), lease('A')),
   );
 
-  breaks(4, 'an id accepted with another value', /2\.A stands for "x".*"z"/, () =>
-    askingForX().promise('B', id(2, 'A')).sendAccept('A', id(2, 'A'), X).vote('B', id(2, 'A'), Z),
+  testViolation(4, 'an id accepted with another value', /2\.A stands for "x".*"z"/, () =>
+    preparingX().promise('B', id(2, 'A')).sendAccept('A', id(2, 'A'), X).vote('B', id(2, 'A'), Z),
   );
-  breaks(4, 'a restored state with another value for an id', /2\.A stands for "x".*"z"/, () => {
-    const run = askingForX().promise('B', id(2, 'A')).sendAccept('A', id(2, 'A'), X).crash('B');
-    return run.start('B', [], { acceptedId: id(2, 'A'), acceptedValue: Z });
-  });
-  breaks(4, 'an id prepared again after a restart', /begun a round with 2\.A before/, () => {
+  testViolation(
+    4,
+    'a restored state with another value for an id',
+    /2\.A stands for "x".*"z"/,
+    () => {
+      const run = preparingX().promise('B', id(2, 'A')).sendAccept('A', id(2, 'A'), X).crash('B');
+      return run.start('B', [], { acceptedId: id(2, 'A'), acceptedValue: Z });
+    },
+  );
+  testViolation(4, 'an id prepared again after a restart', /begun a round with 2\.A before/, () => {
     const run = started().prepare('A', id(2, 'A')).crash('A').start('A');
     const promise = { to: 'A', instanceNumber: 1, proposalId: id(2, 'A') };
     return run.tell('A', { event: 'promise', ...promise });
@@ -165,60 +186,61 @@ suite('Checking accepted and chosen values:', () => {
 
 suite('Checking promises and saves:', () => {
   const promised = () => started().promise('A', id(3, 'B'));
-  breaks(5, 'a lower promise on disk', /promised 2\.C.*3\.B/, () =>
+  testViolation(5, 'a lower promise on disk', /promised 2\.C.*3\.B/, () =>
     promised().save('A', { promisedId: id(2, 'C') }),
   );
-  breaks(5, 'a promise forgotten in a crash', /promised nothing.*3\.B/, () =>
+  testViolation(5, 'a promise forgotten in a crash', /promised nothing.*3\.B/, () =>
     promised().crash('A').start('A', [], { promisedId: null }),
   );
-  breaks(5, 'an accepted value forgotten in a crash', /accepted nothing.*3\.B/, () => {
+  testViolation(5, 'an accepted value forgotten in a crash', /accepted nothing.*3\.B/, () => {
     const run = started().ask('B', Y).accept('A', id(3, 'B'), Y).crash('A');
     return run.start('A', [], { acceptedId: null, acceptedValue: null });
   });
-  breaks(5, 'an accepted id above the promise', /accepted 3\.B, but promised 2\.A/, () =>
+  testViolation(5, 'an accepted id above the promise', /accepted 3\.B, but promised 2\.A/, () =>
     started()
       .promise('A', id(2, 'A'))
       .save('A', { acceptedId: id(3, 'B'), acceptedValue: Y }),
   );
-  breaks(5, 'a promise below an earlier one', /promised 3\.B before/, () => {
+  testViolation(5, 'a promise below an earlier one', /promised 3\.B before/, () => {
     const promise = { to: 'C', instanceNumber: 1, proposalId: id(2, 'C') };
     return promised().tell('A', { event: 'promise', ...promise });
   });
 
   const lost = lostState('B', UIDS);
-  breaks(5, 'a vote by a server that has lost its disk', /before regaining its vote/, () => {
-    const run = afterX()
+  testViolation(5, 'a vote by a server that has lost its disk', /before regaining its vote/, () => {
+    const run = runWithXChosen()
       .crash('B')
       .start('B', [], lost)
       .save('B', { promisedId: id(2, 'A') });
     const promise = { to: 'A', instanceNumber: 1, proposalId: id(2, 'A') };
     return run.tell('B', { event: 'promise', ...promise });
   });
-  breaks(5, 'an accept after a lost disk', /before regaining its vote/, () =>
+  testViolation(5, 'an accept after a lost disk', /before regaining its vote/, () =>
     started().ask('A', X).crash('B').start('B', [], lost).vote('B', id(2, 'A'), X),
   );
-  const lostAfterVote = () => afterX().promise('B', id(2, 'A')).crash('B').start('B', [], lost);
-  breaks(5, 'rejoining in an instance already voted in', /already voted in instance 2/, () =>
+  const lostAfterVote = () =>
+    runWithXChosen().promise('B', id(2, 'A')).crash('B').start('B', [], lost);
+  testViolation(5, 'rejoining in an instance already voted in', /already voted in instance 2/, () =>
     lostAfterVote().save('B', { votesFrom: 2 }),
   );
-  keeps('a server that lost its disk may learn now, and vote in later instances', () =>
+  testNoViolation('a server that lost its disk may learn now, and vote in later instances', () =>
     lostAfterVote().save('B', { votesFrom: 3 }).sayChosen('B', id(2, 'A'), X),
   );
 
-  breaks(6, 'a promise sent before it is saved', /promised nothing/, () =>
+  testViolation(6, 'a promise sent before it is saved', /promised nothing/, () =>
     started().sendPromise('B', id(2, 'A')),
   );
-  breaks(6, 'an "accepted" sent before it is saved', /accepted nothing/, () =>
+  testViolation(6, 'an "accepted" sent before it is saved', /accepted nothing/, () =>
     started().ask('A', X).promise('B', id(2, 'A')).sendAccepted('B', id(2, 'A'), X),
   );
-  breaks(6, 'a promise that names a value before it is saved', /accepted nothing/, () => {
+  testViolation(6, 'a promise that names a value before it is saved', /accepted nothing/, () => {
     const run = started().ask('A', X).promise('B', id(3, 'C'));
-    const named = { lastAcceptedId: id(2, 'A'), lastAcceptedValue: X };
-    const promise = { instanceNumber: 1, proposalId: id(3, 'C'), ...named };
+    const lastAccepted = { lastAcceptedId: id(2, 'A'), lastAcceptedValue: X };
+    const promise = { instanceNumber: 1, proposalId: id(3, 'C'), ...lastAccepted };
     const message = { type: 'promise', ...promise } as const;
     return run.tell('B', { event: 'send', to: ['C'], seq: 99, message });
   });
-  breaks(6, 'a prepare for an instance not yet saved', /still at instance 1/, () => {
+  testViolation(6, 'a prepare for an instance not yet saved', /still at instance 1/, () => {
     const message = { type: 'prepare', instanceNumber: 2, proposalId: id(2, 'A') } as const;
     return started().tell('A', { event: 'send', to: ['B'], seq: 99, message });
   });
@@ -226,73 +248,94 @@ suite('Checking promises and saves:', () => {
 
 suite('Checking instance numbers and chain states:', () => {
   const first = { instanceNumber: 1, ...EMPTY_CHAIN };
-  breaks(7, 'a start in an earlier instance', /back from instance 2 to 1/, () =>
-    afterX().crash('B').start('B', [], first),
+  testViolation(7, 'a start in an earlier instance', /back from instance 2 to 1/, () =>
+    runWithXChosen().crash('B').start('B', [], first),
   );
-  breaks(7, 'a save that goes back', /at instance 2.* says 1/, () => afterX().save('B', first));
-  breaks(7, 'a save that skips a link', /at instance 1.* says 3/, () => {
-    const run = twoAhead();
+  testViolation(7, 'a save that goes back', /at instance 2.* says 1/, () =>
+    runWithXChosen().save('B', first),
+  );
+  testViolation(7, 'a save that skips a link', /at instance 1.* says 3/, () => {
+    const run = runWithCBehind();
     return run.save('C', { ...run.state('A'), uid: 'C' });
   });
-  breaks(7, 'a jump without a catch-up message', /without a catch-up/, () => {
-    const run = afterX(['A', 'B']);
+  testViolation(7, 'a jump without a catch-up message', /without a catch-up/, () => {
+    const run = runWithXChosen(['A', 'B']);
     return run.sayAdvance('C', null, run.state('A'));
   });
-  breaks(7, 'an advance over two instances by one link', /skips from instance 1 to 3/, () => {
-    const run = twoAhead().hearCatchUp('C', 'A');
-    return run.sayAdvance('C', Z, run.state('A'));
-  });
-  breaks(7, 'an advance to the same instance', /back from instance 2 to 2/, () =>
-    afterX().sayAdvance('A', X),
+  testViolation(
+    7,
+    'an advance over two instances by one link',
+    /skips from instance 1 to 3/,
+    () => {
+      const run = runWithCBehind().hearCatchUp('C', 'A');
+      return run.sayAdvance('C', Z, run.state('A'));
+    },
+  );
+  testViolation(7, 'an advance to the same instance', /back from instance 2 to 2/, () =>
+    runWithXChosen().sayAdvance('A', X),
   );
 
-  function endOf(run: HandMadeRun, healed = true): Violation | null {
+  function checkAtEnd(run: HandMadeRun, healed = true): Violation | null {
     const invariants = new Invariants(UIDS);
-    assert.deepEqual(violationsIn(run.events, invariants), []);
+    assert.deepEqual(collectViolations(run.events, invariants), []);
     return invariants.end(healed);
   }
 
   test('10 Healing is violated by a server that is behind at the end, if it runs', () => {
-    const violation = endOf(afterX(['A', 'B']));
+    const violation = checkAtEnd(runWithXChosen(['A', 'B']));
     assert.deepEqual([violation?.invariant, violation?.event], [10, null]);
     assert.match(violation?.why ?? '', /A at instance 2 and C at 1/);
-    assert.equal(endOf(afterX(['A', 'B']).crash('C')), null);
-    assert.equal(endOf(afterX(['A', 'B']), false), null, 'there are faults');
+    assert.equal(checkAtEnd(runWithXChosen(['A', 'B']).crash('C')), null);
+    assert.equal(checkAtEnd(runWithXChosen(['A', 'B']), false), null, 'there are faults');
   });
 
   test('10 Healing is violated by a server with another chain in the same instance', () => {
-    const run = afterX().sayAdvance('C', X, { ...first, instanceNumber: 2, currentValue: 'y' });
+    const run = runWithXChosen().sayAdvance('C', X, {
+      ...first,
+      instanceNumber: 2,
+      currentValue: 'y',
+    });
     const invariants = new Invariants(UIDS);
-    assert.equal(violationsIn(run.events, invariants).length, 1); // when it happened
+    assert.equal(collectViolations(run.events, invariants).length, 1); // when it happened
     assert.match(invariants.end(true)?.why ?? '', /A and C have different chains/);
   });
 
-  breaks(11, 'a chain on the disk that differs', /has the digest .*, but the chosen links/, () => {
-    const run = acceptedX().learn('B', id(2, 'A'), X);
-    run.sayAdvance('A', X, run.state('B'));
-    return run.save('A', { ...first, instanceNumber: 2, ...UNTOUCHED });
-  });
-  breaks(11, 'a chain in memory that differs', /digest/, () => {
+  testViolation(
+    11,
+    'a chain on the disk that differs',
+    /has the digest .*, but the chosen links/,
+    () => {
+      const run = acceptedX().learn('B', id(2, 'A'), X);
+      run.sayAdvance('A', X, run.state('B'));
+      return run.save('A', { ...first, instanceNumber: 2, ...UNTOUCHED });
+    },
+  );
+  testViolation(11, 'a chain in memory that differs', /digest/, () => {
     const chain = { ...EMPTY_CHAIN, currentValue: 'x', latestUpdateIds: { A: 'A-00000001-7' } };
     const run = acceptedX().learn('A', id(2, 'A'), X);
     return run.sayAdvance('B', X, { instanceNumber: 2, ...chain });
   });
-  breaks(11, 'a bit that has flipped on the disk while the server was down', /digest/, () =>
-    afterX().crash('B').start('B', [], { currentValue: 'y' }),
+  testViolation(11, 'a bit that has flipped on the disk while the server was down', /digest/, () =>
+    runWithXChosen().crash('B').start('B', [], { currentValue: 'y' }),
   );
-  breaks(11, 'a catch-up with a mismatched digest', /reports digest .* for a chain whose/, () => {
-    const run = afterX(['A', 'B']).hearCatchUp('C', 'A');
-    const wrong = { ...run.state('A'), currentValue: 'y' };
-    const { digest } = run.sayAdvance('C', null, wrong).events.pop() as EventOf<'advance'>;
-    const chain = chainOf(run.state('A'));
-    return run.tell('C', { event: 'advance', instanceNumber: 2, link: null, chain, digest });
-  });
+  testViolation(
+    11,
+    'a catch-up with a mismatched digest',
+    /reports digest .* for a chain whose/,
+    () => {
+      const run = runWithXChosen(['A', 'B']).hearCatchUp('C', 'A');
+      const wrong = { ...run.state('A'), currentValue: 'y' };
+      const { digest } = run.sayAdvance('C', null, wrong).events.pop() as EventOf<'advance'>;
+      const chain = chainOf(run.state('A'));
+      return run.tell('C', { event: 'advance', instanceNumber: 2, link: null, chain, digest });
+    },
+  );
 
   test('11 One state is violated by two servers while the trace of the third is missing', () => {
-    const run = afterX(['A', 'C']).hearCatchUp('B', 'C');
+    const run = runWithXChosen(['A', 'C']).hearCatchUp('B', 'C');
     run.sayAdvance('B', null, { ...run.state('C'), currentValue: 'y' });
-    const seen = run.events.filter(({ server }) => server !== 'C');
-    const violations = violationsIn(seen, new Invariants(UIDS, ['A', 'B']));
+    const tracedEvents = run.events.filter(({ server }) => server !== 'C');
+    const violations = collectViolations(tracedEvents, new Invariants(UIDS, ['A', 'B']));
     assert.deepEqual(
       violations.map(({ invariant, event }) => [invariant, event]),
       [[11, run.last]],
@@ -302,9 +345,10 @@ suite('Checking instance numbers and chain states:', () => {
 
 suite('Checking masters:', () => {
   /** The lease has gone from A to B, and only B and C know it. */
-  const nowB = () => underA().ask('B', lease('B')).round(id(2, 'B'), lease('B'), ['B', 'C']);
-  breaks(8, 'two servers that both act as master', /A and B both act as master/, () =>
-    nowB().sayLease('B', 'ours', 9_000),
+  const leaseMovedToB = () =>
+    runWithMasterA().ask('B', lease('B')).round(id(2, 'B'), lease('B'), ['B', 'C']);
+  testViolation(8, 'two servers that both act as master', /A and B both act as master/, () =>
+    leaseMovedToB().sayLease('B', 'ours', 9_000),
   );
   const ends: Readonly<Record<string, (run: HandMadeRun) => HandMadeRun>> = {
     'says that it is over': (run) => run.sayLease('A', 'over', 0),
@@ -314,25 +358,28 @@ suite('Checking masters:', () => {
     restarts: (run) => run.start('A', LEASES),
     'lets it expire': (run) => run.wait(9_000),
   };
-  for (const [end, act] of Object.entries(ends)) {
-    keeps(`a lease ends if its holder ${end}`, () => act(nowB()).sayLease('B', 'ours', 9_000));
+  for (const [end, buildRun] of Object.entries(ends)) {
+    testNoViolation(`a lease ends if its holder ${end}`, () =>
+      buildRun(leaseMovedToB()).sayLease('B', 'ours', 9_000),
+    );
   }
 
-  breaks(8, 'an update proposed long after the lease', /A proposes "x".* not master/, () =>
-    underA().ask('A', X).wait(9_500).lead('A', id(1, 'A')).sendAccept('A', id(1, 'A'), X),
+  testViolation(8, 'an update proposed long after the lease', /A proposes "x".* not master/, () =>
+    runWithMasterA().ask('A', X).wait(9_500).lead('A', id(1, 'A')).sendAccept('A', id(1, 'A'), X),
   );
-  const proposesX = () => underA().ask('A', X).lead('A', id(1, 'A')).sendAccept('A', id(1, 'A'), X);
-  keeps('a former master may resend its proposal', () =>
+  const proposesX = () =>
+    runWithMasterA().ask('A', X).lead('A', id(1, 'A')).sendAccept('A', id(1, 'A'), X);
+  testNoViolation('a former master may resend its proposal', () =>
     proposesX().wait(9_500).sayLease('A', 'over', 0).sendAccept('A', id(1, 'A'), X),
   );
-  keeps('the update of a master may be completed by another server', () => {
+  testNoViolation('the update of a master may be completed by another server', () => {
     const run = proposesX().accept('C', id(1, 'A'), X).prepare('B', id(2, 'B'));
     return run.promise('C', id(2, 'B')).lead('B', id(2, 'B'), X).sendAccept('B', id(2, 'B'), X);
   });
 
   /** A runs with leases and holds the first one. B and C run without. */
-  const mixed = () => underA(new HandMadeRun().start('A', LEASES).start('B').start('C'));
-  breaks(
+  const mixed = () => runWithMasterA(new HandMadeRun().start('A', LEASES).start('B').start('C'));
+  testViolation(
     8,
     'an update of a server without leases next to a master',
     /B, which runs without/,
@@ -344,7 +391,7 @@ suite('Checking masters:', () => {
 
   test('a mix of servers with and without leases causes one remark', () => {
     const invariants = new Invariants(UIDS);
-    assert.deepEqual(violationsIn(mixed().events, invariants), []);
+    assert.deepEqual(collectViolations(mixed().events, invariants), []);
     assert.equal(invariants.remarks.length, 1);
     assert.match(invariants.remarks[0] ?? '', /^server A runs with .* and server B without: /);
   });
@@ -356,64 +403,74 @@ suite('Checking masters:', () => {
       const link = now.length > 0 ? lease('B') : Y;
       const invariants = new Invariants(UIDS);
       run.ask('B', link).round(id(2, 'B'), link);
-      assert.deepEqual(violationsIn(run.events, invariants), []);
+      assert.deepEqual(collectViolations(run.events, invariants), []);
       assert.deepEqual(invariants.remarks, []);
     }
   });
 });
 
 suite('Checking answers to clients:', () => {
-  breaks(9, 'an update that is answered as chosen twice', /not that often/, () =>
-    afterX().ask('A', X).sayUpdate('A', 'chosen', X, -1).sayUpdate('A', 'chosen', X, -1),
+  testViolation(9, 'an update that is answered as chosen twice', /not that often/, () =>
+    runWithXChosen().ask('A', X).sayUpdate('A', 'chosen', X, -1).sayUpdate('A', 'chosen', X, -1),
   );
-  breaks(9, 'an update that is answered under the wrong id', /is not in the chain/, () =>
-    afterX().sayUpdate('A', 'chosen', update('x', 'A', 2), -1),
+  testViolation(9, 'an update that is answered under the wrong id', /is not in the chain/, () =>
+    runWithXChosen().sayUpdate('A', 'chosen', update('x', 'A', 2), -1),
   );
-  breaks(9, 'a value that was asked for once, and is chosen twice', /more often/, () => {
+  testViolation(9, 'a value that was asked for once, and is chosen twice', /more often/, () => {
     const again = update('x', 'A', 2);
-    return afterX().accept('A', id(2, 'A'), again).vote('B', id(2, 'A'), again);
+    return runWithXChosen().accept('A', id(2, 'A'), again).vote('B', id(2, 'A'), again);
   });
-  breaks(9, 'a request answered with the wrong instance', /took effect in instance 1/, () => {
-    const requestId = '0123456789abcdef-1-1';
-    const link = { update: 'x', id: 'A-00000001-1', request: requestId };
-    const run = started().ask('A', link).round(id(2, 'A'), link);
-    for (const instanceNumber of [1, 2]) {
-      const message = { type: 'chosen', requestId, instanceNumber } as const;
-      run.tell('B', { event: 'reply', to: 'a client', seq: 1, message });
-    }
-    return run;
-  });
-  breaks(9, 'a read that is answered with an older value', /answers null, but the .* "x"/, () => {
-    const run = afterX();
-    for (const value of ['x', null]) {
-      const told = { requestId: '0123456789abcdef-1-1', instanceNumber: 2, isCurrent: false };
-      const message = { type: 'value', value, ...told } as const;
-      run.tell('A', { event: 'reply', to: 'a client', seq: 1, message });
-    }
-    return run;
-  });
-  breaks(
+  testViolation(
+    9,
+    'a request answered with the wrong instance',
+    /took effect in instance 1/,
+    () => {
+      const requestId = '0123456789abcdef-1-1';
+      const link = { update: 'x', id: 'A-00000001-1', request: requestId };
+      const run = started().ask('A', link).round(id(2, 'A'), link);
+      for (const instanceNumber of [1, 2]) {
+        const message = { type: 'chosen', requestId, instanceNumber } as const;
+        run.tell('B', { event: 'reply', to: 'a client', seq: 1, message });
+      }
+      return run;
+    },
+  );
+  testViolation(
+    9,
+    'a read that is answered with an older value',
+    /answers null, but the .* "x"/,
+    () => {
+      const run = runWithXChosen();
+      for (const value of ['x', null]) {
+        const fields = { requestId: '0123456789abcdef-1-1', instanceNumber: 2, isCurrent: false };
+        const message = { type: 'value', value, ...fields } as const;
+        run.tell('A', { event: 'reply', to: 'a client', seq: 1, message });
+      }
+      return run;
+    },
+  );
+  testViolation(
     9,
     'a value that left its queue unanswered',
     /0 waiting values, but 1 are unanswered/,
-    () => afterX().ask('A', Z).sayUpdate('A', 'chosen', X, -2),
+    () => runWithXChosen().ask('A', Z).sayUpdate('A', 'chosen', X, -2),
   );
 });
 
 suite('Checking proposals:', () => {
-  breaks(12, 'counting a duplicate promise twice', /promises of 2 of 5/, () => {
+  testViolation(12, 'counting a duplicate promise twice', /promises of 2 of 5/, () => {
     const run = new HandMadeRun(['A', 'B', 'C', 'D', 'E']).startAll().ask('A', X);
     run.prepare('A', id(2, 'A')).promise('B', id(2, 'A')).promise('B', id(2, 'A'));
     return run.sendAccept('A', id(2, 'A'), X);
   });
-  breaks(12, 'a promise for another round', /promises of 1 of 3/, () =>
-    askingForX().prepare('A', id(3, 'A')).promise('B', id(2, 'A')).sendAccept('A', id(3, 'A'), X),
+  testViolation(12, 'a promise for another round', /promises of 1 of 3/, () =>
+    preparingX().prepare('A', id(3, 'A')).promise('B', id(2, 'A')).sendAccept('A', id(3, 'A'), X),
   );
-  breaks(12, 'the id of another round', /under 3\.A, which is not its present round/, () =>
-    askingForX().promise('B', id(2, 'A')).sendAccept('A', id(3, 'A'), X),
+  testViolation(12, 'the id of another round', /under 3\.A, which is not its present round/, () =>
+    preparingX().promise('B', id(2, 'A')).sendAccept('A', id(3, 'A'), X),
   );
-  breaks(12, 'a round that a crash has ended', /not its present round/, () =>
-    askingForX().promise('B', id(2, 'A')).crash('A').start('A').sendAccept('A', id(2, 'A'), X),
+  testViolation(12, 'a round that a crash has ended', /not its present round/, () =>
+    preparingX().promise('B', id(2, 'A')).crash('A').start('A').sendAccept('A', id(2, 'A'), X),
   );
 
   /** B has accepted x under 2.A, C has accepted z under 3.C, and A now has all promises for 4.A. */
@@ -422,42 +479,53 @@ suite('Checking proposals:', () => {
     run.accept('B', id(2, 'A'), X).accept('C', id(3, 'C'), Z);
     return run.prepare('A', id(4, 'A')).promise('B', id(4, 'A')).promise('C', id(4, 'A'));
   };
-  breaks(12, 'the first value of a promise, not the highest', /bound to "z".* under 3\.C/, () =>
-    twoAccepted().sendAccept('A', id(4, 'A'), X),
+  testViolation(
+    12,
+    'the first value of a promise, not the highest',
+    /bound to "z".* under 3\.C/,
+    () => twoAccepted().sendAccept('A', id(4, 'A'), X),
   );
-  keeps('the value with the highest id may be proposed repeatedly', () =>
+  testNoViolation('the value with the highest id may be proposed repeatedly', () =>
     twoAccepted().sendAccept('A', id(4, 'A'), Z).sendAccept('A', id(4, 'A'), Z),
   );
-  breaks(12, 'another value than it has accepted itself', /bound to "y"/, () => {
+  testViolation(12, 'another value than it has accepted itself', /bound to "y"/, () => {
     const run = started().ask('B', Y).ask('A', X).accept('A', id(2, 'B'), Y);
     return run.prepare('A', id(3, 'A')).promise('C', id(3, 'A')).sendAccept('A', id(3, 'A'), X);
   });
-  breaks(12, 'a single server that skips its own prepare', /present round/, () => {
+  testViolation(12, 'a single server that skips its own prepare', /present round/, () => {
     const run = new HandMadeRun(['A']).startAll().ask('A', X).round(id(2, 'A'), X);
     return run.ask('A', Z).vote('A', id(2, 'A'), Z);
   });
 
-  for (const [what, why, act] of [
-    ['while another server is master', /A holds the lease/, () => underA().lead('B', id(1, 'B'))],
-    ['while nobody is master', /nobody holds the lease/, () => afterX().lead('B', id(1, 'B'))],
+  for (const [title, expectedMessage, buildRun] of [
+    [
+      'while another server is master',
+      /A holds the lease/,
+      () => runWithMasterA().lead('B', id(1, 'B')),
+    ],
+    [
+      'while nobody is master',
+      /nobody holds the lease/,
+      () => runWithXChosen().lead('B', id(1, 'B')),
+    ],
     [
       'with a lease of an earlier run',
       /did not ask for in this run/,
-      () => underA().crash('A').start('A', LEASES).lead('A', id(1, 'A')),
+      () => runWithMasterA().crash('A').start('A', LEASES).lead('A', id(1, 'A')),
     ],
     [
       'after a promise',
       /has promised 2\.B in this instance/,
-      () => underA().promise('A', id(2, 'B')).lead('A', id(1, 'A')),
+      () => runWithMasterA().promise('A', id(2, 'B')).lead('A', id(1, 'A')),
     ],
   ] as const) {
-    breaks(12, `the reserved number ${what}`, why, act);
+    testViolation(12, `the reserved number ${title}`, expectedMessage, buildRun);
   }
 });
 
 suite('A trace that begins in the middle', () => {
   /** Returns the violations that are found if all traces start at this event index. */
-  function resumed(run: HandMadeRun, fromEvent: number): Violation[] {
+  function violationsWhenResumed(run: HandMadeRun, fromEvent: number): Violation[] {
     const at = run.events[fromEvent - 1]?.at ?? 0;
     const beginnings = UIDS.map((server): TraceEvent => {
       const past = run.events.slice(0, fromEvent).filter((event) => event.server === server);
@@ -465,36 +533,36 @@ suite('A trace that begins in the middle', () => {
       for (const event of past) beginning.follow(event);
       return { at, turn: 0, server, ...(beginning.resume() as WorldEvent) };
     });
-    return violationsIn([...beginnings, ...run.events.slice(fromEvent)]);
+    return collectViolations([...beginnings, ...run.events.slice(fromEvent)]);
   }
 
-  const long = () => {
-    const run = underA().ask('A', X).round(id(1, 'A'), X).sayUpdate('A', 'chosen', X, -1);
+  const longRun = () => {
+    const run = runWithMasterA().ask('A', X).round(id(1, 'A'), X).sayUpdate('A', 'chosen', X, -1);
     run.ask('B', lease('B')).wait(20_000).round(id(2, 'B'), lease('B'));
     run.sayLease('B', 'ours', 9_000);
     return run.ask('B', Y).round(id(1, 'B'), Y).sayUpdate('B', 'chosen', Y, -1);
   };
 
   test('reports no false violation, wherever it begins', () => {
-    const { events } = long();
+    const { events } = longRun();
     for (let from = UIDS.length; from < events.length; from += 1) {
-      assert.deepEqual(resumed(long(), from), [], `from ${from}`);
+      assert.deepEqual(violationsWhenResumed(longRun(), from), [], `from ${from}`);
     }
   });
 
   test('is checked from its beginning on', () => {
-    const run = long();
+    const run = longRun();
     const from = run.events.length;
     run.ask('B', X).round(id(1, 'B'), update('w', 'B', 7));
     run.prepare('C', id(2, 'C')).sendAccept('C', id(2, 'C'), Z);
     assert.deepEqual(
-      resumed(run, from).map(({ invariant }) => invariant),
+      violationsWhenResumed(run, from).map(({ invariant }) => invariant),
       [12],
     );
   });
 
-  breaks(9, 'a wrong answer after a resume event', /is not in the chain/, () => {
-    const run = afterX();
+  testViolation(9, 'a wrong answer after a resume event', /is not in the chain/, () => {
+    const run = runWithXChosen();
     const beginning = new Beginning();
     for (const event of run.events) if (event.server === 'A') beginning.follow(event);
     run.tell('A', beginning.resume() as WorldEvent);
@@ -514,8 +582,8 @@ suite('The memory limits of the checker', () => {
       run.ask('A', link).round(id(2, 'A'), link, ['A', 'B']).sayUpdate('A', 'chosen', link, -1);
       check();
     }
-    const mine = update('mine', 'C', 1);
-    run.start('C').catchUp('C', 'A').ask('C', mine).round(id(2, 'C'), mine);
+    const linkOfC = update('mine', 'C', 1);
+    run.start('C').catchUp('C', 'A').ask('C', linkOfC).round(id(2, 'C'), linkOfC);
     check();
     assert.equal(invariants.end(true), null);
   });
@@ -539,64 +607,79 @@ suite('The memory limits of the checker', () => {
 
 test('The checker throws on an event of a server outside the cluster', () => {
   assert.throws(
-    () => violationsIn(started().events, new Invariants(['A'])),
+    () => collectViolations(started().events, new Invariants(['A'])),
     /there is no server B/,
   );
 });
 
 suite('Checking batches:', () => {
-  const both = { batch: [X, Z], id: 'A-00000001-9' } as Link;
-  const asked = () => started().ask('A', X).ask('A', Z);
-  const chosen = () => asked().round(id(2, 'A'), both);
+  const batchLink = { batch: [X, Z], id: 'A-00000001-9' } as Link;
+  const requested = () => started().ask('A', X).ask('A', Z);
+  const chosen = () => requested().round(id(2, 'A'), batchLink);
   /** Extends the run so that A and B, a quorum, have accepted `link`. */
   const accepted = (run: HandMadeRun, link: Link) =>
     run.accept('A', id(2, 'A'), link).vote('B', id(2, 'A'), link);
 
-  keeps('a batch of requested commands may be chosen and answered', () =>
+  testNoViolation('a batch of requested commands may be chosen and answered', () =>
     chosen().sayUpdate('A', 'chosen', X, -1).sayUpdate('A', 'chosen', Z, -1),
   );
-  breaks(3, 'a command that no client asked for', /nobody asked for "z"/, () =>
-    accepted(started().ask('A', X), both),
+  testViolation(3, 'a command that no client asked for', /nobody asked for "z"/, () =>
+    accepted(started().ask('A', X), batchLink),
   );
 
   for (const batch of [[X, Z, MORE], [X]] as Link[][]) {
-    const other = { ...both, batch } as Link;
-    const what = `another batch, of ${batch.length}, under the same id`;
-    breaks(4, what, /2\.A stands for a batch of 2.* and for a batch of/, () => {
-      const run = asked().prepare('A', id(2, 'A')).promise('B', id(2, 'A'));
-      return run.sendAccept('A', id(2, 'A'), both).sendAccept('A', id(2, 'A'), other);
+    const other = { ...batchLink, batch } as Link;
+    const title = `another batch, of ${batch.length}, under the same id`;
+    testViolation(4, title, /2\.A stands for a batch of 2.* and for a batch of/, () => {
+      const run = requested().prepare('A', id(2, 'A')).promise('B', id(2, 'A'));
+      return run.sendAccept('A', id(2, 'A'), batchLink).sendAccept('A', id(2, 'A'), other);
     });
-    breaks(2, what, /a batch of 2: "x" .* was chosen/, () =>
-      asked().round(id(2, 'A'), both, ['A', 'B']).sayChosen('C', id(2, 'A'), other),
+    testViolation(2, title, /a batch of 2: "x" .* was chosen/, () =>
+      requested().round(id(2, 'A'), batchLink, ['A', 'B']).sayChosen('C', id(2, 'A'), other),
     );
   }
 
-  breaks(9, 'a command that was in an earlier batch', /"z".* is chosen for a second time/, () => {
-    const again = { batch: [MORE, Z], id: 'A-00000001-8' } as Link;
-    return accepted(chosen().ask('A', MORE), again);
-  });
+  testViolation(
+    9,
+    'a command that was in an earlier batch',
+    /"z".* is chosen for a second time/,
+    () => {
+      const again = { batch: [MORE, Z], id: 'A-00000001-8' } as Link;
+      return accepted(chosen().ask('A', MORE), again);
+    },
+  );
   const requestId = '0123456789abcdef-1-1';
-  breaks(9, 'a request answered with the wrong instance', /took effect in instance 1/, () => {
-    const link = { ...both, batch: [{ ...X, request: requestId }, Z] } as Link;
-    const run = asked().round(id(2, 'A'), link);
-    for (const instanceNumber of [1, 2]) {
-      const message = { type: 'answered', requestId, instanceNumber, answer: 'ok' } as const;
-      run.tell('B', { event: 'reply', to: 'a client', seq: 1, message });
-    }
-    return run;
-  });
-  breaks(9, 'a request that a store applies twice', /effect for a second time/, () => {
+  testViolation(
+    9,
+    'a request answered with the wrong instance',
+    /took effect in instance 1/,
+    () => {
+      const link = { ...batchLink, batch: [{ ...X, request: requestId }, Z] } as Link;
+      const run = requested().round(id(2, 'A'), link);
+      for (const instanceNumber of [1, 2]) {
+        const message = { type: 'answered', requestId, instanceNumber, answer: 'ok' } as const;
+        run.tell('B', { event: 'reply', to: 'a client', seq: 1, message });
+      }
+      return run;
+    },
+  );
+  testViolation(9, 'a request that a store applies twice', /effect for a second time/, () => {
     const applied = { event: 'apply', answers: ['ok'], requests: [requestId] } as const;
     const first = { ...applied, instanceNumber: 1, digest: '01234567' };
     const run = chosen().tell('A', first).tell('B', first);
     return run.tell('A', { ...applied, instanceNumber: 2, digest: '01234568' });
   });
 
-  breaks(11, 'answers in another order', /it reports .*, but another server reported/, () => {
-    const requests = [null, null];
-    const applied = { event: 'apply', instanceNumber: 1, requests, digest: '01234567' } as const;
-    const right = { ...applied, answers: ['ok', '1'] };
-    const wrong = { ...applied, answers: ['1', 'ok'] };
-    return chosen().tell('A', right).tell('B', right).tell('C', wrong);
-  });
+  testViolation(
+    11,
+    'answers in another order',
+    /it reports .*, but another server reported/,
+    () => {
+      const requests = [null, null];
+      const applied = { event: 'apply', instanceNumber: 1, requests, digest: '01234567' } as const;
+      const right = { ...applied, answers: ['ok', '1'] };
+      const wrong = { ...applied, answers: ['1', 'ok'] };
+      return chosen().tell('A', right).tell('B', right).tell('C', wrong);
+    },
+  );
 });

@@ -11,20 +11,20 @@ import { Random } from '../../src/learn/simulation/random.ts';
 import { askedIn, canBeOrdered, drawTimes } from '../support/hand-made-history.ts';
 
 /** Parses a history such as `c 1..2 add n 3 = 3`: client, times, command, optional answer. */
-function historyIn(text: string): StoreOperation[] {
-  return askedIn(text).map(({ words, ...asked }) => {
+function parseHistory(text: string): StoreOperation[] {
+  return askedIn(text).map(({ words, ...common }) => {
     const [line = '', answer = null] = words.split(' = ');
-    return { ...asked, line, answer };
+    return { ...common, line, answer };
   });
 }
 
-const LATE = 'it is something else by now';
+const SWAP_MISMATCH = 'it is something else by now';
 
-const RIGHT: Readonly<Record<string, string>> = {
+const LINEARIZABLE: Readonly<Record<string, string>> = {
   'nothing at all': '',
   'two sums at once, in either order': 'c 1..5 add n 3 = 8; c 1..5 add n 5 = 5; c 6..7 get n = 8',
   'two swaps of the same value, one of which is too late':
-    `c 1..2 set k a = ok; c 3..6 swap k a b = ${LATE}; ` +
+    `c 1..2 set k a = ok; c 3..6 swap k a b = ${SWAP_MISMATCH}; ` +
     'c 3..6 swap k a c = ok; c 7..8 get k = c',
   'a swap that is possible only because of another one with unknown outcome':
     'c 1..2 set k a = ok; c 3..? swap k a b; c 8..9 swap k b c = ok',
@@ -39,77 +39,88 @@ const RIGHT: Readonly<Record<string, string>> = {
   'independent keys': 'c 1..2 add n 1 = 1; c 1..2 set m x = ok; c 3..4 get n = 1',
 };
 
-const WRONG: readonly (readonly [what: string, history: string, explanation: string])[] = [
+const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, explanation: string])[] =
   [
-    'an answer that counts a change twice',
-    'c 1..2 add n 3 = 3; c 3..4 add n 3 = 9',
-    'for key "n", the answer "9" to "add n 3" by c [3..4] is impossible: there was "3"',
-  ],
-  [
-    'two swaps that both found the same value',
-    'c 1..2 set k a = ok; c 3..6 swap k a b = ok; c 3..7 swap k a c = ok',
-    'for key "k", the answer "ok" to "swap k a c" by c [3..7] is impossible: there was "b"',
-  ],
-  [
-    'a swap that was refused as late, but was not',
-    `c 1..2 set k a = ok; c 3..4 swap k a b = ${LATE}`,
-    `for key "k", the answer "${LATE}" to "swap k a b" by c [3..4] is impossible: there was "a"`,
-  ],
-  [
-    'a change with unknown outcome that must have happened twice',
-    'c 1..? add n 1; c 2..3 add n 0 = 1; c 4..5 delete n = ok; c 6..7 add n 5 = 6',
-    'for key "n", the answer "6" to "add n 5" by c [6..7] is impossible: there was nothing',
-  ],
-  [
-    'a change with unknown outcome that had its effect before it was asked for',
-    'c 1..2 add n 5 = 6; c 3..? add n 1',
-    'for key "n", the answer "6" to "add n 5" by c [1..2] is impossible: there was nothing',
-  ],
-  [
-    'a change that was refused, but had its effect',
-    'c 1..2 refused set k a; c 3..4 delete k = ok',
-    'for key "k", the answer "ok" to "delete k" by c [3..4] is impossible: there was nothing',
-  ],
-  [
-    'an old value of a key that is a register',
-    'c 1..2 set k a = ok; c 3..4 set k b = ok; c 5..6 get k = a',
-    'for key "k", the read of "a" by c [5..6] cannot come after the write of "b" by c [3..4]: ' +
-      'the register held "a" at the latest with the write of "a" by c [1..2]',
-  ],
-];
+    [
+      'an answer that counts a change twice',
+      'c 1..2 add n 3 = 3; c 3..4 add n 3 = 9',
+      'for key "n", the answer "9" to "add n 3" by c [3..4] is impossible: there was "3"',
+    ],
+    [
+      'two swaps that both found the same value',
+      'c 1..2 set k a = ok; c 3..6 swap k a b = ok; c 3..7 swap k a c = ok',
+      'for key "k", the answer "ok" to "swap k a c" by c [3..7] is impossible: there was "b"',
+    ],
+    [
+      'a swap that was refused as late, but was not',
+      `c 1..2 set k a = ok; c 3..4 swap k a b = ${SWAP_MISMATCH}`,
+      `for key "k", the answer "${SWAP_MISMATCH}" to "swap k a b" by c [3..4] is impossible: there was "a"`,
+    ],
+    [
+      'a change with unknown outcome that must have happened twice',
+      'c 1..? add n 1; c 2..3 add n 0 = 1; c 4..5 delete n = ok; c 6..7 add n 5 = 6',
+      'for key "n", the answer "6" to "add n 5" by c [6..7] is impossible: there was nothing',
+    ],
+    [
+      'a change with unknown outcome that had its effect before it was asked for',
+      'c 1..2 add n 5 = 6; c 3..? add n 1',
+      'for key "n", the answer "6" to "add n 5" by c [1..2] is impossible: there was nothing',
+    ],
+    [
+      'a change that was refused, but had its effect',
+      'c 1..2 refused set k a; c 3..4 delete k = ok',
+      'for key "k", the answer "ok" to "delete k" by c [3..4] is impossible: there was nothing',
+    ],
+    [
+      'an old value of a key that is a register',
+      'c 1..2 set k a = ok; c 3..4 set k b = ok; c 5..6 get k = a',
+      'for key "k", the read of "a" by c [5..6] cannot come after the write of "b" by c [3..4]: ' +
+        'the register held "a" at the latest with the write of "a" by c [1..2]',
+    ],
+  ];
 
 suite('A store history', () => {
-  for (const [what, text] of Object.entries(RIGHT)) {
-    test(`is linearizable with ${what}`, () => {
-      assert.equal(findStoreContradiction(historyIn(text)), null);
-      assert.ok(isOfOneStore(historyIn(text)));
+  for (const [title, text] of Object.entries(LINEARIZABLE)) {
+    test(`is linearizable with ${title}`, () => {
+      assert.equal(findStoreContradiction(parseHistory(text)), null);
+      assert.ok(bruteForceCheck(parseHistory(text)));
     });
   }
 
-  for (const [what, text, explanation] of WRONG) {
-    test(`is not linearizable with ${what}`, () => {
-      assert.equal(findStoreContradiction(historyIn(text)), explanation);
-      assert.ok(!isOfOneStore(historyIn(text)));
+  for (const [title, text, explanation] of NOT_LINEARIZABLE) {
+    test(`is not linearizable with ${title}`, () => {
+      assert.equal(findStoreContradiction(parseHistory(text)), explanation);
+      assert.ok(!bruteForceCheck(parseHistory(text)));
     });
   }
 
   test('gets the same verdict as from a brute-force search, even if it is mutated', () => {
     const random = new Random('small histories of a store');
-    const seen = { right: 0, wrong: 0 };
+    const verdicts = { right: 0, wrong: 0 };
     for (let n = 0; n < 1_000; n += 1) {
-      const real = drawReal(random, 4 + random.below(5), 1 + random.below(4), ['k'], 0.25);
-      const history = random.chance(0.5) ? real : mutate(random, real);
-      const isRight = isOfOneStore(history);
-      assert.equal(findStoreContradiction(history) === null, isRight, JSON.stringify(history));
-      seen[isRight ? 'right' : 'wrong'] += 1;
+      const correct = generateCorrect(
+        random,
+        4 + random.below(5),
+        1 + random.below(4),
+        ['k'],
+        0.25,
+      );
+      const history = random.chance(0.5) ? correct : mutate(random, correct);
+      const isLinearizable = bruteForceCheck(history);
+      assert.equal(
+        findStoreContradiction(history) === null,
+        isLinearizable,
+        JSON.stringify(history),
+      );
+      verdicts[isLinearizable ? 'right' : 'wrong'] += 1;
     }
-    assert.ok(Math.min(seen.right, seen.wrong) > 200, JSON.stringify(seen));
+    assert.ok(Math.min(verdicts.right, verdicts.wrong) > 200, JSON.stringify(verdicts));
   });
 
   test('passes if it comes from a correct store, with up to 12 clients', () => {
     for (let seed = 1; seed <= 60; seed += 1) {
       const random = new Random('real store', seed);
-      const history = drawReal(random, 400, 1 + (seed % 12), ['k', 'l', 'm', 'n'], 0.04);
+      const history = generateCorrect(random, 400, 1 + (seed % 12), ['k', 'l', 'm', 'n'], 0.04);
       assert.equal(findStoreContradiction(history), null, `seed ${seed}`);
     }
   });
@@ -117,10 +128,10 @@ suite('A store history', () => {
   test('fails if one answer to a single sequential client is altered', () => {
     for (let seed = 1; seed <= 200; seed += 1) {
       const random = new Random('mutated store', seed);
-      const history = drawReal(random, 60, 1, ['k', 'l'], 0);
+      const history = generateCorrect(random, 60, 1, ['k', 'l'], 0);
       const index = random.below(history.length);
-      const mutated = history.map((one, at) => {
-        return at === index ? { ...one, answer: `${one.answer}?` } : one;
+      const mutated = history.map((operation, position) => {
+        return position === index ? { ...operation, answer: `${operation.answer}?` } : operation;
       });
       assert.notEqual(findStoreContradiction(mutated), null, `seed ${seed}`);
     }
@@ -128,48 +139,48 @@ suite('A store history', () => {
 });
 
 suite('An operation of a store read from a file', () => {
-  const [sound] = historyIn('c 1..2 swap k a b = ok');
-  const wrong: readonly [unknown, string][] = [
+  const [valid] = parseHistory('c 1..2 swap k a b = ok');
+  const invalid: readonly [unknown, string][] = [
     [null, 'it is not an object'],
-    [{ ...sound, client: 1 }, '"client" must be a string'],
+    [{ ...valid, client: 1 }, '"client" must be a string'],
     ...['size', 'keys a', 'swap k a', 'add n x', 'set k "a', '', 7].map(
       (line): [unknown, string] => [
-        { ...sound, line },
+        { ...valid, line },
         '"line" must be a get, set, delete, swap or add of one key, or a lock operation',
       ],
     ),
-    [{ ...sound, answer: 7 }, '"answer" must be a string or null'],
-    [{ ...sound, call: '1' }, '"call" must be a number of milliseconds'],
+    [{ ...valid, answer: 7 }, '"answer" must be a string or null'],
+    [{ ...valid, call: '1' }, '"call" must be a number of milliseconds'],
   ];
-  for (const [value, sentence] of wrong) {
-    test(`is refused: ${sentence} (${JSON.stringify(value)})`, () => {
-      assert.equal(wrongInStoreOperation(value), sentence);
+  for (const [value, message] of invalid) {
+    test(`is refused: ${message} (${JSON.stringify(value)})`, () => {
+      assert.equal(wrongInStoreOperation(value), message);
     });
   }
 
   test('is accepted if it is valid', () => {
-    assert.equal(wrongInStoreOperation(sound), null);
-    assert.equal(wrongInStoreOperation(historyIn('c 1..? get "a key"')[0]), null);
+    assert.equal(wrongInStoreOperation(valid), null);
+    assert.equal(wrongInStoreOperation(parseHistory('c 1..? get "a key"')[0]), null);
   });
 });
 
 /** Checks linearizability by brute force, trying every order on a real `KeyValue`. */
-function isOfOneStore(history: readonly StoreOperation[]): boolean {
+function bruteForceCheck(history: readonly StoreOperation[]): boolean {
   return canBeOrdered(history, (state, { line, answer, outcome }) => {
     const store = new KeyValue();
     for (const piece of JSON.parse(state ?? '[]')) store.restore(piece);
-    const right = answerOf(store, line, 1);
-    if (outcome === 'ok' && right !== answer) return undefined;
+    const expected = execute(store, line, 1);
+    if (outcome === 'ok' && expected !== answer) return undefined;
     return JSON.stringify([...store.snapshot()]);
   });
 }
 
-function answerOf(store: KeyValue, line: string, instanceNumber: number): string | null {
+function execute(store: KeyValue, line: string, instanceNumber: number): string | null {
   return line.startsWith('get') ? store.query(line) : store.apply(line, instanceNumber);
 }
 
 /** Generates the history of a correct store. */
-function drawReal(
+function generateCorrect(
   random: Random,
   count: number,
   clients: number,
@@ -177,26 +188,26 @@ function drawReal(
   unknown: number,
 ): StoreOperation[] {
   const store = new KeyValue();
-  return drawTimes(random, count, clients, unknown).map((asked, at) => {
-    const line = drawLine(random, random.pick(keys));
-    const isKnown = asked.outcome === 'ok';
-    const answer = isKnown || random.chance(0.5) ? answerOf(store, line, at + 1) : null;
-    return { ...asked, line, answer: isKnown ? answer : null };
+  return drawTimes(random, count, clients, unknown).map((common, position) => {
+    const line = generateCommand(random, random.pick(keys));
+    const isKnown = common.outcome === 'ok';
+    const answer = isKnown || random.chance(0.5) ? execute(store, line, position + 1) : null;
+    return { ...common, line, answer: isKnown ? answer : null };
   });
 }
 
-function drawLine(random: Random, key: string): string {
-  const [one, other] = [random.below(4), random.below(4)];
+function generateCommand(random: Random, key: string): string {
+  const [first, second] = [random.below(4), random.below(4)];
   switch (random.below(6)) {
     case 0:
-      return `set ${key} ${one}`;
+      return `set ${key} ${first}`;
     case 1:
       return `delete ${key}`;
     case 2:
     case 3:
-      return `swap ${key} ${one} ${other}`;
+      return `swap ${key} ${first} ${second}`;
     case 4:
-      return `add ${key} ${one}`;
+      return `add ${key} ${first}`;
     default:
       return `get ${key}`;
   }
@@ -205,14 +216,14 @@ function drawLine(random: Random, key: string): string {
 /** Copies one operation's answer to another, or swaps the times of two operations. */
 function mutate(random: Random, history: readonly StoreOperation[]): StoreOperation[] {
   const mutated = [...history];
-  const [one, other] = [random.below(history.length), random.below(history.length)];
-  const [a, b] = [mutated[one], mutated[other]];
+  const [first, second] = [random.below(history.length), random.below(history.length)];
+  const [a, b] = [mutated[first], mutated[second]];
   if (a === undefined || b === undefined) return mutated;
-  if (random.chance(0.5)) mutated[one] = { ...a, answer: b.answer };
+  if (random.chance(0.5)) mutated[first] = { ...a, answer: b.answer };
   else {
     const { call, return: end, outcome } = a;
-    mutated[one] = { ...a, call: b.call, return: b.return, outcome: b.outcome };
-    mutated[other] = { ...b, call, return: end, outcome };
+    mutated[first] = { ...a, call: b.call, return: b.return, outcome: b.outcome };
+    mutated[second] = { ...b, call, return: end, outcome };
   }
   return mutated;
 }

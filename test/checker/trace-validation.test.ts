@@ -16,7 +16,7 @@ import { UIDS } from '../support/hand-made-run.ts';
 type Json = null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 
 /** Returns the events of a deterministic run that contains every kind of event. */
-function simulated(leases: boolean): readonly TraceEvent[] {
+function simulateEvents(leases: boolean): readonly TraceEvent[] {
   const events: TraceEvent[] = [];
   const { violation } = run(drawSchedule(5, UIDS.length, 30, null), { leases }, (event) =>
     events.push(event),
@@ -25,7 +25,7 @@ function simulated(leases: boolean): readonly TraceEvent[] {
   return JSON.parse(JSON.stringify(events));
 }
 
-const EVENTS = [...simulated(true), ...simulated(false)];
+const EVENTS = [...simulateEvents(true), ...simulateEvents(false)];
 
 /** One event of each kind and shape. */
 function examples(): TraceEvent[] {
@@ -40,32 +40,33 @@ function examples(): TraceEvent[] {
 
 /** Returns values that are invalid replacements for `value`, mostly because of their type. */
 function invalidValuesFor(value: Json): Json[] {
-  const all: Json[] = [true, -1, 0.5, '\u0000', [], [true], { x: 1 }];
-  return all.filter((one) => {
-    if (typeof one === typeof value && typeof one !== 'object') return typeof one === 'number';
-    return Array.isArray(value) ? !Array.isArray(one) || one.length > 0 : true;
+  const candidates: Json[] = [true, -1, 0.5, '\u0000', [], [true], { x: 1 }];
+  return candidates.filter((candidate) => {
+    if (typeof candidate === typeof value && typeof candidate !== 'object')
+      return typeof candidate === 'number';
+    return Array.isArray(value) ? !Array.isArray(candidate) || candidate.length > 0 : true;
   });
 }
 
 /**
- * Yields copies of `thing` in which one field, at any depth, is missing, added or of a wrong type.
+ * Yields copies of `json` in which one field, at any depth, is missing, added or of a wrong type.
  */
-function* mutants(thing: Json, path = ''): Generator<readonly [string, Json]> {
-  if (typeof thing !== 'object' || thing === null) return;
-  for (const [name, value] of Object.entries(thing)) {
-    const here = `${path}.${name}`;
+function* mutants(json: Json, path = ''): Generator<readonly [string, Json]> {
+  if (typeof json !== 'object' || json === null) return;
+  for (const [name, value] of Object.entries(json)) {
+    const fieldPath = `${path}.${name}`;
     const withField = (other: Json): Json =>
-      Array.isArray(thing)
-        ? thing.map((one, index) => (String(index) === name ? other : one))
-        : { ...thing, [name]: other };
-    for (const wrong of invalidValuesFor(value))
-      yield [`${here} = ${JSON.stringify(wrong)}`, withField(wrong)];
-    if (!Array.isArray(thing)) {
-      const { [name]: _, ...without } = thing as Record<string, Json>;
-      yield [`${here} gone`, without];
-      yield [`${path} and more`, { ...thing, more: 1 }];
+      Array.isArray(json)
+        ? json.map((element, index) => (String(index) === name ? other : element))
+        : { ...json, [name]: other };
+    for (const invalid of invalidValuesFor(value))
+      yield [`${fieldPath} = ${JSON.stringify(invalid)}`, withField(invalid)];
+    if (!Array.isArray(json)) {
+      const { [name]: _, ...without } = json as Record<string, Json>;
+      yield [`${fieldPath} gone`, without];
+      yield [`${path} and more`, { ...json, more: 1 }];
     }
-    for (const [where, deeper] of mutants(value, here)) yield [where, withField(deeper)];
+    for (const [where, deeper] of mutants(value, fieldPath)) yield [where, withField(deeper)];
   }
 }
 
@@ -88,7 +89,7 @@ suite('Trace event validation', () => {
     let count = 0;
     for (const event of examples()) {
       for (const [where, mutant] of mutants(event as unknown as Json)) {
-        if (HARMLESS.some((known) => known.test(where))) continue;
+        if (HARMLESS.some((pattern) => pattern.test(where))) continue;
         count += 1;
         assert.notEqual(wrongInEvent(mutant), null, `${event.event}: ${where}`);
       }
@@ -112,117 +113,129 @@ suite('Trace event validation', () => {
 });
 
 /** Falsifies an event. Returns 'gone' to omit it, or null if the change does not apply to it. */
-type Change = (event: TraceEvent) => TraceEvent | 'gone' | null;
+type Falsifier = (event: TraceEvent) => TraceEvent | 'gone' | null;
 
-function changed<Name extends TraceEvent['event']>(
+function falsify<Name extends TraceEvent['event']>(
   name: Name,
   change: (event: EventOf<Name>) => object | 'gone' | null,
-): Change {
+): Falsifier {
   return (event) => {
-    const more = event.event === name ? change(event as EventOf<Name>) : null;
-    return more === null || more === 'gone' ? more : ({ ...event, ...more } as TraceEvent);
+    const overrides = event.event === name ? change(event as EventOf<Name>) : null;
+    return overrides === null || overrides === 'gone'
+      ? overrides
+      : ({ ...event, ...overrides } as TraceEvent);
   };
 }
 
-const OTHER = { update: 'a lie', id: 'A-99999999-1' };
-const OTHER_DIGEST = digestOf({ ...EMPTY_CHAIN, forgottenUpTo: 9 });
+const FORGED_LINK = { update: 'a lie', id: 'A-99999999-1' };
+const FORGED_DIGEST = digestOf({ ...EMPTY_CHAIN, forgottenUpTo: 9 });
 
 /** Ways to falsify a trace, each with the invariants that may be the first to detect it. */
-const FALSIFICATIONS: readonly (readonly [what: string, invariants: readonly number[], Change])[] =
+const FALSIFICATIONS: readonly (readonly [
+  what: string,
+  invariants: readonly number[],
+  Falsifier,
+])[] = [
+  ['a wrong value is announced as chosen', [2], falsify('chosen', () => ({ value: FORGED_LINK }))],
   [
-    ['a wrong value is announced as chosen', [2], changed('chosen', () => ({ value: OTHER }))],
-    [
-      'the accepted value is not the proposed one',
-      [4],
-      changed('accept', ({ from, server }) => (from === server ? null : { value: OTHER })),
-    ],
-    [
-      'a proposal contradicts an earlier one, or the promises',
-      [3, 4, 8, 12],
-      changed('send', ({ message }) =>
-        message.type === 'accept' ? { message: { ...message, proposalValue: OTHER } } : null,
-      ),
-    ],
-    [
-      'the chain advances to a wrong digest',
-      [11],
-      changed('advance', () => ({ digest: OTHER_DIGEST })),
-    ],
-    ['a wrong digest is saved', [11], changed('save', () => ({ digest: '00000000' }))],
-    [
-      'the chain advances by a wrong link',
-      [2],
-      changed('advance', ({ link }) => (link === null ? null : { link: OTHER })),
-    ],
-    [
-      'the chain skips an instance',
-      [7],
-      changed('advance', ({ instanceNumber }) => ({ instanceNumber: instanceNumber + 1 })),
-    ],
-    [
-      'a promise is missing from a save',
-      [5, 6],
-      changed('save', ({ acceptedId, promisedId }) =>
-        acceptedId === null && promisedId !== null ? { promisedId: null } : null,
-      ),
-    ],
-    [
-      'a request is answered with the wrong instance',
-      [9],
-      changed('reply', ({ message }) =>
-        message.type === 'chosen'
-          ? { message: { ...message, instanceNumber: message.instanceNumber + 1 } }
-          : null,
-      ),
-    ],
-    [
-      'a read is answered with the wrong value',
-      [9],
-      changed('reply', ({ message }) =>
-        message.type === 'value' ? { message: { ...message, value: 'a lie' } } : null,
-      ),
-    ],
-    [
-      'a server claims the lease of another one',
-      [8],
-      changed('lease', ({ what, holder, server }) =>
-        what === 'theirs' && holder !== server ? { what: 'ours', lastsMs: 9_000 } : null,
-      ),
-    ],
-    [
-      'a save is omitted',
-      [6],
-      changed('save', ({ promisedId }) => (promisedId === null ? null : 'gone')),
-    ],
-  ];
+    'the accepted value is not the proposed one',
+    [4],
+    falsify('accept', ({ from, server }) => (from === server ? null : { value: FORGED_LINK })),
+  ],
+  [
+    'a proposal contradicts an earlier one, or the promises',
+    [3, 4, 8, 12],
+    falsify('send', ({ message }) =>
+      message.type === 'accept' ? { message: { ...message, proposalValue: FORGED_LINK } } : null,
+    ),
+  ],
+  [
+    'the chain advances to a wrong digest',
+    [11],
+    falsify('advance', () => ({ digest: FORGED_DIGEST })),
+  ],
+  ['a wrong digest is saved', [11], falsify('save', () => ({ digest: '00000000' }))],
+  [
+    'the chain advances by a wrong link',
+    [2],
+    falsify('advance', ({ link }) => (link === null ? null : { link: FORGED_LINK })),
+  ],
+  [
+    'the chain skips an instance',
+    [7],
+    falsify('advance', ({ instanceNumber }) => ({ instanceNumber: instanceNumber + 1 })),
+  ],
+  [
+    'a promise is missing from a save',
+    [5, 6],
+    falsify('save', ({ acceptedId, promisedId }) =>
+      acceptedId === null && promisedId !== null ? { promisedId: null } : null,
+    ),
+  ],
+  [
+    'a request is answered with the wrong instance',
+    [9],
+    falsify('reply', ({ message }) =>
+      message.type === 'chosen'
+        ? { message: { ...message, instanceNumber: message.instanceNumber + 1 } }
+        : null,
+    ),
+  ],
+  [
+    'a read is answered with the wrong value',
+    [9],
+    falsify('reply', ({ message }) =>
+      message.type === 'value' ? { message: { ...message, value: 'a lie' } } : null,
+    ),
+  ],
+  [
+    'a server claims the lease of another one',
+    [8],
+    falsify('lease', ({ what: title, holder, server }) =>
+      title === 'theirs' && holder !== server ? { what: 'ours', lastsMs: 9_000 } : null,
+    ),
+  ],
+  [
+    'a save is omitted',
+    [6],
+    falsify('save', ({ promisedId }) => (promisedId === null ? null : 'gone')),
+  ],
+];
 
 /**
  * Falsifies the n-th applicable event, and returns the first violated invariant. Returns 0 if none
  * is violated, and null if there are fewer than n applicable events.
  */
-function findingOf(events: readonly TraceEvent[], change: Change, n: number): number | null {
+function firstViolatedInvariant(
+  events: readonly TraceEvent[],
+  change: Falsifier,
+  n: number,
+): number | null {
   const invariants = new Invariants(UIDS);
-  let places = 0;
+  let applicable = 0;
   let found: number | undefined;
   for (const event of events) {
-    const lie = change(event);
-    if (lie !== null) places += 1;
-    const told = lie !== null && places === n ? lie : event;
-    const violation = told === 'gone' ? null : invariants.observe(told);
+    const falsified = change(event);
+    if (falsified !== null) applicable += 1;
+    const observed = falsified !== null && applicable === n ? falsified : event;
+    const violation = observed === 'gone' ? null : invariants.observe(observed);
     found ??= violation?.invariant;
   }
-  return places < n ? null : (found ?? 0);
+  return applicable < n ? null : (found ?? 0);
 }
 
 suite('The invariants detect a falsified trace in which', () => {
-  const runs = [simulated(true), simulated(false)];
-  for (const [what, invariants, change] of FALSIFICATIONS) {
-    test(what, () => {
+  const runs = [simulateEvents(true), simulateEvents(false)];
+  for (const [title, invariants, change] of FALSIFICATIONS) {
+    test(title, () => {
       const found = runs.flatMap((events) =>
-        [1, 2, 5, 11].map((n) => findingOf(events, change, n)),
+        [1, 2, 5, 11].map((n) => firstViolatedInvariant(events, change, n)),
       );
-      const told = found.filter((one) => one !== null);
-      assert.ok(told.length >= 2 && told.every((one) => invariants.includes(one)), `${found}`);
+      const detected = found.filter((invariant) => invariant !== null);
+      assert.ok(
+        detected.length >= 2 && detected.every((invariant) => invariants.includes(invariant)),
+        `${found}`,
+      );
     });
   }
 });

@@ -17,8 +17,8 @@ function update(line: string): Link {
   return { update: line, id: `A-0123abcd-${ids}` };
 }
 
-function request(of: RequestId, line: string): Link {
-  return { ...update(line), request: of } as Link;
+function request(requestId: RequestId, line: string): Link {
+  return { ...update(line), request: requestId } as Link;
 }
 
 const C1 = '00000000000000c1-1-1' as RequestId;
@@ -34,19 +34,19 @@ const LINKS: readonly Link[] = [
 ];
 const CHANGES = changesOf(new Map(LINKS.map((link, index) => [index + 1, link])));
 
-function watched(notes: readonly WatchNote[], prefix = ''): Watched {
+function watcherRecord(notes: readonly WatchNote[], prefix = ''): Watched {
   return { name: 'w', prefix, notes };
 }
 
-function told(changes: readonly (LoggedChange | undefined)[]): WatchNote[] {
+function toEntries(changes: readonly (LoggedChange | undefined)[]): WatchNote[] {
   return changes.map((change) => ({ note: 'change', change: change as LoggedChange }));
 }
 
-const ALL = told(CHANGES);
+const ALL_ENTRIES = toEntries(CHANGES);
 
 /** Returns how these notes contradict the log, or 'nothing'. */
-function wrongIn(notes: readonly WatchNote[], prefix?: string): string {
-  return findWatchContradiction(watched(notes, prefix), CHANGES) ?? 'nothing';
+function findProblem(notes: readonly WatchNote[], prefix?: string): string {
+  return findWatchContradiction(watcherRecord(notes, prefix), CHANGES) ?? 'nothing';
 }
 
 suite('changesOf', () => {
@@ -66,49 +66,55 @@ suite('changesOf', () => {
   });
 
   test('throws if a link of the log is missing', () => {
-    const holed = new Map(LINKS.map((link, index) => [index + 1, link]));
-    holed.delete(3);
-    assert.throws(() => changesOf(holed), { message: /link of instance 3/ });
+    const withGap = new Map(LINKS.map((link, index) => [index + 1, link]));
+    withGap.delete(3);
+    assert.throws(() => changesOf(withGap), { message: /link of instance 3/ });
   });
 });
 
 suite('The history of a watcher', () => {
   test('is valid if it is a prefix of the changes in the log', () => {
-    for (let count = 0; count <= ALL.length; count += 1) {
-      const notes = ALL.slice(0, count);
-      assert.equal(wrongIn(notes), 'nothing');
-      assert.deepEqual(missingIn(watched(notes), CHANGES), CHANGES[count] ?? null);
+    for (let count = 0; count <= ALL_ENTRIES.length; count += 1) {
+      const notes = ALL_ENTRIES.slice(0, count);
+      assert.equal(findProblem(notes), 'nothing');
+      assert.deepEqual(missingIn(watcherRecord(notes), CHANGES), CHANGES[count] ?? null);
     }
-    const allTold = (upTo: number): WatchNote => ({ note: 'all told', upTo });
-    assert.equal(wrongIn([...ALL.slice(0, 5), allTold(6), ...ALL.slice(5)]), 'nothing');
-    const some = CHANGES.filter(({ key }) => key.startsWith('r'));
-    assert.equal(wrongIn([...told(some), allTold(100)], 'r'), 'nothing');
+    const progress = (upTo: number): WatchNote => ({ note: 'all told', upTo });
+    assert.equal(
+      findProblem([...ALL_ENTRIES.slice(0, 5), progress(6), ...ALL_ENTRIES.slice(5)]),
+      'nothing',
+    );
+    const matching = CHANGES.filter(({ key }) => key.startsWith('r'));
+    assert.equal(findProblem([...toEntries(matching), progress(100)], 'r'), 'nothing');
   });
 
   test('has the plain instance id on the last matching change of an instance', () => {
     const [first, second, third] = CHANGES.filter(({ key }) => key === 'n');
     assert.deepEqual([first?.id, second?.id, third?.id], ['2:1', '2:2', '4']);
-    const right = told([first, { ...second, id: '2' } as LoggedChange, third]);
-    assert.equal(wrongIn(right, 'n'), 'nothing');
-    assert.match(wrongIn(told([first, second, third]), 'n'), /which is not in the log$/);
+    const correct = toEntries([first, { ...second, id: '2' } as LoggedChange, third]);
+    assert.equal(findProblem(correct, 'n'), 'nothing');
+    assert.match(findProblem(toEntries([first, second, third]), 'n'), /which is not in the log$/);
   });
 
   test('is invalid if any change is missing, repeated, out of order, or different', () => {
-    for (let at = 0; at < ALL.length; at += 1) {
-      const one = ALL.slice(at, at + 1);
-      const [before, after] = [ALL.slice(0, at), ALL.slice(at + 1)];
+    for (let index = 0; index < ALL_ENTRIES.length; index += 1) {
+      const current = ALL_ENTRIES.slice(index, index + 1);
+      const [before, after] = [ALL_ENTRIES.slice(0, index), ALL_ENTRIES.slice(index + 1)];
       const end: WatchNote = { note: 'all told', upTo: LINKS.length };
-      assert.match(wrongIn([...before, ...after, end]), /^w was (?:told .* before|never told)/);
-      assert.match(wrongIn([...before, ...one, ...one, ...after]), /^w was told .* twice/);
+      assert.match(findProblem([...before, ...after, end]), /^w was (?:told .* before|never told)/);
+      assert.match(
+        findProblem([...before, ...current, ...current, ...after]),
+        /^w was told .* twice/,
+      );
       if (after.length > 0) {
-        const overtaken = [...before, ...after.slice(0, 1), ...one, ...after.slice(1)];
-        assert.match(wrongIn(overtaken), /^w was told .* before "/);
+        const overtaken = [...before, ...after.slice(0, 1), ...current, ...after.slice(1)];
+        assert.match(findProblem(overtaken), /^w was told .* before "/);
       }
-      const wrong = { id: '9', instanceNumber: 3, key: 'x', value: 'other', version: '5' };
-      for (const [field, value] of Object.entries(wrong)) {
-        const other = { ...(CHANGES[at] as LoggedChange), [field]: value };
-        const notes = [...before, ...told([other]), ...after];
-        assert.match(wrongIn(notes), /^w was told .*, which is not in the log$/);
+      const alteredFields = { id: '9', instanceNumber: 3, key: 'x', value: 'other', version: '5' };
+      for (const [field, value] of Object.entries(alteredFields)) {
+        const other = { ...(CHANGES[index] as LoggedChange), [field]: value };
+        const notes = [...before, ...toEntries([other]), ...after];
+        assert.match(findProblem(notes), /^w was told .*, which is not in the log$/);
       }
     }
   });
@@ -119,19 +125,23 @@ suite('The history of a watcher', () => {
       { key: 'n', value: '7', version: '4' },
       { key: 'r0', value: 'x', version: '2' },
     ];
-    const read = (upTo: number, held = keys): WatchNote => ({ note: 'read', upTo, keys: held });
-    const rest = ALL.slice(5);
-    const other = keys.map((one) => ({ ...one, version: '1' }));
-    for (const [notes, wrong] of [
-      [[...ALL.slice(0, 2), read(5), ...rest], /^nothing$/],
-      [[read(5), ...ALL.slice(4)], /twice, or too late$/],
-      [[read(5), ...ALL.slice(6)], /before "delete color"/],
-      [[...ALL, read(5)], /^w read the keys of 5 after it was told "set r1/],
+    const read = (upTo: number, storedKeys = keys): WatchNote => ({
+      note: 'read',
+      upTo,
+      keys: storedKeys,
+    });
+    const rest = ALL_ENTRIES.slice(5);
+    const other = keys.map((entry) => ({ ...entry, version: '1' }));
+    for (const [notes, pattern] of [
+      [[...ALL_ENTRIES.slice(0, 2), read(5), ...rest], /^nothing$/],
+      [[read(5), ...ALL_ENTRIES.slice(4)], /twice, or too late$/],
+      [[read(5), ...ALL_ENTRIES.slice(6)], /before "delete color"/],
+      [[...ALL_ENTRIES, read(5)], /^w read the keys of 5 after it was told "set r1/],
       [[read(5, keys.slice(1)), ...rest], /^w did not find color after 5/],
       [[read(8), ...rest], /^w read that color is "blue" after 8, but the log/],
       [[read(5, other), ...rest], /^w read that n is "7" after 5, but the log/],
     ] as const) {
-      assert.match(wrongIn(notes), wrong);
+      assert.match(findProblem(notes), pattern);
     }
   });
 });

@@ -17,7 +17,7 @@ import {
   skip,
 } from '../support/browser.ts';
 
-const SLICE_MS = 30_000;
+const FUZZ_DURATION_MS = 30_000;
 const KEYS = ['j', 'k', 'n', 'p', 'x', 'ArrowDown', 'ArrowUp', 'Home', 'End', 'Escape', 'Tab'];
 const KEYS_IN_A_ROW = 50;
 
@@ -34,20 +34,20 @@ suite('A random diagram in a browser', { skip }, () => {
     let seed = firstSeed;
     do {
       try {
-        await lookAndPlay(t, page, seed);
+        await checkLayoutAndPressKeys(t, page, seed);
       } catch (error) {
         throw new Error(`seed ${seed}`, { cause: error });
       }
       assert.deepEqual(errors, [], `seed ${seed}`);
       seed += 1;
-    } while (performance.now() - startedMs < SLICE_MS);
+    } while (performance.now() - startedMs < FUZZ_DURATION_MS);
     t.diagnostic(`${seed - firstSeed} seeds from ${firstSeed} on`);
   });
 });
 
-async function lookAndPlay(t: TestContext, page: Page, seed: number): Promise<void> {
+async function checkLayoutAndPressKeys(t: TestContext, page: Page, seed: number): Promise<void> {
   const random = new Random(seed, 'browser');
-  const diagram = diagramOf(anyEvents(random, seed));
+  const diagram = diagramOf(randomEvents(random, seed));
   await load(t, page, pageOf(diagram));
   await assertHasItsPlaces(page, diagram); // before scrolling moves text under the headers
   for (let count = 0; count < KEYS_IN_A_ROW; count += 1) {
@@ -56,11 +56,11 @@ async function lookAndPlay(t: TestContext, page: Page, seed: number): Promise<vo
 }
 
 /** Returns the first events of a run with random faults and one to nine servers. */
-function anyEvents(random: Random, seed: number): readonly TraceEvent[] {
+function randomEvents(random: Random, seed: number): readonly TraceEvent[] {
   const events: TraceEvent[] = [];
   const servers = 1 + random.below(9);
   const leases = random.chance(0.5);
-  const most = 1 + random.below(400);
+  const maxEvents = 1 + random.below(400);
   run(drawSchedule(seed, servers, 10, null), { leases }, (event) => events.push(event));
-  return events.slice(0, most);
+  return events.slice(0, maxEvents);
 }

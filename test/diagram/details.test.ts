@@ -22,11 +22,11 @@ import { contrast, leastDistance } from '../support/colour-vision.ts';
 import { eventsOfStory, simulatedEvents } from '../support/drawn-runs.ts';
 import { HandMadeRun, id, update } from '../support/hand-made-run.ts';
 
-function whole(diagram: Diagram) {
+function layOutAll(diagram: Diagram) {
   return layOut(diagram, { from: 1, to: diagram.rows.length });
 }
 
-function saidIn({ rows }: Diagram): string[] {
+function captionsOf({ rows }: Diagram): string[] {
   return rows.flatMap(({ phrases }) => phrases.map(({ words }) => textOf(words, 40)));
 }
 
@@ -60,26 +60,26 @@ suite('A diagram', () => {
   test('shows the role that a replica assumes, if known, even when that is wrong', () => {
     const { events, beliefs, violations } = tellStory(TWO_MASTERS);
     assert.ok(violations.some(({ invariant }) => invariant === 8));
-    const told = diagramOf(events, { violations });
-    const believed = diagramOf(events, { violations, beliefs });
-    assert.ok(saidIn(told).includes('lease over: MASTER NO MORE'));
-    assert.ok(!saidIn(believed).includes('lease over: MASTER NO MORE'));
-    assert.ok(saidIn(believed).includes('lease over, and it goes on as MASTER'));
-    const row = believed.violations[0]?.row ?? 0;
-    const masters = believed.stretches.filter(
+    const fromTrace = diagramOf(events, { violations });
+    const withBeliefs = diagramOf(events, { violations, beliefs });
+    assert.ok(captionsOf(fromTrace).includes('lease over: MASTER NO MORE'));
+    assert.ok(!captionsOf(withBeliefs).includes('lease over: MASTER NO MORE'));
+    assert.ok(captionsOf(withBeliefs).includes('lease over, and it goes on as MASTER'));
+    const row = withBeliefs.violations[0]?.row ?? 0;
+    const masters = withBeliefs.stretches.filter(
       ({ condition, fromRow, toRow }) => condition === 'master' && fromRow <= row && row < toRow,
     );
     assert.equal(masters.length, 2);
   });
 
   test('routes no arrow through the labels at its ends, even in narrow lanes', () => {
-    let round = 0;
+    let bentArrows = 0;
     for (const events of [eventsOfStory('02-duel'), simulatedEvents(5, 4), simulatedEvents(9, 3)]) {
-      const { arrows, rows, sizePx } = whole(diagramOf(events));
+      const { arrows, rows, sizePx } = layOutAll(diagramOf(events));
       for (const { arrow, x1, y1, x2, y2, bends } of arrows) {
         const { from, to, fromRow, toRow } = arrow;
         if (from === null || to === null) continue;
-        round += bends.length > 0 ? 1 : 0;
+        bentArrows += bends.length > 0 ? 1 : 0;
         const points = [{ x: x1, y: y1 }, ...bends, { x: x2, y: y2 }];
         const ends = rows.filter(
           ({ row, lane }) => [fromRow, toRow].includes(row.number) && [from, to].includes(lane.uid),
@@ -93,7 +93,7 @@ suite('A diagram', () => {
         }
       }
     }
-    assert.ok(round > 50);
+    assert.ok(bentArrows > 50);
   });
 
   test('has an overview strip that spans exactly the time of the part shown', () => {
@@ -102,13 +102,13 @@ suite('A diagram', () => {
     const past = { startMs: events[0]?.at ?? 0, standings: new Map(), chosenUpTo: 0 };
     const piece = diagramOf(middle, { past, uids: ['A', 'B', 'C'] });
     assert.ok(piece.endMs > piece.durationMs && piece.durationMs > 1_000);
-    const layout = whole(piece);
+    const layout = layOutAll(piece);
     const { svg } = drawOverview(layout, literalPaints(THEMES.light));
     const numbersIn = (pattern: RegExp) =>
       [...svg.matchAll(pattern)].map(([, number]) => Number(number));
-    const places = numbersIn(/(?:\bx="|translate\(|<path d="M)([0-9.-]+)(?![0-9.-]* -)/g);
-    assert.ok(places.length > 10);
-    for (const x of places) assert.ok(x >= 62 && x <= layout.width - 24, `${x}`);
+    const xPositions = numbersIn(/(?:\bx="|translate\(|<path d="M)([0-9.-]+)(?![0-9.-]* -)/g);
+    assert.ok(xPositions.length > 10);
+    for (const x of xPositions) assert.ok(x >= 62 && x <= layout.width - 24, `${x}`);
     const ticksMs = numbersIn(/>([0-9.]+) s</g).map((seconds) => seconds * 1_000);
     assert.ok(ticksMs.length >= 2);
     const startMs = piece.endMs - piece.durationMs;
@@ -117,27 +117,27 @@ suite('A diagram', () => {
 
   test('can hide kinds of arrows and servers, and rows keep their numbers', () => {
     const diagram = diagramOf(eventsOfStory('02-duel'));
-    const less = without(diagram, { kinds: new Set(['phase 1']), servers: new Set(['C']) });
-    assert.ok(less.arrows.length > 0);
-    for (const { type, from, to } of less.arrows) {
+    const filtered = without(diagram, { kinds: new Set(['phase 1']), servers: new Set(['C']) });
+    assert.ok(filtered.arrows.length > 0);
+    for (const { type, from, to } of filtered.arrows) {
       assert.ok(kindOf(type) !== 'phase 1' && from !== 'C' && to !== 'C');
     }
-    const { rows, lanes } = whole(less);
+    const { rows, lanes } = layOutAll(filtered);
     assert.equal(lanes.length, 2);
     for (const { row } of rows) assert.equal(row, diagram.rows[row.number - 1]);
   });
 
   test('keeps leaderless messages between servers when client messages are hidden', () => {
     const diagram = diagramOf(eventsOfStory('70-one-round-trip-anywhere'));
-    const less = without(diagram, { kinds: new Set(['clients']), servers: new Set() });
+    const filtered = without(diagram, { kinds: new Set(['clients']), servers: new Set() });
     const between = diagram.arrows.filter(({ from, to }) => from !== null && to !== null);
-    assert.deepEqual(less.arrows, between);
+    assert.deepEqual(filtered.arrows, between);
     const { arrows } = without(diagram, { kinds: new Set(['phase 1']), servers: new Set() });
     assert.ok(arrows.every(({ type }) => type !== 'pre_accept' && type !== 'pre_accepted'));
   });
 
   test('fits nine servers into 1,400 pixels', () => {
-    assert.ok(whole(diagramOf(simulatedEvents(9, 4))).width <= 1_400);
+    assert.ok(layOutAll(diagramOf(simulatedEvents(9, 4))).width <= 1_400);
   });
 
   test('has readable times after an hour, and room for them', () => {
@@ -146,7 +146,7 @@ suite('A diagram', () => {
     const late = timeOf(diagram, diagram.durationMs);
     assert.match(late, /^1:02:03\.0/);
     assert.match(svgOf(diagram, THEMES.light), new RegExp(`>${late}<`));
-    assert.ok(whole(diagram).timesTo > 60);
+    assert.ok(layOutAll(diagram).timesTo > 60);
     assert.match(svgOf(diagram, THEMES.light), />62 min of silence</);
   });
 
@@ -165,8 +165,8 @@ suite('A diagram', () => {
 
   test('shows round, promises, queue and lease on its cards', () => {
     const page = pageOf(diagramOf(eventsOfStory('11-lease-granted-renewed-handed-back')));
-    for (const words of ['"round":"2.', '1 promised', '"queue":"empty"', '"leaseUntil":9']) {
-      assert.ok(page.includes(words), words);
+    for (const text of ['"round":"2.', '1 promised', '"queue":"empty"', '"leaseUntil":9']) {
+      assert.ok(page.includes(text), text);
     }
   });
 
@@ -183,15 +183,15 @@ suite('A diagram', () => {
 test('standingAfter updates the displayed state of a server for each kind of event', () => {
   const [ballot, x] = [id(2, 'A'), update('x')];
   const noRound = { round: null, promises: 0, leads: false };
-  const open = { promisedId: null, acceptedId: null, acceptedValue: null };
+  const emptyAcceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   const lease = { event: 'lease', instanceNumber: 2, lastsMs: 9_000 } as const;
   const counted = { instanceNumber: 1, proposalId: ballot, servers: 3 } as const;
   const steps: readonly [(run: HandMadeRun) => HandMadeRun, Partial<Standing>][] = [
-    [(run) => run.start('A'), { condition: 'idle', ...noRound, ...open }],
+    [(run) => run.start('A'), { condition: 'idle', ...noRound, ...emptyAcceptor }],
     [(run) => run.ask('A', x), { condition: 'idle', waiting: 1 }],
     [
       (run) => run.prepare('A', ballot),
-      { condition: 'candidate', ...noRound, round: ballot, ...open, promisedId: ballot },
+      { condition: 'candidate', ...noRound, round: ballot, ...emptyAcceptor, promisedId: ballot },
     ],
     [
       (run) => run.tell('A', { event: 'count', of: 'promise', count: 2, ...counted }),
@@ -208,7 +208,7 @@ test('standingAfter updates the displayed state of a server for each kind of eve
     ],
     [
       (run) => run.learn('A', ballot, x),
-      { condition: 'idle', instanceNumber: 2, ...noRound, ...open },
+      { condition: 'idle', instanceNumber: 2, ...noRound, ...emptyAcceptor },
     ],
     [
       (run) => run.tell('A', { ...lease, what: 'ours', holder: 'A' }),

@@ -24,7 +24,7 @@ import { PROJECT, projectUrl } from '../support/project.ts';
 import { tracesOf, writeFiles } from '../support/trace-files.ts';
 
 const X = update('x');
-const NASTY = '</text></script><script>alert(1)</script>&"\'\u001b[2J\u202e\uffff';
+const HOSTILE_TEXT = '</text></script><script>alert(1)</script>&"\'\u001b[2J\u202e\uffff';
 
 function prepare(number: number): PeerMessage {
   return { type: 'prepare', instanceNumber: 1, proposalId: id(number, 'A') };
@@ -36,19 +36,19 @@ function twoServers(): HandMadeRun {
 }
 
 /** Returns a run with a violation: A advances by a link that was never chosen. */
-function wrongRun(): HandMadeRun {
+function runWithViolation(): HandMadeRun {
   const wrong = { event: 'advance', instanceNumber: 9, link: X, chain: null } as const;
   return twoServers().tell('A', { ...wrong, digest: '00000000' });
 }
 
 /** Formats the arrows compactly: `A2>B4 prepare arrived` goes from row 2 of A to row 4 of B. */
-function arrowsOf({ arrows }: Diagram): string[] {
+function formatArrows({ arrows }: Diagram): string[] {
   return arrows.map(({ from, fromRow, to, toRow, type, end }) => {
     return `${from ?? 'client'}${fromRow}>${to}${toRow} ${type} ${end}`;
   });
 }
 
-function wordsOf({ phrases }: Row): string {
+function formatCaptions({ phrases }: Row): string {
   return phrases.map(({ words }) => textOf(words, 40)).join('; ');
 }
 
@@ -74,7 +74,7 @@ suite('The SVG diagram', () => {
   for (const name of drawn) {
     test(`of story ${name} matches the stored file`, () => {
       const diagram = diagramOf(eventsOfStory(name));
-      assertIsCompleteSvg(svgOf(diagram, THEMES.light), !EDITED.includes(name));
+      assertIsCompleteSvg(svgOf(diagram, THEMES.light), !STORIES_WITH_VIOLATIONS.includes(name));
       for (const theme of ['light', 'dark'] as const) {
         if (theme === 'dark' && !shown.includes(name)) continue;
         const file = projectUrl(`test/diagrams/${name}-${theme}.svg`);
@@ -87,7 +87,7 @@ suite('The SVG diagram', () => {
 
   test('files in diagrams/ all belong to an existing story', () => {
     const pictures = readdirSync(projectUrl('test/diagrams/'));
-    const others = pictures.filter((it) => !STORY_NAMES.includes(it.replace(/-\w+\.svg$/, '')));
+    const others = pictures.filter((file) => !STORY_NAMES.includes(file.replace(/-\w+\.svg$/, '')));
     assert.deepEqual(others, []);
   });
 
@@ -99,25 +99,26 @@ suite('The SVG diagram', () => {
 });
 
 /** Stories in which a state file is edited by hand, so that a violation is expected. */
-const EDITED = ['48-a-state-of-its-own', '82-two-wrong-of-five'];
+const STORIES_WITH_VIOLATIONS = ['48-a-state-of-its-own', '82-two-wrong-of-five'];
 
 /**
  * Asserts that an SVG has no missing values or external references, and a violation only if
  * expected.
  */
-function assertIsCompleteSvg(svg: string, isRight = true): void {
+function assertIsCompleteSvg(svg: string, hasNoViolation = true): void {
   assert.doesNotMatch(svg, /NaN|undefined|null|Infinity/);
   assert.doesNotMatch(svg.replace('http://www.w3.org/2000/svg', ''), /https?:|var\(|class="[^a]/);
   assert.doesNotMatch(svg, /url\((?!#)|<style|<script|href/);
-  assert.equal(svg.includes('VIOLATES'), !isRight);
+  assert.equal(svg.includes('VIOLATES'), !hasNoViolation);
 }
 
 suite('An arrow in a diagram', () => {
   const message = (number: number) => ({ seq: 1, message: prepare(number) });
   const sent = (number: number, ...to: Uid[]) =>
     ({ event: 'send', to, ...message(number) }) as const;
-  const got = (number: number) => ({ event: 'receive', from: 'A', ...message(number) }) as const;
-  const question = { type: 'sync_request', instanceNumber: 1, digest: '01234567' } as const;
+  const received = (number: number) =>
+    ({ event: 'receive', from: 'A', ...message(number) }) as const;
+  const syncRequest = { type: 'sync_request', instanceNumber: 1, digest: '01234567' } as const;
 
   const cases: readonly [what: string, act: (run: HandMadeRun) => void, arrows: string[]][] = [
     [
@@ -125,16 +126,16 @@ suite('An arrow in a diagram', () => {
       (run) =>
         run
           .tell('A', sent(2, 'B', 'C'))
-          .tell('C', got(2))
-          .tell('B', got(2))
-          .tell('B', got(2)),
+          .tell('C', received(2))
+          .tell('B', received(2))
+          .tell('B', received(2)),
       ['A4>C5 prepare arrived', 'A4>B6 prepare arrived', 'A4>B7 prepare arrived'],
     ],
     [
       'starts at the latest matching send if its sender has restarted',
       (run) => {
-        run.tell('A', sent(2, 'B')).tell('B', got(2)).tell('A', { event: 'stop' }).start('A');
-        run.tell('A', sent(3, 'B')).tell('B', got(3)).tell('B', got(9));
+        run.tell('A', sent(2, 'B')).tell('B', received(2)).tell('A', { event: 'stop' }).start('A');
+        run.tell('A', sent(3, 'B')).tell('B', received(3)).tell('B', received(9));
       },
       ['A4>B5 prepare arrived', 'A8>B9 prepare arrived', 'A10>B10 prepare cut'],
     ],
@@ -155,7 +156,7 @@ suite('An arrow in a diagram', () => {
       'is drawn for each retransmission, even if only one recipient gets them',
       (run) => {
         for (const seq of [1, 2, 3, 4]) run.tell('A', { ...sent(2, 'B', 'C'), seq });
-        for (const seq of [1, 2, 3, 4]) run.tell('B', { ...got(2), seq });
+        for (const seq of [1, 2, 3, 4]) run.tell('B', { ...received(2), seq });
       },
       [
         ...['A4>B8', 'A5>B9', 'A6>B10', 'A7>B11'].map((places) => `${places} prepare arrived`),
@@ -164,23 +165,24 @@ suite('An arrow in a diagram', () => {
     ],
     [
       'is drawn from a client, although no trace records the send',
-      (run) => run.tell('A', { ...got(2), from: null, message: { type: 'propose', value: 'x' } }),
+      (run) =>
+        run.tell('A', { ...received(2), from: null, message: { type: 'propose', value: 'x' } }),
       ['client4>A4 propose arrived'],
     ],
     [
       'is omitted for sync requests between servers at the same instance',
       (run) => {
-        run.tell('A', { ...sent(2, 'B'), message: question });
-        run.tell('B', { ...got(2), message: question });
+        run.tell('A', { ...sent(2, 'B'), message: syncRequest });
+        run.tell('B', { ...received(2), message: syncRequest });
       },
       [],
     ],
   ];
-  for (const [what, act, arrows] of cases) {
-    test(what, () => {
+  for (const [title, act, arrows] of cases) {
+    test(title, () => {
       const run = new HandMadeRun().startAll();
       act(run);
-      assert.deepEqual(arrowsOf(diagramOf(run.events)), arrows);
+      assert.deepEqual(formatArrows(diagramOf(run.events)), arrows);
     });
   }
 });
@@ -194,21 +196,21 @@ suite('The diagram of part of a run', () => {
   test('has the same rows as in the whole run', (t) => {
     const events = simulatedEvents(3, 30);
     const [fromMs, toMs] = [12_000, 20_000];
-    const told = ({ rows }: Diagram) =>
+    const formatRows = ({ rows }: Diagram) =>
       rows
         .filter(({ atMs }) => atMs >= fromMs && atMs <= toMs)
-        .map((row) => `${row.uid} ${row.atMs.toFixed(3)} ${wordsOf(row)}`);
+        .map((row) => `${row.uid} ${row.atMs.toFixed(3)} ${formatCaptions(row)}`);
     const whole = diagramOf(events);
     const piece = partOf(t, events, fromMs, toMs);
     assert.ok(piece.events.length < events.length / 2);
     const drawn = diagramOf(piece.events, piece.options);
-    assert.ok(told(whole).length > 20);
-    assert.deepEqual(told(drawn), told(whole));
+    assert.ok(formatRows(whole).length > 20);
+    assert.deepEqual(formatRows(drawn), formatRows(whole));
     assert.deepEqual([drawn.uids, piece.earlier], [whole.uids, []]);
   });
 
   test('reports the violations that occurred before that part', (t) => {
-    const { events } = wrongRun();
+    const { events } = runWithViolation();
     const later = events.map((event) => ({ ...event, at: event.at + 60_000 }));
     const part = partOf(t, [...events, ...later], 59_000, 70_000);
     assert.deepEqual([part.earlier.length, part.events.length], [1, later.length]);
@@ -217,9 +219,9 @@ suite('The diagram of part of a run', () => {
 
 suite('A row in a diagram', () => {
   test('marks violations in the run', () => {
-    const diagram = diagramOf(wrongRun().events);
+    const diagram = diagramOf(runWithViolation().events);
     const [violated] = diagram.violations;
-    assert.match(wordsOf(diagram.rows[(violated?.row ?? 0) - 1] as Row), /VIOLATES \d+: /);
+    assert.match(formatCaptions(diagram.rows[(violated?.row ?? 0) - 1] as Row), /VIOLATES \d+: /);
     assert.match(pageOf(diagram), /An invariant is violated/);
   });
 
@@ -229,18 +231,24 @@ suite('A row in a diagram', () => {
       .tell('A', { event: 'stop' })
       .start('B');
     const diagram = diagramOf(events);
-    const lives = diagram.stretches.flatMap(({ uid, condition }) => (uid === 'B' ? condition : []));
-    assert.deepEqual(lives, ['idle', 'down', 'idle']);
-    assert.match(wordsOf(diagram.rows[3] as Row), /^KILLED/);
-    assert.deepEqual(arrowsOf(diagram), ['A3>B3 prepare lost']);
+    const roles = diagram.stretches.flatMap(({ uid, condition }) => (uid === 'B' ? condition : []));
+    assert.deepEqual(roles, ['idle', 'down', 'idle']);
+    assert.match(formatCaptions(diagram.rows[3] as Row), /^KILLED/);
+    assert.deepEqual(formatArrows(diagram), ['A3>B3 prepare lost']);
   });
 });
 
 suite('Text from the network', () => {
-  const message = { type: 'propose', value: NASTY } as const;
-  const refused = { event: 'update', what: 'refused', value: NASTY, id: null, waiting: 0 } as const;
+  const message = { type: 'propose', value: HOSTILE_TEXT } as const;
+  const refused = {
+    event: 'update',
+    what: 'refused',
+    value: HOSTILE_TEXT,
+    id: null,
+    waiting: 0,
+  } as const;
   const run = twoServers().tell('A', { event: 'receive', from: null, seq: 1, message });
-  const diagram = diagramOf(run.tell('A', { ...refused, why: NASTY }).events);
+  const diagram = diagramOf(run.tell('A', { ...refused, why: HOSTILE_TEXT }).events);
 
   test('is escaped in the SVG', () => {
     const svg = svgOf(diagram, THEMES.light);
@@ -258,7 +266,7 @@ suite('Text from the network', () => {
 
   test('is wrapped or truncated to the available width', () => {
     const style = { sizePx: 12, isBold: false };
-    for (const value of ['w'.repeat(32_000), '漢'.repeat(500), 'a b '.repeat(500), NASTY]) {
+    for (const value of ['w'.repeat(32_000), '漢'.repeat(500), 'a b '.repeat(500), HOSTILE_TEXT]) {
       const lines = fitWords({ before: 'accepts #1 ', value }, 120, style);
       assert.ok(lines.length <= 4);
       for (const line of lines) assert.ok(widthOf(line, style) <= 120, line);
@@ -287,8 +295,8 @@ suite('A diagram page', () => {
 
 suite('A large diagram', () => {
   const rows = Array.from({ length: 5_000 }, (_, index): Row => {
-    const nothing = { silenceMs: 0, repeats: 0, late: null, phrases: [], asked: null };
-    return { number: index + 1, uid: 'A', turn: index + 1, atMs: index, ...nothing };
+    const defaults = { silenceMs: 0, repeats: 0, late: null, phrases: [], asked: null };
+    return { number: index + 1, uid: 'A', turn: index + 1, atMs: index, ...defaults };
   });
   const diagram: Diagram = { ...diagramOf(twoServers().events), rows };
 

@@ -30,21 +30,21 @@ test('mermaidOf draws each message of a story at the point where it arrives', ()
 
 test('mermaidOf escapes a value, so that it cannot end its line or the diagram', () => {
   const value = update('%%{init}%%\n```;#9829;<b>', 'A');
-  const made = new HandMadeRun().startAll().ask('A', value).round(id(2, 'A'), value);
-  const diagram = diagramOf(made.events);
+  const builder = new HandMadeRun().startAll().ask('A', value).round(id(2, 'A'), value);
+  const diagram = diagramOf(builder.events);
   const text = mermaidOf(diagram, { from: 1, to: diagram.rows.length });
   const lines = text.trimEnd().split('\n').slice(1, -1);
-  const plain =
+  const safeLine =
     /^(?: *[\w ->]+: | *(?:actor|participant) |sequenceDiagram$)(?:<br\/>|#\d+;|[^#;<>%`{}])*$/;
-  for (const line of lines) assert.match(line, plain);
+  for (const line of lines) assert.match(line, safeLine);
   assert.ok(text.includes('#60;b#62;'), text);
 });
 
 test('mermaidOf escapes values that Mermaid would parse as CSS', () => {
   for (const word of ['style', 'classDef']) {
     const value = update(`${word}:#fff`, 'A');
-    const made = new HandMadeRun().startAll().ask('A', value).round(id(2, 'A'), value);
-    const diagram = diagramOf(made.events);
+    const builder = new HandMadeRun().startAll().ask('A', value).round(id(2, 'A'), value);
+    const diagram = diagramOf(builder.events);
     const text = mermaidOf(diagram, { from: 1, to: diagram.rows.length });
     assert.doesNotMatch(text, /(?:style|classDef).*:\S*#.*;/);
     const drawn = text.replaceAll(/#(\d+);/g, (_, code) => String.fromCodePoint(code));

@@ -46,7 +46,7 @@ async function openDiagram(
  * Polls `condition` in the page. Playwright's own waiting uses `eval`, which the page's CSP
  * forbids.
  */
-async function untilTrue(page: Page, condition: string): Promise<void> {
+async function waitInPage(page: Page, condition: string): Promise<void> {
   await page.evaluate(`new Promise((done) => {
     const look = () => (${condition} ? done() : requestAnimationFrame(look));
     look();
@@ -58,29 +58,29 @@ async function press(page: Page, ...keys: readonly string[]): Promise<void> {
 }
 
 /** Asserts that the side panel shows this row number, or matches this pattern. */
-async function assertAt(page: Page, where: number | RegExp, message?: string): Promise<void> {
+async function assertCursorAt(page: Page, where: number | RegExp, message?: string): Promise<void> {
   const pattern = typeof where === 'number' ? new RegExp(`^row ${where} `) : where;
   assert.match(await page.locator('#where').innerText(), pattern, message);
 }
 
 /** Returns the URL fragment. Asks the page itself, because `page.url()` is updated with a delay. */
-function hashOf(page: Page): Promise<string> {
+function readFragment(page: Page): Promise<string> {
   return page.evaluate('location.hash');
 }
 
 /** Returns the position to click in order to select this row. */
-function placeOf(diagram: Diagram, number: number, x = 300) {
+function rowPosition(diagram: Diagram, rowNumber: number, x = 300) {
   const { rows } = layOut(diagram, { from: 1, to: diagram.rows.length });
-  return { x, y: rows[number - 1]?.y ?? assert.fail() };
+  return { x, y: rows[rowNumber - 1]?.y ?? assert.fail() };
 }
 
-async function assertCursorIsInSight(page: Page, bottom = WIDE.height): Promise<void> {
+async function assertCursorIsVisible(page: Page, bottom = WIDE.height): Promise<void> {
   const box = await page.locator('#cursor').boundingBox();
   assert.ok(box !== null && box.y > 0 && box.y + box.height < bottom);
 }
 
 /** Returns a run in which A receives these values from a client, and does nothing. */
-function askedFor(...values: readonly string[]): HandMadeRun {
+function runWithRequests(...values: readonly string[]): HandMadeRun {
   const run = new HandMadeRun().startAll();
   for (const value of values) {
     run.tell('A', { event: 'receive', from: null, seq: 1, message: { type: 'propose', value } });
@@ -92,7 +92,7 @@ function askedFor(...values: readonly string[]): HandMadeRun {
 function withUnusualValues(): readonly TraceEvent[] {
   const scripts = ['漢字かな交じり文'.repeat(9), 'שלום עולם'];
   const joined = ['👩‍👩‍👧‍👦🎉🎉🎉', 'é́́́́', '﷽﷽﷽'];
-  const { events } = askedFor(...scripts, ...joined, 'W'.repeat(900), '   ');
+  const { events } = runWithRequests(...scripts, ...joined, 'W'.repeat(900), '   ');
   return events.flatMap((event): readonly TraceEvent[] => {
     if (event.event !== 'receive' || event.message.type !== 'propose') return [event];
     const { value } = event.message;
@@ -123,83 +123,83 @@ suite('A diagram in a browser', { skip }, () => {
     for (const events of [eventsOfStory('02-duel'), withUnusualValues(), simulatedEvents(5, 3)]) {
       const svg = svgOf(diagramOf(events), THEMES.light);
       const parse = `new DOMParser().parseFromString(${JSON.stringify(svg)}, 'image/svg+xml')`;
-      const isWrong = await page.evaluate(`${parse}.querySelector('parsererror') !== null`);
-      assert.equal(isWrong, false);
+      const hasParseError = await page.evaluate(`${parse}.querySelector('parsererror') !== null`);
+      assert.equal(hasParseError, false);
     }
   });
 
   test('moves its cursor with j and k, and shows the state of every server', async (t) => {
     const page = await openDiagram(t, '04-crash-after-accept');
-    await assertAt(page, /^row 1 · 0 ms · A: starts$/);
+    await assertCursorAt(page, /^row 1 · 0 ms · A: starts$/);
     await press(page, 'j', 'j', 'j', 'j');
-    await assertAt(page, /^row 5 · 0 ms · B: promises 2\.A in #1$/);
-    assert.equal(await hashOf(page), '#5');
+    await assertCursorAt(page, /^row 5 · 0 ms · B: promises 2\.A in #1$/);
+    assert.equal(await readFragment(page), '#5');
     await press(page, 'k');
-    await assertAt(page, /^row 4 · 0 ms · A: is asked "fragile"\?; prepares 2\.A in #1$/);
+    await assertCursorAt(page, /^row 4 · 0 ms · A: is asked "fragile"\?; prepares 2\.A in #1$/);
     await press(page, 'j', 'j');
     const cards = await page.locator('.server').allInnerTexts();
-    for (const [index, says] of [
+    for (const [index, pattern] of [
       /leads 2\.A.*#1 is open.*2\.A.*2\.A "fragile".*none yet/s,
       /idle.*promised\s+2\.A.*accepted\s+nothing/s,
       /idle.*promised\s+nothing/s,
     ].entries()) {
-      assert.match(cards[index] ?? '', says);
+      assert.match(cards[index] ?? '', pattern);
     }
   });
 
   test('moves its cursor with the mouse, and highlights the arrows of its row', async (t) => {
     const diagram = diagramOf(eventsOfStory('02-duel'));
     const page = await openDiagram(t, diagram);
-    const position = placeOf(diagram, 7);
+    const position = rowPosition(diagram, 7);
     await page.hover('#rows', { position });
-    await assertAt(page, 7);
+    await assertCursorAt(page, 7);
     const touched = diagram.arrows.filter(({ fromRow, toRow }) => fromRow === 7 || toRow === 7);
     assert.equal(await page.locator('.arrow.touched').count(), touched.length);
-    assert.equal(await hashOf(page), '');
+    assert.equal(await readFragment(page), '');
     await page.click('#rows', { position });
-    assert.equal(await hashOf(page), '#7');
+    assert.equal(await readFragment(page), '#7');
   });
 
   test('keeps a clicked row until Escape, and otherwise follows the scrolling', async (t) => {
     const diagram = diagramOf(eventsOfStory('09-cut-off-master'));
     const page = await openDiagram(t, diagram);
-    await page.click('#rows', { position: placeOf(diagram, 5) });
-    await page.hover('#rows', { position: placeOf(diagram, 10) });
-    await assertAt(page, 5);
+    await page.click('#rows', { position: rowPosition(diagram, 5) });
+    await page.hover('#rows', { position: rowPosition(diagram, 10) });
+    await assertCursorAt(page, 5);
     await press(page, 'Escape');
-    await page.hover('#rows', { position: placeOf(diagram, 10, 310) });
-    await assertAt(page, 10);
+    await page.hover('#rows', { position: rowPosition(diagram, 10, 310) });
+    await assertCursorAt(page, 10);
     await page.mouse.wheel(0, 400);
     await page.waitForSelector('#where >> text=/^row (?:[2-9][0-9]|1[1-9]) /');
   });
 
   test('opens at the row in its URL fragment, and scrolls to it', async (t) => {
     const page = await openDiagram(t, '09-cut-off-master', { hash: '#40' });
-    await assertAt(page, 40);
-    await assertCursorIsInSight(page);
+    await assertCursorAt(page, 40);
+    await assertCursorIsVisible(page);
     await page.evaluate("location.hash = '#2'");
-    await untilTrue(page, "document.getElementById('where').innerText.startsWith('row 2 ')");
+    await waitInPage(page, "document.getElementById('where').innerText.startsWith('row 2 ')");
   });
 
   test('opens at its first row if its URL fragment is not a valid row', async (t) => {
     for (const hash of ['#1.5', '#0', '#-3', '#9999', '#row', '#%20', '#']) {
       const page = await openDiagram(t, '02-duel', { hash });
-      await assertAt(page, 1, hash);
+      await assertCursorAt(page, 1, hash);
       await press(page, 'j');
-      await assertAt(page, 2, hash);
+      await assertCursorAt(page, 2, hash);
     }
   });
 
   test("shows a client's value beside its row, truncated only if it is too long", async (t) => {
     const long = 'w'.repeat(150);
-    const page = await openDiagram(t, diagramOf(askedFor('without a master', long).events));
-    const wishes = (await boxesOf(page)).filter(({ lane }) => lane === 'client');
-    assert.equal(wishes[0]?.text, '"without a master"?');
-    assert.match(wishes[1]?.text ?? '', /^"w+…"\?$/);
+    const page = await openDiagram(t, diagramOf(runWithRequests('without a master', long).events));
+    const requestLabels = (await boxesOf(page)).filter(({ lane }) => lane === 'client');
+    assert.equal(requestLabels[0]?.text, '"without a master"?');
+    assert.match(requestLabels[1]?.text ?? '', /^"w+…"\?$/);
     const tips = await page.locator('[data-lane="client"] title').allTextContents();
     assert.deepEqual(tips, [`"${long}"?`]);
     await press(page, 'j', 'j', 'j');
-    await assertAt(page, /^row 4 · 3 ms · A: is asked "without a master"\?$/);
+    await assertCursorAt(page, /^row 4 · 3 ms · A: is asked "without a master"\?$/);
   });
 
   test('jumps to violations, by key and by button', async (t) => {
@@ -211,44 +211,44 @@ suite('A diagram in a browser', { skip }, () => {
     const diagram = diagramOf(events, { violations });
     const [first = 0, second = 0] = diagram.violations.map(({ row }) => row);
     const page = await openDiagram(t, diagram);
-    await assertAt(page, first);
-    const said = await page.locator('#violation').innerText();
-    assert.match(said, /1\. Agreement: .*<b>it is not<\/b>/);
-    await assertCursorIsInSight(page);
+    await assertCursorAt(page, first);
+    const violationText = await page.locator('#violation').innerText();
+    assert.match(violationText, /1\. Agreement: .*<b>it is not<\/b>/);
+    await assertCursorIsVisible(page);
     await page.click('[data-jump="1"]');
-    assert.equal(await hashOf(page), `#${second}`);
+    assert.equal(await readFragment(page), `#${second}`);
     await press(page, 'p');
-    assert.equal(await hashOf(page), `#${first}`);
+    assert.equal(await readFragment(page), `#${first}`);
     await press(page, 'n');
-    assert.equal(await hashOf(page), `#${second}`);
-    await assertAt(await openDiagram(t, diagram, { hash: '#2' }), 2);
+    assert.equal(await readFragment(page), `#${second}`);
+    await assertCursorAt(await openDiagram(t, diagram, { hash: '#2' }), 2);
   });
 
   test('jumps to the next chosen value and instance, by key and by button', async (t) => {
     const page = await openDiagram(t, '14-retransmission');
     await press(page, 'c');
-    await assertAt(page, /#1 CHOSEN/);
+    await assertCursorAt(page, /#1 CHOSEN/);
     await page.click('[data-jump="chosen"]');
-    await assertAt(page, /#2 CHOSEN/);
+    await assertCursorAt(page, /#2 CHOSEN/);
     await press(page, 'c');
-    await assertAt(page, /#1 CHOSEN/);
-    const first = await hashOf(page);
+    await assertCursorAt(page, /#1 CHOSEN/);
+    const first = await readFragment(page);
     await press(page, 'i');
-    assert.notEqual(await hashOf(page), first);
+    assert.notEqual(await readFragment(page), first);
   });
 
   test('hides kinds of arrows and single servers', async (t) => {
     const page = await openDiagram(t, '02-duel');
-    const seen = () => page.locator('#rows .arrow:visible').count();
-    const all = await seen();
+    const countVisibleArrows = () => page.locator('#rows .arrow:visible').count();
+    const all = await countVisibleArrows();
     await page.uncheck('#shown input[value="phase 1"]');
-    const fewer = await seen();
+    const fewer = await countVisibleArrows();
     assert.ok(fewer < all);
     await page.uncheck('#shown input[value="C"]');
-    assert.ok((await seen()) < fewer);
+    assert.ok((await countVisibleArrows()) < fewer);
     assert.equal(await page.locator('#rows [data-of="C"]:visible').count(), 0);
     for (const value of ['phase 1', 'C']) await page.check(`#shown input[value="${value}"]`);
-    assert.equal(await seen(), all);
+    assert.equal(await countVisibleArrows(), all);
   });
 
   test('labels its rows with time, number, or the time of day if it is known', async (t) => {
@@ -288,22 +288,22 @@ suite('A diagram in a browser', { skip }, () => {
     // The rows scroll horizontally together with their headers; the page itself does not.
     const widthOfPage = 'document.documentElement.scrollWidth';
     assert.ok(Number(await page.evaluate(widthOfPage)) <= viewport.width);
-    const places = `['heads', 'rows'].map((id) => document.getElementById(id)
+    const leftEdges = `['heads', 'rows'].map((id) => document.getElementById(id)
       .getBoundingClientRect().left)`;
     await page.evaluate(`document.querySelector('.across.rows').scrollLeft = 100`);
-    await untilTrue(page, `document.querySelector('.across.heads').scrollLeft === 100`);
-    assert.deepEqual(await page.evaluate(places), [-100, -100]);
+    await waitInPage(page, `document.querySelector('.across.heads').scrollLeft === 100`);
+    assert.deepEqual(await page.evaluate(leftEdges), [-100, -100]);
   });
 
   test('moves its cursor with the arrow keys after Tab has reached the rows', async (t) => {
     const page = await openDiagram(t, '02-duel');
     await page.focus('.across.rows');
     await press(page, 'ArrowDown', 'ArrowDown', 'ArrowUp', 'ArrowDown');
-    await assertAt(page, 3);
-    assert.equal(await hashOf(page), '#3');
+    await assertCursorAt(page, 3);
+    assert.equal(await readFragment(page), '#3');
     await page.focus('#column'); // this control uses the arrow keys itself
     await press(page, 'ArrowDown');
-    await assertAt(page, 3);
+    await assertCursorAt(page, 3);
   });
 
   test('requests no other resources', async (t) => {
@@ -332,22 +332,22 @@ suite('A diagram in a browser', { skip }, () => {
     await press(page, ...'j'.repeat(30));
     const panel = await page.locator('aside').boundingBox();
     assert.ok(panel !== null && panel.y + panel.height <= 701);
-    await assertCursorIsInSight(page, panel.y);
+    await assertCursorIsVisible(page, panel.y);
   });
 
   test('renders the maximum number of rows within 10 times the time of a small page', async (t) => {
     const large = diagramOf(simulatedEvents(9, 90));
     const small = diagramOf(eventsOfStory('01-first-round'));
     assert.ok(large.rows.length > MOST_ROWS, `${large.rows.length} rows`);
-    const largeMs = await firstDrawnMs(t, pageOf(large));
-    const smallMs = await firstDrawnMs(t, pageOf(small));
+    const largeMs = await measureFirstPaintMs(t, pageOf(large));
+    const smallMs = await measureFirstPaintMs(t, pageOf(small));
     t.diagnostic(`first drawn after ${Math.round(largeMs)} ms, a small one ${Math.round(smallMs)}`);
     assert.ok(largeMs < MAX_LOAD_TIME_RATIO * smallMs);
   });
 });
 
 /** The time until a page is first painted, the best of three. */
-async function firstDrawnMs(t: TestContext, html: string): Promise<number> {
+async function measureFirstPaintMs(t: TestContext, html: string): Promise<number> {
   const times: number[] = [];
   for (let count = 0; count < 3; count += 1) {
     const page = await openPage(t);

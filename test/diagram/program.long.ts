@@ -12,7 +12,7 @@ suite('Diagrams on the command line', { concurrency: true }, () => {
   test('npm run diagram rejects invalid arguments and unusable files', async (t) => {
     const directory = temporaryDirectory(t);
     const files = writeFiles(t, ...tracesOf(simulatedEvents(3, 5)));
-    const wrong: [readonly string[], number, RegExp][] = [
+    const invalidCalls: [readonly string[], number, RegExp][] = [
       [[], 2, /missing required argument/],
       [[...files, '-o', join(directory, 'x.png')], 2, /must end in \.html or \.svg/],
       [[...files, '--from', 'soon'], 2, /--from must be/],
@@ -25,10 +25,10 @@ suite('Diagrams on the command line', { concurrency: true }, () => {
       [[join(directory, 'nothing.ndjson')], 1, /cannot be read/],
       [[...files, '-o', join(directory, 'no', 'x.svg')], 1, /cannot be written/],
     ];
-    for (const [args, code, why] of wrong) {
+    for (const [args, code, pattern] of invalidCalls) {
       const exit = await run('src/programs/diagram.ts', ...args);
       assert.equal(exit.code, code, exit.stderr);
-      assert.match(exit.stderr, why);
+      assert.match(exit.stderr, pattern);
     }
   });
 
@@ -37,12 +37,12 @@ suite('Diagrams on the command line', { concurrency: true }, () => {
     const [page, trace] = [join(directory, 'run.html'), join(directory, 'run.ndjson')];
     const simulate = (...args: readonly string[]) =>
       run('src/programs/simulate.ts', ...args, '--trace', trace, '--diagram', page);
-    const right = await simulate('--seed', '42', '--seconds', '5');
-    assert.equal(right.code, 0, right.stderr);
+    const correctRun = await simulate('--seed', '42', '--seconds', '5');
+    assert.equal(correctRun.code, 0, correctRun.stderr);
     const { events, uids } = readTraces([trace]);
     assert.deepEqual(uids, ['A', 'B', 'C']);
-    assert.match(right.stdout, new RegExp(`run\\.ndjson: ${events.length} events$`, 'm'));
-    assert.match(right.stdout, /^the diagram is in .*run\.html: all \d+ rows$/m);
+    assert.match(correctRun.stdout, new RegExp(`run\\.ndjson: ${events.length} events$`, 'm'));
+    assert.match(correctRun.stdout, /^the diagram is in .*run\.html: all \d+ rows$/m);
     assert.doesNotMatch(readFileSync(page, 'utf8'), /VIOLATES/);
 
     const { code } = await simulate('--break', 'first-value');

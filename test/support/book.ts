@@ -20,21 +20,21 @@ export interface Listing {
 }
 
 /** The paths of the README and of all chapters under `src/` and `test/`. */
-export const CHAPTERS = ['README.adoc', ...chaptersBelow('src'), ...chaptersBelow('test')];
-export const LISTINGS = CHAPTERS.flatMap(listingsOf);
+export const CHAPTERS = ['README.adoc', ...findChapters('src'), ...findChapters('test')];
+export const LISTINGS = CHAPTERS.flatMap(parseListings);
 /** The "Break it" listings, which show a story's output after the reader has changed the source. */
 export const CHANGED = LISTINGS.filter(({ title }) => title.startsWith('Break it: '));
 export const PROSE = CHAPTERS.map((chapter) => proseOf(textOf(chapter))).join('\n');
 /** Every text that the prose sets in code font, without the AsciiDoc markup. */
 export const QUOTES = [...PROSE.matchAll(/`\+(.+?)\+`|`([^`]+)`/g)].map(([, a, b]) => a ?? b ?? '');
 
-function chaptersBelow(directory: string): string[] {
+function findChapters(directory: string): string[] {
   const paths = readdirSync(join(PROJECT, directory), { recursive: true, encoding: 'utf8' });
   const chapters = paths.filter((path) => path.endsWith('.adoc')).toSorted();
   return chapters.map((path) => posix.join(directory, path.replaceAll('\\', '/')));
 }
 
-function listingsOf(chapter: string): Listing[] {
+function parseListings(chapter: string): Listing[] {
   const listings: Listing[] = [];
   const lines = textOf(chapter).split('\n');
   let [title, language] = ['', ''];
@@ -72,9 +72,9 @@ export function partsOf(text: string): string[] {
 export function missingIn(text: string, parts: readonly string[]): readonly string[] {
   let from = 0;
   return parts.filter((part) => {
-    const at = `\n${text}\n`.indexOf(`\n${part}\n`, from);
-    if (at !== -1) from = at + 1;
-    return at === -1;
+    const position = `\n${text}\n`.indexOf(`\n${part}\n`, from);
+    if (position !== -1) from = position + 1;
+    return position === -1;
   });
 }
 
@@ -89,13 +89,13 @@ export function refreshed(part: string, text: string): string | null {
   const to = from === -1 ? -1 : lines.indexOf(old.at(-1) ?? '', from + 1);
   if (to !== -1 && to - from < 2 * old.length) return lines.slice(from, to + 1).join('\n');
 
-  let hits: readonly number[] = [];
+  let matches: readonly number[] = [];
   for (let start = 0; start < lines.length; start += 1) {
-    const found = hitsFrom(old, lines, start);
-    if (found.length > hits.length) hits = found;
+    const found = matchLines(old, lines, start);
+    if (found.length > matches.length) matches = found;
   }
-  if (hits.length * 2 < old.length) return null;
-  const [first = 0, last = 0] = [hits[0], hits.at(-1)];
+  if (matches.length * 2 < old.length) return null;
+  const [first = 0, last = 0] = [matches[0], matches.at(-1)];
   const before = old.indexOf(lines[first] ?? '');
   const after = old.length - 1 - old.lastIndexOf(lines[last] ?? '');
   return lines.slice(first - before, last + after + 1).join('\n');
@@ -104,16 +104,16 @@ export function refreshed(part: string, text: string): string | null {
 /**
  * Returns the indexes at which the `old` lines occur in `lines`, in order, shortly after `start`.
  */
-function hitsFrom(old: readonly string[], lines: readonly string[], start: number): number[] {
-  const hits: number[] = [];
+function matchLines(old: readonly string[], lines: readonly string[], start: number): number[] {
+  const matches: number[] = [];
   let next = start;
   for (const line of old) {
-    const at = lines.slice(next, start + 2 * old.length).indexOf(line);
-    if (at === -1) continue;
-    hits.push(next + at);
-    next += at + 1;
+    const position = lines.slice(next, start + 2 * old.length).indexOf(line);
+    if (position === -1) continue;
+    matches.push(next + position);
+    next += position + 1;
   }
-  return hits;
+  return matches;
 }
 
 /** Returns the commands of a listing: the lines that start with `$`, split at `&&`. */
@@ -141,8 +141,9 @@ export function parseCommand(line: string): Command | null {
     const [name = '', ...others] = args.filter((word) => word !== '--silent');
     const script = SCRIPTS[name];
     if (name !== '' && script === undefined) throw new Error(`there is no \`npm run ${name}\``);
-    const isPassed = others[0] === '--' || !others.some((word) => word.startsWith('-'));
-    if (!isPassed) throw new Error(`without --, npm would take the options for itself: ${line}`);
+    const areOptionsForwarded = others[0] === '--' || !others.some((word) => word.startsWith('-'));
+    if (!areOptionsForwarded)
+      throw new Error(`without --, npm would take the options for itself: ${line}`);
     const file = /(?<= )[\w/.-]+\.ts$/.exec(script ?? '')?.[0];
     return file === undefined ? null : { file, args: others.slice(others[0] === '--' ? 1 : 0) };
   }

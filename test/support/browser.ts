@@ -14,7 +14,7 @@ const CHROMIUM = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 export const skip = existsSync(CHROMIUM) ? false : `there is no Chromium at ${CHROMIUM}`;
 export const WIDE = { width: 1_500, height: 900 };
 /** Two boxes may overlap by this many pixels: boxes of text are larger than the visible text. */
-const TOUCH_PX = 1;
+const TOLERANCE_PX = 1;
 
 /** The bounding box of a rendered text, and the lane that the text belongs to. */
 interface Box {
@@ -75,15 +75,16 @@ export async function assertHasItsPlaces(page: Page, diagram: Diagram): Promise<
 
 function assertInLanes(boxes: readonly Box[], diagram: Diagram): void {
   const layout = layOut(diagram, { from: 1, to: diagram.rows.length });
-  const rooms = new Map(layout.lanes.map((lane) => [lane.uid, lane]));
+  const lanesByUid = new Map(layout.lanes.map((lane) => [lane.uid, lane]));
   const client = { wordsFrom: layout.clientX ?? 0, wordsTo: layout.clientWordsTo };
   for (const { text, lane, left, right } of boxes) {
     assert.ok(left >= 0 && right <= layout.width, `${text} is outside of the picture`);
     if (lane === null) continue;
-    const room = lane === 'client' ? client : rooms.get(lane);
-    assert.ok(room !== undefined);
-    const isInside = left >= room.wordsFrom - TOUCH_PX && right <= room.wordsTo + TOUCH_PX;
-    const where = `from ${left} to ${right}, not ${room.wordsFrom} to ${room.wordsTo}`;
+    const bounds = lane === 'client' ? client : lanesByUid.get(lane);
+    assert.ok(bounds !== undefined);
+    const isInside =
+      left >= bounds.wordsFrom - TOLERANCE_PX && right <= bounds.wordsTo + TOLERANCE_PX;
+    const where = `from ${left} to ${right}, not ${bounds.wordsFrom} to ${bounds.wordsTo}`;
     assert.ok(isInside, `${text} is not in lane ${lane}: ${where}`);
   }
 }
@@ -92,8 +93,8 @@ export function assertApart(boxes: readonly Box[]): void {
   const ordered = boxes.toSorted((a, b) => a.top - b.top);
   for (const [index, a] of ordered.entries()) {
     for (const b of ordered.slice(index + 1)) {
-      if (b.top >= a.bottom - TOUCH_PX) break;
-      const isApart = a.left >= b.right - TOUCH_PX || b.left >= a.right - TOUCH_PX;
+      if (b.top >= a.bottom - TOLERANCE_PX) break;
+      const isApart = a.left >= b.right - TOLERANCE_PX || b.left >= a.right - TOLERANCE_PX;
       assert.ok(isApart, `"${a.text}" and "${b.text}" overlap`);
     }
   }

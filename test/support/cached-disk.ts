@@ -13,14 +13,14 @@ import type { FileSystem } from '../../src/shell/storage/state-directory.ts';
 const SECTOR_BYTES = 512;
 const PLAIN_FILE = { isFile: () => true } as fs.Stats;
 
-/** A file: its cached contents (`seen`), its contents on disk (`kept`), and its dirty sectors. */
+/** A file: its cached contents (`cached`), its contents on disk (`durable`), and its dirty sectors. */
 interface Inode {
-  seen: Buffer;
-  kept: Buffer;
+  cached: Buffer;
+  durable: Buffer;
   readonly dirty: Set<number>;
 }
 
-type Names = ReadonlyMap<string, Inode>;
+type Directory = ReadonlyMap<string, Inode>;
 
 /** Thrown to simulate that the process dies during a system call. */
 export class Killed extends Error {}
@@ -29,13 +29,13 @@ export type Trouble = 'the power is cut' | 'it is killed' | 'it fails';
 
 export class CachedDisk {
   /** Every version of the directory since its last fsync, oldest first. */
-  #names: Names[] = [new Map()];
-  readonly #open = new Map<number, Inode | null>();
-  #file = 100;
-  /** The number of calls until the fault is injected. If `#of` is set, only such calls count. */
-  #after = Number.POSITIVE_INFINITY;
-  #of: string | null = null;
-  #trouble: Trouble = 'it fails';
+  #directoryVersions: Directory[] = [new Map()];
+  readonly #openFiles = new Map<number, Inode | null>();
+  #lastDescriptor = 100;
+  /** The number of calls until the fault is injected. If `#faultyCall` is set, only such calls count. */
+  #callsUntilFault = Number.POSITIVE_INFINITY;
+  #faultyCall: string | null = null;
+  #fault: Trouble = 'it fails';
   /** Whether the process has been killed. Further writes and syncs then throw `Killed`. */
   #isKilled = false;
   /** The faults injected so far, each as "call: fault". */
@@ -47,113 +47,121 @@ export class CachedDisk {
   }
 
   /** Injects a fault after `after` successful calls. With `of`, only calls of that kind count. */
-  disturb(trouble: Trouble, after: number, of: string | null = null): void {
-    this.#after = after;
-    this.#of = of;
-    this.#trouble = trouble;
+  disturb(fault: Trouble, after: number, call: string | null = null): void {
+    this.#callsUntilFault = after;
+    this.#faultyCall = call;
+    this.#fault = fault;
   }
 
   /** Returns what a process would read now, including unsynced writes. */
   contentOf(path: string): Buffer {
-    return this.#seen.get(path)?.seen ?? Buffer.alloc(0);
+    return this.#directory.get(path)?.cached ?? Buffer.alloc(0);
   }
 
   /** Drops the cache. A random part of the unsynced sectors and directory changes survives. */
   cutPower(): void {
     const random = this.#random;
     this.kill();
-    this.#names = [new Map(this.#names[random.below(this.#names.length)])];
-    for (const inode of new Set(this.#names[0]?.values())) {
+    this.#directoryVersions = [
+      new Map(this.#directoryVersions[random.below(this.#directoryVersions.length)]),
+    ];
+    for (const inode of new Set(this.#directoryVersions[0]?.values())) {
       this.#flushRandomSectors(inode);
-      inode.seen = Buffer.from(inode.kept);
+      inode.cached = Buffer.from(inode.durable);
     }
   }
 
   /** Simulates a killed process: its files are closed, but the cache survives. */
   kill(): void {
-    this.#after = Number.POSITIVE_INFINITY;
+    this.#callsUntilFault = Number.POSITIVE_INFINITY;
     this.#isKilled = false;
-    this.#open.clear();
+    this.#openFiles.clear();
   }
 
   readonly system: FileSystem = {
     ...fs,
     mkdirSync: (() => undefined) as FileSystem['mkdirSync'],
     openSync: (path, flags = 0) => {
-      if (!`${path}`.includes('.')) return this.#opened(null);
-      const named = this.#seen.get(`${path}`);
+      if (!`${path}`.includes('.')) return this.#allocateDescriptor(null);
+      const existing = this.#directory.get(`${path}`);
       if ((Number(flags) & fs.constants.O_CREAT) === 0) {
-        if (named === undefined) throw errorOf('ENOENT');
-        return this.#opened(named);
+        if (existing === undefined) throw systemError('ENOENT');
+        return this.#allocateDescriptor(existing);
       }
-      if (named !== undefined) throw errorOf('EEXIST');
+      if (existing !== undefined) throw systemError('EEXIST');
       this.#injectFaultIfDue('open', () => {});
-      const inode = { seen: Buffer.alloc(0), kept: Buffer.alloc(0), dirty: new Set<number>() };
-      this.#rename((names) => names.set(`${path}`, inode));
-      return this.#opened(inode);
+      const inode = { cached: Buffer.alloc(0), durable: Buffer.alloc(0), dirty: new Set<number>() };
+      this.#changeDirectory((entries) => entries.set(`${path}`, inode));
+      return this.#allocateDescriptor(inode);
     },
-    closeSync: (file) => void this.#open.delete(file),
+    closeSync: (descriptor) => void this.#openFiles.delete(descriptor),
     fstatSync: (() => PLAIN_FILE) as unknown as FileSystem['fstatSync'],
-    readFileSync: ((file: number) => Buffer.from(this.#inode(file).seen)) as never,
-    readdirSync: (() => [...this.#seen.keys()].map((path) => basename(path))) as never,
-    readSync: ((file: number, into: Buffer, from: number, length: number, place: number) => {
-      return this.#inode(file)
-        .seen.subarray(place, place + length)
+    readFileSync: ((descriptor: number) => Buffer.from(this.#inode(descriptor).cached)) as never,
+    readdirSync: (() => [...this.#directory.keys()].map((path) => basename(path))) as never,
+    readSync: ((
+      descriptor: number,
+      into: Buffer,
+      from: number,
+      length: number,
+      position: number,
+    ) => {
+      return this.#inode(descriptor)
+        .cached.subarray(position, position + length)
         .copy(into, from);
     }) as never,
-    writeSync: (file, bytes, from, length, place) => {
-      const inode = this.#inode(file);
+    writeSync: (descriptor, bytes, from, length, position) => {
+      const inode = this.#inode(descriptor);
       const write = (written: number) => {
-        writeInto(inode, bytes.subarray(from, from + written), place);
+        writeInto(inode, bytes.subarray(from, from + written), position);
         return written;
       };
       this.#injectFaultIfDue('write', () => write(length >> 1));
       return write(length);
     },
-    fsyncSync: (file) => this.#sync('fsync', file),
-    fdatasyncSync: (file) => this.#sync('fdatasync', file),
-    ftruncateSync: (file, length) => {
+    fsyncSync: (descriptor) => this.#sync('fsync', descriptor),
+    fdatasyncSync: (descriptor) => this.#sync('fdatasync', descriptor),
+    ftruncateSync: (descriptor, length) => {
       this.#injectFaultIfDue('truncate', () => {});
-      const inode = this.#inode(file);
-      inode.seen = inode.seen.subarray(0, length ?? 0);
+      const inode = this.#inode(descriptor);
+      inode.cached = inode.cached.subarray(0, length ?? 0);
       const last = sectorOf(length ?? 0);
       for (const sector of inode.dirty) if (sector > last) inode.dirty.delete(sector);
       inode.dirty.add(last);
     },
     renameSync: (from, to) => {
       this.#injectFaultIfDue('rename', () => {});
-      this.#rename((names) => {
-        const inode = names.get(`${from}`);
-        if (inode === undefined) throw errorOf('ENOENT');
-        names.set(`${to}`, inode);
-        names.delete(`${from}`);
+      this.#changeDirectory((entries) => {
+        const inode = entries.get(`${from}`);
+        if (inode === undefined) throw systemError('ENOENT');
+        entries.set(`${to}`, inode);
+        entries.delete(`${from}`);
       });
     },
     rmSync: (path) => {
       this.#injectFaultIfDue('remove', () => {});
-      this.#rename((names) => names.delete(`${path}`));
+      this.#changeDirectory((entries) => entries.delete(`${path}`));
     },
   };
 
-  get #seen(): Names {
-    return this.#names.at(-1) as Names;
+  get #directory(): Directory {
+    return this.#directoryVersions.at(-1) as Directory;
   }
 
-  #rename(change: (names: Map<string, Inode>) => void): void {
-    const names = new Map(this.#seen);
-    change(names);
-    this.#names.push(names);
+  #changeDirectory(change: (entries: Map<string, Inode>) => void): void {
+    const entries = new Map(this.#directory);
+    change(entries);
+    this.#directoryVersions.push(entries);
   }
 
-  #opened(inode: Inode | null): number {
-    this.#file += 1;
-    this.#open.set(this.#file, inode);
-    return this.#file;
+  #allocateDescriptor(inode: Inode | null): number {
+    this.#lastDescriptor += 1;
+    this.#openFiles.set(this.#lastDescriptor, inode);
+    return this.#lastDescriptor;
   }
 
-  #inode(file: number): Inode {
-    const inode = this.#open.get(file);
-    if (inode === undefined || inode === null) throw errorOf('EBADF');
+  #inode(descriptor: number): Inode {
+    const inode = this.#openFiles.get(descriptor);
+    if (inode === undefined || inode === null) throw systemError('EBADF');
     return inode;
   }
 
@@ -167,57 +175,58 @@ export class CachedDisk {
   }
 
   /** If the fsync of a directory fails, its entries stay unsynced. */
-  #sync(call: string, file: number): void {
-    const inode = this.#open.get(file) ?? null;
+  #sync(call: string, descriptor: number): void {
+    const inode = this.#openFiles.get(descriptor) ?? null;
     const fail = () => inode !== null && this.#flushRandomSectors(inode);
     this.#injectFaultIfDue(inode === null ? `${call} directory` : call, fail);
-    if (inode === null) this.#names.splice(0, this.#names.length - 1);
+    if (inode === null) this.#directoryVersions.splice(0, this.#directoryVersions.length - 1);
     else flushSectors(inode, [...inode.dirty]);
     inode?.dirty.clear();
   }
 
   #injectFaultIfDue(call: string, actPartially: () => void): void {
     if (this.#isKilled) throw new Killed();
-    if (this.#of !== null && this.#of !== call) return;
-    this.#after -= 1;
-    if (this.#after !== -1) return;
-    this.disturbed.add(`${call}: ${this.#trouble}`);
-    this.#isKilled = this.#trouble !== 'it fails';
+    if (this.#faultyCall !== null && this.#faultyCall !== call) return;
+    this.#callsUntilFault -= 1;
+    if (this.#callsUntilFault !== -1) return;
+    this.disturbed.add(`${call}: ${this.#fault}`);
+    this.#isKilled = this.#fault !== 'it fails';
     if (call === 'write' || !this.#isKilled) actPartially();
     if (this.#isKilled) throw new Killed();
-    throw errorOf(call === 'write' ? 'ENOSPC' : 'EIO');
+    throw systemError(call === 'write' ? 'ENOSPC' : 'EIO');
   }
 }
 
-function sectorOf(place: number): number {
-  return Math.floor(place / SECTOR_BYTES);
+function sectorOf(position: number): number {
+  return Math.floor(position / SECTOR_BYTES);
 }
 
-function writeInto(inode: Inode, bytes: Uint8Array, place: number): void {
-  const end = place + bytes.length;
-  if (inode.seen.length < end) {
-    inode.seen = Buffer.concat([inode.seen, Buffer.alloc(end - inode.seen.length)]);
+function writeInto(inode: Inode, bytes: Uint8Array, position: number): void {
+  const end = position + bytes.length;
+  if (inode.cached.length < end) {
+    inode.cached = Buffer.concat([inode.cached, Buffer.alloc(end - inode.cached.length)]);
   }
-  inode.seen.set(bytes, place);
-  for (let at = sectorOf(place); at * SECTOR_BYTES < end; at += 1) inode.dirty.add(at);
+  inode.cached.set(bytes, position);
+  for (let sector = sectorOf(position); sector * SECTOR_BYTES < end; sector += 1)
+    inode.dirty.add(sector);
 }
 
 /** Writes these sectors to the disk, and updates the file's length on disk to match. */
 function flushSectors(inode: Inode, sectors: readonly number[]): void {
-  const { seen } = inode;
+  const { cached } = inode;
   const end = (Math.max(-1, ...sectors) + 1) * SECTOR_BYTES;
-  const length = end > seen.length ? seen.length : Math.max(inode.kept.length, end);
+  const length = end > cached.length ? cached.length : Math.max(inode.durable.length, end);
   if (sectors.length === 0) return;
-  const kept = Buffer.alloc(length);
-  inode.kept.copy(kept);
+  const durable = Buffer.alloc(length);
+  inode.durable.copy(durable);
   for (const sector of sectors) {
     const from = sector * SECTOR_BYTES;
-    kept.set(seen.subarray(from, from + SECTOR_BYTES), from);
+    durable.set(cached.subarray(from, from + SECTOR_BYTES), from);
   }
-  inode.kept = kept;
+  inode.durable = durable;
 }
 
-function errorOf(code: string): Error {
+function systemError(code: string): Error {
   const [errno] = [...getSystemErrorMap()].find(([, [name]]) => name === code) ?? [];
   return Object.assign(new Error(code), { code, errno });
 }

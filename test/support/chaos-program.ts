@@ -19,7 +19,7 @@ export function startChaos(t: TestContext, ...args: readonly string[]): Program 
 /** Starts a chaos run, and waits until its server is down for long enough to damage its files. */
 export async function untilKilled(t: TestContext) {
   const isLongKill = ({ action, forMs }: PlannedFault) => action.do === 'crash' && forMs > 2_000;
-  const seed = seedOf(['A'], 12, isLongKill);
+  const seed = findSeed(['A'], 12, isLongKill);
   const chaos = startChaos(t, '--servers', '1', '--seconds', '12', '--seed', `${seed}`);
   const directory = await directoryOf(t, chaos);
   await chaos.says(/ A is down/);
@@ -33,15 +33,15 @@ export async function directoryOf(t: TestContext, chaos: Program): Promise<strin
   return directory;
 }
 
-/** Returns the first seed whose plan starts with a fault that satisfies `isWanted`. */
-function seedOf(
+/** Returns the first seed whose plan starts with a fault that satisfies `predicate`. */
+function findSeed(
   uids: readonly string[],
   seconds: number,
-  isWanted: (fault: PlannedFault) => boolean,
+  predicate: (fault: PlannedFault) => boolean,
 ): number {
   for (let seed = 1; seed < 10_000; seed += 1) {
     const [first] = drawPlan(seed, uids, seconds * 1_000, false).faults;
-    if (first !== undefined && isWanted(first)) return seed;
+    if (first !== undefined && predicate(first)) return seed;
   }
   throw new Error('no seed begins like this');
 }
@@ -56,7 +56,7 @@ export async function assertEndsBy(
   signal: NodeJS.Signals,
   code: number,
 ): Promise<void> {
-  const seed = seedOf(UIDS, 20, ({ action, forMs }) => action.do === 'pause' && forMs > 3_000);
+  const seed = findSeed(UIDS, 20, ({ action, forMs }) => action.do === 'pause' && forMs > 3_000);
   const chaos = startChaos(t, '--seconds', '20', '--seed', `${seed}`);
   await chaos.says(/ pause [ABC]/);
   chaos.signal(signal);
@@ -74,12 +74,12 @@ export async function assertNothingIsLeft(stdout: string): Promise<void> {
   assert.ok(!existsSync(directory));
   const ports = [...stdout.matchAll(/listens on 127\.0\.0\.1:([0-9]+)/g)];
   assert.equal(ports.length, UIDS.length);
-  for (const [, port] of ports) await untilFree(Number(port));
+  for (const [, port] of ports) await waitUntilPortIsFree(Number(port));
 }
 
 /** Waits until `port` can be bound. The OS needs a moment to clean up a killed process. */
-async function untilFree(port: number): Promise<void> {
-  const untilMs = performance.now() + PATIENCE_MS;
+async function waitUntilPortIsFree(port: number): Promise<void> {
+  const deadlineMs = performance.now() + PATIENCE_MS;
   for (;;) {
     const socket = createSocket('udp4');
     try {
@@ -88,7 +88,7 @@ async function untilFree(port: number): Promise<void> {
       await bound;
       return;
     } catch (error) {
-      if (performance.now() > untilMs) throw error;
+      if (performance.now() > deadlineMs) throw error;
       await sleep(20);
     } finally {
       socket.close();

@@ -40,9 +40,9 @@ const TO_XYZ: Matrix = [
 
 /** Returns the smallest CIELAB distance between two colours over all types of colour vision. */
 export function leastDistance(a: string, b: string): number {
-  const distances = Object.values(VISION_TYPES).map((sight) => {
-    const [one, other] = [a, b].map((colour) => toLab(multiply(sight, toLinear(colour))));
-    return Math.hypot(...[0, 1, 2].map((axis) => (one?.[axis] ?? 0) - (other?.[axis] ?? 0)));
+  const distances = Object.values(VISION_TYPES).map((matrix) => {
+    const [labA, labB] = [a, b].map((colour) => toLab(multiply(matrix, toLinear(colour))));
+    return Math.hypot(...[0, 1, 2].map((axis) => (labA?.[axis] ?? 0) - (labB?.[axis] ?? 0)));
   });
   return Math.min(...distances);
 }

@@ -7,7 +7,7 @@ import { tellStory } from '../../src/learn/simulation/story/story.ts';
 
 /** Asserts that some seed exposes this broken rule, and that its story reproduces the violation. */
 export function assertTold(name: string): void {
-  const broken = BREAKS.find((known) => known.name === name);
+  const broken = BREAKS.find((candidate) => candidate.name === name);
   assert.ok(broken);
   let story: string | null = null;
   for (let seed = 1; story === null && seed < 200; seed += 1) {
@@ -16,6 +16,6 @@ export function assertTold(name: string): void {
   const { violations, events } = tellStory(story ?? '');
   const [violation] = violations;
   assert.ok(violation !== undefined && broken.invariants.includes(violation.invariant));
-  const two = contradictedEvents(violation, events);
-  assert.equal(two.length, 2, JSON.stringify(two));
+  const conflicting = contradictedEvents(violation, events);
+  assert.equal(conflicting.length, 2, JSON.stringify(conflicting));
 }

@@ -40,7 +40,7 @@ export const data: Arbitrary<unknown> = fc
   .node.map(throughJson);
 
 /** Values that a parser may mistake for valid ones. `undefined` removes a field. */
-const oddValue = fc.oneof(
+const edgeCaseValue = fc.oneof(
   fc.constantFrom<unknown>(undefined, null, -1, 0, 1, 0.5, 2 ** 53, '', 'A', 'Z', 'toString'),
   fc.constantFrom<unknown>([], {}, [null], [[]], { toString: null }, [{ toString: null }]),
   data,
@@ -48,54 +48,59 @@ const oddValue = fc.oneof(
 
 /** Copies of one of the samples in which one field, at any depth, is replaced or removed. */
 export function withDamagedField<T extends object>(samples: readonly T[]): Arbitrary<T> {
-  return fc.tuple(fc.constantFrom(...samples), fc.nat(), oddValue).map(([sample, pick, odd]) => {
-    const copy = throughJson(sample);
-    const fields = fieldsIn(copy);
-    const [owner, name] = fields[pick % fields.length] ?? [{}, ''];
-    Object.assign(owner, { [name]: odd });
-    return throughJson(copy);
-  });
+  return fc
+    .tuple(fc.constantFrom(...samples), fc.nat(), edgeCaseValue)
+    .map(([sample, pick, replacement]) => {
+      const copy = throughJson(sample);
+      const fields = listFields(copy);
+      const [owner, name] = fields[pick % fields.length] ?? [{}, ''];
+      Object.assign(owner, { [name]: replacement });
+      return throughJson(copy);
+    });
 }
 
-function fieldsIn(owner: unknown): (readonly [owner: object, name: string])[] {
+function listFields(owner: unknown): (readonly [owner: object, name: string])[] {
   if (typeof owner !== 'object' || owner === null) return [];
-  return Object.entries(owner).flatMap(([name, value]) => [[owner, name], ...fieldsIn(value)]);
+  return Object.entries(owner).flatMap(([name, value]) => [[owner, name], ...listFields(value)]);
 }
 
 /** Copies of one of the samples in which a few characters are replaced by other text. */
 export function withTypo(samples: readonly string[], typo = text): Arbitrary<string> {
   const edit = fc.tuple(fc.constantFrom(...samples), fc.nat(), fc.nat(4), typo);
   return edit.map(([sample, pick, removed, inserted]) => {
-    const at = pick % (sample.length + 1);
-    return sample.slice(0, at) + inserted + sample.slice(at + removed);
+    const position = pick % (sample.length + 1);
+    return sample.slice(0, position) + inserted + sample.slice(position + removed);
   });
 }
 
 const key = fc.oneof(fc.constantFrom('a', 'b', 'c'), text);
 const number = fc.constantFrom('0', '1', '2', '5000', '-1', '1e3', `${2 ** 53}`, 'none');
-const lineOf = (...words: readonly (string | Arbitrary<string>)[]) =>
+const commandLine = (...words: readonly (string | Arbitrary<string>)[]) =>
   fc
     .tuple(...words.map((word) => (typeof word === 'string' ? fc.constant(word) : word)))
-    .map((all) => all.map(spelled).join(' '));
+    .map((parts) => parts.map(spelled).join(' '));
 
 const keyCommand = fc.oneof(
-  lineOf('set', key, text),
-  lineOf('set', key, text, 'if', number),
-  lineOf('delete', key),
-  lineOf('add', key, number),
+  commandLine('set', key, text),
+  commandLine('set', key, text, 'if', number),
+  commandLine('delete', key),
+  commandLine('add', key, number),
 );
 
 /** Commands of a store: mostly valid ones, some with wrong arguments, and some nonsense. */
 export const storeCommand: Arbitrary<string> = fc.oneof(
   { weight: 4, arbitrary: keyCommand },
-  lineOf('all', keyCommand, keyCommand),
-  lineOf('lock', key, text, number),
-  lineOf(fc.constantFrom('renew', 'unlock', 'swap', 'toString'), key, fc.oneof(key, number)),
+  commandLine('all', keyCommand, keyCommand),
+  commandLine('lock', key, text, number),
+  commandLine(fc.constantFrom('renew', 'unlock', 'swap', 'toString'), key, fc.oneof(key, number)),
   text,
 );
 
 /** Queries of a store, valid or not. */
 export const storeQuery: Arbitrary<string> = fc.oneof(
-  lineOf(fc.constantFrom('get', 'entry', 'entries', 'keys', 'lock', 'size', 'constructor'), key),
+  commandLine(
+    fc.constantFrom('get', 'entry', 'entries', 'keys', 'lock', 'size', 'constructor'),
+    key,
+  ),
   text,
 );

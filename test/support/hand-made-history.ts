@@ -10,9 +10,9 @@ import type { Random } from '../../src/learn/simulation/random.ts';
  * time of `?` means that the outcome is unknown.
  */
 export function askedIn(text: string): readonly (Timed & { readonly words: string })[] {
-  return text.split('; ').flatMap((one) => {
-    const shape = /^(\w+) ([0-9.]+?)\.\.([0-9.]+|\?) (refused )?(.+)$/;
-    const [, client, call, end, refused, words] = shape.exec(one) ?? [];
+  return text.split('; ').flatMap((entry) => {
+    const pattern = /^(\w+) ([0-9.]+?)\.\.([0-9.]+|\?) (refused )?(.+)$/;
+    const [, client, call, end, refused, words] = pattern.exec(entry) ?? [];
     if (client === undefined || words === undefined) return [];
     const isKnown = end !== '?';
     const outcome = refused === undefined ? (isKnown ? 'ok' : 'unknown') : 'refused';
@@ -24,15 +24,15 @@ export function askedIn(text: string): readonly (Timed & { readonly words: strin
  * Generates random call and return times such that operation n can take effect at time n. `unknown`
  * is the probability of an unknown outcome.
  */
-export function drawTimes(random: Random, count: number, clients: number, unknown: number) {
+export function drawTimes(random: Random, count: number, clients: number, unknownRate: number) {
   const freeFrom = Array.from({ length: clients }, () => -1);
-  return Array.from({ length: count }, (_, at): Timed => {
-    const free = [...freeFrom.keys()].filter((client) => (freeFrom[client] ?? 0) <= at);
+  return Array.from({ length: count }, (_, timeMs): Timed => {
+    const free = [...freeFrom.keys()].filter((client) => (freeFrom[client] ?? 0) <= timeMs);
     const client = free.length > 0 ? random.pick(free) : freeFrom.length;
-    const call = random.between(Math.max(freeFrom[client] ?? -1, at - clients), at);
-    const end = random.between(at, at + clients);
+    const call = random.between(Math.max(freeFrom[client] ?? -1, timeMs - clients), timeMs);
+    const end = random.between(timeMs, timeMs + clients);
     freeFrom[client] = end;
-    const isKnown = !random.chance(unknown);
+    const isKnown = !random.chance(unknownRate);
     const outcome = isKnown ? 'ok' : 'unknown';
     return { client: `c${client}`, call, return: isKnown ? end : null, outcome };
   });
@@ -46,19 +46,19 @@ export function canBeOrdered<T extends Timed>(
   history: readonly T[],
   after: (state: string | null, operation: T) => string | null | undefined,
 ): boolean {
-  const all = history.filter(({ outcome }) => outcome !== 'refused');
+  const operations = history.filter(({ outcome }) => outcome !== 'refused');
   const tried = new Set<string>();
-  const canGoOn = (state: string | null, open: readonly T[]): boolean => {
-    if (open.every(({ outcome }) => outcome === 'unknown')) return true;
-    const key = `${state} ${open.map((one) => all.indexOf(one))}`;
+  const search = (state: string | null, remaining: readonly T[]): boolean => {
+    if (remaining.every(({ outcome }) => outcome === 'unknown')) return true;
+    const key = `${state} ${remaining.map((pending) => operations.indexOf(pending))}`;
     if (tried.has(key)) return false;
     tried.add(key);
-    const firstEnd = Math.min(...open.map((one) => one.return ?? Infinity));
-    return open.some((next) => {
+    const firstEnd = Math.min(...remaining.map((pending) => pending.return ?? Infinity));
+    return remaining.some((next) => {
       const to = next.call > firstEnd ? undefined : after(state, next);
-      const others = open.filter((other) => other !== next);
-      return to !== undefined && canGoOn(to, others);
+      const others = remaining.filter((other) => other !== next);
+      return to !== undefined && search(to, others);
     });
   };
-  return canGoOn(null, all);
+  return search(null, operations);
 }

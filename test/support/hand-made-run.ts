@@ -42,7 +42,7 @@ export function lease(uid: Uid, n = 1, holder: Uid | null = uid): Link {
 }
 
 /** An open instance, and the state of the chain before it. */
-interface Place extends ChainState {
+interface ChainPosition extends ChainState {
   readonly instanceNumber: number;
 }
 
@@ -57,8 +57,8 @@ export class HandMadeRun {
   constructor(uids: readonly Uid[] = UIDS) {
     this.uids = uids;
     const start = { members: uids, instanceNumber: 1, votesFrom: 1, ...EMPTY_CHAIN, ...UNTOUCHED };
-    const fresh = (uid: Uid): ServerState => ({ uid, ...start });
-    this.#states = new Map(uids.map((uid) => [uid, fresh(uid)]));
+    const initialState = (uid: Uid): ServerState => ({ uid, ...start });
+    this.#states = new Map(uids.map((uid) => [uid, initialState(uid)]));
   }
 
   get last(): TraceEvent {
@@ -172,14 +172,14 @@ export class HandMadeRun {
 
   lead(server: Uid, proposalId: ProposalId, bound: Link | null = null): this {
     const { instanceNumber } = this.state(server);
-    const counted = { count: 2, servers: this.uids.length };
-    return this.tell(server, { event: 'lead', instanceNumber, proposalId, ...counted, bound });
+    const quorum = { count: 2, servers: this.uids.length };
+    return this.tell(server, { event: 'lead', instanceNumber, proposalId, ...quorum, bound });
   }
 
   sendAccept(server: Uid, proposalId: ProposalId, link: Link): this {
     const { instanceNumber } = this.state(server);
-    const asked = { instanceNumber, proposalId, proposalValue: link };
-    const message = { type: 'accept', ...asked } as const;
+    const fields = { instanceNumber, proposalId, proposalValue: link };
+    const message = { type: 'accept', ...fields } as const;
     return this.#send(server, message);
   }
 
@@ -201,8 +201,8 @@ export class HandMadeRun {
 
   sendAccepted(server: Uid, proposalId: ProposalId, link: Link): this {
     const { instanceNumber } = this.state(server);
-    const told = { instanceNumber, proposalId, proposalValue: link };
-    const message = { type: 'accepted', ...told } as const;
+    const fields = { instanceNumber, proposalId, proposalValue: link };
+    const message = { type: 'accepted', ...fields } as const;
     return this.#send(server, message);
   }
 
@@ -210,8 +210,8 @@ export class HandMadeRun {
 
   sayChosen(server: Uid, proposalId: ProposalId, value: Link): this {
     const { instanceNumber } = this.state(server);
-    const counted = { count: 2, servers: this.uids.length };
-    return this.tell(server, { event: 'chosen', instanceNumber, proposalId, value, ...counted });
+    const quorum = { count: 2, servers: this.uids.length };
+    return this.tell(server, { event: 'chosen', instanceNumber, proposalId, value, ...quorum });
   }
 
   /** Records that the server learns that the link is chosen, and advances. */
@@ -227,7 +227,7 @@ export class HandMadeRun {
   }
 
   /** Records an `advance` event to `to`, which defaults to the server's saved state. */
-  sayAdvance(server: Uid, link: Link | null, to: Place = this.state(server)): this {
+  sayAdvance(server: Uid, link: Link | null, to: ChainPosition = this.state(server)): this {
     const { instanceNumber } = to;
     const chain = link === null ? chainOf(to) : null;
     const digest = digestOf(to);
@@ -269,10 +269,10 @@ export class HandMadeRun {
     return this;
   }
 
-  /** Records a send to the recipients in `answered`, or by default to all other servers. */
-  #send(server: Uid, message: PeerMessage, answered?: readonly Uid[]): this {
+  /** Records a send to the recipients in `recipients`, or by default to all other servers. */
+  #send(server: Uid, message: PeerMessage, recipients?: readonly Uid[]): this {
     this.#seq += 1;
-    const to = answered ?? this.uids.filter((uid) => uid !== server);
+    const to = recipients ?? this.uids.filter((uid) => uid !== server);
     return this.tell(server, { event: 'send', to, seq: this.#seq, message });
   }
 }
@@ -280,6 +280,6 @@ export class HandMadeRun {
 /** Returns a run whose last event is a violation: x is chosen, but B reports y. */
 export function runWithTwoValues(): HandMadeRun {
   const run = new HandMadeRun().startAll().ask('A', update('x')).round(id(2, 'A'), update('x'));
-  const wrong = { event: 'chosen', instanceNumber: 1, proposalId: id(2, 'A') } as const;
-  return run.tell('B', { ...wrong, value: update('y'), count: 2, servers: 3 });
+  const chosen = { event: 'chosen', instanceNumber: 1, proposalId: id(2, 'A') } as const;
+  return run.tell('B', { ...chosen, value: update('y'), count: 2, servers: 3 });
 }

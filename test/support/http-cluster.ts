@@ -23,11 +23,11 @@ export async function freeTcpPort(): Promise<number> {
   for (;;) {
     const port = await freePort();
     const server = createServer();
-    const isFree = await new Promise<boolean>((answer) => {
-      server.once('error', () => answer(false));
-      server.listen(port, LOOPBACK, () => answer(true));
+    const isFree = await new Promise<boolean>((resolve) => {
+      server.once('error', () => resolve(false));
+      server.listen(port, LOOPBACK, () => resolve(true));
     });
-    await new Promise((closed) => server.close(closed));
+    await new Promise((resolve) => server.close(resolve));
     if (isFree) return port;
   }
 }
@@ -97,7 +97,7 @@ export async function startHttp(t: TestContext, master: boolean): Promise<HttpCl
 }
 
 /** Returns the commands in a log, without the duplicates that retries have caused. */
-function changesIn(log: readonly Link[]): string[] {
+function distinctCommands(log: readonly Link[]): string[] {
   const changes = new Map<string, string>();
   for (const single of log.flatMap(singlesOf)) {
     if (!('update' in single && 'request' in single) || changes.has(single.request)) continue;
@@ -109,7 +109,7 @@ function changesIn(log: readonly Link[]): string[] {
 /**
  * Sets the key `n` to each number from 1 to `count`, and fails over when a server is unreachable.
  */
-async function write(http: HttpCluster, uids: readonly Uid[], count: number): Promise<void> {
+async function writeCounter(http: HttpCluster, uids: readonly Uid[], count: number): Promise<void> {
   let [uid = 'A', ...others] = uids;
   for (let number = 1; number <= count; number += 1) {
     const id = `00000000000000aa-1-${number}`; // retries reuse this id, so they are deduplicated
@@ -156,38 +156,38 @@ export async function assertNothingIsMissed(t: TestContext, master: boolean): Pr
 
   const victim = master ? await http.master() : 'A';
   const [other, last] = UIDS.filter((uid) => uid !== victim) as [Uid, Uid];
-  const told: string[] = [];
-  let look = () => {};
-  const until = (change: string) =>
-    new Promise<void>((done) => {
-      look = () => told.includes(change) && done();
-      look();
+  const received: string[] = [];
+  let checkReceived = () => {};
+  const waitForChange = (change: string) =>
+    new Promise<void>((resolve) => {
+      checkReceived = () => received.includes(change) && resolve();
+      checkReceived();
     });
   const urls = [victim, other].map((uid) => http.urlOf(uid));
   const watching = watch(urls, '', '0', (event) => {
     const [, data] = /^event: set\ndata: (.*)$/m.exec(event) ?? [];
     if (data === undefined) return;
     const { key, value } = JSON.parse(data);
-    told.push(`set ${key} ${spelled(value)}`);
-    look();
+    received.push(`set ${key} ${spelled(value)}`);
+    checkReceived();
     if (key === 'end') throw new Error('this was the last one');
   });
-  const watched = assert.rejects(watching, /this was the last one/);
-  const writing = write(http, UIDS, 60);
-  await until('set n 20');
+  const watchEnded = assert.rejects(watching, /this was the last one/);
+  const writing = writeCounter(http, UIDS, 60);
+  await waitForChange('set n 20');
   await http.cluster.server(victim).kill();
   await writing;
-  await until('set n 60');
+  await waitForChange('set n 60');
   await http.cluster.server(other).kill();
   await http.start(victim);
   await http.insist(last, '/kv/end', { method: 'PUT', body: 'end' });
-  await watched;
+  await watchEnded;
   await http.start(other);
 
   const log = await http.log(last);
-  assert.deepEqual(told, changesIn(log));
+  assert.deepEqual(received, distinctCommands(log));
   for (const uid of UIDS) {
-    const its = await http.log(uid);
-    assert.deepEqual(its.slice(0, log.length), log.slice(0, its.length));
+    const serverLog = await http.log(uid);
+    assert.deepEqual(serverLog.slice(0, log.length), log.slice(0, serverLog.length));
   }
 }

@@ -91,16 +91,16 @@ export class DoorInTest {
   readonly door: HttpDoor;
   readonly replica: Replica;
   readonly turns: Turns;
-  readonly #traced: EventEmitter;
+  readonly #emitter: EventEmitter;
 
-  constructor(door: HttpDoor, replica: Replica, turns: Turns, traced: EventEmitter) {
-    this.door = door;
+  constructor(server: HttpDoor, replica: Replica, turns: Turns, emitter: EventEmitter) {
+    this.door = server;
     this.replica = replica;
     this.turns = turns;
-    this.#traced = traced;
+    this.#emitter = emitter;
     const events: TraceEvent[] = [];
     this.events = events;
-    traced.on('event', (event: TraceEvent) => events.push(event));
+    emitter.on('event', (event: TraceEvent) => events.push(event));
   }
 
   get port(): number {
@@ -119,29 +119,35 @@ export class DoorInTest {
   ): Promise<Answered> {
     const response = await this.open(method, path, headers, body);
     let text = '';
-    for await (const piece of response.setEncoding('utf8')) text += piece;
-    const { statusCode: status = 0, headers: told } = response;
-    const isJson = /json$/.test(told['content-type'] ?? '') && text !== '';
+    for await (const chunk of response.setEncoding('utf8')) text += chunk;
+    const { statusCode: status = 0, headers: responseHeaders } = response;
+    const isJson = /json$/.test(responseHeaders['content-type'] ?? '') && text !== '';
     const json = isJson ? JSON.parse(text) : null;
-    const missing = whatIsNotDescribed(method, templateOf(path), response, json);
+    const missing = whatIsNotDescribed(method, routeTemplate(path), response, json);
     if (missing.length > 0) throw new Error(`${method} ${path}: openapi.json lacks ${missing}`);
-    assert.equal(told['request-id'], json?.requestId ?? undefined, 'the header names the request');
-    return { status, headers: told, text, json };
+    assert.equal(
+      responseHeaders['request-id'],
+      json?.requestId ?? undefined,
+      'the header names the request',
+    );
+    return { status, headers: responseHeaders, text, json };
   }
 
   /** Sends these requests in order, and asserts that each gets the expected response. */
-  async talk(...turns: readonly Turn[]): Promise<void> {
-    for (const turn of turns) {
-      const [request, headers, expected] = turn.length === 3 ? turn : [turn[0], {}, turn[1]];
+  async talk(...exchanges: readonly Turn[]): Promise<void> {
+    for (const exchange of exchanges) {
+      const [request, headers, expected] =
+        exchange.length === 3 ? exchange : [exchange[0], {}, exchange[1]];
       const [, method = '', path = '', body] = /^(\S+) (\S+)(?: (.*))?$/s.exec(request) ?? [];
       const answer = await this.ask(method, path, headers, body);
       const { status, text, json } = answer;
       const { etag, allow } = answer.headers;
-      const said = (what: string) => [status, etag ?? allow, what].filter((part) => part).join(' ');
-      const where = `${request.slice(0, 200)}: ${text.slice(0, 500)}`;
-      if (expected instanceof RegExp) assert.match(said(text), expected, where);
-      else if (typeof expected === 'number') assert.equal(status, expected, where);
-      else assert.equal(said(json?.detail ?? text), expected, where);
+      const summarize = (content: string) =>
+        [status, etag ?? allow, content].filter((part) => part).join(' ');
+      const context = `${request.slice(0, 200)}: ${text.slice(0, 500)}`;
+      if (expected instanceof RegExp) assert.match(summarize(text), expected, context);
+      else if (typeof expected === 'number') assert.equal(status, expected, context);
+      else assert.equal(summarize(json?.detail ?? text), expected, context);
     }
   }
 
@@ -153,22 +159,22 @@ export class DoorInTest {
     body?: string | Buffer,
     agent: Agent | false = false,
   ): Promise<IncomingMessage> {
-    return new Promise((done, failed) => {
+    return new Promise((resolve, reject) => {
       const options = { host: LOOPBACK, port: this.port, method, path, headers, agent };
       const request = httpRequest(options, (response) => {
-        const route = `${method === 'HEAD' ? 'GET' : method} ${templateOf(path)}`;
+        const route = `${method === 'HEAD' ? 'GET' : method} ${routeTemplate(path)}`;
         SEEN.add(`${route} ${response.statusCode}`);
-        done(response);
+        resolve(response);
       });
-      request.once('error', failed);
+      request.once('error', reject);
       request.end(body);
     });
   }
 
   /** Waits until the server receives a message of this type. */
   async received(type: string): Promise<void> {
-    const isIt = (event: TraceEvent) => event.event === 'receive' && event.message.type === type;
-    while (!this.events.some(isIt)) await once(this.#traced, 'event');
+    const isMatch = (event: TraceEvent) => event.event === 'receive' && event.message.type === type;
+    while (!this.events.some(isMatch)) await once(this.#emitter, 'event');
   }
 
   /** Polls `/metrics` until it matches. Reuses one connection, so as not to run out of ports. */
@@ -178,7 +184,7 @@ export class DoorInTest {
       for (let text = ''; !pattern.test(text); ) {
         text = '';
         const response = await this.open('GET', '/metrics', headers, undefined, agent);
-        for await (const piece of response.setEncoding('utf8')) text += piece;
+        for await (const chunk of response.setEncoding('utf8')) text += chunk;
         await setTimeout(POLL_INTERVAL_MS);
       }
     } finally {
@@ -187,9 +193,9 @@ export class DoorInTest {
   }
 
   /** Sends raw bytes, and returns everything received until the server closes the connection. */
-  raw(...pieces: readonly (string | Buffer)[]): Promise<string> {
+  raw(...chunks: readonly (string | Buffer)[]): Promise<string> {
     const { socket, closed } = this.connect();
-    for (const piece of pieces) socket.write(piece);
+    for (const chunk of chunks) socket.write(chunk);
     return closed;
   }
 
@@ -197,11 +203,11 @@ export class DoorInTest {
   connect(): { readonly socket: Socket; readonly closed: Promise<string> } {
     const socket = connect(this.port, LOOPBACK).setEncoding('utf8');
     let text = '';
-    socket.on('data', (piece) => {
-      text += piece;
+    socket.on('data', (chunk) => {
+      text += chunk;
     });
     socket.on('error', () => {}); // the server may close it while we still write
-    return { socket, closed: new Promise((done) => socket.once('close', () => done(text))) };
+    return { socket, closed: new Promise((resolve) => socket.once('close', () => resolve(text))) };
   }
 
   /** Sets these keys one after another, each in its own instance. */
@@ -229,31 +235,36 @@ export async function openDoor(
   const cluster = new Map(
     uids.map((uid, index) => [uid, { host: LOOPBACK, port: ports[index] ?? 0 }]),
   );
-  const traced = new EventEmitter();
+  const emitter = new EventEmitter();
   let failure: unknown = null;
-  const sink = { show: (event: TraceEvent) => traced.emit('event', event), endTurn: () => {} };
+  const sink = { show: (event: TraceEvent) => emitter.emit('event', event), endTurn: () => {} };
   const turns = new Turns('A', [sink], (error) => {
     failure = error;
   });
-  const inside = { uid: 'A', cluster, protection: { key: null, trustsNetwork: false }, turns };
+  const serverContext = {
+    uid: 'A',
+    cluster,
+    protection: { key: null, trustsNetwork: false },
+    turns,
+  };
   const address = { host: LOOPBACK, port: 0 };
-  const given = { address, token, origins };
-  const door = await HttpDoor.open(given, inside, { ...LIMITS, ...limits }, table);
-  const replica = new replicaClass('A', uids, { ...environmentOf(door, turns), ...memory });
-  const inTest = new DoorInTest(door, replica, turns, traced);
+  const settings = { address, token, origins };
+  const server = await HttpDoor.open(settings, serverContext, { ...LIMITS, ...limits }, table);
+  const replica = new replicaClass('A', uids, { ...createEnvironment(server, turns), ...memory });
+  const fixture = new DoorInTest(server, replica, turns, emitter);
   turns.run(() => replica.start());
-  if (!isClosed) door.serve(replica);
+  if (!isClosed) server.serve(replica);
   t.after(() => {
     turns.run(() => replica.stop());
     turns.end();
-    door.close();
+    server.close();
     if (failure !== null) throw failure;
   });
-  return inTest;
+  return fixture;
 }
 
 /** Returns an environment with in-memory storage and no connection to other servers. */
-function environmentOf(door: HttpDoor, turns: Turns): Environment {
+function createEnvironment(server: HttpDoor, turns: Turns): Environment {
   let saved: ServerState | null = null;
   return {
     clock: {
@@ -262,7 +273,7 @@ function environmentOf(door: HttpDoor, turns: Turns): Environment {
       after: (delayMs, act) => turns.after(delayMs, act),
     },
     random: () => Math.random(),
-    messenger: door.around({ send: () => {}, reply: () => {}, canCarry: () => true }),
+    messenger: server.around({ send: () => {}, reply: () => {}, canCarry: () => true }),
     storage: {
       load: () => saved,
       save: (state) => {
@@ -273,9 +284,9 @@ function environmentOf(door: HttpDoor, turns: Turns): Environment {
   };
 }
 
-function templateOf(path: string): string {
-  const [plain = ''] = path.split('?');
-  const template = plain
+function routeTemplate(path: string): string {
+  const [pathname = ''] = path.split('?');
+  const template = pathname
     .replace(/^\/kv\/[^/]*$/, '/kv/{key}')
     .replace(/^\/locks\/[^/]*$/, '/locks/{name}');
   return ROUTES.some((route) => route.path === template) ? template : 'none';

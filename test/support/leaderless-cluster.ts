@@ -19,7 +19,7 @@ export class Cluster {
   readonly datagrams: Record<string, number> = {};
   readonly uids: readonly Uid[];
   readonly world: World;
-  #asked = 0;
+  #requestCount = 0;
 
   constructor(
     replicaClass: ReplicaClass = LeaderlessReplica,
@@ -27,16 +27,16 @@ export class Cluster {
   ) {
     this.uids = uids;
     this.world = new World({
-      ...{ uids, seed: 1, replicaClass, trace: (event) => this.#note(event) },
+      ...{ uids, seed: 1, replicaClass, trace: (event) => this.#record(event) },
       wrong: (_, why) => assert.fail(why),
     });
     this.world.network.conditions = { ...FAIR_WEATHER, minDelayMs: 1, maxDelayMs: 1 };
-    this.#refuseAsServersDo();
+    this.#dropInvalidMessages();
     for (const uid of uids) this.world.machine(uid).start();
   }
 
   /** Drops messages that fail validation (a list that is too long, say), as real servers do. */
-  #refuseAsServersDo(): void {
+  #dropInvalidMessages(): void {
     const deliver = this.world.deliver.bind(this.world);
     this.world.deliver = (datagram) => {
       const { from, seq, message } = datagram;
@@ -47,7 +47,7 @@ export class Cluster {
     };
   }
 
-  #note(event: TraceEvent): void {
+  #record(event: TraceEvent): void {
     if (event.event === 'chosen') this.chosen.add(event.instanceNumber);
     if (event.event === 'send') {
       const { type } = event.message;
@@ -63,14 +63,16 @@ export class Cluster {
 
   /** Sends a request or query to server `to`, each time with a new client id. */
   ask(to: Uid, kind: 'request' | 'query', line: string): void {
-    this.#asked += 1;
-    const requestId = `${this.#asked.toString(16).padStart(16, '0')}-1-1`;
+    this.#requestCount += 1;
+    const requestId = `${this.#requestCount.toString(16).padStart(16, '0')}-1-1`;
     const message = (
       kind === 'request'
         ? { type: kind, requestId, value: line }
         : { type: kind, requestId, query: line, isLocal: false }
     ) as ClientMessage;
-    this.world.machine(to).receive({ from: null, to, seq: this.#asked, message, client: 'c' });
+    this.world
+      .machine(to)
+      .receive({ from: null, to, seq: this.#requestCount, message, client: 'c' });
   }
 
   /** Delivers a message that claims to come from server `from`. */
@@ -85,10 +87,10 @@ export class Cluster {
   }
 
   /** Isolates these servers in both directions, and restores all other connections. */
-  cutOff(gone: readonly Uid[]): void {
+  cutOff(isolated: readonly Uid[]): void {
     const others = (uid: Uid) => this.uids.filter((other) => other !== uid);
     this.world.network.cut(
-      gone.flatMap((uid) =>
+      isolated.flatMap((uid) =>
         others(uid).flatMap((other) => [[uid, other] as const, [other, uid] as const]),
       ),
     );

@@ -17,22 +17,22 @@ export class Show {
   readonly asked: string[] = [];
   #live: LiveRun;
 
-  private constructor(server: LiveServer, page: Page, mostEvents?: number) {
+  private constructor(server: LiveServer, page: Page, maxEvents?: number) {
     this.server = server;
     this.page = page;
-    this.#live = new LiveRun(UIDS, UIDS, [], mostEvents);
+    this.#live = new LiveRun(UIDS, UIDS, [], maxEvents);
     page.on('pageerror', (error) => this.errors.push(error.message));
     page.on('console', (line) => line.type() === 'error' && this.errors.push(line.text()));
     page.on('request', (request) => this.asked.push(request.url()));
   }
 
-  static async open(t: TestContext, mostEvents?: number, hash = ''): Promise<Show> {
+  static async open(t: TestContext, maxEvents?: number, hash = ''): Promise<Show> {
     const server = await LiveServer.open(0);
     t.after(() => server.close());
-    const show = new Show(server, await openPage(t), mostEvents);
-    t.after(() => assert.deepEqual(show.errors, []));
-    await show.page.goto(server.address + hash);
-    return show;
+    const fixture = new Show(server, await openPage(t), maxEvents);
+    t.after(() => assert.deepEqual(fixture.errors, []));
+    await fixture.page.goto(server.address + hash);
+    return fixture;
   }
 
   get rows() {
@@ -40,9 +40,9 @@ export class Show {
   }
 
   /** Adds these events to the run, and waits until the page shows them. */
-  async take(events: readonly TraceEvent[], news = ''): Promise<void> {
+  async take(events: readonly TraceEvent[], notes = ''): Promise<void> {
     for (const event of events) this.#live.observe(event);
-    const page = livePageOf(this.#live.latest(), news);
+    const page = livePageOf(this.#live.latest(), notes);
     this.server.show(page);
     const [, height] = /<svg id="rows" width="[0-9.]+" height="([0-9.]+)"/.exec(page) ?? [];
     await this.has(`#rows[height="${height}"]`);

@@ -15,7 +15,7 @@ interface Schema {
   readonly items?: Schema;
 }
 
-interface Described {
+interface ResponseSpec {
   readonly $ref?: string;
   readonly headers?: object;
   readonly content?: Readonly<Record<string, { readonly schema: Schema }>>;
@@ -23,7 +23,7 @@ interface Described {
 
 interface Operation {
   readonly parameters?: readonly { readonly in: string; readonly name: string }[];
-  readonly responses: Readonly<Record<string, Described>>;
+  readonly responses: Readonly<Record<string, ResponseSpec>>;
 }
 
 /** The contents of `openapi.json`. */
@@ -33,9 +33,9 @@ export const DESCRIPTION = JSON.parse(readFileSync(FILE, 'utf8')) as {
 };
 
 /** Generic HTTP, caching and CORS headers, which `openapi.json` need not list. */
-const OF_HTTP = 'date|connection|keep-alive|content-(?:type|length)|transfer-encoding';
-const OF_BROWSERS = 'cache-control|vary|allow|x-.*|access-control-.*';
-const OF_ANY_ANSWER = new RegExp(`^(?:${OF_HTTP}|${OF_BROWSERS})$`);
+const HTTP_HEADERS = 'date|connection|keep-alive|content-(?:type|length)|transfer-encoding';
+const BROWSER_HEADERS = 'cache-control|vary|allow|x-.*|access-control-.*';
+const GENERIC_HEADER = new RegExp(`^(?:${HTTP_HEADERS}|${BROWSER_HEADERS})$`);
 
 /** Returns a short description of each way in which a response differs from `openapi.json`. */
 export function whatIsNotDescribed(
@@ -47,51 +47,58 @@ export function whatIsNotDescribed(
   if (statusCode === 204 && 'content-length' in headers) return ['a length without a body'];
   const operation = DESCRIPTION.paths[path]?.[method === 'HEAD' ? 'get' : method.toLowerCase()];
   if (operation === undefined) return [];
-  const said = resolved(operation.responses[`${statusCode}`]);
-  if (said === undefined) return [`status ${statusCode}`];
-  const known = Object.keys(said.headers ?? {}).map((name) => name.toLowerCase());
-  const others = Object.keys(headers).filter(
-    (it) => !OF_ANY_ANSWER.test(it) && !known.includes(it),
+  const spec = resolved(operation.responses[`${statusCode}`]);
+  if (spec === undefined) return [`status ${statusCode}`];
+  const documented = Object.keys(spec.headers ?? {}).map((name) => name.toLowerCase());
+  const undocumented = Object.keys(headers).filter(
+    (name) => !GENERIC_HEADER.test(name) && !documented.includes(name),
   );
   const type = `${headers['content-type'] ?? ''}`.replace(/;.*/, '');
-  const schema = said.content?.[type]?.schema;
+  const schema = spec.content?.[type]?.schema;
   const isKnown = type === '' || method === 'HEAD' || schema !== undefined;
   return [
-    ...others.map((name) => `header ${name}`),
+    ...undocumented.map((name) => `header ${name}`),
     ...(isKnown ? [] : [`content ${type}`]),
-    ...(body === null || schema === undefined ? [] : wrongIn(body, schema, 'body')),
+    ...(body === null || schema === undefined ? [] : validateSchema(body, schema, 'body')),
   ];
 }
 
 /** Resolves a `$ref` within `openapi.json`. Returns any other object unchanged. */
-export function resolved<T extends { readonly $ref?: string }>(said: T | undefined): T | undefined {
-  if (said?.$ref === undefined) return said;
-  const steps = said.$ref.split('/').slice(1);
+export function resolved<T extends { readonly $ref?: string }>(node: T | undefined): T | undefined {
+  if (node?.$ref === undefined) return node;
+  const steps = node.$ref.split('/').slice(1);
   return steps.reduce<unknown>(
-    (at, step) => (at as Record<string, unknown>)[step],
+    (parent, step) => (parent as Record<string, unknown>)[step],
     DESCRIPTION,
   ) as T;
 }
 
-function wrongIn(value: unknown, given: Schema, at: string): readonly string[] {
-  const schema = resolved(given) as Schema;
+function validateSchema(value: unknown, schemaOrRef: Schema, path: string): readonly string[] {
+  const schema = resolved(schemaOrRef) as Schema;
   const types = [schema.type ?? []].flat();
-  if (types.length > 0 && !types.some((type) => isOf(value, type))) return [`${at} is no ${types}`];
-  if (schema.enum !== undefined && !schema.enum.includes(value)) return [`${at} is ${value}`];
+  if (types.length > 0 && !types.some((type) => hasType(value, type)))
+    return [`${path} is no ${types}`];
+  if (schema.enum !== undefined && !schema.enum.includes(value)) return [`${path} is ${value}`];
   if (Array.isArray(value)) {
-    return value.flatMap((item, index) => wrongIn(item, schema.items ?? {}, `${at}[${index}]`));
+    return value.flatMap((item, index) =>
+      validateSchema(item, schema.items ?? {}, `${path}[${index}]`),
+    );
   }
   const { properties, required = [] } = schema;
   if (typeof value !== 'object' || value === null || properties === undefined) return [];
-  const missing = required.filter((name) => !(name in value)).map((name) => `${at} has no ${name}`);
+  const missing = required
+    .filter((name) => !(name in value))
+    .map((name) => `${path} has no ${name}`);
   const fields = Object.entries(value).flatMap(([name, field]) => {
-    const known = properties[name];
-    return known === undefined ? [`${at}.${name}`] : wrongIn(field, known, `${at}.${name}`);
+    const fieldSchema = properties[name];
+    return fieldSchema === undefined
+      ? [`${path}.${name}`]
+      : validateSchema(field, fieldSchema, `${path}.${name}`);
   });
   return [...missing, ...fields];
 }
 
-function isOf(value: unknown, type: string): boolean {
+function hasType(value: unknown, type: string): boolean {
   if (type === 'integer') return Number.isInteger(value);
   if (type === 'null') return value === null;
   if (type === 'array') return Array.isArray(value);

@@ -10,7 +10,7 @@ import { buildPlayground } from '../../src/programs/play/build.ts';
 import { openPage } from './browser.ts';
 import { temporaryDirectory } from './processes.ts';
 
-let built: Promise<string> | null = null;
+let buildPromise: Promise<string> | null = null;
 
 export interface PageOptions extends NonNullable<Parameters<typeof openPage>[1]> {
   readonly hash?: string;
@@ -23,8 +23,8 @@ export async function openPlayground(
   t: TestContext,
   { hash = '#free', prepare = () => {}, ...options }: PageOptions = {},
 ): Promise<{ readonly page: Page; readonly text: string }> {
-  built ??= buildPlayground();
-  const text = await built;
+  buildPromise ??= buildPlayground();
+  const text = await buildPromise;
   const page = await openPage(t, options);
   const errors: string[] = [];
   page.on('pageerror', ({ message }) => errors.push(message));

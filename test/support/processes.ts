@@ -91,9 +91,9 @@ export class Program {
   /** Runs `file`, for example `server.ts`. */
   constructor(file: string, args: readonly string[], options: ProgramOptions = {}) {
     const { node = [process.execPath], cwd = PROJECT, hasInput = false } = options;
-    const [command = '', ...first] = [...node, ...argumentsFor(file)];
+    const [command = '', ...nodeArgs] = [...node, ...argumentsFor(file)];
     const { NO_COLOR: _no, FORCE_COLOR: _force, ...env } = process.env;
-    this.#child = spawn(command, [...first, ...args], {
+    this.#child = spawn(command, [...nodeArgs, ...args], {
       cwd,
       env: { ...env, TERM: 'xterm-256color' }, // a dumb terminal has no tab completion
       stdio: [hasInput ? 'pipe' : 'ignore', 'pipe', 'pipe'],
@@ -122,16 +122,16 @@ export class Program {
 
   /** Waits until stdout matches `pattern`. Rejects with the output on exit or on timeout. */
   says(pattern: RegExp): Promise<RegExpExecArray> {
-    return new Promise((said, failed) => {
-      const look = () => {
-        const found = pattern.exec(this.stdout);
-        if (found !== null) said(found);
+    return new Promise((resolve, reject) => {
+      const check = () => {
+        const match = pattern.exec(this.stdout);
+        if (match !== null) resolve(match);
       };
-      const giveUp = () => failed(new Error(`${pattern} is not in ${this.stdout}${this.stderr}`));
-      this.onText(look);
-      void this.exited.then(giveUp);
-      setTimeout(giveUp, PATIENCE_MS).unref();
-      look();
+      const fail = () => reject(new Error(`${pattern} is not in ${this.stdout}${this.stderr}`));
+      this.onText(check);
+      void this.exited.then(fail);
+      setTimeout(fail, PATIENCE_MS).unref();
+      check();
     });
   }
 
@@ -149,10 +149,10 @@ export class Program {
 
   /**
    * Waits until the process has exited and all its children have closed their pipes. Kills the
-   * process group after `patienceMs`, so that no test hangs.
+   * process group after `timeoutMs`, so that no test hangs.
    */
-  async end(patienceMs = PATIENCE_MS): Promise<Exit> {
-    const timeout = setTimeout(() => killGroup(this.#child), patienceMs);
+  async end(timeoutMs = PATIENCE_MS): Promise<Exit> {
+    const timeout = setTimeout(() => killGroup(this.#child), timeoutMs);
     const exit = await this.exited;
     clearTimeout(timeout);
     return exit;
@@ -204,24 +204,30 @@ export function client(cluster: Cluster, ...args: readonly string[]): Promise<Ex
 }
 
 /** Asserts success and matching output. Ignores "still waiting" notices from a busy machine. */
-export function assertPrints({ code, stdout, stderr }: Exit, says: RegExp): void {
+export function assertPrints({ code, stdout, stderr }: Exit, pattern: RegExp): void {
   assert.deepEqual([code, stderr.replaceAll(/^still waiting for an answer, .*\n/gm, '')], [0, '']);
-  assert.match(stdout, says);
+  assert.match(stdout, pattern);
 }
 
-export function assertRefused({ code, stdout, stderr }: Exit, says: RegExp): void {
+export function assertRefused({ code, stdout, stderr }: Exit, pattern: RegExp): void {
   assert.equal(code, 1, stdout);
-  assert.match(stderr, says);
+  assert.match(stderr, pattern);
   assert.match(stderr, /^(?:still waiting .*\n)*error: .*\n(?:To .*\n(?:.+\n)*)?$/, 'one sentence');
 }
 
 /** Starts a server that is not in the cluster file, and asks the first server to let it join. */
 export async function newcomer(t: TestContext, cluster: Cluster, uid: Uid, ...flags: string[]) {
   const port = await freePort();
-  const [by] = cluster.servers;
+  const [contact] = cluster.servers;
   const traceFile = join(cluster.directory, 'traces', `${uid}.ndjson`);
   const program = new Program('server.ts', [
-    ...[uid, '--join', `${by?.uid}=${LOOPBACK}:${by?.port}`, '--listen', `${LOOPBACK}:${port}`],
+    ...[
+      uid,
+      '--join',
+      `${contact?.uid}=${LOOPBACK}:${contact?.port}`,
+      '--listen',
+      `${LOOPBACK}:${port}`,
+    ],
     ...['--state-dir', cluster.stateDirectory, '--trace', traceFile, ...flags],
   ]);
   t.after(() => program.signal('SIGKILL'));
@@ -269,7 +275,7 @@ export function assertNoFilesLeft({ stdout }: Program): void {
 export async function sendBytes(port: number, bytes: Uint8Array | string): Promise<void> {
   // A plain socket on macOS sends at most 9,216 bytes; `openSocket` raises that limit.
   const socket = await openSocket({ host: LOOPBACK, port: 0 });
-  const error = await new Promise((sent) => socket.send(bytes, port, LOOPBACK, sent));
+  const error = await new Promise((resolve) => socket.send(bytes, port, LOOPBACK, resolve));
   socket.close();
   assert.ifError(error);
 }
@@ -299,7 +305,7 @@ export class Cluster {
   readonly stateDirectory: string;
   readonly clusterFile: string;
   readonly servers: readonly Server[];
-  readonly #bell = new Bell();
+  readonly #notifier = new Bell();
 
   constructor(directory: string, ports: ReadonlyMap<Uid, number>, flags: readonly string[]) {
     this.directory = directory;
@@ -308,9 +314,9 @@ export class Cluster {
     const addresses = [...ports].map(([uid, port]) => [uid, `${LOOPBACK}:${port}`]);
     writeFileSync(this.clusterFile, JSON.stringify(Object.fromEntries(addresses)));
     mkdirSync(join(directory, 'traces'));
-    this.#bell.watch(join(directory, 'traces'));
+    this.#notifier.watch(join(directory, 'traces'));
     this.servers = [...ports].map(([uid, port]) => {
-      return new Server(this, uid, port, flags, this.#bell);
+      return new Server(this, uid, port, flags, this.#notifier);
     });
   }
 
@@ -357,12 +363,12 @@ export class Cluster {
 
   /** Waits until `condition` returns a result, and returns it. Throws on timeout. */
   waitFor<T>(
-    what: string,
+    description: string,
     condition: () => T | false | null | undefined,
-    patienceMs = PATIENCE_MS,
+    timeoutMs = PATIENCE_MS,
   ): Promise<T> {
     const hint = () => this.servers.map(recentOutput).join('');
-    return this.#bell.waitFor(what, condition, hint, patienceMs);
+    return this.#notifier.waitFor(description, condition, hint, timeoutMs);
   }
 
   /** Kills all servers, and removes all that they have written. */
@@ -375,7 +381,7 @@ export class Cluster {
     const closed = others.map((child) => once(child, 'close'));
     others.forEach(killGroup);
     await Promise.all(closed);
-    this.#bell.close();
+    this.#notifier.close();
     removeDirectory(this.directory);
   }
 }
@@ -389,18 +395,18 @@ export class Server {
   file = 'server.ts';
   readonly #cluster: Cluster;
   readonly #flags: readonly string[];
-  readonly #bell: Bell;
+  readonly #notifier: Bell;
   readonly #trace: TraceReader;
   #program: Program | null = null;
 
-  constructor(cluster: Cluster, uid: Uid, port: number, flags: readonly string[], bell: Bell) {
+  constructor(cluster: Cluster, uid: Uid, port: number, flags: readonly string[], notifier: Bell) {
     this.uid = uid;
     this.port = port;
     this.stateFile = join(cluster.stateDirectory, `${uid}.json`);
     this.traceFile = join(cluster.directory, 'traces', `${uid}.ndjson`);
     this.#cluster = cluster;
     this.#flags = flags;
-    this.#bell = bell;
+    this.#notifier = notifier;
     this.#trace = new TraceReader(this.traceFile);
   }
 
@@ -428,19 +434,19 @@ export class Server {
   /** Returns the command line that `start` uses, for tests that expect the start to fail. */
   commandLine(...flags: readonly string[]): string[] {
     const { clusterFile, stateDirectory } = this.#cluster;
-    const own = ['--cluster', clusterFile, '--state-dir', stateDirectory];
-    return [this.uid, ...own, '--trace', this.traceFile, ...this.#flags, ...flags];
+    const pathFlags = ['--cluster', clusterFile, '--state-dir', stateDirectory];
+    return [this.uid, ...pathFlags, '--trace', this.traceFile, ...this.#flags, ...flags];
   }
 
   /** Starts or restarts the server, and waits until it runs. Throws its stderr if it exits. */
   async start(...flags: readonly string[]): Promise<void> {
     if (this.#program?.hasEnded === false) throw new Error(`${this.uid} runs already`);
-    const before = this.#starts();
+    const before = this.#countStarts();
     const program = new Program(this.file, this.commandLine(...flags));
     this.#program = program;
-    program.onText(() => this.#bell.ring());
-    program.exited.then(() => this.#bell.ring());
-    await this.waitFor('start', () => program.hasEnded || this.#starts() > before);
+    program.onText(() => this.#notifier.ring());
+    program.exited.then(() => this.#notifier.ring());
+    await this.waitFor('start', () => program.hasEnded || this.#countStarts() > before);
     if (!program.hasEnded) return;
     const { code, stderr } = await program.end();
     throw new Error(`${this.uid} ended with ${code}: ${stderr}`);
@@ -460,21 +466,21 @@ export class Server {
 
   /** Waits until `condition` returns a result, and returns it. Throws on timeout. */
   waitFor<T>(
-    what: string,
+    description: string,
     condition: () => T | false | null | undefined,
-    patienceMs = PATIENCE_MS,
+    timeoutMs = PATIENCE_MS,
   ): Promise<T> {
     const hint = () => recentOutput(this);
-    return this.#bell.waitFor(`${this.uid}: ${what}`, condition, hint, patienceMs);
+    return this.#notifier.waitFor(`${this.uid}: ${description}`, condition, hint, timeoutMs);
   }
 
   /** Waits for the first event that `matches`, and ignores the first `from` events. */
   waitForEvent(
-    what: string,
+    description: string,
     matches: (event: TraceEvent) => boolean,
     from = 0,
   ): Promise<TraceEvent> {
-    return this.waitFor(what, () => this.events.slice(from).find(matches));
+    return this.waitFor(description, () => this.events.slice(from).find(matches));
   }
 
   async #end(signal: NodeJS.Signals): Promise<Exit | null> {
@@ -482,7 +488,7 @@ export class Server {
     return this.#program?.end() ?? null;
   }
 
-  #starts(): number {
+  #countStarts(): number {
     return this.events.filter(({ event }) => event === 'start').length;
   }
 }

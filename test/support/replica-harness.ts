@@ -29,7 +29,7 @@ export class OneReplica {
   luck = 0;
   canCarry = (_link: Link): boolean => true;
   readonly environment: Environment;
-  readonly #agenda = new Agenda();
+  readonly #timerQueue = new Agenda();
 
   constructor(replicaClass: ReplicaClass, uids: readonly Uid[], saved: ServerState | null = null) {
     this.saved = saved;
@@ -37,7 +37,7 @@ export class OneReplica {
       clock: {
         now: () => this.nowMs,
         wallNow: () => this.nowMs,
-        after: (delayMs, act) => this.#after(delayMs, act),
+        after: (delayMs, callback) => this.#after(delayMs, callback),
       },
       random: () => this.luck,
       messenger: {
@@ -70,8 +70,8 @@ export class OneReplica {
   wait(ms: number): readonly PeerMessage[] {
     const before = this.sent.length;
     const untilMs = this.nowMs + ms;
-    while (this.#agenda.nextAtMs <= untilMs) {
-      const entry = this.#agenda.take() as Entry;
+    while (this.#timerQueue.nextAtMs <= untilMs) {
+      const entry = this.#timerQueue.take() as Entry;
       this.nowMs = entry.atMs;
       this.timers.delete(entry);
       entry.act?.();
@@ -87,8 +87,8 @@ export class OneReplica {
     return found as PeerMessage & { type: Type };
   }
 
-  #after(delayMs: number, act: () => void) {
-    const entry = this.#agenda.add(this.nowMs + delayMs, act);
+  #after(delayMs: number, callback: () => void) {
+    const entry = this.#timerQueue.add(this.nowMs + delayMs, callback);
     this.timers.add(entry);
     return {
       cancel: () => {

@@ -12,7 +12,7 @@ import { PATIENCE_MS, prepareCluster } from './processes.ts';
 /** Returns the path of `server.ts` of an earlier release, bundled into one file. */
 export const serverOf = (release: string) => `test/earlier/${release}/server.mjs`;
 export const EARLIER_SERVER = serverOf('b0a1f58');
-const VALUES_EACH = 3;
+const VALUES_PER_SERVER = 3;
 
 /**
  * Starts a cluster of an earlier release, upgrades its servers, downgrades the first one, and
@@ -29,40 +29,40 @@ export async function upgradeUnderLoad(
   const cluster = await prepareCluster(t, { uids, flags });
   for (const server of cluster.servers) server.file = earlier;
   await cluster.start();
-  const places = readClusterFile(cluster.clusterFile);
-  const network = await ClientNetwork.open(places, sealer(null), () => {});
+  const addresses = readClusterFile(cluster.clusterFile);
+  const network = await ClientNetwork.open(addresses, sealer(null), () => {});
   t.after(() => network.close());
-  const asker = new Asker(network);
+  const client = new Asker(network);
   const isStore = flags.includes('--store') || flags.includes('--leaderless');
   let round = 0;
-  const setSome = async () => {
+  const writeValues = async () => {
     round += 1;
     for (const server of uids) {
-      for (let n = 1; n <= VALUES_EACH; n += 1) {
+      for (let n = 1; n <= VALUES_PER_SERVER; n += 1) {
         // Some values are long, because new servers fragment long messages and old ones do not.
         const value = `${isStore ? 'set key ' : ''}${round}-${server}-${'x'.repeat(n * 1_000)}`;
-        const question = { server, timeoutMs: PATIENCE_MS, mayMove: true };
-        const ended: Outcome = await asker.ask({ type: 'request', value }, question);
-        assert.equal(ended.outcome, 'answered', `${value}: ${JSON.stringify(ended)}`);
+        const options = { server, timeoutMs: PATIENCE_MS, mayMove: true };
+        const result: Outcome = await client.ask({ type: 'request', value }, options);
+        assert.equal(result.outcome, 'answered', `${value}: ${JSON.stringify(result)}`);
       }
     }
   };
   /** Asserts that a command unknown to old servers is refused: the states would diverge. */
-  const tryNewCommand = async (server: Uid) => {
-    const question = { server, timeoutMs: PATIENCE_MS, mayMove: false };
-    const asked = { type: 'request', value: 'all "set a 1" "set b 2"' } as const;
-    const ended: Outcome = await asker.ask(asked, question);
-    assert.equal(ended.outcome, 'refused', JSON.stringify(ended));
+  const assertNewCommandIsRefused = async (server: Uid) => {
+    const options = { server, timeoutMs: PATIENCE_MS, mayMove: false };
+    const request = { type: 'request', value: 'all "set a 1" "set b 2"' } as const;
+    const result: Outcome = await client.ask(request, options);
+    assert.equal(result.outcome, 'refused', JSON.stringify(result));
   };
-  await setSome();
+  await writeValues();
   const upgrades = cluster.servers.map((server) => ({ server, file: 'server.ts' }));
-  const back = cluster.servers.slice(0, 1).map((server) => ({ server, file: earlier }));
-  for (const { server, file } of [...upgrades, ...back, ...upgrades.slice(0, 1)]) {
+  const downgrade = cluster.servers.slice(0, 1).map((server) => ({ server, file: earlier }));
+  for (const { server, file } of [...upgrades, ...downgrade, ...upgrades.slice(0, 1)]) {
     await server.interrupt();
     server.file = file;
     await server.start();
-    await setSome();
-    const isMixed = cluster.servers.some((one) => one.file === EARLIER_SERVER);
-    if (isStore && isMixed) await tryNewCommand(server.uid);
+    await writeValues();
+    const isMixed = cluster.servers.some((member) => member.file === EARLIER_SERVER);
+    if (isStore && isMixed) await assertNewCommandIsRefused(server.uid);
   }
 }

@@ -8,7 +8,7 @@ import type { Fault } from '../../src/learn/simulation/schedule.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import { ANY_UID } from '../../src/wire/shapes.ts';
 
-interface Seeds {
+interface SeedOptions {
   /** The number of seeds to run, starting at 1. */
   readonly seeds: number;
   readonly seconds?: number;
@@ -17,13 +17,13 @@ interface Seeds {
 }
 
 /** The number of servers: fixed, or a function of the seed. */
-type Servers = number | ((seed: number) => number);
+type ServerCount = number | ((seed: number) => number);
 
 /** Runs the seeds and asserts no violation. `begin` returns the event listener for each run. */
 export function runSeeds(
   variant: Variant,
-  servers: Servers,
-  { seeds, seconds = 60, faults = null }: Seeds,
+  servers: ServerCount,
+  { seeds, seconds = 60, faults = null }: SeedOptions,
   begin: (seed: number, uids: readonly Uid[]) => (event: TraceEvent) => void = () => () => {},
 ): readonly Outcome[] {
   return Array.from({ length: seeds }, (_, index) => {
@@ -55,25 +55,25 @@ interface Counter {
 }
 
 /** Returns the situations that these runs reach. `end` passes each outcome to its counter. */
-export function situationsIn<It extends Counter>(
+export function situationsIn<TCounter extends Counter>(
   variant: Variant,
-  servers: Servers,
-  seeds: Seeds,
-  counterOf: (uids: readonly Uid[]) => It,
-  end: (counter: It, outcome: Outcome) => void = () => {},
+  servers: ServerCount,
+  seeds: SeedOptions,
+  createCounter: (uids: readonly Uid[]) => TCounter,
+  end: (counter: TCounter, outcome: Outcome) => void = () => {},
 ): ReadonlySet<string> {
-  const counters: It[] = [];
+  const counters: TCounter[] = [];
   const outcomes = runSeeds(variant, servers, seeds, (_, uids) => {
-    const counter = counterOf(uids);
+    const counter = createCounter(uids);
     counters.push(counter);
     return (event) => counter.observe(event);
   });
-  for (const [index, outcome] of outcomes.entries()) end(counters[index] as It, outcome);
+  for (const [index, outcome] of outcomes.entries()) end(counters[index] as TCounter, outcome);
   return new Set(counters.flatMap(({ counts }) => [...counts.keys()]));
 }
 
 /** Asserts that all wanted situations were reached. */
-export function assertReached(wanted: readonly string[], reached: ReadonlySet<string>): void {
-  const missed = wanted.filter((situation) => !reached.has(situation));
+export function assertReached(expected: readonly string[], reached: ReadonlySet<string>): void {
+  const missed = expected.filter((situation) => !reached.has(situation));
   assert.deepEqual(missed, []);
 }

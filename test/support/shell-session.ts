@@ -16,47 +16,47 @@ import { LONG_PATIENCE_MS, temporaryDirectory } from './processes.ts';
 import { PROJECT } from './project.ts';
 
 /** Matches commands that run until they are stopped with Ctrl-C. */
-const ENDLESS = new RegExp(
+const LONG_RUNNING_COMMAND = new RegExp(
   [
     'server\\.ts|--(?:watch|on-change|hold)\\b|curl -N',
     'npm run (?:cluster|invent|play(?!.*--output)|watch)\\b',
   ].join('|'),
 );
-const SERVER = /server\.ts (\w+)/;
+const SERVER_COMMAND = /server\.ts (\w+)/;
 /** The number of UDP ports that stand in for the book's addresses: ten on each of two networks. */
 const UDP_PORTS = 20;
 
 export class Desk {
   readonly #directory: string;
-  readonly #udp: readonly number[];
-  readonly #tcp: readonly number[];
-  readonly #servers = new Map<string, Typed>();
+  readonly #udpPorts: readonly number[];
+  readonly #tcpPorts: readonly number[];
+  readonly #servers = new Map<string, ShellCommand>();
 
   private constructor(directory: string, udp: readonly number[], tcp: readonly number[]) {
     this.#directory = directory;
-    this.#udp = udp;
-    this.#tcp = tcp;
+    this.#udpPorts = udp;
+    this.#tcpPorts = tcp;
   }
 
   /** Creates a `Desk` in a new temporary directory that contains the programs. */
   static async in(t: TestContext): Promise<Desk> {
     const directory = temporaryDirectory(t);
     const tcp = [await freeTcpPort(), await freeTcpPort(), await freeTcpPort()];
-    const desk = new Desk(directory, await freePorts(UDP_PORTS), tcp);
-    t.after(() => desk.leave());
+    const session = new Desk(directory, await freePorts(UDP_PORTS), tcp);
+    t.after(() => session.leave());
     for (const name of ['node_modules', 'src', 'test']) {
       symlinkSync(join(PROJECT, name), join(directory, name));
     }
     for (const program of ['server.ts', 'client.ts']) {
       const text = readFileSync(scriptOf(program), 'utf8');
-      writeFileSync(join(directory, program), desk.#here(text));
+      writeFileSync(join(directory, program), session.#localize(text));
     }
     // Point the npm scripts at the prebuilt JavaScript, which starts faster.
     const scripts = textOf('package.json').replaceAll(/--import tsx (src\/\S+\.ts)/g, (_, file) => {
       return scriptOf(file);
     });
     writeFileSync(join(directory, 'package.json'), scripts);
-    return desk;
+    return session;
   }
 
   /** Stops all servers, as Ctrl-C does. */
@@ -68,65 +68,73 @@ export class Desk {
     const server = this.#servers.get(uid);
     this.#servers.delete(uid);
     server?.signal(signal);
-    await server?.ended;
+    await server?.exitCode;
   }
 
-  /** Runs a command, and asserts that it prints `shown`, the output that the page shows for it. */
-  async type(line: string, shown = ''): Promise<void> {
+  /** Runs a command, and asserts that it prints `documented`, the output that the page shows for it. */
+  async type(line: string, documented = ''): Promise<void> {
     const [, killed] = /^pkill -9 -xf "(.*)"$/.exec(line) ?? [];
     if (killed !== undefined) {
       const found = [...this.#servers].find(([, server]) => server.line === killed);
       assert.ok(found, `no server was started by ${killed}`);
       return this.stop(found[0], 'SIGKILL');
     }
-    const [, uid] = SERVER.exec(line) ?? [];
+    const [, uid] = SERVER_COMMAND.exec(line) ?? [];
     if (uid !== undefined) await this.stop(uid, 'SIGINT');
-    const typed = new Typed(line, this.#here(line), this.#directory);
-    if (uid !== undefined) this.#servers.set(uid, typed);
-    const expected = this.#here(shown);
-    const isThere = () => missing(typed.text, expected) === null && typed.text.trim() !== '';
-    if (ENDLESS.test(line)) {
-      await typed.until(isThere);
-      if (uid === undefined) typed.signal('SIGINT');
+    const command = new ShellCommand(line, this.#localize(line), this.#directory);
+    if (uid !== undefined) this.#servers.set(uid, command);
+    const expected = this.#localize(documented);
+    const hasExpectedOutput = () =>
+      findMissingOutput(command.text, expected) === null && command.text.trim() !== '';
+    if (LONG_RUNNING_COMMAND.test(line)) {
+      await command.waitUntil(hasExpectedOutput);
+      if (uid === undefined) command.signal('SIGINT');
     }
-    const isRefused = /^error: /m.test(shown);
-    const goesOn = uid !== undefined && !isRefused && !typed.hasEnded;
-    const code = goesOn ? 0 : await typed.ended;
-    const said = `$ ${line}\n${typed.text}`;
-    assert.equal(missing(typed.text, expected), null, said);
-    const mayFail = uid === undefined && (ENDLESS.test(line) || / --break /.test(line));
-    if (!mayFail) assert.equal(code !== 0, isRefused, said);
+    const isRefused = /^error: /m.test(documented);
+    const keepsRunning = uid !== undefined && !isRefused && !command.hasEnded;
+    const code = keepsRunning ? 0 : await command.exitCode;
+    const transcript = `$ ${line}\n${command.text}`;
+    assert.equal(findMissingOutput(command.text, expected), null, transcript);
+    const mayFail =
+      uid === undefined && (LONG_RUNNING_COMMAND.test(line) || / --break /.test(line));
+    if (!mayFail) assert.equal(code !== 0, isRefused, transcript);
   }
 
   /** Replaces the book's addresses and paths in `text` by the local ones of this test. */
-  #here(text: string): string {
-    const udp = (index: number) => `127.0.0.1:${this.#udp[index]}`;
+  #localize(text: string): string {
+    const udp = (index: number) => `127.0.0.1:${this.#udpPorts[index]}`;
     return text
       .replaceAll('/srv/paxos', this.#directory)
       .replaceAll(/\b(?:127\.0\.0\.1|0\.0\.0\.0):123([4-7])\b/g, (_, port) => udp(port - 4))
       .replaceAll(/\b10\.0\.([01])\.([1-9]):1234\b/g, (_, net, host) => {
         return udp(10 * Number(net) + Number(host) - 1);
       })
-      .replaceAll(/(?<=localhost:|--http )800([1-3])\b/g, (_, port) => `${this.#tcp[port - 1]}`)
-      .replaceAll(/\b0\.0\.0\.0:800([1-3])\b/g, (_, port) => `127.0.0.1:${this.#tcp[port - 1]}`)
-      .replaceAll(/--port 8080\b/g, `--port ${this.#tcp[0]}`);
+      .replaceAll(
+        /(?<=localhost:|--http )800([1-3])\b/g,
+        (_, port) => `${this.#tcpPorts[port - 1]}`,
+      )
+      .replaceAll(
+        /\b0\.0\.0\.0:800([1-3])\b/g,
+        (_, port) => `127.0.0.1:${this.#tcpPorts[port - 1]}`,
+      )
+      .replaceAll(/--port 8080\b/g, `--port ${this.#tcpPorts[0]}`);
   }
 }
 
-/** Returns the first part of `shown` that is not in the output `text`, or null if none. */
-function missing(text: string, shown: string): string | null {
-  const said = withoutFigures(text);
+/** Returns the first part of `documented` that is not in the output `text`, or null if none. */
+function findMissingOutput(text: string, documented: string): string | null {
+  const output = normalizeOutput(text);
   let from = 0;
-  for (const part of shown.split(/^…$/m).map(withoutFigures)) {
-    const at = said.indexOf(part, from);
-    if (at === -1) return part;
-    from = at + part.length;
+  for (const part of documented.split(/^…$/m).map(normalizeOutput)) {
+    const position = output.indexOf(part, from);
+    if (position === -1) return part;
+    from = position + part.length;
   }
   return null;
 }
 
 /** Normalizes white space, and masks the numbers and names that differ from run to run. */
-function withoutFigures(text: string): string {
+function normalizeOutput(text: string): string {
   return text
     .replaceAll(/^ +[0-9]+ seeds, .*\n/gm, '') // slow machines also print the progress
     .replaceAll(/ reached(?: at least 100 times|; more seeds reach more.*)/g, ' reached')
@@ -139,20 +147,20 @@ function withoutFigures(text: string): string {
 }
 
 /** The commands that must not outlive the tests. */
-const running = new Set<Typed>();
+const running = new Set<ShellCommand>();
 process.once('exit', () => {
-  for (const typed of running) typed.signal('SIGKILL');
+  for (const command of running) command.signal('SIGKILL');
 });
 
 /** A running shell command, and its output so far. */
-class Typed {
+class ShellCommand {
   text = '';
   hasEnded = false;
   readonly line: string;
   /** Resolves to its exit code. */
-  readonly ended: Promise<number | null>;
+  readonly exitCode: Promise<number | null>;
   readonly #pid: number | undefined;
-  #look = () => {};
+  #onChange = () => {};
 
   constructor(line: string, command: string, cwd: string) {
     this.line = line;
@@ -169,16 +177,16 @@ class Typed {
     for (const output of [child.stdout, child.stderr]) {
       output.setEncoding('utf8').on('data', (text: string) => {
         this.text += text;
-        this.#look();
+        this.#onChange();
       });
     }
-    const patience = setTimeout(() => this.signal('SIGKILL'), LONG_PATIENCE_MS);
-    this.ended = new Promise((resolve) => {
+    const timeout = setTimeout(() => this.signal('SIGKILL'), LONG_PATIENCE_MS);
+    this.exitCode = new Promise((resolve) => {
       child.once('close', (code) => {
-        clearTimeout(patience);
+        clearTimeout(timeout);
         running.delete(this);
         this.hasEnded = true;
-        this.#look();
+        this.#onChange();
         resolve(code);
       });
     });
@@ -193,11 +201,11 @@ class Typed {
     }
   }
 
-  /** Waits until `isThere` returns true, or the command has exited. */
-  async until(isThere: () => boolean): Promise<void> {
-    await new Promise<void>((done) => {
-      this.#look = () => (this.hasEnded || isThere()) && done();
-      this.#look();
+  /** Waits until `hasExpectedOutput` returns true, or the command has exited. */
+  async waitUntil(hasExpectedOutput: () => boolean): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.#onChange = () => (this.hasEnded || hasExpectedOutput()) && resolve();
+      this.#onChange();
     });
   }
 }

@@ -8,7 +8,7 @@ export interface PlayedGoal {
 }
 
 /** Parses runs: a line `goal` or `goal: why`, then indented commands separated by `; `. */
-function runsIn(text: string): readonly PlayedGoal[] {
+function parseRuns(text: string): readonly PlayedGoal[] {
   return text
     .trim()
     .split(/\n(?=\S)/)
@@ -19,7 +19,7 @@ function runsIn(text: string): readonly PlayedGoal[] {
     });
 }
 
-export const SOLUTIONS = runsIn(`
+export const SOLUTIONS = parseRuns(`
 first-value
   submit A hello; deliver prepare; deliver promise; deliver accept; deliver accepted
 next-value
@@ -91,7 +91,7 @@ master-leaves
 `);
 
 /** Runs that come close to a goal, and must not reach it. */
-export const TOO_CHEAP = runsIn(`
+export const TOO_CHEAP = parseRuns(`
 orphan: the server that dies has nothing to do with the value
   submit A alive; deliver A->B prepare; deliver B->A promise; deliver A->B accept; crash C
   drop all; wait 6000; start C; deliver all
