@@ -13,7 +13,7 @@ export class ToldLog {
   readonly links = new Map<number, Link>();
   /** The digest of the server's state just before each instance. */
   readonly states = new Map<number, string>();
-  /** The server's open instance. */
+  /** The first instance that the server has not decided yet. */
   end = 1;
   /**
    * Describes the first instance for which the server reported two links; null if there is none.
@@ -72,6 +72,7 @@ export interface Comparison {
   readonly isSame: boolean;
   /** Whether the logs agree and all servers are at the same instance. */
   readonly isLevel: boolean;
+  /** A one-line description of the result. */
   readonly sentence: string;
 }
 
@@ -115,7 +116,8 @@ function findLinkDifference(log: ToldLog, otherLog: ToldLog): Difference | null 
   for (const [instanceNumber, link] of [...log.links].sort(([a], [b]) => a - b)) {
     const otherLink = otherLog.links.get(instanceNumber);
     if (otherLink === undefined || areLinksEqual(link, otherLink)) continue;
-    const details = `${log.name} has ${formatLink(link)}, and ${otherLog.name} has ${formatLink(otherLink)}`;
+    const first = `${log.name} has ${formatLink(link)}`;
+    const details = `${first}, and ${otherLog.name} has ${formatLink(otherLink)}`;
     return { instanceNumber, sentence: `in instance ${instanceNumber} ${details}` };
   }
   return null;
@@ -124,10 +126,8 @@ function findLinkDifference(log: ToldLog, otherLog: ToldLog): Difference | null 
 function findStateDifference(log: ToldLog, otherLog: ToldLog): Difference | null {
   const instanceNumbers = new Set([...log.states.keys(), ...otherLog.states.keys()]);
   for (const instanceNumber of [...instanceNumbers].sort((a, b) => a - b)) {
-    const [ownDigest, otherDigest] = [
-      log.stateAt(instanceNumber),
-      otherLog.stateAt(instanceNumber),
-    ];
+    const ownDigest = log.stateAt(instanceNumber);
+    const otherDigest = otherLog.stateAt(instanceNumber);
     if (ownDigest === null || otherDigest === null || ownDigest === otherDigest) continue;
     const digests = `${ownDigest} at ${log.name}, and ${otherDigest} at ${otherLog.name}`;
     return {

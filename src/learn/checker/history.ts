@@ -32,6 +32,7 @@ interface PendingRequest {
 /** Completes a request. Returns the recorded operation, or null if none is recorded. */
 export type End = (endMs: number, result: Outcome) => Operation | StoreOperation | null;
 
+/** Collects the operations of clients as they are called and completed. */
 export class Recorder implements History {
   readonly #isStore: boolean;
   readonly #operations: Operation[] = [];
@@ -50,6 +51,7 @@ export class Recorder implements History {
       : [...this.#operations, ...this.#pendingOperations(toRegisterOperation)];
   }
 
+  /** The store operations. Those still in flight are included with an unknown outcome. */
   get ofStore(): readonly StoreOperation[] {
     return this.#isStore
       ? [...this.#storeOperations, ...this.#pendingOperations(toStoreOperation)]
@@ -112,7 +114,7 @@ function toRegisterOperation(
   return { ...common, value: isWrite ? writtenValue : readValue, return: endMs, outcome: 'ok' };
 }
 
-/** Converts a request to a store operation; null for local reads and unless it is about one key. */
+/** Converts a request to a store operation; null for local reads and multi-key requests. */
 function toStoreOperation(
   request: PendingRequest,
   endMs: number,

@@ -23,11 +23,12 @@ export interface OfLock extends Timed {
   readonly number: number;
 }
 
-/** What is known of a lock after some operations. */
+/** The state of a lock, as far as the operations so far determine it. */
 interface LockState {
   readonly owner: string | null;
   /** The fencing token; null if the client that took the lock got no answer. */
   readonly token: number | null;
+  /** The instance of the latest grant or renewal, which an expiry must name; null if unknown. */
   readonly since: number | null;
   /** An upper bound on the tokens of all earlier holders. */
   readonly last: number;

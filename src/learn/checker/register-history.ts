@@ -66,9 +66,9 @@ const REDUCED_POSSIBILITIES = 20;
 const MAX_COMPARISONS = 10_000_000;
 
 /**
- * Checks the history of one register that held nothing (null) at first. Returns null, or in one
- * sentence which operations contradict each other. Throws `Undecided`, after some seconds if it has
- * thousands of operations; that can only be if values are written more than once.
+ * Checks the history of one register whose initial value is null. Returns null if it is
+ * linearizable, or else a sentence that names the conflicting operations. Throws `Undecided` if the
+ * search is too large, which is possible only if a value is written more than once.
  */
 export function findContradiction(history: readonly Operation[]): string | null {
   return new Sweep(history).run();
@@ -95,7 +95,7 @@ interface Possibility {
   readonly isDeadEnd: boolean;
 }
 
-/** What is known of the operations with one value, at the present time of the sweep. */
+/** Counts of the operations with one value that the sweep has not passed yet. */
 interface ValueStats {
   readsToCall: number;
   readsToReturn: number;
@@ -213,7 +213,9 @@ class Sweep {
     return [shown, hidden].filter((possibility) => possibility !== null);
   }
 
-  /** Linearizes `returning` just before the last replacement of the register. Null if impossible. */
+  /**
+   * Linearizes `returning` just before the last replacement of the register. Null if impossible.
+   */
   #hide(returning: Operation, from: Possibility): Possibility | null {
     if (returning.call > from.replacedMs) return null;
     const to = this.#write(returning, from, from.replacedMs);
@@ -233,8 +235,8 @@ class Sweep {
   }
 
   /**
-   * Linearizes a write of `returning.value` at `atMs`, and the reads that wait for it. Null if no write
-   * fits.
+   * Linearizes a write of `returning.value` at `atMs`, and the reads that wait for it. Null if no
+   * write fits.
    */
   #write(returning: Operation, from: Possibility, atMs: number): Possibility | null {
     const { value } = returning;
@@ -259,13 +261,13 @@ class Sweep {
     );
   }
 
-  /** Does a read still need this value? */
+  /** Whether a read still needs this value. */
   #isNeeded(value: string | null, possibility: Possibility): boolean {
     if (this.#statsFor(value).readsToCall > 0) return true;
     return this.#pendingWithValue(value, possibility).some(({ op }) => op === 'read');
   }
 
-  /** Does a read still need this value, which no write can bring back? */
+  /** Whether a read still needs this value, although no remaining write can provide it. */
   #isLost(value: string | null, possibility: Possibility): boolean {
     const { writesToCall, unknownCalls } = this.#statsFor(value);
     if (writesToCall > 0 || unknownCalls.length > (possibility.unknownUsed.get(value) ?? 0))
@@ -289,7 +291,7 @@ class Sweep {
     return best.slice(0, limit);
   }
 
-  /** Does every continuation that fits `other` also fit `candidate`? */
+  /** Whether every continuation that fits `other` also fits `candidate`. */
   #dominates(candidate: Possibility, other: Possibility): boolean {
     this.#comparisons += 1;
     const isNeeded = this.#statsFor(other.value).readsToCall > 0;
@@ -304,7 +306,7 @@ class Sweep {
     return this.#hasEnoughUnknownWrites(candidate, other);
   }
 
-  /** Has `candidate` at least as many writes of unknown outcome left, or one for each read to come? */
+  /** Whether `candidate` has as many unknown writes left as `other`, or one per remaining read. */
   #hasEnoughUnknownWrites(candidate: Possibility, other: Possibility): boolean {
     for (const [value, count] of candidate.unknownUsed) {
       if (count <= (other.unknownUsed.get(value) ?? 0)) continue;
@@ -336,7 +338,8 @@ class Sweep {
     if (first.call > (read.return ?? 0)) {
       return `${formatOperation(read)} cannot come before ${formatOperation(first)}`;
     }
-    return `${formatOperation(read)} is impossible: every write of ${value} was overwritten by then`;
+    const reason = `every write of ${value} was overwritten by then`;
+    return `${formatOperation(read)} is impossible: ${reason}`;
   }
 
   #explainStale(read: Operation, original: RegisterChange, replaced: RegisterChange): string {
@@ -351,7 +354,10 @@ class Sweep {
     return `${formatOperation(read)} cannot come after ${later}: ${heldText}${why}`;
   }
 
-  /** Explains why the later value cannot have come first, unless `replaced.forcedBy` already shows it. */
+  /**
+   * Explains why the later value cannot have come first, unless `replaced.forcedBy` already shows
+   * it.
+   */
   #explainOrder(original: RegisterChange, replaced: RegisterChange): string {
     const originalMs = original.forcedBy?.return ?? Number.NEGATIVE_INFINITY;
     if (replaced.forcedBy === null || replaced.forcedBy.call > originalMs) return '';

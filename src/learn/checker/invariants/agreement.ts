@@ -1,3 +1,4 @@
+/** Invariant 1: at most one value is chosen in each instance. */
 import type { Link } from '../../../chain.ts';
 import type { ProposalId } from '../../../composable-paxos.ts';
 import { proposalIn } from './instances.ts';

@@ -1,3 +1,4 @@
+/** Invariant 9: the replies that clients get agree with the chain. */
 import { askerOf, isLease, isUpdate, type RequestId, standingOf } from '../../../chain.ts';
 import type { ValueReply } from '../../../client/messages.ts';
 import type { Reply } from '../../../messages.ts';
@@ -102,14 +103,14 @@ function checkWaitingCount(
 /** The instance in which each request of a client took effect. */
 class RequestEffects {
   readonly #evidence: Evidence;
-  /** By the client and the number of the request there. */
+  /** Keyed by client id and request number. */
   readonly #effects = new RecentMap<string, number>(MOST_REMEMBERED);
 
   constructor(evidence: Evidence) {
     this.#evidence = evidence;
   }
 
-  /** Takes over, on trust, the requests that a server applied before its trace began. */
+  /** Records, without checking them, the requests that a server applied before its trace began. */
   adopt({ state }: EventOf<'start' | 'resume'>): null {
     // A store remembers requests that its chain does not name.
     if (this.#evidence.areStores && state.instanceNumber > 1) this.#effects.hasForgotten = true;
@@ -155,7 +156,8 @@ class RequestEffects {
   #checkRead({ value, instanceNumber }: ValueReply): string | null {
     const before = this.#evidence.instances.chainBefore(instanceNumber);
     if (before === null || before.currentValue === value) return null;
-    const [reported, actual] = [value, before.currentValue].map((it) => JSON.stringify(it));
+    const reported = JSON.stringify(value);
+    const actual = JSON.stringify(before.currentValue);
     return `it answers ${reported}, but the value before instance ${instanceNumber} was ${actual}`;
   }
 }

@@ -1,3 +1,4 @@
+/** Invariant 12: a proposer proposes only the value that its promises allow (P2c). */
 import { askerOf, type Link, type LinkId } from '../../../chain.ts';
 import {
   compareProposalIds,
@@ -36,7 +37,7 @@ export const BOUND: Invariant = {
         const { instanceNumber, proposalId, proposalValue } = message;
         return proposerOf(server).propose(server, instanceNumber, proposalId, proposalValue);
       },
-      /** Unless it is alone, the server has asked the others before. */
+      /** A single server sends no accept message, so its own acceptance is its proposal. */
       accept: ({ from, instanceNumber, proposalId, value }, server) => {
         const isAlone = evidence.votersIn(instanceNumber).listeners === 1;
         if (from !== server.uid || !isAlone) return null;
@@ -46,10 +47,7 @@ export const BOUND: Invariant = {
   },
 };
 
-/**
- * What a proposer has heard in its present round, and the value that it must propose because of
- * that.
- */
+/** A proposer's current round: the promises received, and the highest acceptance in them. */
 interface Round {
   readonly instanceNumber: number;
   readonly id: ProposalId;
@@ -72,17 +70,24 @@ class Proposer {
   }
 
   start(): null {
-    this.#round = this.#linkIdPrefix = null;
+    this.#round = null;
+    this.#linkIdPrefix = null;
     return null;
   }
 
-  /** Its own promise is the first one of a round, and counts like the others. */
+  /** Starts a round. The proposer's own promise is the first, and counts like the others. */
   begin({ disk, bit }: Server, instanceNumber: number, id: ProposalId): null {
     const isSameInstance = disk.instanceNumber === instanceNumber;
     const highestId = isSameInstance ? disk.acceptedId : null;
     const highestLink = isSameInstance ? disk.acceptedValue : null;
-    const heard = { promisedBy: bit, highestId, highestLink, hasProposed: false };
-    this.#round = { instanceNumber, id, ...heard };
+    this.#round = {
+      instanceNumber,
+      id,
+      promisedBy: bit,
+      highestId,
+      highestLink,
+      hasProposed: false,
+    };
     return null;
   }
 
@@ -100,8 +105,14 @@ class Proposer {
 
   /** The reserved number needs no promises, but the chain must name the server as lease holder. */
   lead(server: Server, { instanceNumber, proposalId: id }: EventOf<'lead'>): string | null {
-    const heard = { promisedBy: 0, highestId: null, highestLink: null, hasProposed: false };
-    this.#round = { instanceNumber, id, ...heard };
+    this.#round = {
+      instanceNumber,
+      id,
+      promisedBy: 0,
+      highestId: null,
+      highestLink: null,
+      hasProposed: false,
+    };
     const { uid, disk, resumedIn } = server;
     const { before } = this.#evidence.instances.at(instanceNumber);
     if (disk.instanceNumber === instanceNumber && disk.promisedId !== null) {

@@ -1,3 +1,4 @@
+/** Invariant 7: a server's instance number never decreases, and skips only by catch-up. */
 import { ofEach } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 

@@ -22,6 +22,7 @@ export class Changes {
     this.#evidence = evidence;
   }
 
+  /** Records that a client has requested this change. */
   want(message: ChangeMessage): void {
     const { requestId } = message;
     if (!this.#acknowledgedAtArrival.has(requestId))
@@ -29,6 +30,7 @@ export class Changes {
     this.#requested.set(requestId, message);
   }
 
+  /** Records a chosen change, unless it is based on an outdated membership. */
   choose({ instanceNumber, link, before, isAgain }: Choice): void {
     if (isAgain || !isMembers(link) || before === null) return;
     if (link.of === (before.membership?.since ?? 0)) this.#applied.set(instanceNumber, link);
@@ -48,10 +50,11 @@ export class Changes {
   refuse(request: RequestId, { uid, instanceNumber }: Server): string | null {
     const acknowledged = this.#acknowledgedAtArrival.get(request) ?? 0;
     if (instanceNumber > acknowledged) return null;
-    return `${uid} is at instance ${instanceNumber}, but the members changed in instance ${acknowledged}`;
+    const position = `${uid} is at instance ${instanceNumber}`;
+    return `${position}, but the members changed in instance ${acknowledged}`;
   }
 
-  /** Removed members may stop when a quorum of the new ones has the change on disk. */
+  /** Checks that a quorum of the new members has saved the change of instance `since`. */
   left(since: number): string | null {
     const { instances, servers, isComplete } = this.#evidence;
     if (!isComplete || instances.chainBefore(since + 1) === null) return null;

@@ -29,11 +29,11 @@ import { Wishes } from './wishes.ts';
 /** Maximum number of links, of requests and of values to remember. */
 export const MOST_REMEMBERED = 20_000;
 
-/** What is known about wrong clocks. Only a simulation can know that. */
+/** The drift of the servers' clocks. It is known only in a simulation. */
 export interface Clocks {
   /** Local milliseconds per true millisecond. */
   readonly rates: Readonly<Record<Uid, number>>;
-  /** Servers that may rely on a lease for longer than the others wait. */
+  /** Servers whose clock is so wrong that they may still use a lease after it has expired. */
   readonly overstayers: ReadonlySet<Uid>;
 }
 
@@ -54,6 +54,7 @@ const NEW_DISK: Disk = { instanceNumber: 1, votesFrom: 1, digest: DIGEST_OF_EMPT
 /** What the events say about one server. */
 export class Server {
   readonly uid: Uid;
+  /** This server's bit in a bit set of servers. */
   readonly bit: number;
   readonly isTraced: boolean;
   isRunning = false;
@@ -71,11 +72,12 @@ export class Server {
   /** Its disk, now and before the latest start or save. */
   disk = NEW_DISK;
   lastDisk = NEW_DISK;
-  /** Its instance in memory, now and before the latest step. The disk follows later. */
+  /** Its instance in memory, now and before the latest `advance`. The disk may lag behind. */
   instanceNumber = 1;
   cameFrom = 1;
   chain: ChainState = EMPTY_CHAIN;
   digest = DIGEST_OF_EMPTY;
+  /** Counts how often each value was requested at this server, chosen and answered. */
   readonly wishes = new Wishes();
 
   constructor(uid: Uid, bit: number, isTraced: boolean) {
@@ -118,7 +120,7 @@ export class Evidence {
   hasGap = false;
   /** The servers are stores, which report which commands take effect. */
   areStores = false;
-  /** The members until the chain changes them. */
+  /** The initial members of the cluster. */
   founders: readonly Uid[];
   /** The links that are chosen because of the latest event. */
   choices = NO_CHOICES;
@@ -141,7 +143,7 @@ export class Evidence {
     for (const state of resumed) this.#beginAfterGap(state);
   }
 
-  /** Notes the next event, and returns the server that it happened to. */
+  /** Records the next event, and returns the server that it happened to. */
   take(event: TraceEvent): Server {
     const server = this.servers.get(event.server);
     if (server === undefined) throw new Error(`there is no server ${event.server} in this cluster`);
@@ -214,7 +216,7 @@ export class Evidence {
     return this.hasGap || this.#linkIds.hasForgotten ? null : false;
   }
 
-  // The life of a server, and its disk.
+  // Starts, saves and advances.
 
   #start(server: Server, event: EventOf<'start'>): void {
     const { state } = event;
@@ -242,9 +244,16 @@ export class Evidence {
     server.startedAt = this.#eventsSeen;
     server.hasLeases = layers.includes('MasterLeases');
     server.digest = digestOf(state);
-    const acceptor = { promisedId, acceptedId, acceptedValue };
-    server.disk = { instanceNumber, votesFrom, digest: server.digest, ...acceptor };
-    server.instanceNumber = server.cameFrom = instanceNumber;
+    server.disk = {
+      instanceNumber,
+      votesFrom,
+      digest: server.digest,
+      promisedId,
+      acceptedId,
+      acceptedValue,
+    };
+    server.instanceNumber = instanceNumber;
+    server.cameFrom = instanceNumber;
     server.chain = chainOf(state);
     this.#forgetOldInstances();
   }
@@ -272,7 +281,7 @@ export class Evidence {
     this.hasGap = true;
   }
 
-  /** Takes over, on trust, the state of a server that was not traced from its beginning. */
+  /** Trusts the state of a server that was not traced from its beginning. */
   #adopt({ state, layers }: EventOf<'start' | 'resume'>): void {
     this.areStores ||= layers.includes('Store');
     const instance = this.instances.at(state.instanceNumber);
@@ -289,8 +298,7 @@ export class Evidence {
   #save(server: Server, event: EventOf<'save'>): void {
     const { instanceNumber, votesFrom, promisedId, acceptedId, acceptedValue, digest } = event;
     server.lastDisk = server.disk;
-    const acceptor = { promisedId, acceptedId, acceptedValue };
-    server.disk = { instanceNumber, votesFrom, digest, ...acceptor };
+    server.disk = { instanceNumber, votesFrom, digest, promisedId, acceptedId, acceptedValue };
     if (instanceNumber === server.instanceNumber) this.#recordArrival(instanceNumber, digest, null);
   }
 
@@ -415,6 +423,7 @@ export function ofEach<T>({ servers }: Evidence, make: () => T): (server: Server
   return (server) => values.get(server) as T;
 }
 
+/** Returns the number of bits that are set. */
 export function bitsIn(mask: number): number {
   let bits = 0;
   for (let remaining = mask; remaining !== 0; remaining &= remaining - 1) bits += 1;

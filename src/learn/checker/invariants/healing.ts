@@ -1,3 +1,4 @@
+/** Invariant 10 (liveness): after the last fault, all running servers converge. */
 import type { Invariant } from './invariant.ts';
 import { NewMembers } from './new-members.ts';
 

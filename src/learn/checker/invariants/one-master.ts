@@ -1,3 +1,4 @@
+/** Invariant 8: no two servers act as master at the same time. */
 import { askerOf, isLease, type Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
 import { HOLDER_WINDOW_MS } from '../../../master-strategy.ts';
@@ -42,7 +43,7 @@ const NEVER = Number.NEGATIVE_INFINITY;
 interface MasterTerm {
   fromMs: number;
   untilMs: number;
-  /** A slow or changed clock may extend the reign, but not beyond this time. */
+  /** A slow or changed clock may extend the term, but not beyond this time. */
   maxUntilMs: number;
   /** A round in which it may propose any value although it is not master. */
   unauthorizedRound: ProposalId | null;
@@ -73,7 +74,8 @@ class MasterTracker {
 
   endTerm(server: Server): null {
     const term = this.#termOf(server);
-    term.untilMs = term.maxUntilMs = NEVER;
+    term.untilMs = NEVER;
+    term.maxUntilMs = NEVER;
     return null;
   }
 
@@ -127,7 +129,7 @@ class MasterTracker {
     return `${proposer} proposes ${describe(link)} and is not master`;
   }
 
-  /** Remarks on servers without leases that run beside some with leases. */
+  /** Adds a remark if servers with and without leases run at the same time. */
   warnAboutMixedModes(server: Server): null {
     if (this.#isMixed || server.hasLeases) return null;
     const master = this.#findPeerWithLeases(server);
@@ -140,7 +142,7 @@ class MasterTracker {
   }
 
   /**
-   * A server with leases that runs beside this one, as far as events show. A killed server cannot
+   * Finds a server with leases that runs concurrently with this one. A killed server cannot
    * report its end, so it counts as running only after its next event.
    */
   #findPeerWithLeases(server: Server): Server | null {

@@ -1,3 +1,4 @@
+/** Invariant 11: servers at the same instance have the same state. */
 import { digestOf } from '../../../beyond/store/links.ts';
 import type { Invariant } from './invariant.ts';
 import { StoreStates } from './store-states.ts';

@@ -1,3 +1,4 @@
+/** Invariant 4: within an instance, a proposal id is used for only one value. */
 import type { Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
 import { ofEach } from './evidence.ts';
@@ -35,7 +36,8 @@ export const ONE_VALUE: Invariant = {
         const round = roundOf(server);
         const { id } = round;
         const isLater = round.instanceNumber !== instanceNumber;
-        Object.assign(round, { instanceNumber, id: proposalId });
+        round.instanceNumber = instanceNumber;
+        round.id = proposalId;
         if (isLater || compareProposalIds(proposalId, id) > 0) return null;
         const before = `it has begun a round with ${show(id)} before`;
         return `${before}, and begins one with ${show(proposalId)}`;

@@ -1,3 +1,4 @@
+/** Invariant 5: an acceptor's promised and accepted ids never decrease within an instance. */
 import { isMembers } from '../../../beyond/store/members-link.ts';
 import { compareProposalIds } from '../../../composable-paxos.ts';
 import { type Choice, type Evidence, ofEach, type Server } from './evidence.ts';

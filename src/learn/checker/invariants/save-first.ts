@@ -1,3 +1,4 @@
+/** Invariant 6: an acceptor saves its state before it sends a message that reports it. */
 import { compareProposalIds } from '../../../composable-paxos.ts';
 import type { Accepted, PeerMessage, Prepare, Promised } from '../../../messages.ts';
 import type { Disk } from './evidence.ts';

@@ -1,3 +1,4 @@
+/** Invariant 2: a server reports a value as chosen only if it is the chosen one. */
 import type { Link } from '../../../chain.ts';
 import type { Invariant } from './invariant.ts';
 import { describe, isSameLink } from './links.ts';

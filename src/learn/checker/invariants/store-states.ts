@@ -35,6 +35,7 @@ export class StoreStates {
     const expected = this.#digests.get(instanceNumber) ?? digest;
     this.#digests.set(instanceNumber, expected);
     if (expected === digest) return null;
-    return `its state before instance ${instanceNumber} is ${digest}, and elsewhere it is ${expected}`;
+    const details = `${digest}, and elsewhere it is ${expected}`;
+    return `its state before instance ${instanceNumber} is ${details}`;
   }
 }

@@ -7,6 +7,7 @@ import { RecentMap } from '../../../trace/recent.ts';
 /** The maximum number of values to remember per server. */
 const MAX_REMEMBERED = 20_000;
 
+/** How often one value was requested, chosen, and reported to a client as chosen. */
 export interface Wish {
   asked: number;
   chosen: number;
@@ -34,6 +35,7 @@ export class Wishes {
     return isLease(link) ? this.leases : this.#countsByValue.get(linkKey(link));
   }
 
+  /** Counts one request for this value. */
   ask(value: string): void {
     this.#countsFor(value).asked += 1;
   }
@@ -62,10 +64,11 @@ export class Wishes {
     if (counts.asked === 0 && counts.chosen === 0) this.#countsByValue.delete(value);
   }
 
+  /** Counts one report that this value was chosen. */
   answer(value: string): void {
     const counts = this.#countsFor(value);
     counts.answered += 1;
-    // All that was asked for is done: there is nothing to remember.
+    // Every request is chosen and answered, so the entry can be dropped.
     const isDone = counts.asked === counts.chosen && counts.chosen === counts.answered;
     if (isDone) this.#countsByValue.delete(value);
   }
