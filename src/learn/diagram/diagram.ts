@@ -35,6 +35,7 @@ export interface Diagram {
   readonly hasClients: boolean;
   readonly rows: readonly Row[];
   readonly arrows: readonly Arrow[];
+  /** The ranges of rows in which each server's role is constant. */
   readonly stretches: readonly Stretch[];
   /** The changes of each server's displayed state, in row order. */
   readonly standings: readonly StandingAt[];
@@ -62,8 +63,9 @@ export interface Row {
   readonly repeats: number;
   /** A description of the message that came too late to matter; null if there is none. */
   readonly late: string | null;
+  /** The captions beside the row. */
   readonly phrases: readonly Phrase[];
-  /** What a client asked for, if that is what this row is about. */
+  /** The label of the client request that this row receives, or null. */
   readonly asked: Words | null;
 }
 
@@ -86,7 +88,7 @@ export interface Arrow {
   readonly end: ArrowEnd;
 }
 
-/** A range of rows in which a server stays in one condition. `toRow` is exclusive. */
+/** A range of rows in which a server keeps one role. `toRow` is exclusive. */
 export interface Stretch {
   readonly uid: Uid;
   readonly condition: Condition;
@@ -96,6 +98,7 @@ export interface Stretch {
   readonly toRow: number;
 }
 
+/** A server's displayed state from this row on. */
 export interface StandingAt {
   readonly row: number;
   readonly uid: Uid;
@@ -116,14 +119,14 @@ export interface DiagramOptions {
   readonly beliefs?: Beliefs;
   /** Which servers have a hue of their own; undefined: all, or the busiest. */
   readonly hued?: readonly Uid[];
-  /** What was before these events, if they are a piece out of the middle of a run. */
+  /** The state before these events, if they start in the middle of a run. */
   readonly past?: EarlierRun;
 }
 
 /** Whether a server considered itself master after a turn, keyed by the turn's last event. */
 export type Beliefs = ReadonlyMap<TraceEvent, boolean>;
 
-/** What must be known of the beginning of a run to draw only what comes after it. */
+/** A summary of the omitted beginning of a run, which is needed to draw the rest. */
 export interface EarlierRun {
   /** When the run began. */
   readonly startMs: number;
@@ -134,14 +137,14 @@ export interface EarlierRun {
 
 const NO_PAST = { standings: new Map<Uid, Standing>(), chosenUpTo: 0 };
 
-/** A silence of this many milliseconds is folded. */
+/** A pause at least this long is drawn as a fold. */
 const MIN_SILENCE_MS = 100;
 /** A timestamp that goes back by more than this is treated as clock skew. */
 const MIN_CLOCK_SKEW_MS = 1_000;
 /** The minimum number of identical consecutive rows that are folded into one. */
 const MIN_REPEATED_ROWS = 3;
 
-/** The diagram of these events, which come in the order in which they happened. */
+/** Builds the diagram of these events, which must be in the order in which they happened. */
 export function diagramOf(events: readonly TraceEvent[], options: DiagramOptions = {}): Diagram {
   const traced = options.traced ?? [...new Set(events.map(({ server }) => server))].sort();
   const uids = options.uids ?? serversIn(events);
@@ -407,7 +410,7 @@ function describeClientRequest({ events }: Turn): Words | null {
   }
 }
 
-/** Computes each server's state changes, and the row ranges in which its condition is constant. */
+/** Computes each server's state changes, and the row ranges in which its role is constant. */
 function buildTimelines(
   turns: readonly Turn[],
   rowOf: (turn: Turn) => number,

@@ -17,8 +17,9 @@ export interface Lane {
   readonly index: number;
   /** The position of the lane's vertical time line. */
   readonly x: number;
-  /** The side of the lane that has the labels. They lie between `wordsFrom` and `wordsTo`. */
+  /** The side of the lane that has the labels.  */
   readonly side: 'left' | 'right';
+  /** The left and right edge of the label area. */
   readonly wordsFrom: number;
   readonly wordsTo: number;
 }
@@ -75,9 +76,11 @@ export interface Layout {
   readonly lanes: readonly Lane[];
   /** The position of the clients' line, or null if the run has no clients. */
   readonly clientX: number | null;
+  /** The right edge of the labels of client requests. */
   readonly clientWordsTo: number;
   /** The right edge of the time column. */
   readonly timesTo: number;
+  /** The font size. */
   readonly sizePx: number;
   readonly rows: readonly PlacedRow[];
   readonly arrows: readonly PlacedArrow[];
@@ -109,7 +112,7 @@ const MIN_WIDTH_PX = 760;
 /** The default width limit. Lanes are narrowed if they do not fit. */
 const MAX_WIDTH_PX = 1_400;
 /** The spacing of the narrow layout. */
-const NARROW = { clientsPx: 54, closePx: 72, gutterPx: 24, leastWordsPx: 76 };
+const NARROW = { clientsPx: 54, closePx: 72, gutterPx: 24, minLabelPx: 76 };
 
 const TOP_PX = 8;
 const ROW_PX = 21;
@@ -224,12 +227,12 @@ function placeLanes(
   const totalPx = (lanes.at(-1)?.wordsTo ?? 0) + MARGIN_PX;
   if (totalPx <= availablePx) return lanes;
 
-  const { clientsPx, closePx, gutterPx, leastWordsPx } = NARROW;
+  const { clientsPx, closePx, gutterPx, minLabelPx } = NARROW;
   const narrow = { left: timesTo + (hasClients ? clientsPx : 0), closePx, gutterPx, labelPx: 0 };
   const withoutLabelsPx = (placeLanesWithGaps(uids, narrow).at(-1)?.wordsTo ?? 0) + MARGIN_PX;
   const labelPx = Math.min(
     fullLabelPx,
-    Math.max(leastWordsPx, (availablePx - withoutLabelsPx) / uids.length),
+    Math.max(minLabelPx, (availablePx - withoutLabelsPx) / uids.length),
   );
   return placeLanesWithGaps(uids, { ...narrow, labelPx });
 }

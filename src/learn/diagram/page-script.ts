@@ -21,12 +21,16 @@ export interface RowData {
   readonly number: number;
   readonly server: string;
   readonly time: string;
+  /** The text in the time column, or null if the row shows none. */
   readonly short: string | null;
   readonly at: number;
+  /** The UTC time of day; empty in a simulated run. */
   readonly clock: string;
   readonly top: number;
   readonly bottom: number;
+  /** The row's captions, joined. */
   readonly words: string;
+  /** Tags that the user can jump to, such as `chosen`. */
   readonly marks: readonly string[];
 }
 
@@ -36,6 +40,7 @@ export interface StandingData {
   readonly server: string;
   readonly number: number;
   readonly leaseUntil: number | null;
+  /** The server's role, as text. */
   readonly belief: string;
   readonly instance: string;
   readonly round: string;
@@ -53,6 +58,7 @@ export interface ViolationData {
 export class DiagramPage {
   data = this.#readData();
   readonly picture = this.byId('rows');
+  /** The lane headers. */
   readonly heads = this.byId('heads');
   /** The index of the row under the cursor, or -1. */
   current = -1;
@@ -331,7 +337,7 @@ export class DiagramPage {
 }
 
 /** A stub for the `__name` helper, which esbuild may insert into the class to keep names. */
-const HELPERS = 'const __name = (it) => it;';
+const HELPERS = 'const __name = (target) => target;';
 
 /** The script text. It defines `page`, which scripts that follow it can use. */
 export const PAGE_SCRIPT = `${HELPERS}\nconst page = new (${DiagramPage})();\n`;

@@ -27,7 +27,7 @@ const VALUE_COLUMNS = 200;
 
 /** The messages that a page shows beside its picture. Each may be empty. */
 interface PageMessages {
-  /** General notes. `bad` explains why traces are excluded. */
+  /** General notes. `errors` explains why traces are excluded. */
   readonly notes?: string;
   readonly errors?: string;
   /** A notice that the picture shows only part of the run. */
@@ -60,8 +60,8 @@ export const LIVE_POLICY = `${POLICY}; connect-src 'self'`;
 export const NO_RUN: LatestPart = { diagram: diagramOf([]), rowsBefore: 0, earlier: [] };
 
 /**
- * Renders the current state of a live page, which updates itself once it is open. `news` holds
- * general notes, and `bad` explains why traces are excluded.
+ * Renders the current state of a live page, which updates itself once it is open. `notes` holds
+ * general notes, and `errors` explains why traces are excluded.
  */
 export function livePageOf(latest: LatestPart, notes = '', errors = ''): string {
   const { diagram, rowsBefore, earlier } = latest;
@@ -172,7 +172,8 @@ function renderPanel(layout: Layout, { notes = '', errors = '', notice }: PageMe
     'times are those of the clock that is ahead.';
   const subject =
     violations.length === 1 ? 'An invariant is' : `${violations.length} invariants are`;
-  const hasNoViolations = violations.length === 0;
+  const hidden = violations.length === 0 ? ' hidden' : '';
+  const heading = violations.length === 0 ? '' : subject;
   return `<h1>${escapeXml(pageTitle(diagram))}</h1>
 <button type="button" id="fold" aria-expanded="true" data-own>fold</button>
 <p id="connection" role="status" data-own></p>
@@ -186,7 +187,7 @@ and it stays, until <kbd>Esc</kbd></p>
 <p id="news" role="status">${escapeLines(notes)}</p>
 <p class="notice">${clocksDifferMs > 0 ? skewNotice : ''}</p>
 <p class="notice" id="notice">${escapeXml(notice)}</p>
-<div id="violations"${hasNoViolations ? ' hidden' : ''}><p id="wrong">${hasNoViolations ? '' : subject} violated</p>
+<div id="violations"${hidden}><p id="wrong">${heading} violated</p>
 <button type="button" data-jump="1">next <kbd>n</kbd></button>
 <button type="button" data-jump="-1">before <kbd>p</kbd></button>
 <p id="violation"></p></div>

@@ -23,6 +23,7 @@ export interface Theme {
   readonly quiet: string;
   /** The colour of guide lines and borders. */
   readonly guide: string;
+  /** The colour of errors, lost messages and violations. */
   readonly trouble: string;
   /** The hatching of a server that is down. `paleDown` is its background. */
   readonly down: string;
@@ -81,7 +82,8 @@ export function literalPaints(theme: Theme): Paints {
     hue,
     pale: (index) => mix(hue(index), theme.background, theme.paleness),
     onHue: (index) => {
-      const [bright, dark] = ['#ffffff', '#14181b'];
+      const bright = '#ffffff';
+      const dark = '#14181b';
       return luminance(hue(index)) > 0.3 ? dark : bright;
     },
   };

@@ -55,7 +55,8 @@ export function svgOf(diagram: Diagram, theme: Theme, window = defaultWindow(dia
     top += height;
     return group;
   });
-  const [width, height] = [layout.width, top].map(Math.ceil);
+  const width = Math.ceil(layout.width);
+  const height = Math.ceil(top);
   const title = escapeXml(titleOf(diagram));
   return `${[
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" ` +

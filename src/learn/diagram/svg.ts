@@ -166,7 +166,8 @@ function drawLanes(layout: Layout, paints: Paints): string[] {
     );
     for (const stretch of stretches) {
       const fill = fillOf(stretch, diagram, paints);
-      const [y1, y2] = [yOf(stretch.fromRow), yOf(stretch.toRow)];
+      const y1 = yOf(stretch.fromRow);
+      const y2 = yOf(stretch.toRow);
       if (fill === null || y2 <= y1) continue;
       const width = STRIPE_PX[stretch.condition];
       const position = `x="${px(x - width / 2)}" y="${px(y1)}"`;
@@ -192,7 +193,8 @@ interface LineStyle {
   readonly head: 'open' | 'full' | 'diamond' | 'bar';
 }
 
-const [DASHED, DOTTED] = ['5 3', '1.5 3'];
+const DASHED = '5 3';
+const DOTTED = '1.5 3';
 const clientStyle = (dash: string, head: LineStyle['head']) => ({ width: 1.1, dash, head });
 /** The style of sync messages, and of any type that is not in `STYLE_GROUPS`. */
 const DEFAULT_STYLE: LineStyle = { width: 1.2, dash: DOTTED, head: 'open' };
@@ -231,7 +233,9 @@ function drawArrow(placed: PlacedArrow, { diagram }: Layout, paints: Paints): st
   const { type, owner, end, fromRow, toRow } = arrow;
   const style = lineOf(type);
   const hue = hueOf(owner, diagram, paints);
-  const opacity = end === 'late' ? LATE_OPACITY : end === 'lost' || isStub ? INCOMPLETE_OPACITY : 1;
+  let opacity = 1;
+  if (end === 'late') opacity = LATE_OPACITY;
+  else if (end === 'lost' || isStub) opacity = INCOMPLETE_OPACITY;
   const width = end === 'late' ? Math.min(style.width, 1.2) : style.width;
   const ends = [arrow.from, arrow.to].filter((uid) => uid !== null).map(escapeXml);
   const dataAttributes =
@@ -269,7 +273,10 @@ function drawPath(points: readonly Point[], stroke: string, width: number, dash:
 }
 
 export function drawCross(x: number, y: number, stroke: string): string {
-  const [left, right, top, bottom] = [x - 3.5, x + 3.5, y - 3.5, y + 3.5].map(px);
+  const left = px(x - 3.5);
+  const right = px(x + 3.5);
+  const top = px(y - 3.5);
+  const bottom = px(y + 3.5);
   const path = `M${left} ${top}L${right} ${bottom}M${right} ${top}L${left} ${bottom}`;
   return `<path d="${path}" stroke="${stroke}" stroke-width="2"/>`;
 }
@@ -285,7 +292,10 @@ export function drawHeadOf(
   const transform = `transform="translate(${px(x2)} ${px(y2)}) rotate(${px(degrees)})"`;
   switch (head) {
     case 'open':
-      return `<path d="M-6 -4L0 0L-6 4" fill="none" stroke="${hue}" stroke-width="1.6" ${transform}/>`;
+      return (
+        `<path d="M-6 -4L0 0L-6 4" fill="none" stroke="${hue}" ` +
+        `stroke-width="1.6" ${transform}/>`
+      );
     case 'full':
       return `<path d="M-8 -3.5L0 0L-8 3.5Z" fill="${hue}" ${transform}/>`;
     case 'diamond':

@@ -202,7 +202,8 @@ function drawStrip(
   const bar = (stretch: Stretch) => {
     const fill = fillOf(stretch, diagram, paints);
     if (fill === null) return '';
-    const [x1, x2] = [timeToX(msOf(stretch.fromRow)), timeToX(msOf(stretch.toRow))];
+    const x1 = timeToX(msOf(stretch.fromRow));
+    const x2 = timeToX(msOf(stretch.toRow));
     const barHeight = stretch.condition === 'follows' ? height / 2 : height;
     const position = `x="${px(x1)}" y="${px(y - barHeight / 2)}" height="${px(barHeight)}"`;
     return `<rect ${position} width="${px(Math.max(1, x2 - x1))}" fill="${fill}"/>`;
@@ -222,9 +223,10 @@ function drawWindow(
   timeToX: TimeToX,
 ): string[] {
   if (rows.length === diagram.rows.length) return [];
-  const [x1, x2] = [rows[0]?.row.atMs ?? 0, rows.at(-1)?.row.atMs ?? 0].map(timeToX);
-  const width = Math.max(2, (x2 ?? 0) - (x1 ?? 0));
-  const position = `x="${px(x1 ?? 0)}" y="3" width="${px(width)}" height="${px(bottom - 1)}"`;
+  const x1 = timeToX(rows[0]?.row.atMs ?? 0);
+  const x2 = timeToX(rows.at(-1)?.row.atMs ?? 0);
+  const width = Math.max(2, x2 - x1);
+  const position = `x="${px(x1)}" y="3" width="${px(width)}" height="${px(bottom - 1)}"`;
   return [`<rect ${position} fill="none" stroke="${paints.ink}" stroke-width="1.5" rx="3"/>`];
 }
 

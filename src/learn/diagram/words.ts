@@ -16,6 +16,7 @@ export type Icon = { readonly accepted: number; readonly owner: Uid } | 'star' |
  */
 export type PhraseMood = 'plain' | 'strong' | 'trouble' | 'alarm' | 'quiet';
 
+/** One caption: an optional icon, its text and its emphasis. */
 export interface Phrase {
   readonly icon: Icon | null;
   readonly words: Words;
@@ -113,7 +114,7 @@ const strong = captionWithMood('strong');
 const trouble = captionWithMood('trouble');
 const alarm = captionWithMood('alarm');
 
-/** `2.A in #1` */
+/** Formats a proposal id and its instance, as in `2.A in #1`. */
 function formatProposal(event: {
   readonly proposalId: ProposalId;
   readonly instanceNumber: number;
