@@ -44,7 +44,10 @@ test('a correct run passes the check wherever one of its traces is cut off', () 
         traces.with(index, trace.slice(0, end)).map((events) => events.values()),
       );
       const run = {
-        ...{ uids: UIDS, traced: UIDS, resumed: [], events: merge.all() },
+        uids: UIDS,
+        traced: UIDS,
+        resumed: [],
+        events: merge.all(),
         get cutAt() {
           return merge.cutAt;
         },
@@ -75,7 +78,7 @@ suite('npm run check', () => {
     await assertOutput(['--healed', ...writeFiles(t, ...simulatedTraces())], 0, pattern);
   });
 
-  test('names the invariant, the place and the event that violates it', async (t) => {
+  test('names the invariant, the location and the event that violates it', async (t) => {
     const builder = runWithXChosen().ask('B', update('y\u202e', 'B'));
     builder.sayUpdate('B', 'chosen', update('y\u202e', 'B'), -1);
     const traces = tracesOf(builder.events);
@@ -142,22 +145,22 @@ suite('npm run check', () => {
 
   const incompleteSave = '{"at":99,"server":"A","turn":9,"event":"save"}\n';
   for (const [what, flags, content, why] of [
-    ['a trace', [], '{"at":1\n{}\n', '1 is not JSON'],
+    ['a trace that is not JSON', [], '{"at":1\n{}\n', '1 is not JSON'],
     [
-      'an event that lacks what its kind must have',
+      'an event without a required field',
       [],
       asLines(new HandMadeRun(['A']).startAll().events) + incompleteSave,
       '2 is not an event of a trace: in "save", instanceNumber is missing: expected .*',
     ],
-    ['a history', ['--history'], '{"client":\n{}\n', '1 is not JSON'],
+    ['a history that is not JSON', ['--history'], '{"client":\n{}\n', '1 is not JSON'],
     [
-      'an operation',
+      'an invalid operation',
       ['--history'],
       '{"client":"c"}\n',
       '1 is not an operation of a history: "op" must be "write" or "read"',
     ],
   ] as const) {
-    test(`ends with one sentence about ${what} that it cannot use`, async (t) => {
+    test(`exits with a one-line error for ${what}`, async (t) => {
       const [path = ''] = writeFiles(t, content);
       await assertOutput([...flags, path], 1, `error: ${escapeRegExp(path)}:${why}`);
     });
@@ -176,14 +179,18 @@ suite('npm run check', () => {
   });
 });
 
-suite('The reader of traces', () => {
+suite('readTraces', () => {
   const start = asLines(new HandMadeRun(['A']).startAll().events);
 
   const invalidTraces: readonly [string, string, RegExp][] = [
     ['a line that is not JSON', `${start}\nhello\n`, /a\.ndjson:3 is not JSON$/],
-    ['a half line in the middle', `${start}{"at":\n${start}x\n`, /a\.ndjson:4 is not JSON$/],
-    ['a half line before anything but a start', `{"at":\n{"at":2}\n`, /:1 is not JSON$/],
-    ['a line that is no object', 'null\n', /:1 is not an event of a trace: it is not an object$/],
+    ['a truncated line in the middle', `${start}{"at":\n${start}x\n`, /a\.ndjson:4 is not JSON$/],
+    ['a truncated line before anything but a start', `{"at":\n{"at":2}\n`, /:1 is not JSON$/],
+    [
+      'a line that is not an object',
+      'null\n',
+      /:1 is not an event of a trace: it is not an object$/,
+    ],
     [
       'an event without a time',
       '{"at":"1"}\n',
@@ -197,12 +204,12 @@ suite('The reader of traces', () => {
       /:1 .*: "event" is not a string$/,
     ],
     [
-      'a message to no server',
+      'a send event without recipients',
       `${start}{"at":1,"server":"A","turn":1,"event":"send"}\n`,
       /:2 .*: in "send", to is missing: expected an array of one or more distinct servers; /,
     ],
     [
-      'a trace without its beginning',
+      'a trace without a start event',
       '{"at":1,"server":"A","turn":1,"event":"stop"}\n',
       /:1: the start of server A is missing before this event$/,
     ],

@@ -90,7 +90,8 @@ suite('Compared logs', () => {
   });
 
   test('differ if the state digests after the same link differ', () => {
-    const [log, other] = [tracedLog('A', links(4)), tracedLog('B', links(4))];
+    const log = tracedLog('A', links(4));
+    const other = tracedLog('B', links(4));
     other.observe({
       event: 'apply',
       instanceNumber: 4,
@@ -170,7 +171,7 @@ suite('npm run check -- --store', () => {
     );
     writeFileSync(join(directory, 'A.json'), '{"uid":"A"}');
     assert.throws(() => compareLogFiles([directory]), /A\.json cannot be used: /);
-    assert.deepEqual(readdirSync(directory), ['A.json'], 'it has only looked');
+    assert.deepEqual(readdirSync(directory), ['A.json'], 'the check must not create files');
     assert.throws(() => compareLogFiles([join(directory, 'b')]), /b cannot be read: /);
     writeFileSync(join(directory, 'A.mark'), '');
     assert.throws(() => compareLogFiles([join(directory, 'A.mark')]), /is neither a trace nor/);

@@ -40,7 +40,7 @@ function testViolation(
   buildRun: () => HandMadeRun,
 ): void {
   const { name, sentence } = INVARIANTS[invariant - 1] as (typeof INVARIANTS)[number];
-  test(`${invariant} ${name} is violated by ${title}`, () => {
+  test(`invariant ${invariant} (${name}) is violated by ${title}`, () => {
     const run = buildRun();
     const violations = collectViolations(run.events, new Invariants(run.uids));
     assert.deepEqual(
@@ -134,7 +134,7 @@ suite('Checking accepted and chosen values:', () => {
     const run = started().ask('A', X).accept('A', id(2, 'A'), X).accept('A', id(2, 'A'), X);
     return run.sayChosen('B', id(2, 'A'), X);
   });
-  testViolation(2, 'another text under the id of the chosen link', /"x".* was chosen/, () =>
+  testViolation(2, 'a different value with the id of the chosen link', /"x".* was chosen/, () =>
     acceptedX().sayChosen('C', id(2, 'A'), update('y', 'A', 1)),
   );
   testViolation(
@@ -281,15 +281,19 @@ suite('Checking instance numbers and chain states:', () => {
     return invariants.end(healed);
   }
 
-  test('10 Healing is violated by a server that is behind at the end, if it runs', () => {
+  test('invariant 10 (Healing) is violated by a running server that is behind at the end', () => {
     const violation = checkAtEnd(runWithXChosen(['A', 'B']));
     assert.deepEqual([violation?.invariant, violation?.event], [10, null]);
     assert.match(violation?.why ?? '', /A at instance 2 and C at 1/);
     assert.equal(checkAtEnd(runWithXChosen(['A', 'B']).crash('C')), null);
-    assert.equal(checkAtEnd(runWithXChosen(['A', 'B']), false), null, 'there are faults');
+    assert.equal(
+      checkAtEnd(runWithXChosen(['A', 'B']), false),
+      null,
+      'convergence is not required while faults continue',
+    );
   });
 
-  test('10 Healing is violated by a server with another chain in the same instance', () => {
+  test('invariant 10 (Healing) is violated by different chains at the same instance', () => {
     const run = runWithXChosen().sayAdvance('C', X, {
       ...first,
       instanceNumber: 2,
@@ -331,7 +335,7 @@ suite('Checking instance numbers and chain states:', () => {
     },
   );
 
-  test('11 One state is violated by two servers while the trace of the third is missing', () => {
+  test('invariant 11 (One state) is violated by two servers even if a trace is missing', () => {
     const run = runWithXChosen(['A', 'C']).hearCatchUp('B', 'C');
     run.sayAdvance('B', null, { ...run.state('C'), currentValue: 'y' });
     const tracedEvents = run.events.filter(({ server }) => server !== 'C');
@@ -463,13 +467,16 @@ suite('Checking proposals:', () => {
     run.prepare('A', id(2, 'A')).promise('B', id(2, 'A')).promise('B', id(2, 'A'));
     return run.sendAccept('A', id(2, 'A'), X);
   });
-  testViolation(12, 'a promise for another round', /promises of 1 of 3/, () =>
+  testViolation(12, 'counting a promise for another round', /promises of 1 of 3/, () =>
     preparingX().prepare('A', id(3, 'A')).promise('B', id(2, 'A')).sendAccept('A', id(3, 'A'), X),
   );
-  testViolation(12, 'the id of another round', /under 3\.A, which is not its present round/, () =>
-    preparingX().promise('B', id(2, 'A')).sendAccept('A', id(3, 'A'), X),
+  testViolation(
+    12,
+    'proposing under the id of another round',
+    /under 3\.A, which is not its present round/,
+    () => preparingX().promise('B', id(2, 'A')).sendAccept('A', id(3, 'A'), X),
   );
-  testViolation(12, 'a round that a crash has ended', /not its present round/, () =>
+  testViolation(12, 'continuing a round after a crash', /not its present round/, () =>
     preparingX().promise('B', id(2, 'A')).crash('A').start('A').sendAccept('A', id(2, 'A'), X),
   );
 
@@ -481,14 +488,14 @@ suite('Checking proposals:', () => {
   };
   testViolation(
     12,
-    'the first value of a promise, not the highest',
+    'proposing the first reported value, not the highest',
     /bound to "z".* under 3\.C/,
     () => twoAccepted().sendAccept('A', id(4, 'A'), X),
   );
   testNoViolation('the value with the highest id may be proposed repeatedly', () =>
     twoAccepted().sendAccept('A', id(4, 'A'), Z).sendAccept('A', id(4, 'A'), Z),
   );
-  testViolation(12, 'another value than it has accepted itself', /bound to "y"/, () => {
+  testViolation(12, "ignoring the proposer's own accepted value", /bound to "y"/, () => {
     const run = started().ask('B', Y).ask('A', X).accept('A', id(2, 'B'), Y);
     return run.prepare('A', id(3, 'A')).promise('C', id(3, 'A')).sendAccept('A', id(3, 'A'), X);
   });
@@ -519,7 +526,7 @@ suite('Checking proposals:', () => {
       () => runWithMasterA().promise('A', id(2, 'B')).lead('A', id(1, 'A')),
     ],
   ] as const) {
-    testViolation(12, `the reserved number ${title}`, expectedMessage, buildRun);
+    testViolation(12, `using the reserved number ${title}`, expectedMessage, buildRun);
   }
 });
 

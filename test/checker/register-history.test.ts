@@ -20,7 +20,7 @@ function parseHistory(text: string): Operation[] {
 }
 
 const LINEARIZABLE: Readonly<Record<string, string>> = {
-  'nothing at all': '',
+  'no operations': '',
   'a read before any write': 'c1 1..2 read -; c1 3..4 write x',
   'a read of what was written': 'c1 1..2 write x; c2 3..4 read x',
   'a read of a value that is being written': 'c1 1..9 write x; c2 3..4 read x',
@@ -35,14 +35,14 @@ const LINEARIZABLE: Readonly<Record<string, string>> = {
     'c1 1..2 write x; c2 1..9 write y; c1 3..4 read x',
   'a value that is written twice':
     'c1 1..2 write x; c2 3..4 write y; c3 5..6 read y; c1 7..8 write x; c3 9..10 read x',
-  'a value that returns after another one that existed for no time':
+  'a rewritten value, after a write that is overwritten at once':
     'c1 1..2 write x; c2 3..9 write y; c3 3..9 read y; c1 4..5 write x; c4 6..7 read x',
   'a value that is written twice with unknown outcome, and must have existed twice':
     'c1 1..? write x; c2 1..? write x; c3 2..3 read x; c4 4..5 write y; c3 6..7 read x',
-  'a value that can only return for no time, because the other one was written again later':
+  'a repeated unknown write that must be overwritten at once':
     'c1 1..? write x; c2 1..4 write y; c3 3..5 read x; c4 7..7 read y; ' +
     'c1 8..? write x; c5 8..13 read x; c2 7..10 write y; c4 14..18 read y',
-  'an end at the next call': 'c1 1..2 write x; c2 2..3 read -',
+  'a return at the same time as the next call': 'c1 1..2 write x; c2 2..3 read -',
 };
 
 const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, explanation: string])[] =
@@ -60,12 +60,12 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
         'the register held nothing at first',
     ],
     [
-      'a value out of thin air',
+      'a read of a value that was never written',
       'c1 1..2 write x; c2 3..4 read y',
       'the read of "y" by c2 [3..4] is impossible: nobody wrote "y"',
     ],
     [
-      'a value from the future',
+      'a read that returns before the write is called',
       'c2 1..2 read x; c1 3..4 write x',
       'the read of "x" by c2 [1..2] cannot come before the write of "x" by c1 [3..4]',
     ],
@@ -82,7 +82,7 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
         'the register held nothing at first',
     ],
     [
-      'a read of a value while another value must have existed from before until after',
+      'reads of y between two reads of x, with one write of each',
       'c1 1..9 write x; c2 1..9 write y; ' +
         'c3 2..3 read x; c4 2..5 read y; c4 6..7 read y; c3 8..9 read x',
       'the read of "x" by c3 [8..9] cannot come after the read of "y" by c4 [2..5]: ' +
@@ -118,7 +118,7 @@ const RANDOM_CASES: readonly [string, number, (random: Random) => Operation[]][]
     5_000,
     (random) => generateSmall(random, { maxOperations: 8, values: 3, unknown: 0.7 }),
   ],
-  ['three values, of which most answers are right', 2_500, generateAlmostCorrect],
+  ['three values, and mostly correct answers', 2_500, generateAlmostCorrect],
 ];
 
 suite('A register history', () => {
@@ -153,14 +153,17 @@ suite('The linearizability checker for registers', () => {
   for (const [title, count, draw] of RANDOM_CASES) {
     test(`agrees with a brute-force search: ${title}`, () => {
       const random = new Random('small histories', title);
-      const verdicts = { right: 0, wrong: 0 };
+      const verdicts = { accepted: 0, rejected: 0 };
       for (let n = 0; n < count; n += 1) {
         const history = draw(random);
         const isLinearizable = bruteForceCheck(history);
         assert.equal(findContradiction(history) === null, isLinearizable, JSON.stringify(history));
-        verdicts[isLinearizable ? 'right' : 'wrong'] += 1;
+        verdicts[isLinearizable ? 'accepted' : 'rejected'] += 1;
       }
-      assert.ok(Math.min(verdicts.right, verdicts.wrong) > count / 20, JSON.stringify(verdicts));
+      assert.ok(
+        Math.min(verdicts.accepted, verdicts.rejected) > count / 20,
+        JSON.stringify(verdicts),
+      );
     });
   }
 
@@ -206,7 +209,8 @@ suite('The linearizability checker for registers', () => {
       const sequential = times(readers, (n) => `r ${10 + n}..${10.5 + n} read v${n}`);
       const concurrent = times(readers, (n) => `r 10..${10 + n} read v${n}`);
       const tooOften = times(3, (n) => {
-        const [at, then] = [10_000 + 2 * n, 10_001 + 2 * n];
+        const at = 10_000 + 2 * n;
+        const then = at + 1;
         return `r ${at}..${then} read v0; r ${then}.5..${then}.6 read v1`;
       });
       assertFast(() => {
@@ -316,7 +320,8 @@ function buildHardHistory(pairs: number, firstWrites: number): Operation[] {
     ...times(4, () => `w 0..? write b${n}`),
   ]);
   const reads = times(6 * pairs, (half) => {
-    const [n, call] = [Math.floor(half / 2) % pairs, 1 + 2 * half];
+    const n = Math.floor(half / 2) % pairs;
+    const call = 1 + 2 * half;
     return ['a', 'b'].map((name) => `r ${call}..${call + 1} read ${name}${n}`);
   });
   return parseHistory([...writes, ...reads].flat().join('; '));

@@ -21,8 +21,9 @@ function parseHistory(text: string): StoreOperation[] {
 const SWAP_MISMATCH = 'it is something else by now';
 
 const LINEARIZABLE: Readonly<Record<string, string>> = {
-  'nothing at all': '',
-  'two sums at once, in either order': 'c 1..5 add n 3 = 8; c 1..5 add n 5 = 5; c 6..7 get n = 8',
+  'no operations': '',
+  'two concurrent adds, in either order':
+    'c 1..5 add n 3 = 8; c 1..5 add n 5 = 5; c 6..7 get n = 8',
   'two swaps of the same value, one of which is too late':
     `c 1..2 set k a = ok; c 3..6 swap k a b = ${SWAP_MISMATCH}; ` +
     'c 3..6 swap k a c = ok; c 7..8 get k = c',
@@ -52,9 +53,10 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
       'for key "k", the answer "ok" to "swap k a c" by c [3..7] is impossible: there was "b"',
     ],
     [
-      'a swap that was refused as late, but was not',
+      'a swap that failed although the value matched',
       `c 1..2 set k a = ok; c 3..4 swap k a b = ${SWAP_MISMATCH}`,
-      `for key "k", the answer "${SWAP_MISMATCH}" to "swap k a b" by c [3..4] is impossible: there was "a"`,
+      `for key "k", the answer "${SWAP_MISMATCH}" to "swap k a b" by c [3..4] ` +
+        'is impossible: there was "a"',
     ],
     [
       'a change with unknown outcome that must have happened twice',
@@ -62,17 +64,17 @@ const NOT_LINEARIZABLE: readonly (readonly [what: string, history: string, expla
       'for key "n", the answer "6" to "add n 5" by c [6..7] is impossible: there was nothing',
     ],
     [
-      'a change with unknown outcome that had its effect before it was asked for',
+      'a change with unknown outcome that took effect before its call',
       'c 1..2 add n 5 = 6; c 3..? add n 1',
       'for key "n", the answer "6" to "add n 5" by c [1..2] is impossible: there was nothing',
     ],
     [
-      'a change that was refused, but had its effect',
+      'a change that was refused, but took effect',
       'c 1..2 refused set k a; c 3..4 delete k = ok',
       'for key "k", the answer "ok" to "delete k" by c [3..4] is impossible: there was nothing',
     ],
     [
-      'an old value of a key that is a register',
+      'a stale read of a key that is only set and read',
       'c 1..2 set k a = ok; c 3..4 set k b = ok; c 5..6 get k = a',
       'for key "k", the read of "a" by c [5..6] cannot come after the write of "b" by c [3..4]: ' +
         'the register held "a" at the latest with the write of "a" by c [1..2]',
@@ -96,7 +98,7 @@ suite('A store history', () => {
 
   test('gets the same verdict as from a brute-force search, even if it is mutated', () => {
     const random = new Random('small histories of a store');
-    const verdicts = { right: 0, wrong: 0 };
+    const verdicts = { accepted: 0, rejected: 0 };
     for (let n = 0; n < 1_000; n += 1) {
       const correct = generateCorrect(
         random,
@@ -112,9 +114,9 @@ suite('A store history', () => {
         isLinearizable,
         JSON.stringify(history),
       );
-      verdicts[isLinearizable ? 'right' : 'wrong'] += 1;
+      verdicts[isLinearizable ? 'accepted' : 'rejected'] += 1;
     }
-    assert.ok(Math.min(verdicts.right, verdicts.wrong) > 200, JSON.stringify(verdicts));
+    assert.ok(Math.min(verdicts.accepted, verdicts.rejected) > 200, JSON.stringify(verdicts));
   });
 
   test('passes if it comes from a correct store, with up to 12 clients', () => {
@@ -197,7 +199,8 @@ function generateCorrect(
 }
 
 function generateCommand(random: Random, key: string): string {
-  const [first, second] = [random.below(4), random.below(4)];
+  const first = random.below(4);
+  const second = random.below(4);
   switch (random.below(6)) {
     case 0:
       return `set ${key} ${first}`;
@@ -216,8 +219,10 @@ function generateCommand(random: Random, key: string): string {
 /** Copies one operation's answer to another, or swaps the times of two operations. */
 function mutate(random: Random, history: readonly StoreOperation[]): StoreOperation[] {
   const mutated = [...history];
-  const [first, second] = [random.below(history.length), random.below(history.length)];
-  const [a, b] = [mutated[first], mutated[second]];
+  const first = random.below(history.length);
+  const second = random.below(history.length);
+  const a = mutated[first];
+  const b = mutated[second];
   if (a === undefined || b === undefined) return mutated;
   if (random.chance(0.5)) mutated[first] = { ...a, answer: b.answer };
   else {

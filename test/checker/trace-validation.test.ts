@@ -63,8 +63,8 @@ function* mutants(json: Json, path = ''): Generator<readonly [string, Json]> {
       yield [`${fieldPath} = ${JSON.stringify(invalid)}`, withField(invalid)];
     if (!Array.isArray(json)) {
       const { [name]: _, ...without } = json as Record<string, Json>;
-      yield [`${fieldPath} gone`, without];
-      yield [`${path} and more`, { ...json, more: 1 }];
+      yield [`${fieldPath} removed`, without];
+      yield [`${path} with an extra field`, { ...json, more: 1 }];
     }
     for (const [where, deeper] of mutants(value, fieldPath)) yield [where, withField(deeper)];
   }
@@ -74,9 +74,9 @@ function* mutants(json: Json, path = ''): Generator<readonly [string, Json]> {
 const HARMLESS = [
   /\.(?:why|where) = "\\u0000"$/, // any text is valid here
   /\.(?:at|delayMs|lastsMs|leaseLeftMs|uptimeMs) = 0\.5$/,
-  /\.heardMs\.[A-Z] (?:= 0\.5|gone)$/,
-  /\.request gone$/, // this makes it a fire-and-forget update
-  /\.latestUpdateIds\.[A-Z] gone$/,
+  /\.heardMs\.[A-Z] (?:= 0\.5|removed)$/,
+  /\.request removed$/, // this makes it a fire-and-forget update
+  /\.latestUpdateIds\.[A-Z] removed$/,
   /\.(?:value|update|currentValue|from|to|layers\.\d+) = "\\u0000"$/,
 ];
 
@@ -112,16 +112,16 @@ suite('Trace event validation', () => {
   });
 });
 
-/** Falsifies an event. Returns 'gone' to omit it, or null if the change does not apply to it. */
-type Falsifier = (event: TraceEvent) => TraceEvent | 'gone' | null;
+/** Falsifies an event. Returns 'omit' to omit it, or null if the change does not apply to it. */
+type Falsifier = (event: TraceEvent) => TraceEvent | 'omit' | null;
 
 function falsify<Name extends TraceEvent['event']>(
   name: Name,
-  change: (event: EventOf<Name>) => object | 'gone' | null,
+  change: (event: EventOf<Name>) => object | 'omit' | null,
 ): Falsifier {
   return (event) => {
     const overrides = event.event === name ? change(event as EventOf<Name>) : null;
-    return overrides === null || overrides === 'gone'
+    return overrides === null || overrides === 'omit'
       ? overrides
       : ({ ...event, ...overrides } as TraceEvent);
   };
@@ -198,7 +198,7 @@ const FALSIFICATIONS: readonly (readonly [
   [
     'a save is omitted',
     [6],
-    falsify('save', ({ promisedId }) => (promisedId === null ? null : 'gone')),
+    falsify('save', ({ promisedId }) => (promisedId === null ? null : 'omit')),
   ],
 ];
 
@@ -218,7 +218,7 @@ function firstViolatedInvariant(
     const falsified = change(event);
     if (falsified !== null) applicable += 1;
     const observed = falsified !== null && applicable === n ? falsified : event;
-    const violation = observed === 'gone' ? null : invariants.observe(observed);
+    const violation = observed === 'omit' ? null : invariants.observe(observed);
     found ??= violation?.invariant;
   }
   return applicable < n ? null : (found ?? 0);

@@ -49,7 +49,7 @@ function findProblem(notes: readonly WatchNote[], prefix?: string): string {
   return findWatchContradiction(watcherRecord(notes, prefix), CHANGES) ?? 'nothing';
 }
 
-suite('changesOf', () => {
+suite('Replaying the changes of a log', () => {
   test('lists the changes that took effect, each request once, with their event ids', () => {
     assert.deepEqual(
       CHANGES.map(({ id, key, value, version }) => `${id} ${key} ${value} ${version}`),
@@ -99,7 +99,8 @@ suite('The history of a watcher', () => {
   test('is invalid if any change is missing, repeated, out of order, or different', () => {
     for (let index = 0; index < ALL_ENTRIES.length; index += 1) {
       const current = ALL_ENTRIES.slice(index, index + 1);
-      const [before, after] = [ALL_ENTRIES.slice(0, index), ALL_ENTRIES.slice(index + 1)];
+      const before = ALL_ENTRIES.slice(0, index);
+      const after = ALL_ENTRIES.slice(index + 1);
       const end: WatchNote = { note: 'all told', upTo: LINKS.length };
       assert.match(findProblem([...before, ...after, end]), /^w was (?:told .* before|never told)/);
       assert.match(

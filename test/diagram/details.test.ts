@@ -140,7 +140,7 @@ suite('A diagram', () => {
     assert.ok(layOutAll(diagramOf(simulatedEvents(9, 4))).width <= 1_400);
   });
 
-  test('has readable times after an hour, and room for them', () => {
+  test('formats times beyond an hour as h:mm:ss, and widens the time column', () => {
     const { events } = new HandMadeRun().startAll().wait(3_723_004).tell('A', { event: 'stop' });
     const diagram = diagramOf(events);
     const late = timeOf(diagram, diagram.durationMs);
@@ -170,7 +170,7 @@ suite('A diagram', () => {
     }
   });
 
-  test('keeps plum apart from black, and the greys from each other, on white', () => {
+  test('has light-theme colours that differ visibly from the text and grey colours', () => {
     const { hues, ink, quiet, down, paleDown, background } = THEMES.light;
     const [, , plum = '', brown = ''] = hues;
     assert.ok(leastDistance(plum, ink) >= 29);
@@ -180,8 +180,9 @@ suite('A diagram', () => {
   });
 });
 
-test('standingAfter updates the displayed state of a server for each kind of event', () => {
-  const [ballot, x] = [id(2, 'A'), update('x')];
+test('the displayed state of a server is updated for each kind of event', () => {
+  const ballot = id(2, 'A');
+  const x = update('x');
   const noRound = { round: null, promises: 0, leads: false };
   const emptyAcceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   const lease = { event: 'lease', instanceNumber: 2, lastsMs: 9_000 } as const;

@@ -54,13 +54,12 @@ function formatCaptions({ phrases }: Row): string {
 
 /** Returns the stories whose diagrams the book shows. These also need a dark variant. */
 function shownInBook(): string[] {
-  const project = PROJECT;
   const pages = ['src', 'test'].flatMap((name) =>
-    readdirSync(join(project, name), { recursive: true, encoding: 'utf8' })
+    readdirSync(join(PROJECT, name), { recursive: true, encoding: 'utf8' })
       .filter((path) => path.endsWith('README.adoc'))
       .map((path) => join(name, path)),
   );
-  const book = ['README.adoc', ...pages].map((path) => readFileSync(join(project, path), 'utf8'));
+  const book = ['README.adoc', ...pages].map((path) => readFileSync(join(PROJECT, path), 'utf8'));
   return STORY_NAMES.filter((name) => book.some((text) => text.includes(`${name}-dark.svg`)));
 }
 
@@ -195,7 +194,8 @@ suite('The diagram of part of a run', () => {
 
   test('has the same rows as in the whole run', (t) => {
     const events = simulatedEvents(3, 30);
-    const [fromMs, toMs] = [12_000, 20_000];
+    const fromMs = 12_000;
+    const toMs = 20_000;
     const formatRows = ({ rows }: Diagram) =>
       rows
         .filter(({ atMs }) => atMs >= fromMs && atMs <= toMs)
@@ -284,7 +284,7 @@ suite('A diagram page', () => {
     assert.match(page, /default-src 'none'/);
   });
 
-  test('is light or dark as its reader prefers, or as its option says', () => {
+  test("follows the browser's colour scheme, unless a theme is given", () => {
     assert.match(page, /prefers-color-scheme: dark/);
     assert.match(page, new RegExp(`--background: ${THEMES.light.background}`));
     assert.match(page, new RegExp(`--background: ${THEMES.dark.background}`));
@@ -351,7 +351,8 @@ suite('npm run diagram', () => {
     const directory = temporaryDirectory(t);
     const files = writeFiles(t, ...tracesOf(simulatedEvents(3, 5)));
     const draw = (...args: readonly string[]) => run('src/programs/diagram.ts', ...files, ...args);
-    const [page, picture] = [join(directory, 'run.html'), join(directory, 'run.svg')];
+    const page = join(directory, 'run.html');
+    const picture = join(directory, 'run.svg');
     const whole = await draw('-o', page);
     assert.deepEqual([whole.code, whole.stderr], [0, '']);
     assert.match(whole.stdout, /^the diagram is in .*run\.html: all \d+ rows\n$/);

@@ -6,7 +6,7 @@ import { mermaidOf } from '../../src/learn/diagram/mermaid.ts';
 import { eventsOfStory } from '../support/drawn-runs.ts';
 import { HandMadeRun, id, update } from '../support/hand-made-run.ts';
 
-test('mermaidOf draws each message of a story at the point where it arrives', () => {
+test('the Mermaid export draws each message of a story at the point where it arrives', () => {
   const diagram = diagramOf(eventsOfStory('01-first-round'));
   const text = mermaidOf(diagram, { from: 1, to: diagram.rows.length });
   const expected = `
@@ -25,10 +25,10 @@ test('mermaidOf draws each message of a story at the point where it arrives', ()
   assert.ok(text.includes(expected), text);
   const head = ['```mermaid', 'sequenceDiagram', '  actor client', '  participant A'];
   assert.deepEqual(text.split('\n').slice(0, 4), head);
-  assert.ok(text.endsWith('\n  C-->>B: accepted\n```\n'), 'late ones are dashed');
+  assert.ok(text.endsWith('\n  C-->>B: accepted\n```\n'), 'late messages must be dashed');
 });
 
-test('mermaidOf escapes a value, so that it cannot end its line or the diagram', () => {
+test('the Mermaid export escapes a value, so that it cannot end its line or the diagram', () => {
   const value = update('%%{init}%%\n```;#9829;<b>', 'A');
   const builder = new HandMadeRun().startAll().ask('A', value).round(id(2, 'A'), value);
   const diagram = diagramOf(builder.events);
@@ -40,7 +40,7 @@ test('mermaidOf escapes a value, so that it cannot end its line or the diagram',
   assert.ok(text.includes('#60;b#62;'), text);
 });
 
-test('mermaidOf escapes values that Mermaid would parse as CSS', () => {
+test('the Mermaid export escapes values that Mermaid would parse as CSS', () => {
   for (const word of ['style', 'classDef']) {
     const value = update(`${word}:#fff`, 'A');
     const builder = new HandMadeRun().startAll().ask('A', value).round(id(2, 'A'), value);

@@ -34,7 +34,8 @@ suite('Diagrams on the command line', { concurrency: true }, () => {
 
   test('the simulator draws its run with --diagram, and marks a violation', async (t) => {
     const directory = temporaryDirectory(t);
-    const [page, trace] = [join(directory, 'run.html'), join(directory, 'run.ndjson')];
+    const page = join(directory, 'run.html');
+    const trace = join(directory, 'run.ndjson');
     const simulate = (...args: readonly string[]) =>
       run('src/programs/simulate.ts', ...args, '--trace', trace, '--diagram', page);
     const correctRun = await simulate('--seed', '42', '--seconds', '5');

@@ -37,7 +37,8 @@ function findChapters(directory: string): string[] {
 function parseListings(chapter: string): Listing[] {
   const listings: Listing[] = [];
   const lines = textOf(chapter).split('\n');
-  let [title, language] = ['', ''];
+  let title = '';
+  let language = '';
   for (let index = 0; index < lines.length; index += 1) {
     const line = lines[index] ?? '';
     if (/^-{4,}$/.test(line)) {
@@ -84,7 +85,8 @@ export function missingIn(text: string, parts: readonly string[]): readonly stri
  * many lines before and after them as the part had. Returns null if most lines are gone.
  */
 export function refreshed(part: string, text: string): string | null {
-  const [old, lines] = [part.split('\n'), text.split('\n')];
+  const old = part.split('\n');
+  const lines = text.split('\n');
   const from = lines.indexOf(old[0] ?? '');
   const to = from === -1 ? -1 : lines.indexOf(old.at(-1) ?? '', from + 1);
   if (to !== -1 && to - from < 2 * old.length) return lines.slice(from, to + 1).join('\n');
@@ -95,7 +97,8 @@ export function refreshed(part: string, text: string): string | null {
     if (found.length > matches.length) matches = found;
   }
   if (matches.length * 2 < old.length) return null;
-  const [first = 0, last = 0] = [matches[0], matches.at(-1)];
+  const first = matches[0] ?? 0;
+  const last = matches.at(-1) ?? 0;
   const before = old.indexOf(lines[first] ?? '');
   const after = old.length - 1 - old.lastIndexOf(lines[last] ?? '');
   return lines.slice(first - before, last + after + 1).join('\n');
@@ -136,7 +139,8 @@ export function parseCommand(line: string): Command | null {
   const [first, second, ...rest] = words
     .map((word) => word.replaceAll(/^['"]|['"]$/g, ''))
     .filter((word) => !/^[A-Z_]+=/.test(word));
-  const args = rest.slice(0, rest.findIndex((word) => /^[|>&]/.test(word)) >>> 0);
+  const shellOperator = rest.findIndex((word) => /^[|>&]/.test(word));
+  const args = shellOperator === -1 ? rest : rest.slice(0, shellOperator);
   if (first === 'npm' && second === 'run') {
     const [name = '', ...others] = args.filter((word) => word !== '--silent');
     const script = SCRIPTS[name];

@@ -13,7 +13,7 @@ import type { FileSystem } from '../../src/shell/storage/state-directory.ts';
 const SECTOR_BYTES = 512;
 const PLAIN_FILE = { isFile: () => true } as fs.Stats;
 
-/** A file: its cached contents (`cached`), its contents on disk (`durable`), and its dirty sectors. */
+/** A file: its contents in the page cache and on disk, and its dirty sectors. */
 interface Inode {
   cached: Buffer;
   durable: Buffer;
@@ -32,7 +32,10 @@ export class CachedDisk {
   #directoryVersions: Directory[] = [new Map()];
   readonly #openFiles = new Map<number, Inode | null>();
   #lastDescriptor = 100;
-  /** The number of calls until the fault is injected. If `#faultyCall` is set, only such calls count. */
+  /**
+   * The number of calls until the fault is injected. If `#faultyCall` is set, only such calls
+   * count.
+   */
   #callsUntilFault = Number.POSITIVE_INFINITY;
   #faultyCall: string | null = null;
   #fault: Trouble = 'it fails';
@@ -46,7 +49,7 @@ export class CachedDisk {
     this.#random = random;
   }
 
-  /** Injects a fault after `after` successful calls. With `of`, only calls of that kind count. */
+  /** Injects a fault after `after` successful calls. With `call`, only calls of that kind count. */
   disturb(fault: Trouble, after: number, call: string | null = null): void {
     this.#callsUntilFault = after;
     this.#faultyCall = call;

@@ -43,9 +43,10 @@ function findSeed(
     const [first] = drawPlan(seed, uids, seconds * 1_000, false).faults;
     if (first !== undefined && predicate(first)) return seed;
   }
-  throw new Error('no seed begins like this');
+  throw new Error('no seed below 10,000 has a plan that starts with the wanted fault');
 }
 
+/** Parses the count with this name from a chaos run's summary. */
 export function countIn({ stdout }: Exit, name: string): number {
   return Number(new RegExp(`^ *([0-9]+) {2}${name}$`, 'm').exec(stdout)?.[1]);
 }

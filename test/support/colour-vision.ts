@@ -41,8 +41,9 @@ const TO_XYZ: Matrix = [
 /** Returns the smallest CIELAB distance between two colours over all types of colour vision. */
 export function leastDistance(a: string, b: string): number {
   const distances = Object.values(VISION_TYPES).map((matrix) => {
-    const [labA, labB] = [a, b].map((colour) => toLab(multiply(matrix, toLinear(colour))));
-    return Math.hypot(...[0, 1, 2].map((axis) => (labA?.[axis] ?? 0) - (labB?.[axis] ?? 0)));
+    const labA = toLab(multiply(matrix, toLinear(a)));
+    const labB = toLab(multiply(matrix, toLinear(b)));
+    return Math.hypot(labA[0] - labB[0], labA[1] - labB[1], labA[2] - labB[2]);
   });
   return Math.min(...distances);
 }

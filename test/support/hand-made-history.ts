@@ -15,14 +15,15 @@ export function askedIn(text: string): readonly (Timed & { readonly words: strin
     const [, client, call, end, refused, words] = pattern.exec(entry) ?? [];
     if (client === undefined || words === undefined) return [];
     const isKnown = end !== '?';
-    const outcome = refused === undefined ? (isKnown ? 'ok' : 'unknown') : 'refused';
+    let outcome: Timed['outcome'] = isKnown ? 'ok' : 'unknown';
+    if (refused !== undefined) outcome = 'refused';
     return { client, call: Number(call), return: isKnown ? Number(end) : null, outcome, words };
   });
 }
 
 /**
- * Generates random call and return times such that operation n can take effect at time n. `unknown`
- * is the probability of an unknown outcome.
+ * Generates random call and return times such that operation n can take effect at time n.
+ * `unknownRate` is the probability of an unknown outcome.
  */
 export function drawTimes(random: Random, count: number, clients: number, unknownRate: number) {
   const freeFrom = Array.from({ length: clients }, () => -1);

@@ -1,9 +1,9 @@
 /**
  * A builder of traces, for testing the programs that read them. Each method appends the events that
- * a correct server would record; `tell` appends any event, valid or not. For example:
+ * a correct server would record; `record` appends any event, valid or not. For example:
  *
- *     const run = new HandMadeRun().startAll();
- *     run.ask('A', X).round(id(2, 'A'), X);
+ *     const run = new TraceBuilder().startAll();
+ *     run.request('A', X).round(id(2, 'A'), X);
  */
 
 import { applyLink, chainOf, digestOf } from '../../src/beyond/store/links.ts';
@@ -63,7 +63,7 @@ export class HandMadeRun {
 
   get last(): TraceEvent {
     const last = this.events.at(-1);
-    if (last === undefined) throw new Error('nothing has been told yet');
+    if (last === undefined) throw new Error('no event has been recorded yet');
     return last;
   }
 
@@ -172,8 +172,15 @@ export class HandMadeRun {
 
   lead(server: Uid, proposalId: ProposalId, bound: Link | null = null): this {
     const { instanceNumber } = this.state(server);
-    const quorum = { count: 2, servers: this.uids.length };
-    return this.tell(server, { event: 'lead', instanceNumber, proposalId, ...quorum, bound });
+    const servers = this.uids.length;
+    return this.tell(server, {
+      event: 'lead',
+      instanceNumber,
+      proposalId,
+      count: 2,
+      servers,
+      bound,
+    });
   }
 
   sendAccept(server: Uid, proposalId: ProposalId, link: Link): this {
@@ -210,8 +217,15 @@ export class HandMadeRun {
 
   sayChosen(server: Uid, proposalId: ProposalId, value: Link): this {
     const { instanceNumber } = this.state(server);
-    const quorum = { count: 2, servers: this.uids.length };
-    return this.tell(server, { event: 'chosen', instanceNumber, proposalId, value, ...quorum });
+    const servers = this.uids.length;
+    return this.tell(server, {
+      event: 'chosen',
+      instanceNumber,
+      proposalId,
+      value,
+      count: 2,
+      servers,
+    });
   }
 
   /** Records that the server learns that the link is chosen, and advances. */

@@ -110,10 +110,11 @@ function distinctCommands(log: readonly Link[]): string[] {
  * Sets the key `n` to each number from 1 to `count`, and fails over when a server is unreachable.
  */
 async function writeCounter(http: HttpCluster, uids: readonly Uid[], count: number): Promise<void> {
-  let [uid = 'A', ...others] = uids;
+  let failovers = 0;
   for (let number = 1; number <= count; number += 1) {
     const id = `00000000000000aa-1-${number}`; // retries reuse this id, so they are deduplicated
     for (;;) {
+      const uid = uids[failovers % uids.length] ?? 'A';
       const options = { method: 'PUT', body: `${number}`, headers: { 'request-id': id } };
       const status = await http.ask(uid, '/kv/n', options).then(
         (response) => response.status,
@@ -121,7 +122,7 @@ async function writeCounter(http: HttpCluster, uids: readonly Uid[], count: numb
       );
       if (status === 200 || status === 201) break;
       assert.ok(status === null || status === 503, `${status}`);
-      if (status === null) [uid = 'A', ...others] = [...others, uid];
+      if (status === null) failovers += 1;
     }
   }
 }
@@ -170,9 +171,9 @@ export async function assertNothingIsMissed(t: TestContext, master: boolean): Pr
     const { key, value } = JSON.parse(data);
     received.push(`set ${key} ${spelled(value)}`);
     checkReceived();
-    if (key === 'end') throw new Error('this was the last one');
+    if (key === 'end') throw new Error('last event received');
   });
-  const watchEnded = assert.rejects(watching, /this was the last one/);
+  const watchEnded = assert.rejects(watching, /last event received/);
   const writing = writeCounter(http, UIDS, 60);
   await waitForChange('set n 20');
   await http.cluster.server(victim).kill();

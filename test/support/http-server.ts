@@ -128,7 +128,7 @@ export class DoorInTest {
     assert.equal(
       responseHeaders['request-id'],
       json?.requestId ?? undefined,
-      'the header names the request',
+      'the Request-Id header must match the body',
     );
     return { status, headers: responseHeaders, text, json };
   }
@@ -214,7 +214,8 @@ export class DoorInTest {
   async set(...pairs: readonly (readonly [key: string, value: string])[]): Promise<void> {
     for (const [key, value] of pairs) {
       const { status } = await this.ask('PUT', `/kv/${encodeURIComponent(key)}`, {}, value);
-      if (status !== 200 && status !== 201) throw new Error(`${status}`);
+      if (status !== 200 && status !== 201)
+        throw new Error(`PUT of key ${key} failed with status ${status}`);
     }
   }
 

@@ -27,7 +27,10 @@ export class Cluster {
   ) {
     this.uids = uids;
     this.world = new World({
-      ...{ uids, seed: 1, replicaClass, trace: (event) => this.#record(event) },
+      uids,
+      seed: 1,
+      replicaClass,
+      trace: (event) => this.#record(event),
       wrong: (_, why) => assert.fail(why),
     });
     this.world.network.conditions = { ...FAIR_WEATHER, minDelayMs: 1, maxDelayMs: 1 };

@@ -77,7 +77,7 @@ function validateSchema(value: unknown, schemaOrRef: Schema, path: string): read
   const schema = resolved(schemaOrRef) as Schema;
   const types = [schema.type ?? []].flat();
   if (types.length > 0 && !types.some((type) => hasType(value, type)))
-    return [`${path} is no ${types}`];
+    return [`${path} is not of type ${types}`];
   if (schema.enum !== undefined && !schema.enum.includes(value)) return [`${path} is ${value}`];
   if (Array.isArray(value)) {
     return value.flatMap((item, index) =>

@@ -127,7 +127,8 @@ export class Program {
         const match = pattern.exec(this.stdout);
         if (match !== null) resolve(match);
       };
-      const fail = () => reject(new Error(`${pattern} is not in ${this.stdout}${this.stderr}`));
+      const fail = () =>
+        reject(new Error(`no output matches ${pattern}: ${this.stdout}${this.stderr}`));
       this.onText(check);
       void this.exited.then(fail);
       setTimeout(fail, PATIENCE_MS).unref();
@@ -212,7 +213,11 @@ export function assertPrints({ code, stdout, stderr }: Exit, pattern: RegExp): v
 export function assertRefused({ code, stdout, stderr }: Exit, pattern: RegExp): void {
   assert.equal(code, 1, stdout);
   assert.match(stderr, pattern);
-  assert.match(stderr, /^(?:still waiting .*\n)*error: .*\n(?:To .*\n(?:.+\n)*)?$/, 'one sentence');
+  assert.match(
+    stderr,
+    /^(?:still waiting .*\n)*error: .*\n(?:To .*\n(?:.+\n)*)?$/,
+    'stderr must be one error line, with an optional hint',
+  );
 }
 
 /** Starts a server that is not in the cluster file, and asks the first server to let it join. */
@@ -221,14 +226,16 @@ export async function newcomer(t: TestContext, cluster: Cluster, uid: Uid, ...fl
   const [contact] = cluster.servers;
   const traceFile = join(cluster.directory, 'traces', `${uid}.ndjson`);
   const program = new Program('server.ts', [
-    ...[
-      uid,
-      '--join',
-      `${contact?.uid}=${LOOPBACK}:${contact?.port}`,
-      '--listen',
-      `${LOOPBACK}:${port}`,
-    ],
-    ...['--state-dir', cluster.stateDirectory, '--trace', traceFile, ...flags],
+    uid,
+    '--join',
+    `${contact?.uid}=${LOOPBACK}:${contact?.port}`,
+    '--listen',
+    `${LOOPBACK}:${port}`,
+    '--state-dir',
+    cluster.stateDirectory,
+    '--trace',
+    traceFile,
+    ...flags,
   ]);
   t.after(() => program.signal('SIGKILL'));
   return { program, traceFile, port };
@@ -326,7 +333,7 @@ export class Cluster {
 
   server(uid: Uid): Server {
     const server = this.servers.find((candidate) => candidate.uid === uid);
-    if (server === undefined) throw new Error(`this cluster has no ${uid}`);
+    if (server === undefined) throw new Error(`this cluster has no server ${uid}`);
     return server;
   }
 
@@ -440,7 +447,7 @@ export class Server {
 
   /** Starts or restarts the server, and waits until it runs. Throws its stderr if it exits. */
   async start(...flags: readonly string[]): Promise<void> {
-    if (this.#program?.hasEnded === false) throw new Error(`${this.uid} runs already`);
+    if (this.#program?.hasEnded === false) throw new Error(`${this.uid} is already running`);
     const before = this.#countStarts();
     const program = new Program(this.file, this.commandLine(...flags));
     this.#program = program;
@@ -449,7 +456,7 @@ export class Server {
     await this.waitFor('start', () => program.hasEnded || this.#countStarts() > before);
     if (!program.hasEnded) return;
     const { code, stderr } = await program.end();
-    throw new Error(`${this.uid} ended with ${code}: ${stderr}`);
+    throw new Error(`${this.uid} exited with code ${code}: ${stderr}`);
   }
 
   /** Kills the server with SIGKILL, and waits until it has exited. */

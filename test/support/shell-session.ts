@@ -71,7 +71,9 @@ export class Desk {
     await server?.exitCode;
   }
 
-  /** Runs a command, and asserts that it prints `documented`, the output that the page shows for it. */
+  /**
+   * Runs a command, and asserts that it prints `documented`, the output that the page shows for it.
+   */
   async type(line: string, documented = ''): Promise<void> {
     const [, killed] = /^pkill -9 -xf "(.*)"$/.exec(line) ?? [];
     if (killed !== undefined) {
