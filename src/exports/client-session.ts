@@ -1,14 +1,14 @@
 /** Compatibility entry point: everything that `client-session.ts` exported in earlier releases. */
 // registers the store's requests, which a session can also send
 import '../beyond/store/messages.ts';
-import { ClientSession as Today } from '../client/session.ts';
+import { ClientSession as CurrentClientSession } from '../client/session.ts';
 
 export type { MembersChange as Change } from '../beyond/store/messages.ts';
 export * from '../client/session.ts';
 
-export class ClientSession extends Today {
+export class ClientSession extends CurrentClientSession {
   /** The former name of `inquire`. */
-  ask(...given: Parameters<Today['inquire']>): void {
+  ask(...given: Parameters<CurrentClientSession['inquire']>): void {
     this.inquire(...given);
   }
 }

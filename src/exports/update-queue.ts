@@ -1,8 +1,8 @@
 /** Compatibility entry point: `update-queue.ts`, with the old names of its hooks. */
-import { UpdateQueue as Today } from '../update-queue.ts';
+import { UpdateQueue as CurrentUpdateQueue } from '../update-queue.ts';
 import type { OldHooks } from './old-hooks.ts';
 
 export * from '../update-queue.ts';
 
-export type UpdateQueue = Today & OldHooks;
-export const UpdateQueue = Today;
+export type UpdateQueue = CurrentUpdateQueue & OldHooks;
+export const UpdateQueue = CurrentUpdateQueue;

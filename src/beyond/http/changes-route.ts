@@ -51,8 +51,9 @@ function parseChange(one: unknown, index: number): string {
   if (!isRecord(one)) throw fail(`expected an object like those in ${EXAMPLE}`);
   const { key, value, if: condition, ...others } = one;
   const [other] = Object.keys(others);
-  if (other !== undefined)
+  if (other !== undefined) {
     throw fail(`unknown field ${JSON.stringify(other)}: expected only key, value and if`);
+  }
   if (typeof key !== 'string' || !isKey(key)) {
     throw fail(`"key" must be a string of 1 to ${MAX_KEY_LENGTH} characters`);
   }

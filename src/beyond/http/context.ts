@@ -39,6 +39,7 @@ export type Served = Pick<
   readonly reached?: number;
 };
 
+/** What a request did, as recorded in leaderless mode. */
 export interface Effect {
   /** The hash of the command, computed with `mixText`. */
   readonly command: number;
@@ -54,6 +55,7 @@ export interface Asking {
   /** How long to wait for the cluster before responding with 503. */
   readonly patienceMs: number;
   readonly heartbeatMs: number;
+  /** The key or lock name from the path; empty if the path has none. */
   readonly key: string;
   readonly query: ReadonlyMap<string, string>;
   readonly headers: IncomingHttpHeaders;

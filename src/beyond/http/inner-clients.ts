@@ -12,7 +12,7 @@ import type { ClientMessage, Reply } from '../../messages.ts';
 import { Alarm } from '../../shell/runtime/alarm.ts';
 import { MAX_ANSWERED_CLIENTS } from '../store/client-table.ts';
 
-/** The outcome of an inquiry, with its request id if it was a write. */
+/** The outcome of a read or write, with its request id if it was a write. */
 export type Ended = Outcome & { readonly requestId: RequestId | null };
 
 type ReplyHandler = (from: Uid, reply: Reply) => boolean;
@@ -59,7 +59,7 @@ export class InnerClients {
     this.#send = send;
   }
 
-  /** The number of inquiries in flight. */
+  /** The number of requests in flight. */
   get busy(): number {
     return this.#all.size - this.#free.length;
   }
@@ -69,7 +69,10 @@ export class InnerClients {
     return this.#replyHandlers.get(reply.requestId)?.(from, reply) ?? false;
   }
 
-  /** Sends an inquiry and retries until the timeout. Tries other servers only if `mayMove`. */
+  /**
+   * Sends a request and retries until the timeout. Tries other servers only if `mayMove`. If the
+   * request fails, `lastWord` of the outcome gives the reason.
+   */
   async ask(inquiry: Inquiry, timeoutMs: number, mayMove = true): Promise<Ended> {
     if (inquiry.type !== 'request') return this.#askNow(inquiry, timeoutMs, mayMove);
     const { requestId = null } = inquiry;
@@ -115,7 +118,7 @@ export class InnerClients {
     });
   }
 
-  /** Stops all sessions. The promises of inquiries in flight never settle. */
+  /** Stops all sessions. The promises of requests in flight never settle. */
   stop(): void {
     for (const { session } of this.#all) session.stop();
   }
@@ -127,8 +130,9 @@ export class InnerClients {
    */
   async #acquireWriteSlot(): Promise<void> {
     const most = Math.max(1, Math.floor(MAX_ANSWERED_CLIENTS / (this.#uids().length + 1)));
-    if (this.#activeWrites >= most)
+    if (this.#activeWrites >= most) {
       await new Promise<void>((next) => this.#queuedWrites.push(next));
+    }
     this.#activeWrites += 1;
   }
 

@@ -39,8 +39,10 @@ export class Problem extends Error {
   get bytes(): string {
     const { status, title, headers, body } = this;
     const all = {
-      ...{ date: new Date().toUTCString(), ...headers },
-      ...{ 'content-length': `${Buffer.byteLength(body)}`, connection: 'close' },
+      date: new Date().toUTCString(),
+      ...headers,
+      'content-length': `${Buffer.byteLength(body)}`,
+      connection: 'close',
     };
     const lines = Object.entries(all).map(([name, is]) => `${name}: ${is}\r\n`);
     return `HTTP/1.1 ${status} ${title}\r\n${lines.join('')}\r\n${body}`;

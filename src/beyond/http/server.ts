@@ -53,15 +53,16 @@ export interface Limits {
   /** How many requests may be queued on a connection behind the one being answered. */
   readonly pipelined: number;
   readonly watchers: number;
-  /**
-   * The timeouts for receiving the headers and the whole request, and how often they are checked.
-   */
+  /** The timeout for receiving the headers. */
   readonly headersMs: number;
+  /** The timeout for receiving the whole request. */
   readonly requestMs: number;
+  /** How often those two timeouts are checked. */
   readonly lookEveryMs: number;
   /** The time after which a connection without traffic is closed. */
   readonly idleMs: number;
   readonly keepAliveMs: number;
+  /** How long to wait for the cluster before responding with 503. */
   readonly patienceMs: number;
   readonly heartbeatMs: number;
 }
@@ -86,6 +87,7 @@ export interface Inside {
   readonly uid: Uid;
   readonly cluster: Cluster;
   readonly protection: Protection;
+  /** Runs the replica's event handlers one at a time, and traces them. */
   readonly turns: Turns;
 }
 
@@ -301,14 +303,14 @@ export class HttpDoor {
   #connectionOf(socket: Socket): Connection {
     const known = this.#connectionStates.get(socket);
     if (known !== undefined) return known;
-    const rest = {
+    const connection: Connection = {
+      last: Promise.resolve(),
       waiting: 0,
       isClosing: false,
       ignoredRequests: 0,
       isOver: false,
       body: null,
     };
-    const connection: Connection = { last: Promise.resolve(), ...rest };
     this.#connectionStates.set(socket, connection);
     socket.once('close', () => {
       this.#ignoredRequests -= connection.ignoredRequests;
@@ -365,7 +367,10 @@ export class HttpDoor {
     // Node discards the data that it has read after a request with `Upgrade`.
     const isLast = body.isUnread || request.headers.upgrade !== undefined;
     const closes = isLast || (answer instanceof Problem && answer.closes);
-    if (closes) connection.isClosing = connection.isOver = true;
+    if (closes) {
+      connection.isClosing = true;
+      connection.isOver = true;
+    }
     this.#count(request.method ?? '', label.route, answer.status);
     await this.#send(response, answer, closes);
   }
@@ -377,8 +382,9 @@ export class HttpDoor {
     const target = parseTarget(request.url ?? '');
     const isCorsPreflight = method === 'OPTIONS' && isPreflight(headers, origins);
     if (!isCorsPreflight) checkAsker(request, target, token, origins);
-    if (method === 'OPTIONS')
+    if (method === 'OPTIONS') {
       return { status: 204, headers: { allow: allowedAt(target) }, body: '' };
+    }
     const route = routeOf(method, target);
     label.route = route.path;
     checkRequest(request, target, route);
@@ -395,9 +401,17 @@ export class HttpDoor {
       watchers: this.#watchers.size,
       rejected: this.#rejected,
     };
-    const [clients, key] = [this.#clients, path[1] ?? ''];
-    const times = { patienceMs, heartbeatMs };
-    return { replica, clients, counts, ...times, key, query, headers, body: () => body.read() };
+    return {
+      replica,
+      clients: this.#clients,
+      counts,
+      patienceMs,
+      heartbeatMs,
+      key: path[1] ?? '',
+      query,
+      headers,
+      body: () => body.read(),
+    };
   }
 
   /** Writes a response. Resolves when it has been sent, or the client has disconnected. */
@@ -417,15 +431,15 @@ export class HttpDoor {
     const gone = new Promise<void>((ended) => response.once('close', ended));
     const { req: request } = response;
     const hasLength = stream === undefined && status !== 304 && status !== 204;
-    const length = hasLength ? { 'content-length': `${Buffer.byteLength(body)}` } : {};
-    response.writeHead(status, {
+    const allHeaders: Record<string, string> = {
       'x-content-type-options': 'nosniff',
       'cache-control': 'no-store',
       ...headers,
       ...pageHeaders(request.headers, this.#options.origins ?? [], headers['allow']),
-      ...length,
-      ...(closes ? { connection: 'close' } : {}),
-    });
+    };
+    if (hasLength) allHeaders['content-length'] = `${Buffer.byteLength(body)}`;
+    if (closes) allHeaders['connection'] = 'close';
+    response.writeHead(status, allHeaders);
     if (stream === undefined || request.method === 'HEAD') {
       response.end(body);
       return gone;

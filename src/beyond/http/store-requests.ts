@@ -36,8 +36,9 @@ export async function change(asking: Asking, value: string): Promise<Done> {
     const why = `the encoded command has ${bytes} bytes, and the limit is ${MAX_VALUE_BYTES}`;
     throw new Problem(413, why);
   }
-  const again = id === undefined ? {} : { requestId: `${id}` };
-  const ended = await clients.ask({ type: 'request', value, ...again }, patienceMs);
+  const request: Inquiry =
+    id === undefined ? { type: 'request', value } : { type: 'request', value, requestId: `${id}` };
+  const ended = await clients.ask(request, patienceMs);
   if (ended.outcome === 'answered' && ended.reply.type === 'answered') {
     const { instanceNumber, answer, requestId, isVersion = false } = ended.reply;
     const instance = isVersion ? null : instanceNumber;
@@ -161,7 +162,6 @@ export function json(
   status = 200,
   headers: Readonly<Record<string, string>> = {},
 ): Answer {
-  const type = { 'content-type': 'application/json' };
-  const all = { ...type, ...idIn(body), ...headers };
+  const all = { 'content-type': 'application/json', ...idIn(body), ...headers };
   return { status, headers: all, body: `${JSON.stringify(body)}\n` };
 }

@@ -51,7 +51,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
     #retries = 0;
     #askAgain: Timer | null = null;
     /** Since when this server has lagged behind a peer's snapshot, and its last barrier then. */
-    #behind = { sinceMs: 0, moment: -1 };
+    #behind = { sinceMs: 0, barrier: -1 };
     /** The last peer snapshot that made this server start recovery early. */
     #hurriedFor = 0;
 
@@ -60,6 +60,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       super.stop();
     }
 
+    /** Adds the partly received snapshot to the saved state. */
     protected override get kept(): KeptInstances {
       const { onDisk: next } = this.#reading;
       return next === null ? super.kept : { ...super.kept, next };
@@ -76,6 +77,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
 
     // Detecting servers that are behind.
 
+    /** Called periodically: announces the latest known instances and this server's snapshot. */
     protected override sayHowFar(): void {
       const { latest, snapshotAt: snapshot } = this;
       const instanceNumber = Math.max(1, ...latest);
@@ -94,8 +96,8 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
     /** Asks for the oldest instances that this server lacks, once for each snapshot. */
     #hurryTo(snapshot: number): void {
       const now = this.environment.clock.now();
-      const { number: moment } = this.places.floor;
-      if (this.#behind.moment !== moment) this.#behind = { sinceMs: now, moment };
+      const barrier = this.places.floor.number;
+      if (this.#behind.barrier !== barrier) this.#behind = { sinceMs: now, barrier };
       if (now - this.#behind.sinceMs < BEHIND_FOR_MS || this.#hurriedFor === snapshot) return;
       this.#hurriedFor = snapshot;
       const ofOthers = this.unfinished.filter((number) => this.ownerOf(number) !== this.uid);
@@ -114,6 +116,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       if (from !== this.uid) this.#peer(from).askedAtMs = this.environment.clock.now();
     }
 
+    /** Whether a lagging peer has recently asked for data that compaction would discard. */
     protected override get isBeingRead(): boolean {
       const sinceMs = this.environment.clock.now() - WAIT_FOR_LAGGARD_MS;
       return [...this.#peers.values()].some(({ snapshot, askedAtMs }) => {
@@ -125,6 +128,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
 
     // Sending a snapshot.
 
+    /** Answers a message about a compacted instance with the first chunk of the snapshot. */
     protected override askedForForgotten(from: Uid, _instanceNumber: number): void {
       this.#sendPart(from, 0);
     }
@@ -148,7 +152,8 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
 
     /** While this server reads a snapshot, it leaves unfinished instances to the others. */
     protected override recover(instanceNumber: number): void {
-      if (this.isReading) this.heardIn(instanceNumber);
+      if (this.isReading)
+        this.heardIn(instanceNumber); // restarts the recovery timeout
       else super.recover(instanceNumber);
     }
 
@@ -171,6 +176,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       for (const more of incoming.askForMore(WINDOW)) this.#ask([from], instanceNumber, more);
     }
 
+    /** After each executed component: cancels the download if it is no longer needed. */
     protected override circleIsDone(): void {
       const { incoming } = this.#reading;
       const isPast = incoming !== null && this.finished.has(incoming.instanceNumber);
@@ -183,8 +189,13 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       const incoming = this.#reading.begin(from, chunk, this.newMadeState(), this.knownServers);
       this.#retries = 0;
       this.stopWriting();
-      const reading = { event: 'snapshot', what: 'reading', instanceNumber, from } as const;
-      this.environment.trace({ ...reading, digest: null });
+      this.environment.trace({
+        event: 'snapshot',
+        what: 'reading',
+        instanceNumber,
+        from,
+        digest: null,
+      });
       this.#askAgainLater(incoming);
     }
 
@@ -213,8 +224,13 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       this.#reading.end();
       this.use(state, soFar);
       const { digest } = state;
-      const installed = { event: 'snapshot', what: 'installed', instanceNumber, from } as const;
-      this.environment.trace({ ...installed, digest });
+      this.environment.trace({
+        event: 'snapshot',
+        what: 'installed',
+        instanceNumber,
+        from,
+        digest,
+      });
       this.carryOutAgain();
       this.save();
     }

@@ -2,7 +2,7 @@
  * `Forgetting`: compaction for EPaxos. Snapshots replace old instances.
  *
  * Instances cannot be kept until every server has executed them, because a server may never come
- * back. So from time to time a server proposes a *barrier* (a *moment* in the code), which depends
+ * back. So from time to time a server proposes a *barrier*, a command that depends
  * on all instances known so far. All servers execute exactly the same commands before a barrier, so
  * they have the same state there. A snapshot of this state replaces all earlier instances, at any
  * server.
@@ -63,12 +63,14 @@ export interface KeptInstances {
 
 /** A state that is being built, and the instances that it includes. */
 export interface MadeState extends NewState {
+  /** The executed instances. */
   done: Done['piece'];
+  /** The barrier at which the snapshot was taken. */
   floor: Floor;
 }
 
 export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
-  return class Forgetting extends Base {
+  return class Compaction extends Base {
     #snapshot: Snapshot | null = null;
     /** The incomplete snapshot that is being written. */
     #next: Snapshot | null = null;
@@ -149,6 +151,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       return [];
     }
 
+    /** Returns an empty builder, which a snapshot's pieces are added to. `Store` overrides it. */
     protected newState(): NewState {
       return { digest: this.stateDigest, add: () => {}, use: () => {} };
     }
@@ -169,9 +172,9 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     // Persistence.
 
+    /** The state that this layer saves to disk. */
     protected override get kept(): KeptInstances {
-      const { states: instances } = this;
-      return { snapshot: this.#snapshot, next: this.#next, instances };
+      return { snapshot: this.#snapshot, next: this.#next, instances: this.states };
     }
 
     protected override restore(kept: unknown): void {
@@ -204,6 +207,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     // Barriers and snapshots.
 
+    /** Executes a command, and counts it towards the next barrier. */
     protected override carryOut(number: number, command: Command, version: number): void {
       super.carryOut(number, command, version);
       const bytes = COPIES * linkBytes(command);
@@ -216,6 +220,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.#passed = number;
     }
 
+    /** After each executed component: takes a snapshot or proposes a barrier, if one is due. */
     protected override circleIsDone(): void {
       super.circleIsDone();
       if (this.#passed !== null) this.#passMoment(this.#passed);
@@ -234,8 +239,11 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     #passMoment(instanceNumber: number): void {
-      const isEarly = this.#progress < 1 / 2; // a client has asked for all keys
-      if (!isEarly) this.#sinceMoment = this.#bytesSinceMoment = 0;
+      const isEarly = this.#progress < 1 / 2; // the barrier is for a query of all keys
+      if (!isEarly) {
+        this.#sinceMoment = 0;
+        this.#bytesSinceMoment = 0;
+      }
       this.#hasBegunMoment = false;
       // Only one snapshot is written or received at a time. A later barrier will take the next.
       if (isEarly || this.#next !== null || this.isReading) return;
@@ -322,7 +330,9 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.#snapshot = snapshot;
       this.#shared.include(made.done);
       this.#replaced.include(made.done);
-      this.#sinceMoment = this.#bytesSinceMoment = this.#bytesSinceSnapshot = 0;
+      this.#sinceMoment = 0;
+      this.#bytesSinceMoment = 0;
+      this.#bytesSinceSnapshot = 0;
       this.#hasBegunMoment = false;
       made.use();
     }

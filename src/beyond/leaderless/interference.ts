@@ -10,7 +10,7 @@
  * that acquire or release a lock change that number. If they had no common order, each server could
  * give the last free lock to a different client.
  *
- * A *barrier* (a *moment* in the code) touches all places. It changes nothing, but every command
+ * A *barrier* touches all places. It changes nothing, but every command
  * known so far comes before it, and every new one comes after it. So all servers have the same
  * state there. That is why snapshots and reads of all keys happen at barriers.
  *
@@ -24,6 +24,7 @@ import { singlesOf } from '../store/links.ts';
 import { placeOf as placeOfQuery } from '../store/queries.ts';
 import type { Command } from './links.ts';
 
+/** Whether a command is a barrier, which is encoded as a link that only reads. */
 export function isMoment(command: Command | null): boolean {
   return command !== null && 'read' in command;
 }
@@ -59,10 +60,13 @@ export class Places {
   #highest = 0;
   /** The last executed instance at each place that was touched since the last barrier. */
   readonly #latest = new Map<string, Latest>();
+  /** The unexecuted instances at each place. */
   readonly #open = new Map<string, Set<number>>();
   readonly #openMoments = new Set<number>();
+  /** The places that each unexecuted instance touches. */
   readonly #touched = new Map<number, readonly string[]>();
 
+  /** The last executed barrier. It is the dependency at places not touched since. */
   get floor(): Floor {
     return this.#floor;
   }

@@ -1,7 +1,8 @@
 /**
  * `Leaderless`: the safety core of a variant of EPaxos (Egalitarian Paxos), in which many instances
  * are open at a time. `instance.ts` describes the protocol. An instance's *owner* is the paper's
- * command leader, *chosen* means committed, and `after` lists a command's dependencies.
+ * command leader, and *chosen* means committed. An instance's value is a *link*, in which `placed`
+ * is the command (null for a no-op) and `after` lists its dependencies.
  *
  * This class is a `ReplicatedValue` whose chain stays empty. The base class handles one open
  * instance; this class does the same for each of many: it answers messages, counts votes and saves
@@ -42,6 +43,7 @@ import { type Circle, Order } from './order.ts';
 export class Leaderless extends Instances {
   /** The instances that this server knows of and has not executed. */
   readonly #open = new Set<number>();
+  /** Tracks which instances touch each key or lock, to find a command's dependencies. */
   protected readonly places = new Places();
   #order = new Order((number) => this.#isTaken(number));
   /** The strongly connected components that are ready to execute, in execution order. */
@@ -117,8 +119,8 @@ export class Leaderless extends Instances {
       case 'accepted':
         return this.receiveAccepted(from, message);
       case 'commit': {
-        const news = { event: 'told', from, instanceNumber, value: message.link } as const;
-        return this.#close(message.link, news);
+        const { link } = message;
+        return this.#close(link, { event: 'told', from, instanceNumber, value: link });
       }
       default:
         return this.ignoreIn(instanceNumber, `no layer here knows ${type}`);
@@ -162,7 +164,8 @@ export class Leaderless extends Instances {
     const instance = this.instance(instanceNumber);
     const isQuorum = instance.receivePromise(from, message);
     const { promisesFrom, highestAcceptedValue: bound } = instance.proposer.state;
-    const counted = { instanceNumber, proposalId, count: promisesFrom.length, ...this.#ofServers };
+    const count = promisesFrom.length;
+    const counted = { instanceNumber, proposalId, count, servers: this.uids.length };
     if (!isQuorum) return this.environment.trace({ event: 'count', of: 'promise', ...counted });
     this.environment.trace({ event: 'lead', ...counted, bound });
     this.#propose(instanceNumber, instance.rescued(this.#newNoOp()));
@@ -192,7 +195,7 @@ export class Leaderless extends Instances {
     const { learner } = this.instance(instanceNumber);
     const isChosen = learner.receiveAccepted(from, message);
     const count = learner.acceptorsOf(proposalId).length;
-    const counted = { instanceNumber, proposalId, count, ...this.#ofServers };
+    const counted = { instanceNumber, proposalId, count, servers: this.uids.length };
     if (!isChosen) return this.environment.trace({ event: 'count', of: 'accepted', ...counted });
     this.#close(value as PlacedLink, { event: 'chosen', ...counted, value });
   }
@@ -276,6 +279,7 @@ export class Leaderless extends Instances {
   /** Called after each strongly connected component has been executed. */
   protected circleIsDone(): void {}
 
+  /** Traces that a message about this instance was ignored, and why. */
   protected ignoreIn(instanceNumber: number, why: string): void {
     this.environment.trace({ event: 'ignore', instanceNumber, why });
   }
@@ -285,23 +289,20 @@ export class Leaderless extends Instances {
     return { number: RESERVED_NUMBER, uid: this.uid };
   }
 
-  get #ofServers() {
-    return { servers: this.uids.length };
-  }
-
   #decide(instanceNumber: number, verdict: Verdict): void {
     const instance = this.instance(instanceNumber);
     const { count, same } = instance.tally;
-    const of = { instanceNumber, proposalId: this.#own, ...this.#ofServers };
+    const servers = this.uids.length;
+    const round = { instanceNumber, proposalId: this.#own, servers };
     if (verdict === 'wait') {
-      return this.environment.trace({ event: 'heard', instanceNumber, count, ...this.#ofServers });
+      return this.environment.trace({ event: 'heard', instanceNumber, count, servers });
     }
     if (verdict === 'choose' && instance.seen !== null) {
       const { link } = instance.seen;
-      this.#close(link, { event: 'chosen', ...of, count: same, value: link });
+      this.#close(link, { event: 'chosen', ...round, count: same, value: link });
       return this.#tell(this.peers, instanceNumber, link);
     }
-    this.environment.trace({ event: 'lead', ...of, count, bound: null });
+    this.environment.trace({ event: 'lead', ...round, count, bound: null });
     instance.proposer.assumeLeadership();
     const own = instance.union();
     if (own.after.length <= MAX_AFTER) return this.#propose(instanceNumber, own);
@@ -361,8 +362,10 @@ export class Leaderless extends Instances {
   *#dependenciesOf(number: number, { placed, after }: PlacedLink): Generator<number> {
     if (!isMoment(placed)) return yield* after;
     for (const last of after) {
-      let one = this.finished.upTo(last) + this.uids.length;
-      for (; one <= last; one += this.uids.length) if (one !== number) yield one;
+      const step = this.uids.length;
+      for (let next = this.finished.upTo(last) + step; next <= last; next += step) {
+        if (next !== number) yield next;
+      }
     }
   }
 

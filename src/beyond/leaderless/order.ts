@@ -5,7 +5,7 @@
  * command waits until its dependencies are committed, and their dependencies, and so on.
  *
  * Commands that were proposed concurrently may depend on each other in a cycle. They then belong to
- * one *strongly connected component* of the graph (a `Circle` in the code). Any order within a
+ * one *strongly connected component* of the graph. Any order within a
  * component would do, but all servers must use the same one: by instance number, with barriers
  * last.
  *
@@ -72,11 +72,13 @@ export class Done {
   }
 }
 
+/** A committed instance in the graph: its dependencies, and whether it is a barrier. */
 interface Placed {
   readonly after: readonly number[];
   readonly isMoment: boolean;
 }
 
+/** The state of the depth-first search at one instance. */
 interface Step {
   readonly number: number;
   readonly met: number;
@@ -94,7 +96,7 @@ export class Order {
   readonly #waitFor = new Map<number, number[]>();
   readonly #isTaken: (number: number) => boolean;
 
-  /** `isTaken`: whether `add` has returned this instance, now or before a restart. */
+  /** `isTaken` tells whether `add` has returned an instance, now or before a restart. */
   constructor(isTaken: (number: number) => boolean) {
     this.#isTaken = isTaken;
   }
@@ -154,6 +156,7 @@ export class Order {
   #wait(number: number, missing: number): void {
     this.#missing.set(number, missing);
     const waiting = this.#waitFor.get(missing) ?? [];
-    if (waiting.push(number) === 1) this.#waitFor.set(missing, waiting);
+    waiting.push(number);
+    this.#waitFor.set(missing, waiting);
   }
 }

@@ -21,11 +21,11 @@ import { Recoveries } from './recoveries.ts';
 
 /** How often a server checks the instances that are open. */
 const CHECK_EVERY_MS = 10;
-/** An owner waits for a fast quorum for this many round trips … */
+/** The fast-path timeout, in round trips. It is clamped to the two limits below. */
 const TIMEOUT_ROUND_TRIPS = 3;
-/** … but at least and at most this long. */
-const [MIN_TIMEOUT_MS, MAX_TIMEOUT_MS] = [20, 500];
-/** A question without an answer is repeated after this time. */
+const MIN_TIMEOUT_MS = 20;
+const MAX_TIMEOUT_MS = 500;
+/** An unanswered pre-accept, prepare or accept is retransmitted after this time. */
 const RETRANSMIT_MS = 1_000;
 /** Recovery starts after an instance has been silent for a random 1 to 2 times this long. */
 const SILENCE_MS = 1_000;
@@ -36,13 +36,14 @@ const MAX_PER_CHECK = 1_000;
 /** The weight of a new sample in the moving average of round-trip times. */
 const WEIGHT = 0.2;
 
+/** The timeout of an instance. On expiry, `request` is retransmitted; if null, recovery starts. */
 interface Watch {
   readonly question: Question | PreAccept | null;
   readonly untilMs: number;
 }
 
 export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
-  return class Pursuit extends Base {
+  return class Recovery extends Base {
     readonly #watches = new Map<number, Watch>();
     readonly #recoveries = new Recoveries();
     /** The prepare messages that `#recoverAll` is collecting; null at any other time. */
@@ -69,6 +70,7 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
       super.receive(from, message);
     }
 
+    /** Sends a pre-accept, prepare or accept, and sets its retransmission timeout. */
     protected override ask(question: Question | PreAccept): void {
       if (question.type === 'prepare' && this.#prepares !== null) {
         this.#prepares.push(question);
@@ -81,6 +83,7 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
       super.ask(question);
     }
 
+    /** Restarts the recovery timeout, because another server is working on the instance. */
     protected override heardIn(instanceNumber: number): void {
       super.heardIn(instanceNumber);
       const isOurs = (this.#watches.get(instanceNumber)?.question ?? null) !== null;
@@ -135,6 +138,7 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
       return Math.min(MAX_TIMEOUT_MS, Math.max(MIN_TIMEOUT_MS, patienceMs));
     }
 
+    /** Updates the round-trip time to a server that has answered pre-accept. */
     protected measure(from: Uid, instanceNumber: number): void {
       const askedAtMs = this.#askedAtMs.get(instanceNumber);
       if (askedAtMs === undefined || from === this.uid) return;
@@ -203,7 +207,7 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
       if (isOver) return this.#awaitSilence(number);
       this.#recoveries.late(number);
       this.#watch(number, RETRANSMIT_MS, question);
-      if (question.type === 'pre_accept') this.hurry(number);
+      if (question.type === 'pre_accept') this.hurry(number); // gives up the fast path
       if (this.#watches.get(number)?.question === question) this.sendToPeers(question);
     }
   };

@@ -25,6 +25,7 @@ const NOT_ACCEPTED = { lastAcceptedId: null, lastAcceptedValue: null };
 const ALL_IS_HERE =
   'nothing is missing: these are the states of a quorum, unless one of them is an old copy';
 
+/** A server of the lost cluster, loaded from its saved state and run without a network. */
 class OldServer extends LeaderlessReplica {
   /** The saved state of each instance. */
   readonly disk = new Map<number, InstanceState>();
@@ -95,8 +96,8 @@ class OldServer extends LeaderlessReplica {
 }
 
 /**
- * Returns commands that recreate the keys, the uid of the most advanced server, and a sentence
- * about what may be missing. Throws if `states` is empty.
+ * Returns commands that recreate the keys, the uid of the most advanced server, and a warning
+ * (`doubt`) about what may be missing. Throws if `states` is empty.
  */
 export function keysWithoutLeader(states: readonly unknown[]) {
   const disks = states.map(oldServerOf).sort((a, b) => b.progress - a.progress);

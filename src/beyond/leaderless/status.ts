@@ -13,6 +13,7 @@ import type { Change } from '../store/state-machine.ts';
 import type { Reads } from './reads.ts';
 
 const NO_CHANGE = 'without a leader, the members are always those of the cluster file';
+/** The reason for refusing each type of request that EPaxos does not support. */
 const WHY_NOT: { readonly [Type in ClientMessage['type']]?: string } = {
   read: 'a store has no single value: read a key',
   transfer: 'a leaderless cluster has no master',
@@ -61,6 +62,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       this.refuseClient(client, message.requestId, { why, master: null, isFinal: true });
     }
 
+    /** Replaces the log position in a reply by a version, or by the latest instance. */
     protected override reply(client: ClientAddress, message: Reply): void {
       switch (message.type) {
         case 'reached':
@@ -74,6 +76,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       }
     }
 
+    /** Records a request's effect for `effectOf`, since there is no log to look it up in. */
     protected override changed(changes: readonly Change[], link: UpdateLink): void {
       super.changed(changes, link);
       if (!('request' in link)) return;

@@ -29,7 +29,7 @@ interface Asked {
 
 export function Thrifty<TBase extends Constructor<Leaderless & Pursuit>>(Base: TBase) {
   return class Thrifty extends Base {
-    /** The latest question of this server in each open instance. */
+    /** This server's latest pre-accept or accept in each open instance. */
     readonly #asked = new Map<number, Asked>();
     /** The servers that did not answer in time, and when this one noticed. */
     readonly #silent = new Map<Uid, number>();
@@ -77,6 +77,7 @@ export function Thrifty<TBase extends Constructor<Leaderless & Pursuit>>(Base: T
       return this.environment.clock.now();
     }
 
+    /** Gives up the fast path, and marks the servers that have not answered as silent. */
     protected override hurry(instanceNumber: number): void {
       this.#noteSilent(instanceNumber);
       super.hurry(instanceNumber);

@@ -1,4 +1,7 @@
-/** The terminal texts for the messages and events of EPaxos. */
+/**
+ * The terminal texts for the messages and events of EPaxos. A text is `before`, then the formatted
+ * `value`, then `after`. Servers speak in the first person, and call a barrier "a moment".
+ */
 import type { Link } from '../../chain.ts';
 import type { Message } from '../../messages.ts';
 import { SPEAKERS, type Words } from '../../wire/words.ts';
@@ -36,6 +39,7 @@ export function isOurs(event: { readonly event: string }): event is LeaderlessEv
   return Object.hasOwn(DECISIONS, event.event);
 }
 
+/** Returns the text for a trace event of EPaxos: see `events.ts`. */
 export function wordsOfEvent(event: LeaderlessEvent): Words {
   switch (event.event) {
     case 'seen':
@@ -57,13 +61,14 @@ export function formatPlaced(
   { placed, after }: PlacedLink,
   format: (link: Link) => string,
 ): string {
-  const isMoment = placed !== null && 'read' in placed;
-  const command = placed === null ? 'nothing' : isMoment ? 'a moment' : format(placed);
+  let command = 'nothing';
+  if (placed !== null) command = 'read' in placed ? 'a moment' : format(placed);
   return after.length === 0 || command === ''
     ? command
     : `${command} ${afterWords(after, 'after ')}`;
 }
 
+/** Formats a list of dependencies, like `it comes after #1 #5`. */
 function afterWords(
   after: readonly number[],
   before = 'it comes after ',
@@ -72,6 +77,7 @@ function afterWords(
   return `${before}${after.map((number) => `#${number}`).join(' ') || none}`;
 }
 
+// Registers these texts with the terminal output.
 SPEAKERS.push({
   verbs: VERBS,
   polls: ['progress'],

@@ -5,10 +5,10 @@
  */
 
 import { Laggards } from '../../beyond/leaderless/catch-up.ts';
-import { Commands as Queue } from '../../beyond/leaderless/commands.ts';
-import { Forgetting as ForgettingAlone } from '../../beyond/leaderless/compaction.ts';
+import { Commands as CommandQueue } from '../../beyond/leaderless/commands.ts';
+import { Forgetting as CompactionOnly } from '../../beyond/leaderless/compaction.ts';
 import type { Leaderless } from '../../beyond/leaderless/leaderless.ts';
-import { Reads as ReadsAbove } from '../../beyond/leaderless/reads.ts';
+import { Reads as CurrentReads } from '../../beyond/leaderless/reads.ts';
 import type { Pursuit } from '../../beyond/leaderless/recovery.ts';
 import { Status } from '../../beyond/leaderless/status.ts';
 import { Batches } from '../../beyond/store/batches.ts';
@@ -19,7 +19,7 @@ import { CallbackReads, StoreSize } from './removed-hooks.ts';
 
 export type Forgetting = Laggards;
 export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
-  return Laggards(ForgettingAlone(Base));
+  return Laggards(CompactionOnly(Base));
 }
 
 export function Reads<TBase extends Constructor<Leaderless>>(Base: TBase) {
@@ -27,8 +27,8 @@ export function Reads<TBase extends Constructor<Leaderless>>(Base: TBase) {
 }
 
 export function Commands<TBase extends Constructor<Forgetting & Pursuit>>(Base: TBase) {
-  const Answering = Store(ClientAnswers(Batches(Queue(Base) as never)));
-  const Reading = ReadsAbove(Answering as unknown as Constructor<Store & Queue & Pursuit>);
-  // `ReadsAbove` would take the answers that a `CallbackReads` below it waits for.
+  const Answering = Store(ClientAnswers(Batches(CommandQueue(Base) as never)));
+  const Reading = CurrentReads(Answering as unknown as Constructor<Store & CommandQueue & Pursuit>);
+  // `CurrentReads` would take the answers that a `CallbackReads` below it waits for.
   return StoreSize(CallbackReads(Status(Reading)));
 }

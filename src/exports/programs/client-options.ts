@@ -1,11 +1,14 @@
 /**
  * Compatibility entry point: `node/client-options.ts`, whose `readClientOptions` took a boolean.
  */
-import { type ClientOptions, readClientOptions as read } from '../../programs/client/options.ts';
+import {
+  type ClientOptions,
+  readClientOptions as currentReadClientOptions,
+} from '../../programs/client/options.ts';
 
 export * from '../../programs/client/options.ts';
 
 /** @deprecated Use `readClientOptions` of `src/programs/client/options.ts`. */
 export function readClientOptions(args: readonly string[], isTerminal: boolean): ClientOptions {
-  return read(args, isTerminal ? 'keys' : 'lines');
+  return currentReadClientOptions(args, isTerminal ? 'keys' : 'lines');
 }

@@ -1,14 +1,14 @@
 /** Compatibility entry point: the story classes of version 1.1, with a method per request type. */
 import type { Uid } from '../../composable-paxos.ts';
-import { StoryActions as ActionsToday } from '../../learn/simulation/story/actions.ts';
+import { StoryActions as CurrentStoryActions } from '../../learn/simulation/story/actions.ts';
 import { changeIn } from '../../learn/simulation/story/grammar.ts';
-import { StoryTeller as TellerToday } from '../../learn/simulation/story/story.ts';
+import { StoryTeller as CurrentStoryTeller } from '../../learn/simulation/story/story.ts';
 import { valueIn } from '../../learn/simulation/story/text.ts';
 import type { Constructor } from '../../replicated-value.ts';
 
 export * from '../../learn/simulation/story/story.ts';
 
-function Asking<TBase extends Constructor<ActionsToday>>(Base: TBase) {
+function Asking<TBase extends Constructor<CurrentStoryActions>>(Base: TBase) {
   return class extends Base {
     request(uid: Uid, client: string, written: string): void {
       this.ask(uid, client, { type: 'request', value: valueIn(written) });
@@ -36,5 +36,5 @@ function Asking<TBase extends Constructor<ActionsToday>>(Base: TBase) {
   };
 }
 
-export class StoryActions extends Asking(ActionsToday) {}
-export class StoryTeller extends Asking(TellerToday) {}
+export class StoryActions extends Asking(CurrentStoryActions) {}
+export class StoryTeller extends Asking(CurrentStoryTeller) {}

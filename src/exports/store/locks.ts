@@ -1,5 +1,5 @@
 /** Compatibility entry point: `Locks` with its API of version 1.1, which takes whole commands. */
-import { type Expiry, Locks as Today } from '../../beyond/store/locks.ts';
+import { type Expiry, Locks as CurrentLocks } from '../../beyond/store/locks.ts';
 
 export * from '../../beyond/store/locks.ts';
 
@@ -12,7 +12,7 @@ export const LOCK_COMMANDS: readonly string[] = [
 /** @deprecated Use the table in `queries.ts`. */
 export const LOCK_QUERIES: readonly string[] = ['lock NAME'];
 
-export class Locks extends Today {
+export class Locks extends CurrentLocks {
   /** Applies `lock NAME OWNER MS`, `renew NAME TOKEN MS` or `unlock NAME TOKEN`. */
   apply(words: readonly string[], instanceNumber: number): string {
     const [verb, name = '', second = '', third = ''] = words;
