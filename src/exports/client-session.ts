@@ -8,7 +8,7 @@ export * from '../client/session.ts';
 
 export class ClientSession extends CurrentClientSession {
   /** The former name of `inquire`. */
-  ask(...given: Parameters<CurrentClientSession['inquire']>): void {
-    this.inquire(...given);
+  ask(...args: Parameters<CurrentClientSession['inquire']>): void {
+    this.inquire(...args);
   }
 }

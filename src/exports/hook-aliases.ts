@@ -45,8 +45,8 @@ export function reserveOldNames(): void {
 /** Adds the aliases to a prototype and its parents. Returns the names that are not aliased. */
 export function addAliases(prototype: object): ReadonlySet<string> {
   if (prototype === Object.prototype) return new Set();
-  const known = takenNames.get(prototype);
-  if (known !== undefined) return known;
+  const cached = takenNames.get(prototype);
+  if (cached !== undefined) return cached;
   const taken = new Set(addAliases(Object.getPrototypeOf(prototype)));
   for (const [oldName, name] of Object.entries(RENAMED)) {
     if (hasUnrelatedMember(prototype, oldName, name)) taken.add(oldName);
@@ -91,13 +91,13 @@ export function defineGetter(prototype: object, name: string, get: (this: never)
 /** Restores the arguments that an old layer drops because the hook did not have them yet. */
 function withAllArguments(method: Method, name: string): Method {
   return function (...args) {
-    const outer = runningArguments.get(name) ?? [];
-    const all = [...args, ...outer.slice(args.length)];
-    runningArguments.set(name, all);
+    const outerArguments = runningArguments.get(name) ?? [];
+    const allArguments = [...args, ...outerArguments.slice(args.length)];
+    runningArguments.set(name, allArguments);
     try {
-      return method.apply(this, all);
+      return method.apply(this, allArguments);
     } finally {
-      runningArguments.set(name, outer);
+      runningArguments.set(name, outerArguments);
     }
   };
 }

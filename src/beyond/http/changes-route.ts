@@ -9,23 +9,23 @@ import { fenceIn } from './lock-routes.ts';
 import { Problem } from './problem.ts';
 import { change, json } from './store-requests.ts';
 
-const EXAMPLE = '[{"key": "a", "value": "1", "if": "17"}, {"key": "b", "value": null}]';
+const EXAMPLE_BODY = '[{"key": "a", "value": "1", "if": "17"}, {"key": "b", "value": null}]';
 
-export async function postChanges(asking: Asking): Promise<Answer> {
-  if ('if-match' in asking.headers || 'if-none-match' in asking.headers) {
+export async function postChanges(context: Asking): Promise<Answer> {
+  if ('if-match' in context.headers || 'if-none-match' in context.headers) {
     throw new Problem(400, 'If-Match and If-None-Match do not apply here: use "if" in each change');
   }
-  const fence = fenceIn(asking.query);
-  const parts = parseChanges(await asking.body());
+  const fence = fenceIn(context.query);
+  const parts = parseChanges(await context.body());
   if (fence !== null) parts.push(fence.replace(' if-token', 'held'));
   const command = ['all', ...parts.map((part) => JSON.stringify(part))].join(' ');
-  const { instance, answer, requestId } = await change(asking, command);
+  const { instance, answer, requestId } = await change(context, command);
   if (answer === DONE) return json({ instance, requestId });
   const failed = partWithin(answer);
   if (failed === null) throw new Problem(409, answer, { more: { requestId } });
-  const isOfLock = fence !== null && failed.part === parts.length;
-  const more = isOfLock ? { requestId } : { requestId, change: failed.part };
-  throw new Problem(412, failed.why, { more });
+  const isFenceFailure = fence !== null && failed.part === parts.length;
+  const details = isFenceFailure ? { requestId } : { requestId, change: failed.part };
+  throw new Problem(412, failed.why, { more: details });
 }
 
 /** Parses the JSON body into the parts of a transaction. Throws a `Problem` if it is invalid. */
@@ -34,39 +34,39 @@ function parseChanges(text: string): string[] {
   try {
     changes = JSON.parse(text);
   } catch {
-    throw new Problem(400, `the body is not JSON: expected a list like ${EXAMPLE}`);
+    throw new Problem(400, `the body is not JSON: expected a list like ${EXAMPLE_BODY}`);
   }
   if (!Array.isArray(changes) || changes.length === 0) {
-    throw new Problem(400, `the body must be a non-empty list of changes, like ${EXAMPLE}`);
+    throw new Problem(400, `the body must be a non-empty list of changes, like ${EXAMPLE_BODY}`);
   }
   const parts = changes.map(parseChange);
   const keys = changes.map(({ key }) => key);
-  const twice = keys.find((key, index) => keys.indexOf(key) < index);
-  if (twice === undefined) return parts;
-  throw new Problem(400, `the request changes the key ${JSON.stringify(twice)} twice`);
+  const duplicateKey = keys.find((key, index) => keys.indexOf(key) < index);
+  if (duplicateKey === undefined) return parts;
+  throw new Problem(400, `the request changes the key ${JSON.stringify(duplicateKey)} twice`);
 }
 
-function parseChange(one: unknown, index: number): string {
-  const fail = (why: string) => new Problem(400, `change ${index + 1}: ${why}`);
-  if (!isRecord(one)) throw fail(`expected an object like those in ${EXAMPLE}`);
-  const { key, value, if: condition, ...others } = one;
-  const [other] = Object.keys(others);
-  if (other !== undefined) {
-    throw fail(`unknown field ${JSON.stringify(other)}: expected only key, value and if`);
+function parseChange(entry: unknown, index: number): string {
+  const invalid = (why: string) => new Problem(400, `change ${index + 1}: ${why}`);
+  if (!isRecord(entry)) throw invalid(`expected an object like those in ${EXAMPLE_BODY}`);
+  const { key, value, if: condition, ...unknownFields } = entry;
+  const [unknownField] = Object.keys(unknownFields);
+  if (unknownField !== undefined) {
+    throw invalid(`unknown field ${JSON.stringify(unknownField)}: expected only key, value and if`);
   }
   if (typeof key !== 'string' || !isKey(key)) {
-    throw fail(`"key" must be a string of 1 to ${MAX_KEY_LENGTH} characters`);
+    throw invalid(`"key" must be a string of 1 to ${MAX_KEY_LENGTH} characters`);
   }
   if ([key, value].some((text) => /\p{Surrogate}/u.test(`${text}`))) {
-    throw fail('the key or value is not valid Unicode: it has an unpaired surrogate');
+    throw invalid('the key or value is not valid Unicode: it has an unpaired surrogate');
   }
   if (condition !== undefined && (typeof condition !== 'string' || !isCondition(condition))) {
-    throw fail('"if" must be a version like "17", "none" or "any"');
+    throw invalid('"if" must be a version like "17", "none" or "any"');
   }
   const clause = condition === undefined ? '' : ` if ${condition}`;
   if (value === null) return `delete ${spelled(key)}${clause}`;
   if (typeof value === 'string') return `set ${spelled(key)} ${spelled(value)}${clause}`;
-  if (value !== undefined) throw fail('"value" must be a string, or null to delete the key');
-  if (clause === '') throw fail('expected "value", "if" or both');
+  if (value !== undefined) throw invalid('"value" must be a string, or null to delete the key');
+  if (clause === '') throw invalid('expected "value", "if" or both');
   return `check ${spelled(key)}${clause}`;
 }

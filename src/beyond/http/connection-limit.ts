@@ -21,7 +21,7 @@ export interface ConnectionLimitOptions {
   readonly maxConnections: number;
   /** How many descriptors stay free for the files and sockets that the process opens later. */
   readonly reservedDescriptors: number;
-  readonly onRefused?: (socket: Socket, why: string) => void;
+  readonly onRefused?: (socket: Socket, reason: string) => void;
 }
 
 export class ConnectionLimit {
@@ -64,8 +64,8 @@ export class ConnectionLimit {
   #refuse(socket: Socket): void {
     const isLowered = this.max < this.#options.maxConnections;
     const cause = isLowered ? " by the server's limit of open files (ulimit -n)" : '';
-    const why = `too many connections: ${this.max} are allowed${cause}; close idle ones, or retry`;
-    this.#options.onRefused?.(socket, why);
+    const reason = `too many connections: ${this.max} are allowed${cause}; close idle ones, or retry`;
+    this.#options.onRefused?.(socket, reason);
 
     const timeout = setTimeout(() => socket.destroy(), LINGER_MS).unref();
     socket.on('error', () => {}); // 'close' follows
@@ -73,8 +73,8 @@ export class ConnectionLimit {
       clearTimeout(timeout);
       this.#lingering.delete(socket);
     });
-    const parts = { headers: { 'retry-after': '1' }, more: { outcome: 'no effect' } };
-    socket.end(new Problem(503, why, parts).bytes);
+    const errorOptions = { headers: { 'retry-after': '1' }, more: { outcome: 'no effect' } };
+    socket.end(new Problem(503, reason, errorOptions).bytes);
     socket.resume(); // discards the request
 
     // `destroy` frees the descriptor at once, so the limit also holds within a burst.

@@ -29,7 +29,7 @@ export function isPreflight(headers: IncomingHttpHeaders, origins: readonly stri
 export function pageHeaders(
   headers: IncomingHttpHeaders,
   origins: readonly string[],
-  allow: string | undefined,
+  allowedMethods: string | undefined,
 ): Readonly<Record<string, string>> {
   if (origins.length === 0) return {};
   const vary = { vary: 'Origin' };
@@ -40,7 +40,7 @@ export function pageHeaders(
   }
   return {
     ...allowed,
-    'access-control-allow-methods': allow ?? '',
+    'access-control-allow-methods': allowedMethods ?? '',
     'access-control-allow-headers': ALLOWED_HEADERS,
     'access-control-max-age': PREFLIGHT_MAX_AGE_S,
   };

@@ -30,40 +30,45 @@ function readOrEmpty(file: string): string {
  * A row of the table. Captures the local port, the remote address and port, the number of
  * retransmissions, and the number of unanswered window probes.
  */
-const ROW =
+const ROW_PATTERN =
   /^ *\d+: [0-9A-F]+:([0-9A-F]{4}) ([0-9A-F]+):([0-9A-F]{4}) .. \S+ \S+ ([0-9A-F]+) +\d+ +(\d+) /gm;
 
 export class Vanished {
-  readonly #table: TcpTable;
+  readonly #readTable: TcpTable;
   /** When each connection was first seen unresponsive. */
   #silentSinceMs = new Map<string, number>();
 
-  constructor(table: TcpTable = systemTcpTable) {
-    this.#table = table;
+  constructor(readTable: TcpTable = systemTcpTable) {
+    this.#readTable = readTable;
   }
 
-  /** Returns the sockets whose peer was unresponsive at every call for at least `silentMs`. */
-  among(sockets: readonly Socket[], nowMs: number, silentMs: number): readonly Socket[] {
-    const rows = sockets.length === 0 ? [] : [...this.#table().matchAll(ROW)];
-    const isSilent = ([, , , , repeated, asked]: RegExpExecArray) =>
-      Number(`0x${repeated}`) > 0 || Number(asked) > 0;
-    const silent = rows.filter(isSilent).map(nameOfRow);
-    const since = silent.map((name) => [name, this.#silentSinceMs.get(name) ?? nowMs] as const);
-    this.#silentSinceMs = new Map(since);
+  /** Returns the sockets whose peer was unresponsive at every call for at least `timeoutMs`. */
+  among(sockets: readonly Socket[], nowMs: number, timeoutMs: number): readonly Socket[] {
+    const rows = sockets.length === 0 ? [] : [...this.#readTable().matchAll(ROW_PATTERN)];
+    const isSilent = ([, , , , retransmissions, probes]: RegExpExecArray) =>
+      Number(`0x${retransmissions}`) > 0 || Number(probes) > 0;
+    const silentIds = rows.filter(isSilent).map(connectionIdOfRow);
+    const entries = silentIds.map((id) => [id, this.#silentSinceMs.get(id) ?? nowMs] as const);
+    this.#silentSinceMs = new Map(entries);
     return sockets.filter((socket) => {
-      const sinceMs = this.#silentSinceMs.get(nameOf(socket));
-      return sinceMs !== undefined && sinceMs + silentMs <= nowMs;
+      const sinceMs = this.#silentSinceMs.get(connectionIdOfSocket(socket));
+      return sinceMs !== undefined && sinceMs + timeoutMs <= nowMs;
     });
   }
 }
 
-function nameOf({ localPort, remoteAddress = '', remotePort }: Socket): string {
+function connectionIdOfSocket({ localPort, remoteAddress = '', remotePort }: Socket): string {
   return `${localPort} ${remoteAddress.replace(/%.*/, '')} ${remotePort}`;
 }
 
-function nameOfRow([, localPort = '', address = '', remotePort = '']: RegExpExecArray): string {
-  const port = (digits: string) => Number.parseInt(digits, 16);
-  return `${port(localPort)} ${parseHost(address)} ${port(remotePort)}`;
+function connectionIdOfRow([
+  ,
+  localPort = '',
+  address = '',
+  remotePort = '',
+]: RegExpExecArray): string {
+  const parsePort = (digits: string) => Number.parseInt(digits, 16);
+  return `${parsePort(localPort)} ${parseHost(address)} ${parsePort(remotePort)}`;
 }
 
 /** Decodes an address from the table: hexadecimal 32-bit words in host byte order. */

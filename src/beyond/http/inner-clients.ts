@@ -17,23 +17,23 @@ export type Ended = Outcome & { readonly requestId: RequestId | null };
 
 type ReplyHandler = (from: Uid, reply: Reply) => boolean;
 
-interface OpenSession {
+interface PooledSession {
   readonly session: ClientSession;
   /** The voters that the session was created for. */
   readonly uids: readonly Uid[];
   /** The ids of its messages that await a reply. */
-  readonly ids: Set<RequestId>;
+  readonly pendingIds: Set<RequestId>;
   requestId: RequestId | null;
 }
 
 export class InnerClients {
-  readonly #uids: () => readonly Uid[];
-  readonly #first: (mayMove: boolean) => Uid;
-  readonly #reached: () => number | null;
+  readonly #getVoters: () => readonly Uid[];
+  readonly #pickServer: (mayMove: boolean) => Uid;
+  readonly #getOpenInstance: () => number | null;
   readonly #send: (to: Uid, message: ClientMessage) => void;
   /** Idle sessions, reused last in, first out, so that few of them fill the client table. */
-  readonly #free: OpenSession[] = [];
-  readonly #all = new Set<OpenSession>();
+  readonly #idleSessions: PooledSession[] = [];
+  readonly #sessions = new Set<PooledSession>();
   readonly #replyHandlers = new Map<RequestId, ReplyHandler>();
   #activeWrites = 0;
   readonly #queuedWrites: (() => void)[] = [];
@@ -42,26 +42,26 @@ export class InnerClients {
    * Creates an empty pool.
    *
    * - `uids` returns the current voters, as the same array until they change.
-   * - `first` returns the server to ask first: this one, or the master if `mayMove` is true.
+   * - `pickServer` returns the server to ask first: this one, or the master if `mayMove` is true.
    * - `reached` returns the instance to put into new request ids, or null if this server cannot
    *   tell.
    * - `send` sends a message to this server or another one.
    */
   constructor(
-    uids: () => readonly Uid[],
-    first: (mayMove: boolean) => Uid,
-    reached: () => number | null,
+    getVoters: () => readonly Uid[],
+    pickServer: (mayMove: boolean) => Uid,
+    getOpenInstance: () => number | null,
     send: (to: Uid, message: ClientMessage) => void,
   ) {
-    this.#uids = uids;
-    this.#first = first;
-    this.#reached = reached;
+    this.#getVoters = getVoters;
+    this.#pickServer = pickServer;
+    this.#getOpenInstance = getOpenInstance;
     this.#send = send;
   }
 
   /** The number of requests in flight. */
   get busy(): number {
-    return this.#all.size - this.#free.length;
+    return this.#sessions.size - this.#idleSessions.length;
   }
 
   /** Passes a reply to its session. Returns false if no session is waiting for it. */
@@ -73,9 +73,9 @@ export class InnerClients {
    * Sends a request and retries until the timeout. Tries other servers only if `mayMove`. If the
    * request fails, `lastWord` of the outcome gives the reason.
    */
-  async ask(inquiry: Inquiry, timeoutMs: number, mayMove = true): Promise<Ended> {
-    if (inquiry.type !== 'request') return this.#askNow(inquiry, timeoutMs, mayMove);
-    const { requestId = null } = inquiry;
+  async ask(request: Inquiry, timeoutMs: number, mayMove = true): Promise<Ended> {
+    if (request.type !== 'request') return this.#run(request, timeoutMs, mayMove);
+    const { requestId = null } = request;
     if (requestId !== null && this.#replyHandlers.has(requestId)) {
       return {
         outcome: 'refused',
@@ -83,11 +83,11 @@ export class InnerClients {
         requestId,
       };
     }
-    const untilMs = performance.now() + timeoutMs;
+    const deadlineMs = performance.now() + timeoutMs;
     await this.#acquireWriteSlot();
-    const leftMs = untilMs - performance.now();
+    const remainingMs = deadlineMs - performance.now();
     try {
-      if (leftMs > 0) return await this.#askNow(inquiry, leftMs, mayMove);
+      if (remainingMs > 0) return await this.#run(request, remainingMs, mayMove);
       const lastWord = 'too many writes are pending on this server';
       return { outcome: 'not asked', lastWord, requestId };
     } finally {
@@ -97,21 +97,21 @@ export class InnerClients {
   }
 
   /** Probes the voters. Resolves with those that answered, at a quorum or at the timeout. */
-  reach(withinMs: number): Promise<ReadonlySet<Uid>> {
+  reach(timeoutMs: number): Promise<ReadonlySet<Uid>> {
     const requestId = `${randomBytes(8).toString('hex')}-1-1`;
-    const reached = new Set<Uid>();
-    const uids = this.#uids();
-    return new Promise((done) => {
-      const end = () => {
+    const responders = new Set<Uid>();
+    const uids = this.#getVoters();
+    return new Promise((resolve) => {
+      const finish = () => {
         clearTimeout(timeout);
         this.#replyHandlers.delete(requestId);
-        done(reached);
+        resolve(responders);
       };
-      const timeout = setTimeout(end, withinMs);
+      const timeout = setTimeout(finish, timeoutMs);
       this.#replyHandlers.set(requestId, (from, { type }) => {
         if (type !== 'reached' || !uids.includes(from)) return false;
-        reached.add(from);
-        if (reached.size === quorumOf(uids.length)) end();
+        responders.add(from);
+        if (responders.size === quorumOf(uids.length)) finish();
         return true;
       });
       for (const uid of uids) this.#send(uid, { type: 'reach', requestId });
@@ -120,7 +120,7 @@ export class InnerClients {
 
   /** Stops all sessions. The promises of requests in flight never settle. */
   stop(): void {
-    for (const { session } of this.#all) session.stop();
+    for (const { session } of this.#sessions) session.stop();
   }
 
   /**
@@ -129,54 +129,61 @@ export class InnerClients {
    * runs the maximum.
    */
   async #acquireWriteSlot(): Promise<void> {
-    const most = Math.max(1, Math.floor(MAX_ANSWERED_CLIENTS / (this.#uids().length + 1)));
-    if (this.#activeWrites >= most) {
-      await new Promise<void>((next) => this.#queuedWrites.push(next));
+    const maxWrites = Math.max(
+      1,
+      Math.floor(MAX_ANSWERED_CLIENTS / (this.#getVoters().length + 1)),
+    );
+    if (this.#activeWrites >= maxWrites) {
+      await new Promise<void>((resolve) => this.#queuedWrites.push(resolve));
     }
     this.#activeWrites += 1;
   }
 
-  #askNow(inquiry: Inquiry, timeoutMs: number, mayMove: boolean): Promise<Ended> {
-    const open = this.#takeSession(this.#uids());
-    open.requestId = null;
-    return new Promise((done) => {
-      const server = this.#first(mayMove);
-      const options = { server, timeoutMs, mayMove, reached: this.#reached() };
-      open.session.inquire(inquiry, options, (outcome) => {
-        for (const id of open.ids) this.#replyHandlers.delete(id);
-        open.ids.clear();
+  #run(request: Inquiry, timeoutMs: number, mayMove: boolean): Promise<Ended> {
+    const pooled = this.#takeSession(this.#getVoters());
+    pooled.requestId = null;
+    return new Promise((resolve) => {
+      const server = this.#pickServer(mayMove);
+      const options = { server, timeoutMs, mayMove, reached: this.#getOpenInstance() };
+      pooled.session.inquire(request, options, (outcome) => {
+        for (const id of pooled.pendingIds) this.#replyHandlers.delete(id);
+        pooled.pendingIds.clear();
         // Do not reuse a session whose write has an unknown outcome: its next request would replace
         // this one in the client table, and the HTTP client may still retry by its id.
-        const isOver = outcome.outcome !== 'unknown' || inquiry.type !== 'request';
-        if (isOver) this.#free.push(open);
-        else this.#all.delete(open);
-        done({ ...outcome, requestId: open.requestId });
+        const isReusable = outcome.outcome !== 'unknown' || request.type !== 'request';
+        if (isReusable) this.#idleSessions.push(pooled);
+        else this.#sessions.delete(pooled);
+        resolve({ ...outcome, requestId: pooled.requestId });
       });
     });
   }
 
   /** Returns an idle session or a new one. Drops sessions that were created for former members. */
-  #takeSession(uids: readonly Uid[]): OpenSession {
-    for (let open = this.#free.pop(); open !== undefined; open = this.#free.pop()) {
-      if (open.uids === uids) return open;
-      this.#all.delete(open);
+  #takeSession(uids: readonly Uid[]): PooledSession {
+    for (
+      let pooled = this.#idleSessions.pop();
+      pooled !== undefined;
+      pooled = this.#idleSessions.pop()
+    ) {
+      if (pooled.uids === uids) return pooled;
+      this.#sessions.delete(pooled);
     }
-    return this.#open(uids);
+    return this.#createSession(uids);
   }
 
-  #open(uids: readonly Uid[]): OpenSession {
+  #createSession(uids: readonly Uid[]): PooledSession {
     const session = new ClientSession(randomBytes(8).toString('hex'), uids, {
-      after: (delayMs, act) => new Alarm(delayMs, act),
+      after: (delayMs, callback) => new Alarm(delayMs, callback),
       send: (to, message) => {
         if (message.type === 'propose') return; // has no request id; sessions never send it
-        open.ids.add(message.requestId);
+        pooled.pendingIds.add(message.requestId);
         this.#replyHandlers.set(message.requestId, (from, reply) => session.receive(from, reply));
-        if (message.type === 'request') open.requestId = message.requestId;
+        if (message.type === 'request') pooled.requestId = message.requestId;
         this.#send(to, message);
       },
     });
-    const open: OpenSession = { session, uids, ids: new Set(), requestId: null };
-    this.#all.add(open);
-    return open;
+    const pooled: PooledSession = { session, uids, pendingIds: new Set(), requestId: null };
+    this.#sessions.add(pooled);
+    return pooled;
   }
 }

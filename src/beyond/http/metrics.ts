@@ -12,9 +12,18 @@ const REJECTED_HELP =
 
 export function metricsOf(
   { firstKept, watchableFrom }: Served,
-  { instanceNumber, master, leaseLeftMs, reign, waiting, uptimeMs, hasLeases, log }: StatusReply,
+  {
+    instanceNumber,
+    master,
+    leaseLeftMs,
+    reign: masterTerm,
+    waiting,
+    uptimeMs,
+    hasLeases,
+    log,
+  }: StatusReply,
   { answered, connections, watchers, rejected }: Counts,
-  busy: number,
+  requestsInFlight: number,
 ): string {
   const isMaster = hasLeases && leaseLeftMs > 0 ? 1 : 0;
   const gauges: readonly (readonly [name: string, help: string, value: number])[] = [
@@ -26,12 +35,12 @@ export function metricsOf(
     [
       'paxos_master_seconds',
       'Seconds for which this server has known the same master.',
-      (reign?.forMs ?? 0) / 1_000,
+      (masterTerm?.forMs ?? 0) / 1_000,
     ],
     [
       'paxos_master_since_instance',
       'The instance in which the current master took over, or 0 if unknown.',
-      reign?.since ?? 0,
+      masterTerm?.since ?? 0,
     ],
     ['paxos_waiting', 'Values and reads that wait for an instance.', waiting],
     ['paxos_store_used_bytes', 'Estimated memory of the keys and values.', log?.usedBytes ?? 0],
@@ -39,17 +48,22 @@ export function metricsOf(
     ['paxos_uptime_seconds', 'Seconds since this server started.', uptimeMs / 1_000],
     ['paxos_http_connections', 'Open connections.', connections],
     ['paxos_http_watchers', 'Open watch streams.', watchers],
-    ['paxos_http_asking', 'HTTP reads and writes in flight.', busy],
+    ['paxos_http_asking', 'HTTP reads and writes in flight.', requestsInFlight],
     ['process_resident_memory_bytes', 'Resident memory of the process.', memoryUsage.rss()],
   ];
   return [
-    ...gauges.map(([name, help, value]) => metric(name, 'gauge', help, [['', value]])),
-    metric('paxos_http_rejected_total', 'counter', REJECTED_HELP, [['', rejected]]),
-    metric('paxos_http_requests_total', 'counter', 'Requests answered.', [...answered]),
+    ...gauges.map(([name, help, value]) => formatMetric(name, 'gauge', help, [['', value]])),
+    formatMetric('paxos_http_rejected_total', 'counter', REJECTED_HELP, [['', rejected]]),
+    formatMetric('paxos_http_requests_total', 'counter', 'Requests answered.', [...answered]),
   ].join('');
 }
 
-function metric(name: string, type: string, help: string, samples: readonly Sample[]): string {
+function formatMetric(
+  name: string,
+  type: string,
+  help: string,
+  samples: readonly Sample[],
+): string {
   const lines = samples.map(([labels, value]) => `${name}${labels} ${value}\n`);
   return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join('')}`;
 }

@@ -18,30 +18,33 @@ export const ALLOW_ORIGIN_HELP =
  * including a non-loopback address without a token. Reads the token file.
  */
 export function httpOptionsOf(
-  where: string | undefined,
+  addressText: string | undefined,
   tokenFile: string | undefined,
-  isDatabase: boolean,
-  pages: readonly string[] = [],
+  isStore: boolean,
+  allowedOrigins: readonly string[] = [],
 ): HttpOptions | null {
-  if (where === undefined) {
-    if (tokenFile === undefined && pages.length === 0) return null;
+  if (addressText === undefined) {
+    if (tokenFile === undefined && allowedOrigins.length === 0) return null;
     const flag = tokenFile === undefined ? '--http-allow-origin' : '--http-token-file';
     throw new UsageError(`${flag} requires --http`);
   }
-  if (!isDatabase) throw new UsageError('--http serves keys, so it requires --store');
-  const address = parseHttpAddress(where);
+  if (!isStore) throw new UsageError('--http serves keys, so it requires --store');
+  const address = parseHttpAddress(addressText);
   const token = tokenFile === undefined ? null : readTokenFile(tokenFile);
-  const origins = pages.map(parseOrigin);
+  const origins = allowedOrigins.map(parseOrigin);
   if (token !== null || isLoopback(address)) return { address, token, origins };
-  const who = `any machine that reaches ${formatAddress(address)} could change the store`;
-  throw new UsageError(`${who}: give HTTP clients a token with --http-token-file`);
+  const risk = `any machine that reaches ${formatAddress(address)} could change the store`;
+  throw new UsageError(`${risk}: give HTTP clients a token with --http-token-file`);
 }
 
 /** Parses `HOST:PORT`, or a port alone, which means the loopback interface. */
-function parseHttpAddress(where: string): Address {
+function parseHttpAddress(addressText: string): Address {
   try {
-    const isPort = /^[0-9]+$/.test(where);
-    const { host, port } = parseAddress('--http', isPort ? `${LOOPBACK}:${where}` : where);
+    const isPort = /^[0-9]+$/.test(addressText);
+    const { host, port } = parseAddress(
+      '--http',
+      isPort ? `${LOOPBACK}:${addressText}` : addressText,
+    );
     return { host: host === 'localhost' ? LOOPBACK : host, port };
   } catch (error) {
     throw new UsageError(describe(error));
@@ -53,8 +56,8 @@ function parseOrigin(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   const isOrigin = url !== null && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/`;
   if (isOrigin && url.hostname !== '*') return url.origin;
-  const like = 'http://localhost:5173 or https://app.example';
-  throw new UsageError(`--http-allow-origin must be like ${like}, not ${JSON.stringify(text)}`);
+  const examples = 'http://localhost:5173 or https://app.example';
+  throw new UsageError(`--http-allow-origin must be like ${examples}, not ${JSON.stringify(text)}`);
 }
 
 function readTokenFile(file: string): string {

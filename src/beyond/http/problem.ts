@@ -15,20 +15,20 @@ export function idIn({ requestId }: Readonly<Record<string, unknown>>): Record<s
   return typeof requestId === 'string' ? { 'request-id': requestId } : {};
 }
 
-/** An error that is thrown to produce an HTTP error response. `why` becomes its `detail` field. */
+/** An error that is thrown to produce an HTTP error response. `detail` becomes its `detail` field. */
 export class Problem extends Error {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly closes: boolean;
-  readonly #more: Readonly<Record<string, unknown>>;
+  readonly #extraFields: Readonly<Record<string, unknown>>;
 
-  constructor(status: number, why: string, parts: ProblemParts = {}) {
-    super(why);
-    const { headers = {}, more = {}, closes = false } = parts;
+  constructor(status: number, detail: string, options: ProblemParts = {}) {
+    super(detail);
+    const { headers = {}, more = {}, closes = false } = options;
     this.status = status;
     this.headers = { 'content-type': 'application/problem+json', ...idIn(more), ...headers };
     this.closes = closes;
-    this.#more = more;
+    this.#extraFields = more;
   }
 
   get title(): string {
@@ -38,19 +38,19 @@ export class Problem extends Error {
   /** The complete raw HTTP response, for writing directly to a socket. */
   get bytes(): string {
     const { status, title, headers, body } = this;
-    const all = {
+    const allHeaders = {
       date: new Date().toUTCString(),
       ...headers,
       'content-length': `${Buffer.byteLength(body)}`,
       connection: 'close',
     };
-    const lines = Object.entries(all).map(([name, is]) => `${name}: ${is}\r\n`);
+    const lines = Object.entries(allHeaders).map(([name, value]) => `${name}: ${value}\r\n`);
     return `HTTP/1.1 ${status} ${title}\r\n${lines.join('')}\r\n${body}`;
   }
 
   /** The JSON body. Terminal control characters in the message are escaped. */
   get body(): string {
     const { title, status, message } = this;
-    return `${JSON.stringify({ title, status, detail: printable(message), ...this.#more })}\n`;
+    return `${JSON.stringify({ title, status, detail: printable(message), ...this.#extraFields })}\n`;
   }
 }

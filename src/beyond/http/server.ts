@@ -94,11 +94,12 @@ export interface Inside {
 /** The client address that the replica sees for HTTP requests. No network address equals it. */
 const HTTP_CLIENT = 'http';
 /** The response for each error code that Node reports for an unreadable request. */
-const UNREADABLE: ReadonlyMap<string | null, readonly [status: number, why: string]> = new Map([
-  ['HPE_HEADER_OVERFLOW', [431, 'the request headers are too long']],
-  ['HPE_CHUNK_EXTENSIONS_OVERFLOW', [413, 'the chunk extensions are too long']],
-  ['ERR_HTTP_REQUEST_TIMEOUT', [408, 'the request did not arrive in time']],
-] as const);
+const PARSE_ERROR_RESPONSES: ReadonlyMap<string | null, readonly [status: number, why: string]> =
+  new Map([
+    ['HPE_HEADER_OVERFLOW', [431, 'the request headers are too long']],
+    ['HPE_CHUNK_EXTENSIONS_OVERFLOW', [413, 'the chunk extensions are too long']],
+    ['ERR_HTTP_REQUEST_TIMEOUT', [408, 'the request did not arrive in time']],
+  ] as const);
 
 /** The number of checks for dead watcher connections per `idleMs`. */
 const CHECKS_PER_IDLE_TIMEOUT = 12;
@@ -116,18 +117,18 @@ const RESERVED_DESCRIPTORS = 24;
 const MAX_IGNORED_REQUESTS = 5_000;
 
 /** The statuses of responses that are also reported in the server's terminal. */
-const REJECTED: ReadonlySet<number> = new Set([401, 403, 421, 500]);
+const REPORTED_STATUSES: ReadonlySet<number> = new Set([401, 403, 421, 500]);
 
 /** The state of one connection, with its queue of pipelined requests. */
 interface Connection {
   /** Settles when all requests so far have been answered. */
-  last: Promise<void>;
-  waiting: number;
+  queueTail: Promise<void>;
+  queuedRequests: number;
   /** Whether the connection is about to close, so that further requests are ignored. */
   isClosing: boolean;
   ignoredRequests: number;
   /** Whether a response has closed the connection, so that queued requests are dropped. */
-  isOver: boolean;
+  isClosed: boolean;
   /** The body of the latest request. */
   body: Body | null;
 }
@@ -142,10 +143,10 @@ export class HttpDoor {
   readonly #connectionStates = new WeakMap<Socket, Connection>();
   readonly #connections: ConnectionLimit;
   readonly #watchers = new Set<ServerResponse>();
-  readonly #vanished: Vanished;
+  readonly #deadConnections: Vanished;
   readonly #deadConnectionTimer: NodeJS.Timeout;
-  readonly #answered = new Map<string, number>();
-  #rejected = 0;
+  readonly #responseCounts = new Map<string, number>();
+  #rejectedCount = 0;
   #ignoredRequests = 0;
   #replica: Served | null = null;
   #seq = 0;
@@ -155,20 +156,20 @@ export class HttpDoor {
     { uid, cluster, turns }: Inside,
     network: ClientNetwork,
     limits: Limits,
-    table: TcpTable | undefined,
+    tcpTable: TcpTable | undefined,
   ) {
     this.#options = options;
     this.#limits = limits;
     this.#turns = turns;
     this.#network = network;
-    const first = (mayMove: boolean) => (mayMove ? (this.#replica?.master ?? uid) : uid);
-    const named = [...cluster.keys()];
-    const uids = () => this.#replica?.uids ?? named;
-    const reached = () => {
+    const pickServer = (mayMove: boolean) => (mayMove ? (this.#replica?.master ?? uid) : uid);
+    const configuredUids = [...cluster.keys()];
+    const getVoters = () => this.#replica?.uids ?? configuredUids;
+    const getOpenInstance = () => {
       const replica = this.#replica;
       return replica?.reached ?? (replica?.master === uid ? replica.instanceNumber : null);
     };
-    this.#clients = new InnerClients(uids, first, reached, (to, message) => {
+    this.#clients = new InnerClients(getVoters, pickServer, getOpenInstance, (to, message) => {
       if (to === uid) this.#sendToReplica(message);
       else network.send(to, message);
     });
@@ -177,11 +178,11 @@ export class HttpDoor {
     this.#connections = new ConnectionLimit(this.#http, {
       maxConnections: limits.connections,
       reservedDescriptors: RESERVED_DESCRIPTORS,
-      onRefused: (socket, why) => this.#reject(addressOf(socket), why),
+      onRefused: (socket, why) => this.#reportRejection(formatPeerAddress(socket), why),
     });
-    this.#vanished = new Vanished(table);
-    const everyMs = limits.idleMs / CHECKS_PER_IDLE_TIMEOUT;
-    this.#deadConnectionTimer = setInterval(() => this.#closeDeadWatchers(), everyMs).unref();
+    this.#deadConnections = new Vanished(tcpTable);
+    const intervalMs = limits.idleMs / CHECKS_PER_IDLE_TIMEOUT;
+    this.#deadConnectionTimer = setInterval(() => this.#closeDeadWatchers(), intervalMs).unref();
   }
 
   /**
@@ -190,22 +191,22 @@ export class HttpDoor {
    */
   static async open(
     options: HttpOptions,
-    inside: Inside,
+    host: Inside,
     limits = LIMITS,
-    table?: TcpTable,
+    tcpTable?: TcpTable,
   ): Promise<HttpDoor> {
-    const { cluster, protection } = inside;
+    const { cluster, protection } = host;
     // Even a single-server cluster needs the client network, since members may be added later.
     const network = await ClientNetwork.open(cluster, sealer(protection.key), () => {});
-    const door = new HttpDoor(options, inside, network, limits, table);
+    const server = new HttpDoor(options, host, network, limits, tcpTable);
     try {
-      await door.#listen();
+      await server.#listen();
     } catch (error) {
       network.close();
-      clearInterval(door.#deadConnectionTimer);
+      clearInterval(server.#deadConnectionTimer);
       throw error;
     }
-    return door;
+    return server;
   }
 
   /** Wraps `messenger` to intercept the replies to HTTP clients. Other messages pass through. */
@@ -224,7 +225,7 @@ export class HttpDoor {
 
   /** Starts serving requests from this replica. Throws unless it is a store that can be watched. */
   serve(replica: ReplicatedValue): void {
-    if (!isServed(replica)) throw new Error('only a store can be served over HTTP');
+    if (!isServable(replica)) throw new Error('only a store can be served over HTTP');
     this.#replica = replica;
   }
 
@@ -275,9 +276,9 @@ export class HttpDoor {
       this.#http.listen(address.port, address.host);
       await once(this.#http, 'listening');
     } catch (error) {
-      throw new Failure(whyNotBound(error, address));
+      throw new Failure(describeBindError(error, address));
     }
-    this.#http.on('error', (error) => this.#reject('http', describe(error)));
+    this.#http.on('error', (error) => this.#reportRejection('http', describe(error)));
   }
 
   // In-process messages between the client sessions and the replica.
@@ -301,14 +302,14 @@ export class HttpDoor {
   // Handling the requests of one connection.
 
   #connectionOf(socket: Socket): Connection {
-    const known = this.#connectionStates.get(socket);
-    if (known !== undefined) return known;
+    const existing = this.#connectionStates.get(socket);
+    if (existing !== undefined) return existing;
     const connection: Connection = {
-      last: Promise.resolve(),
-      waiting: 0,
+      queueTail: Promise.resolve(),
+      queuedRequests: 0,
       isClosing: false,
       ignoredRequests: 0,
-      isOver: false,
+      isClosed: false,
       body: null,
     };
     this.#connectionStates.set(socket, connection);
@@ -322,19 +323,19 @@ export class HttpDoor {
     const connection = this.#connectionOf(request.socket);
     if (connection.isClosing) return this.#ignoreRequest(request.socket, connection);
     const { bodyBytes, pipelined } = this.#limits;
-    const isQueueFull = connection.waiting > pipelined;
+    const isQueueFull = connection.queuedRequests > pipelined;
     if (isQueueFull) {
       connection.isClosing = true;
       request.socket.pause();
     }
-    const begin = () => wantsContinue && response.writeContinue();
-    const body = new Body(request, bodyBytes, begin);
+    const sendContinue = () => wantsContinue && response.writeContinue();
+    const body = new Body(request, bodyBytes, sendContinue);
     connection.body = body;
-    connection.waiting += 1;
-    connection.last = connection.last.then(async () => {
-      connection.waiting -= 1;
-      if (connection.isOver || request.socket.destroyed) return;
-      await this.#answer(request, response, connection, body, isQueueFull);
+    connection.queuedRequests += 1;
+    connection.queueTail = connection.queueTail.then(async () => {
+      connection.queuedRequests -= 1;
+      if (connection.isClosed || request.socket.destroyed) return;
+      await this.#handleRequest(request, response, connection, body, isQueueFull);
     });
   }
 
@@ -344,7 +345,7 @@ export class HttpDoor {
     connection.ignoredRequests += 1;
   }
 
-  async #answer(
+  async #handleRequest(
     request: IncomingMessage,
     response: ServerResponse,
     connection: Connection,
@@ -352,27 +353,28 @@ export class HttpDoor {
     isQueueFull: boolean,
   ): Promise<void> {
     const label = { route: 'none' };
-    let answer: Answer | Problem;
+    let result: Answer | Problem;
     try {
       if (isQueueFull) {
         throw new Problem(503, 'too many pending requests on this connection', { closes: true });
       }
-      answer = await this.#dispatch(request, body, label);
+      result = await this.#dispatch(request, body, label);
     } catch (error) {
-      const problem =
+      const httpError =
         error instanceof Problem ? error : new Problem(500, `internal error: ${describe(error)}`);
-      answer = problem;
-      if (REJECTED.has(problem.status)) this.#reject(addressOf(request.socket), problem.message);
+      result = httpError;
+      if (REPORTED_STATUSES.has(httpError.status))
+        this.#reportRejection(formatPeerAddress(request.socket), httpError.message);
     }
     // Node discards the data that it has read after a request with `Upgrade`.
     const isLast = body.isUnread || request.headers.upgrade !== undefined;
-    const closes = isLast || (answer instanceof Problem && answer.closes);
+    const closes = isLast || (result instanceof Problem && result.closes);
     if (closes) {
       connection.isClosing = true;
-      connection.isOver = true;
+      connection.isClosed = true;
     }
-    this.#count(request.method ?? '', label.route, answer.status);
-    await this.#send(response, answer, closes);
+    this.#countResponse(request.method ?? '', label.route, result.status);
+    await this.#send(response, result, closes);
   }
 
   /** Checks a request and runs its route. Sets `label.route`, for the metrics. */
@@ -396,10 +398,10 @@ export class HttpDoor {
     if (replica === null) throw unavailable('this server has not started yet');
     const { patienceMs, heartbeatMs } = this.#limits;
     const counts = {
-      answered: this.#answered,
+      answered: this.#responseCounts,
       connections: this.#connections.count,
       watchers: this.#watchers.size,
-      rejected: this.#rejected,
+      rejected: this.#rejectedCount,
     };
     return {
       replica,
@@ -415,9 +417,9 @@ export class HttpDoor {
   }
 
   /** Writes a response. Resolves when it has been sent, or the client has disconnected. */
-  async #send(response: ServerResponse, answer: Answer | Problem, closes: boolean): Promise<void> {
-    const { status, headers, body } = answer;
-    const stream = answer instanceof Problem ? undefined : answer.stream;
+  async #send(response: ServerResponse, result: Answer | Problem, closes: boolean): Promise<void> {
+    const { status, headers, body } = result;
+    const stream = result instanceof Problem ? undefined : result.stream;
     // A watcher never becomes idle, so watchers must leave connections for other clients.
     const maxWatchers = Math.min(this.#limits.watchers, Math.ceil(this.#connections.max / 2));
     if (stream !== undefined && this.#watchers.size >= maxWatchers) {
@@ -428,7 +430,7 @@ export class HttpDoor {
       );
     }
     if (response.destroyed) return; // the client has disconnected
-    const gone = new Promise<void>((ended) => response.once('close', ended));
+    const closed = new Promise<void>((resolve) => response.once('close', resolve));
     const { req: request } = response;
     const hasLength = stream === undefined && status !== 304 && status !== 204;
     const allHeaders: Record<string, string> = {
@@ -442,7 +444,7 @@ export class HttpDoor {
     response.writeHead(status, allHeaders);
     if (stream === undefined || request.method === 'HEAD') {
       response.end(body);
-      return gone;
+      return closed;
     }
     this.#watchers.add(response);
     await stream(response);
@@ -452,20 +454,27 @@ export class HttpDoor {
   /** Closes dead watcher connections. Heartbeats keep the idle timeout from doing that. */
   #closeDeadWatchers(): void {
     const sockets = [...this.#watchers].flatMap(({ socket }) => socket ?? []);
-    const vanished = this.#vanished.among(sockets, performance.now(), this.#limits.idleMs);
-    for (const socket of vanished) socket.destroy();
+    const deadSockets = this.#deadConnections.among(
+      sockets,
+      performance.now(),
+      this.#limits.idleMs,
+    );
+    for (const socket of deadSockets) socket.destroy();
   }
 
   /** Handles a malformed or incomplete request. Earlier requests are answered first. */
   #handleParseError(error: Error, socket: Socket): void {
     if (codeOf(error) === 'ECONNRESET' || !socket.writable) return void socket.destroy();
-    const [status, why] = whyUnreadable(error);
-    const problem = new Problem(status, why, { closes: true });
-    this.#reject(addressOf(socket), `${why} (${codeOf(error) ?? describe(error)})`);
+    const [status, why] = describeParseError(error);
+    const httpError = new Problem(status, why, { closes: true });
+    this.#reportRejection(
+      formatPeerAddress(socket),
+      `${why} (${codeOf(error) ?? describe(error)})`,
+    );
     const connection = this.#connectionOf(socket);
     connection.isClosing = true;
-    if (connection.body?.isWhole === false) return connection.body.fail(problem);
-    this.#endWith(problem, socket, connection);
+    if (connection.body?.isWhole === false) return connection.body.fail(httpError);
+    this.#closeWithError(httpError, socket, connection);
   }
 
   /** Refuses CONNECT. Node hands over the raw socket, without error handling or a timeout. */
@@ -474,57 +483,61 @@ export class HttpDoor {
     socket.setTimeout(this.#limits.idleMs, () => socket.destroy());
     const connection = this.#connectionOf(socket);
     connection.isClosing = true;
-    const parts = { closes: true, headers: { allow: METHODS.join(', ') } };
-    this.#endWith(new Problem(405, 'CONNECT is not supported', parts), socket, connection);
+    const errorOptions = { closes: true, headers: { allow: METHODS.join(', ') } };
+    this.#closeWithError(
+      new Problem(405, 'CONNECT is not supported', errorOptions),
+      socket,
+      connection,
+    );
   }
 
-  #endWith(problem: Problem, socket: Socket, connection: Connection): void {
-    connection.last = connection.last.then(() => {
-      if (!connection.isOver && socket.writable) socket.write(problem.bytes);
-      connection.isOver = true;
+  #closeWithError(httpError: Problem, socket: Socket, connection: Connection): void {
+    connection.queueTail = connection.queueTail.then(() => {
+      if (!connection.isClosed && socket.writable) socket.write(httpError.bytes);
+      connection.isClosed = true;
       socket.destroySoon();
     });
   }
 
-  #reject(from: string, why: string): void {
-    this.#rejected += 1;
+  #reportRejection(from: string, why: string): void {
+    this.#rejectedCount += 1;
     this.#turns.run(() => this.#turns.report({ event: 'reject', from, why: `HTTP: ${why}` }));
   }
 
-  #count(method: string, route: string, status: number): void {
+  #countResponse(method: string, route: string, status: number): void {
     const labels = `{method="${method}",route="${route}",status="${status}"}`;
-    this.#answered.set(labels, (this.#answered.get(labels) ?? 0) + 1);
+    this.#responseCounts.set(labels, (this.#responseCounts.get(labels) ?? 0) + 1);
   }
 }
 
-function isServed(replica: ReplicatedValue): replica is ReplicatedValue & Served {
+function isServable(replica: ReplicatedValue): replica is ReplicatedValue & Served {
   return 'changesFrom' in replica;
 }
 
 /** Returns the status and message for a request that Node cannot parse. */
-function whyUnreadable(error: Error): readonly [status: number, why: string] {
+function describeParseError(error: Error): readonly [status: number, why: string] {
   const { rawPacket, bytesParsed = 0 } = error as { rawPacket?: Buffer; bytesParsed?: number };
-  const rest = `${rawPacket?.subarray(bytesParsed)}`;
-  const isOtherMethod = /^[\w!#$%&'*+.^`|~-]* \S+ HTTP\/1\.[01]\r?\n/.test(rest);
-  if (codeOf(error) === 'HPE_INVALID_METHOD' && isOtherMethod) {
+  const unparsed = `${rawPacket?.subarray(bytesParsed)}`;
+  const isUnknownMethod = /^[\w!#$%&'*+.^`|~-]* \S+ HTTP\/1\.[01]\r?\n/.test(unparsed);
+  if (codeOf(error) === 'HPE_INVALID_METHOD' && isUnknownMethod) {
     return [501, `unsupported method: use one of ${METHODS.join(', ')}`];
   }
-  return UNREADABLE.get(codeOf(error)) ?? [400, 'the request is not valid HTTP'];
+  return PARSE_ERROR_RESPONSES.get(codeOf(error)) ?? [400, 'the request is not valid HTTP'];
 }
 
-function addressOf({ remoteAddress, remotePort }: Socket): string {
+function formatPeerAddress({ remoteAddress, remotePort }: Socket): string {
   if (remoteAddress === undefined || remotePort === undefined) return 'http';
   return formatAddress({ host: remoteAddress, port: remotePort });
 }
 
-function whyNotBound(error: unknown, address: Address): string {
-  const where = formatAddress(address);
+function describeBindError(error: unknown, address: Address): string {
+  const addressText = formatAddress(address);
   switch (codeOf(error)) {
     case 'EADDRINUSE':
-      return `the address ${where} is in use: choose another one with --http`;
+      return `the address ${addressText} is in use: choose another one with --http`;
     case 'EACCES':
-      return `${whyPortIsDenied(where, address.port)} with --http`;
+      return `${whyPortIsDenied(addressText, address.port)} with --http`;
     default:
-      return `cannot listen on ${where}: ${describe(error)}; choose another --http`;
+      return `cannot listen on ${addressText}: ${describe(error)}; choose another --http`;
   }
 }

@@ -10,8 +10,8 @@ import type { Ended } from './inner-clients.ts';
 import { idIn, Problem } from './problem.ts';
 
 /** How long a response may wait for this server to learn an instance that is already chosen. */
-const LEARN_WITHIN_MS = 1_000;
-const REQUEST_ID = /^[0-9a-f]{16}-[1-9][0-9]{0,13}-[1-9][0-9]{0,13}$/;
+const APPLY_TIMEOUT_MS = 1_000;
+const REQUEST_ID_PATTERN = /^[0-9a-f]{16}-[1-9][0-9]{0,13}-[1-9][0-9]{0,13}$/;
 
 /** A command that was chosen and applied, with its answer. */
 export interface Done {
@@ -24,55 +24,55 @@ export interface Done {
 }
 
 /** Submits a command and waits for its answer. Throws a `Problem` if it is refused or times out. */
-export async function change(asking: Asking, value: string): Promise<Done> {
-  const { clients, patienceMs, headers } = asking;
+export async function change(context: Asking, value: string): Promise<Done> {
+  const { clients, patienceMs: timeoutMs, headers } = context;
   const { 'request-id': id } = headers;
-  if (id !== undefined && !REQUEST_ID.test(`${id}`)) {
-    const like = '9f86d081884c7d65-40-7 (16 hexadecimal digits, an instance, a counter)';
-    throw new Problem(400, `Request-Id must be like ${like}`);
+  if (id !== undefined && !REQUEST_ID_PATTERN.test(`${id}`)) {
+    const example = '9f86d081884c7d65-40-7 (16 hexadecimal digits, an instance, a counter)';
+    throw new Problem(400, `Request-Id must be like ${example}`);
   }
   const bytes = encodedBytes(value);
   if (bytes > MAX_VALUE_BYTES) {
-    const why = `the encoded command has ${bytes} bytes, and the limit is ${MAX_VALUE_BYTES}`;
-    throw new Problem(413, why);
+    const message = `the encoded command has ${bytes} bytes, and the limit is ${MAX_VALUE_BYTES}`;
+    throw new Problem(413, message);
   }
   const request: Inquiry =
     id === undefined ? { type: 'request', value } : { type: 'request', value, requestId: `${id}` };
-  const ended = await clients.ask(request, patienceMs);
-  if (ended.outcome === 'answered' && ended.reply.type === 'answered') {
-    const { instanceNumber, answer, requestId, isVersion = false } = ended.reply;
+  const result = await clients.ask(request, timeoutMs);
+  if (result.outcome === 'answered' && result.reply.type === 'answered') {
+    const { instanceNumber, answer, requestId, isVersion = false } = result.reply;
     const instance = isVersion ? null : instanceNumber;
-    const done = { instanceNumber, instance, answer, requestId };
-    if (id !== undefined) await checkSameCommand(asking.replica, done, value);
-    return done;
+    const applied = { instanceNumber, instance, answer, requestId };
+    if (id !== undefined) await checkSameCommand(context.replica, applied, value);
+    return applied;
   }
-  throw problemFor(ended, patienceMs);
+  throw toHttpError(result, timeoutMs);
 }
 
 /**
  * Throws 409 if a `Request-Id` was reused for another command. The store cannot detect that,
  * because it remembers only the answer to a request.
  */
-async function checkSameCommand(replica: Served, done: Done, value: string): Promise<void> {
-  const { requestId } = done;
-  const command = await commandOf(replica, done);
+async function checkSameCommand(replica: Served, applied: Done, value: string): Promise<void> {
+  const { requestId } = applied;
+  const command = await commandOf(replica, applied);
   if (command === undefined || command === mixText(FNV_OFFSET, value)) return;
-  const why = `Request-Id ${requestId} was used for a different request: use a new one`;
-  throw new Problem(409, why, { more: { requestId } });
+  const message = `Request-Id ${requestId} was used for a different request: use a new one`;
+  throw new Problem(409, message, { more: { requestId } });
 }
 
 /** Returns the hash of the command that a request executed; undefined if it is not known here. */
 export async function commandOf(
   replica: Served,
-  done: Pick<Done, 'instanceNumber' | 'requestId'>,
+  applied: Pick<Done, 'instanceNumber' | 'requestId'>,
 ): Promise<number | undefined> {
-  const { instanceNumber, requestId } = done;
+  const { instanceNumber, requestId } = applied;
   if (replica.effectOf !== undefined) return replica.effectOf(requestId)?.command;
-  await learn(replica, instanceNumber);
+  await waitUntilApplied(replica, instanceNumber);
   const [link] = replica.linksFrom(instanceNumber, 1) ?? [];
-  const singles = link === undefined ? [] : singlesOf(link);
-  const asked = singles.find((one) => 'request' in one && one.request === requestId);
-  return asked !== undefined && 'update' in asked ? mixText(FNV_OFFSET, asked.update) : undefined;
+  const commands = link === undefined ? [] : singlesOf(link);
+  const match = commands.find((command) => 'request' in command && command.request === requestId);
+  return match !== undefined && 'update' in match ? mixText(FNV_OFFSET, match.update) : undefined;
 }
 
 /** Returns whether a command created the key; false if this server no longer knows. */
@@ -83,69 +83,71 @@ export async function isCreated(
   version: string,
 ): Promise<boolean> {
   if (replica.effectOf !== undefined) return replica.effectOf(requestId)?.isNew === true;
-  await learn(replica, instanceNumber);
+  await waitUntilApplied(replica, instanceNumber);
   const { changes = [] } = replica.changesFrom(instanceNumber) ?? {};
-  return changes.some((it) => it.isNew === true && it.key === key && it.version === version);
+  return changes.some(
+    (entry) => entry.isNew === true && entry.key === key && entry.version === version,
+  );
 }
 
-/** Waits until this server has applied the instance, for at most `LEARN_WITHIN_MS`. */
-async function learn(replica: Served, instanceNumber: number): Promise<void> {
+/** Waits until this server has applied the instance, for at most `APPLY_TIMEOUT_MS`. */
+async function waitUntilApplied(replica: Served, instanceNumber: number): Promise<void> {
   if (replica.instanceNumber > instanceNumber) return;
-  await new Promise<void>((learned) => {
-    const end = () => {
+  await new Promise<void>((resolve) => {
+    const finish = () => {
       clearTimeout(timeout);
       stopWatching();
-      learned();
+      resolve();
     };
-    const timeout = setTimeout(end, LEARN_WITHIN_MS);
+    const timeout = setTimeout(finish, APPLY_TIMEOUT_MS);
     const stopWatching = replica.watch(() => {
-      setImmediate(() => replica.instanceNumber > instanceNumber && end());
+      setImmediate(() => replica.instanceNumber > instanceNumber && finish());
     });
   });
 }
 
-function problemFor(ended: Ended, patienceMs: number): Problem {
-  const { requestId } = ended;
-  const lastWord = lastWordOf(ended);
-  if (ended.outcome === 'refused') {
-    return new Problem(ended.isFull === true ? 507 : 409, lastWord, { more: { requestId } });
+function toHttpError(result: Ended, timeoutMs: number): Problem {
+  const { requestId } = result;
+  const reason = failureReasonOf(result);
+  if (result.outcome === 'refused') {
+    return new Problem(result.isFull === true ? 507 : 409, reason, { more: { requestId } });
   }
-  if (ended.outcome === 'not asked') {
-    return unavailable(`${lastWord}: the request was not submitted`, { outcome: 'no effect' });
+  if (result.outcome === 'not asked') {
+    return unavailable(`${reason}: the request was not submitted`, { outcome: 'no effect' });
   }
-  const how = 'retry with the same Request-Id to find out';
-  const why = `after ${patienceMs} ms the outcome is unknown (${lastWord}): ${how}`;
-  return unavailable(why, { outcome: 'unknown', requestId });
+  const advice = 'retry with the same Request-Id to find out';
+  const message = `after ${timeoutMs} ms the outcome is unknown (${reason}): ${advice}`;
+  return unavailable(message, { outcome: 'unknown', requestId });
 }
 
-function lastWordOf(ended: Ended): string {
-  return 'lastWord' in ended ? ended.lastWord : 'a server sent an unexpected type of reply';
+function failureReasonOf(result: Ended): string {
+  return 'lastWord' in result ? result.lastWord : 'a server sent an unexpected type of reply';
 }
 
 /**
  * Runs a query, which is linearizable unless the request has `?local`. It uses the master's lease
  * or a quorum read, so it adds no link to the chain. Throws a `Problem` if it gets no answer.
  */
-export async function find(asking: Asking, line: string): Promise<FoundReply> {
-  const { clients, patienceMs, query, replica } = asking;
+export async function find(context: Asking, queryText: string): Promise<FoundReply> {
+  const { clients, patienceMs: timeoutMs, query, replica } = context;
   const local = query.get('local') ?? 'false';
   if (!['', 'true', 'false'].includes(local)) throw new Problem(400, 'local must be true or false');
   const isLocal = local !== 'false';
-  const inquiry: Inquiry =
+  const request: Inquiry =
     isLocal || replica.hasLeases
-      ? { type: 'query', query: line, isLocal }
-      : { type: 'quorum_query', query: line };
-  const ended = await clients.ask(inquiry, patienceMs, !isLocal);
-  if (ended.outcome === 'answered' && ended.reply.type === 'found') return ended.reply;
+      ? { type: 'query', query: queryText, isLocal }
+      : { type: 'quorum_query', query: queryText };
+  const result = await clients.ask(request, timeoutMs, !isLocal);
+  if (result.outcome === 'answered' && result.reply.type === 'found') return result.reply;
   throw unavailable(
-    `no server could answer the read within ${patienceMs} ms (${lastWordOf(ended)})`,
+    `no server could answer the read within ${timeoutMs} ms (${failureReasonOf(result)})`,
   );
 }
 
 /** Reads the cluster's open instance from an up-to-date server; null if none answers. */
-export async function openInstance(asking: Asking): Promise<number | null> {
+export async function openInstance(context: Asking): Promise<number | null> {
   try {
-    return (await find(asking, 'size')).instanceNumber;
+    return (await find(context, 'size')).instanceNumber;
   } catch (error) {
     if (error instanceof Problem) return null;
     throw error;
@@ -153,8 +155,11 @@ export async function openInstance(asking: Asking): Promise<number | null> {
 }
 
 /** Creates a 503 error, which tells the client to retry. */
-export function unavailable(why: string, more: Readonly<Record<string, unknown>> = {}): Problem {
-  return new Problem(503, why, { more, headers: { 'retry-after': '1' } });
+export function unavailable(
+  message: string,
+  more: Readonly<Record<string, unknown>> = {},
+): Problem {
+  return new Problem(503, message, { more, headers: { 'retry-after': '1' } });
 }
 
 export function json(
@@ -162,6 +167,6 @@ export function json(
   status = 200,
   headers: Readonly<Record<string, string>> = {},
 ): Answer {
-  const all = { 'content-type': 'application/json', ...idIn(body), ...headers };
-  return { status, headers: all, body: `${JSON.stringify(body)}\n` };
+  const allHeaders = { 'content-type': 'application/json', ...idIn(body), ...headers };
+  return { status, headers: allHeaders, body: `${JSON.stringify(body)}\n` };
 }

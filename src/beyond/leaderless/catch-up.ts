@@ -19,50 +19,50 @@ import type { Forgetting, KeptInstances, MadeState } from './compaction.ts';
 import type { Progress } from './messages.ts';
 
 /** Maximum number of snapshot chunks in flight to one server. */
-const WINDOW = 16;
+const MAX_CHUNKS_IN_FLIGHT = 16;
 /** A missing chunk is requested again after this time. */
-const ASK_AGAIN_AFTER_MS = 300;
+const RETRY_AFTER_MS = 300;
 /** The transfer is abandoned after this many retries in a row without an answer. */
 const MAX_RETRIES = 10;
 /** After this time without a request, other servers no longer wait for a laggard. */
 const WAIT_FOR_LAGGARD_MS = 5_000;
 /** After lagging behind a peer's snapshot for this long, a server starts recovery at once. */
-const BEHIND_FOR_MS = 1_000;
+const MAX_LAG_MS = 1_000;
 /** Maximum number of instances, oldest first, that it then tries to recover. */
 const MAX_EARLY_RECOVERIES = 100;
 /**
  * How many missing instances per owner a laggard tracks at a time. Peers may have compacted them.
  */
-const MAX_TRACKED = 1_000;
+const MAX_TRACKED_PER_OWNER = 1_000;
 
 /** What a server knows of another one that may be behind. */
-interface Peer {
+interface PeerState {
   /** The instance number of its snapshot's barrier, or 0 if it is not known to have one. */
   snapshot: number;
   /** When it last requested a snapshot chunk, or an instance that this server has executed. */
-  askedAtMs: number;
+  lastRequestAtMs: number;
 }
 
 export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
   return class Laggards extends Base {
-    readonly #peers = new Map<Uid, Peer>();
-    readonly #reading = new SnapshotReading<MadeState>();
+    readonly #peers = new Map<Uid, PeerState>();
+    readonly #download = new SnapshotReading<MadeState>();
     /** The number of retries since the last chunk arrived. */
     #retries = 0;
-    #askAgain: Timer | null = null;
+    #retryTimer: Timer | null = null;
     /** Since when this server has lagged behind a peer's snapshot, and its last barrier then. */
-    #behind = { sinceMs: 0, barrier: -1 };
+    #lag = { sinceMs: 0, barrier: -1 };
     /** The last peer snapshot that made this server start recovery early. */
-    #hurriedFor = 0;
+    #earlyRecoverySnapshot = 0;
 
     override stop(): void {
-      this.#askAgain?.cancel();
+      this.#retryTimer?.cancel();
       super.stop();
     }
 
     /** Adds the partly received snapshot to the saved state. */
     protected override get kept(): KeptInstances {
-      const { onDisk: next } = this.#reading;
+      const { onDisk: next } = this.#download;
       return next === null ? super.kept : { ...super.kept, next };
     }
 
@@ -71,7 +71,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       if (message.type === 'snapshot_request') return this.#receiveRequest(from, message);
       if (message.type === 'snapshot_chunk') return this.#receiveChunk(from, message);
       const { type, instanceNumber } = message;
-      if (type === 'prepare' && this.finished.has(instanceNumber)) this.#noteAsked(from);
+      if (type === 'prepare' && this.finished.has(instanceNumber)) this.#recordRequest(from);
       super.receive(from, message);
     }
 
@@ -86,43 +86,43 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
 
     #receiveProgress(from: Uid, { instanceNumber, latest, snapshot }: Progress): void {
       this.ignoreIn(instanceNumber, 'I know how far it is');
-      this.#peer(from).snapshot = snapshot;
+      this.#peerState(from).snapshot = snapshot;
       if (this.isReading) return;
-      const most = MAX_TRACKED * this.uids.length;
-      this.hearOf(latest.map((number) => Math.min(number, this.finished.upTo(number) + most)));
-      if (snapshot !== 0 && !this.finished.has(snapshot)) this.#hurryTo(snapshot);
+      const maxAhead = MAX_TRACKED_PER_OWNER * this.uids.length;
+      this.hearOf(latest.map((number) => Math.min(number, this.finished.upTo(number) + maxAhead)));
+      if (snapshot !== 0 && !this.finished.has(snapshot)) this.#recoverEarly(snapshot);
     }
 
     /** Asks for the oldest instances that this server lacks, once for each snapshot. */
-    #hurryTo(snapshot: number): void {
+    #recoverEarly(snapshot: number): void {
       const now = this.environment.clock.now();
       const barrier = this.places.floor.number;
-      if (this.#behind.barrier !== barrier) this.#behind = { sinceMs: now, barrier };
-      if (now - this.#behind.sinceMs < BEHIND_FOR_MS || this.#hurriedFor === snapshot) return;
-      this.#hurriedFor = snapshot;
-      const ofOthers = this.unfinished.filter((number) => this.ownerOf(number) !== this.uid);
-      for (const number of ofOthers.slice(0, MAX_EARLY_RECOVERIES)) this.recover(number);
+      if (this.#lag.barrier !== barrier) this.#lag = { sinceMs: now, barrier };
+      if (now - this.#lag.sinceMs < MAX_LAG_MS || this.#earlyRecoverySnapshot === snapshot) return;
+      this.#earlyRecoverySnapshot = snapshot;
+      const ownedByPeers = this.unfinished.filter((number) => this.ownerOf(number) !== this.uid);
+      for (const number of ownedByPeers.slice(0, MAX_EARLY_RECOVERIES)) this.recover(number);
     }
 
-    #peer(uid: Uid): Peer {
-      const known = this.#peers.get(uid);
-      if (known !== undefined) return known;
-      const peer = { snapshot: 0, askedAtMs: Number.NEGATIVE_INFINITY };
+    #peerState(uid: Uid): PeerState {
+      const existing = this.#peers.get(uid);
+      if (existing !== undefined) return existing;
+      const peer = { snapshot: 0, lastRequestAtMs: Number.NEGATIVE_INFINITY };
       this.#peers.set(uid, peer);
       return peer;
     }
 
-    #noteAsked(from: Uid): void {
-      if (from !== this.uid) this.#peer(from).askedAtMs = this.environment.clock.now();
+    #recordRequest(from: Uid): void {
+      if (from !== this.uid) this.#peerState(from).lastRequestAtMs = this.environment.clock.now();
     }
 
     /** Whether a lagging peer has recently asked for data that compaction would discard. */
     protected override get isBeingRead(): boolean {
-      const sinceMs = this.environment.clock.now() - WAIT_FOR_LAGGARD_MS;
-      return [...this.#peers.values()].some(({ snapshot, askedAtMs }) => {
+      const cutoffMs = this.environment.clock.now() - WAIT_FOR_LAGGARD_MS;
+      return [...this.#peers.values()].some(({ snapshot, lastRequestAtMs }) => {
         const isBehind =
           snapshot !== this.snapshotAt && (snapshot === 0 || this.isReplaced(snapshot));
-        return isBehind && askedAtMs > sinceMs;
+        return isBehind && lastRequestAtMs > cutoffMs;
       });
     }
 
@@ -130,16 +130,19 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
 
     /** Answers a message about a compacted instance with the first chunk of the snapshot. */
     protected override askedForForgotten(from: Uid, _instanceNumber: number): void {
-      this.#sendPart(from, 0);
+      this.#sendChunk(from, 0);
     }
 
-    #receiveRequest(from: Uid, { instanceNumber, of, offset }: SnapshotRequest): void {
+    #receiveRequest(
+      from: Uid,
+      { instanceNumber, of: snapshotNumber, offset }: SnapshotRequest,
+    ): void {
       this.ignoreIn(instanceNumber, 'it reads a snapshot');
-      this.#noteAsked(from);
-      if (of === this.snapshotAt || offset === 0) this.#sendPart(from, offset);
+      this.#recordRequest(from);
+      if (snapshotNumber === this.snapshotAt || offset === 0) this.#sendChunk(from, offset);
     }
 
-    #sendPart(to: Uid, offset: number): void {
+    #sendChunk(to: Uid, offset: number): void {
       const chunk = this.snapshot === null ? null : chunkAt(this.snapshot, offset);
       if (chunk !== null) this.environment.messenger.send([to], chunk);
     }
@@ -147,7 +150,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
     // Receiving a snapshot.
 
     protected override get isReading(): boolean {
-      return this.#reading.incoming !== null;
+      return this.#download.incoming !== null;
     }
 
     /** While this server reads a snapshot, it leaves unfinished instances to the others. */
@@ -160,33 +163,34 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
     #receiveChunk(from: Uid, chunk: SnapshotChunk): void {
       const { instanceNumber, offset, text } = chunk;
       if (this.finished.has(instanceNumber)) return this.ignoreIn(instanceNumber, 'I am past that');
-      if (!this.isReading && offset === 0) this.#beginToRead(from, chunk);
-      const { incoming } = this.#reading;
-      const step = this.#reading.take(from, chunk);
-      if (step === null || incoming === null) {
+      if (!this.isReading && offset === 0) this.#startDownload(from, chunk);
+      const { incoming } = this.#download;
+      const result = this.#download.take(from, chunk);
+      if (result === null || incoming === null) {
         return this.ignoreIn(instanceNumber, 'I am not waiting for this part');
       }
       this.#retries = 0;
-      if (step.wrong !== undefined) {
-        return this.ignoreIn(instanceNumber, `${NOT_BELIEVED}: ${step.wrong}`);
+      if (result.wrong !== undefined) {
+        return this.ignoreIn(instanceNumber, `${NOT_BELIEVED}: ${result.wrong}`);
       }
       this.ignoreIn(instanceNumber, `I have ${incoming.read} of ${incoming.total} characters`);
-      if (step.head !== undefined) return this.#install(incoming);
-      if (this.#reading.isToSave(WINDOW * text.length)) this.save();
-      for (const more of incoming.askForMore(WINDOW)) this.#ask([from], instanceNumber, more);
+      if (result.head !== undefined) return this.#install(incoming);
+      if (this.#download.isToSave(MAX_CHUNKS_IN_FLIGHT * text.length)) this.save();
+      for (const nextOffset of incoming.askForMore(MAX_CHUNKS_IN_FLIGHT))
+        this.#requestChunk([from], instanceNumber, nextOffset);
     }
 
     /** After each executed component: cancels the download if it is no longer needed. */
     protected override circleIsDone(): void {
-      const { incoming } = this.#reading;
-      const isPast = incoming !== null && this.finished.has(incoming.instanceNumber);
-      if (isPast) this.#reading.end(); // the missing commands have arrived after all
+      const { incoming } = this.#download;
+      const isObsolete = incoming !== null && this.finished.has(incoming.instanceNumber);
+      if (isObsolete) this.#download.end(); // the missing commands have arrived after all
       super.circleIsDone();
     }
 
-    #beginToRead(from: Uid, chunk: SnapshotChunk): void {
+    #startDownload(from: Uid, chunk: SnapshotChunk): void {
       const { instanceNumber } = chunk;
-      const incoming = this.#reading.begin(from, chunk, this.newMadeState(), this.knownServers);
+      const incoming = this.#download.begin(from, chunk, this.newMadeState(), this.knownServers);
       this.#retries = 0;
       this.stopWriting();
       this.environment.trace({
@@ -196,32 +200,37 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
         from,
         digest: null,
       });
-      this.#askAgainLater(incoming);
+      this.#scheduleRetry(incoming);
     }
 
-    #ask(from: readonly Uid[], of: number, offset: number): void {
+    #requestChunk(sources: readonly Uid[], snapshotNumber: number, offset: number): void {
       const instanceNumber = Math.max(1, ...this.latest);
-      const request = { type: 'snapshot_request', instanceNumber, of, offset } as const;
-      this.environment.messenger.send(from, request);
+      const request = {
+        type: 'snapshot_request',
+        instanceNumber,
+        of: snapshotNumber,
+        offset,
+      } as const;
+      this.environment.messenger.send(sources, request);
     }
 
-    #askAgainLater(incoming: IncomingSnapshot<MadeState>): void {
-      this.#askAgain = this.environment.clock.after(ASK_AGAIN_AFTER_MS, () => {
-        if (this.#reading.incoming !== incoming) return;
+    #scheduleRetry(incoming: IncomingSnapshot<MadeState>): void {
+      this.#retryTimer = this.environment.clock.after(RETRY_AFTER_MS, () => {
+        if (this.#download.incoming !== incoming) return;
         this.#retries += 1;
         // Give up. The next progress message from any peer restarts the catch-up.
-        if (this.#retries > MAX_RETRIES) return this.#reading.end();
+        if (this.#retries > MAX_RETRIES) return this.#download.end();
         const { from, instanceNumber, total, missing } = incoming;
-        for (const offset of missing) this.#ask([from], instanceNumber, offset);
+        for (const offset of missing) this.#requestChunk([from], instanceNumber, offset);
         // A request past the end gets no chunk, but makes the other peers postpone compaction.
         const others = this.peers.filter((uid) => uid !== from);
-        if (others.length > 0) this.#ask(others, instanceNumber, total);
-        this.#askAgainLater(incoming);
+        if (others.length > 0) this.#requestChunk(others, instanceNumber, total);
+        this.#scheduleRetry(incoming);
       });
     }
 
     #install({ from, instanceNumber, soFar, state }: IncomingSnapshot<MadeState>): void {
-      this.#reading.end();
+      this.#download.end();
       this.use(state, soFar);
       const { digest } = state;
       this.environment.trace({

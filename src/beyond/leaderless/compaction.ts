@@ -41,17 +41,17 @@ import type { Command } from './links.ts';
 import { Done } from './order.ts';
 
 /** The number of executed instances between two barriers, unless the byte limit comes first. */
-const MOMENT_EVERY = 2_000;
+const INSTANCES_PER_BARRIER = 2_000;
 /** The minimum number of characters of a snapshot that one step writes. */
-const STEP = 64_000;
+const MIN_STEP_CHARACTERS = 64_000;
 /** The pause between two such steps. */
 const STEP_PAUSE_MS = 1;
 /** Compaction stops waiting for a lagging server at this many instances: it may never catch up. */
-const MAX_KEPT = 100_000;
+const MAX_RETAINED_INSTANCES = 100_000;
 /** It also stops waiting when commands use this many times the byte limit between barriers. */
 const MAX_BYTES_FACTOR = 4;
 /** An instance holds its command up to three times: as seen, as accepted and as chosen. */
-const COPIES = 3;
+const COPIES_PER_COMMAND = 3;
 
 /** The saved state, apart from the chain, which stays empty. */
 export interface KeptInstances {
@@ -73,7 +73,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return class Compaction extends Base {
     #snapshot: Snapshot | null = null;
     /** The incomplete snapshot that is being written. */
-    #next: Snapshot | null = null;
+    #partialSnapshot: Snapshot | null = null;
     /**
      * The instances that every server has executed once it has passed this server's last barrier.
      * This can be fewer than `finished`: a no-op is not ordered, so peers may not know of it unless
@@ -82,38 +82,38 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     readonly #shared = new Done(this.uids.length);
     /** The instances that the current snapshot replaces: `#shared` at the time of its barrier. */
     readonly #replaced = new Done(this.uids.length);
-    #sinceMoment = 0;
-    #bytesSinceMoment = 0;
+    #instancesSinceBarrier = 0;
+    #bytesSinceBarrier = 0;
     /** The memory used by the commands executed since the snapshot, in bytes. */
     #bytesSinceSnapshot = 0;
     /** The barrier just executed, until the rest of its strongly connected component is done. */
-    #passed: number | null = null;
-    #hasBegunMoment = false;
-    #writing: Timer | null = null;
+    #executedBarrier: number | null = null;
+    #hasProposedBarrier = false;
+    #writeTimer: Timer | null = null;
 
     /** The number of executed instances between two barriers. */
     protected get momentEvery(): number {
-      return MOMENT_EVERY;
+      return INSTANCES_PER_BARRIER;
     }
 
     /**
      * The byte limit for the commands between two barriers. It grows with the snapshot, so that a
      * large state is not rewritten after only a few large values.
      */
-    get #bytesFromMomentToMoment(): number {
-      const written = this.#snapshot === null ? 0 : lengthOf(this.#snapshot);
-      return Math.max(bytesFor(SHARES.links, this.environment), written / 2);
+    get #maxBytesPerBarrier(): number {
+      const snapshotLength = this.#snapshot === null ? 0 : lengthOf(this.#snapshot);
+      return Math.max(bytesFor(SHARES.links, this.environment), snapshotLength / 2);
     }
 
     /** The progress towards the next barrier, which is due at 1. */
-    get #progress(): number {
-      const bytes = this.#bytesSinceMoment / this.#bytesFromMomentToMoment;
-      return Math.max(this.#sinceMoment / this.momentEvery, bytes);
+    get #barrierProgress(): number {
+      const bytes = this.#bytesSinceBarrier / this.#maxBytesPerBarrier;
+      return Math.max(this.#instancesSinceBarrier / this.momentEvery, bytes);
     }
 
     /** Maximum number of instances that are kept for a lagging server. */
     protected get mostKept(): number {
-      return MAX_KEPT;
+      return MAX_RETAINED_INSTANCES;
     }
 
     /** The length of the parts of a snapshot, in characters. */
@@ -174,22 +174,22 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     /** The state that this layer saves to disk. */
     protected override get kept(): KeptInstances {
-      return { snapshot: this.#snapshot, next: this.#next, instances: this.states };
+      return { snapshot: this.#snapshot, next: this.#partialSnapshot, instances: this.states };
     }
 
-    protected override restore(kept: unknown): void {
-      if (kept === undefined) return;
-      if (!isKept(kept)) throw new MustStop(WHY_NOT_OURS);
-      const { snapshot, instances } = kept;
+    protected override restore(saved: unknown): void {
+      if (saved === undefined) return;
+      if (!isSavedInstances(saved)) throw new MustStop(NOT_LEADERLESS_MESSAGE);
+      const { snapshot, instances } = saved;
       if (!isStates(instances, this.knownServers)) {
         throw new Error('its stored instances are invalid');
       }
       if (snapshot !== null) {
-        const made = this.newMadeState();
-        const reader = new SnapshotReader(this.knownServers, made);
+        const builder = this.newMadeState();
+        const reader = new SnapshotReader(this.knownServers, builder);
         for (const part of snapshot.parts) reader.add(part);
         reader.end();
-        this.use(made, snapshot);
+        this.use(builder, snapshot);
       }
       this.restoreStates(instances);
     }
@@ -197,11 +197,11 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     override start(): void {
       super.start();
       const hasChain = this.instanceNumber > 1 || this.acceptorState.promisedId !== null;
-      if (hasChain || !this.votes) throw new MustStop(WHY_NOT_OURS);
+      if (hasChain || !this.votes) throw new MustStop(NOT_LEADERLESS_MESSAGE);
     }
 
     override stop(): void {
-      this.#writing?.cancel();
+      this.#writeTimer?.cancel();
       super.stop();
     }
 
@@ -210,72 +210,74 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     /** Executes a command, and counts it towards the next barrier. */
     protected override carryOut(number: number, command: Command, version: number): void {
       super.carryOut(number, command, version);
-      const bytes = COPIES * linkBytes(command);
-      this.#sinceMoment += 1;
-      this.#bytesSinceMoment += bytes;
+      const bytes = COPIES_PER_COMMAND * linkBytes(command);
+      this.#instancesSinceBarrier += 1;
+      this.#bytesSinceBarrier += bytes;
       this.#bytesSinceSnapshot += bytes;
       this.#shared.add(number);
       if (!isMoment(command)) return;
       for (const last of this.known(number)?.chosen?.after ?? []) this.#shared.addUpTo(last);
-      this.#passed = number;
+      this.#executedBarrier = number;
     }
 
     /** After each executed component: takes a snapshot or proposes a barrier, if one is due. */
     protected override circleIsDone(): void {
       super.circleIsDone();
-      if (this.#passed !== null) this.#passMoment(this.#passed);
-      this.#passed = null;
-      if (this.#isItsTurn) this.#hasBegunMoment = this.beginMoment();
+      if (this.#executedBarrier !== null) this.#startSnapshotAt(this.#executedBarrier);
+      this.#executedBarrier = null;
+      if (this.#shouldProposeBarrier) this.#hasProposedBarrier = this.beginMoment();
     }
 
     /**
      * Whether this server should propose a barrier now. The servers' thresholds are staggered, so
      * normally one proposes it, and the others step in only if it does not.
      */
-    get #isItsTurn(): boolean {
+    get #shouldProposeBarrier(): boolean {
       const servers = this.uids.length;
       const rank = (this.index - (this.places.floor.number % servers) + servers) % servers;
-      return this.#progress >= 1 + rank / 2 && !this.#hasBegunMoment;
+      return this.#barrierProgress >= 1 + rank / 2 && !this.#hasProposedBarrier;
     }
 
-    #passMoment(instanceNumber: number): void {
-      const isEarly = this.#progress < 1 / 2; // the barrier is for a query of all keys
+    #startSnapshotAt(instanceNumber: number): void {
+      const isEarly = this.#barrierProgress < 1 / 2; // the barrier is for a query of all keys
       if (!isEarly) {
-        this.#sinceMoment = 0;
-        this.#bytesSinceMoment = 0;
+        this.#instancesSinceBarrier = 0;
+        this.#bytesSinceBarrier = 0;
       }
-      this.#hasBegunMoment = false;
+      this.#hasProposedBarrier = false;
       // Only one snapshot is written or received at a time. A later barrier will take the next.
-      if (isEarly || this.#next !== null || this.isReading) return;
+      if (isEarly || this.#partialSnapshot !== null || this.isReading) return;
       const { digest } = this;
       const head = {
         instanceNumber,
         chain: EMPTY_CHAIN,
         digest: mixedDigest(digestOf(EMPTY_CHAIN), digest),
       };
-      const done = this.shared;
-      const pieces = piecesOf(done, this.places.floor, this.takeState());
+      const executed = this.shared;
+      const pieces = snapshotPieces(executed, this.places.floor, this.takeState());
       const writer = new SnapshotWriter({ head, pieces }, this.partLength);
-      this.#next = writer.soFar;
-      this.#write(writer, done, this.#bytesSinceSnapshot);
+      this.#partialSnapshot = writer.soFar;
+      this.#writeSnapshot(writer, executed, this.#bytesSinceSnapshot);
     }
 
     /** Writes the snapshot in steps. `bytes` is the memory of the commands that it replaces. */
-    #write(writer: SnapshotWriter, done: Done['piece'], bytes: number): void {
+    #writeSnapshot(writer: SnapshotWriter, executed: Done['piece'], bytes: number): void {
       const bytesBefore = this.#bytesSinceSnapshot;
-      this.#writing = this.environment.clock.after(STEP_PAUSE_MS, () => {
+      this.#writeTimer = this.environment.clock.after(STEP_PAUSE_MS, () => {
         if (this.#mustKeepSnapshot) {
-          this.#next = null; // try again at a later barrier
+          this.#partialSnapshot = null; // try again at a later barrier
           return;
         }
         // The step grows with the load. Otherwise large values could outpace it and fill the
         // memory.
-        const snapshot = writer.write(Math.max(STEP, 2 * (this.#bytesSinceSnapshot - bytesBefore)));
-        this.#next = snapshot ?? writer.soFar;
+        const snapshot = writer.write(
+          Math.max(MIN_STEP_CHARACTERS, 2 * (this.#bytesSinceSnapshot - bytesBefore)),
+        );
+        this.#partialSnapshot = snapshot ?? writer.soFar;
         this.save();
-        if (snapshot === null) return this.#write(writer, done, bytes);
+        if (snapshot === null) return this.#writeSnapshot(writer, executed, bytes);
         this.#bytesSinceSnapshot -= bytes;
-        this.#keep(snapshot, done);
+        this.#adoptSnapshot(snapshot, executed);
         this.save();
       });
     }
@@ -285,14 +287,14 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
      * replaced it, this server would lose track of executed instances and could vote in them again.
      */
     protected stopWriting(): void {
-      this.#writing?.cancel();
-      this.#next = null;
+      this.#writeTimer?.cancel();
+      this.#partialSnapshot = null;
     }
 
     /** Whether to keep the current snapshot, and all instances since, for a lagging server. */
     get #mustKeepSnapshot(): boolean {
       if (this.all.size >= this.mostKept) return false;
-      const maxBytes = MAX_BYTES_FACTOR * this.#bytesFromMomentToMoment;
+      const maxBytes = MAX_BYTES_FACTOR * this.#maxBytesPerBarrier;
       return this.#bytesSinceSnapshot < maxBytes && this.isBeingRead;
     }
 
@@ -307,11 +309,11 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** Makes this the current snapshot, and discards the instances that the previous one covers. */
-    #keep(snapshot: Snapshot, done: Done['piece']): void {
+    #adoptSnapshot(snapshot: Snapshot, executed: Done['piece']): void {
       this.#snapshot = snapshot;
-      this.#next = null;
+      this.#partialSnapshot = null;
       this.forget((number) => this.isReplaced(number));
-      this.#replaced.include(done);
+      this.#replaced.include(executed);
       const { instanceNumber } = snapshot;
       const { digest } = this;
       this.environment.trace({
@@ -324,17 +326,17 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** Installs a snapshot: replaces the state, and marks the instances it covers as executed. */
-    protected use(made: MadeState, snapshot: Snapshot): void {
-      this.finish(made.done);
-      this.places.restore(made.floor);
+    protected use(builder: MadeState, snapshot: Snapshot): void {
+      this.finish(builder.done);
+      this.places.restore(builder.floor);
       this.#snapshot = snapshot;
-      this.#shared.include(made.done);
-      this.#replaced.include(made.done);
-      this.#sinceMoment = 0;
-      this.#bytesSinceMoment = 0;
+      this.#shared.include(builder.done);
+      this.#replaced.include(builder.done);
+      this.#instancesSinceBarrier = 0;
+      this.#bytesSinceBarrier = 0;
       this.#bytesSinceSnapshot = 0;
-      this.#hasBegunMoment = false;
-      made.use();
+      this.#hasProposedBarrier = false;
+      builder.use();
     }
 
     /** Returns a builder for a snapshot's state. The first two pieces describe the barrier. */
@@ -347,9 +349,9 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
           return state.digest;
         },
         add(piece) {
-          const [of, what] = Array.isArray(piece) ? piece : [];
-          if (of === 'done' && isDone(what)) this.done = what;
-          else if (of === 'floor' && isFloor(what)) this.floor = what;
+          const [tag, data] = Array.isArray(piece) ? piece : [];
+          if (tag === 'done' && isExecutedSetData(data)) this.done = data;
+          else if (tag === 'floor' && isLastBarrier(data)) this.floor = data;
           else state.add(piece); // rejects unknown pieces
         },
         use: () => state.use(),
@@ -360,31 +362,33 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
 export type Forgetting = InstanceType<ReturnType<typeof Forgetting<Constructor<Leaderless>>>>;
 
-const WHY_NOT_OURS =
+const NOT_LEADERLESS_MESSAGE =
   'it was written without --leaderless: omit that flag, or choose another --state-dir';
 
-function isKept(kept: unknown): kept is KeptInstances {
-  if (!isRecord(kept)) return false;
-  const { snapshot, instances } = kept;
+function isSavedInstances(saved: unknown): saved is KeptInstances {
+  if (!isRecord(saved)) return false;
+  const { snapshot, instances } = saved;
   return (snapshot === null || isSnapshot(snapshot)) && isRecord(instances);
 }
 
-const isNumbers = isListOf(isWhole(-MAX_VOTERS, MAX_NUMBER));
+const isNumberList = isListOf(isWhole(-MAX_VOTERS, MAX_NUMBER));
 
-function isDone(value: unknown): value is Done['piece'] {
-  return Array.isArray(value) && value.length === 2 && value.every((one) => isNumbers(one, []));
+function isExecutedSetData(value: unknown): value is Done['piece'] {
+  return (
+    Array.isArray(value) && value.length === 2 && value.every((list) => isNumberList(list, []))
+  );
 }
 
-function isFloor(value: unknown): value is Floor {
+function isLastBarrier(value: unknown): value is Floor {
   return isObjectOf({ number: isCount, version: isCount })(value, []);
 }
 
-function* piecesOf(
-  done: Done['piece'],
-  floor: Floor,
+function* snapshotPieces(
+  executed: Done['piece'],
+  barrier: Floor,
   state: Iterable<unknown>,
 ): Generator<unknown> {
-  yield ['done', done];
-  yield ['floor', floor];
+  yield ['done', executed];
+  yield ['floor', barrier];
   yield* state;
 }

@@ -5,23 +5,28 @@ import { isListOf, isUid, orNull, type Shape } from '../../wire/shapes.ts';
 import type { Command, PlacedLink } from './links.ts';
 import './messages.ts';
 
-const inInstance = { instanceNumber: isStoredNumber };
-const isPlacedLink = isLink as Shape<never> as Shape<PlacedLink>;
+const instanceFields = { instanceNumber: isStoredNumber };
+const isEpaxosLinkField = isLink as Shape<never> as Shape<PlacedLink>;
 const isCommand = isLink as Shape<never> as Shape<Command>;
 
 export const DECISIONS = {
   /** The server has answered a pre-accept with the dependencies `after`. */
-  seen: { ...inInstance, from: isUid, value: isPlacedLink, after: isListOf(isStoredNumber) },
+  seen: {
+    ...instanceFields,
+    from: isUid,
+    value: isEpaxosLinkField,
+    after: isListOf(isStoredNumber),
+  },
   /** `count` of the `servers` servers have answered the owner's pre-accept. */
-  heard: { ...inInstance, count: isCount, servers: isCount },
+  heard: { ...instanceFields, count: isCount, servers: isCount },
   /** The server has received a commit message. */
-  told: { ...inInstance, from: isUid, value: isPlacedLink },
+  told: { ...instanceFields, from: isUid, value: isEpaxosLinkField },
   /**
    * The server has executed a command. The answer to a barrier is the digest of the state.
    * `version` is explained in `interference.ts`, and `requests` are those of the event `apply`.
    */
   done: {
-    ...inInstance,
+    ...instanceFields,
     version: isCount,
     value: isCommand,
     requests: isListOf(orNull(isRequestId)),
@@ -29,9 +34,9 @@ export const DECISIONS = {
   },
 };
 
-type Decided = EventsOf<typeof DECISIONS>;
+type EventsByName = EventsOf<typeof DECISIONS>;
 declare module '../../wire/decisions.ts' {
-  interface Decisions extends Decided {}
+  interface Decisions extends EventsByName {}
 }
 
-export type LeaderlessEvent = Decided[keyof Decided];
+export type LeaderlessEvent = EventsByName[keyof EventsByName];

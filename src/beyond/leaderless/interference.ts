@@ -37,71 +37,71 @@ export function placeOf(line: string): string {
 /** Returns all places that a command touches. Not for barriers, which have no list of places. */
 export function placesOf(command: Command): ReadonlySet<string> {
   const places = new Set<string>();
-  for (const one of singlesOf(command)) {
-    if (!('update' in one)) continue;
-    for (const place of placesOfLine(one.update)) places.add(place);
-    if ('request' in one) places.add(`client ${partsOf(one.request).client}`);
+  for (const link of singlesOf(command)) {
+    if (!('update' in link)) continue;
+    for (const place of placesOfLine(link.update)) places.add(place);
+    if ('request' in link) places.add(`client ${partsOf(link.request).client}`);
   }
   return places;
 }
 
 /** The last instance that was executed at a place. */
-interface Latest {
+interface LastExecuted {
   readonly number: number;
   /** One more than the highest earlier version at the command's places; equal on all servers. */
   readonly version: number;
 }
 
 /** The last executed barrier and the highest version before it. Both are 0 before the first. */
-export type Floor = Latest;
+export type Floor = LastExecuted;
 
 export class Places {
-  #floor: Floor = { number: 0, version: 0 };
-  #highest = 0;
+  #lastBarrier: Floor = { number: 0, version: 0 };
+  #highestVersion = 0;
   /** The last executed instance at each place that was touched since the last barrier. */
-  readonly #latest = new Map<string, Latest>();
+  readonly #lastExecuted = new Map<string, LastExecuted>();
   /** The unexecuted instances at each place. */
-  readonly #open = new Map<string, Set<number>>();
-  readonly #openMoments = new Set<number>();
+  readonly #openByPlace = new Map<string, Set<number>>();
+  readonly #openBarriers = new Set<number>();
   /** The places that each unexecuted instance touches. */
-  readonly #touched = new Map<number, readonly string[]>();
+  readonly #placesByInstance = new Map<number, readonly string[]>();
 
   /** The last executed barrier. It is the dependency at places not touched since. */
   get floor(): Floor {
-    return this.#floor;
+    return this.#lastBarrier;
   }
 
   /** Resets the executed history to this barrier, after executing it or installing its snapshot. */
-  restore(floor: Floor): void {
-    this.#floor = floor;
-    this.#highest = floor.version;
-    this.#latest.clear();
+  restore(barrier: Floor): void {
+    this.#lastBarrier = barrier;
+    this.#highestVersion = barrier.version;
+    this.#lastExecuted.clear();
   }
 
   /** Registers a command that may commit in this instance, so that new commands depend on it. */
   open(number: number, command: Command): void {
     if (isMoment(command)) {
-      this.#openMoments.add(number);
+      this.#openBarriers.add(number);
       return;
     }
-    if (this.#touched.has(number)) return;
+    if (this.#placesByInstance.has(number)) return;
     const places = [...placesOf(command)];
-    this.#touched.set(number, places);
+    this.#placesByInstance.set(number, places);
     for (const place of places) {
-      const open = this.#open.get(place) ?? new Set();
-      this.#open.set(place, open.add(number));
+      const instances = this.#openByPlace.get(place) ?? new Set();
+      this.#openByPlace.set(place, instances.add(number));
     }
   }
 
   /** Unregisters an instance that has been executed, possibly as a no-op. */
   close(number: number): void {
-    this.#openMoments.delete(number);
-    for (const place of this.#touched.get(number) ?? []) {
-      const open = this.#open.get(place);
-      open?.delete(number);
-      if (open?.size === 0) this.#open.delete(place);
+    this.#openBarriers.delete(number);
+    for (const place of this.#placesByInstance.get(number) ?? []) {
+      const instances = this.#openByPlace.get(place);
+      instances?.delete(number);
+      if (instances?.size === 0) this.#openByPlace.delete(place);
     }
-    this.#touched.delete(number);
+    this.#placesByInstance.delete(number);
   }
 
   /**
@@ -111,13 +111,13 @@ export class Places {
    */
   carryOut(number: number, command: Command): number {
     if (isMoment(command)) {
-      this.restore({ number, version: this.#highest });
-      return this.#highest + 1;
+      this.restore({ number, version: this.#highestVersion });
+      return this.#highestVersion + 1;
     }
     const places = [...placesOf(command)];
-    const version = 1 + Math.max(...places.map((place) => this.#latestAt(place).version));
-    for (const place of places) this.#latest.set(place, { number, version });
-    this.#highest = Math.max(this.#highest, version);
+    const version = 1 + Math.max(...places.map((place) => this.#lastExecutedAt(place).version));
+    for (const place of places) this.#lastExecuted.set(place, { number, version });
+    this.#highestVersion = Math.max(this.#highestVersion, version);
     return version;
   }
 
@@ -125,14 +125,17 @@ export class Places {
    * Returns the dependencies of a new command that touches these places. May contain duplicates.
    */
   before(places: Iterable<string>): readonly number[] {
-    const before = [...this.#openMoments];
+    const dependencies = [...this.#openBarriers];
     for (const place of places) {
-      before.push(this.#latestAt(place).number, ...(this.#open.get(place) ?? []));
+      dependencies.push(
+        this.#lastExecutedAt(place).number,
+        ...(this.#openByPlace.get(place) ?? []),
+      );
     }
-    return before.filter((number) => number > 0);
+    return dependencies.filter((number) => number > 0);
   }
 
-  #latestAt(place: string): Latest {
-    return this.#latest.get(place) ?? this.#floor;
+  #lastExecutedAt(place: string): LastExecuted {
+    return this.#lastExecuted.get(place) ?? this.#lastBarrier;
   }
 }

@@ -42,17 +42,17 @@ import { type Circle, Order } from './order.ts';
 
 export class Leaderless extends Instances {
   /** The instances that this server knows of and has not executed. */
-  readonly #open = new Set<number>();
+  readonly #unexecuted = new Set<number>();
   /** Tracks which instances touch each key or lock, to find a command's dependencies. */
   protected readonly places = new Places();
-  #order = new Order((number) => this.#isTaken(number));
+  #order = new Order((number) => this.#isScheduled(number));
   /** The strongly connected components that are ready to execute, in execution order. */
-  #ready: Circle[] = [];
+  #readyComponents: Circle[] = [];
   #isExecuting = false;
 
   /** The known instances that are not committed, as far as this server knows. */
   get unfinished(): readonly number[] {
-    return [...this.#open].filter((number) => this.known(number)?.chosen === null);
+    return [...this.#unexecuted].filter((number) => this.known(number)?.chosen === null);
   }
 
   // Startup and compaction.
@@ -67,12 +67,12 @@ export class Leaderless extends Instances {
    * executes those that are ready. Called after a start and after installing a snapshot.
    */
   protected carryOutAgain(): void {
-    this.#order = new Order((number) => this.#isTaken(number));
+    this.#order = new Order((number) => this.#isScheduled(number));
     for (const [number, { chosen }] of [...this.all]) {
-      const isDone = this.finished.has(number);
-      if (!isDone && chosen !== null) this.#executeWhenReady(number, chosen);
-      if (!isDone) continue;
-      this.#leave(number);
+      const isExecuted = this.finished.has(number);
+      if (!isExecuted && chosen !== null) this.#executeWhenReady(number, chosen);
+      if (!isExecuted) continue;
+      this.#markNotOpen(number);
       // It is in the snapshot, so its outcome is no longer needed.
       if (chosen === null) this.drop(number);
     }
@@ -91,18 +91,18 @@ export class Leaderless extends Instances {
   override receive(from: Uid, message: PeerMessage): void {
     const { type, instanceNumber } = message;
     if (this.isTooFar(message)) return this.ignoreIn(instanceNumber, `${NOT_BELIEVED}: too far`);
-    const isQuestion = type === 'pre_accept' || type === 'prepare' || type === 'accept';
+    const isRequest = type === 'pre_accept' || type === 'prepare' || type === 'accept';
     if (this.isForgotten(instanceNumber)) {
-      if (isQuestion) return this.askedForForgotten(from, instanceNumber);
+      if (isRequest) return this.askedForForgotten(from, instanceNumber);
       return this.ignoreIn(instanceNumber, 'this was long ago');
     }
     const chosen = this.known(instanceNumber)?.chosen ?? null;
     if (chosen !== null) {
-      if (isQuestion) return this.#tell([from], instanceNumber, chosen);
+      if (isRequest) return this.#sendCommit([from], instanceNumber, chosen);
       return this.ignoreIn(instanceNumber, 'this instance is closed');
     }
-    const doubt = this.instance(instanceNumber).doubtOf(message);
-    if (doubt !== null) return this.ignoreIn(instanceNumber, doubt);
+    const implausibility = this.instance(instanceNumber).doubtOf(message);
+    if (implausibility !== null) return this.ignoreIn(instanceNumber, implausibility);
     switch (type) {
       case 'pre_accept':
         return this.#receivePreAccept(from, message);
@@ -120,7 +120,7 @@ export class Leaderless extends Instances {
         return this.receiveAccepted(from, message);
       case 'commit': {
         const { link } = message;
-        return this.#close(link, { event: 'told', from, instanceNumber, value: link });
+        return this.#commit(link, { event: 'told', from, instanceNumber, value: link });
       }
       default:
         return this.ignoreIn(instanceNumber, `no layer here knows ${type}`);
@@ -129,18 +129,18 @@ export class Leaderless extends Instances {
 
   #receivePreAccept(from: Uid, message: PreAccept): void {
     const { instanceNumber, link } = message;
-    const { placed } = link;
+    const { placed: command } = link;
     const instance = this.instance(instanceNumber);
     if (instance.hasPromised) return this.ignoreIn(instanceNumber, 'another server finishes it');
-    if (placed === null || from !== instance.owner) {
+    if (command === null || from !== instance.owner) {
       return this.ignoreIn(instanceNumber, `${NOT_BELIEVED}: only its owner asks so`);
     }
-    const known = instance.seen === null ? this.before(instanceNumber, placed) : [];
-    if (inOrder([...link.after, ...known]).length > MAX_AFTER) {
+    const knownDependencies = instance.seen === null ? this.before(instanceNumber, command) : [];
+    if (inOrder([...link.after, ...knownDependencies]).length > MAX_AFTER) {
       return this.ignoreIn(instanceNumber, 'it comes after too many that are open');
     }
-    const { after } = this.#durably(instanceNumber, () => instance.see(link, known));
-    this.places.open(instanceNumber, placed);
+    const { after } = this.#durably(instanceNumber, () => instance.see(link, knownDependencies));
+    this.places.open(instanceNumber, command);
     this.environment.trace({ event: 'seen', from, instanceNumber, value: link, after });
     this.respond(from, { type: 'pre_accepted', instanceNumber, after });
   }
@@ -154,7 +154,7 @@ export class Leaderless extends Instances {
   protected override receivePrepare(from: Uid, message: Prepare): void {
     const { instanceNumber, proposalId } = message;
     const answer = this.#durably(instanceNumber, (instance) => instance.receivePrepare(message));
-    if (answer.type === 'nack') return this.#refuse(from, { ...answer, instanceNumber });
+    if (answer.type === 'nack') return this.#sendNack(from, { ...answer, instanceNumber });
     this.environment.trace({ event: 'promise', to: from, instanceNumber, proposalId });
     this.respond(from, { ...answer, instanceNumber });
   }
@@ -165,9 +165,9 @@ export class Leaderless extends Instances {
     const isQuorum = instance.receivePromise(from, message);
     const { promisesFrom, highestAcceptedValue: bound } = instance.proposer.state;
     const count = promisesFrom.length;
-    const counted = { instanceNumber, proposalId, count, servers: this.uids.length };
-    if (!isQuorum) return this.environment.trace({ event: 'count', of: 'promise', ...counted });
-    this.environment.trace({ event: 'lead', ...counted, bound });
+    const tally = { instanceNumber, proposalId, count, servers: this.uids.length };
+    if (!isQuorum) return this.environment.trace({ event: 'count', of: 'promise', ...tally });
+    this.environment.trace({ event: 'lead', ...tally, bound });
     this.#propose(instanceNumber, instance.rescued(this.#newNoOp()));
   }
 
@@ -183,7 +183,7 @@ export class Leaderless extends Instances {
   protected override receiveAccept(from: Uid, message: Accept): void {
     const { instanceNumber, proposalId, proposalValue: value } = message;
     const answer = this.#durably(instanceNumber, (instance) => instance.receiveAccept(message));
-    if (answer.type === 'nack') return this.#refuse(from, { ...answer, instanceNumber });
+    if (answer.type === 'nack') return this.#sendNack(from, { ...answer, instanceNumber });
     this.environment.trace({ event: 'accept', from, instanceNumber, proposalId, value });
     const accepted: Accepted = { ...answer, instanceNumber };
     this.sendToPeers(accepted);
@@ -195,9 +195,9 @@ export class Leaderless extends Instances {
     const { learner } = this.instance(instanceNumber);
     const isChosen = learner.receiveAccepted(from, message);
     const count = learner.acceptorsOf(proposalId).length;
-    const counted = { instanceNumber, proposalId, count, servers: this.uids.length };
-    if (!isChosen) return this.environment.trace({ event: 'count', of: 'accepted', ...counted });
-    this.#close(value as PlacedLink, { event: 'chosen', ...counted, value });
+    const tally = { instanceNumber, proposalId, count, servers: this.uids.length };
+    if (!isChosen) return this.environment.trace({ event: 'count', of: 'accepted', ...tally });
+    this.#commit(value as PlacedLink, { event: 'chosen', ...tally, value });
   }
 
   // Operations and hooks for the layers above.
@@ -206,11 +206,11 @@ export class Leaderless extends Instances {
    * Proposes a command in this server's next instance. Returns the instance number, or null if the
    * command would have too many dependencies.
    */
-  protected begin(placed: Command): number | null {
+  protected begin(command: Command): number | null {
     const instanceNumber = this.latestOwn + this.uids.length;
-    const after = this.before(instanceNumber, placed);
+    const after = this.before(instanceNumber, command);
     if (after.length > MAX_AFTER / 2) return null;
-    const link = { placed, after, id: placed.id };
+    const link = { placed: command, after, id: command.id };
     this.instance(instanceNumber).open();
     this.ask({ type: 'pre_accept', instanceNumber, link });
     return instanceNumber;
@@ -232,18 +232,18 @@ export class Leaderless extends Instances {
   }
 
   /** Rule 1: the server's own answer comes first, and is on disk before others are asked. */
-  protected override ask(question: Question | PreAccept): void {
-    if (question.type !== 'pre_accept') return super.ask(question);
-    this.receive(this.uid, question);
-    this.sendToPeers(question);
+  protected override ask(request: Question | PreAccept): void {
+    if (request.type !== 'pre_accept') return super.ask(request);
+    this.receive(this.uid, request);
+    this.sendToPeers(request);
   }
 
   /** Returns the command's dependencies, as far as this server knows them. */
   protected before(instanceNumber: number, command: Command): readonly number[] {
     if (!isMoment(command)) return inOrder(this.places.before(placesOf(command)));
     // Each owner's latest instance implies all its earlier ones: see `#dependenciesOf`.
-    const latest = this.latest.map((one) =>
-      one === instanceNumber ? one - this.uids.length : one,
+    const latest = this.latest.map((number) =>
+      number === instanceNumber ? number - this.uids.length : number,
     );
     return inOrder(latest.filter((number) => number > 0));
   }
@@ -285,7 +285,7 @@ export class Leaderless extends Instances {
   }
 
   /** The id under which an owner proposes in its own instances without asking for promises. */
-  get #own(): ProposalId {
+  get #reservedProposalId(): ProposalId {
     return { number: RESERVED_NUMBER, uid: this.uid };
   }
 
@@ -293,19 +293,19 @@ export class Leaderless extends Instances {
     const instance = this.instance(instanceNumber);
     const { count, same } = instance.tally;
     const servers = this.uids.length;
-    const round = { instanceNumber, proposalId: this.#own, servers };
+    const round = { instanceNumber, proposalId: this.#reservedProposalId, servers };
     if (verdict === 'wait') {
       return this.environment.trace({ event: 'heard', instanceNumber, count, servers });
     }
     if (verdict === 'choose' && instance.seen !== null) {
       const { link } = instance.seen;
-      this.#close(link, { event: 'chosen', ...round, count: same, value: link });
-      return this.#tell(this.peers, instanceNumber, link);
+      this.#commit(link, { event: 'chosen', ...round, count: same, value: link });
+      return this.#sendCommit(this.peers, instanceNumber, link);
     }
     this.environment.trace({ event: 'lead', ...round, count, bound: null });
     instance.proposer.assumeLeadership();
-    const own = instance.union();
-    if (own.after.length <= MAX_AFTER) return this.#propose(instanceNumber, own);
+    const proposal = instance.union();
+    if (proposal.after.length <= MAX_AFTER) return this.#propose(instanceNumber, proposal);
     // Peers reject such a long dependency list. Only this server could have committed the command,
     // and it has not, so it may propose a no-op instead.
     this.gatherBefore();
@@ -316,8 +316,8 @@ export class Leaderless extends Instances {
     return { placed: null, after: [], id: this.newLinkId() };
   }
 
-  #propose(instanceNumber: number, own: PlacedLink): void {
-    const accept = this.instance(instanceNumber).proposer.accept(own);
+  #propose(instanceNumber: number, proposal: PlacedLink): void {
+    const accept = this.instance(instanceNumber).proposer.accept(proposal);
     if (accept !== null) this.ask({ ...accept, instanceNumber });
   }
 
@@ -325,30 +325,34 @@ export class Leaderless extends Instances {
    * Records that an instance is committed, and executes the commands that are now ready. Rule 2: a
    * fast-path commit is saved at once. Any other commit is already durable and is saved later.
    */
-  #close(link: PlacedLink, news: Decision & { event: 'chosen' | 'told' }): void {
-    const { instanceNumber: number } = news;
+  #commit(link: PlacedLink, decision: Decision & { event: 'chosen' | 'told' }): void {
+    const { instanceNumber: number } = decision;
     const instance = this.instance(number);
     instance.chosen = link;
     this.hasChanged(number);
-    const isOnlyHere = news.event === 'chosen' && instance.learner.state.chosen === null;
-    if (isOnlyHere) this.save();
+    const isFastPathCommit = decision.event === 'chosen' && instance.learner.state.chosen === null;
+    if (isFastPathCommit) this.save();
     else this.saveSoon();
-    this.environment.trace(news);
+    this.environment.trace(decision);
     if (link.placed !== null) this.places.open(number, link.placed);
     this.closed(number, link);
     this.#executeWhenReady(number, link);
   }
 
-  #executeWhenReady(chosen: number, link: PlacedLink): void {
-    const after = [...this.#dependenciesOf(chosen, link)];
+  #executeWhenReady(instanceNumber: number, link: PlacedLink): void {
+    const after = [...this.#dependenciesOf(instanceNumber, link)];
     for (const number of after) if (!this.finished.has(number)) this.instance(number);
-    const placed = { after, isMoment: isMoment(link.placed) };
-    this.#ready.push(...this.#order.add(chosen, placed));
+    const node = { after, isMoment: isMoment(link.placed) };
+    this.#readyComponents.push(...this.#order.add(instanceNumber, node));
     if (this.#isExecuting) return; // re-entered from a layer: the running loop executes it
     this.#isExecuting = true;
-    for (let circle = this.#ready[0]; circle !== undefined; circle = this.#ready[0]) {
-      for (const number of circle) this.#execute(number);
-      this.#ready.shift();
+    for (
+      let component = this.#readyComponents[0];
+      component !== undefined;
+      component = this.#readyComponents[0]
+    ) {
+      for (const number of component) this.#execute(number);
+      this.#readyComponents.shift();
       this.circleIsDone();
     }
     this.#isExecuting = false;
@@ -359,8 +363,8 @@ export class Leaderless extends Instances {
    * Yields an instance's dependencies. For a barrier, each listed instance stands for all instances
    * of its owner up to that number.
    */
-  *#dependenciesOf(number: number, { placed, after }: PlacedLink): Generator<number> {
-    if (!isMoment(placed)) return yield* after;
+  *#dependenciesOf(number: number, { placed: command, after }: PlacedLink): Generator<number> {
+    if (!isMoment(command)) return yield* after;
     for (const last of after) {
       const step = this.uids.length;
       for (let next = this.finished.upTo(last) + step; next <= last; next += step) {
@@ -370,35 +374,38 @@ export class Leaderless extends Instances {
   }
 
   #execute(number: number): void {
-    const placed = this.known(number)?.chosen?.placed ?? null;
+    const command = this.known(number)?.chosen?.placed ?? null;
     this.finished.add(number);
-    this.#leave(number);
-    if (placed !== null) this.carryOut(number, placed, this.places.carryOut(number, placed));
+    this.#markNotOpen(number);
+    if (command !== null) this.carryOut(number, command, this.places.carryOut(number, command));
   }
 
-  #isTaken(number: number): boolean {
-    return this.finished.has(number) || this.#ready.some((circle) => circle.includes(number));
+  #isScheduled(number: number): boolean {
+    return (
+      this.finished.has(number) ||
+      this.#readyComponents.some((component) => component.includes(number))
+    );
   }
 
   protected override added(number: number, { state }: LeaderlessInstance): void {
     if (this.finished.has(number)) return;
-    this.#open.add(number);
+    this.#unexecuted.add(number);
     const command = (state.chosen ?? state.seen?.link)?.placed ?? null;
     if (command !== null) this.places.open(number, command);
   }
 
-  #leave(number: number): void {
-    this.#open.delete(number);
+  #markNotOpen(number: number): void {
+    this.#unexecuted.delete(number);
     this.places.close(number);
   }
 
-  #tell(to: readonly Uid[], instanceNumber: number, link: PlacedLink): void {
+  #sendCommit(to: readonly Uid[], instanceNumber: number, link: PlacedLink): void {
     const others = to.filter((uid) => uid !== this.uid);
     if (others.length === 0) return;
     this.environment.messenger.send(others, { type: 'commit', instanceNumber, link });
   }
 
-  #refuse(to: Uid, nack: Nack): void {
+  #sendNack(to: Uid, nack: Nack): void {
     const { instanceNumber, proposalId, promisedProposalId: promisedId } = nack;
     this.environment.trace({ event: 'refuse', to, instanceNumber, proposalId, promisedId });
     this.respond(to, nack);
@@ -409,11 +416,14 @@ export class Leaderless extends Instances {
     this.environment.messenger.send([to], message);
   }
 
-  /** When this returns, the changes that `act` makes to the instance are on disk. */
-  #durably<Answer>(instanceNumber: number, act: (instance: LeaderlessInstance) => Answer): Answer {
+  /** When this returns, the changes that `update` makes to the instance are on disk. */
+  #durably<Answer>(
+    instanceNumber: number,
+    update: (instance: LeaderlessInstance) => Answer,
+  ): Answer {
     const instance = this.instance(instanceNumber);
     const { state } = instance;
-    const answer = act(instance);
+    const answer = update(instance);
     if (instance.state === state) return answer; // a repeated message changes nothing
     this.hasChanged(instanceNumber);
     this.save();

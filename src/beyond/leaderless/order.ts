@@ -45,7 +45,7 @@ export class Done {
   /** Adds this instance, and all earlier ones of its owner. */
   addUpTo(number: number): void {
     const owner = (number - 1) % this.#upTo.length;
-    this.include([this.#upTo.map((known, index) => (index === owner ? number : known)), []]);
+    this.include([this.#upTo.map((limit, index) => (index === owner ? number : limit)), []]);
   }
 
   /** The set as JSON data, for a snapshot. */
@@ -55,17 +55,17 @@ export class Done {
 
   /** Adds all instances of another set, given as its `piece`. */
   include([upTo, beyond]: Done['piece']): void {
-    this.#upTo = this.#upTo.map((known, index) => Math.max(known, upTo[index] ?? known));
-    const all = [...this.#beyond, ...beyond];
-    this.#beyond = new Set(all.filter((number) => number > this.upTo(number)));
+    this.#upTo = this.#upTo.map((limit, index) => Math.max(limit, upTo[index] ?? limit));
+    const merged = [...this.#beyond, ...beyond];
+    this.#beyond = new Set(merged.filter((number) => number > this.upTo(number)));
     this.#advance();
   }
 
   /** Moves the limits up over instances that follow without a gap. */
   #advance(): void {
     const step = this.#upTo.length;
-    for (const [index, known] of this.#upTo.entries()) {
-      let next = known + step;
+    for (const [index, limit] of this.#upTo.entries()) {
+      let next = limit + step;
       while (this.#beyond.delete(next)) next += step;
       this.#upTo[index] = next - step;
     }
@@ -73,27 +73,27 @@ export class Done {
 }
 
 /** A committed instance in the graph: its dependencies, and whether it is a barrier. */
-interface Placed {
+interface GraphNode {
   readonly after: readonly number[];
   readonly isMoment: boolean;
 }
 
 /** The state of the depth-first search at one instance. */
-interface Step {
+interface Frame {
   readonly number: number;
-  readonly met: number;
+  readonly visitIndex: number;
   /** Tarjan's lowlink: the lowest visit index that is reachable from this instance. */
-  earliest: number;
-  readonly rest: Iterator<number>;
+  lowlink: number;
+  readonly remainingDependencies: Iterator<number>;
 }
 
 export class Order {
   /** The committed instances that `add` has not returned yet, with their dependencies. */
-  readonly #open = new Map<number, Placed>();
+  readonly #pending = new Map<number, GraphNode>();
   /** For each blocked instance, the uncommitted instance that it waits for. */
-  readonly #missing = new Map<number, number>();
+  readonly #blockedBy = new Map<number, number>();
   /** The reverse index: the blocked instances for each uncommitted one. */
-  readonly #waitFor = new Map<number, number[]>();
+  readonly #waiters = new Map<number, number[]>();
   readonly #isTaken: (number: number) => boolean;
 
   /** `isTaken` tells whether `add` has returned an instance, now or before a restart. */
@@ -102,61 +102,63 @@ export class Order {
   }
 
   /** Adds a committed instance. Returns the components that can now be executed, in order. */
-  add(number: number, placed: Placed): readonly Circle[] {
-    this.#open.set(number, placed);
-    const waiting = this.#waitFor.get(number) ?? [];
-    this.#waitFor.delete(number);
-    for (const one of waiting) this.#missing.delete(one);
-    const circles: Circle[] = [];
-    const taken = new Set<number>();
-    for (const one of [number, ...waiting]) {
-      if (this.#open.has(one)) this.#takeBehind(one, circles, taken);
+  add(number: number, node: GraphNode): readonly Circle[] {
+    this.#pending.set(number, node);
+    const waiting = this.#waiters.get(number) ?? [];
+    this.#waiters.delete(number);
+    for (const waiter of waiting) this.#blockedBy.delete(waiter);
+    const components: Circle[] = [];
+    const collected = new Set<number>();
+    for (const candidate of [number, ...waiting]) {
+      if (this.#pending.has(candidate)) this.#collectComponents(candidate, components, collected);
     }
-    return circles;
+    return components;
   }
 
   /**
-   * Runs Tarjan's algorithm from `first`, and appends each complete component to `circles` and its
-   * instances to `taken`. Stops at the first dependency that is not committed.
+   * Runs Tarjan's algorithm from `first`, and appends each complete component to `components` and its
+   * instances to `collected`. Stops at the first dependency that is not committed.
    */
-  #takeBehind(first: number, circles: Circle[], taken: Set<number>): void {
-    const met = new Map<number, Step>();
-    const way: Step[] = [];
+  #collectComponents(first: number, components: Circle[], collected: Set<number>): void {
+    const visited = new Map<number, Frame>();
+    const path: Frame[] = [];
     const stack: number[] = [];
-    const meet = (number: number) => {
-      const rest = (this.#open.get(number)?.after ?? [])[Symbol.iterator]();
-      const step = { number, met: met.size, earliest: met.size, rest };
-      met.set(number, step);
-      way.push(step);
+    const visit = (number: number) => {
+      const remainingDependencies = (this.#pending.get(number)?.after ?? [])[Symbol.iterator]();
+      const visitIndex = visited.size;
+      const frame = { number, visitIndex, lowlink: visitIndex, remainingDependencies };
+      visited.set(number, frame);
+      path.push(frame);
       stack.push(number);
     };
-    meet(first);
-    for (let here = way.at(-1); here !== undefined; here = way.at(-1)) {
-      const { value: next, done: isOver } = here.rest.next();
-      if (!isOver) {
-        const known = met.get(next);
-        if (taken.has(next) || this.#isTaken(next)) continue;
-        if (known !== undefined) here.earliest = Math.min(here.earliest, known.met);
-        else if (this.#open.has(next) && !this.#missing.has(next)) meet(next);
-        else return this.#wait(first, this.#missing.get(next) ?? next);
+    visit(first);
+    for (let current = path.at(-1); current !== undefined; current = path.at(-1)) {
+      const { value: next, done: isExhausted } = current.remainingDependencies.next();
+      if (!isExhausted) {
+        const seenFrame = visited.get(next);
+        if (collected.has(next) || this.#isTaken(next)) continue;
+        if (seenFrame !== undefined)
+          current.lowlink = Math.min(current.lowlink, seenFrame.visitIndex);
+        else if (this.#pending.has(next) && !this.#blockedBy.has(next)) visit(next);
+        else return this.#block(first, this.#blockedBy.get(next) ?? next);
         continue;
       }
-      way.pop();
-      const before = way.at(-1);
-      if (before !== undefined) before.earliest = Math.min(before.earliest, here.earliest);
-      if (here.earliest < here.met) continue;
-      const circle = stack.splice(stack.indexOf(here.number));
-      const isMoment = (number: number) => Number(this.#open.get(number)?.isMoment === true);
-      circles.push(circle.sort((a, b) => isMoment(a) - isMoment(b) || a - b));
-      for (const number of circle) taken.add(number);
-      for (const number of circle) this.#open.delete(number);
+      path.pop();
+      const parent = path.at(-1);
+      if (parent !== undefined) parent.lowlink = Math.min(parent.lowlink, current.lowlink);
+      if (current.lowlink < current.visitIndex) continue;
+      const component = stack.splice(stack.indexOf(current.number));
+      const barrierRank = (number: number) => Number(this.#pending.get(number)?.isMoment === true);
+      components.push(component.sort((a, b) => barrierRank(a) - barrierRank(b) || a - b));
+      for (const number of component) collected.add(number);
+      for (const number of component) this.#pending.delete(number);
     }
   }
 
-  #wait(number: number, missing: number): void {
-    this.#missing.set(number, missing);
-    const waiting = this.#waitFor.get(missing) ?? [];
+  #block(number: number, dependency: number): void {
+    this.#blockedBy.set(number, dependency);
+    const waiting = this.#waiters.get(dependency) ?? [];
     waiting.push(number);
-    this.#waitFor.set(missing, waiting);
+    this.#waiters.set(dependency, waiting);
   }
 }

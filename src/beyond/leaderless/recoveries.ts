@@ -61,8 +61,8 @@ export class Recoveries {
 
   /** Notes that the instance is chosen, or replaced by a snapshot. */
   end(instanceNumber: number): void {
-    const isInTime = this.#inFlight.get(instanceNumber) === false;
-    if (isInTime) this.#window = Math.min(MAX_WINDOW, this.#window + 1);
+    const wasInTime = this.#inFlight.get(instanceNumber) === false;
+    if (wasInTime) this.#window = Math.min(MAX_WINDOW, this.#window + 1);
     this.#inFlight.delete(instanceNumber);
     this.#backoffs.delete(instanceNumber);
   }

@@ -20,7 +20,7 @@ import type { PreAccept } from './messages.ts';
 import { Recoveries } from './recoveries.ts';
 
 /** How often a server checks the instances that are open. */
-const CHECK_EVERY_MS = 10;
+const CHECK_INTERVAL_MS = 10;
 /** The fast-path timeout, in round trips. It is clamped to the two limits below. */
 const TIMEOUT_ROUND_TRIPS = 3;
 const MIN_TIMEOUT_MS = 20;
@@ -28,32 +28,32 @@ const MAX_TIMEOUT_MS = 500;
 /** An unanswered pre-accept, prepare or accept is retransmitted after this time. */
 const RETRANSMIT_MS = 1_000;
 /** Recovery starts after an instance has been silent for a random 1 to 2 times this long. */
-const SILENCE_MS = 1_000;
+const RECOVERY_TIMEOUT_MS = 1_000;
 /** How often a server announces its latest instances, for peers that have missed them. */
-const TELL_EVERY_MS = 2_000;
+const PROGRESS_INTERVAL_MS = 2_000;
 /** Maximum number of uncommitted instances that one check examines. */
-const MAX_PER_CHECK = 1_000;
+const MAX_INSTANCES_PER_CHECK = 1_000;
 /** The weight of a new sample in the moving average of round-trip times. */
-const WEIGHT = 0.2;
+const RTT_SAMPLE_WEIGHT = 0.2;
 
 /** The timeout of an instance. On expiry, `request` is retransmitted; if null, recovery starts. */
-interface Watch {
-  readonly question: Question | PreAccept | null;
-  readonly untilMs: number;
+interface Timeout {
+  readonly request: Question | PreAccept | null;
+  readonly deadlineMs: number;
 }
 
 export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return class Recovery extends Base {
-    readonly #watches = new Map<number, Watch>();
-    readonly #recoveries = new Recoveries();
+    readonly #timeouts = new Map<number, Timeout>();
+    readonly #window = new Recoveries();
     /** The prepare messages that `#recoverAll` is collecting; null at any other time. */
-    #prepares: Prepare[] | null = null;
+    #batchedPrepares: Prepare[] | null = null;
     /** When this server first sent pre-accept in each of its uncommitted instances. */
-    readonly #askedAtMs = new Map<number, number>();
+    readonly #preAcceptSentAtMs = new Map<number, number>();
     /** How long a round trip to each server takes, with its save. */
     protected readonly roundTripMs = new Map<Uid, number>();
     #timer: Timer | null = null;
-    #toldAtMs = Number.NEGATIVE_INFINITY;
+    #progressSentAtMs = Number.NEGATIVE_INFINITY;
 
     override start(): void {
       super.start();
@@ -71,59 +71,59 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** Sends a pre-accept, prepare or accept, and sets its retransmission timeout. */
-    protected override ask(question: Question | PreAccept): void {
-      if (question.type === 'prepare' && this.#prepares !== null) {
-        this.#prepares.push(question);
+    protected override ask(request: Question | PreAccept): void {
+      if (request.type === 'prepare' && this.#batchedPrepares !== null) {
+        this.#batchedPrepares.push(request);
         return;
       }
-      const { type, instanceNumber } = question;
+      const { type, instanceNumber } = request;
       const now = this.environment.clock.now();
-      if (type === 'pre_accept') this.#askedAtMs.set(instanceNumber, now);
-      this.#watch(instanceNumber, this.patienceFor(question), question);
-      super.ask(question);
+      if (type === 'pre_accept') this.#preAcceptSentAtMs.set(instanceNumber, now);
+      this.#setTimeout(instanceNumber, this.patienceFor(request), request);
+      super.ask(request);
     }
 
     /** Restarts the recovery timeout, because another server is working on the instance. */
     protected override heardIn(instanceNumber: number): void {
       super.heardIn(instanceNumber);
-      const isOurs = (this.#watches.get(instanceNumber)?.question ?? null) !== null;
-      if (!isOurs) this.#awaitSilence(instanceNumber);
+      const hasOwnRound = (this.#timeouts.get(instanceNumber)?.request ?? null) !== null;
+      if (!hasOwnRound) this.#setRecoveryTimeout(instanceNumber);
     }
 
     /** Starts recovery, or postpones it until the window of recoveries has room. */
     protected override recover(instanceNumber: number): void {
       const isChosen = this.instance(instanceNumber).chosen !== null;
-      if (isChosen || this.#recoveries.has(instanceNumber)) return;
-      if (this.#recoveries.room === 0) return this.#watch(instanceNumber, 0);
-      this.#recoveries.begin(instanceNumber);
+      if (isChosen || this.#window.has(instanceNumber)) return;
+      if (this.#window.room === 0) return this.#setTimeout(instanceNumber, 0);
+      this.#window.begin(instanceNumber);
       super.recover(instanceNumber);
     }
 
     protected override preemptedIn(instanceNumber: number): void {
       super.preemptedIn(instanceNumber);
-      this.#recoveries.refused(instanceNumber);
-      this.#awaitSilence(instanceNumber);
+      this.#window.refused(instanceNumber);
+      this.#setRecoveryTimeout(instanceNumber);
     }
 
     protected override closed(instanceNumber: number, link: PlacedLink): void {
       super.closed(instanceNumber, link);
-      this.#leave(instanceNumber);
+      this.#stopTracking(instanceNumber);
     }
 
     protected override drop(instanceNumber: number): void {
       super.drop(instanceNumber);
-      this.#leave(instanceNumber);
+      this.#stopTracking(instanceNumber);
     }
 
-    #leave(instanceNumber: number): void {
-      this.#watches.delete(instanceNumber);
-      this.#askedAtMs.delete(instanceNumber);
-      this.#recoveries.end(instanceNumber);
+    #stopTracking(instanceNumber: number): void {
+      this.#timeouts.delete(instanceNumber);
+      this.#preAcceptSentAtMs.delete(instanceNumber);
+      this.#window.end(instanceNumber);
     }
 
     /** A randomized timeout after which this server recovers a silent instance. */
     protected get silenceMs(): number {
-      return SILENCE_MS * (1 + this.environment.random());
+      return RECOVERY_TIMEOUT_MS * (1 + this.environment.random());
     }
 
     /** Returns the timeout before the first retransmission of a message, in milliseconds. */
@@ -134,54 +134,54 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
     /** The fast-path timeout: long enough for the slowest peer that has answered so far. */
     protected get patienceMs(): number {
       const slowestMs = Math.max(0, ...this.roundTripMs.values());
-      const patienceMs = slowestMs === 0 ? MAX_TIMEOUT_MS : TIMEOUT_ROUND_TRIPS * slowestMs;
-      return Math.min(MAX_TIMEOUT_MS, Math.max(MIN_TIMEOUT_MS, patienceMs));
+      const timeoutMs = slowestMs === 0 ? MAX_TIMEOUT_MS : TIMEOUT_ROUND_TRIPS * slowestMs;
+      return Math.min(MAX_TIMEOUT_MS, Math.max(MIN_TIMEOUT_MS, timeoutMs));
     }
 
     /** Updates the round-trip time to a server that has answered pre-accept. */
     protected measure(from: Uid, instanceNumber: number): void {
-      const askedAtMs = this.#askedAtMs.get(instanceNumber);
-      if (askedAtMs === undefined || from === this.uid) return;
-      const tookMs = this.environment.clock.now() - askedAtMs;
-      const knownMs = this.roundTripMs.get(from) ?? tookMs;
-      this.roundTripMs.set(from, knownMs + WEIGHT * (tookMs - knownMs));
+      const sentAtMs = this.#preAcceptSentAtMs.get(instanceNumber);
+      if (sentAtMs === undefined || from === this.uid) return;
+      const sampleMs = this.environment.clock.now() - sentAtMs;
+      const averageMs = this.roundTripMs.get(from) ?? sampleMs;
+      this.roundTripMs.set(from, averageMs + RTT_SAMPLE_WEIGHT * (sampleMs - averageMs));
     }
 
-    #watch(
+    #setTimeout(
       instanceNumber: number,
-      forMs: number,
-      question: Question | PreAccept | null = null,
+      delayMs: number,
+      request: Question | PreAccept | null = null,
     ): void {
-      const untilMs = this.environment.clock.now() + forMs;
-      this.#watches.set(instanceNumber, { question, untilMs });
+      const deadlineMs = this.environment.clock.now() + delayMs;
+      this.#timeouts.set(instanceNumber, { request, deadlineMs });
     }
 
-    #awaitSilence(instanceNumber: number): void {
-      this.#watch(instanceNumber, this.silenceMs * this.#recoveries.backoffOf(instanceNumber));
+    #setRecoveryTimeout(instanceNumber: number): void {
+      this.#setTimeout(instanceNumber, this.silenceMs * this.#window.backoffOf(instanceNumber));
     }
 
     #scheduleCheck(): void {
-      this.#timer = this.environment.clock.after(CHECK_EVERY_MS, () => {
+      this.#timer = this.environment.clock.after(CHECK_INTERVAL_MS, () => {
         this.#scheduleCheck();
         this.#checkTimeouts(this.environment.clock.now());
       });
     }
 
     #checkTimeouts(now: number): void {
-      if (now - this.#toldAtMs >= TELL_EVERY_MS) {
-        this.#toldAtMs = now;
+      if (now - this.#progressSentAtMs >= PROGRESS_INTERVAL_MS) {
+        this.#progressSentAtMs = now;
         this.sayHowFar();
       }
       const silent: number[] = [];
-      for (const number of this.unfinished.slice(0, MAX_PER_CHECK)) {
-        const watch = this.#watches.get(number);
-        if (watch === undefined) this.#awaitSilence(number);
-        else if (watch.untilMs > now) continue;
-        else if (watch.question === null) silent.push(number);
-        else this.#retransmit(number, watch.question);
+      for (const number of this.unfinished.slice(0, MAX_INSTANCES_PER_CHECK)) {
+        const timeout = this.#timeouts.get(number);
+        if (timeout === undefined) this.#setRecoveryTimeout(number);
+        else if (timeout.deadlineMs > now) continue;
+        else if (timeout.request === null) silent.push(number);
+        else this.#retransmit(number, timeout.request);
       }
-      if (silent.length === 0) this.#recoveries.rest();
-      this.#recoverAll(silent.slice(0, this.#recoveries.room));
+      if (silent.length === 0) this.#window.rest();
+      this.#recoverAll(silent.slice(0, this.#window.room));
     }
 
     /**
@@ -190,9 +190,9 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
      */
     #recoverAll(numbers: readonly number[]): void {
       const prepares: Prepare[] = [];
-      this.#prepares = prepares;
+      this.#batchedPrepares = prepares;
       for (const number of numbers) this.recover(number);
-      this.#prepares = null;
+      this.#batchedPrepares = null;
       for (const prepare of prepares) {
         this.instance(prepare.instanceNumber).receivePrepare(prepare);
         this.hasChanged(prepare.instanceNumber);
@@ -201,14 +201,14 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
       for (const prepare of prepares) this.ask(prepare);
     }
 
-    #retransmit(number: number, question: Question | PreAccept): void {
+    #retransmit(number: number, request: Question | PreAccept): void {
       // Recovery has preempted the pre-accept. If that recovery stalls, this server starts its own.
-      const isOver = question.type === 'pre_accept' && this.instance(number).hasPromised;
-      if (isOver) return this.#awaitSilence(number);
-      this.#recoveries.late(number);
-      this.#watch(number, RETRANSMIT_MS, question);
-      if (question.type === 'pre_accept') this.hurry(number); // gives up the fast path
-      if (this.#watches.get(number)?.question === question) this.sendToPeers(question);
+      const isPreempted = request.type === 'pre_accept' && this.instance(number).hasPromised;
+      if (isPreempted) return this.#setRecoveryTimeout(number);
+      this.#window.late(number);
+      this.#setTimeout(number, RETRANSMIT_MS, request);
+      if (request.type === 'pre_accept') this.hurry(number); // gives up the fast path
+      if (this.#timeouts.get(number)?.request === request) this.sendToPeers(request);
     }
   };
 }

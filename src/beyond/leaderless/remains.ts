@@ -20,20 +20,21 @@ import type { PlacedLink } from './links.ts';
 import type { Seen } from './messages.ts';
 import { LeaderlessReplica } from './replicas.ts';
 
-const NEW: InstanceState = { ...UNTOUCHED, seen: null, chosen: null };
+const INITIAL_STATE: InstanceState = { ...UNTOUCHED, seen: null, chosen: null };
 const NOT_ACCEPTED = { lastAcceptedId: null, lastAcceptedValue: null };
-const ALL_IS_HERE =
+const NOTHING_MISSING_MESSAGE =
   'nothing is missing: these are the states of a quorum, unless one of them is an old copy';
 
 /** A server of the lost cluster, loaded from its saved state and run without a network. */
-class OldServer extends LeaderlessReplica {
+class RescuedServer extends LeaderlessReplica {
   /** The saved state of each instance. */
-  readonly disk = new Map<number, InstanceState>();
+  readonly savedInstances = new Map<number, InstanceState>();
 
   override start(): void {
     super.start();
     for (const page of Object.values(this.states satisfies States)) {
-      for (const [number, state] of Object.entries(page)) this.disk.set(Number(number), state);
+      for (const [number, state] of Object.entries(page))
+        this.savedInstances.set(Number(number), state);
     }
   }
 
@@ -53,45 +54,50 @@ class OldServer extends LeaderlessReplica {
   }
 
   /** Learns the commits that these disks record, and decides all remaining instances. */
-  learnFrom(disks: readonly OldServer[]): void {
-    for (const { disk, uid } of disks) {
-      for (const [instanceNumber, { chosen: link }] of disk) {
+  learnFrom(disks: readonly RescuedServer[]): void {
+    for (const { savedInstances, uid } of disks) {
+      for (const [instanceNumber, { chosen: link }] of savedInstances) {
         if (link !== null) this.receive(uid, { type: 'commit', instanceNumber, link });
         else if (!this.finished.has(instanceNumber)) this.instance(instanceNumber);
       }
     }
-    const finished = new Set<number>();
-    const open = () => this.unfinished.filter((number) => !finished.has(number));
+    const decided = new Set<number>();
+    const undecided = () => this.unfinished.filter((number) => !decided.has(number));
     // Deciding an instance may reveal further dependencies that are still undecided.
-    for (let next = open(); next.length > 0; next = open()) {
-      for (const instanceNumber of next) {
-        finished.add(instanceNumber);
-        const link = this.#outcomeOf(instanceNumber, disks);
+    for (let batch = undecided(); batch.length > 0; batch = undecided()) {
+      for (const instanceNumber of batch) {
+        decided.add(instanceNumber);
+        const link = this.#recoverValue(instanceNumber, disks);
         this.receive(this.uid, { type: 'commit', instanceNumber, link });
       }
     }
   }
 
   /** Returns the value that recovery would propose if these disks' servers had promised. */
-  #outcomeOf(instanceNumber: number, disks: readonly OldServer[]): PlacedLink {
-    const states = disks.flatMap(({ disk }) => disk.get(instanceNumber) ?? []);
+  #recoverValue(instanceNumber: number, disks: readonly RescuedServer[]): PlacedLink {
+    const states = disks.flatMap(({ savedInstances }) => savedInstances.get(instanceNumber) ?? []);
     const [highest] = states.sort((a, b) => compareProposalIds(b.acceptedId, a.acceptedId));
     if (highest?.acceptedValue) return highest.acceptedValue as PlacedLink;
-    const seen = states.find((state) => state.seen !== null)?.seen;
-    const nothing = { placed: null, after: [], id: this.newLinkId() };
-    if (!seen) return nothing;
-    const servers = this.uids.length;
-    const recovery = new LeaderlessInstance(this.uid, this.ownerOf(instanceNumber), servers, NEW);
+    const preAccept = states.find((state) => state.seen !== null)?.seen;
+    const noOp = { placed: null, after: [], id: this.newLinkId() };
+    if (!preAccept) return noOp;
+    const serverCount = this.uids.length;
+    const recovery = new LeaderlessInstance(
+      this.uid,
+      this.ownerOf(instanceNumber),
+      serverCount,
+      INITIAL_STATE,
+    );
     const promise = { ...recovery.prepare(), type: 'promise', instanceNumber } as const;
     const answers = new Map<Uid, Seen | null>();
-    for (const { uid, disk } of disks) {
-      answers.set(uid, disk.get(instanceNumber)?.seen ?? answers.get(uid) ?? null);
+    for (const { uid, savedInstances } of disks) {
+      answers.set(uid, savedInstances.get(instanceNumber)?.seen ?? answers.get(uid) ?? null);
     }
     for (const [uid, answer] of answers) {
       recovery.receivePromise(uid, { ...promise, ...NOT_ACCEPTED, seen: answer });
     }
-    const isQuorum = answers.size >= quorumOf(servers);
-    return recovery.rescued(isQuorum ? nothing : { ...seen.link, after: seen.after });
+    const isQuorum = answers.size >= quorumOf(serverCount);
+    return recovery.rescued(isQuorum ? noOp : { ...preAccept.link, after: preAccept.after });
   }
 }
 
@@ -100,24 +106,28 @@ class OldServer extends LeaderlessReplica {
  * (`doubt`) about what may be missing. Throws if `states` is empty.
  */
 export function keysWithoutLeader(states: readonly unknown[]) {
-  const disks = states.map(oldServerOf).sort((a, b) => b.progress - a.progress);
+  const disks = states.map(loadServer).sort((a, b) => b.progress - a.progress);
   const [newest] = disks;
   if (newest === undefined) throw new Error('there is no state');
   newest.learnFrom(disks);
   const { uid, uids, commands } = newest;
-  const lost = uids.filter((one) => !disks.some((disk) => disk.uid === one)).sort();
-  const isQuorum = uids.length - lost.length >= quorumOf(uids.length);
-  return { newest: uid, doubt: isQuorum ? ALL_IS_HERE : doubtOf(lost), commands };
+  const lostUids = uids.filter((member) => !disks.some((server) => server.uid === member)).sort();
+  const isQuorum = uids.length - lostUids.length >= quorumOf(uids.length);
+  return {
+    newest: uid,
+    doubt: isQuorum ? NOTHING_MISSING_MESSAGE : formatLossWarning(lostUids),
+    commands,
+  };
 }
 
-function doubtOf(lost: readonly Uid[]): string {
-  const what = `commands known only to ${lost.join(' and ')} are missing, even if acknowledged`;
-  return `${what}; commands that were in flight are kept, but may never have been chosen`;
+function formatLossWarning(lostUids: readonly Uid[]): string {
+  const missingText = `commands known only to ${lostUids.join(' and ')} are missing, even if acknowledged`;
+  return `${missingText}; commands that were in flight are kept, but may never have been chosen`;
 }
 
-function oldServerOf(state: unknown): OldServer {
+function loadServer(state: unknown): RescuedServer {
   const { uid, members } = isRecord(state) ? state : {};
-  const replica = new OldServer(uid as Uid, members as Uid[], silentWorld(state));
+  const replica = new RescuedServer(uid as Uid, members as Uid[], silentWorld(state));
   replica.start();
   return replica;
 }

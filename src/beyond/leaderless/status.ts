@@ -12,13 +12,13 @@ import { MAX_ANSWERED_CLIENTS } from '../store/client-table.ts';
 import type { Change } from '../store/state-machine.ts';
 import type { Reads } from './reads.ts';
 
-const NO_CHANGE = 'without a leader, the members are always those of the cluster file';
+const FIXED_MEMBERS_MESSAGE = 'without a leader, the members are always those of the cluster file';
 /** The reason for refusing each type of request that EPaxos does not support. */
-const WHY_NOT: { readonly [Type in ClientMessage['type']]?: string } = {
+const REFUSAL_MESSAGES: { readonly [Type in ClientMessage['type']]?: string } = {
   read: 'a store has no single value: read a key',
   transfer: 'a leaderless cluster has no master',
-  members: NO_CHANGE,
-  change: NO_CHANGE,
+  members: FIXED_MEMBERS_MESSAGE,
+  change: FIXED_MEMBERS_MESSAGE,
 };
 
 export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
@@ -55,7 +55,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
     }
 
     override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
-      const why = WHY_NOT[message.type];
+      const why = REFUSAL_MESSAGES[message.type];
       if (why === undefined || !('requestId' in message)) {
         return super.receiveFromClient(client, message);
       }

@@ -21,13 +21,13 @@ export function wordsOfMessage(message: Message): Words | null {
     case 'pre_accept':
       return { before: 'do you know of more before this: ', value: message.link };
     case 'pre_accepted':
-      return { before: afterWords(message.after) };
+      return { before: formatDependencies(message.after) };
     case 'commit':
       return { value: message.link, after: ' is chosen' };
     case 'writers_request':
       return { before: `which instances change ${message.place}?` };
     case 'writers':
-      return { before: afterWords(message.after, 'these do: ', 'none') };
+      return { before: formatDependencies(message.after, 'these do: ', 'none') };
     case 'progress':
       return { before: 'have I missed anything?' };
     default:
@@ -43,7 +43,7 @@ export function isOurs(event: { readonly event: string }): event is LeaderlessEv
 export function wordsOfEvent(event: LeaderlessEvent): Words {
   switch (event.event) {
     case 'seen':
-      return { before: afterWords(event.after) };
+      return { before: formatDependencies(event.after) };
     case 'heard':
       return { before: `${event.count} of ${event.servers} have answered` };
     case 'told':
@@ -65,16 +65,16 @@ export function formatPlaced(
   if (placed !== null) command = 'read' in placed ? 'a moment' : format(placed);
   return after.length === 0 || command === ''
     ? command
-    : `${command} ${afterWords(after, 'after ')}`;
+    : `${command} ${formatDependencies(after, 'after ')}`;
 }
 
 /** Formats a list of dependencies, like `it comes after #1 #5`. */
-function afterWords(
-  after: readonly number[],
-  before = 'it comes after ',
-  none = 'nothing',
+function formatDependencies(
+  dependencies: readonly number[],
+  prefix = 'it comes after ',
+  emptyText = 'nothing',
 ): string {
-  return `${before}${after.map((number) => `#${number}`).join(' ') || none}`;
+  return `${prefix}${dependencies.map((number) => `#${number}`).join(' ') || emptyText}`;
 }
 
 // Registers these texts with the terminal output.

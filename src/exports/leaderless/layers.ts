@@ -27,8 +27,10 @@ export function Reads<TBase extends Constructor<Leaderless>>(Base: TBase) {
 }
 
 export function Commands<TBase extends Constructor<Forgetting & Pursuit>>(Base: TBase) {
-  const Answering = Store(ClientAnswers(Batches(CommandQueue(Base) as never)));
-  const Reading = CurrentReads(Answering as unknown as Constructor<Store & CommandQueue & Pursuit>);
+  const WithStore = Store(ClientAnswers(Batches(CommandQueue(Base) as never)));
+  const WithReads = CurrentReads(
+    WithStore as unknown as Constructor<Store & CommandQueue & Pursuit>,
+  );
   // `CurrentReads` would take the answers that a `CallbackReads` below it waits for.
-  return StoreSize(CallbackReads(Status(Reading)));
+  return StoreSize(CallbackReads(Status(WithReads)));
 }

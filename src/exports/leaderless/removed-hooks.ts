@@ -9,10 +9,10 @@ import type { ClientAddress } from '../../environment.ts';
 import type { PeerMessage, Reply } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 
-interface Read {
+interface PendingRead {
   readonly request: WritersRequest;
   readonly answer: () => void;
-  readonly heard: Set<Uid>;
+  readonly responders: Set<Uid>;
   /** The instances that must be executed before the answer. */
   readonly after: Set<number>;
   askedAtMs: number;
@@ -21,7 +21,7 @@ interface Read {
 /** Adds quorum reads that end in a callback. `beyond/leaderless/reads.ts` explains the protocol. */
 export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return class CallbackReads extends Base {
-    readonly #reads = new Map<RequestId, Read>();
+    readonly #reads = new Map<RequestId, PendingRead>();
 
     /**
      * The number of calls of `readAt` that wait for their answers.
@@ -37,10 +37,10 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
      */
     protected readAt(requestId: RequestId, place: string, answer: () => void): void {
       const askedAtMs = this.environment.clock.now();
-      const known = this.#reads.get(requestId);
-      if (known !== undefined) {
-        known.askedAtMs = askedAtMs;
-        return this.sendToPeers(known.request);
+      const existing = this.#reads.get(requestId);
+      if (existing !== undefined) {
+        existing.askedAtMs = askedAtMs;
+        return this.sendToPeers(existing.request);
       }
       const instanceNumber = Math.max(1, ...this.latest);
       const question = this.newLinkId();
@@ -48,7 +48,7 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
       this.#reads.set(requestId, {
         request,
         answer,
-        heard: new Set(),
+        responders: new Set(),
         after: new Set(),
         askedAtMs,
       });
@@ -63,11 +63,13 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
         return this.respond(from, { type: 'writers', instanceNumber, question, after });
       }
       if (message.type !== 'writers') return super.receive(from, message);
-      const read = [...this.#reads.values()].find((it) => it.request.question === message.question);
+      const read = [...this.#reads.values()].find(
+        (pending) => pending.request.question === message.question,
+      );
       if (read === undefined) return super.receive(from, message);
       this.hearOf(message.after);
       for (const number of message.after) read.after.add(number);
-      read.heard.add(from);
+      read.responders.add(from);
       this.#answerFinishedReads();
     }
 
@@ -80,16 +82,16 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
     protected override sayHowFar(): void {
       super.sayHowFar();
       const expiredBeforeMs = this.environment.clock.now() - WANTED_FOR_MS;
-      for (const [requestId, { request, heard, askedAtMs }] of this.#reads) {
+      for (const [requestId, { request, responders, askedAtMs }] of this.#reads) {
         if (askedAtMs < expiredBeforeMs) this.#reads.delete(requestId);
-        else if (heard.size < quorumOf(this.uids.length)) this.sendToPeers(request);
+        else if (responders.size < quorumOf(this.uids.length)) this.sendToPeers(request);
       }
     }
 
     #answerFinishedReads(): void {
-      for (const [requestId, { heard, after, answer }] of this.#reads) {
+      for (const [requestId, { responders, after, answer }] of this.#reads) {
         const isExecuted = [...after].every((number) => this.finished.has(number));
-        if (heard.size < quorumOf(this.uids.length) || !isExecuted) continue;
+        if (responders.size < quorumOf(this.uids.length) || !isExecuted) continue;
         this.#reads.delete(requestId);
         answer();
       }
@@ -103,7 +105,7 @@ const SIZE_CLIENT = 'size';
 /** Adds the getter `size`. The store's state machine is private, so this queries it. */
 export function StoreSize<TBase extends Constructor<Store>>(Base: TBase) {
   return class StoreSize extends Base {
-    #keys = '0';
+    #keyCount = '0';
 
     /**
      * The number of keys, such as `2 keys`.
@@ -111,11 +113,11 @@ export function StoreSize<TBase extends Constructor<Store>>(Base: TBase) {
      */
     protected get size(): string {
       this.tellNewest(SIZE_CLIENT, '0000000000000000-1-1', 'size');
-      return `${this.#keys} ${this.#keys === '1' ? 'key' : 'keys'}`;
+      return `${this.#keyCount} ${this.#keyCount === '1' ? 'key' : 'keys'}`;
     }
 
     protected override reply(client: ClientAddress, message: Reply): void {
-      if (client === SIZE_CLIENT && message.type === 'found') this.#keys = `${message.found}`;
+      if (client === SIZE_CLIENT && message.type === 'found') this.#keyCount = `${message.found}`;
       else super.reply(client, message);
     }
   };

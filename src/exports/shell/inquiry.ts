@@ -21,18 +21,18 @@ export interface Reach {
   isSought(uid: Uid): boolean;
 }
 
-const ASK_AGAIN_AFTER_MS = 100;
-const KNOCK_AGAIN_AFTER_MS = 1_000;
+const RETRY_INTERVAL_MS = 100;
+const PROBE_INTERVAL_MS = 1_000;
 /** The minimum wait for a peer that is not running, in case it is just starting. */
 const MIN_WAIT_MS = 300;
 /** The wait for such a peer is also at least this many times the slowest round trip so far. */
-const ROUND_TRIPS = 4;
+const MIN_WAIT_ROUND_TRIPS = 4;
 /** The timeout for a silent peer, whose machine is down or unreachable. */
-const SILENT_FOR_MS = 5_000;
+const SILENT_PEER_TIMEOUT_MS = 5_000;
 const LOOKUP_TIMEOUT_MS = 10_000;
 
 /** The poll's state for one peer. */
-interface Other {
+interface PeerState {
   /** When the peer was first asked; null while its address is being looked up. */
   askedAtMs: number | null;
   /** The time until the first response: an answer, or a report that the port is closed. */
@@ -43,83 +43,87 @@ interface Other {
 
 /** @deprecated Only the deprecated `Witness` uses it. */
 export class Inquiry {
-  readonly #reach: Reach;
-  readonly #others: ReadonlyMap<Uid, Other>;
-  readonly #end: (witness: Uid | null) => void;
-  readonly #sinceMs = performance.now();
+  readonly #network: Reach;
+  readonly #peers: ReadonlyMap<Uid, PeerState>;
+  readonly #onResult: (witness: Uid | null) => void;
+  readonly #startMs = performance.now();
   readonly #timers: readonly NodeJS.Timeout[];
-  #isOver = false;
+  #isFinished = false;
 
   /** Starts the poll. Calls `end` once, with a peer that has seen this server vote, or null. */
-  constructor(others: readonly Uid[], reach: Reach, end: (witness: Uid | null) => void) {
-    this.#reach = reach;
-    this.#end = end;
-    const unknown = { askedAtMs: null, tookMs: null, hasDenied: false, knock: null };
-    this.#others = new Map(others.map((uid) => [uid, { ...unknown }]));
+  constructor(peers: readonly Uid[], network: Reach, onResult: (witness: Uid | null) => void) {
+    this.#network = network;
+    this.#onResult = onResult;
+    this.#peers = new Map(
+      peers.map((uid) => [uid, { askedAtMs: null, tookMs: null, hasDenied: false, knock: null }]),
+    );
     this.#timers = [
-      setInterval(() => this.#askAll(), ASK_AGAIN_AFTER_MS),
-      setInterval(() => this.#knockAgain(), KNOCK_AGAIN_AFTER_MS),
+      setInterval(() => this.#askAll(), RETRY_INTERVAL_MS),
+      setInterval(() => this.#probeAgain(), PROBE_INTERVAL_MS),
     ];
     this.#askAll();
   }
 
   /** Handles a peer's answer. `hasVoted` is null if the peer sent its own question instead. */
   hear(from: Uid, hasVoted: boolean | null): void {
-    const other = this.#others.get(from);
-    if (other === undefined) return;
-    if (hasVoted === true) return this.#close(from);
+    const peer = this.#peers.get(from);
+    if (peer === undefined) return;
+    if (hasVoted === true) return this.#finish(from);
     if (hasVoted === null) {
-      if (!other.hasDenied) this.#reach.ask(from);
+      if (!peer.hasDenied) this.#network.ask(from);
       return;
     }
-    other.hasDenied = true;
-    this.#recordResponseTime(other);
-    this.#closeIfDue();
+    peer.hasDenied = true;
+    this.#recordResponseTime(peer);
+    this.#finishIfDue();
   }
 
   #askAll(): void {
-    for (const [uid, other] of this.#others) {
-      if (other.hasDenied) continue;
-      const address = this.#reach.addressOf(uid);
-      if (address === null && this.#reach.isSought(uid)) continue;
-      other.askedAtMs ??= performance.now();
-      if (address === null) this.#recordResponseTime(other);
-      else this.#ask(uid, other, address);
+    for (const [uid, peer] of this.#peers) {
+      if (peer.hasDenied) continue;
+      const address = this.#network.addressOf(uid);
+      if (address === null && this.#network.isSought(uid)) continue;
+      peer.askedAtMs ??= performance.now();
+      if (address === null) this.#recordResponseTime(peer);
+      else this.#ask(uid, peer, address);
     }
     // If this process was paused, answers may be waiting to be read. Handle those first.
-    setImmediate(() => this.#closeIfDue());
+    setImmediate(() => this.#finishIfDue());
   }
 
-  #ask(uid: Uid, other: Other, address: Address): void {
-    other.knock ??= knock(address, () => this.#recordResponseTime(other));
-    this.#reach.ask(uid);
+  #ask(uid: Uid, peer: PeerState, address: Address): void {
+    peer.knock ??= knock(address, () => this.#recordResponseTime(peer));
+    this.#network.ask(uid);
   }
 
-  #knockAgain(): void {
-    for (const { knock, tookMs } of this.#others.values()) if (tookMs === null) knock?.again();
+  #probeAgain(): void {
+    for (const { knock, tookMs } of this.#peers.values()) if (tookMs === null) knock?.again();
   }
 
-  #recordResponseTime(other: Other): void {
-    other.tookMs ??= performance.now() - (other.askedAtMs ?? 0);
+  #recordResponseTime(peer: PeerState): void {
+    peer.tookMs ??= performance.now() - (peer.askedAtMs ?? 0);
   }
 
-  #closeIfDue(): void {
-    const others = [...this.#others.values()];
-    const slowestMs = Math.max(0, ...others.map(({ tookMs }) => tookMs ?? 0));
-    const fewMs = Math.min(SILENT_FOR_MS, Math.max(MIN_WAIT_MS, ROUND_TRIPS * slowestMs));
-    const untilMs = ({ hasDenied, askedAtMs, tookMs }: Other) => {
+  #finishIfDue(): void {
+    const peers = [...this.#peers.values()];
+    const slowestMs = Math.max(0, ...peers.map(({ tookMs }) => tookMs ?? 0));
+    const shortTimeoutMs = Math.min(
+      SILENT_PEER_TIMEOUT_MS,
+      Math.max(MIN_WAIT_MS, MIN_WAIT_ROUND_TRIPS * slowestMs),
+    );
+    const deadlineOf = ({ hasDenied, askedAtMs, tookMs }: PeerState) => {
       if (hasDenied) return 0;
-      if (askedAtMs === null) return this.#sinceMs + LOOKUP_TIMEOUT_MS;
-      return askedAtMs + (tookMs === null ? SILENT_FOR_MS : fewMs);
+      if (askedAtMs === null) return this.#startMs + LOOKUP_TIMEOUT_MS;
+      return askedAtMs + (tookMs === null ? SILENT_PEER_TIMEOUT_MS : shortTimeoutMs);
     };
-    if (performance.now() >= Math.max(0, ...others.map(untilMs))) this.#close(null);
+    if (performance.now() >= Math.max(0, ...peers.map(deadlineOf))) this.#finish(null);
   }
 
-  #close(witness: Uid | null): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+  #finish(witness: Uid | null): void {
+    if (this.#isFinished) return;
+    this.#isFinished = true;
     for (const timer of this.#timers) clearInterval(timer);
-    for (const { knock } of this.#others.values()) knock?.end();
-    this.#end(witness);
+    for (const { knock } of this.#peers.values()) knock?.end();
+    this.#onResult(witness);
   }
 }

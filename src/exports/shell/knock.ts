@@ -13,58 +13,63 @@ import { type Address, isLoopback } from '../../shell/config/cluster.ts';
 import { familyOf } from '../../shell/net/udp-socket.ts';
 
 /** The probe's only byte. `witness.ts` uses 4 and 5. */
-const KNOCK = Uint8Array.of(6);
+const PROBE = Uint8Array.of(6);
 
 /** Whether a datagram is a port probe, which needs no answer. */
 export function isKnock(bytes: Uint8Array): boolean {
-  return bytes.length === 1 && bytes[0] === KNOCK[0];
+  return bytes.length === 1 && bytes[0] === PROBE[0];
 }
 
 /** A server on the same machine answers sooner, unless the machine is very busy. */
-const ANSWERS_WITHIN_MS = 200;
+const LOOPBACK_TIMEOUT_MS = 200;
 
+/** A running port probe. */
 export interface Knock {
+  /** Sends the probe again. */
   again(): void;
+  /** Stops probing, and closes the socket. */
   end(): void;
 }
 
 /**
- * Probes a port, and calls `nobody` each time that it is found closed.
+ * Probes a port, and calls `onPortClosed` each time that it is found closed.
  * @deprecated Only the deprecated `Witness` uses it.
  */
 export function knock(
   { host, port }: Address,
-  nobody: () => void,
+  onPortClosed: () => void,
   platform: NodeJS.Platform = process.platform,
 ): Knock {
-  const hearsNothing = platform === 'win32' && isLoopback({ host });
-  const silence = hearsNothing ? setTimeout(nobody, ANSWERS_WITHIN_MS) : undefined;
+  const needsTimeout = platform === 'win32' && isLoopback({ host });
+  const timeout = needsTimeout ? setTimeout(onPortClosed, LOOPBACK_TIMEOUT_MS) : undefined;
   const family = familyOf(host);
   const socket = createSocket({
     type: family === 6 ? 'udp6' : 'udp4',
-    lookup: (_host, _options, answer) => answer(null, host, family),
+    lookup: (_host, _options, callback) => callback(null, host, family),
   });
   // Node cannot close a socket while it is connecting.
-  let [isSettled, isConnected, isOver] = [false, false, false];
-  const again = () => {
-    if (isConnected) socket.send(KNOCK, (error) => error !== null && nobody());
+  let isSettled = false;
+  let isConnected = false;
+  let isEnded = false;
+  const sendProbe = () => {
+    if (isConnected) socket.send(PROBE, (error) => error !== null && onPortClosed());
   };
   const settle = (error?: Error) => {
     isSettled = true;
-    isConnected = error === undefined && !isOver;
-    if (isOver) socket.close();
-    else if (isConnected) again();
-    else nobody();
+    isConnected = error === undefined && !isEnded;
+    if (isEnded) socket.close();
+    else if (isConnected) sendProbe();
+    else onPortClosed();
   };
-  socket.on('error', nobody);
+  socket.on('error', onPortClosed);
   socket.connect(port, host, settle);
   return {
-    again,
+    again: sendProbe,
     end() {
-      if (isOver) return;
-      isOver = true;
+      if (isEnded) return;
+      isEnded = true;
       isConnected = false;
-      clearTimeout(silence);
+      clearTimeout(timeout);
       if (isSettled) socket.close();
     },
   };

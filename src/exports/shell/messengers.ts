@@ -11,24 +11,24 @@ export * from '../../shell/net/udp-messenger.ts';
 declare module '../../shell/net/loopback-messenger.ts' {
   interface LocalMessenger {
     /** @deprecated Servers check storage ids instead: see `checkPeersWith`. */
-    callWitness(witness: Witness, others: readonly Uid[]): Promise<Uid | null>;
+    callWitness(witness: Witness, peers: readonly Uid[]): Promise<Uid | null>;
     /** @deprecated Only `callWitness` needs to know whether a name is being looked up. */
     isSought(uid: Uid): boolean;
   }
 }
 
 LocalMessenger.prototype.isSought = function (uid) {
-  const post = this['post'];
-  return post instanceof Post && post.book.isSought(uid);
+  const transport = this['post'];
+  return transport instanceof Post && transport.book.isSought(uid);
 };
 
-LocalMessenger.prototype.callWitness = async function (witness, others) {
+LocalMessenger.prototype.callWitness = async function (witness, peers) {
   this.checkPeersWith({
     suffix: () => (witness.hasState ? ' ' : ''),
     receiveControl: (from, datagram) => {
-      const taken = witness.take(from, datagram);
-      if (taken?.answer) this.sendDatagram(from, taken.answer);
-      return taken !== null;
+      const result = witness.take(from, datagram);
+      if (result?.answer) this.sendDatagram(from, result.answer);
+      return result !== null;
     },
     admit: (from, datagram, message) => {
       if (showsState(datagram, message)) witness.see(from);
@@ -36,7 +36,7 @@ LocalMessenger.prototype.callWitness = async function (witness, others) {
     },
   });
   if (!witness.isNew) return null;
-  return witness.ask(others, (to, datagram) => this.sendDatagram(to, datagram), {
+  return witness.ask(peers, (to, datagram) => this.sendDatagram(to, datagram), {
     addressOf: (uid) => this['post'].addressOf(uid),
     isSought: (uid) => this.isSought(uid),
   });

@@ -2,8 +2,8 @@
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { PeerMessage } from '../../messages.ts';
-import { Throttle as ThrottleToday } from '../../shell/runtime/throttle.ts';
-import { QUESTION, type Say, Witness as WitnessToday } from './witness.ts';
+import { Throttle as CurrentThrottle } from '../../shell/runtime/throttle.ts';
+import { Witness as CurrentWitness, QUESTION, type Say } from './witness.ts';
 
 /** A `Timer` that wraps a timeout which the caller has already set. */
 export class Alarm implements Timer {
@@ -18,13 +18,13 @@ export class Alarm implements Timer {
   }
 }
 
-type After = (delayMs: number, act: () => void) => Timer;
+type SetTimer = (delayMs: number, callback: () => void) => Timer;
 
-export class Throttle<Report extends { readonly why: string }> extends ThrottleToday<Report> {
+export class Throttle<Report extends { readonly why: string }> extends CurrentThrottle<Report> {
   #window: Timer | null = null;
 
-  constructor(limit: number, after: After, tell: (report: Report) => void) {
-    super(limit, (delayMs, act) => (this.#window = after(delayMs, act)), tell);
+  constructor(limit: number, setTimer: SetTimer, onReport: (report: Report) => void) {
+    super(limit, (delayMs, callback) => (this.#window = setTimer(delayMs, callback)), onReport);
   }
 
   /** Cancels the pending summary of suppressed reports. */
@@ -33,30 +33,30 @@ export class Throttle<Report extends { readonly why: string }> extends ThrottleT
   }
 }
 
-const VOTES: readonly string[] = ['promise', 'nack', 'accepted', 'pre_accepted'];
-const ASK_AGAIN_AFTER_MS = 100;
+const VOTE_TYPES: readonly string[] = ['promise', 'nack', 'accepted', 'pre_accepted'];
+const RETRY_INTERVAL_MS = 100;
 /** The peers' addresses are unknown, so the poll uses its shortest timeout. */
-const UNKNOWN = { addressOf: () => null, isSought: () => false };
+const NO_ADDRESSES = { addressOf: () => null, isSought: () => false };
 
-export class Witness extends WitnessToday {
+export class Witness extends CurrentWitness {
   /** Records that the sender has a state. If a message is given, does so only for a vote. */
   override see(from: Uid, message?: PeerMessage): void {
-    if (message === undefined || VOTES.includes(message.type)) super.see(from);
+    if (message === undefined || VOTE_TYPES.includes(message.type)) super.see(from);
   }
 
-  /** Polls the peers. Without `reach`, it only sends questions with `say`, and probes no ports. */
+  /** Polls the peers. Without `network`, it only sends questions with `send`, and probes no ports. */
   override async ask(
-    others: readonly Uid[],
-    say: Say,
-    reach?: Parameters<WitnessToday['ask']>[2],
+    peers: readonly Uid[],
+    send: Say,
+    network?: Parameters<CurrentWitness['ask']>[2],
   ): Promise<Uid | null> {
-    if (reach !== undefined) return super.ask(others, say, reach);
+    if (network !== undefined) return super.ask(peers, send, network);
     const askAll = () => {
-      for (const uid of others) say(uid, Uint8Array.of(QUESTION));
+      for (const uid of peers) send(uid, Uint8Array.of(QUESTION));
     };
-    const again = setInterval(askAll, ASK_AGAIN_AFTER_MS);
-    const answer = super.ask(others, say, UNKNOWN);
+    const retryTimer = setInterval(askAll, RETRY_INTERVAL_MS);
+    const answer = super.ask(peers, send, NO_ADDRESSES);
     askAll();
-    return answer.finally(() => clearInterval(again));
+    return answer.finally(() => clearInterval(retryTimer));
   }
 }

@@ -8,33 +8,33 @@ import type { Constructor } from '../../replicated-value.ts';
 
 export * from '../../learn/simulation/story/story.ts';
 
-function Asking<TBase extends Constructor<CurrentStoryActions>>(Base: TBase) {
+function WithRequestMethods<TBase extends Constructor<CurrentStoryActions>>(Base: TBase) {
   return class extends Base {
-    request(uid: Uid, client: string, written: string): void {
-      this.ask(uid, client, { type: 'request', value: valueIn(written) });
+    request(uid: Uid, client: string, text: string): void {
+      this.ask(uid, client, { type: 'request', value: valueIn(text) });
     }
 
     read(uid: Uid, client: string, locally: string): void {
       this.ask(uid, client, { type: 'read', isLocal: locally !== '' });
     }
 
-    query(uid: Uid, client: string, written: string): void {
-      this.ask(uid, client, { type: 'query', query: valueIn(written), isLocal: false });
+    query(uid: Uid, client: string, text: string): void {
+      this.ask(uid, client, { type: 'query', query: valueIn(text), isLocal: false });
     }
 
-    quorumQuery(uid: Uid, client: string, written: string): void {
-      this.ask(uid, client, { type: 'quorum_query', query: valueIn(written) });
+    quorumQuery(uid: Uid, client: string, text: string): void {
+      this.ask(uid, client, { type: 'quorum_query', query: valueIn(text) });
     }
 
     transfer(uid: Uid, client: string, to: Uid): void {
       this.ask(uid, client, { type: 'transfer', to });
     }
 
-    change(uid: Uid, client: string, words: string): void {
-      this.ask(uid, client, { type: 'change', ...changeIn(words) });
+    change(uid: Uid, client: string, text: string): void {
+      this.ask(uid, client, { type: 'change', ...changeIn(text) });
     }
   };
 }
 
-export class StoryActions extends Asking(CurrentStoryActions) {}
-export class StoryTeller extends Asking(CurrentStoryTeller) {}
+export class StoryActions extends WithRequestMethods(CurrentStoryActions) {}
+export class StoryTeller extends WithRequestMethods(CurrentStoryTeller) {}

@@ -7,19 +7,19 @@ export * from '../../learn/checker/history.ts';
 
 export type Asked = Extract<Inquiry, { type: 'request' | 'read' }>;
 
-/** Builds the history entry for a request that began at `call` and ended at `endMs` (both ms). */
+/** Builds the history entry for a request that began at `startMs` and ended at `endMs` (both ms). */
 export function operationOf(
   client: string,
-  question: Asked,
-  call: number,
+  request: Asked,
+  startMs: number,
   endMs: number,
-  ended: Outcome,
+  outcome: Outcome,
 ): Operation {
-  const asked = question.type === 'read' ? { ...question, isLocal: false } : question;
-  return new Recorder(false).ask(client, asked, call)(endMs, ended) as Operation;
+  const normalized = request.type === 'read' ? { ...request, isLocal: false } : request;
+  return new Recorder(false).ask(client, normalized, startMs)(endMs, outcome) as Operation;
 }
 
 /** Builds the history entry for an update whose client did not wait for the outcome. */
-export function firedOf(client: string, value: string, call: number): Operation {
-  return new Recorder(false).fire(client, value, call) as Operation;
+export function firedOf(client: string, value: string, startMs: number): Operation {
+  return new Recorder(false).fire(client, value, startMs) as Operation;
 }
