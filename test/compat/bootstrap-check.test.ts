@@ -65,7 +65,7 @@ suite('The bootstrap check (Witness)', () => {
       assert.equal(await ask('A'), null);
     }
     assert.equal(await (await clusterOf(t, ['A'])).ask('A'), null);
-    assert.ok(performance.now() - beganMs < 5_000, 'a machine says that no server runs there');
+    assert.ok(performance.now() - beganMs < 5_000, 'a closed port must end the wait early');
   });
 
   test('asks the peers as soon as their host names resolve', async (t) => {

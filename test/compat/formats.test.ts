@@ -69,14 +69,15 @@ function startedFrom(file: StateFile, replicaClass: ReplicaClass = PlainReplica)
 /** Reads these keys locally at this server, and returns their values. */
 function foundAt({ replica, replies }: OneReplica, ...keys: readonly string[]) {
   return keys.map((key) => {
-    const [requestId, query] = ['0123456789abcdef-1-1', `get ${JSON.stringify(key)}`];
+    const requestId = '0123456789abcdef-1-1';
+    const query = `get ${JSON.stringify(key)}`;
     replica.receiveFromClient('c', { type: 'query', requestId, query, isLocal: true });
     const reply = replies.at(-1);
     return reply?.type === 'found' ? reply.found : reply;
   });
 }
 
-suite('This version reads, as written by an earlier one,', () => {
+suite('From an earlier release, this version reads', () => {
   const KINDS = [
     ['b0a1f58/plain', JsonStateFile],
     ['b0a1f58/journal', JournalFile],
@@ -179,11 +180,11 @@ suite('Commands of a store', () => {
     for (const [verb, { release }] of Object.entries(COMMANDS)) {
       const first = 1 + known.findIndex((verbs) => verbs.includes(verb));
       const isRight = first === 0 ? release > known.length : release === first;
-      assert.ok(isRight, `${verb}: release ${release} does not carry it out`);
+      assert.ok(isRight, `${verb}: release ${release} did not introduce this command`);
     }
     const ours = releaseOf(encodeDatagram(1, { type: 'witness' } as never, 'A'));
     const latest = Math.max(...Object.values(COMMANDS).map(({ release }) => release));
-    assert.ok(latest <= ours, `count up RELEASE in src/wire/datagrams.ts: it is ${ours}`);
+    assert.ok(latest <= ours, `increase RELEASE in src/wire/datagrams.ts: it is ${ours}`);
     assert.equal(releaseOfCommand(`set ${'😀'.repeat(101)} x`), 2);
   });
 
@@ -212,7 +213,11 @@ suite('Commands of a store', () => {
     assert.equal(ask('set a 2', 4), 'answered');
     one.environment.messenger.unheard = () => [];
     for (older of [[], ['B']]) {
-      assert.equal(ask('all "set a 2" "set b 2"', 5), 'answered', 'it was carried out already');
+      assert.equal(
+        ask('all "set a 2" "set b 2"', 5),
+        'answered',
+        'a retry of an applied command is answered',
+      );
     }
     // An older server would misread these lines, so `all ` must be the exact start of the line.
     for (const line of [' all "set a 3"', '"all" "set a 3"', 'all\t"set a 3"']) {
@@ -241,13 +246,29 @@ suite('Commands of a store', () => {
   }
 
   test('produce the same state and client-table digests as in earlier releases', () => {
-    const [machine, answers] = [new KeyValue(), new Answers(100)];
+    const machine = new KeyValue();
+    const answers = new Answers(100);
     const lines = [
-      ...['set a 1', 'set a 2 if 1', 'set a 3 if 1', 'swap a 1 2', 'swap b 1 2', 'add a 1'],
-      ...['set b x', 'add b 1', 'add a 9007199254740991', 'lock job ann 60000'],
-      ...['lock job bob 60000', 'renew job 11 60000', 'set a 5 if-token job 11'],
-      ...['all "set a 6 if none" "delete b"', 'all "set a 7" "delete b"', 'delete b'],
-      ...['expire job 11', 'unlock job 11', 'unlock job 10', 'unlock job 10'],
+      'set a 1',
+      'set a 2 if 1',
+      'set a 3 if 1',
+      'swap a 1 2',
+      'swap b 1 2',
+      'add a 1',
+      'set b x',
+      'add b 1',
+      'add a 9007199254740991',
+      'lock job ann 60000',
+      'lock job bob 60000',
+      'renew job 11 60000',
+      'set a 5 if-token job 11',
+      'all "set a 6 if none" "delete b"',
+      'all "set a 7" "delete b"',
+      'delete b',
+      'expire job 11',
+      'unlock job 11',
+      'unlock job 10',
+      'unlock job 10',
     ];
     for (const [index, line] of lines.entries()) {
       const id = `00000000000000${10 + index}-1-1`;

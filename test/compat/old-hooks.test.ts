@@ -23,7 +23,7 @@ import { LeaderlessReplica, StoreReplica } from '../../src/exports/replicas.ts';
 import { type Constructor, ReplicatedValue } from '../../src/exports/replicated-value.ts';
 import { UpdateQueue } from '../../src/exports/update-queue.ts';
 import { MasterLeases } from '../../src/master-strategy.ts';
-import { ReplicatedValue as Today } from '../../src/replicated-value.ts';
+import { ReplicatedValue as CurrentReplicatedValue } from '../../src/replicated-value.ts';
 import { BackoffResolution } from '../../src/resolution-strategy.ts';
 import { CatchUp } from '../../src/sync-strategy.ts';
 import type { EventOf, TraceEvent } from '../../src/trace/events.ts';
@@ -288,8 +288,13 @@ test('a layer above a store can inspect and withhold proposals through `nextLink
   isHeldBack = false;
   one.replica.submit('add n 1');
   const { instanceNumber, proposalId } = one.lastSent('prepare');
-  const nothing = { lastAcceptedId: null, lastAcceptedValue: null };
-  one.replica.receive('B', { type: 'promise', instanceNumber, proposalId, ...nothing });
+  one.replica.receive('B', {
+    type: 'promise',
+    instanceNumber,
+    proposalId,
+    lastAcceptedId: null,
+    lastAcceptedValue: null,
+  });
   const { proposalValue } = one.lastSent('accept');
   assert.ok('batch' in proposalValue && proposalValue.batch.length === 3);
   assert.equal(wanted, proposalValue);
@@ -307,7 +312,7 @@ test('old hook names work above a store, and ReplicatedValue stays the same clas
   one.replica.start();
   one.replica.submit('no command');
   assert.deepEqual(refused, ['no command']);
-  assert.equal(ReplicatedValue, Today);
+  assert.equal(ReplicatedValue, CurrentReplicatedValue);
 });
 
 test('the old composition of EPaxos layers still serves clients and handles progress', () => {
@@ -325,8 +330,12 @@ test('the old composition of EPaxos layers still serves clients and handles prog
   );
   const another = new OneReplica(Replica, ['A', 'B', 'C']);
   another.replica.start();
-  const progress = { instanceNumber: 3, latest: [0, 0, 0], snapshot: 0 };
-  another.replica.receive('B', { type: 'progress', ...progress });
+  another.replica.receive('B', {
+    type: 'progress',
+    instanceNumber: 3,
+    latest: [0, 0, 0],
+    snapshot: 0,
+  });
   assert.match(JSON.stringify(another.decisions.at(-1)), /I know how far it is/);
 });
 
@@ -376,7 +385,8 @@ test('the standalone classes of version 1.1 behave as before', async (t) => {
   const { Witness } = await load('node/witness');
   const directory = temporaryDirectory(t);
   writeFileSync(join(directory, 'A.mark'), 'A state.\n');
-  const [a, b] = [new Witness(directory, 'A'), new Witness(directory, 'B')];
+  const a = new Witness(directory, 'A');
+  const b = new Witness(directory, 'B');
   const askA = () => {
     return b.ask(['A'], (_: string, datagram: Uint8Array) => {
       const { answer } = a.take('B', datagram);

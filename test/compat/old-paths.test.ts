@@ -1,4 +1,4 @@
-/** Tests that the source paths of each release still resolve, and that old names lead somewhere. */
+/** Tests that the source paths of each release still resolve, and that each alias has a target. */
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { relative, sep } from 'node:path';

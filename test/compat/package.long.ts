@@ -20,9 +20,8 @@ import { promisify } from 'node:util';
 import { freePorts, LOOPBACK } from '../../src/programs/common/free-port.ts';
 import { PROJECT } from '../support/project.ts';
 
-const [TSC = '', TSX = ''] = ['tsc', 'tsx'].map((name) =>
-  join(PROJECT, 'node_modules', '.bin', name),
-);
+const TSC = join(PROJECT, 'node_modules', '.bin', 'tsc');
+const TSX = join(PROJECT, 'node_modules', '.bin', 'tsx');
 const NAME = 'multi-paxos-example';
 /** TypeScript compiler options that consuming projects might use. */
 const SETTINGS = {
@@ -42,7 +41,7 @@ async function run(command: string, ...args: readonly string[]): Promise<string>
 /** Runs a command that must fail, and returns its output. */
 async function runAndExpectFailure(command: string, ...args: readonly string[]): Promise<string> {
   return run(command, ...args).then(
-    () => assert.fail('it did not fail'),
+    () => assert.fail(`${command} succeeded, but was expected to fail`),
     ({ stdout, stderr }) => `${stdout}${stderr}`,
   );
 }

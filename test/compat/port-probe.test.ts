@@ -24,7 +24,11 @@ suite('The UDP port probe', () => {
     t.after(() => socket.close());
     const { port } = socket.address();
     const arrived = once(socket, 'message');
-    const one = knock({ host: HOST, port }, () => assert.fail('somebody is there'), 'linux');
+    const one = knock(
+      { host: HOST, port },
+      () => assert.fail('an open port was reported as closed'),
+      'linux',
+    );
     const [bytes] = await arrived;
     one.end();
     assert.ok(isKnock(bytes));

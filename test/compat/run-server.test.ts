@@ -60,7 +60,7 @@ test('replicaFor does not mistake a custom layer for a built-in one of the same 
   assert.throws(() => replicaFor(options, Log(PlainReplica)), /would lose your Log/);
 });
 
-/** Writes a copy of `server.ts` with `layers` replaced, and the imports in `needed` added. */
+/** Writes a copy of `server.ts` with `layers` replaced, and `neededImports` added. */
 async function serverWith(
   t: TestContext,
   layers: string,

@@ -20,7 +20,7 @@ function put(key: string, value: string, headers = ''): string {
   return `PUT /kv/${key} HTTP/1.1\r\n${HOST}${headers}${length}\r\n\r\n${value}`;
 }
 
-/** The statuses in the answers, in order. */
+/** Returns the status codes of the responses in `text`, in order. */
 function statusesIn(text: string): number[] {
   return [...text.matchAll(/HTTP\/1\.1 ([0-9]{3}) /g)].map(([, status]) => Number(status));
 }
@@ -203,7 +203,9 @@ suite('HTTP request and connection limits', () => {
 });
 
 suite('pipelined HTTP requests', () => {
-  const [one, two, other] = [put('a', '1'), put('a', '2'), put('b', '3')];
+  const putA1 = put('a', '1');
+  const putA2 = put('a', '2');
+  const putB = put('b', '3');
   const closing = put('a', '1', 'connection: close\r\n');
   const upgrade = put('a', '1', 'connection: upgrade\r\nupgrade: h2c\r\n');
   const local = `GET /kv/a?local HTTP/1.1\r\n${HOST}\r\n`;
@@ -215,17 +217,29 @@ suite('pipelined HTTP requests', () => {
    * For each case: the bytes sent, the expected statuses, and the final value of the only key, `a`.
    */
   const cases: Readonly<Record<string, readonly [string, readonly number[], string]>> = {
-    'continue after an error': [`${GET_A}\r\n${one}${LAST}`, [404, 201, 200], '1'],
-    'read what was set before': [`${one}${local}${LAST}`, [201, 200, 200], '1'],
-    'can have an absolute URL, as from a proxy': [`${one}${proxied}${LAST}`, [201, 200, 200], '1'],
+    'continue after an error': [`${GET_A}\r\n${putA1}${LAST}`, [404, 201, 200], '1'],
+    'see the writes of earlier requests': [`${putA1}${local}${LAST}`, [201, 200, 200], '1'],
+    'can have an absolute URL, as from a proxy': [
+      `${putA1}${proxied}${LAST}`,
+      [201, 200, 200],
+      '1',
+    ],
     'can have chunks and trailers': [`${chunks}${LAST}`, [201, 200], 'xyz'],
-    'stop at a malformed request': [`${one}${two}x\r\n\r\n${other}`, [201, 200, 400], '2'],
-    'stop at an invalid Content-Length': [`${one}${two}${noLength}${other}`, [201, 200, 400], '2'],
-    'stop at a CONNECT request': [`${one}${two}${TUNNEL}${other}`, [201, 200, 405], '2'],
-    'stop after a request whose body was not read': [`${one}${unread}${other}`, [201, 400], '1'],
-    'stop after Connection: close': [`${closing}${other}`, [201], '1'],
-    'stop after an Upgrade request': [`${upgrade}${other}`, [201], '1'],
-    'stop after an HTTP/1.0 request': [`${one}GET /kv/a HTTP/1.0\r\n\r\n${other}`, [201, 200], '1'],
+    'stop at a malformed request': [`${putA1}${putA2}x\r\n\r\n${putB}`, [201, 200, 400], '2'],
+    'stop at an invalid Content-Length': [
+      `${putA1}${putA2}${noLength}${putB}`,
+      [201, 200, 400],
+      '2',
+    ],
+    'stop at a CONNECT request': [`${putA1}${putA2}${TUNNEL}${putB}`, [201, 200, 405], '2'],
+    'stop after a request whose body was not read': [`${putA1}${unread}${putB}`, [201, 400], '1'],
+    'stop after Connection: close': [`${closing}${putB}`, [201], '1'],
+    'stop after an Upgrade request': [`${upgrade}${putB}`, [201], '1'],
+    'stop after an HTTP/1.0 request': [
+      `${putA1}GET /kv/a HTTP/1.0\r\n\r\n${putB}`,
+      [201, 200],
+      '1',
+    ],
   };
   for (const [what, [sent, statuses, a]] of Object.entries(cases)) {
     test(what, async (t) => {

@@ -45,7 +45,8 @@ test('a paused ex-master serves no stale read and applies no stale write', async
   assert.notEqual(await http.masterBy(other), old);
   program.signal('SIGCONT');
   for (const [index, answer] of (await Promise.all([...asked, ...ask(2)])).entries()) {
-    const [isPut, text] = [index % 4 === 3, await answer.text()];
+    const isPut = index % 4 === 3;
+    const text = await answer.text();
     if (answer.status === 503) {
       assert.ok(!isPut || /"outcome":"(unknown|no effect)"/.test(text), text);
       assert.equal(answer.headers.get('retry-after'), '1');

@@ -22,7 +22,9 @@ import { DESCRIPTION, resolved } from '../support/openapi-check.ts';
 /** Options for one server of three whose peers are unreachable. */
 const ALONE = { uids: ['A', 'B', 'C'], limits: { patienceMs: 600 } };
 const ID = { 'request-id': '00000000000000aa-1-1' };
+const END = 'GET /health HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n';
 
+/** Returns the request that acquires the lock `job` for this owner. */
 function take(owner: string): string {
   return `POST /locks/job?owner=${owner}&ms=30000`;
 }
@@ -298,7 +300,8 @@ suite('keys over HTTP', () => {
 
   test('can be set in the character set that the client names', async (t) => {
     const at = await openDoor(t);
-    const [latin, greek] = [Buffer.from('caf\u00e9', 'latin1'), Buffer.from([0xe1, 0xe2])];
+    const latin = Buffer.from('caf\u00e9', 'latin1');
+    const greek = Buffer.from([0xe1, 0xe2]);
     for (const [charset, body, value] of [
       ['ISO-8859-1', 'blue', 'blue'],
       ['"iso-8859-1"', latin, 'caf\u00e9'],
@@ -348,7 +351,7 @@ suite('keys over HTTP', () => {
     }
   });
 
-  test('are refused by a full store, which can still get smaller', async (t) => {
+  test('are refused with 507 by a full store, which still accepts deletes', async (t) => {
     const at = await openDoor(t, { memoryBytes: 1_000_000 });
     const statuses = new Set<number>();
     for (let key = 0; key < 8; key += 1) {
@@ -410,7 +413,7 @@ suite('when the HTTP server cannot complete a request,', () => {
     await at.talk(['GET /kv/a?local', 404], ['GET /status', /"waiting":[1-9]/]);
   });
 
-  test('a change that cannot be submitted has no effect, and the answer says so', async (t) => {
+  test('a change that cannot be submitted reports the outcome "no effect"', async (t) => {
     const at = await openDoor(t, { ...ALONE, limits: { patienceMs: 200 } });
     const changes = Array.from({ length: 60 }, () => at.ask('PUT', '/kv/a', {}, 'x'));
     const outcomes = (await Promise.all(changes)).map(({ json }) => json.outcome);
@@ -449,9 +452,10 @@ suite('when the HTTP server cannot complete a request,', () => {
   });
 });
 
-suite('InnerClients', () => {
+suite('the client pool of the HTTP server', () => {
   const answer = { type: 'answered', instanceNumber: 1, answer: 'done' } as const;
-  const [first, reached] = [() => 'A', () => 1];
+  const first = () => 'A';
+  const reached = () => 1;
 
   test('reuses client ids until the members change, to spare the client table', async () => {
     const names = new Set<string>();
@@ -463,7 +467,8 @@ suite('InnerClients', () => {
     };
     const clients = new InnerClients(() => uids, first, reached, send);
     const ask = () => clients.ask({ type: 'request', value: 'set a 1' }, 1_000);
-    for (const _ of 'ab') await ask();
+    await ask();
+    await ask();
     assert.equal(names.size, 1);
     uids = ['A', 'B']; // the existing client knows only the old members
     await ask();
@@ -572,7 +577,7 @@ suite('the HTTP server', () => {
     }
   });
 
-  test('is healthy if a quorum of the current voters answers, not of the founders', async (t) => {
+  test('is healthy if a quorum of the current voters answers, not of the initial members', async (t) => {
     const at = await openDoor(t, ALONE);
     const vote = (...uids: Uid[]) =>
       Object.defineProperty(at.replica, 'uids', { value: uids, configurable: true });
@@ -689,8 +694,6 @@ suite('HTTP access control', () => {
     assert.equal(headers['access-control-allow-origin'] ?? headers['vary'], undefined);
   });
 });
-
-const END = 'GET /health HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n';
 
 suite('openapi.json', () => {
   const operations = Object.entries(DESCRIPTION.paths).flatMap(

@@ -184,7 +184,7 @@ suite('a watcher', () => {
     await (await watch(at, '/watch', id)).hears('set a 2');
   });
 
-  test('without Accept: text/event-stream gets ids only on changes, as before', async (t) => {
+  test('without Accept: text/event-stream gets ids only on changes', async (t) => {
     const at = await openDoor(t, { limits: { heartbeatMs: 20 } });
     await at.set(['a', '1']);
     const begin = async (headers: Record<string, string>) => {
@@ -333,7 +333,8 @@ suite('a watcher', () => {
 
   test('gets 503 above the watcher limit, and frees its slot when it disconnects', async (t) => {
     const at = await openDoor(t, { limits: { watchers: 2 } });
-    const [one] = [await watch(at, '/watch'), await watch(at, '/watch')];
+    const one = await watch(at, '/watch');
+    await watch(at, '/watch');
     assert.equal((await at.ask('GET', '/watch')).status, 503);
     one.response.destroy();
     await one.ended;
@@ -346,7 +347,7 @@ suite('a watcher', () => {
     const watcher = await watch(at, '/watch');
     at.door.retire();
     await watcher.ended;
-    assert.ok(watcher.response.complete, 'it was not just cut off');
+    assert.ok(watcher.response.complete, 'the stream was aborted instead of ended');
   });
 });
 
@@ -366,15 +367,16 @@ suite('a dead watcher connection', () => {
     let text = '';
     const limits = { idleMs: 1_000, heartbeatMs: 50 };
     const at = await openDoor(t, { limits: { ...limits, watchers: 2 }, table: () => text });
-    const [gone, there] = [await watch(at, '/watch'), await watch(at, '/watch')];
+    const dead = await watch(at, '/watch');
+    const alive = await watch(at, '/watch');
     const portOf = ({ response }: Watcher) => response.socket.localPort ?? 0;
     text = [
-      row(at.port, '7f000001', portOf(gone), 3),
-      row(at.port, '7f000001', portOf(there), 0),
+      row(at.port, '7f000001', portOf(dead), 3),
+      row(at.port, '7f000001', portOf(alive), 0),
     ].join('');
-    await gone.ended;
+    await dead.ended;
     await at.metrics(/^paxos_http_watchers 1$/m);
-    assert.equal(there.response.destroyed, false);
+    assert.equal(alive.response.destroyed, false);
   });
 
   test('is detected only if its peer has been silent for the whole timeout', () => {
@@ -411,8 +413,13 @@ class Ahead extends WatchedStore {
   override receiveFromClient(client: string, message: ClientMessage): void {
     if (message.type !== 'quorum_query') return super.receiveFromClient(client, message);
     const { requestId } = message;
-    const found = { found: '', instanceNumber: 99, isCurrent: true };
-    this.reply(client, { type: 'found', requestId, ...found });
+    this.reply(client, {
+      type: 'found',
+      requestId,
+      found: '',
+      instanceNumber: 99,
+      isCurrent: true,
+    });
   }
 }
 

@@ -11,7 +11,8 @@ import { run } from '../../src/learn/simulation/run.ts';
 
 const SECONDS = 20;
 /** The first seed is one whose run reaches every situation. */
-const [FIRST_SEED, LAST_SEED] = [3, 40];
+const FIRST_SEED = 3;
+const LAST_SEED = 40;
 
 for (const one of FORGETTING_BREAKS) {
   test(`a few simulated EPaxos runs detect a broken compaction rule: ${one.name}`, () => {
@@ -21,14 +22,14 @@ for (const one of FORGETTING_BREAKS) {
       assert.ok(one.invariants.includes(violation.invariant), violation.why);
       return;
     }
-    assert.fail('it was not noticed');
+    assert.fail('no run detected the broken rule');
   });
 }
 
 test('a few simulated EPaxos runs reach every compaction situation', () => {
   const reached = new Set<string>();
   for (let seed = FIRST_SEED; reached.size < LEADERLESS_SITUATIONS.length; seed += 1) {
-    assert.ok(seed <= LAST_SEED, `only ${[...reached]}`);
+    assert.ok(seed <= LAST_SEED, `the runs reached only: ${[...reached]}`);
     const schedule = drawLeaderlessSchedule(seed, 3, SECONDS);
     const situations = new LeaderlessSituations(schedule.uids);
     const { violation } = run(schedule, { leases: false, leaderless: true }, (event) =>

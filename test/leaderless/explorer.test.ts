@@ -5,6 +5,7 @@ import { LEADERLESS_RULES } from '../../src/learn/simulation/broken/leaderless.t
 import { exploreLeaderless } from '../../src/learn/simulation/explorer/leaderless.ts';
 import { run } from '../support/processes.ts';
 
+/** The key that each of the three servers writes; null if it proposes nothing. */
 const KEYS = ['a', 'a', null];
 const RECOVERED = { by: ['C'], instances: [1] };
 
@@ -30,7 +31,9 @@ for (const [name, why] of [
 test('explore --leaderless rejects --servers, since its scenarios are fixed', async () => {
   const { code, stderr } = await run(
     'src/programs/explore/explore.ts',
-    ...['--leaderless', '--servers', '5'],
+    '--leaderless',
+    '--servers',
+    '5',
   );
   assert.equal(code, 2);
   assert.match(stderr, /^error: --leaderless cannot be combined with --servers: /);

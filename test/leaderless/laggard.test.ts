@@ -7,6 +7,9 @@ import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { FAIR_WEATHER } from '../../src/learn/simulation/network.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 
+/** An upper bound on the instances that a server keeps when no peer lags behind. */
+const FEW = 250;
+
 /** A replica that takes snapshots often and sends them in many small chunks. */
 class Small extends LeaderlessReplica {
   protected override get momentEvery(): number {
@@ -22,6 +25,7 @@ class Small extends LeaderlessReplica {
   }
 }
 
+/** A replica that keeps only a few instances for a lagging peer. */
 class Impatient extends Small {
   protected override get mostKept(): number {
     return 200;
@@ -41,7 +45,9 @@ class Cluster {
 
   constructor(replicaClass: typeof Small = Small) {
     this.world = new World({
-      ...{ uids: ['A', 'B', 'C'], seed: 1, replicaClass: replicaClass as unknown as ReplicaClass },
+      uids: ['A', 'B', 'C'],
+      seed: 1,
+      replicaClass: replicaClass as unknown as ReplicaClass,
       wrong: (_, why) => assert.fail(why),
       trace: (event) => {
         const isAsking = event.event === 'send' && event.message.type === 'prepare';
@@ -96,9 +102,9 @@ suite('A lagging EPaxos server', () => {
     cluster.load(7);
     assert.ok(cluster.isCaughtUp());
     assert.deepEqual([cluster.count('C reading'), cluster.count('C installed')], [1, 1]);
-    assert.ok(cluster.prepared < 50, `it leaves open instances to the others: ${cluster.prepared}`);
+    assert.ok(cluster.prepared < 50, `C sent ${cluster.prepared} prepares during the download`);
     cluster.load(4);
-    assert.ok(cluster.instancesAt('A') < FEW, 'the others forget again');
+    assert.ok(cluster.instancesAt('A') < FEW, 'A must resume compaction');
   });
 
   test('downloads from another server if its snapshot source crashes', () => {
@@ -115,7 +121,7 @@ suite('A lagging EPaxos server', () => {
     cluster.load(3);
     cluster.world.machine('C').crash('now', false);
     cluster.load(3);
-    assert.ok(cluster.instancesAt('A') > FEW, 'it may come back');
+    assert.ok(cluster.instancesAt('A') > FEW, 'A must keep instances while C may return');
     cluster.load(5);
     assert.ok(cluster.instancesAt('A') < FEW);
   });
@@ -130,6 +136,3 @@ suite('A lagging EPaxos server', () => {
     assert.equal(cluster.count('C installed'), 0);
   });
 });
-
-/** An upper bound on the instances that a server keeps when no peer lags behind. */
-const FEW = 250;

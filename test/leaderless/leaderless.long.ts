@@ -15,6 +15,7 @@ for (const [name, world] of worldsOf(1)) {
   });
 }
 
+/** A and B write the same key, A may crash, and B may recover instance 1. */
 const DYING = { keys: ['a', 'a', null], mortal: ['A'], recovered: { by: ['B'], instances: [1] } };
 
 for (const name of ['owner-goes-on', 'unsaved-choice', 'unsaved-answers']) {

@@ -9,7 +9,7 @@ import { MAX_WAITING } from '../../src/update-queue.ts';
 import { Cluster } from '../support/leaderless-cluster.ts';
 import { OneReplica } from '../support/replica-harness.ts';
 
-/** Returns server A of three. The others are silent unless the test speaks for them. */
+/** Returns server A of three. The others are silent unless the test injects their messages. */
 function startedServer(): OneReplica {
   const server = new OneReplica(LeaderlessReplica, ['A', 'B', 'C']);
   server.replica.start();
@@ -26,7 +26,7 @@ function query(server: OneReplica, client: number, line: string): void {
   server.replica.receiveFromClient('c', { type: 'query', requestId, query: line, isLocal: false });
 }
 
-suite('A server without a leader and without a quorum', () => {
+suite('An EPaxos server that cannot reach a quorum', () => {
   test('begins no instance while one is overdue, and then sends its queue as one batch', () => {
     const cluster = new Cluster();
     cluster.cutOff(['A']);
@@ -86,7 +86,7 @@ suite('A server without a leader and without a quorum', () => {
         assert.ok(clients < MAX_WAITING, 'every query counts as waiting');
         query(server, clients, line);
       }
-      query(server, 0, line); // a retry takes no room
+      query(server, 0, line); // a retry does not count against the limit
       assert.equal(server.replies.length, 0);
       query(server, clients, line);
       const [refusal] = server.replies;
@@ -95,12 +95,12 @@ suite('A server without a leader and without a quorum', () => {
         `${MAX_WAITING} requests are already waiting`,
       );
       server.wait(WANTED_FOR_MS + 3_000);
-      assert.ok(server.replica.waiting <= 2, 'at most the open moment and its query are left');
+      assert.ok(server.replica.waiting <= 2, 'at most the open barrier and its query are left');
     });
   }
 });
 
-suite('A server without a leader that has missed 100 instances', () => {
+suite('An EPaxos server that has missed 100 instances', () => {
   function laggard(): OneReplica {
     const server = startedServer();
     const latest = [0, 299, 0];
@@ -108,7 +108,7 @@ suite('A server without a leader that has missed 100 instances', () => {
     return server;
   }
 
-  test('recovers only two at a time while nobody answers', () => {
+  test('recovers only two at a time while no peer answers', () => {
     assert.deepEqual(instancesIn(laggard().wait(30_000), 'prepare'), [2, 5]);
   });
 
@@ -129,7 +129,7 @@ suite('A server without a leader that has missed 100 instances', () => {
   });
 });
 
-test('a server without a leader waits twice as long after each refused recovery, up to 8 s', () => {
+test('an EPaxos server waits twice as long after each refused recovery, up to 8 s', () => {
   const server = startedServer();
   server.replica.receive('B', { type: 'progress', instanceNumber: 2, latest: [2], snapshot: 0 });
   const waits = Array.from({ length: 5 }, () => {

@@ -10,6 +10,8 @@ import { Random } from '../../src/learn/simulation/random.ts';
 import { SmallLeaderlessReplica } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 
+const SEEDS = 3;
+
 /** A simulated cluster that records which commands were acknowledged to clients. */
 class Cluster {
   readonly answered: string[] = [];
@@ -18,7 +20,10 @@ class Cluster {
 
   constructor(uids: readonly Uid[], seed: string, replicaClass: ReplicaClass) {
     this.world = new World({
-      ...{ uids, seed, replicaClass, trace: () => {} },
+      uids,
+      seed,
+      replicaClass,
+      trace: () => {},
       wrong: (_, why) => assert.fail(why),
     });
     for (const uid of uids) this.world.machine(uid).start();
@@ -78,7 +83,7 @@ suite('Rescue from EPaxos disks', () => {
       const cluster = afterTwoChanges(unknown);
       for (const disks of ['AB', 'BA', 'BC', 'ABC']) {
         const { keys, doubt } = cluster.left(...disks);
-        assert.deepEqual(keys, ['set k two'], `${unknown} unknown, disks of ${disks}`);
+        assert.deepEqual(keys, ['set k two'], `commits ${unknown} lost, disks of ${disks}`);
         assert.match(doubt, /^nothing is missing: /);
       }
     }
@@ -111,8 +116,6 @@ suite('Rescue from EPaxos disks', () => {
     for (let seed = 1; seed <= SEEDS; seed += 1) checkQuorums(`${seed}`, seed % 2 === 0 ? 3 : 5);
   });
 });
-
-const SEEDS = 3;
 
 /** Runs writes with lost and reordered datagrams, and periodically checks each quorum of disks. */
 function checkQuorums(seed: string, servers: number): void {

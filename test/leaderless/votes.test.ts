@@ -35,7 +35,9 @@ function startedAgain(saved: ServerState | null, uids: readonly Uid[] = ['A', 'B
 const commit = (instanceNumber: number, placed: object | null, after: readonly number[] = []) =>
   ({ type: 'commit', instanceNumber, link: { placed, after, id } }) as PeerMessage;
 const prepare = (instanceNumber: number, number: number, uid: Uid): PeerMessage => ({
-  ...{ type: 'prepare', instanceNumber, proposalId: { number, uid } },
+  type: 'prepare',
+  instanceNumber,
+  proposalId: { number, uid },
 });
 
 /** The first barrier: a server that executes it starts writing a snapshot. */

@@ -15,7 +15,8 @@ const BENCH = 'test/lab/bench/bench.ts';
  */
 async function measured(t: TestContext, flags: string) {
   const directory = temporaryDirectory(t);
-  const [states, out] = [join(directory, 'state'), join(directory, 'bench.json')];
+  const states = join(directory, 'state');
+  const out = join(directory, 'bench.json');
   const places = flags.includes('--rounds') ? ['--out', out] : [];
   const keepsStates = /--(?:rounds|restart|saves)/.test(flags);
   if (keepsStates) places.push('--state-dir', states);

@@ -84,7 +84,8 @@ suite('The plan of a chaos run', () => {
 
 suite('UdpRelay', () => {
   test('passes datagrams between two servers, and cuts each direction separately', async (t) => {
-    const [a, b] = [await openSocket(t), await openSocket(t)];
+    const a = await openSocket(t);
+    const b = await openSocket(t);
     const ports = new Map([
       ['A', a.address().port],
       ['B', b.address().port],

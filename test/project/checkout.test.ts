@@ -49,8 +49,12 @@ test('on an unsupported Node version, the server prints the required version and
     define: { 'import.meta.dirname': 'undefined' }, // as in Node 18
   });
   const input = outputFiles[0]?.text ?? '';
-  const node = [process.execPath, ['--input-type=module', '-', '--help']] as const;
-  const { status, stderr } = spawnSync(...node, { cwd: PROJECT, input, encoding: 'utf8' });
+  const args = ['--input-type=module', '-', '--help'];
+  const { status, stderr } = spawnSync(process.execPath, args, {
+    cwd: PROJECT,
+    input,
+    encoding: 'utf8',
+  });
   assert.match(stderr, /^error: this needs Node 20\.19 or later, and you run v.*\n$/);
   assert.equal(status, 1);
   assert.equal(manifest.engines.node, '>=20.19');

@@ -1,4 +1,4 @@
-/** Tests the generation of mutants, and the list of surviving ones in `mutants.txt`. */
+/** Tests the generation of mutants, and the list of surviving ones in `survivors.txt`. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,13 +11,13 @@ import { PROJECT } from '../support/project.ts';
 const LIST = readFileSync(join(PROJECT, 'test/lab/mutate/survivors.txt'), 'utf8');
 const SURVIVORS = parseSurvivors(LIST);
 
-test('each surviving mutant in mutants.txt has a reason', () => {
+test('each surviving mutant in survivors.txt has a reason', () => {
   for (const { reason, before } of SURVIVORS) {
-    assert.ok(reason.length > 10, `${before.join(' ')}: why may that be so?`);
+    assert.ok(reason.length > 10, `${before.join(' ')}: give a reason why this mutant survives`);
   }
 });
 
-test('mutants.txt has the format that `npm run mutate -- --write` writes', () => {
+test('survivors.txt has the format that `npm run mutate -- --write` writes', () => {
   assert.equal(formatSurvivors(SURVIVORS), LIST);
 });
 
@@ -34,7 +34,7 @@ function changesOf(text: string): readonly string[] {
   });
 }
 
-test('placed finds a mutant whose lines have moved, and reports one whose lines are gone', () => {
+test('a listed mutant is found if its lines have moved, and reported if they are gone', () => {
   const mutantOf = (file: string, line: string) => ({ file, before: [line], after: [''] });
   const mutants = [mutantOf('a.ts', 'f();'), mutantOf('a.ts', 'g();'), mutantOf('b.ts', 'h();')];
   const sources = new Map([

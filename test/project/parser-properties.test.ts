@@ -133,7 +133,7 @@ suite('State files', () => {
     });
   });
 
-  test('a damaged state is read or refused', () => {
+  test('a damaged state file is parsed, or rejected with a clean error', () => {
     const stored = { ...STATE, version: 1 };
     const files = fc.oneof(
       withDamagedField([stored]).map((state) => JSON.stringify(state)),
@@ -153,7 +153,8 @@ suite('Journals', () => {
 
   /** Saves the states, and returns the contents of the journal file after each save. */
   function filesAfter(states: readonly ServerState[], journal = new Journal()): Buffer[] {
-    let [file, successor] = [Buffer.alloc(0), Buffer.alloc(0)];
+    let file = Buffer.alloc(0);
+    let successor = Buffer.alloc(0);
     return states.map((state) => {
       const { line, piece } = journal.save(state);
       if (line !== null) file = Buffer.concat([file, line]);
@@ -198,7 +199,7 @@ function storeAfter(lines: readonly string[]): KeyValue {
 }
 
 suite('Store commands', () => {
-  test('wordsOf parses quoted words back to the originals', () =>
+  test('quoted words are parsed back to the originals', () =>
     forAll(200, fc.array(text), (words) => {
       assert.deepEqual(wordsOf(words.map(spelled).join(' ')), words);
     }));
@@ -237,7 +238,7 @@ suite('Snapshots', () => {
       get digest() {
         return store.digest;
       },
-      use: () => assert.fail('the reader only reads'),
+      use: () => assert.fail('SnapshotReader must not install the state'),
     });
     for (const part of parts) reader.add(part);
     reader.end();
@@ -253,7 +254,7 @@ suite('Snapshots', () => {
       );
     }));
 
-  test('a damaged snapshot is restored or refused', () => {
+  test('a damaged snapshot is restored, or rejected with a clean error', () => {
     const whole = snapshotOf(storeAfter(['set a 1', 'lock b me 5000', 'set c €']), 999).join('');
     const lines: unknown[] = whole
       .trimEnd()
@@ -287,7 +288,7 @@ suite('Cluster files', () => {
     });
   });
 
-  test('a damaged cluster file is read or refused', () => {
+  test('a damaged cluster file is parsed, or rejected with a clean error', () => {
     const cluster = { version: 1, A: '10.0.0.1:1', B: '[fd00::2]:2', C: 'c.example:3' };
     const files = fc.oneof(
       withDamagedField([cluster]).map((damaged) => JSON.stringify(damaged)),
@@ -310,7 +311,7 @@ function scripts(): string[] {
 }
 
 suite('Stories', () => {
-  test('valueIn returns the value that was written into a command', () =>
+  test('a value written into a story command is parsed back unchanged', () =>
     forAll(300, text, (value) => assert.equal(valueIn(writtenLine(writtenValue(value))), value)));
 
   test('a damaged story is refused, or its transcript replays without a difference', () => {
@@ -325,13 +326,13 @@ suite('Stories', () => {
 });
 
 suite('Playground URLs', () => {
-  test('wantedIn returns the story that was shared', () =>
+  test('a shared story is parsed back from its URL fragment', () =>
     forAll(20, text, async (comment) => {
       const story = `# ${comment}\ncluster A`;
       assert.deepEqual(await wantedIn(await fragmentOf(story)), { kind: 'story', text: story });
     }));
 
-  test('a damaged URL is read or refused', async () => {
+  test('a damaged URL is parsed, or rejected with a clean error', async () => {
     const fragments = [await fragmentOf('cluster A B\nstart A B'), 'lesson=orphan', 'goal=duel'];
     const typo = fc.oneof(text, fc.constantFrom('', 'A', '_', '=', '%3D', '%'));
     await failsCleanly(60, withTypo(fragments, typo), wantedIn);
