@@ -64,7 +64,8 @@ export class ConnectionLimit {
   #refuse(socket: Socket): void {
     const isLowered = this.max < this.#options.maxConnections;
     const cause = isLowered ? " by the server's limit of open files (ulimit -n)" : '';
-    const reason = `too many connections: ${this.max} are allowed${cause}; close idle ones, or retry`;
+    const advice = 'close idle ones, or retry';
+    const reason = `too many connections: ${this.max} are allowed${cause}; ${advice}`;
     this.#options.onRefused?.(socket, reason);
 
     const timeout = setTimeout(() => socket.destroy(), LINGER_MS).unref();

@@ -41,10 +41,9 @@ export class InnerClients {
   /**
    * Creates an empty pool.
    *
-   * - `uids` returns the current voters, as the same array until they change.
+   * - `getVoters` returns the current voters, as the same array until they change.
    * - `pickServer` returns the server to ask first: this one, or the master if `mayMove` is true.
-   * - `reached` returns the instance to put into new request ids, or null if this server cannot
-   *   tell.
+   * - `getOpenInstance` returns the instance to put into new request ids, or null if unknown.
    * - `send` sends a message to this server or another one.
    */
   constructor(

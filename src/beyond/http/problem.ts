@@ -15,7 +15,9 @@ export function idIn({ requestId }: Readonly<Record<string, unknown>>): Record<s
   return typeof requestId === 'string' ? { 'request-id': requestId } : {};
 }
 
-/** An error that is thrown to produce an HTTP error response. `detail` becomes its `detail` field. */
+/**
+ * An error that is thrown to produce an HTTP error response. `detail` becomes its `detail` field.
+ */
 export class Problem extends Error {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
@@ -51,6 +53,7 @@ export class Problem extends Error {
   /** The JSON body. Terminal control characters in the message are escaped. */
   get body(): string {
     const { title, status, message } = this;
-    return `${JSON.stringify({ title, status, detail: printable(message), ...this.#extraFields })}\n`;
+    const fields = { title, status, detail: printable(message), ...this.#extraFields };
+    return `${JSON.stringify(fields)}\n`;
   }
 }

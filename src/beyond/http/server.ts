@@ -363,8 +363,9 @@ export class HttpDoor {
       const httpError =
         error instanceof Problem ? error : new Problem(500, `internal error: ${describe(error)}`);
       result = httpError;
-      if (REPORTED_STATUSES.has(httpError.status))
+      if (REPORTED_STATUSES.has(httpError.status)) {
         this.#reportRejection(formatPeerAddress(request.socket), httpError.message);
+      }
     }
     // Node discards the data that it has read after a request with `Upgrade`.
     const isLast = body.isUnread || request.headers.upgrade !== undefined;

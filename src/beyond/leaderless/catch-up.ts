@@ -155,8 +155,8 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
 
     /** While this server reads a snapshot, it leaves unfinished instances to the others. */
     protected override recover(instanceNumber: number): void {
-      if (this.isReading)
-        this.heardIn(instanceNumber); // restarts the recovery timeout
+      // `heardIn` restarts the recovery timeout.
+      if (this.isReading) this.heardIn(instanceNumber);
       else super.recover(instanceNumber);
     }
 
@@ -176,8 +176,9 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       this.ignoreIn(instanceNumber, `I have ${incoming.read} of ${incoming.total} characters`);
       if (result.head !== undefined) return this.#install(incoming);
       if (this.#download.isToSave(MAX_CHUNKS_IN_FLIGHT * text.length)) this.save();
-      for (const nextOffset of incoming.askForMore(MAX_CHUNKS_IN_FLIGHT))
+      for (const nextOffset of incoming.askForMore(MAX_CHUNKS_IN_FLIGHT)) {
         this.#requestChunk([from], instanceNumber, nextOffset);
+      }
     }
 
     /** After each executed component: cancels the download if it is no longer needed. */

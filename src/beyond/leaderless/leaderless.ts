@@ -129,7 +129,7 @@ export class Leaderless extends Instances {
 
   #receivePreAccept(from: Uid, message: PreAccept): void {
     const { instanceNumber, link } = message;
-    const { placed: command } = link;
+    const command = link.placed;
     const instance = this.instance(instanceNumber);
     if (instance.hasPromised) return this.ignoreIn(instanceNumber, 'another server finishes it');
     if (command === null || from !== instance.owner) {

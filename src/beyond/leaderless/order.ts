@@ -116,8 +116,8 @@ export class Order {
   }
 
   /**
-   * Runs Tarjan's algorithm from `first`, and appends each complete component to `components` and its
-   * instances to `collected`. Stops at the first dependency that is not committed.
+   * Runs Tarjan's algorithm from `first`, and appends each complete component to `components` and
+   * its instances to `collected`. Stops at the first dependency that is not committed.
    */
   #collectComponents(first: number, components: Circle[], collected: Set<number>): void {
     const visited = new Map<number, Frame>();
@@ -137,10 +137,13 @@ export class Order {
       if (!isExhausted) {
         const seenFrame = visited.get(next);
         if (collected.has(next) || this.#isTaken(next)) continue;
-        if (seenFrame !== undefined)
+        if (seenFrame !== undefined) {
           current.lowlink = Math.min(current.lowlink, seenFrame.visitIndex);
-        else if (this.#pending.has(next) && !this.#blockedBy.has(next)) visit(next);
-        else return this.#block(first, this.#blockedBy.get(next) ?? next);
+        } else if (this.#pending.has(next) && !this.#blockedBy.has(next)) {
+          visit(next);
+        } else {
+          return this.#block(first, this.#blockedBy.get(next) ?? next);
+        }
         continue;
       }
       path.pop();

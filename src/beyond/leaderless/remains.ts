@@ -33,8 +33,9 @@ class RescuedServer extends LeaderlessReplica {
   override start(): void {
     super.start();
     for (const page of Object.values(this.states satisfies States)) {
-      for (const [number, state] of Object.entries(page))
+      for (const [number, state] of Object.entries(page)) {
         this.savedInstances.set(Number(number), state);
+      }
     }
   }
 
@@ -121,8 +122,9 @@ export function keysWithoutLeader(states: readonly unknown[]) {
 }
 
 function formatLossWarning(lostUids: readonly Uid[]): string {
-  const missingText = `commands known only to ${lostUids.join(' and ')} are missing, even if acknowledged`;
-  return `${missingText}; commands that were in flight are kept, but may never have been chosen`;
+  const servers = lostUids.join(' and ');
+  const missing = `commands known only to ${servers} are missing, even if acknowledged`;
+  return `${missing}; commands that were in flight are kept, but may never have been chosen`;
 }
 
 function loadServer(state: unknown): RescuedServer {

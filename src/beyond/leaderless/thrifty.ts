@@ -43,8 +43,9 @@ export function Thrifty<TBase extends Constructor<Leaderless & Pursuit>>(Base: T
       request?.missing.delete(from);
       const isOpen = request !== undefined && this.#sentRequests.get(instanceNumber) === request;
       // No other answer will come, so waiting longer cannot complete a fast quorum.
-      if (isOpen && type === 'pre_accepted' && request.missing.size === 0)
+      if (isOpen && type === 'pre_accepted' && request.missing.size === 0) {
         this.hurry(instanceNumber);
+      }
     }
 
     protected override sendToPeers(message: PeerMessage): void {

@@ -44,7 +44,9 @@ export class Witness extends CurrentWitness {
     if (message === undefined || VOTE_TYPES.includes(message.type)) super.see(from);
   }
 
-  /** Polls the peers. Without `network`, it only sends questions with `send`, and probes no ports. */
+  /**
+   * Polls the peers. Without `network`, it only sends questions with `send`, and probes no ports.
+   */
   override async ask(
     peers: readonly Uid[],
     send: Say,

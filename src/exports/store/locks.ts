@@ -1,5 +1,5 @@
 /** Compatibility entry point: `Locks` with its API of version 1.1, which takes whole commands. */
-import { type Expiry, Locks as CurrentLocks } from '../../beyond/store/locks.ts';
+import { Locks as CurrentLocks, type Expiry } from '../../beyond/store/locks.ts';
 
 export * from '../../beyond/store/locks.ts';
 

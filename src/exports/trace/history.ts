@@ -7,7 +7,9 @@ export * from '../../learn/checker/history.ts';
 
 export type Asked = Extract<Inquiry, { type: 'request' | 'read' }>;
 
-/** Builds the history entry for a request that began at `startMs` and ended at `endMs` (both ms). */
+/**
+ * Builds the history entry for a request that began at `startMs` and ended at `endMs` (both ms).
+ */
 export function operationOf(
   client: string,
   request: Asked,
