@@ -12,31 +12,31 @@ const HOST = '127.0.0.1';
 
 suite('The bootstrap check (Witness)', () => {
   /** Builds servers that exchange datagrams asynchronously. Those in `down` have a closed port. */
-  async function clusterOf(
+  async function createCluster(
     t: TestContext,
     uids: readonly Uid[],
-    { down = [] as readonly Uid[], soughtForMs = 0 } = {},
+    { down = [] as readonly Uid[], lookupMs = 0 } = {},
   ) {
     const directory = temporaryDirectory(t);
     const witnesses = new Map(uids.map((uid) => [uid, new Witness(directory, uid)]));
     const socket = await openSocket({ host: HOST, port: 0 });
     t.after(() => socket.close());
     const ports = { open: socket.address().port, free: await freePort() };
-    const later = (act: () => void) => setImmediate(act);
-    const say = (from: Uid) => (to: Uid, datagram: Uint8Array) =>
+    const later = (callback: () => void) => setImmediate(callback);
+    const senderFor = (from: Uid) => (to: Uid, datagram: Uint8Array) =>
       later(() => {
         if (down.includes(to)) return;
         const answer = witnesses.get(to)?.take(from, datagram)?.answer ?? null;
         if (answer !== null) later(() => witnesses.get(from)?.take(to, answer));
       });
-    const foundAtMs = performance.now() + soughtForMs;
-    const isSought = () => performance.now() < foundAtMs;
+    const resolvedAtMs = performance.now() + lookupMs;
+    const isResolving = () => performance.now() < resolvedAtMs;
     const addressOf = (uid: Uid) =>
-      isSought() ? null : { host: HOST, port: down.includes(uid) ? ports.free : ports.open };
-    const reach = { addressOf, isSought };
+      isResolving() ? null : { host: HOST, port: down.includes(uid) ? ports.free : ports.open };
+    const network = { addressOf, isSought: isResolving };
     const ask = (uid: Uid) => {
-      const others = uids.filter((other) => other !== uid);
-      return witnesses.get(uid)?.ask(others, say(uid), reach);
+      const peers = uids.filter((other) => other !== uid);
+      return witnesses.get(uid)?.ask(peers, senderFor(uid), network);
     };
     /** Writes the marker file that shows that this server has saved a state. */
     const mark = (uid: Uid) => writeFileSync(join(directory, `${uid}.mark`), 'A state.\n');
@@ -44,7 +44,7 @@ suite('The bootstrap check (Witness)', () => {
   }
 
   test('tells a server that it once had a state, even after a peer restarts', async (t) => {
-    const { directory, witnesses, ask, mark } = await clusterOf(t, ['A', 'B', 'C']);
+    const { directory, witnesses, ask, mark } = await createCluster(t, ['A', 'B', 'C']);
     assert.equal(witnesses.get('A')?.hasState, false);
     assert.equal(await ask('B'), null);
     mark('A');
@@ -59,34 +59,34 @@ suite('The bootstrap check (Witness)', () => {
 
   test('lets a server start promptly if every peer has answered or is down', async (t) => {
     const uids = ['A', 'B', 'C'];
-    const beganMs = performance.now();
+    const startMs = performance.now();
     for (const down of [[], ['B'], ['B', 'C']]) {
-      const { ask } = await clusterOf(t, uids, { down });
+      const { ask } = await createCluster(t, uids, { down });
       assert.equal(await ask('A'), null);
     }
-    assert.equal(await (await clusterOf(t, ['A'])).ask('A'), null);
-    assert.ok(performance.now() - beganMs < 5_000, 'a closed port must end the wait early');
+    assert.equal(await (await createCluster(t, ['A'])).ask('A'), null);
+    assert.ok(performance.now() - startMs < 5_000, 'a closed port must end the wait early');
   });
 
   test('asks the peers as soon as their host names resolve', async (t) => {
-    const { witnesses, ask } = await clusterOf(t, ['A', 'B', 'C'], { soughtForMs: 700 });
+    const { witnesses, ask } = await createCluster(t, ['A', 'B', 'C'], { lookupMs: 700 });
     witnesses.get('A')?.see('B');
     assert.equal(await ask('B'), 'A');
   });
 
   test('records voters in the marker file, and tolerates a torn last line', (t) => {
     const directory = temporaryDirectory(t);
-    const knows = (witness: Witness, uid: Uid) =>
+    const hasRecordOf = (witness: Witness, uid: Uid) =>
       witness.take(uid, Uint8Array.of(4))?.answer?.[1] === 1;
     const witness = new Witness(directory, 'A');
     witness.see('B');
-    assert.ok(knows(witness, 'B'));
+    assert.ok(hasRecordOf(witness, 'B'));
     assert.equal(new Witness(directory, 'A').isNew, true);
     writeFileSync(join(directory, 'A.mark'), 'A state.\n\nD has vo');
     witness.see('C2');
-    const again = new Witness(directory, 'A');
-    const known = ['B', 'C', 'C2', 'D'].map((uid) => knows(again, uid));
+    const restarted = new Witness(directory, 'A');
+    const known = ['B', 'C', 'C2', 'D'].map((uid) => hasRecordOf(restarted, uid));
     assert.deepEqual(known, [true, false, true, false]);
-    assert.equal(again.isNew, false);
+    assert.equal(restarted.isNew, false);
   });
 });

@@ -48,26 +48,26 @@ function withNewCommand(Replica: typeof StoreReplica | typeof LeaderlessReplica)
 }
 
 /** Copies a state directory of server A from `earlier/` to a temporary directory. */
-function copyOf(t: TestContext, name: string): string {
+function copyFixture(t: TestContext, name: string): string {
   const directory = temporaryDirectory(t);
   cpSync(join(EARLIER, name), directory, { recursive: true });
   return directory;
 }
 
 /** Starts server A from this state file and stops it again, which saves its state there. */
-function startedFrom(file: StateFile, replicaClass: ReplicaClass = PlainReplica): OneReplica {
-  const one = new OneReplica(replicaClass, ['A', 'B', 'C']);
-  Object.assign(one.environment.storage, {
+function startAndStop(file: StateFile, replicaClass: ReplicaClass = PlainReplica): OneReplica {
+  const server = new OneReplica(replicaClass, ['A', 'B', 'C']);
+  Object.assign(server.environment.storage, {
     load: () => file.load(),
     save: (state: never) => file.save(state),
   });
-  one.replica.start();
-  one.replica.stop();
-  return one;
+  server.replica.start();
+  server.replica.stop();
+  return server;
 }
 
 /** Reads these keys locally at this server, and returns their values. */
-function foundAt({ replica, replies }: OneReplica, ...keys: readonly string[]) {
+function readKeys({ replica, replies }: OneReplica, ...keys: readonly string[]) {
   return keys.map((key) => {
     const requestId = '0123456789abcdef-1-1';
     const query = `get ${JSON.stringify(key)}`;
@@ -78,17 +78,17 @@ function foundAt({ replica, replies }: OneReplica, ...keys: readonly string[]) {
 }
 
 suite('From an earlier release, this version reads', () => {
-  const KINDS = [
+  const FIXTURES = [
     ['b0a1f58/plain', JsonStateFile],
     ['b0a1f58/journal', JournalFile],
     ['627b37e/plain', JsonStateFile],
     ['627b37e/plain', JournalFile],
   ] as const;
-  for (const [name, File] of KINDS) {
+  for (const [name, File] of FIXTURES) {
     test(`the state in ${name}, using ${File.name}`, (t) => {
-      const directory = copyOf(t, name);
+      const directory = copyFixture(t, name);
       for (const _ of ['the first time', 'after it was saved by this version']) {
-        const { replica } = startedFrom(new File(directory, 'A'));
+        const { replica } = startAndStop(new File(directory, 'A'));
         assert.equal(replica.instanceNumber, 3);
         assert.equal(replica.chain.currentValue, 'grüße');
         assert.equal(replica.chain.requests.length, 2);
@@ -98,10 +98,10 @@ suite('From an earlier release, this version reads', () => {
   }
 
   test('a store with changed members, with its snapshot, its links and its locks', (t) => {
-    const file = new JournalFile(copyOf(t, 'b0a1f58/store'), 'A');
-    const one = startedFrom(file, membersReplica(true, false, 4));
-    assert.deepEqual(one.replica.uids, ['A', 'B']);
-    assert.deepEqual(foundAt(one, 'a key', 'colour', 'k23', 'n'), [
+    const file = new JournalFile(copyFixture(t, 'b0a1f58/store'), 'A');
+    const server = startAndStop(file, membersReplica(true, false, 4));
+    assert.deepEqual(server.replica.uids, ['A', 'B']);
+    assert.deepEqual(readKeys(server, 'a key', 'colour', 'k23', 'n'), [
       'ein Wort mit ü',
       'red',
       '23',
@@ -110,14 +110,14 @@ suite('From an earlier release, this version reads', () => {
   });
 
   test("a leaderless server's snapshot, commands and votes", (t) => {
-    const directory = copyOf(t, '80536e9/leaderless');
+    const directory = copyFixture(t, '80536e9/leaderless');
     for (const _ of ['the first time', 'after it was saved by this version']) {
-      const one = startedFrom(new JournalFile(directory, 'A'), LeaderlessReplica);
-      assert.deepEqual(foundAt(one, 'a key', 'n', 'later'), ['ein Wort mit ü', '7', '1']);
+      const server = startAndStop(new JournalFile(directory, 'A'), LeaderlessReplica);
+      assert.deepEqual(readKeys(server, 'a key', 'n', 'later'), ['ein Wort mit ü', '7', '1']);
       const answerTo = (instanceNumber: number, number: number) => {
         const proposalId = { number, uid: 'C' };
-        one.replica.receive('C', { type: 'prepare', instanceNumber, proposalId });
-        return one.sent.at(-1);
+        server.replica.receive('C', { type: 'prepare', instanceNumber, proposalId });
+        return server.sent.at(-1);
       };
       assert.equal(answerTo(14, 4)?.type, 'nack');
       assert.match(JSON.stringify(answerTo(15, 2)), /"lastAcceptedValue":.*set accepted 1/);
@@ -132,16 +132,16 @@ suite('From an earlier release, this version reads', () => {
 });
 
 suite('Data from a newer version', () => {
-  const names = { message: NEWER };
+  const newerError = { message: NEWER };
 
   test('is reported as newer if it has a higher version field', (t) => {
     const directory = temporaryDirectory(t);
     writeFileSync(join(directory, 'A.json'), '{"version":2,"checksum":"of another kind"}');
-    assert.throws(() => new JsonStateFile(directory, 'A').load(), names);
+    assert.throws(() => new JsonStateFile(directory, 'A').load(), newerError);
     writeFileSync(join(directory, 'B.journal'), '{"version":2,"lines":"of another kind"}\n');
-    assert.throws(() => new JournalFile(directory, 'B').load(), names);
+    assert.throws(() => new JournalFile(directory, 'B').load(), newerError);
     const reader = new SnapshotReader(['A'], { add: () => {}, digest: '', use: () => {} });
-    assert.throws(() => reader.add('{"version":2,"instanceNumber":7}\n'), names);
+    assert.throws(() => reader.add('{"version":2,"instanceNumber":7}\n'), newerError);
     const cluster = join(directory, 'cluster.json');
     writeFileSync(cluster, '{"version":2,"servers":[]}');
     assert.throws(() => readClusterFile(cluster), new RegExp(NEWER));
@@ -150,7 +150,7 @@ suite('Data from a newer version', () => {
   });
 
   test('is reported as newer if a state has unknown fields and a valid checksum', async (t) => {
-    const directory = copyOf(t, 'b0a1f58/journal');
+    const directory = copyFixture(t, 'b0a1f58/journal');
     const path = join(directory, 'A.journal');
     const line = readFileSync(path, 'utf8').split('\n')[0] ?? '';
     const rest = line.slice('{"checksum":"01234567",'.length).replace('"uid"', '"younger":1,"uid"');
@@ -164,7 +164,7 @@ suite('Data from a newer version', () => {
 });
 
 test('a journal replaces the state file by one that an older version refuses', (t) => {
-  const directory = copyOf(t, 'b0a1f58/plain');
+  const directory = copyFixture(t, 'b0a1f58/plain');
   const file = new JournalFile(directory, 'A');
   file.save(file.load() as ServerState);
   assert.deepEqual(JSON.parse(readFileSync(join(directory, 'A.json'), 'utf8')), {
@@ -176,42 +176,49 @@ test('a journal replaces the state file by one that an older version refuses', (
 suite('Commands of a store', () => {
   test('are each marked with the release that introduced them', () => {
     // The commands that each release introduced. Add an entry for every new release.
-    const known = [['set', 'delete', 'swap', 'add', 'lock', 'renew', 'unlock', 'expire'], ['all']];
+    const verbsByRelease = [
+      ['set', 'delete', 'swap', 'add', 'lock', 'renew', 'unlock', 'expire'],
+      ['all'],
+    ];
     for (const [verb, { release }] of Object.entries(COMMANDS)) {
-      const first = 1 + known.findIndex((verbs) => verbs.includes(verb));
-      const isRight = first === 0 ? release > known.length : release === first;
-      assert.ok(isRight, `${verb}: release ${release} did not introduce this command`);
+      const introducedIn = 1 + verbsByRelease.findIndex((verbs) => verbs.includes(verb));
+      const isMarkedCorrectly =
+        introducedIn === 0 ? release > verbsByRelease.length : release === introducedIn;
+      assert.ok(isMarkedCorrectly, `${verb}: release ${release} did not introduce this command`);
     }
-    const ours = releaseOf(encodeDatagram(1, { type: 'witness' } as never, 'A'));
+    const currentRelease = releaseOf(encodeDatagram(1, { type: 'witness' } as never, 'A'));
     const latest = Math.max(...Object.values(COMMANDS).map(({ release }) => release));
-    assert.ok(latest <= ours, `increase RELEASE in src/wire/datagrams.ts: it is ${ours}`);
+    assert.ok(
+      latest <= currentRelease,
+      `increase RELEASE in src/wire/datagrams.ts: it is ${currentRelease}`,
+    );
     assert.equal(releaseOfCommand(`set ${'😀'.repeat(101)} x`), 2);
   });
 
   test('are refused while a server is too old to know them', () => {
-    const one = new OneReplica(StoreReplica, ['A']);
+    const server = new OneReplica(StoreReplica, ['A']);
     let older = ['B'];
-    one.environment.messenger.olderThan = (release) => (release > 1 ? older : []);
-    one.replica.start();
+    server.environment.messenger.olderThan = (release) => (release > 1 ? older : []);
+    server.replica.start();
     const ask = (value: string, number: number) => {
       const requestId = `0123456789abcdef-1-${number}`;
-      one.replica.receiveFromClient('c', { type: 'request', requestId, value });
-      const reply = one.replies.at(-1);
+      server.replica.receiveFromClient('c', { type: 'request', requestId, value });
+      const reply = server.replies.at(-1);
       return reply?.type === 'refused' ? reply.why : reply?.type;
     };
     assert.equal(ask('set a 1', 1), 'answered');
-    const why = 'server B is older and does not know this command: upgrade it first';
-    assert.equal(ask('all "set a 2" "set b 2"', 2), why);
+    const refusal = 'server B is older and does not know this command: upgrade it first';
+    assert.equal(ask('all "set a 2" "set b 2"', 2), refusal);
     older = [];
-    one.environment.messenger.unheard = () => ['C'];
+    server.environment.messenger.unheard = () => ['C'];
     assert.match(
       `${ask('all "set a 2" "set b 2"', 3)}`,
       /^server C may be too old for this command/,
     );
     // Servers of every release answer a sync request for instance 1, which reveals their release.
-    assert.equal(one.lastSent('sync_request').instanceNumber, 1);
+    assert.equal(server.lastSent('sync_request').instanceNumber, 1);
     assert.equal(ask('set a 2', 4), 'answered');
-    one.environment.messenger.unheard = () => [];
+    server.environment.messenger.unheard = () => [];
     for (older of [[], ['B']]) {
       assert.equal(
         ask('all "set a 2" "set b 2"', 5),
@@ -227,19 +234,19 @@ suite('Commands of a store', () => {
 
   for (const Replica of [StoreReplica, LeaderlessReplica]) {
     test(`are refused by a ${Replica.name} until it knows the release of every server`, () => {
-      const one = new OneReplica(withNewCommand(Replica), ['A']);
+      const server = new OneReplica(withNewCommand(Replica), ['A']);
       let unheard = ['C'];
-      one.environment.messenger.unheard = () => unheard;
-      one.replica.start();
+      server.environment.messenger.unheard = () => unheard;
+      server.replica.start();
       const ask = (number: number) => {
         const requestId = `0123456789abcdef-1-${number}`;
-        one.replica.receiveFromClient('c', { type: 'request', requestId, value: 'set a 1' });
-        return one.replies.at(-1)?.type;
+        server.replica.receiveFromClient('c', { type: 'request', requestId, value: 'set a 1' });
+        return server.replies.at(-1)?.type;
       };
       assert.equal(ask(1), 'refused');
-      const { digest } = one.replica;
-      one.replica.submit('set a 1');
-      assert.equal(one.replica.digest, digest);
+      const { digest } = server.replica;
+      server.replica.submit('set a 1');
+      assert.equal(server.replica.digest, digest);
       unheard = [];
       assert.equal(ask(2), 'answered');
     });
@@ -247,7 +254,7 @@ suite('Commands of a store', () => {
 
   test('produce the same state and client-table digests as in earlier releases', () => {
     const machine = new KeyValue();
-    const answers = new Answers(100);
+    const clientTable = new Answers(100);
     const lines = [
       'set a 1',
       'set a 2 if 1',
@@ -272,11 +279,11 @@ suite('Commands of a store', () => {
     ];
     for (const [index, line] of lines.entries()) {
       const id = `00000000000000${10 + index}-1-1`;
-      answers.remember(id, index + 1, machine.apply(line, index + 1));
+      clientTable.remember(id, index + 1, machine.apply(line, index + 1));
     }
-    answers.remember('0000000000000099-1-1', 30, machine.apply('set a 8', 30));
-    answers.remember('0000000000000098-1-1', 30, machine.apply('set a 9', 30));
-    assert.deepEqual([machine.digest, answers.digest], ['ae7a0738', '1e7da677']);
+    clientTable.remember('0000000000000099-1-1', 30, machine.apply('set a 8', 30));
+    clientTable.remember('0000000000000098-1-1', 30, machine.apply('set a 9', 30));
+    assert.deepEqual([machine.digest, clientTable.digest], ['ae7a0738', '1e7da677']);
   });
 });
 
@@ -288,13 +295,13 @@ const { resolve } = createRequire(import.meta.url);
 for (const release of ['627b37e', '80536e9']) {
   test(`every module of ${release} keeps its import path and its exports`, async (t) => {
     t.after(register());
-    const gone: string[] = [];
+    const missing: string[] = [];
     const modules = readFileSync(join(EARLIER, release, 'imports.txt'), 'utf8').trim();
     for (const line of modules.split('\n')) {
       const [path, ...names] = line.split(' ');
       const module = await import(pathToFileURL(resolve(`multi-paxos-example/${path}`)).href);
-      gone.push(...names.filter((name) => !(name in module)).map((name) => `${path} ${name}`));
+      missing.push(...names.filter((name) => !(name in module)).map((name) => `${path} ${name}`));
     }
-    assert.deepEqual(gone, []);
+    assert.deepEqual(missing, []);
   });
 }

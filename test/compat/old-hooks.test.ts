@@ -33,10 +33,10 @@ import { writeForwarders } from '../lab/package/forwarders.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { OneReplica } from '../support/replica-harness.ts';
 
-const Driven = BackoffResolution(CatchUp(ReplicatedValue));
+const BaseReplica = BackoffResolution(CatchUp(ReplicatedValue));
 
 /** Every member that a layer could call or override in version 1.0 or the preview release. */
-const NAMES = `
+const MEMBER_NAMES = `
   acceptorState advanced ask assumeLeadership bind binding chain close cluster createInstance digest
   done drive dropped enqueue environment everybody founders giveUp hasLeases heard ignore inChain
   instanceNumber isBeingTold isBusy isMaster jump kept lead leapsTooFar leaseLeftMs line master
@@ -49,128 +49,129 @@ const NAMES = `
 `;
 
 test('every name that a layer may use still exists', () => {
-  class Replica extends ClientAnswers(Rejoin(MasterLeases(UpdateQueue(Driven)))) {}
+  class Replica extends ClientAnswers(Rejoin(MasterLeases(UpdateQueue(BaseReplica)))) {}
   const { replica } = new OneReplica(Replica, ['A', 'B', 'C']);
-  const gone = NAMES.trim()
+  const missing = MEMBER_NAMES.trim()
     .split(/\s+/)
     .filter((name) => !(name in replica));
-  assert.deepEqual(gone, []);
+  assert.deepEqual(missing, []);
 });
 
 test('a layer that calls a hook by its old name reaches all layers around it', () => {
   function NoShouting<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
     return class NoShouting extends Base {
       protected override enqueue(link: Parameters<UpdateQueue['enqueue']>[0]): void {
-        if (!isUpdate(link) || link.update !== link.update.toUpperCase())
+        if (!isUpdate(link) || link.update !== link.update.toUpperCase()) {
           return super.enqueue(link);
+        }
         this.refuse(link.update, 'no need to shout');
         this.dropped(link, 'no need to shout');
       }
     };
   }
-  class Replica extends ClientAnswers(NoShouting(UpdateQueue(Driven))) {}
-  const one = new OneReplica(Replica, ['A']);
-  one.replica.start();
+  class Replica extends ClientAnswers(NoShouting(UpdateQueue(BaseReplica))) {}
+  const server = new OneReplica(Replica, ['A']);
+  server.replica.start();
   const requestId = '0123456789abcdef-1-1';
-  one.replica.receiveFromClient('a client', { type: 'request', requestId, value: 'HELLO' });
-  one.replica.submit('hello');
-  assert.equal(one.replica.chain.currentValue, 'hello');
-  const why = 'no need to shout';
-  assert.deepEqual(one.replies, [
-    { type: 'refused', requestId, why, master: null, isFinal: false },
+  server.replica.receiveFromClient('a client', { type: 'request', requestId, value: 'HELLO' });
+  server.replica.submit('hello');
+  assert.equal(server.replica.chain.currentValue, 'hello');
+  const reason = 'no need to shout';
+  assert.deepEqual(server.replies, [
+    { type: 'refused', requestId, why: reason, master: null, isFinal: false },
   ]);
-  const refused = one.decisions.filter(({ event }) => event === 'update')[0];
+  const refused = server.decisions.filter(({ event }) => event === 'update')[0];
   assert.deepEqual(refused, {
     event: 'update',
     what: 'refused',
     value: 'HELLO',
     id: null,
     waiting: 0,
-    why,
+    why: reason,
   });
 });
 
 /** Makes A propose, and C reply with a nack. */
-function refuseA(one: OneReplica): void {
-  one.replica.start();
-  one.replica.submit('hello');
-  const { instanceNumber, proposalId } = one.lastSent('prepare');
+function preemptProposal(server: OneReplica): void {
+  server.replica.start();
+  server.replica.submit('hello');
+  const { instanceNumber, proposalId } = server.lastSent('prepare');
   const promisedProposalId = { number: 9, uid: 'C' };
-  one.replica.receive('C', { type: 'nack', instanceNumber, proposalId, promisedProposalId });
+  server.replica.receive('C', { type: 'nack', instanceNumber, proposalId, promisedProposalId });
 }
 
 test('an override under an old hook name is called in the order of the layers', () => {
-  const heard: unknown[] = [];
+  const calls: unknown[] = [];
   const Above = <TBase extends Constructor<ReplicatedValue>>(Base: TBase) =>
     class Above extends Base {
       protected override preempted(from: string): void {
-        heard.push(`above: ${from}`);
+        calls.push(`above: ${from}`);
         super.preempted(from);
       }
     };
   const Old = <TBase extends Constructor<ReplicatedValue>>(Base: TBase) =>
     class Old extends Base {
       protected override refused(): void {
-        heard.push('old');
+        calls.push('old');
         super.refused();
       }
     };
   const Below = <TBase extends Constructor<ReplicatedValue>>(Base: TBase) =>
     class Below extends Base {
       protected override preempted(from: string): void {
-        heard.push(`below: ${from}`);
+        calls.push(`below: ${from}`);
         super.preempted(from);
       }
     };
-  class Replica extends Above(Old(Below(Old(UpdateQueue(Driven))))) {}
-  const one = new OneReplica(Replica, ['A', 'B', 'C']);
-  refuseA(one);
-  assert.deepEqual(heard, ['above: C', 'old', 'below: C', 'old']);
-  assert.equal(one.decisions.filter(({ event }) => event === 'backoff').length, 1);
+  class Replica extends Above(Old(Below(Old(UpdateQueue(BaseReplica))))) {}
+  const server = new OneReplica(Replica, ['A', 'B', 'C']);
+  preemptProposal(server);
+  assert.deepEqual(calls, ['above: C', 'old', 'below: C', 'old']);
+  assert.equal(server.decisions.filter(({ event }) => event === 'backoff').length, 1);
 });
 
 test('an override under an old hook name that skips super stops the lower layers', () => {
-  class Replica extends UpdateQueue(Driven) {
+  class Replica extends UpdateQueue(BaseReplica) {
     protected override refused(): void {}
   }
-  const one = new OneReplica(Replica, ['A', 'B', 'C']);
-  refuseA(one);
-  assert.ok(one.decisions.some(({ event }) => event === 'refused'));
-  assert.ok(!one.decisions.some(({ event }) => event === 'backoff'));
+  const server = new OneReplica(Replica, ['A', 'B', 'C']);
+  preemptProposal(server);
+  assert.ok(server.decisions.some(({ event }) => event === 'refused'));
+  assert.ok(!server.decisions.some(({ event }) => event === 'backoff'));
 });
 
 test('the layer template of version 1.0 still works and changes nothing', () => {
-  class Replica extends MyLayer(UpdateQueue(MyLayer(Driven))) {}
-  const one = new OneReplica(Replica, ['A']);
-  one.replica.start();
-  one.replica.submit('hello');
-  assert.equal(one.replica.chain.currentValue, 'hello');
+  class Replica extends MyLayer(UpdateQueue(MyLayer(BaseReplica))) {}
+  const server = new OneReplica(Replica, ['A']);
+  server.replica.start();
+  server.replica.submit('hello');
+  assert.equal(server.replica.chain.currentValue, 'hello');
 });
 
 test('an environment from an earlier version still works', () => {
-  const one = new OneReplica(class extends ClientAnswers(UpdateQueue(Driven)) {}, ['A']);
-  const { canCarry: _, ...messenger } = one.environment.messenger;
-  const { clock, storage, random, trace } = one.environment;
-  const world = { clock, storage, random, trace, messenger };
-  class Replica extends ClientAnswers(Rejoin(MasterLeases(UpdateQueue(Driven)))) {}
-  const replica = new Replica('A', ['A'], world);
+  const server = new OneReplica(class extends ClientAnswers(UpdateQueue(BaseReplica)) {}, ['A']);
+  const { canCarry: _, ...messenger } = server.environment.messenger;
+  const { clock, storage, random, trace } = server.environment;
+  const environment = { clock, storage, random, trace, messenger };
+  class Replica extends ClientAnswers(Rejoin(MasterLeases(UpdateQueue(BaseReplica)))) {}
+  const replica = new Replica('A', ['A'], environment);
   replica.start();
-  one.wait(2_000);
+  server.wait(2_000);
   replica.submit('hello');
   assert.equal(replica.chain.currentValue, 'hello');
 });
 
 test('a getter that is overridden under its old name still takes effect', () => {
-  class Replica extends UpdateQueue(Driven) {
+  class Replica extends UpdateQueue(BaseReplica) {
     override get everybody(): readonly string[] {
       return [...super.everybody, 'Z'];
     }
   }
-  const one = new OneReplica(Replica, ['A', 'B']);
-  one.replica.start();
-  one.replica.submit('hello');
+  const server = new OneReplica(Replica, ['A', 'B']);
+  server.replica.start();
+  server.replica.submit('hello');
   assert.deepEqual(
-    [one.replica.listeners, one.sentTo],
+    [server.replica.listeners, server.sentTo],
     [
       ['A', 'B', 'Z'],
       ['B', 'Z'],
@@ -179,34 +180,34 @@ test('a getter that is overridden under its old name still takes effect', () => 
 });
 
 test('a layer may define its own getter under the former name of a hook', () => {
-  class Counting extends UpdateQueue(Driven) {
-    #times = 0;
+  class Counting extends UpdateQueue(BaseReplica) {
+    #count = 0;
     // @ts-expect-error: the preview release had a method of this name
     get refused(): number {
-      return this.#times;
+      return this.#count;
     }
     protected override preempted(from: string): void {
-      this.#times += 1;
+      this.#count += 1;
       super.preempted(from);
     }
   }
-  const one = new OneReplica(Counting as never, ['A', 'B', 'C']);
-  one.replica.start();
-  one.replica.submit('x');
-  const { instanceNumber, proposalId } = one.lastSent('prepare');
+  const server = new OneReplica(Counting as never, ['A', 'B', 'C']);
+  server.replica.start();
+  server.replica.submit('x');
+  const { instanceNumber, proposalId } = server.lastSent('prepare');
   const promisedProposalId = { number: 9, uid: 'B' };
-  one.replica.receive('B', { type: 'nack', instanceNumber, proposalId, promisedProposalId });
-  assert.equal((one.replica as unknown as Counting).refused, 1);
+  server.replica.receive('B', { type: 'nack', instanceNumber, proposalId, promisedProposalId });
+  assert.equal((server.replica as unknown as Counting).refused, 1);
 });
 
 test('a getter under an old hook name is not hidden by a layer that overrides the hook', () => {
-  class Counting extends UpdateQueue(Driven) {
+  class Counting extends UpdateQueue(BaseReplica) {
     // @ts-expect-error: the package declares a method of this name
     get refused(): number {
       return 7;
     }
   }
-  class Replica extends (Counting as unknown as typeof Driven) {
+  class Replica extends (Counting as unknown as typeof BaseReplica) {
     protected override preempted(from: string): void {
       super.preempted(from);
     }
@@ -216,127 +217,135 @@ test('a getter under an old hook name is not hidden by a layer that overrides th
 });
 
 test('a subclass of WithOldHooks has a hook under both names', () => {
-  class Own extends WithOldHooks {
+  class CustomLayer extends WithOldHooks {
     get listeners(): readonly string[] {
       return ['A'];
     }
   }
-  assert.deepEqual([new Own().everybody, new Own().members], [['A'], null]);
+  assert.deepEqual([new CustomLayer().everybody, new CustomLayer().members], [['A'], null]);
 });
 
 test('a leaderless replica still has `readAt`, `reading` and `size`', () => {
-  interface Removed {
+  interface RemovedHooks {
     readonly size: string;
     readonly reading: number;
     readAt(requestId: string, place: string, answer: () => void): void;
   }
-  const Woven = Commands(Reads(Forgetting(Pursuit(Leaderless))));
-  for (const Replica of [LeaderlessReplica, Woven]) {
-    const alone = new OneReplica(Replica, ['A']);
-    alone.replica.start();
-    alone.replica.submit('set a 1');
-    assert.deepEqual([(alone.replica as unknown as Removed).size, alone.replies], ['1 key', []]);
+  const OldComposition = Commands(Reads(Forgetting(Pursuit(Leaderless))));
+  for (const Replica of [LeaderlessReplica, OldComposition]) {
+    const singleServer = new OneReplica(Replica, ['A']);
+    singleServer.replica.start();
+    singleServer.replica.submit('set a 1');
+    assert.deepEqual(
+      [(singleServer.replica as unknown as RemovedHooks).size, singleServer.replies],
+      ['1 key', []],
+    );
 
-    const one = new OneReplica(Replica, ['A', 'B', 'C']);
-    const replica = one.replica as unknown as Removed;
-    one.replica.start();
+    const server = new OneReplica(Replica, ['A', 'B', 'C']);
+    const replica = server.replica as unknown as RemovedHooks;
+    server.replica.start();
     let answers = 0;
     replica.readAt('0123456789abcdef-1-1', 'a', () => answers++);
     assert.deepEqual([answers, replica.reading], [0, 1]);
-    const { instanceNumber, question } = one.lastSent('writers_request');
-    one.replica.receive('B', { type: 'writers', instanceNumber, question, after: [] });
+    const { instanceNumber, question } = server.lastSent('writers_request');
+    server.replica.receive('B', { type: 'writers', instanceNumber, question, after: [] });
     assert.deepEqual([answers, replica.reading], [1, 0]);
   }
 });
 
 test('a layer above Leaderless can answer a peer with `reply`', () => {
   const progress = { type: 'progress', instanceNumber: 3, latest: [0, 0], snapshot: 0 };
-  const one = new OneReplica(OldLeaderless, ['A', 'B']);
-  (one.replica as unknown as { reply(to: string, message: object): void }).reply('B', progress);
-  assert.deepEqual([one.sentTo, one.sent], [['B'], [progress]]);
+  const server = new OneReplica(OldLeaderless, ['A', 'B']);
+  (server.replica as unknown as { reply(to: string, message: object): void }).reply('B', progress);
+  assert.deepEqual([server.sentTo, server.sent], [['B'], [progress]]);
 });
 
 test('the `close` hook is not called for a link that the server saw chosen itself', () => {
-  const told: unknown[] = [];
-  class Listening extends UpdateQueue(Driven) {
+  const closedLinks: unknown[] = [];
+  class Recording extends UpdateQueue(BaseReplica) {
     protected override close(links: Parameters<ReplicatedValue['close']>[0]): void {
-      told.push(...links);
+      closedLinks.push(...links);
       super.close(links);
     }
   }
-  const one = new OneReplica(Listening as never, ['A']);
-  one.replica.start();
-  one.replica.submit('x');
-  assert.equal(one.replica.chain.currentValue, 'x');
-  assert.deepEqual(told, []);
+  const server = new OneReplica(Recording as never, ['A']);
+  server.replica.start();
+  server.replica.submit('x');
+  assert.equal(server.replica.chain.currentValue, 'x');
+  assert.deepEqual(closedLinks, []);
 });
 
 test('a layer above a store can inspect and withhold proposals through `nextLink`', () => {
-  let wanted: Link | null = null;
+  let proposed: Link | null = null;
   let isHeldBack = true;
   class Replica extends StoreReplica {
     protected override nextLink(): Link | null {
-      wanted = isHeldBack ? null : super.nextLink();
-      return wanted;
+      proposed = isHeldBack ? null : super.nextLink();
+      return proposed;
     }
   }
-  const one = new OneReplica(Replica, ['A', 'B', 'C']);
-  one.replica.start();
-  one.replica.submit('add n 1');
-  one.replica.submit('add n 1');
-  assert.ok(!one.sent.some(({ type }) => type === 'prepare'));
+  const server = new OneReplica(Replica, ['A', 'B', 'C']);
+  server.replica.start();
+  server.replica.submit('add n 1');
+  server.replica.submit('add n 1');
+  assert.ok(!server.sent.some(({ type }) => type === 'prepare'));
   isHeldBack = false;
-  one.replica.submit('add n 1');
-  const { instanceNumber, proposalId } = one.lastSent('prepare');
-  one.replica.receive('B', {
+  server.replica.submit('add n 1');
+  const { instanceNumber, proposalId } = server.lastSent('prepare');
+  server.replica.receive('B', {
     type: 'promise',
     instanceNumber,
     proposalId,
     lastAcceptedId: null,
     lastAcceptedValue: null,
   });
-  const { proposalValue } = one.lastSent('accept');
+  const { proposalValue } = server.lastSent('accept');
   assert.ok('batch' in proposalValue && proposalValue.batch.length === 3);
-  assert.equal(wanted, proposalValue);
+  assert.equal(proposed, proposalValue);
 });
 
 test('old hook names work above a store, and ReplicatedValue stays the same class', () => {
   const refused: string[] = [];
   class Replica extends (StoreReplica as unknown as Constructor<UpdateQueue>) {
-    protected override refuse(value: string, why: string): void {
+    protected override refuse(value: string, reason: string): void {
       refused.push(value);
-      super.refuse(value, why);
+      super.refuse(value, reason);
     }
   }
-  const one = new OneReplica(Replica, ['A']);
-  one.replica.start();
-  one.replica.submit('no command');
+  const server = new OneReplica(Replica, ['A']);
+  server.replica.start();
+  server.replica.submit('no command');
   assert.deepEqual(refused, ['no command']);
   assert.equal(ReplicatedValue, CurrentReplicatedValue);
 });
 
 test('the old composition of EPaxos layers still serves clients and handles progress', () => {
-  const Answering = Status(Commands(Reads(Forgetting(Pursuit(Leaderless)))));
-  const Batching = Batches(Answering as unknown as Constructor<UpdateQueue>);
-  class Replica extends LockExpiry(Batching as unknown as Constructor<Store>) {}
-  const one = new OneReplica(Replica, ['A']);
-  one.replica.start();
+  const WithStatus = Status(Commands(Reads(Forgetting(Pursuit(Leaderless)))));
+  const WithBatches = Batches(WithStatus as unknown as Constructor<UpdateQueue>);
+  class Replica extends LockExpiry(WithBatches as unknown as Constructor<Store>) {}
+  const server = new OneReplica(Replica, ['A']);
+  server.replica.start();
   const requestId = '0123456789abcdef-1-1';
-  one.replica.receiveFromClient('c', { type: 'request', requestId, value: 'set a 1' });
-  one.replica.receiveFromClient('c', { type: 'query', requestId, query: 'get a', isLocal: false });
+  server.replica.receiveFromClient('c', { type: 'request', requestId, value: 'set a 1' });
+  server.replica.receiveFromClient('c', {
+    type: 'query',
+    requestId,
+    query: 'get a',
+    isLocal: false,
+  });
   assert.deepEqual(
-    one.replies.map((reply) => ('found' in reply ? reply.found : reply.type)),
+    server.replies.map((reply) => ('found' in reply ? reply.found : reply.type)),
     ['answered', '1'],
   );
-  const another = new OneReplica(Replica, ['A', 'B', 'C']);
-  another.replica.start();
-  another.replica.receive('B', {
+  const clusterMember = new OneReplica(Replica, ['A', 'B', 'C']);
+  clusterMember.replica.start();
+  clusterMember.replica.receive('B', {
     type: 'progress',
     instanceNumber: 3,
     latest: [0, 0, 0],
     snapshot: 0,
   });
-  assert.match(JSON.stringify(another.decisions.at(-1)), /I know how far it is/);
+  assert.match(JSON.stringify(clusterMember.decisions.at(-1)), /I know how far it is/);
 });
 
 test('ClientSession.ask still works as an alias of `inquire`', () => {
@@ -407,9 +416,9 @@ test('the standalone classes of version 1.1 behave as before', async (t) => {
   story.read('A', 'c4', ' locally');
   story.transfer('A', 'c5', 'A');
   story.change('A', 'c6', 'follow D');
-  const asked = story.events.filter(({ event }: TraceEvent) => event === 'receive');
+  const received = story.events.filter(({ event }: TraceEvent) => event === 'receive');
   assert.deepEqual(
-    asked.map(({ message }: EventOf<'receive'>) => message.type),
+    received.map(({ message }: EventOf<'receive'>) => message.type),
     ['request', 'query', 'quorum_query', 'read', 'transfer', 'change'],
   );
 });

@@ -33,7 +33,7 @@ for (const release of ['627b37e', '80536e9', '3fe5297']) {
 }
 
 test('each alias in old-names.json names an export of the right kind', () => {
-  const wrong = [...readAliases().values()].flat().filter(({ name, file, isType }) => {
+  const brokenAliases = [...readAliases().values()].flat().filter(({ name, file, isType }) => {
     const kind = isType
       ? '(?:type|interface)'
       : '(?:const|(?:abstract )?class|(?:async )?function\\*?)';
@@ -42,5 +42,5 @@ test('each alias in old-names.json names an export of the right kind', () => {
     const code = codeOf(`src/${file}`);
     return !declared.test(code) && !listed.test(code);
   });
-  assert.deepEqual(wrong, []);
+  assert.deepEqual(brokenAliases, []);
 });

@@ -13,13 +13,13 @@ suite('A server with the example layers of the book', () => {
         server.signal('SIGKILL');
         await server.exited;
       });
-      const client = (value: string, ...more: string[]) => {
-        return run('client.ts', 'A', value, '--wait', '--cluster', clusterFile, ...more);
+      const runClient = (value: string, ...extraFlags: string[]) => {
+        return run('client.ts', 'A', value, '--wait', '--cluster', clusterFile, ...extraFlags);
       };
-      assert.match((await client('hello')).stdout, /^chosen in instance 1/);
+      assert.match((await runClient('hello')).stdout, /^chosen in instance 1/);
       // That release does not mark a refusal as final, so the client retries until it times out.
-      const shouted = await client('HELLO', '--timeout', '5000');
-      assert.match(shouted.stderr, /no need to shout/);
+      const uppercase = await runClient('HELLO', '--timeout', '5000');
+      assert.match(uppercase.stderr, /no need to shout/);
       assert.match(server.stdout, /NoShouting\(UpdateQueue/);
     });
   }

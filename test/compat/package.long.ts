@@ -22,7 +22,7 @@ import { PROJECT } from '../support/project.ts';
 
 const TSC = join(PROJECT, 'node_modules', '.bin', 'tsc');
 const TSX = join(PROJECT, 'node_modules', '.bin', 'tsx');
-const NAME = 'multi-paxos-example';
+const PACKAGE_NAME = 'multi-paxos-example';
 /** TypeScript compiler options that consuming projects might use. */
 const SETTINGS = {
   'no settings': {},
@@ -30,11 +30,11 @@ const SETTINGS = {
   'a bundler': { strict: true, module: 'esnext', moduleResolution: 'bundler', skipLibCheck: true },
 };
 
-let app = '';
+let appDirectory = '';
 
 /** Runs a command in the directory of the other project, and returns its output. */
 async function run(command: string, ...args: readonly string[]): Promise<string> {
-  const { stdout } = await promisify(execFile)(command, args, { cwd: app });
+  const { stdout } = await promisify(execFile)(command, args, { cwd: appDirectory });
   return stdout;
 }
 
@@ -47,9 +47,9 @@ async function runAndExpectFailure(command: string, ...args: readonly string[]):
 }
 
 /** Generates a program that prints the listed names that each module fails to export. */
-function lookFor(modules: readonly (readonly string[])[]): string {
+function generateExportCheck(modules: readonly (readonly string[])[]): string {
   return `for (const [path, ...names] of ${JSON.stringify(modules)}) {
-  const found = await import('${NAME}/' + path);
+  const found = await import('${PACKAGE_NAME}/' + path);
   const missing = names.filter((name) => !(name in found));
   if (missing.length > 0) console.log(path, missing);
 }`;
@@ -57,28 +57,36 @@ function lookFor(modules: readonly (readonly string[])[]): string {
 
 suite('The package', () => {
   before(async () => {
-    app = mkdtempSync(join(tmpdir(), 'paxos-app-'));
-    writeFileSync(join(app, 'package.json'), '{"type": "module"}');
-    const pack = ['pack', '--silent', '--pack-destination', app];
+    appDirectory = mkdtempSync(join(tmpdir(), 'paxos-app-'));
+    writeFileSync(join(appDirectory, 'package.json'), '{"type": "module"}');
+    const pack = ['pack', '--silent', '--pack-destination', appDirectory];
     const { stdout } = await promisify(execFile)('npm', pack, { cwd: PROJECT });
     const file = stdout.trim().split('\n').at(-1) ?? '';
     // As with other package managers, a package can import only its declared dependencies.
-    const apart = '--install-strategy=linked';
-    await run('npm', 'install', apart, '--prefer-offline', '--no-audit', '--no-fund', `./${file}`);
+    const isolationFlag = '--install-strategy=linked';
+    await run(
+      'npm',
+      'install',
+      isolationFlag,
+      '--prefer-offline',
+      '--no-audit',
+      '--no-fund',
+      `./${file}`,
+    );
   });
-  after(() => rmSync(app, { recursive: true, force: true }));
+  after(() => rmSync(appDirectory, { recursive: true, force: true }));
 
-  for (const [what, compilerOptions] of Object.entries(SETTINGS)) {
-    test(`has types for a project with ${what}`, async () => {
-      copyFileSync(join(PROJECT, 'test/support/three-replicas.ts'), join(app, 'three.ts'));
+  for (const [description, compilerOptions] of Object.entries(SETTINGS)) {
+    test(`has types for a project with ${description}`, async () => {
+      copyFileSync(join(PROJECT, 'test/support/three-replicas.ts'), join(appDirectory, 'three.ts'));
       const config = { compilerOptions: { ...compilerOptions, noEmit: true }, files: ['three.ts'] };
-      writeFileSync(join(app, 'tsconfig.json'), JSON.stringify(config));
+      writeFileSync(join(appDirectory, 'tsconfig.json'), JSON.stringify(config));
       assert.equal(await run(TSC), '');
-      const wrong = readFileSync(join(app, 'three.ts'), 'utf8').replace(
+      const mistyped = readFileSync(join(appDirectory, 'three.ts'), 'utf8').replace(
         "value: 'hello'",
         'value: 5',
       );
-      writeFileSync(join(app, 'three.ts'), wrong);
+      writeFileSync(join(appDirectory, 'three.ts'), mistyped);
       assert.match(
         await runAndExpectFailure(TSC),
         /^three\.ts.*error TS2322: Type 'number' is not assign/,
@@ -87,7 +95,7 @@ suite('The package', () => {
   }
 
   test('runs three replicas in another program', async () => {
-    copyFileSync(join(PROJECT, 'test/support/three-replicas.ts'), join(app, 'three.ts'));
+    copyFileSync(join(PROJECT, 'test/support/three-replicas.ts'), join(appDirectory, 'three.ts'));
     assert.deepEqual((await run(TSX, 'three.ts')).trim().split('\n'), [
       'B knows what is chosen',
       'C knows what is chosen',
@@ -100,10 +108,10 @@ suite('The package', () => {
 
   test('still exports every type and value of version 1.0 from the same path', async () => {
     const names = readFileSync(join(PROJECT, 'test', 'earlier', 'b0a1f58', 'exports.ts'), 'utf8');
-    const paths = names.replaceAll(/'[./]+\/src\/exports\/(.*)\.ts'/g, `'${NAME}/$1'`);
-    writeFileSync(join(app, 'exports.ts'), paths);
+    const paths = names.replaceAll(/'[./]+\/src\/exports\/(.*)\.ts'/g, `'${PACKAGE_NAME}/$1'`);
+    writeFileSync(join(appDirectory, 'exports.ts'), paths);
     const config = { compilerOptions: { noEmit: true }, files: ['exports.ts'] };
-    writeFileSync(join(app, 'tsconfig.json'), JSON.stringify(config));
+    writeFileSync(join(appDirectory, 'tsconfig.json'), JSON.stringify(config));
     assert.equal(await run(TSC), '');
     assert.equal(await run(TSX, 'exports.ts'), '');
   });
@@ -112,24 +120,27 @@ suite('The package', () => {
     test(`still exports the values of ${release} from their source paths`, async () => {
       const imports = join(PROJECT, 'test', 'earlier', release, 'imports.txt');
       const lines = readFileSync(imports, 'utf8').trim().split('\n');
-      writeFileSync(join(app, 'values.ts'), lookFor(lines.map((line) => line.split(' '))));
+      writeFileSync(
+        join(appDirectory, 'values.ts'),
+        generateExportCheck(lines.map((line) => line.split(' '))),
+      );
       assert.equal(await run(TSX, 'values.ts'), '');
     });
   }
 
   test('has a command that runs the programs, with state in the current directory', async (t) => {
     const [port] = await freePorts(1);
-    writeFileSync(join(app, 'one.json'), JSON.stringify({ A: `${LOOPBACK}:${port}` }));
-    const command = join(app, 'node_modules', '.bin', 'multi-paxos');
-    const server = spawn(command, ['server', 'A', '--cluster', 'one.json'], { cwd: app });
+    writeFileSync(join(appDirectory, 'one.json'), JSON.stringify({ A: `${LOOPBACK}:${port}` }));
+    const command = join(appDirectory, 'node_modules', '.bin', 'multi-paxos');
+    const server = spawn(command, ['server', 'A', '--cluster', 'one.json'], { cwd: appDirectory });
     t.after(() => server.kill('SIGKILL'));
-    const [said] = await once(server.stdout, 'data');
-    assert.match(`${said}`, /^server A listens on .* and keeps .*paxos-app-.*state\/A\.json\n/);
+    const [output] = await once(server.stdout, 'data');
+    assert.match(`${output}`, /^server A listens on .* and keeps .*paxos-app-.*state\/A\.json\n/);
     const client = ['multi-paxos', 'client', 'A', '--cluster', 'one.json'];
     assert.match(await run('npx', ...client, 'hello', '--wait'), /^chosen in instance 1, /);
     server.kill('SIGINT');
     assert.deepEqual(await once(server, 'close'), [0, null]);
-    assert.ok(existsSync(join(app, 'state', 'A.json')));
+    assert.ok(existsSync(join(appDirectory, 'state', 'A.json')));
 
     for (const program of ['server', 'client', 'simulate', 'check']) {
       const help = await run('npx', 'multi-paxos', program, '--help');

@@ -11,10 +11,10 @@ const HOST = '127.0.0.1';
 suite('The UDP port probe', () => {
   test('reports that no server listens on a free port', async () => {
     const port = await freePort();
-    await new Promise<void>((nobody) => {
-      const one = knock({ host: HOST, port }, () => {
-        one.end();
-        nobody();
+    await new Promise<void>((resolve) => {
+      const probe = knock({ host: HOST, port }, () => {
+        probe.end();
+        resolve();
       });
     });
   });
@@ -24,17 +24,17 @@ suite('The UDP port probe', () => {
     t.after(() => socket.close());
     const { port } = socket.address();
     const arrived = once(socket, 'message');
-    const one = knock(
+    const probe = knock(
       { host: HOST, port },
       () => assert.fail('an open port was reported as closed'),
       'linux',
     );
     const [bytes] = await arrived;
-    one.end();
+    probe.end();
     assert.ok(isKnock(bytes));
-    await new Promise<void>((nobody) => {
-      const other = knock({ host: HOST, port }, nobody, 'win32');
-      t.after(() => other.end());
+    await new Promise<void>((resolve) => {
+      const windowsProbe = knock({ host: HOST, port }, resolve, 'win32');
+      t.after(() => windowsProbe.end());
     });
   });
 });

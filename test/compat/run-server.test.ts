@@ -21,15 +21,15 @@ import { prepareCluster, run, temporaryDirectory } from '../support/processes.ts
 test('replicaFor keeps the given class unless the flags need more features', () => {
   class OwnStore extends StoreReplica {}
   class OwnMembers extends MembersStoreReplica {}
-  const chosen = (given: ReplicaClass, ...flags: readonly string[]) =>
-    replicaFor(readServerOptions(['A', ...flags]), given);
-  assert.equal(chosen(PlainReplica), PlainReplica);
-  assert.equal(chosen(OwnStore, '--store'), OwnStore);
-  assert.equal(chosen(OwnMembers, '--store', '--members'), OwnMembers);
-  assert.ok(chosen(PlainReplica, '--store').prototype instanceof StoreReplica);
-  assert.ok(chosen(OwnStore, '--store', '--members').prototype instanceof MembersStoreReplica);
-  assert.equal(chosen(PlainReplica, '--members'), MembersReplica);
-  assert.equal(chosen(PlainReplica, '--leaderless'), LeaderlessReplica);
+  const select = (replicaClass: ReplicaClass, ...flags: readonly string[]) =>
+    replicaFor(readServerOptions(['A', ...flags]), replicaClass);
+  assert.equal(select(PlainReplica), PlainReplica);
+  assert.equal(select(OwnStore, '--store'), OwnStore);
+  assert.equal(select(OwnMembers, '--store', '--members'), OwnMembers);
+  assert.ok(select(PlainReplica, '--store').prototype instanceof StoreReplica);
+  assert.ok(select(OwnStore, '--store', '--members').prototype instanceof MembersStoreReplica);
+  assert.equal(select(PlainReplica, '--members'), MembersReplica);
+  assert.equal(select(PlainReplica, '--leaderless'), LeaderlessReplica);
 });
 
 test('replicaFor refuses to replace a class if a custom layer would be lost', () => {
@@ -39,14 +39,14 @@ test('replicaFor refuses to replace a class if a custom layer would be lost', ()
     }
   }
   class MyReplica extends MyLayer {}
-  const chosen = (...flags: readonly string[]) =>
+  const select = (...flags: readonly string[]) =>
     replicaFor(readServerOptions(['A', ...flags]), MyReplica);
-  assert.equal(chosen('--journal'), MyReplica);
+  assert.equal(select('--journal'), MyReplica);
   assert.throws(
-    () => chosen('--store'),
+    () => select('--store'),
     /--store .* would lose your MyLayer: make the same change in src\/beyond\/store\/replicas\.ts$/,
   );
-  assert.throws(() => chosen('--leaderless'), /--leaderless .* would lose your MyLayer/);
+  assert.throws(() => select('--leaderless'), /--leaderless .* would lose your MyLayer/);
 });
 
 test('replicaFor does not mistake a custom layer for a built-in one of the same name', () => {
@@ -61,25 +61,25 @@ test('replicaFor does not mistake a custom layer for a built-in one of the same 
 });
 
 /** Writes a copy of `server.ts` with `layers` replaced, and `neededImports` added. */
-async function serverWith(
+async function writeServerWith(
   t: TestContext,
   layers: string,
-  woven: string,
-  needed: Readonly<Record<string, string>>,
+  replacement: string,
+  neededImports: Readonly<Record<string, string>>,
 ): Promise<string> {
   const text = readFileSync('server.ts', 'utf8');
   assert.ok(text.includes(layers));
-  const imports = Object.entries(needed).map(([names, path]) => {
+  const imports = Object.entries(neededImports).map(([names, path]) => {
     return `import { ${names} } from './${path}';\n`;
   });
   const file = join(temporaryDirectory(t), 'my-server.mjs');
-  await transpileText(`${imports.join('')}${text.replace(layers, woven)}`, file);
+  await transpileText(`${imports.join('')}${text.replace(layers, replacement)}`, file);
   return file;
 }
 
 /** Writes a copy of `server.ts` with the book's example layer added as the book describes. */
-function serverWithLayer(t: TestContext): Promise<string> {
-  return serverWith(
+function writeServerWithLayer(t: TestContext): Promise<string> {
+  return writeServerWith(
     t,
     'Rejoin(UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue))))',
     'Rejoin(NoShouting(UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue)))))',
@@ -88,12 +88,12 @@ function serverWithLayer(t: TestContext): Promise<string> {
 }
 
 test("a mistake in a reader's own protocol is not blamed on the state file", async (t) => {
-  const mine = '{ ...protocolOf(PAXOS), quorum: () => 0 }';
+  const brokenProtocol = '{ ...protocolOf(PAXOS), quorum: () => 0 }';
   const { directory, ...cluster } = await prepareCluster(t, { uids: ['A'] });
-  const file = await serverWith(
+  const file = await writeServerWith(
     t,
     'CatchUp(ReplicatedValue)',
-    `CatchUp(ByMyRules(ReplicatedValue, ${mine}))`,
+    `CatchUp(ByMyRules(ReplicatedValue, ${brokenProtocol}))`,
     {
       'PAXOS, protocolOf': 'src/learn/invent/choices.ts',
       ByMyRules: 'test/examples/by-my-rules.ts',
@@ -110,9 +110,9 @@ suite('A server with the example layer of the book', { concurrency: 2 }, () => {
     test(`keeps the layer${flags.length > 0 ? ` with ${flags[0]}` : ''}`, async (t) => {
       const cluster = await prepareCluster(t, { uids: ['A'] });
       const server = cluster.server('A');
-      server.file = await serverWithLayer(t);
-      const own = `${LOOPBACK}:${server.port}`;
-      await server.start(...flags.map((flag) => (flag.startsWith('-') ? flag : own)));
+      server.file = await writeServerWithLayer(t);
+      const ownAddress = `${LOOPBACK}:${server.port}`;
+      await server.start(...flags.map((flag) => (flag.startsWith('-') ? flag : ownAddress)));
       const start = await server.waitForEvent('start', ({ event }) => event === 'start');
       assert.ok(start.event === 'start' && start.layers.includes('NoShouting'));
       const exit = await run('client.ts', 'A', 'HELLO', '--wait', '--cluster', cluster.clusterFile);
@@ -123,7 +123,7 @@ suite('A server with the example layer of the book', { concurrency: 2 }, () => {
     test(`refuses to start with ${flag}, which would drop the layer`, async (t) => {
       const { directory, ...cluster } = await prepareCluster(t, { uids: ['A'] });
       const args = ['A', '--cluster', cluster.clusterFile, '--state-dir', join(directory, 'state')];
-      const { code, stderr } = await run(await serverWithLayer(t), ...args, flag);
+      const { code, stderr } = await run(await writeServerWithLayer(t), ...args, flag);
       assert.equal(code, 2);
       assert.match(stderr, new RegExp(`^error: ${flag} .* would lose your NoShouting: `));
       assert.deepEqual(readdirSync(directory).includes('state'), false);

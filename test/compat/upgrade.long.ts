@@ -2,7 +2,7 @@
 import { test } from 'node:test';
 import { upgradeUnderLoad } from '../support/rolling-upgrade.ts';
 
-const KINDS: readonly (readonly [servers: string, ...flags: string[]])[] = [
+const CLUSTER_KINDS: readonly (readonly [servers: string, ...flags: string[]])[] = [
   ['AB'],
   ['ABCD'],
   ['ABC', '--master', '--journal'],
@@ -12,12 +12,12 @@ const KINDS: readonly (readonly [servers: string, ...flags: string[]])[] = [
   ['A', '--members'],
 ];
 
-for (const [servers, ...flags] of KINDS) {
+for (const [servers, ...flags] of CLUSTER_KINDS) {
   test(`${servers.length} servers are upgraded one at a time ${flags.join(' ')}`, (t) =>
     upgradeUnderLoad(t, [...servers], flags));
 }
 
-const LATER_KINDS: readonly (readonly [release: string, ...flags: string[]])[] = [
+const CLUSTER_KINDS_BY_RELEASE: readonly (readonly [release: string, ...flags: string[]])[] = [
   ['80536e9'],
   ['80536e9', '--store', '--master', '--members'],
   ['3fe5297', '--master'],
@@ -25,7 +25,7 @@ const LATER_KINDS: readonly (readonly [release: string, ...flags: string[]])[] =
   ['3fe5297', '--leaderless'],
 ];
 
-for (const [release, ...flags] of LATER_KINDS) {
+for (const [release, ...flags] of CLUSTER_KINDS_BY_RELEASE) {
   test(`servers of ${release} are upgraded one at a time ${flags.join(' ')}`, (t) =>
     upgradeUnderLoad(t, ['A', 'B', 'C'], flags, release));
 }

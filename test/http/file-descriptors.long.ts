@@ -8,18 +8,18 @@ import { prepareCluster, startProgram } from '../support/processes.ts';
 
 const MAX_OPEN_FILES = 128;
 const CLIENTS = 200;
-const HEAD = 'HTTP/1.1\r\nhost: localhost\r\n';
+const VERSION_AND_HOST = 'HTTP/1.1\r\nhost: localhost\r\n';
 const skip = process.platform === 'win32' && 'Windows has no ulimit';
 
 /** Sends a request, and returns the first chunk of the response. Rejects if there is none. */
-function ask(socket: Socket, request: string): Promise<string> {
+function sendRequest(socket: Socket, request: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const onClose = () => reject(new Error('the server closed the connection without an answer'));
     if (socket.readableEnded || socket.destroyed) return onClose();
     socket.once('end', onClose).once('close', onClose);
-    socket.once('data', (piece) => {
+    socket.once('data', (chunk) => {
       socket.off('end', onClose).off('close', onClose);
-      resolve(`${piece}`);
+      resolve(`${chunk}`);
     });
     socket.write(request);
   });
@@ -40,15 +40,18 @@ test('a burst of idle clients gets 503, and the server can still save', { skip }
   };
   const writer = open();
   const put = (value: string) => {
-    return ask(writer, `PUT /kv/a ${HEAD}content-length: ${value.length}\r\n\r\n${value}`);
+    return sendRequest(
+      writer,
+      `PUT /kv/a ${VERSION_AND_HOST}content-length: ${value.length}\r\n\r\n${value}`,
+    );
   };
   assert.match(await put('first'), /^HTTP\/1\.1 201 /);
 
-  const visit = () => ask(open(), `GET /kv/a?local ${HEAD}\r\n`);
-  const answers = await Promise.all(Array.from({ length: CLIENTS }, visit));
-  const refused = answers.filter((answer) => !answer.startsWith('HTTP/1.1 200 '));
+  const visit = () => sendRequest(open(), `GET /kv/a?local ${VERSION_AND_HOST}\r\n`);
+  const responses = await Promise.all(Array.from({ length: CLIENTS }, visit));
+  const refused = responses.filter((response) => !response.startsWith('HTTP/1.1 200 '));
   assert.ok(refused.length > CLIENTS - MAX_OPEN_FILES && refused.length < CLIENTS);
-  for (const answer of refused) assert.match(answer, /^HTTP\/1\.1 503 .*\(ulimit -n\)/s);
+  for (const response of refused) assert.match(response, /^HTTP\/1\.1 503 .*\(ulimit -n\)/s);
 
   // Enough to compact the journal and to rotate the trace, which both open files.
   for (let count = 0; count < 60; count += 1) {

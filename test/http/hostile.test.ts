@@ -11,9 +11,9 @@ const CHUNKED = 'transfer-encoding: chunked\r\n';
 /** The beginnings of requests that read and change a key. */
 const GET_A = `GET /kv/a HTTP/1.1\r\n${HOST}`;
 const PUT_A = `PUT /kv/a HTTP/1.1\r\n${HOST}`;
-const TUNNEL = 'CONNECT localhost:1 HTTP/1.1\r\n\r\n';
-const ONE_BYTE = 'content-length: 1\r\n\r\nx';
-const LAST = `GET /health HTTP/1.1\r\n${HOST}connection: close\r\n\r\n`;
+const CONNECT_REQUEST = 'CONNECT localhost:1 HTTP/1.1\r\n\r\n';
+const ONE_BYTE_BODY = 'content-length: 1\r\n\r\nx';
+const CLOSING_REQUEST = `GET /health HTTP/1.1\r\n${HOST}connection: close\r\n\r\n`;
 
 function put(key: string, value: string, headers = ''): string {
   const length = `content-length: ${value.length}`;
@@ -21,20 +21,23 @@ function put(key: string, value: string, headers = ''): string {
 }
 
 /** Returns the status codes of the responses in `text`, in order. */
-function statusesIn(text: string): number[] {
+function parseStatuses(text: string): number[] {
   return [...text.matchAll(/HTTP\/1\.1 ([0-9]{3}) /g)].map(([, status]) => Number(status));
 }
 
 /** Asserts that the server still answers, and that the store contains exactly `stored`. */
-async function assertStoreContains(at: DoorInTest, stored: Readonly<Record<string, string>> = {}) {
-  const { status, json } = await at.ask('GET', '/kv');
+async function assertStoreContains(
+  server: DoorInTest,
+  stored: Readonly<Record<string, string>> = {},
+) {
+  const { status, json } = await server.ask('GET', '/kv');
   assert.equal(status, 200);
   const keys: readonly { readonly key: string; readonly value: string }[] = json.keys;
   assert.deepEqual(Object.fromEntries(keys.map(({ key, value }) => [key, value])), stored);
 }
 
 suite('invalid HTTP', () => {
-  const wrong: Readonly<Record<string, readonly [status: number, text: string | Buffer]>> = {
+  const cases: Readonly<Record<string, readonly [status: number, text: string | Buffer]>> = {
     'no request line': [400, 'hello\r\n\r\n'],
     'binary garbage': [400, Buffer.from([0, 1, 2, 255, 13, 10, 13, 10])],
     TLS: [400, Buffer.from('160301020001000001fc0303', 'hex')],
@@ -71,10 +74,10 @@ suite('invalid HTTP', () => {
     ],
     'HTTP/2.0 in the request line': [505, `GET /kv/a HTTP/2.0\r\n${HOST}\r\n`],
     'HTTP/0.9 in the request line': [505, `GET /kv/a HTTP/0.9\r\n${HOST}\r\n`],
-    'a PUT with Content-Range': [400, `${PUT_A}content-range: bytes 0-0/5\r\n${ONE_BYTE}`],
-    'an unknown expectation': [417, `${PUT_A}expect: x\r\n${ONE_BYTE}`],
-    'one expectation too many': [417, `${PUT_A}expect: 100-continue, x\r\n${ONE_BYTE}`],
-    'a CONNECT request': [405, TUNNEL],
+    'a PUT with Content-Range': [400, `${PUT_A}content-range: bytes 0-0/5\r\n${ONE_BYTE_BODY}`],
+    'an unknown expectation': [417, `${PUT_A}expect: x\r\n${ONE_BYTE_BODY}`],
+    'one expectation too many': [417, `${PUT_A}expect: 100-continue, x\r\n${ONE_BYTE_BODY}`],
+    'a CONNECT request': [405, CONNECT_REQUEST],
     'a chunk that is longer than announced': [400, `${PUT_A}${CHUNKED}\r\n1\r\nxy\r\n0\r\n\r\n`],
     'a chunk without a length': [400, `${PUT_A}${CHUNKED}\r\nz\r\nx\r\n0\r\n\r\n`],
     'headers that are too long': [431, `${GET_A}x: ${'y'.repeat(9_000)}\r\n\r\n`],
@@ -89,15 +92,15 @@ suite('invalid HTTP', () => {
     'chunks with long extensions': [413, `${PUT_A}${CHUNKED}\r\n1;${'x'.repeat(20_000)}\r\nx\r\n`],
   };
 
-  for (const [what, [status, text]] of Object.entries(wrong)) {
-    test(`${what} gets ${status}, and the connection is closed`, async (t) => {
-      const at = await openDoor(t);
-      const answer = await at.raw(text, put('smuggled', 'x'), LAST);
-      assert.deepEqual(statusesIn(answer), [status], answer);
-      assert.match(answer, /\r\ncontent-type: application\/problem\+json\r\n/);
-      assert.match(answer, /\r\nconnection: close\r\n/i);
-      assert.match(answer, /\r\ndate: .* GMT\r\n/i); // Node does not add it to every response
-      await assertStoreContains(at);
+  for (const [description, [status, text]] of Object.entries(cases)) {
+    test(`${description} gets ${status}, and the connection is closed`, async (t) => {
+      const server = await openDoor(t);
+      const response = await server.raw(text, put('smuggled', 'x'), CLOSING_REQUEST);
+      assert.deepEqual(parseStatuses(response), [status], response);
+      assert.match(response, /\r\ncontent-type: application\/problem\+json\r\n/);
+      assert.match(response, /\r\nconnection: close\r\n/i);
+      assert.match(response, /\r\ndate: .* GMT\r\n/i); // Node does not add it to every response
+      await assertStoreContains(server);
     });
   }
 });
@@ -105,100 +108,100 @@ suite('invalid HTTP', () => {
 suite('slow and incomplete requests', () => {
   const limits = { headersMs: 200, requestMs: 400, lookEveryMs: 50 };
 
-  for (const [what, start, drip] of [
+  for (const [description, start, chunk] of [
     ['a silent client', '', ''],
     ['headers byte by byte', 'GET /kv/a HTTP/1.1\r\nx: ', 'x'],
     ['a body byte by byte', `${PUT_A}content-length: 1000\r\n\r\n`, 'x'],
     ['a chunked body byte by byte', `${PUT_A}${CHUNKED}\r\n`, '1\r\nx\r\n'],
   ] as const) {
-    test(`the server times out with 408 on ${what}`, async (t) => {
-      const at = await openDoor(t, { limits });
-      const { socket, closed } = at.connect();
+    test(`the server times out with 408 on ${description}`, async (t) => {
+      const server = await openDoor(t, { limits });
+      const { socket, closed } = server.connect();
       socket.write(start);
-      const timer = setInterval(() => socket.write(drip), 20);
-      assert.deepEqual(statusesIn(await closed), [408]);
+      const timer = setInterval(() => socket.write(chunk), 20);
+      assert.deepEqual(parseStatuses(await closed), [408]);
       clearInterval(timer);
-      await assertStoreContains(at);
+      await assertStoreContains(server);
     });
   }
 
   test('a truncated request has no effect', async (t) => {
-    const at = await openDoor(t);
-    const whole = put('a', 'value');
-    for (let bytes = 1; bytes < whole.length; bytes += 7) {
-      const { socket, closed } = at.connect();
-      socket.end(whole.slice(0, bytes));
+    const server = await openDoor(t);
+    const request = put('a', 'value');
+    for (let bytes = 1; bytes < request.length; bytes += 7) {
+      const { socket, closed } = server.connect();
+      socket.end(request.slice(0, bytes));
       await closed;
     }
-    await assertStoreContains(at);
+    await assertStoreContains(server);
   });
 
   test('a connection is closed if its client does not read the response', async (t) => {
-    const at = await openDoor(t, { limits: { idleMs: 2_000 } });
-    for (let number = 1; number <= 40; number += 1) await at.set(['a', 'x'.repeat(32_000)]);
-    const many = `GET /log?limit=1000 HTTP/1.1\r\n${HOST}\r\n`.repeat(20);
+    const server = await openDoor(t, { limits: { idleMs: 2_000 } });
+    for (let number = 1; number <= 40; number += 1) await server.set(['a', 'x'.repeat(32_000)]);
+    const requests = `GET /log?limit=1000 HTTP/1.1\r\n${HOST}\r\n`.repeat(20);
     // Node's HTTP server stops managing a connection after a CONNECT request.
-    const deaf = [many, `${many}${TUNNEL}`].map((sent) => {
-      const { socket } = at.connect();
+    const pausedSockets = [requests, `${requests}${CONNECT_REQUEST}`].map((sent) => {
+      const { socket } = server.connect();
       socket.pause().write(sent);
       return socket;
     });
-    await at.metrics(/^paxos_http_connections 1$/m);
-    for (const socket of deaf) socket.destroy();
+    await server.metrics(/^paxos_http_connections 1$/m);
+    for (const socket of pausedSockets) socket.destroy();
   });
 });
 
 suite('HTTP request and connection limits', () => {
   test('too many pipelined requests get 503', async (t) => {
-    const at = await openDoor(t, { limits: { pipelined: 3 } });
-    const one = `GET /health HTTP/1.1\r\n${HOST}\r\n`;
-    const answer = await at.raw(one.repeat(500));
-    const statuses = statusesIn(answer);
+    const server = await openDoor(t, { limits: { pipelined: 3 } });
+    const request = `GET /health HTTP/1.1\r\n${HOST}\r\n`;
+    const response = await server.raw(request.repeat(500));
+    const statuses = parseStatuses(response);
     assert.deepEqual([statuses.at(-1), statuses.length < 10], [503, true]);
-    assert.match(answer, /too many pending requests on this connection/);
+    assert.match(response, /too many pending requests on this connection/);
   });
 
   test('sequential requests on one connection do not count as pipelined', async (t) => {
-    const at = await openDoor(t, { limits: { pipelined: 3 } });
-    const { socket, closed } = at.connect();
+    const server = await openDoor(t, { limits: { pipelined: 3 } });
+    const { socket, closed } = server.connect();
     for (let time = 0; time < 6; time += 1) {
       socket.write(`${GET_A}\r\n`);
       await once(socket, 'data');
     }
-    socket.write(LAST);
-    assert.deepEqual(statusesIn(await closed), [...Array(6).fill(404), 200]);
+    socket.write(CLOSING_REQUEST);
+    assert.deepEqual(parseStatuses(await closed), [...Array(6).fill(404), 200]);
   });
 
   test('a connection above the limit gets 503, and a closed one frees its place', async (t) => {
-    const at = await openDoor(t, { limits: { connections: 3 } });
-    const held = [at.connect(), at.connect(), at.connect()];
-    for (const { socket } of held) socket.write(`${GET_A}\r\n`);
-    await Promise.all(held.map(({ socket }) => once(socket, 'data')));
-    const { status, headers, json } = await at.ask('PUT', '/kv/a', {}, 'refused');
+    const server = await openDoor(t, { limits: { connections: 3 } });
+    const connections = [server.connect(), server.connect(), server.connect()];
+    for (const { socket } of connections) socket.write(`${GET_A}\r\n`);
+    await Promise.all(connections.map(({ socket }) => once(socket, 'data')));
+    const { status, headers, json } = await server.ask('PUT', '/kv/a', {}, 'refused');
     assert.deepEqual([status, headers['retry-after'], json.outcome], [503, '1', 'no effect']);
-    assert.match(at.rejects.join(), /HTTP: too many connections: 3 are allowed;/);
-    for (const { socket } of held) socket.write(LAST);
-    await Promise.all(held.map(({ closed }) => closed));
-    let answer = await at.ask('GET', '/kv/a');
+    assert.match(server.rejects.join(), /HTTP: too many connections: 3 are allowed;/);
+    for (const { socket } of connections) socket.write(CLOSING_REQUEST);
+    await Promise.all(connections.map(({ closed }) => closed));
+    let response = await server.ask('GET', '/kv/a');
     // The server may notice the closed connections later than their clients do.
-    while (answer.status === 503) answer = await at.ask('GET', '/kv/a');
-    assert.equal(answer.status, 404);
+    while (response.status === 503) response = await server.ask('GET', '/kv/a');
+    assert.equal(response.status, 404);
   });
 
   test('watchers get at most half of the connections', async (t) => {
-    const at = await openDoor(t, { limits: { connections: 4 } });
-    const watch = async () => (await at.open('GET', '/watch')).on('error', () => {}).statusCode;
+    const server = await openDoor(t, { limits: { connections: 4 } });
+    const watch = async () => (await server.open('GET', '/watch')).on('error', () => {}).statusCode;
     assert.deepEqual([await watch(), await watch(), await watch()], [200, 200, 503]);
-    await at.talk(['PUT /kv/a 1', 201]);
+    await server.talk(['PUT /kv/a 1', 201]);
   });
 
   test('a connection that pipelines requests behind a watch stream is closed', async (t) => {
-    const at = await openDoor(t);
-    const one = `GET /health HTTP/1.1\r\n${HOST}\r\n`;
-    await at.raw(`GET /watch HTTP/1.1\r\n${HOST}\r\n`, one.repeat(10_000));
-    await at.metrics(/^paxos_http_connections 1$/m);
+    const server = await openDoor(t);
+    const request = `GET /health HTTP/1.1\r\n${HOST}\r\n`;
+    await server.raw(`GET /watch HTTP/1.1\r\n${HOST}\r\n`, request.repeat(10_000));
+    await server.metrics(/^paxos_http_connections 1$/m);
     // The closed connection's requests no longer count, so a smaller burst still gets its 503.
-    assert.equal(statusesIn(await at.raw(one.repeat(100))).at(-1), 503);
+    assert.equal(parseStatuses(await server.raw(request.repeat(100))).at(-1), 503);
   });
 });
 
@@ -211,27 +214,35 @@ suite('pipelined HTTP requests', () => {
   const local = `GET /kv/a?local HTTP/1.1\r\n${HOST}\r\n`;
   const proxied = `GET http://localhost/kv/a HTTP/1.1\r\n${HOST}\r\n`;
   const noLength = `${PUT_A}content-length: x\r\n\r\n`;
-  const unread = `PUT /kv/%ZZ HTTP/1.1\r\n${HOST}${ONE_BYTE}`;
+  const unread = `PUT /kv/%ZZ HTTP/1.1\r\n${HOST}${ONE_BYTE_BODY}`;
   const chunks = `${PUT_A}${CHUNKED}\r\n1\r\nx\r\n2;e=1\r\nyz\r\n0\r\nt: u\r\n\r\n`;
   /**
    * For each case: the bytes sent, the expected statuses, and the final value of the only key, `a`.
    */
   const cases: Readonly<Record<string, readonly [string, readonly number[], string]>> = {
-    'continue after an error': [`${GET_A}\r\n${putA1}${LAST}`, [404, 201, 200], '1'],
-    'see the writes of earlier requests': [`${putA1}${local}${LAST}`, [201, 200, 200], '1'],
-    'can have an absolute URL, as from a proxy': [
-      `${putA1}${proxied}${LAST}`,
+    'continue after an error': [`${GET_A}\r\n${putA1}${CLOSING_REQUEST}`, [404, 201, 200], '1'],
+    'see the writes of earlier requests': [
+      `${putA1}${local}${CLOSING_REQUEST}`,
       [201, 200, 200],
       '1',
     ],
-    'can have chunks and trailers': [`${chunks}${LAST}`, [201, 200], 'xyz'],
+    'can have an absolute URL, as from a proxy': [
+      `${putA1}${proxied}${CLOSING_REQUEST}`,
+      [201, 200, 200],
+      '1',
+    ],
+    'can have chunks and trailers': [`${chunks}${CLOSING_REQUEST}`, [201, 200], 'xyz'],
     'stop at a malformed request': [`${putA1}${putA2}x\r\n\r\n${putB}`, [201, 200, 400], '2'],
     'stop at an invalid Content-Length': [
       `${putA1}${putA2}${noLength}${putB}`,
       [201, 200, 400],
       '2',
     ],
-    'stop at a CONNECT request': [`${putA1}${putA2}${TUNNEL}${putB}`, [201, 200, 405], '2'],
+    'stop at a CONNECT request': [
+      `${putA1}${putA2}${CONNECT_REQUEST}${putB}`,
+      [201, 200, 405],
+      '2',
+    ],
     'stop after a request whose body was not read': [`${putA1}${unread}${putB}`, [201, 400], '1'],
     'stop after Connection: close': [`${closing}${putB}`, [201], '1'],
     'stop after an Upgrade request': [`${upgrade}${putB}`, [201], '1'],
@@ -241,41 +252,46 @@ suite('pipelined HTTP requests', () => {
       '1',
     ],
   };
-  for (const [what, [sent, statuses, a]] of Object.entries(cases)) {
-    test(what, async (t) => {
-      const at = await openDoor(t);
-      assert.deepEqual(statusesIn(await at.raw(sent)), statuses);
-      await assertStoreContains(at, { a });
+  for (const [description, [sent, statuses, finalValue]] of Object.entries(cases)) {
+    test(description, async (t) => {
+      const server = await openDoor(t);
+      assert.deepEqual(parseStatuses(await server.raw(sent)), statuses);
+      await assertStoreContains(server, { a: finalValue });
     });
   }
 
   test('take effect in their order', async (t) => {
-    const at = await openDoor(t);
+    const server = await openDoor(t);
     const values = Array.from({ length: 20 }, (_, index) => `${index}`);
-    const answer = await at.raw(`${values.map((value) => put('a', value)).join('')}${LAST}`);
-    assert.deepEqual(statusesIn(answer), [201, ...Array(20).fill(200)]);
-    const { json } = await at.ask('GET', '/log');
+    const response = await server.raw(
+      `${values.map((value) => put('a', value)).join('')}${CLOSING_REQUEST}`,
+    );
+    assert.deepEqual(parseStatuses(response), [201, ...Array(20).fill(200)]);
+    const { json } = await server.ask('GET', '/log');
     const updates = json.links.map(({ link }: { link: { update: string } }) => link.update);
     assert.equal(updates.join(), values.map((value) => `set a ${value}`).join());
   });
 });
 
 test('the HTTP server supports Expect: 100-continue', async (t) => {
-  const at = await openDoor(t);
-  const { socket, closed } = at.connect();
+  const server = await openDoor(t);
+  const { socket, closed } = server.connect();
   socket.write(`${PUT_A}expect: 100-continue\r\ncontent-length: 2\r\n\r\n`);
   await once(socket, 'data');
-  socket.write(`hi${LAST}`);
-  assert.deepEqual(statusesIn(await closed), [100, 201, 200]);
-  await assertStoreContains(at, { a: 'hi' });
+  socket.write(`hi${CLOSING_REQUEST}`);
+  assert.deepEqual(parseStatuses(await closed), [100, 201, 200]);
+  await assertStoreContains(server, { a: 'hi' });
 });
 
 test('reports of rejected requests are rate-limited and printable ASCII', async (t) => {
-  const at = await openDoor(t);
-  await at.ask('GET', '/', { host: 'a\u00a0b' });
+  const server = await openDoor(t);
+  await server.ask('GET', '/', { host: 'a\u00a0b' });
   const startMs = performance.now();
-  await Promise.all(Array.from({ length: 100 }, () => at.raw('\u001b[2J\r\n\r\n')));
+  await Promise.all(Array.from({ length: 100 }, () => server.raw('\u001b[2J\r\n\r\n')));
   const seconds = Math.ceil((performance.now() - startMs) / 1_000);
-  assert.ok(at.rejects.length <= 12 * (seconds + 1), `${at.rejects.length} in ${seconds} s`);
-  for (const why of at.rejects) assert.match(why, /^[ -~]+$/);
+  assert.ok(
+    server.rejects.length <= 12 * (seconds + 1),
+    `${server.rejects.length} in ${seconds} s`,
+  );
+  for (const reason of server.rejects) assert.match(reason, /^[ -~]+$/);
 });

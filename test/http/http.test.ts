@@ -20,16 +20,16 @@ import {
 import { DESCRIPTION, resolved } from '../support/openapi-check.ts';
 
 /** Options for one server of three whose peers are unreachable. */
-const ALONE = { uids: ['A', 'B', 'C'], limits: { patienceMs: 600 } };
-const ID = { 'request-id': '00000000000000aa-1-1' };
-const END = 'GET /health HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n';
+const NO_QUORUM = { uids: ['A', 'B', 'C'], limits: { patienceMs: 600 } };
+const REQUEST_ID = { 'request-id': '00000000000000aa-1-1' };
+const CLOSING_REQUEST = 'GET /health HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n';
 
 /** Returns the request that acquires the lock `job` for this owner. */
-function take(owner: string): string {
+function acquireLock(owner: string): string {
   return `POST /locks/job?owner=${owner}&ms=30000`;
 }
 
-const MOVE = [
+const TRANSFER = [
   { key: 'from', value: '70', if: '1' },
   { key: 'to', value: '30', if: '2' },
   { key: 'old', value: null },
@@ -40,7 +40,7 @@ const MOVE = [
 /**
  * Sequences of requests by test title. Each runs on a new server, so instance numbers are known.
  */
-const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
+const SCENARIOS: Readonly<Record<string, readonly Turn[]>> = {
   'a key is set, read and deleted; its ETag is the instance of its latest change': [
     ['GET /kv/color', '404 there is no such key'],
     ['PUT /kv/color dark "blue"\n', /^201 "1" {"key":"color","instance":1,"version":"1",/],
@@ -81,9 +81,12 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
   ],
   'a lock is acquired, renewed and released; its ETag is the fencing token': [
     ['GET /locks/job', 404],
-    [take('alice'), /^201 "1" {"name":"job","owner":"alice","token":1,"ms":30000,"since":1,/],
-    [take('alice'), /^200 "1" .*"since":2,/],
-    [take('bob'), /^409 .*"detail":"held by alice, token 1",.*"owner":"alice","token":1/],
+    [
+      acquireLock('alice'),
+      /^201 "1" {"name":"job","owner":"alice","token":1,"ms":30000,"since":1,/,
+    ],
+    [acquireLock('alice'), /^200 "1" .*"since":2,/],
+    [acquireLock('bob'), /^409 .*"detail":"held by alice, token 1",.*"owner":"alice","token":1/],
     [
       'POST /locks/job?ms=5000',
       { 'if-match': '"1"' },
@@ -94,11 +97,11 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
     ['DELETE /locks/job', { 'if-match': '"999"' }, 412],
     ['DELETE /locks/job', { 'if-match': '"1"' }, 200],
     ['DELETE /locks/job', { 'if-match': '"1"' }, 404],
-    [take('bob'), /^201 "9"/],
+    [acquireLock('bob'), /^201 "9"/],
   ],
   'conditional requests on a lock compare ETags with its token': [
-    [take('alice'), { 'if-none-match': '*', ...ID }, /^201 "1"/],
-    [take('alice'), { 'if-none-match': '*', ...ID }, /^201 "1"/],
+    [acquireLock('alice'), { 'if-none-match': '*', ...REQUEST_ID }, /^201 "1"/],
+    [acquireLock('alice'), { 'if-none-match': '*', ...REQUEST_ID }, /^201 "1"/],
     ['GET /locks/job', { 'if-none-match': 'W/"1"' }, '304 W/"1"'],
     ['GET /locks/job', { 'if-none-match': '"0", "1"' }, 304],
     ['GET /locks/job', { 'if-none-match': '"0"' }, 200],
@@ -107,10 +110,10 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
     ['GET /locks/job', { 'if-match': 'W/"1"' }, 412],
     ['GET /locks/job', { 'if-match': '"0"' }, '412 held by alice, token 1'],
     // Acquiring one's own lock again renews it, unless If-None-Match asks for a new lock.
-    [take('alice'), { 'if-none-match': '*' }, /^412 .*"token":1/],
-    [take('bob'), { 'if-none-match': '*' }, 409],
+    [acquireLock('alice'), { 'if-none-match': '*' }, /^412 .*"token":1/],
+    [acquireLock('bob'), { 'if-none-match': '*' }, 409],
     ['GET /locks/job', /"since":1}/],
-    [take('alice'), 200],
+    [acquireLock('alice'), 200],
     // For writes, the weak ETag that GET returns is accepted as the token.
     ['POST /locks/job?ms=5000', { 'if-match': 'W/"1"' }, 200],
     ['DELETE /locks/job', { 'if-match': '"1"', 'if-none-match': '*' }, 400],
@@ -118,7 +121,7 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
   ],
   'a write guarded by a lock needs the current fencing token': [
     ['PUT /kv/a 1', 201],
-    [take('alice'), 201],
+    [acquireLock('alice'), 201],
     ['PUT /kv/b?lock=job&token=2 2', 201],
     ['PUT /kv/b?lock=job&token=1 1', '412 held by alice, token 2'],
     ['DELETE /kv/b?lock=other&token=2', 412],
@@ -132,8 +135,8 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
     ['PUT /kv/from 100', 201],
     ['PUT /kv/to 0', 201],
     ['PUT /kv/old x', 201],
-    [`POST /kv ${JSON.stringify(MOVE)}`, /^200 {"instance":4,/],
-    [`POST /kv ${JSON.stringify(MOVE)}`, /^412 .*"it was changed in 4",.*"change":1}/],
+    [`POST /kv ${JSON.stringify(TRANSFER)}`, /^200 {"instance":4,/],
+    [`POST /kv ${JSON.stringify(TRANSFER)}`, /^412 .*"it was changed in 4",.*"change":1}/],
     ['GET /kv?prefix=.', /"keys":\[{"key":"\.\.","version":"4","value":"a \\"b\\""}\]/],
     ['GET /kv/from', '200 "4" 70'],
     ['GET /kv/to', '200 "4" 30'],
@@ -141,9 +144,9 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
     ['POST /kv [{"key":"a","value":"1"},{"key":"old","value":null}]', /^412 .*"change":2}/],
     ['POST /kv [{"key":"a","value":"1"},{"key":"to","if":"none"}]', /^412 .*"change":2}/],
     ['GET /kv/a', 404],
-    ['POST /kv [{"key":"b","value":"1"}]', ID, /^200 {"instance":8,/],
-    ['POST /kv [{"key":"b","value":"1"}]', ID, /^200 {"instance":8,/],
-    ['POST /kv [{"key":"b","value":"2"}]', ID, 409],
+    ['POST /kv [{"key":"b","value":"1"}]', REQUEST_ID, /^200 {"instance":8,/],
+    ['POST /kv [{"key":"b","value":"1"}]', REQUEST_ID, /^200 {"instance":8,/],
+    ['POST /kv [{"key":"b","value":"2"}]', REQUEST_ID, 409],
   ],
   'OPTIONS lists the methods that a path allows': [
     ['OPTIONS /kv/a', '204 GET, HEAD, PUT, DELETE, OPTIONS'],
@@ -153,21 +156,21 @@ const CONVERSATIONS: Readonly<Record<string, readonly Turn[]>> = {
     ['PUT /watch', /^405 GET, HEAD, OPTIONS .*"this path allows GET, HEAD, OPTIONS"/],
   ],
   'a retry gets the same response, and reusing its Request-Id otherwise gets 409': [
-    ['PUT /kv/a 1', ID, /^201 "1"/],
+    ['PUT /kv/a 1', REQUEST_ID, /^201 "1"/],
     ['PUT /kv/a 2', 200],
-    ['PUT /kv/a 1', ID, /^201 "1"/],
+    ['PUT /kv/a 1', REQUEST_ID, /^201 "1"/],
     ['GET /kv/a', '200 "2" 2'],
-    ['DELETE /kv/a', ID, 409],
-    [take('alice'), ID, 409],
-    ['DELETE /locks/job', { ...ID, 'if-match': '"1"' }, 409],
+    ['DELETE /kv/a', REQUEST_ID, 409],
+    [acquireLock('alice'), REQUEST_ID, 409],
+    ['DELETE /locks/job', { ...REQUEST_ID, 'if-match': '"1"' }, 409],
   ],
 };
 
-for (const [what, turns] of Object.entries(CONVERSATIONS)) {
-  test(what, async (t) => (await openDoor(t)).talk(...turns));
+for (const [title, exchanges] of Object.entries(SCENARIOS)) {
+  test(title, async (t) => (await openDoor(t)).talk(...exchanges));
 }
 
-const LONG = 'x'.repeat(201);
+const TOO_LONG_NAME = 'x'.repeat(201);
 /** Invalid requests and their expected errors. */
 const INVALID_REQUESTS: readonly Turn[] = [
   [
@@ -179,8 +182,8 @@ const INVALID_REQUESTS: readonly Turn[] = [
   ['OPTIONS /x', 404],
   ['GET /kv/a/b', '404 unknown path; in a key, write / as %2F'],
   ['GET /kv/', /^400 .* 1 to 200 characters; for the keys \. and \.\. use \/kv"/],
-  [`PUT /kv/${LONG} x`, /^400 .* 1 to 200 characters"/],
-  [`DELETE /kv/${LONG}`, /^400 .* 1 to 200 characters"/],
+  [`PUT /kv/${TOO_LONG_NAME} x`, /^400 .* 1 to 200 characters"/],
+  [`DELETE /kv/${TOO_LONG_NAME}`, /^400 .* 1 to 200 characters"/],
   ['GET /kv/%ZZ', /^400 .* a % escape that is malformed/],
   ['GET /kv/%C3', /^400 .* a % escape that is malformed/],
   ['GET /kv/%ED%A0%80', /^400 .* a % escape that is malformed/],
@@ -218,7 +221,7 @@ const INVALID_REQUESTS: readonly Turn[] = [
   ['PUT /kv/a x', { 'content-encoding': 'gzip' }, /^415 .*send the value unencoded/],
   ['PUT /kv/a x', { 'content-type': 'a/b; charset=utf-16' }, /^415 .*unsupported charset utf-16/],
   ['POST /locks/job?ms=5000', /^400 .*has 1 to 64 printable/],
-  [`POST /locks/${LONG}?owner=a&ms=5000`, /^400 .*has 1 to 64 printable/],
+  [`POST /locks/${TOO_LONG_NAME}?owner=a&ms=5000`, /^400 .*has 1 to 64 printable/],
   ['GET /locks/a%20b', /^400 .*has 1 to 64 printable/],
   ['POST /locks/job?owner=a', /^400 .*held for 100 to 86400000 ms/],
   ['POST /locks/job?owner=a&ms=31536000000', /^400 .*held for 100 to 86400000 ms/],
@@ -263,22 +266,25 @@ const INVALID_REQUESTS: readonly Turn[] = [
 ];
 
 test('an invalid HTTP request changes nothing, and its response names the error', async (t) => {
-  const at = await openDoor(t);
-  await at.set(['a', '1']);
-  const before = at.replica.digest;
-  await at.talk(...INVALID_REQUESTS);
-  const bad = await at.ask('PUT', '/kv/a', {}, Buffer.from([0xff]));
-  assert.deepEqual([bad.status, bad.json.detail], [400, 'the request body is not valid UTF-8']);
-  const tunnel = await at.raw('CONNECT a:1 HTTP/1.1\r\n\r\n');
+  const server = await openDoor(t);
+  await server.set(['a', '1']);
+  const before = server.replica.digest;
+  await server.talk(...INVALID_REQUESTS);
+  const invalidUtf8 = await server.ask('PUT', '/kv/a', {}, Buffer.from([0xff]));
+  assert.deepEqual(
+    [invalidUtf8.status, invalidUtf8.json.detail],
+    [400, 'the request body is not valid UTF-8'],
+  );
+  const tunnel = await server.raw('CONNECT a:1 HTTP/1.1\r\n\r\n');
   assert.match(tunnel, /^HTTP\/1.1 405 .*\r\nallow: GET, HEAD, PUT, POST, DELETE, OPTIONS\r\n/s);
-  assert.equal(at.replica.digest, before);
+  assert.equal(server.replica.digest, before);
 });
 
 suite('keys over HTTP', () => {
   test('are served with length, type, instance and cache headers', async (t) => {
-    const at = await openDoor(t);
-    await at.set(['a', 'é'], ['b', '2']);
-    const { headers } = await at.ask('HEAD', '/kv/a');
+    const server = await openDoor(t);
+    await server.set(['a', 'é'], ['b', '2']);
+    const { headers } = await server.ask('HEAD', '/kv/a');
     assert.equal(headers['content-length'], '2');
     assert.equal(headers['content-type'], 'text/plain; charset=utf-8');
     assert.equal(headers['paxos-instance'], '2');
@@ -286,20 +292,20 @@ suite('keys over HTTP', () => {
   });
 
   test('and their values can be any text', async (t) => {
-    const at = await openDoor(t);
+    const server = await openDoor(t);
     const texts = ['a b', 'a/b', '"', '\\', '__proto__', 'if', 'é☃𝒳', '…', '\0', '%', '\n', '.'];
     for (const text of [...texts, 'x'.repeat(200), '\0'.repeat(200), '😀'.repeat(200)]) {
       const key = encodeURIComponent(text);
-      await at.talk([`PUT /kv/${key} ${text}`, 201]);
-      assert.equal((await at.ask('GET', `/kv/${key}`)).text, text);
-      const { json } = await at.ask('GET', `/kv?prefix=${key}`);
+      await server.talk([`PUT /kv/${key} ${text}`, 201]);
+      assert.equal((await server.ask('GET', `/kv/${key}`)).text, text);
+      const { json } = await server.ask('GET', `/kv?prefix=${key}`);
       assert.deepEqual([json.keys[0].key, json.keys[0].value], [text, text]);
     }
-    await at.talk(['PUT /kv/empty ', 201], ['GET /kv/empty', /^200 "\d+"$/]);
+    await server.talk(['PUT /kv/empty ', 201], ['GET /kv/empty', /^200 "\d+"$/]);
   });
 
   test('can be set in the character set that the client names', async (t) => {
-    const at = await openDoor(t);
+    const server = await openDoor(t);
     const latin = Buffer.from('caf\u00e9', 'latin1');
     const greek = Buffer.from([0xe1, 0xe2]);
     for (const [charset, body, value] of [
@@ -311,14 +317,14 @@ suite('keys over HTTP', () => {
       ['utf-8', '\ufeffx', '\ufeffx'],
     ] as const) {
       const headers = { 'content-type': `text/plain; charset=${charset}` };
-      assert.ok((await at.ask('PUT', '/kv/a', headers, body)).status < 300, charset);
-      assert.equal((await at.ask('GET', '/kv/a')).text, value);
+      assert.ok((await server.ask('PUT', '/kv/a', headers, body)).status < 300, charset);
+      assert.equal((await server.ask('GET', '/kv/a')).text, value);
     }
   });
 
   test('are listed page by page', async (t) => {
-    const at = await openDoor(t);
-    await at.set(['b', '1'], ['a b', '2'], ['ba', ''], ['c', '4'], ['…', '…'], ['b!', '6']);
+    const server = await openDoor(t);
+    await server.set(['b', '1'], ['a b', '2'], ['ba', ''], ['c', '4'], ['…', '…'], ['b!', '6']);
     for (const [query, instance, keys, next] of [
       ['', 6, ['a b', 'b', 'b!', 'ba', 'c', '…'], null],
       ['?prefix=b', 6, ['b', 'b!', 'ba'], null],
@@ -335,30 +341,30 @@ suite('keys over HTTP', () => {
       // The cursor format of earlier releases.
       ['?limit=1&after=b%01since=5', 5, ['b!'], 'b!!since=5'],
     ] as const) {
-      const { json } = await at.ask('GET', `/kv${query}`);
+      const { json } = await server.ask('GET', `/kv${query}`);
       const names = json.keys.map(({ key }: { key: string }) => key);
       assert.deepEqual([json.instance, names, json.next], [instance, keys, next], query);
     }
   });
 
   test('can have the longest value that fits', async (t) => {
-    const at = await openDoor(t);
+    const server = await openDoor(t);
     for (const value of ['x'.repeat(32_768 - 8), ' '.repeat(32_768 - 12)]) {
-      assert.ok((await at.ask('PUT', '/kv/a', {}, value)).status < 300);
-      await at.talk([`PUT /kv/a ${value}x`, 413]);
-      assert.equal((await at.ask('GET', '/kv/a')).text, value);
-      assert.equal((await at.ask('GET', '/kv')).json.keys[0].value, value);
+      assert.ok((await server.ask('PUT', '/kv/a', {}, value)).status < 300);
+      await server.talk([`PUT /kv/a ${value}x`, 413]);
+      assert.equal((await server.ask('GET', '/kv/a')).text, value);
+      assert.equal((await server.ask('GET', '/kv')).json.keys[0].value, value);
     }
   });
 
   test('are refused with 507 by a full store, which still accepts deletes', async (t) => {
-    const at = await openDoor(t, { memoryBytes: 1_000_000 });
+    const server = await openDoor(t, { memoryBytes: 1_000_000 });
     const statuses = new Set<number>();
     for (let key = 0; key < 8; key += 1) {
-      statuses.add((await at.ask('PUT', `/kv/k${key}`, {}, 'x'.repeat(30_000))).status);
+      statuses.add((await server.ask('PUT', `/kv/k${key}`, {}, 'x'.repeat(30_000))).status);
     }
     assert.deepEqual([...statuses], [201, 507]);
-    await at.talk(
+    await server.talk(
       ['POST /kv [{"key": "a", "value": "1"}]', /^507 .*"A says: the store is full/],
       ['GET /kv/k0', 200],
       ['DELETE /kv/k0', 200],
@@ -369,198 +375,211 @@ suite('keys over HTTP', () => {
 });
 
 test('of two concurrent requests for a new lock with one owner, one succeeds', async (t) => {
-  const at = await openDoor(t, { replicaClass: Pairs });
-  const ask = () => at.ask('POST', '/locks/job?owner=alice&ms=30000', { 'if-none-match': '*' });
-  const answers = await Promise.all([ask(), ask()]);
-  assert.deepEqual(answers.map(({ status }) => status).sort(), [201, 412]);
+  const server = await openDoor(t, { replicaClass: RacingStore });
+  const ask = () => server.ask('POST', '/locks/job?owner=alice&ms=30000', { 'if-none-match': '*' });
+  const responses = await Promise.all([ask(), ask()]);
+  assert.deepEqual(responses.map(({ status }) => status).sort(), [201, 412]);
 });
 
 test('reusing a Request-Id gets 409 even after the log has been compacted', async (t) => {
-  const at = await openDoor(t, { replicaClass: SmallWatchedStore });
-  await at.talk([take('alice'), ID, 201]);
-  for (let number = 1; number <= 10; number += 1) await at.set(['a', `${number}`]);
-  await at.talk(
+  const server = await openDoor(t, { replicaClass: SmallWatchedStore });
+  await server.talk([acquireLock('alice'), REQUEST_ID, 201]);
+  for (let number = 1; number <= 10; number += 1) await server.set(['a', `${number}`]);
+  await server.talk(
     [
       'PUT /kv/a x',
-      ID,
+      REQUEST_ID,
       /^409 .*"a different request used this id, and was answered: .*"requestId"/,
     ],
-    ['POST /kv [{"key":"b","value":"1"}]', ID, /^409 .*"requestId"/],
-    ['DELETE /locks/job', { ...ID, 'if-match': '"1"' }, /^409 .*"the lock operation failed: /],
+    ['POST /kv [{"key":"b","value":"1"}]', REQUEST_ID, /^409 .*"requestId"/],
+    [
+      'DELETE /locks/job',
+      { ...REQUEST_ID, 'if-match': '"1"' },
+      /^409 .*"the lock operation failed: /,
+    ],
     ['GET /kv/a', /^200 .* 10$/],
   );
 });
 
 suite('when the HTTP server cannot complete a request,', () => {
   test('the status is 503, and a write reports an unknown outcome and its id', async (t) => {
-    const at = await openDoor(t, ALONE);
+    const server = await openDoor(t, NO_QUORUM);
     const [put] = await Promise.all([
-      at.ask('PUT', '/kv/a', {}, 'x'),
-      at.talk(['GET /kv/a', /^503 .*"no server could answer the read within 600 ms \(/]),
-      at.talk(['GET /kv', /^503 .*"no server could answer the read within 600 ms \(/]),
-      at.talk(['GET /health', /^503 .*"1 of 3 servers answer, which is not a quorum"/]),
+      server.ask('PUT', '/kv/a', {}, 'x'),
+      server.talk(['GET /kv/a', /^503 .*"no server could answer the read within 600 ms \(/]),
+      server.talk(['GET /kv', /^503 .*"no server could answer the read within 600 ms \(/]),
+      server.talk(['GET /health', /^503 .*"1 of 3 servers answer, which is not a quorum"/]),
     ]);
-    const drop = await at.ask('DELETE', '/kv/a');
-    for (const { status, headers, json } of [put, drop]) {
+    const deletion = await server.ask('DELETE', '/kv/a');
+    for (const { status, headers, json } of [put, deletion]) {
       assert.deepEqual([status, headers['retry-after'], json.outcome], [503, '1', 'unknown']);
       assert.match(json.detail, /^after 600 ms the outcome is unknown \(.*\): retry with the same/);
       assert.equal(headers['request-id'], json.requestId);
     }
     // Each write uses its own client id. Otherwise the first one could not be retried.
-    assert.notEqual(drop.json.requestId.slice(0, 16), put.json.requestId.slice(0, 16));
+    assert.notEqual(deletion.json.requestId.slice(0, 16), put.json.requestId.slice(0, 16));
     // The server still answers local reads, without asking the master.
-    Object.defineProperty(at.replica, 'master', { value: 'B' });
-    await at.talk(['GET /kv/a?local', 404], ['GET /status', /"waiting":[1-9]/]);
+    Object.defineProperty(server.replica, 'master', { value: 'B' });
+    await server.talk(['GET /kv/a?local', 404], ['GET /status', /"waiting":[1-9]/]);
   });
 
   test('a change that cannot be submitted reports the outcome "no effect"', async (t) => {
-    const at = await openDoor(t, { ...ALONE, limits: { patienceMs: 200 } });
-    const changes = Array.from({ length: 60 }, () => at.ask('PUT', '/kv/a', {}, 'x'));
+    const server = await openDoor(t, { ...NO_QUORUM, limits: { patienceMs: 200 } });
+    const changes = Array.from({ length: 60 }, () => server.ask('PUT', '/kv/a', {}, 'x'));
     const outcomes = (await Promise.all(changes)).map(({ json }) => json.outcome);
     assert.ok(outcomes.includes('no effect'));
   });
 
   test('a request that may come from an evicted client is not applied', async (t) => {
-    const at = await openDoor(t, { replicaClass: TwoClients, limits: { patienceMs: 500 } });
-    const idOf = (client: string) => ({ 'request-id': `00000000000000${client}-1-1` });
-    await at.talk(
-      ['PUT /kv/a aa', idOf('aa'), 201],
-      ['PUT /kv/a bb', idOf('bb'), 200],
-      ['PUT /kv/a cc', idOf('cc'), 200],
+    const server = await openDoor(t, { replicaClass: TwoClientStore, limits: { patienceMs: 500 } });
+    const requestIdOf = (client: string) => ({ 'request-id': `00000000000000${client}-1-1` });
+    await server.talk(
+      ['PUT /kv/a aa', requestIdOf('aa'), 201],
+      ['PUT /kv/a bb', requestIdOf('bb'), 200],
+      ['PUT /kv/a cc', requestIdOf('cc'), 200],
     );
-    const before = at.replica.digest;
+    const before = server.replica.digest;
     // The request of aa was applied earlier, and that of dd never was. Neither is applied now.
-    await at.talk(
-      ['PUT /kv/a aa', idOf('aa'), /^503 .*unknown \(A says: too many later requests were chosen/],
-      ['PUT /kv/a dd', idOf('dd'), /^503 .*"outcome":"unknown","requestId":"00000000000000dd-1-1"/],
+    await server.talk(
+      [
+        'PUT /kv/a aa',
+        requestIdOf('aa'),
+        /^503 .*unknown \(A says: too many later requests were chosen/,
+      ],
+      [
+        'PUT /kv/a dd',
+        requestIdOf('dd'),
+        /^503 .*"outcome":"unknown","requestId":"00000000000000dd-1-1"/,
+      ],
     );
-    assert.equal(at.replica.digest, before);
-    await at.talk(['PUT /kv/a cc', idOf('cc'), 200]);
+    assert.equal(server.replica.digest, before);
+    await server.talk(['PUT /kv/a cc', requestIdOf('cc'), 200]);
   });
 
   test('a duplicate of a request in flight gets 409', async (t) => {
-    const at = await openDoor(t, ALONE);
-    const ask = () => at.ask('PUT', '/kv/a', ID, '1');
-    const [one, two] = await Promise.all([ask(), ask()]);
-    assert.deepEqual([one.status, two.status].sort(), [409, 503]);
+    const server = await openDoor(t, NO_QUORUM);
+    const ask = () => server.ask('PUT', '/kv/a', REQUEST_ID, '1');
+    const [first, second] = await Promise.all([ask(), ask()]);
+    assert.deepEqual([first.status, second.status].sort(), [409, 503]);
     assert.equal((await ask()).status, 503);
   });
 
   test('a server that has not started yet answers 503', async (t) => {
-    const at = await openDoor(t, { isClosed: true });
-    await at.talk(['GET /kv/a', '503 this server has not started yet']);
+    const server = await openDoor(t, { isClosed: true });
+    await server.talk(['GET /kv/a', '503 this server has not started yet']);
   });
 });
 
 suite('the client pool of the HTTP server', () => {
   const answer = { type: 'answered', instanceNumber: 1, answer: 'done' } as const;
-  const first = () => 'A';
-  const reached = () => 1;
+  const pickServer = () => 'A';
+  const getOpenInstance = () => 1;
 
   test('reuses client ids until the members change, to spare the client table', async () => {
-    const names = new Set<string>();
+    const clientIds = new Set<string>();
     let uids = ['A'];
     const send = (to: Uid, message: ClientMessage) => {
       const requestId = 'requestId' in message ? message.requestId : '';
-      names.add(requestId.slice(0, 16));
+      clientIds.add(requestId.slice(0, 16));
       queueMicrotask(() => clients.receive(to, { ...answer, requestId }));
     };
-    const clients = new InnerClients(() => uids, first, reached, send);
+    const clients = new InnerClients(() => uids, pickServer, getOpenInstance, send);
     const ask = () => clients.ask({ type: 'request', value: 'set a 1' }, 1_000);
     await ask();
     await ask();
-    assert.equal(names.size, 1);
+    assert.equal(clientIds.size, 1);
     uids = ['A', 'B']; // the existing client knows only the old members
     await ask();
-    assert.equal(names.size, 2);
+    assert.equal(clientIds.size, 2);
   });
 
   test('queues a request if another client id would overflow the client table', async () => {
     const sent: ClientMessage[] = [];
     const uids = Array(5_000).fill('A');
     const send = (_to: Uid, message: ClientMessage) => sent.push(message);
-    const clients = new InnerClients(() => uids, first, reached, send);
+    const clients = new InnerClients(() => uids, pickServer, getOpenInstance, send);
     const ask = () => clients.ask({ type: 'request', value: 'set a 1' }, 100);
-    const [one, two] = await Promise.all([ask(), ask()]);
-    assert.deepEqual([one.outcome, two.outcome], ['unknown', 'not asked']);
+    const [first, second] = await Promise.all([ask(), ask()]);
+    assert.deepEqual([first.outcome, second.outcome], ['unknown', 'not asked']);
     assert.equal(sent.length, 1);
   });
 });
 
 test('a leaderless store serves keys and locks, but 501 for /watch and /log', async (t) => {
   const replicaClass = LeaderlessReplica as unknown as typeof WatchedStore;
-  const at = await openDoor(t, { replicaClass });
-  await at.talk(
-    ['PUT /kv/a 1', ID, 201],
+  const server = await openDoor(t, { replicaClass });
+  await server.talk(
+    ['PUT /kv/a 1', REQUEST_ID, 201],
     ['PUT /kv/a 1', 200],
-    ['DELETE /kv/a', ID, 409],
+    ['DELETE /kv/a', REQUEST_ID, 409],
     ['GET /kv/a', 200],
     ['GET /kv', 200],
     ['GET /watch', 501],
     ['GET /log', 501],
     ['PUT /kv/a 2', /"instance":null,"version":"3"/], // no instance numbers here
-    [take('bob'), { 'if-none-match': '*' }, 201],
-    [take('bob'), { 'if-none-match': '*' }, 412],
+    [acquireLock('bob'), { 'if-none-match': '*' }, 201],
+    [acquireLock('bob'), { 'if-none-match': '*' }, 412],
   );
 });
 
 test('every GET route answers HEAD with the same headers and no body', async (t) => {
-  const at = await openDoor(t);
-  await at.talk(['PUT /kv/a 1', 201], ['POST /locks/a?owner=b&ms=60000', 201]);
-  const unlike = /^(?:date|connection|keep-alive|content-length|transfer-encoding)$/;
-  const told = (headers: object) => Object.entries(headers).filter(([name]) => !unlike.test(name));
+  const server = await openDoor(t);
+  await server.talk(['PUT /kv/a 1', 201], ['POST /locks/a?owner=b&ms=60000', 201]);
+  const varyingHeaders = /^(?:date|connection|keep-alive|content-length|transfer-encoding)$/;
+  const stableHeaders = (headers: object) =>
+    Object.entries(headers).filter(([name]) => !varyingHeaders.test(name));
   for (const { path } of ROUTES.filter(({ method }) => method === 'GET')) {
-    const place = path.replace(/\{\w+\}/, 'a');
-    const get = await at.open('GET', place);
+    const url = path.replace(/\{\w+\}/, 'a');
+    const get = await server.open('GET', url);
     get.destroy();
-    const head = await at.ask('HEAD', place);
+    const head = await server.ask('HEAD', url);
     assert.deepEqual([head.status, head.text], [200, ''], path);
-    assert.deepEqual(told(head.headers), told(get.headers), path);
+    assert.deepEqual(stableHeaders(head.headers), stableHeaders(get.headers), path);
   }
 });
 
 suite('the HTTP server', () => {
   test('serves the retained log at /log, and 410 for compacted links', async (t) => {
-    const at = await openDoor(t, { replicaClass: SmallWatchedStore });
-    for (let number = 1; number <= 10; number += 1) await at.set(['a', `${number}`]);
-    const { instanceNumber: open, firstKept } = at.replica;
+    const server = await openDoor(t, { replicaClass: SmallWatchedStore });
+    for (let number = 1; number <= 10; number += 1) await server.set(['a', `${number}`]);
+    const { instanceNumber: open, firstKept } = server.replica;
     assert.ok(firstKept > 1);
-    const { json } = await at.ask('GET', '/log?limit=1000');
+    const { json } = await server.ask('GET', '/log?limit=1000');
     assert.deepEqual([json.server, json.firstKept, json.open], ['A', firstKept, open]);
     assert.equal(json.links.length, open - firstKept);
     assert.deepEqual(json.links.at(-1).link.update, 'set a 10');
-    const part = await at.ask('GET', `/log?from=${firstKept + 1}&limit=1`);
+    const part = await server.ask('GET', `/log?from=${firstKept + 1}&limit=1`);
     assert.deepEqual(part.json.links, json.links.slice(1, 2));
-    await at.talk(
+    await server.talk(
       [`GET /log?from=${firstKept - 1}`, new RegExp(`^410 .*"firstKept":${firstKept}}`)],
       [`GET /log?from=${open + 5}`, /"links":\[\]/],
     );
-    Object.defineProperty(at.replica, 'linksFrom', { value: null });
-    await at.talk(['GET /log', /^500 .*"internal error: /], ['GET /health', 200]);
+    Object.defineProperty(server.replica, 'linksFrom', { value: null });
+    await server.talk(['GET /log', /^500 .*"internal error: /], ['GET /health', 200]);
   });
 
   test('limits a /log response to about 1 MB', async (t) => {
-    const at = await openDoor(t);
+    const server = await openDoor(t);
     const value = 'x'.repeat(32_000);
-    for (let number = 1; number <= 40; number += 1) await at.set(['a', value]);
-    const { text, json } = await at.ask('GET', '/log?limit=1000');
+    for (let number = 1; number <= 40; number += 1) await server.set(['a', value]);
+    const { text, json } = await server.ask('GET', '/log?limit=1000');
     assert.ok(text.length < 1_100_000 && json.links.length < 35);
   });
 
   test('serves /status, /metrics and /health', async (t) => {
-    const at = await openDoor(t);
-    await at.set(['a', '1']);
-    const { json } = await at.ask('GET', '/status');
-    const { instanceNumber, digest } = at.replica;
+    const server = await openDoor(t);
+    await server.set(['a', '1']);
+    const { json } = await server.ask('GET', '/status');
+    const { instanceNumber, digest } = server.replica;
     assert.deepEqual(
       [json.server, json.cluster, json.instanceNumber, json.log.digest, json.log.size],
       ['A', 'A with a store', instanceNumber, digest, '1 key'],
     );
-    await at.talk(
+    await server.talk(
       ['GET /health', '200 {"server":"A","reached":["A"]}\n'],
       ['GET /health', { host: 'a.example' }, 421],
     );
-    const { text, headers } = await at.ask('GET', '/metrics');
+    const { text, headers } = await server.ask('GET', '/metrics');
     assert.equal(headers['content-type'], 'text/plain; version=0.0.4');
     const samples = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
     for (const sample of samples) assert.match(sample, /^[a-z_]+(\{[^ ]*\})? [0-9.]+$/);
@@ -577,120 +596,141 @@ suite('the HTTP server', () => {
     }
   });
 
-  test('is healthy if a quorum of the current voters answers, not of the initial members', async (t) => {
-    const at = await openDoor(t, ALONE);
-    const vote = (...uids: Uid[]) =>
-      Object.defineProperty(at.replica, 'uids', { value: uids, configurable: true });
-    vote('A');
-    await at.talk(['GET /health', 200]);
-    vote('D');
-    await at.talk(['GET /health', /^503 .*"0 of 1 servers answer/]);
+  test('is healthy only if a quorum of the current voters answers', async (t) => {
+    const server = await openDoor(t, NO_QUORUM);
+    const setVoters = (...uids: Uid[]) =>
+      Object.defineProperty(server.replica, 'uids', { value: uids, configurable: true });
+    setVoters('A');
+    await server.talk(['GET /health', 200]);
+    setVoters('D');
+    await server.talk(['GET /health', /^503 .*"0 of 1 servers answer/]);
   });
 
   test('traces requests over HTTP like those of clients', async (t) => {
-    const at = await openDoor(t);
-    await at.set(['a', '1']);
-    const told = at.events.flatMap((event) => {
+    const server = await openDoor(t);
+    await server.set(['a', '1']);
+    const traced = server.events.flatMap((event) => {
       if (event.event !== 'receive' && event.event !== 'reply') return [];
       return [`${event.event} ${event.message.type}`];
     });
-    assert.deepEqual(told, ['receive reach', 'reply reached', 'receive request', 'reply answered']);
-    for (const event of at.events) assert.equal(wrongInEvent(event), null);
+    assert.deepEqual(traced, [
+      'receive reach',
+      'reply reached',
+      'receive request',
+      'reply answered',
+    ]);
+    for (const event of server.events) assert.equal(wrongInEvent(event), null);
   });
 });
 
 suite('HTTP access control', () => {
   const token = 'correct-horse-battery';
-  const right = { authorization: `Bearer ${token}` };
+  const validAuth = { authorization: `Bearer ${token}` };
   const origin = 'https://app.example';
   const origins = [origin, 'http://localhost:5173'];
-  const asking = { origin, 'access-control-request-method': 'PUT', 'sec-fetch-site': 'cross-site' };
+  const preflightHeaders = {
+    origin,
+    'access-control-request-method': 'PUT',
+    'sec-fetch-site': 'cross-site',
+  };
 
   test('with a token, requires it on every route and accepts any Host', async (t) => {
-    const at = await openDoor(t, { token });
+    const server = await openDoor(t, { token });
     for (const authorization of ['', `Bearer ${token}x`, 'Bearer', `Basic ${token}`]) {
-      const { status, headers } = await at.ask('GET', '/health', { authorization });
+      const { status, headers } = await server.ask('GET', '/health', { authorization });
       const error = authorization === '' ? '' : ', error="invalid_token"';
       assert.equal(headers['www-authenticate'], `Bearer realm="paxos"${error}`);
       assert.equal(status, 401);
     }
-    await at.talk(
+    await server.talk(
       ['GET /nowhere', 401],
       ['GET /watch', 401],
       ['GET /metrics', 401],
       ['PUT /kv/a x', 401],
-      ['PUT /kv/a x', right, 201],
-      ['GET /kv/a', { ...right, host: 'a.example', origin: 'http://a.example' }, 200],
+      ['PUT /kv/a x', validAuth, 201],
+      ['GET /kv/a', { ...validAuth, host: 'a.example', origin: 'http://a.example' }, 200],
     );
-    assert.ok(at.rejects.some((why) => /^HTTP: a token is needed/.test(why)));
-    assert.ok(!JSON.stringify(at.events).includes(token));
+    assert.ok(server.rejects.some((reason) => /^HTTP: a token is needed/.test(reason)));
+    assert.ok(!JSON.stringify(server.events).includes(token));
   });
 
   test('without a token, accepts only a loopback Host', async (t) => {
-    const at = await openDoor(t);
-    const { port } = at;
+    const server = await openDoor(t);
+    const { port } = server;
     for (const host of ['localhost', `127.0.0.1:${port}`, `[::1]:${port}`, 'LOCALHOST:1']) {
-      await at.talk(['GET /health', { host }, 200]);
+      await server.talk(['GET /health', { host }, 200]);
     }
     for (const host of ['a.example', '10.0.0.1', 'localhost.a.example:8001', 'localhost@a']) {
-      await at.talk(['GET /health', { host }, /^421 .*must be localhost or a loopback address"/]);
+      await server.talk([
+        'GET /health',
+        { host },
+        /^421 .*must be localhost or a loopback address"/,
+      ]);
     }
-    const proxied = `GET http://a.example/health HTTP/1.1\r\nhost: localhost\r\n\r\n${END}`;
-    assert.match(await at.raw(proxied), /^HTTP\/1.1 421 /);
+    const proxied = 'GET http://a.example/health HTTP/1.1\r\nhost: localhost\r\n\r\n';
+    assert.match(await server.raw(proxied + CLOSING_REQUEST), /^HTTP\/1.1 421 /);
   });
 
   test('without a token, rejects cross-site requests with 403', async (t) => {
-    const at = await openDoor(t);
+    const server = await openDoor(t);
     const others = ['http://a.example', 'null', 'http://localhost.a.example', 'a:localhost'];
-    for (const other of others) await at.talk([take('page'), { origin: other }, 403]);
-    await at.talk(
-      [take('page'), { 'sec-fetch-site': 'cross-site' }, /^403 {"title":"Forbidden"/],
+    for (const other of others) await server.talk([acquireLock('page'), { origin: other }, 403]);
+    await server.talk(
+      [acquireLock('page'), { 'sec-fetch-site': 'cross-site' }, /^403 {"title":"Forbidden"/],
       ['GET /watch', { origin: 'null' }, 403],
     );
-    const why = 'HTTP: without a token, cross-site requests are not allowed';
-    assert.deepEqual(at.rejects, Array(6).fill(why));
-    await at.talk(
+    const reason = 'HTTP: without a token, cross-site requests are not allowed';
+    assert.deepEqual(server.rejects, Array(6).fill(reason));
+    await server.talk(
       ['GET /locks/job', 404],
       ['GET /health', { origin: 'http://[::1]:8001' }, 200],
       ['GET /health', { origin: 'https://127.0.0.1' }, 200],
-      [take('page'), { origin: 'http://localhost:3000', 'sec-fetch-site': 'same-site' }, 201],
+      [
+        acquireLock('page'),
+        { origin: 'http://localhost:3000', 'sec-fetch-site': 'same-site' },
+        201,
+      ],
     );
   });
 
   test('answers preflights and sends CORS headers for an allowed origin', async (t) => {
-    for (const own of [{}, right]) {
-      const at = await openDoor(t, { origins, token: own === right ? token : null });
-      const may = await at.ask('OPTIONS', '/kv/a', asking); // browsers send no token with it
-      assert.equal(may.status, 204);
-      assert.equal(may.headers['access-control-allow-origin'], origin);
-      assert.match(`${may.headers['access-control-allow-methods']}`, /\bPUT\b/);
-      assert.match(`${may.headers['access-control-allow-headers']}`, /Authorization.*If-Match/);
-      const page = { ...own, origin, 'sec-fetch-site': 'cross-site' };
-      const put = await at.ask('PUT', '/kv/a', page, '1');
+    for (const auth of [{}, validAuth]) {
+      const server = await openDoor(t, { origins, token: auth === validAuth ? token : null });
+      // Browsers send no token with a preflight.
+      const preflight = await server.ask('OPTIONS', '/kv/a', preflightHeaders);
+      assert.equal(preflight.status, 204);
+      assert.equal(preflight.headers['access-control-allow-origin'], origin);
+      assert.match(`${preflight.headers['access-control-allow-methods']}`, /\bPUT\b/);
+      assert.match(
+        `${preflight.headers['access-control-allow-headers']}`,
+        /Authorization.*If-Match/,
+      );
+      const pageHeaders = { ...auth, origin, 'sec-fetch-site': 'cross-site' };
+      const put = await server.ask('PUT', '/kv/a', pageHeaders, '1');
       assert.equal(put.status, 201);
-      const get = await at.ask('GET', '/kv/b', page);
-      const watching = await at.open('GET', '/watch', page);
-      watching.destroy();
-      for (const { headers } of [put, get, watching]) {
+      const get = await server.ask('GET', '/kv/b', pageHeaders);
+      const watchResponse = await server.open('GET', '/watch', pageHeaders);
+      watchResponse.destroy();
+      for (const { headers } of [put, get, watchResponse]) {
         assert.equal(headers['access-control-allow-origin'], origin);
         assert.match(`${headers['access-control-expose-headers']}`, /ETag/);
         assert.equal(headers['vary'], 'Origin');
       }
       // Only the OPTIONS preflight is exempt from the token.
-      await at.talk(['DELETE /kv/a', asking, own === right ? 401 : 200]);
+      await server.talk(['DELETE /kv/a', preflightHeaders, auth === validAuth ? 401 : 200]);
     }
   });
 
   test('rejects other origins, and sends no CORS headers by default', async (t) => {
-    const at = await openDoor(t, { origins });
+    const server = await openDoor(t, { origins });
     for (const other of ['https://app.example.org', 'http://app.example', 'null']) {
-      await at.talk(['OPTIONS /kv/a', { ...asking, origin: other }, 403]);
-      const { status, headers } = await at.ask('PUT', '/kv/a', { origin: other }, '1');
+      await server.talk(['OPTIONS /kv/a', { ...preflightHeaders, origin: other }, 403]);
+      const { status, headers } = await server.ask('PUT', '/kv/a', { origin: other }, '1');
       const allowed = headers['access-control-allow-origin'];
       assert.deepEqual([status, allowed, headers['vary']], [403, undefined, 'Origin']);
     }
-    const closed = await openDoor(t);
-    const { headers } = await closed.ask('GET', '/kv', { origin: 'http://localhost:5173' });
+    const withoutCors = await openDoor(t);
+    const { headers } = await withoutCors.ask('GET', '/kv', { origin: 'http://localhost:5173' });
     assert.equal(headers['access-control-allow-origin'] ?? headers['vary'], undefined);
   });
 });
@@ -704,10 +744,12 @@ suite('openapi.json', () => {
   );
 
   test('names all routes and their query parameters', async (t) => {
-    const at = await openDoor(t);
-    assert.deepEqual((await at.ask('GET', '/openapi.json')).json, DESCRIPTION);
+    const server = await openDoor(t);
+    assert.deepEqual((await server.ask('GET', '/openapi.json')).json, DESCRIPTION);
     const described = operations.map(({ method, path, parameters = [] }) => {
-      const query = parameters.filter((one) => one.in === 'query').map(({ name }) => name);
+      const query = parameters
+        .filter((parameter) => parameter.in === 'query')
+        .map(({ name }) => name);
       return `${method} ${path} ${query.sort()}`;
     });
     const routes = ROUTES.map(({ method, path, query }) => `${method} ${path} ${query.toSorted()}`);
@@ -717,11 +759,11 @@ suite('openapi.json', () => {
   test('describes exactly the fields of /status', async (t) => {
     const { json } = await (await openDoor(t)).ask('GET', '/status');
     const { Status } = DESCRIPTION.components.schemas;
-    for (const [told, schema] of [
+    for (const [report, schema] of [
       [json, Status],
       [json.log, Status?.properties?.['log']],
     ]) {
-      const names = Object.keys(told).sort();
+      const names = Object.keys(report).sort();
       assert.deepEqual(schema?.required?.toSorted(), names);
       assert.deepEqual(Object.keys(schema?.properties ?? {}).sort(), names);
     }
@@ -735,42 +777,42 @@ suite('openapi.json', () => {
   });
 
   test('names exactly the statuses that the tests have seen', async (t) => {
-    const at = await openDoor(t, { replicaClass: keeping(1) });
-    await at.set(['a', '1'], ['a', '2']);
-    await at.talk(['GET /watch?from=0', 410]);
-    (await at.open('GET', '/watch')).destroy();
+    const server = await openDoor(t, { replicaClass: keeping(1) });
+    await server.set(['a', '1'], ['a', '2']);
+    await server.talk(['GET /watch?from=0', 410]);
+    (await server.open('GET', '/watch')).destroy();
     const described = operations.flatMap(({ method, path, responses }) =>
       Object.keys(responses).map((status) => `${method} ${path} ${status}`),
     );
-    const isOfRoute = (seen: string) => !/ none | 405$|^(?:OPTIONS|PATCH|PROPFIND) /.test(seen);
-    for (const seen of [...SEEN].filter(isOfRoute)) assert.ok(described.includes(seen), seen);
+    const isFromRoute = (seen: string) => !/ none | 405$|^(?:OPTIONS|PATCH|PROPFIND) /.test(seen);
+    for (const seen of [...SEEN].filter(isFromRoute)) assert.ok(described.includes(seen), seen);
     // Every route may answer with these, so it is enough that some did.
     const unseen = described.filter(
-      (one) => !SEEN.has(one) && !/ (40[0138]|41[357]|421|431|50[0135])$/.test(one),
+      (entry) => !SEEN.has(entry) && !/ (40[0138]|41[357]|421|431|50[0135])$/.test(entry),
     );
     assert.deepEqual(unseen, []);
   });
 });
 
 /** Remembers the requests of only two clients. */
-class TwoClients extends WatchedStore {
+class TwoClientStore extends WatchedStore {
   protected override get mostClients(): number {
     return 2;
   }
 }
 
 /** A store that holds back a request until a second one arrives, so that the two race. */
-class Pairs extends WatchedStore {
+class RacingStore extends WatchedStore {
   #first: (() => void) | null = null;
 
   override receiveFromClient(client: string, message: ClientMessage): void {
-    const take = () => super.receiveFromClient(client, message);
-    if (message.type !== 'request') return take();
+    const handle = () => super.receiveFromClient(client, message);
+    if (message.type !== 'request') return handle();
     if (this.#first === null) {
-      this.#first = take;
+      this.#first = handle;
       return;
     }
     this.#first();
-    take();
+    handle();
   }
 }

@@ -10,38 +10,38 @@ import { temporaryDirectory } from '../support/processes.ts';
 
 test('invalid HTTP options are rejected with a one-line error', (t) => {
   const directory = temporaryDirectory(t);
-  const fileOf = (name: string, text: string) => {
+  const writeTokenFile = (name: string, text: string) => {
     const file = join(directory, name);
     writeFileSync(file, text, { mode: 0o600 });
     return file;
   };
-  const short = fileOf('short', 'too-short\n');
-  const spaces = fileOf('spaces', 'many words of a token\n');
-  const own = ['--store', '--http', '8001'];
-  const wrong: readonly (readonly [says: RegExp, ...flags: string[]])[] = [
+  const shortTokenFile = writeTokenFile('short', 'too-short\n');
+  const spacedTokenFile = writeTokenFile('spaces', 'many words of a token\n');
+  const httpFlags = ['--store', '--http', '8001'];
+  const cases: readonly (readonly [says: RegExp, ...flags: string[]])[] = [
     [/^--http serves keys, so it requires --store$/, '--http', '8001'],
     [/--http must be like 10\.0\.0\.1:1234/, '--store', '--http', '0'],
     [/--http must be like 10\.0\.0\.1:1234/, '--store', '--http', 'x'],
-    [/^--http-token-file requires --http$/, '--store', '--http-token-file', short],
+    [/^--http-token-file requires --http$/, '--store', '--http-token-file', shortTokenFile],
     [/^--http-allow-origin requires --http$/, '--store', '--http-allow-origin', 'http://a'],
-    [/must be like http:\/\/localhost/, ...own, '--http-allow-origin', '*'],
-    [/must be like http:\/\/localhost/, ...own, '--http-allow-origin', 'http://*'],
-    [/must be like http:\/\/localhost/, ...own, '--http-allow-origin', 'ftp://a'],
-    [/, not "http:\/\/a\/b"$/, ...own, '--http-allow-origin', 'http://a/b'],
+    [/must be like http:\/\/localhost/, ...httpFlags, '--http-allow-origin', '*'],
+    [/must be like http:\/\/localhost/, ...httpFlags, '--http-allow-origin', 'http://*'],
+    [/must be like http:\/\/localhost/, ...httpFlags, '--http-allow-origin', 'ftp://a'],
+    [/, not "http:\/\/a\/b"$/, ...httpFlags, '--http-allow-origin', 'http://a/b'],
     [/^any machine that reaches 0\.0\.0\.0:8001 could/, '--store', '--http', '0.0.0.0:8001'],
     [/give HTTP clients a token with --http-token-file$/, '--store', '--http', '[::]:8001'],
     [/^any machine that reaches a\.example:1 could change/, '--store', '--http', 'a.example:1'],
-    [/has 9 characters, and needs at least 16$/, ...own, '--http-token-file', short],
-    [/must be visible ASCII, without spaces$/, ...own, '--http-token-file', spaces],
-    [/no such file/, ...own, '--http-token-file', `${short}x`],
+    [/has 9 characters, and needs at least 16$/, ...httpFlags, '--http-token-file', shortTokenFile],
+    [/must be visible ASCII, without spaces$/, ...httpFlags, '--http-token-file', spacedTokenFile],
+    [/no such file/, ...httpFlags, '--http-token-file', `${shortTokenFile}x`],
   ];
-  for (const [says, ...flags] of wrong) {
-    const isIt = (error: unknown) => {
+  for (const [expected, ...flags] of cases) {
+    const isExpectedError = (error: unknown) => {
       assert.ok(error instanceof UsageError);
-      assert.match(error.message, says);
+      assert.match(error.message, expected);
       return !error.message.includes('\n');
     };
-    assert.throws(() => readServerOptions(['A', ...flags]), isIt, flags.join(' '));
+    assert.throws(() => readServerOptions(['A', ...flags]), isExpectedError, flags.join(' '));
   }
 });
 
@@ -55,8 +55,8 @@ test('a token file that other users can read is refused', NEEDS_FILE_MODES, (t) 
 
 test('--http with a bare port uses loopback, and a token permits any address', (t) => {
   assert.equal(readServerOptions(['A', '--store']).http, null);
-  const pages = ['--http-allow-origin', 'http://LOCALHOST:80/'];
-  const { http } = readServerOptions(['A', '--store', '--http', '8001', ...pages]);
+  const originFlags = ['--http-allow-origin', 'http://LOCALHOST:80/'];
+  const { http } = readServerOptions(['A', '--store', '--http', '8001', ...originFlags]);
   const address = { host: '127.0.0.1', port: 8001 };
   assert.deepEqual(http, { address, token: null, origins: ['http://localhost'] });
   const file = join(temporaryDirectory(t), 'token');

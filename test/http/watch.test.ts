@@ -27,7 +27,7 @@ import {
   WatchedStore,
 } from '../support/http-server.ts';
 
-interface Event {
+interface WatchEvent {
   readonly id: string;
   readonly event: string;
   readonly data: {
@@ -40,45 +40,45 @@ interface Event {
 
 /** A client that parses an event stream and collects its events. */
 class Watcher {
-  readonly events: Event[] = [];
+  readonly events: WatchEvent[] = [];
   /** The instance numbers from `progress` events: all changes up to them have been sent. */
   readonly progress: number[] = [];
   /** The latest event id, which a browser would send as `Last-Event-ID`. */
   lastId = '';
   readonly ended: Promise<void>;
   readonly response: IncomingMessage;
-  #rest = '';
-  #look = () => {};
+  #buffer = '';
+  #onUpdate = () => {};
 
   constructor(response: IncomingMessage) {
     this.response = response;
     response.setEncoding('utf8').on('data', (text: string) => this.#read(text));
     response.on('error', () => {});
-    this.ended = new Promise((done) => response.once('close', () => done()));
+    this.ended = new Promise((resolve) => response.once('close', () => resolve()));
   }
 
-  get told(): string[] {
+  get summaries(): string[] {
     return this.events.map(({ event, data: { key, lock, value } }) =>
       [event, key ?? lock, value].filter((word) => word !== undefined).join(' '),
     );
   }
 
   /** Waits for as many events as expected, and compares them in the form `set a 1`. */
-  async hears(...expected: readonly string[]): Promise<void> {
-    await this.when(() => this.events.length >= expected.length);
-    assert.deepEqual(this.told, expected);
+  async expectEvents(...expected: readonly string[]): Promise<void> {
+    await this.waitUntil(() => this.events.length >= expected.length);
+    assert.deepEqual(this.summaries, expected);
   }
 
-  async when(is: () => boolean): Promise<void> {
-    await new Promise<void>((done) => {
-      this.#look = () => is() && done();
-      this.#look();
+  async waitUntil(condition: () => boolean): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.#onUpdate = () => condition() && resolve();
+      this.#onUpdate();
     });
   }
 
   #read(text: string): void {
-    const blocks = `${this.#rest}${text}`.split('\n\n');
-    this.#rest = blocks.pop() ?? '';
+    const blocks = `${this.#buffer}${text}`.split('\n\n');
+    this.#buffer = blocks.pop() ?? '';
     for (const block of blocks) {
       const [, id = ''] = /^id: (.*)$/m.exec(block) ?? [];
       const [, event, text = ''] = /^event: (.*)\ndata: (.*)$/m.exec(block) ?? [];
@@ -88,14 +88,14 @@ class Watcher {
       if (event === 'progress') this.progress.push(data.instance);
       else this.events.push({ id, event, data });
     }
-    this.#look();
+    this.#onUpdate();
   }
 }
 
-async function watch(at: DoorInTest, path: string, lastId?: string): Promise<Watcher> {
+async function watch(server: DoorInTest, path: string, lastId?: string): Promise<Watcher> {
   const accept = 'text/event-stream';
   const headers = lastId === undefined ? { accept } : { accept, 'last-event-id': lastId };
-  const response = await at.open('GET', path, headers);
+  const response = await server.open('GET', path, headers);
   assert.equal(response.statusCode, 200);
   assert.equal(response.headers['content-type'], 'text/event-stream');
   assert.equal(response.headers['x-accel-buffering'], 'no'); // otherwise nginx holds events back
@@ -103,158 +103,162 @@ async function watch(at: DoorInTest, path: string, lastId?: string): Promise<Wat
 }
 
 /** Returns the log position in an event id, without the suffix that identifies the link. */
-function placeOf(id: string): string {
+function positionOf(id: string): string {
   return id.replace(/:[0-9]{11}$/, '');
 }
 
 suite('a watcher', () => {
   test('receives every change after its start instance, including future ones', async (t) => {
-    const at = await openDoor(t);
-    await at.set(['a', '1'], ['b', '2']);
-    const all = await watch(at, '/watch?from=0');
-    const later = [await watch(at, '/watch?from=2'), await watch(at, '/watch')];
-    await at.talk(
+    const server = await openDoor(t);
+    await server.set(['a', '1'], ['b', '2']);
+    const all = await watch(server, '/watch?from=0');
+    const later = [await watch(server, '/watch?from=2'), await watch(server, '/watch')];
+    await server.talk(
       ['PUT /kv/a 3', 200],
       ['DELETE /kv/b', 200],
       ['PUT /kv/a x', { 'if-match': '"1000"' }, 412],
       ['PUT /kv/a 5', 200],
     );
-    await all.hears('set a 1', 'set b 2', 'set a 3', 'delete b', 'set a 5');
-    for (const watcher of later) await watcher.hears('set a 3', 'delete b', 'set a 5');
-    const places = all.events.map(({ id, data }) => `${placeOf(id)} ${data.version}`);
-    assert.deepEqual(places, ['1 1', '2 2', '3 3', '4 4', '6 6']);
+    await all.expectEvents('set a 1', 'set b 2', 'set a 3', 'delete b', 'set a 5');
+    for (const watcher of later) await watcher.expectEvents('set a 3', 'delete b', 'set a 5');
+    const positions = all.events.map(({ id, data }) => `${positionOf(id)} ${data.version}`);
+    assert.deepEqual(positions, ['1 1', '2 2', '3 3', '4 4', '6 6']);
   });
 
   test('resumes after its Last-Event-ID, even in the middle of an instance', async (t) => {
-    const at = await openDoor(t, { replicaClass: Batched });
-    at.turns.run(() => at.replica.submit('add n 1;add n 1;set m 1;delete m'));
-    at.turns.run(() => at.replica.submit('add n 1;set m 2'));
-    const told = ['set n 1', 'set n 2', 'set m 1', 'delete m', 'set n 3', 'set m 2'];
-    const all = await watch(at, '/watch?from=0');
-    await all.hears(...told);
+    const server = await openDoor(t, { replicaClass: BatchingStore });
+    server.turns.run(() => server.replica.submit('add n 1;add n 1;set m 1;delete m'));
+    server.turns.run(() => server.replica.submit('add n 1;set m 2'));
+    const expected = ['set n 1', 'set n 2', 'set m 1', 'delete m', 'set n 3', 'set m 2'];
+    const all = await watch(server, '/watch?from=0');
+    await all.expectEvents(...expected);
     const ids = all.events.map(({ id }) => id);
-    assert.deepEqual(ids.map(placeOf), ['1:1', '1:2', '1:3', '1', '2:1', '2']);
-    at.turns.run(() => at.replica.submit('set end 1'));
+    assert.deepEqual(ids.map(positionOf), ['1:1', '1:2', '1:3', '1', '2:1', '2']);
+    server.turns.run(() => server.replica.submit('set end 1'));
     for (const [index, id] of ids.entries()) {
-      const rest = await watch(at, '/watch?from=0', id);
-      await rest.hears(...told.slice(index + 1), 'set end 1');
-      rest.response.destroy();
+      const resumed = await watch(server, '/watch?from=0', id);
+      await resumed.expectEvents(...expected.slice(index + 1), 'set end 1');
+      resumed.response.destroy();
     }
   });
 
   test('waits if its server has not yet reached its Last-Event-ID', async (t) => {
-    const at = await openDoor(t, { replicaClass: Ahead });
-    const watcher = await watch(at, '/watch', '3');
-    await at.set(['a', '1'], ['a', '2'], ['a', '3'], ['a', '4']);
-    await watcher.hears('set a 4');
+    const server = await openDoor(t, { replicaClass: ClusterAheadStore });
+    const watcher = await watch(server, '/watch', '3');
+    await server.set(['a', '1'], ['a', '2'], ['a', '3'], ['a', '4']);
+    await watcher.expectEvents('set a 4');
   });
 
   test('that disconnects while it waits does not occupy a watcher slot', async (t) => {
-    const at = await openDoor(t, { uids: ['A', 'B', 'C'], limits: { patienceMs: 100 } });
+    const server = await openDoor(t, { uids: ['A', 'B', 'C'], limits: { patienceMs: 100 } });
     const client = new AbortController();
-    const answer = fetch(`${at.door.url}watch?from=1000`, { signal: client.signal });
+    const pending = fetch(`${server.door.url}watch?from=1000`, { signal: client.signal });
     // The server asks a quorum whether the cluster has reached that instance, and gets no answer.
-    await at.received('quorum_query');
+    await server.received('quorum_query');
     client.abort();
-    await assert.rejects(answer, /abort/);
-    await at.metrics(/route="\/watch"/);
-    await at.talk(['GET /metrics', /^paxos_http_watchers 0$/m]);
+    await assert.rejects(pending, /abort/);
+    await server.metrics(/route="\/watch"/);
+    await server.talk(['GET /metrics', /^paxos_http_watchers 0$/m]);
   });
 
   test('immediately gets a progress event with an id to resume from', async (t) => {
-    const at = await openDoor(t);
-    await at.set(['a', '1']);
-    const watcher = await watch(at, '/watch');
-    await watcher.when(() => watcher.progress.length > 0);
+    const server = await openDoor(t);
+    await server.set(['a', '1']);
+    const watcher = await watch(server, '/watch');
+    await watcher.waitUntil(() => watcher.progress.length > 0);
     watcher.response.destroy();
     assert.deepEqual(watcher.progress, [1]);
-    await at.set(['a', '2']);
-    await (await watch(at, '/watch', watcher.lastId)).hears('set a 2');
+    await server.set(['a', '2']);
+    await (await watch(server, '/watch', watcher.lastId)).expectEvents('set a 2');
   });
 
   test('that uses plain fetch misses no change if it reconnects before the first', async (t) => {
-    const at = await openDoor(t);
-    await at.set(['a', '1']);
-    const response = await at.open('GET', '/watch');
+    const server = await openDoor(t);
+    await server.set(['a', '1']);
+    const response = await server.open('GET', '/watch');
     const [first] = await once(response.setEncoding('utf8'), 'data');
     response.destroy();
     const [, id] = /^id: (.*)\nevent: progress\ndata: /m.exec(first) ?? [];
     assert.ok(id !== undefined, first);
-    await at.set(['a', '2']);
-    await (await watch(at, '/watch', id)).hears('set a 2');
+    await server.set(['a', '2']);
+    await (await watch(server, '/watch', id)).expectEvents('set a 2');
   });
 
   test('without Accept: text/event-stream gets ids only on changes', async (t) => {
-    const at = await openDoor(t, { limits: { heartbeatMs: 20 } });
-    await at.set(['a', '1']);
-    const begin = async (headers: Record<string, string>) => {
-      const response = await at.open('GET', '/watch?from=0', headers);
+    const server = await openDoor(t, { limits: { heartbeatMs: 20 } });
+    await server.set(['a', '1']);
+    const readFirstEvents = async (headers: Record<string, string>) => {
+      const response = await server.open('GET', '/watch?from=0', headers);
       let text = '';
-      for await (const piece of response.setEncoding('utf8')) {
-        text += piece;
+      for await (const chunk of response.setEncoding('utf8')) {
+        text += chunk;
         if (/event: set.*event: progress.*\n\n$/s.test(text)) break;
       }
       return [...text.matchAll(/^id: (\d+).*\n(.*)/gm)].map(([, id, next]) => `${id} ${next}`);
     };
-    assert.deepEqual(await begin({}), ['1 event: set']);
-    const asBrowsers = (await begin({ accept: 'text/event-stream' })).slice(0, 3);
+    assert.deepEqual(await readFirstEvents({}), ['1 event: set']);
+    const asBrowsers = (await readFirstEvents({ accept: 'text/event-stream' })).slice(0, 3);
     assert.deepEqual(asBrowsers, ['0 event: progress', '1 event: set', '1 event: progress']);
   });
 
   test('gets 410 if its event id comes from another cluster history', async (t) => {
-    const before = await openDoor(t);
-    await before.set(['a', '1'], ['a', '2'], ['a', '3']);
-    const watcher = await watch(before, '/watch?from=0');
-    await watcher.hears('set a 1', 'set a 2', 'set a 3');
-    const after = await openDoor(t);
+    const oldCluster = await openDoor(t);
+    await oldCluster.set(['a', '1'], ['a', '2'], ['a', '3']);
+    const watcher = await watch(oldCluster, '/watch?from=0');
+    await watcher.expectEvents('set a 1', 'set a 2', 'set a 3');
+    const newCluster = await openDoor(t);
     for (const value of ['0', '1', '2', '3', '4']) {
       for (const { id } of watcher.events) {
-        const why = /^410 .*"that event id is from a different history .*: read the keys again"/;
-        await after.talk(['GET /watch', { 'last-event-id': id }, why]);
+        const expected =
+          /^410 .*"that event id is from a different history .*: read the keys again"/;
+        await newCluster.talk(['GET /watch', { 'last-event-id': id }, expected]);
       }
-      await after.set(['a', value]);
+      await newCluster.set(['a', value]);
     }
-    const own = await watch(after, '/watch?from=2');
-    await own.hears('set a 2', 'set a 3', 'set a 4');
-    await (await watch(after, '/watch', own.events[0]?.id)).hears('set a 3', 'set a 4');
+    const newWatcher = await watch(newCluster, '/watch?from=2');
+    await newWatcher.expectEvents('set a 2', 'set a 3', 'set a 4');
+    await (await watch(newCluster, '/watch', newWatcher.events[0]?.id)).expectEvents(
+      'set a 3',
+      'set a 4',
+    );
   });
 
   test('with a prefix gets 410 from another history with the same positions', async (t) => {
-    const before = await openDoor(t, { replicaClass: Batched });
-    before.turns.run(() => before.replica.submit('set n 1;set m 1'));
-    const watcher = await watch(before, '/watch?from=0&prefix=n');
-    await watcher.hears('set n 1');
-    const after = await openDoor(t, { replicaClass: Batched });
-    after.turns.run(() => after.replica.submit('set n 2;set m 2'));
-    await after.talk(['GET /watch', { 'last-event-id': watcher.lastId }, 410]);
+    const oldCluster = await openDoor(t, { replicaClass: BatchingStore });
+    oldCluster.turns.run(() => oldCluster.replica.submit('set n 1;set m 1'));
+    const watcher = await watch(oldCluster, '/watch?from=0&prefix=n');
+    await watcher.expectEvents('set n 1');
+    const newCluster = await openDoor(t, { replicaClass: BatchingStore });
+    newCluster.turns.run(() => newCluster.replica.submit('set n 2;set m 2'));
+    await newCluster.talk(['GET /watch', { 'last-event-id': watcher.lastId }, 410]);
   });
 
   test('using examples/watch.ts sends its token, and reconnects by itself', async (t) => {
     const token = 'x'.repeat(20);
     const limits = { idleMs: 300, heartbeatMs: 60_000 }; // a silent watcher is cut off
-    const at = await openDoor(t, { token, limits, replicaClass: keeping(3) });
-    const own = { authorization: `Bearer ${token}` };
-    const put = (value: string) => at.ask('PUT', '/kv/a', own, value);
-    const heard: string[] = [];
-    const watching = watchByFetch([at.door.url.slice(0, -1)], token, '0', (event) => {
-      heard.push(...(event.match(/(?<="value":")[^"]+/g) ?? []));
+    const server = await openDoor(t, { token, limits, replicaClass: keeping(3) });
+    const auth = { authorization: `Bearer ${token}` };
+    const put = (value: string) => server.ask('PUT', '/kv/a', auth, value);
+    const values: string[] = [];
+    const watching = watchByFetch([server.door.url.slice(0, -1)], token, '0', (event) => {
+      values.push(...(event.match(/(?<="value":")[^"]+/g) ?? []));
     });
     for (const value of ['1', '2']) {
       await put(value);
-      await at.metrics(/^paxos_http_watchers 1$/m, own);
-      await at.metrics(/^paxos_http_watchers 0$/m, own);
+      await server.metrics(/^paxos_http_watchers 1$/m, auth);
+      await server.metrics(/^paxos_http_watchers 0$/m, auth);
     }
     for (const value of ['3', '4', '5', '6']) await put(value); // more than the server keeps
     await watching;
-    assert.deepEqual(heard, ['1', '2']);
+    assert.deepEqual(values, ['1', '2']);
   });
 
   test('receives only the keys and locks that match its prefixes', async (t) => {
-    const at = await openDoor(t);
-    const locks = await watch(at, '/watch?from=0&locks=job');
-    const both = await watch(at, '/watch?from=0&locks=&prefix=a');
-    const keys = await watch(at, '/watch?from=0&prefix=a');
-    await at.talk(
+    const server = await openDoor(t);
+    const locks = await watch(server, '/watch?from=0&locks=job');
+    const both = await watch(server, '/watch?from=0&locks=&prefix=a');
+    const keys = await watch(server, '/watch?from=0&prefix=a');
+    await server.talk(
       ['POST /locks/job1?owner=alice&ms=60000', 201],
       ['PUT /kv/a 1', 201],
       ['PUT /kv/b 2', 201],
@@ -263,62 +267,66 @@ suite('a watcher', () => {
       ['DELETE /locks/job1', { 'if-match': '"1"' }, 200],
       ['PUT /kv/ab 3', 201],
     );
-    await keys.hears('set a 1', 'set ab 3');
-    await both.hears('lock job1', 'set a 1', 'lock other', 'unlock job1', 'set ab 3');
-    await locks.hears('lock job1', 'unlock job1');
-    const given = { lock: 'job1', owner: 'alice', token: 1, instance: 6 };
-    assert.deepEqual(locks.events[1]?.data, given);
+    await keys.expectEvents('set a 1', 'set ab 3');
+    await both.expectEvents('lock job1', 'set a 1', 'lock other', 'unlock job1', 'set ab 3');
+    await locks.expectEvents('lock job1', 'unlock job1');
+    const expected = { lock: 'job1', owner: 'alice', token: 1, instance: 6 };
+    assert.deepEqual(locks.events[1]?.data, expected);
   });
 
   test('gets heartbeats, which also advance its event id', async (t) => {
-    const at = await openDoor(t, { limits: { heartbeatMs: 20 } });
-    const watcher = await watch(at, '/watch?prefix=x');
-    await at.talk(['PUT /kv/a 1', 201], ['DELETE /kv/b', 404]); // this one changes nothing
-    await watcher.when(() => watcher.progress.at(-1) === 2);
-    assert.deepEqual([placeOf(watcher.lastId), watcher.events], ['2', []]);
-    await at.talk(['GET /watch?from=1000', 410]);
+    const server = await openDoor(t, { limits: { heartbeatMs: 20 } });
+    const watcher = await watch(server, '/watch?prefix=x');
+    await server.talk(['PUT /kv/a 1', 201], ['DELETE /kv/b', 404]); // this one changes nothing
+    await watcher.waitUntil(() => watcher.progress.at(-1) === 2);
+    assert.deepEqual([positionOf(watcher.lastId), watcher.events], ['2', []]);
+    await server.talk(['GET /watch?from=1000', 410]);
   });
 
   test('gets 410 if the changes that it asks for have been discarded', async (t) => {
-    const at = await openDoor(t, { replicaClass: keeping(3) });
-    for (let number = 1; number <= 10; number += 1) await at.set(['a', `${number}`]);
-    await at.talk(
+    const server = await openDoor(t, { replicaClass: keeping(3) });
+    for (let number = 1; number <= 10; number += 1) await server.set(['a', `${number}`]);
+    await server.talk(
       ['GET /watch?from=0', /^410 .*"watchableFrom":8}/],
       ['GET /watch?from=6', 410],
       ['GET /watch', { 'last-event-id': '7:1' }, 410],
     );
-    await (await watch(at, '/watch?from=7')).hears('set a 8', 'set a 9', 'set a 10');
+    await (await watch(server, '/watch?from=7')).expectEvents('set a 8', 'set a 9', 'set a 10');
   });
 
   test('can find every retained change while the oldest ones are discarded', async (t) => {
-    const kept = 40; // large enough that discarded changes stay in the list for a while
-    const at = await openDoor(t, { replicaClass: keeping(kept) });
-    for (let number = 1; number <= 2 * kept; number += 1) {
-      await at.set(['a', `${number}`]);
-      const oldest = Math.max(1, number - kept + 1);
-      assert.equal(at.replica.changesFrom(0)?.instanceNumber, oldest);
-      assert.equal(at.replica.changesFrom(number)?.instanceNumber, number);
+    const retained = 40; // large enough that discarded changes stay in the list for a while
+    const server = await openDoor(t, { replicaClass: keeping(retained) });
+    for (let number = 1; number <= 2 * retained; number += 1) {
+      await server.set(['a', `${number}`]);
+      const oldest = Math.max(1, number - retained + 1);
+      assert.equal(server.replica.changesFrom(0)?.instanceNumber, oldest);
+      assert.equal(server.replica.changesFrom(number)?.instanceNumber, number);
     }
   });
 
   test('gets a gone event and is disconnected if its server skips instances', async (t) => {
     const limits = { idleMs: 2_000 };
-    const at = await openDoor(t, { uids: ['A', 'B', 'C'], replicaClass: Jumping, limits });
-    const watcher = await watch(at, '/watch?from=0');
-    at.turns.run(() => (at.replica as Jumping).jumpTo(100));
+    const server = await openDoor(t, {
+      uids: ['A', 'B', 'C'],
+      replicaClass: SkippingStore,
+      limits,
+    });
+    const watcher = await watch(server, '/watch?from=0');
+    server.turns.run(() => (server.replica as SkippingStore).jumpTo(100));
     await watcher.ended;
-    assert.deepEqual(watcher.told, ['gone']);
-    await at.talk(['GET /watch', { 'last-event-id': '98' }, 410]);
+    assert.deepEqual(watcher.summaries, ['gone']);
+    await server.talk(['GET /watch', { 'last-event-id': '98' }, 410]);
   });
 
   test('that falls too far behind is disconnected, without a gap in its events', async (t) => {
-    const at = await openDoor(t, { replicaClass: keeping(3), limits: { idleMs: 1_000 } });
-    const slow = await at.open('GET', '/watch?from=0');
+    const server = await openDoor(t, { replicaClass: keeping(3), limits: { idleMs: 1_000 } });
+    const slow = await server.open('GET', '/watch?from=0');
     const value = 'x'.repeat(30_000);
-    const quick = await watch(at, '/watch?from=0');
+    const quick = await watch(server, '/watch?from=0');
     for (let number = 1; number <= 400; number += 1) {
-      await at.set([`${number}`, value]);
-      await quick.when(() => quick.events.length === number);
+      await server.set([`${number}`, value]);
+      await quick.waitUntil(() => quick.events.length === number);
     }
     const watcher = new Watcher(slow);
     await watcher.ended;
@@ -332,20 +340,20 @@ suite('a watcher', () => {
   });
 
   test('gets 503 above the watcher limit, and frees its slot when it disconnects', async (t) => {
-    const at = await openDoor(t, { limits: { watchers: 2 } });
-    const one = await watch(at, '/watch');
-    await watch(at, '/watch');
-    assert.equal((await at.ask('GET', '/watch')).status, 503);
-    one.response.destroy();
-    await one.ended;
-    await at.metrics(/^paxos_http_watchers 1$/m);
-    await watch(at, '/watch');
+    const server = await openDoor(t, { limits: { watchers: 2 } });
+    const watcher = await watch(server, '/watch');
+    await watch(server, '/watch');
+    assert.equal((await server.ask('GET', '/watch')).status, 503);
+    watcher.response.destroy();
+    await watcher.ended;
+    await server.metrics(/^paxos_http_watchers 1$/m);
+    await watch(server, '/watch');
   });
 
   test('sees a clean end of stream on a graceful shutdown', { timeout: 10_000 }, async (t) => {
-    const at = await openDoor(t);
-    const watcher = await watch(at, '/watch');
-    at.door.retire();
+    const server = await openDoor(t);
+    const watcher = await watch(server, '/watch');
+    server.door.retire();
     await watcher.ended;
     assert.ok(watcher.response.complete, 'the stream was aborted instead of ended');
   });
@@ -353,35 +361,42 @@ suite('a watcher', () => {
 
 suite('a dead watcher connection', () => {
   /** Builds a line of `/proc/net/tcp`, whose addresses are 32-bit words in host byte order. */
-  const row = (localPort: number, host: string, port: number, repeated: number, asked = 0) => {
+  const formatRow = (
+    localPort: number,
+    host: string,
+    port: number,
+    retransmissions: number,
+    probes = 0,
+  ) => {
     const words = Buffer.from(host, 'hex');
     if (endianness() === 'LE') words.swap32();
     const hex = (number: number) => number.toString(16).toUpperCase().padStart(4, '0');
-    const own = `${'0'.repeat(host.length)}:${hex(localPort)}`;
-    const to = `${words.toString('hex').toUpperCase()}:${hex(port)}`;
-    const times = `0000${hex(repeated)}     0        ${asked}`;
-    return `   7: ${own} ${to} 01 00000010:00000000 01:00000019 ${times} 1 2 3\n`;
+    const localAddress = `${'0'.repeat(host.length)}:${hex(localPort)}`;
+    const remoteAddress = `${words.toString('hex').toUpperCase()}:${hex(port)}`;
+    const counters = `0000${hex(retransmissions)}     0        ${probes}`;
+    const addresses = `${localAddress} ${remoteAddress}`;
+    return `   7: ${addresses} 01 00000010:00000000 01:00000019 ${counters} 1 2 3\n`;
   };
 
   test('is closed, while live connections stay open', async (t) => {
     let text = '';
     const limits = { idleMs: 1_000, heartbeatMs: 50 };
-    const at = await openDoor(t, { limits: { ...limits, watchers: 2 }, table: () => text });
-    const dead = await watch(at, '/watch');
-    const alive = await watch(at, '/watch');
+    const server = await openDoor(t, { limits: { ...limits, watchers: 2 }, table: () => text });
+    const dead = await watch(server, '/watch');
+    const alive = await watch(server, '/watch');
     const portOf = ({ response }: Watcher) => response.socket.localPort ?? 0;
     text = [
-      row(at.port, '7f000001', portOf(dead), 3),
-      row(at.port, '7f000001', portOf(alive), 0),
+      formatRow(server.port, '7f000001', portOf(dead), 3),
+      formatRow(server.port, '7f000001', portOf(alive), 0),
     ].join('');
     await dead.ended;
-    await at.metrics(/^paxos_http_watchers 1$/m);
+    await server.metrics(/^paxos_http_watchers 1$/m);
     assert.equal(alive.response.destroyed, false);
   });
 
   test('is detected only if its peer has been silent for the whole timeout', () => {
     let text = '';
-    const vanished = new Vanished(() => text);
+    const detector = new Vanished(() => text);
     const hosts = [
       ['192.0.2.7', 'c0000207'],
       ['2001:db8::7', '20010db8000000000000000000000007'],
@@ -390,26 +405,28 @@ suite('a dead watcher connection', () => {
     const sockets = hosts.map(([remoteAddress], index) => {
       return { localPort: 8_001, remoteAddress, remotePort: 40_000 + index } as Socket;
     });
-    const rows = (...times: readonly (readonly [repeated: number, asked: number])[]) =>
+    const formatRows = (...counters: readonly (readonly [repeated: number, asked: number])[]) =>
       hosts
-        .map(([, host], index) => row(8_001, host, 40_000 + index, ...(times[index] ?? [0, 0])))
+        .map(([, host], index) =>
+          formatRow(8_001, host, 40_000 + index, ...(counters[index] ?? [0, 0])),
+        )
         .join('');
-    const foundAt = (seconds: number) =>
-      vanished.among(sockets, seconds * 1_000, 60_000).map((one) => sockets.indexOf(one));
-    text = rows([1, 0], [0, 2], [1, 0]);
-    assert.deepEqual(foundAt(0), []);
-    text = rows([2, 0], [0, 0], [2, 0]); // the second has answered
-    assert.deepEqual(foundAt(30), []);
-    text = rows([3, 0], [0, 1], [3, 0]);
-    assert.deepEqual([foundAt(59), foundAt(60), foundAt(118)], [[], [0, 2], [0, 2]]);
-    assert.deepEqual(foundAt(119), [0, 1, 2]);
+    const deadAt = (seconds: number) =>
+      detector.among(sockets, seconds * 1_000, 60_000).map((socket) => sockets.indexOf(socket));
+    text = formatRows([1, 0], [0, 2], [1, 0]);
+    assert.deepEqual(deadAt(0), []);
+    text = formatRows([2, 0], [0, 0], [2, 0]); // the second has answered
+    assert.deepEqual(deadAt(30), []);
+    text = formatRows([3, 0], [0, 1], [3, 0]);
+    assert.deepEqual([deadAt(59), deadAt(60), deadAt(118)], [[], [0, 2], [0, 2]]);
+    assert.deepEqual(deadAt(119), [0, 1, 2]);
     text = ''; // as on systems without /proc/net/tcp
-    assert.deepEqual(foundAt(500), []);
+    assert.deepEqual(deadAt(500), []);
   });
 });
 
 /** A store whose quorum reads report that the cluster is far ahead, at instance 99. */
-class Ahead extends WatchedStore {
+class ClusterAheadStore extends WatchedStore {
   override receiveFromClient(client: string, message: ClientMessage): void {
     if (message.type !== 'quorum_query') return super.receiveFromClient(client, message);
     const { requestId } = message;
@@ -424,14 +441,14 @@ class Ahead extends WatchedStore {
 }
 
 /** A store that can skip to a later instance, as it would when catching up by snapshot. */
-class Jumping extends SmallWatchedStore {
+class SkippingStore extends SmallWatchedStore {
   jumpTo(instanceNumber: number): void {
     this.jump(instanceNumber, this.chain);
   }
 }
 
 /** A store that splits a value at `;`, to simulate a batch of commands in one link. */
-class Split extends Store(ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(Logged))))) {
+class SplittingStore extends Store(ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(Logged))))) {
   override submit(value: string): void {
     this.enqueue({ update: value, id: this.newLinkId() });
     this.pursue();
@@ -445,4 +462,4 @@ class Split extends Store(ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(Log
   }
 }
 
-class Batched extends Watch(Split) {}
+class BatchingStore extends Watch(SplittingStore) {}

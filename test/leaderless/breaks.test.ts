@@ -14,12 +14,12 @@ const SECONDS = 20;
 const FIRST_SEED = 3;
 const LAST_SEED = 40;
 
-for (const one of FORGETTING_BREAKS) {
-  test(`a few simulated EPaxos runs detect a broken compaction rule: ${one.name}`, () => {
+for (const brokenRule of FORGETTING_BREAKS) {
+  test(`a few simulated EPaxos runs detect a broken compaction rule: ${brokenRule.name}`, () => {
     for (let seed = FIRST_SEED; seed <= LAST_SEED; seed += 1) {
-      const { violation } = run(drawLeaderlessSchedule(seed, 3, SECONDS), one);
+      const { violation } = run(drawLeaderlessSchedule(seed, 3, SECONDS), brokenRule);
       if (violation === null) continue;
-      assert.ok(one.invariants.includes(violation.invariant), violation.why);
+      assert.ok(brokenRule.invariants.includes(violation.invariant), violation.why);
       return;
     }
     assert.fail('no run detected the broken rule');

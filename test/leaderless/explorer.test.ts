@@ -15,7 +15,7 @@ test('two conflicting commands are ordered in every message delivery order', () 
   assert.ok(carriedOut > 0);
 });
 
-for (const [name, why] of [
+for (const [name, expectedMessage] of [
   ['names-nothing', /^neither of #1 and #2 comes after the other one$/],
   ['proposes-what-it-saw', /^#1 chosen \[null,\[\]\], and it was \[\{"update":"set a A"/],
 ] as const) {
@@ -23,7 +23,7 @@ for (const [name, why] of [
     const breaking = LEADERLESS_RULES.find((rule) => rule.name === name)?.breaking;
     assert.ok(breaking !== undefined);
     const { violation } = exploreLeaderless({ keys: KEYS, recovered: RECOVERED, breaking });
-    assert.match(violation?.why ?? '', why);
+    assert.match(violation?.why ?? '', expectedMessage);
     assert.ok((violation?.steps.length ?? 0) <= 8);
   });
 }

@@ -8,21 +8,25 @@ import { exploreLeaderless } from '../../src/learn/simulation/explorer/leaderles
 import { worldsOf } from '../../src/programs/explore/leaderless.ts';
 import { Cluster, forged } from '../support/leaderless-cluster.ts';
 
-for (const [name, world] of worldsOf(1)) {
+for (const [name, scenario] of worldsOf(1)) {
   test(`exhaustive EPaxos exploration finds no violation: ${name}`, () => {
-    const { isComplete, violation } = exploreLeaderless(world);
+    const { isComplete, violation } = exploreLeaderless(scenario);
     assert.deepEqual([isComplete, violation], [true, null]);
   });
 }
 
 /** A and B write the same key, A may crash, and B may recover instance 1. */
-const DYING = { keys: ['a', 'a', null], mortal: ['A'], recovered: { by: ['B'], instances: [1] } };
+const CRASH_SCENARIO = {
+  keys: ['a', 'a', null],
+  mortal: ['A'],
+  recovered: { by: ['B'], instances: [1] },
+};
 
 for (const name of ['owner-goes-on', 'unsaved-choice', 'unsaved-answers']) {
   test(`exploring a crash and a recovery detects a broken EPaxos rule: ${name}`, () => {
     const breaking = LEADERLESS_RULES.find((rule) => rule.name === name)?.breaking;
     assert.ok(breaking !== undefined);
-    assert.notEqual(exploreLeaderless({ ...DYING, breaking }).violation, null);
+    assert.notEqual(exploreLeaderless({ ...CRASH_SCENARIO, breaking }).violation, null);
   });
 }
 

@@ -23,104 +23,106 @@ test('the checker reports no EPaxos violation if one server is missing from the 
   const schedule = drawLeaderlessSchedule(1, 3, SECONDS);
   run(schedule, { leases: false, leaderless: true }, (event) => events.push(event));
   const { uids } = schedule;
-  const some = new Invariants(uids, ['A', 'B']);
-  for (const event of events) if (event.server !== 'C') assert.equal(some.observe(event), null);
+  const invariants = new Invariants(uids, ['A', 'B']);
+  for (const event of events) {
+    if (event.server !== 'C') assert.equal(invariants.observe(event), null);
+  }
   assert.notDeepEqual(events, []);
 });
 
 suite('The EPaxos execution order', () => {
-  const after = (...numbers: number[]) => ({ after: numbers, isMoment: false });
+  const dependsOn = (...numbers: number[]) => ({ after: numbers, isMoment: false });
 
   test('holds a command until its dependencies are chosen', () => {
     const order = new Order(() => false);
-    assert.deepEqual(order.add(4, after(2)), []);
-    assert.deepEqual(order.add(7, after(4)), []);
-    assert.deepEqual(order.add(2, after()), [[2], [4], [7]]);
+    assert.deepEqual(order.add(4, dependsOn(2)), []);
+    assert.deepEqual(order.add(7, dependsOn(4)), []);
+    assert.deepEqual(order.add(2, dependsOn()), [[2], [4], [7]]);
   });
 
   test('executes a dependency cycle by instance number, with barriers last', () => {
     const links = [
       [1, { after: [3], isMoment: true }],
-      [2, after(1)],
-      [3, after(2)],
+      [2, dependsOn(1)],
+      [3, dependsOn(2)],
     ] as const;
     for (const first of [0, 1, 2]) {
       const order = new Order(() => false);
-      const inTurn = [...links.slice(first), ...links.slice(0, first)];
-      const circles = inTurn.map(([number, placed]) => order.add(number, placed));
-      assert.deepEqual(circles, [[], [], [[2, 3, 1]]]);
+      const rotated = [...links.slice(first), ...links.slice(0, first)];
+      const components = rotated.map(([number, node]) => order.add(number, node));
+      assert.deepEqual(components, [[], [], [[2, 3, 1]]]);
     }
   });
 
-  for (const [what, afterOf] of [
+  for (const [description, dependencyOf] of [
     ['for one dependency', () => 1],
     ['in a chain', (number: number) => number - 1],
   ] as const) {
     const options = skipOnWindows('Windows counts CPU time in steps of about 16 ms');
-    test(`takes linear time if commands wait ${what}`, options, () => {
-      const worked = (commands: number) => {
+    test(`takes linear time if commands wait ${description}`, options, () => {
+      const measureCpuTime = (commands: number) => {
         const order = new Order(() => false);
-        const began = process.cpuUsage(); // CPU time, so that other processes do not matter
+        const startUsage = process.cpuUsage(); // CPU time, so that other processes do not matter
         for (let number = 2; number <= commands; number += 1) {
-          assert.deepEqual(order.add(number, after(afterOf(number))), []);
+          assert.deepEqual(order.add(number, dependsOn(dependencyOf(number))), []);
         }
-        assert.equal(order.add(1, after()).length, commands);
-        const { user, system } = process.cpuUsage(began);
+        assert.equal(order.add(1, dependsOn()).length, commands);
+        const { user, system } = process.cpuUsage(startUsage);
         return user + system;
       };
       // The short run is repeated, so that both measurements are long and include garbage
       // collection.
-      const leastOf = (commands: number, runs: number) => {
+      const bestCpuTime = (commands: number, runs: number) => {
         const total = () =>
-          Array.from({ length: runs }, () => worked(commands)).reduce((a, b) => a + b);
+          Array.from({ length: runs }, () => measureCpuTime(commands)).reduce((a, b) => a + b);
         return Math.min(...Array.from({ length: 3 }, total));
       };
-      assert.ok(leastOf(16_000, 1) < 12 * leastOf(500, 32)); // quadratic time would give 32
+      assert.ok(bestCpuTime(16_000, 1) < 12 * bestCpuTime(500, 32)); // quadratic time would give 32
     });
   }
 
   test('does not wait for a dependency that was executed before a restart', () => {
     const order = new Order((number) => number === 1);
-    assert.deepEqual(order.add(2, after(1)), [[2]]);
+    assert.deepEqual(order.add(2, dependsOn(1)), [[2]]);
   });
 
   test('stores executed instances as a prefix per server plus exceptions', () => {
-    const done = new Done(3);
-    for (const number of [1, 4, 10, 3]) done.add(number);
-    assert.deepEqual(done.piece, [[4, -1, 3], [10]]);
+    const executed = new Done(3);
+    for (const number of [1, 4, 10, 3]) executed.add(number);
+    assert.deepEqual(executed.piece, [[4, -1, 3], [10]]);
     assert.deepEqual(
-      [1, 2, 7, 10].map((number) => done.has(number)),
+      [1, 2, 7, 10].map((number) => executed.has(number)),
       [true, false, false, true],
     );
-    done.include([[7, 2, 0], []]);
-    assert.deepEqual(done.piece, [[10, 2, 3], []]);
+    executed.include([[7, 2, 0], []]);
+    assert.deepEqual(executed.piece, [[10, 2, 3], []]);
   });
 });
 
 suite('The EPaxos conflict index', () => {
   const set = (key: string, id = 'A-00000000-1') => ({ update: `set ${key} 1`, id });
-  const moment = { read: null, id: 'A-00000000-2' };
+  const barrier = { read: null, id: 'A-00000000-2' };
 
   test('makes a command depend on the open and the last executed ones on its key', () => {
-    const places = new Places();
-    assert.equal(places.carryOut(1, set('a')), 1);
-    assert.equal(places.carryOut(2, set('a')), 2);
-    assert.equal(places.carryOut(3, set('b')), 1);
-    places.open(4, set('a'));
-    assert.deepEqual(places.before(['key a']), [2, 4]);
-    places.close(4);
-    assert.deepEqual(places.before(['key a', 'key b', 'key c']), [2, 3]);
+    const index = new Places();
+    assert.equal(index.carryOut(1, set('a')), 1);
+    assert.equal(index.carryOut(2, set('a')), 2);
+    assert.equal(index.carryOut(3, set('b')), 1);
+    index.open(4, set('a'));
+    assert.deepEqual(index.before(['key a']), [2, 4]);
+    index.close(4);
+    assert.deepEqual(index.before(['key a', 'key b', 'key c']), [2, 3]);
   });
 
   test('makes later commands depend on a barrier, and keeps versions increasing', () => {
-    const places = new Places();
-    places.carryOut(1, set('a'));
-    places.open(2, moment);
-    assert.deepEqual(places.before(['key b']), [2]);
-    places.close(2);
-    places.carryOut(2, moment);
-    assert.deepEqual(places.before(['key a', 'key b']), [2, 2]);
-    assert.equal(places.carryOut(3, set('b')), 2);
+    const index = new Places();
+    index.carryOut(1, set('a'));
+    index.open(2, barrier);
+    assert.deepEqual(index.before(['key b']), [2]);
+    index.close(2);
+    index.carryOut(2, barrier);
+    assert.deepEqual(index.before(['key a', 'key b']), [2, 2]);
+    assert.equal(index.carryOut(3, set('b')), 2);
   });
 });
 
@@ -134,18 +136,18 @@ test('an EPaxos server reports its status even before its first snapshot', () =>
   assert.ok(reply);
   const decoded = decodeDatagram(encodeDatagram(0, reply), ['A']);
   assert.ok('message' in decoded, 'rejected' in decoded ? decoded.rejected : '');
-  const said = sayStatus('A', decoded.message as StatusReply);
-  assert.match(said, /instance {2}1 is the latest\n {2}state {5}1 key, digest/);
-  assert.doesNotMatch(said, /nothing yet|log/);
+  const statusText = sayStatus('A', decoded.message as StatusReply);
+  assert.match(statusText, /instance {2}1 is the latest\n {2}state {5}1 key, digest/);
+  assert.doesNotMatch(statusText, /nothing yet|log/);
 });
 
 test('--leaderless rejects options that need a leader or another kind of state', () => {
   const flags = ['--master', '--store', '--members', '--rejoin', '--keep-links=5', '--prefer=B'];
   for (const flag of flags) {
     const [name = ''] = flag.split('=');
-    const refused = new RegExp(`^--leaderless cannot be used with ${name}: a leaderless `);
+    const expectedError = new RegExp(`^--leaderless cannot be used with ${name}: a leaderless `);
     const read = () => readServerOptions(['A', '--leaderless', ...flag.split('=')]);
-    assert.throws(read, { message: refused });
+    assert.throws(read, { message: expectedError });
   }
   assert.equal(readServerOptions(['A', '--leaderless', '--http', '8001']).hasJournal, true);
 });

@@ -28,7 +28,7 @@ test('an EPaxos command with too many dependencies is retried after a barrier', 
   cluster.ask('A', 'request', 'set a 1');
   for (const [index, from] of ['A', 'B', 'C'].entries()) {
     if (from === 'A') continue;
-    const after = Array.from({ length: MAX_AFTER }, (_, turn) => 1 + index + 3 * turn);
+    const after = Array.from({ length: MAX_AFTER }, (_, round) => 1 + index + 3 * round);
     cluster.forge(from, 'A', { type: 'pre_accepted', instanceNumber: 1, after });
   }
   cluster.run(100);

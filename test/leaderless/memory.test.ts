@@ -9,20 +9,22 @@ import { OneReplica } from '../support/replica-harness.ts';
 const MEMORY_BYTES = 16_000_000;
 const VALUE = 'x'.repeat(30_000);
 
-class Small extends LeaderlessReplica {
+class SmallMemoryReplica extends LeaderlessReplica {
   constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
     super(uid, uids, { ...environment, memoryBytes: MEMORY_BYTES });
   }
 }
 
 test('an EPaxos server keeps its state below the memory limit with large commands', () => {
-  const server = new OneReplica(Small, ['A']);
+  const server = new OneReplica(SmallMemoryReplica, ['A']);
   server.replica.start();
-  let longest = 0;
+  let maxStateLength = 0;
   for (let number = 0; number < 400; number += 1) {
     server.replica.submit(`set k ${number}${VALUE}`);
     server.wait(5);
-    if (number % 20 === 0) longest = Math.max(longest, JSON.stringify(server.saved).length);
+    if (number % 20 === 0) {
+      maxStateLength = Math.max(maxStateLength, JSON.stringify(server.saved).length);
+    }
   }
-  assert.ok(longest < MEMORY_BYTES / 2, `${longest} bytes`);
+  assert.ok(maxStateLength < MEMORY_BYTES / 2, `${maxStateLength} bytes`);
 });

@@ -10,7 +10,7 @@ import { Cluster } from '../support/leaderless-cluster.ts';
 import { OneReplica } from '../support/replica-harness.ts';
 
 /** Returns server A of three. The others are silent unless the test injects their messages. */
-function startedServer(): OneReplica {
+function startServer(): OneReplica {
   const server = new OneReplica(LeaderlessReplica, ['A', 'B', 'C']);
   server.replica.start();
   return server;
@@ -18,12 +18,21 @@ function startedServer(): OneReplica {
 
 /** Returns the instances about which messages of this type were sent. */
 function instancesIn(sent: readonly PeerMessage[], type: PeerMessage['type']): number[] {
-  return [...new Set(sent.filter((one) => one.type === type).map((one) => one.instanceNumber))];
+  return [
+    ...new Set(
+      sent.filter((message) => message.type === type).map((message) => message.instanceNumber),
+    ),
+  ];
 }
 
-function query(server: OneReplica, client: number, line: string): void {
+function sendQuery(server: OneReplica, client: number, queryText: string): void {
   const requestId = `${client.toString(16).padStart(16, '0')}-1-1`;
-  server.replica.receiveFromClient('c', { type: 'query', requestId, query: line, isLocal: false });
+  server.replica.receiveFromClient('c', {
+    type: 'query',
+    requestId,
+    query: queryText,
+    isLocal: false,
+  });
 }
 
 suite('An EPaxos server that cannot reach a quorum', () => {
@@ -41,15 +50,15 @@ suite('An EPaxos server that cannot reach a quorum', () => {
   });
 
   test('begins fewer instances the slower its disk is', () => {
-    const begun = [1, 15, 100].map((saveTakesMs) => {
-      const server = Object.assign(startedServer(), { saveTakesMs });
+    const instanceCounts = [1, 15, 100].map((saveTakesMs) => {
+      const server = Object.assign(startServer(), { saveTakesMs });
       while (server.nowMs < 900) {
         server.replica.submit('add n 1');
         server.wait(10);
       }
       return instancesIn(server.sent, 'pre_accept').length;
     });
-    assert.deepEqual(begun, [16, 4, 1]);
+    assert.deepEqual(instanceCounts, [16, 4, 1]);
   });
 
   test('does not begin an instance for each retry of a lock expiry', () => {
@@ -78,17 +87,17 @@ suite('An EPaxos server that cannot reach a quorum', () => {
     assert.deepEqual([...cluster.chosen], [1, 4]);
   });
 
-  for (const line of ['size', 'get color']) {
-    test(`refuses "${line}" at the limit of the queue, and drops abandoned queries`, () => {
-      const server = startedServer();
+  for (const queryText of ['size', 'get color']) {
+    test(`refuses "${queryText}" at the limit of the queue, and drops abandoned queries`, () => {
+      const server = startServer();
       let clients = 0;
       for (; server.replica.waiting < MAX_WAITING; clients += 1) {
         assert.ok(clients < MAX_WAITING, 'every query counts as waiting');
-        query(server, clients, line);
+        sendQuery(server, clients, queryText);
       }
-      query(server, 0, line); // a retry does not count against the limit
+      sendQuery(server, 0, queryText); // a retry does not count against the limit
       assert.equal(server.replies.length, 0);
-      query(server, clients, line);
+      sendQuery(server, clients, queryText);
       const [refusal] = server.replies;
       assert.equal(
         refusal?.type === 'refused' && refusal.why,
@@ -101,19 +110,19 @@ suite('An EPaxos server that cannot reach a quorum', () => {
 });
 
 suite('An EPaxos server that has missed 100 instances', () => {
-  function laggard(): OneReplica {
-    const server = startedServer();
+  function startLaggingServer(): OneReplica {
+    const server = startServer();
     const latest = [0, 299, 0];
     server.replica.receive('B', { type: 'progress', instanceNumber: 299, latest, snapshot: 0 });
     return server;
   }
 
   test('recovers only two at a time while no peer answers', () => {
-    assert.deepEqual(instancesIn(laggard().wait(30_000), 'prepare'), [2, 5]);
+    assert.deepEqual(instancesIn(startLaggingServer().wait(30_000), 'prepare'), [2, 5]);
   });
 
   test('learns all of them with a few saves when answers come in time', () => {
-    const server = laggard();
+    const server = startLaggingServer();
     let saves = 0;
     server.onSave = () => {
       saves += 1;
@@ -130,10 +139,10 @@ suite('An EPaxos server that has missed 100 instances', () => {
 });
 
 test('an EPaxos server waits twice as long after each refused recovery, up to 8 s', () => {
-  const server = startedServer();
+  const server = startServer();
   server.replica.receive('B', { type: 'progress', instanceNumber: 2, latest: [2], snapshot: 0 });
-  const waits = Array.from({ length: 5 }, () => {
-    const sinceMs = server.nowMs;
+  const waitSeconds = Array.from({ length: 5 }, () => {
+    const startMs = server.nowMs;
     while (instancesIn(server.wait(10), 'prepare').length === 0) assert.ok(server.nowMs < 60_000);
     const { instanceNumber, proposalId } = server.lastSent('prepare');
     const promisedProposalId = { number: proposalId.number + 1, uid: 'C' };
@@ -145,9 +154,9 @@ test('an EPaxos server waits twice as long after each refused recovery, up to 8 
         promisedProposalId,
       });
     }
-    return Math.round((server.nowMs - sinceMs) / 1_000);
+    return Math.round((server.nowMs - startMs) / 1_000);
   });
-  assert.deepEqual(waits, [1, 2, 4, 8, 8]);
+  assert.deepEqual(waitSeconds, [1, 2, 4, 8, 8]);
 });
 
 test('the window of recoveries grows with success, halves once per late round, and resets', () => {

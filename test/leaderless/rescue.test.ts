@@ -14,9 +14,9 @@ const SEEDS = 3;
 
 /** A simulated cluster that records which commands were acknowledged to clients. */
 class Cluster {
-  readonly answered: string[] = [];
+  readonly acknowledged: string[] = [];
   readonly world: World;
-  #asked = 0;
+  #requestCount = 0;
 
   constructor(uids: readonly Uid[], seed: string, replicaClass: ReplicaClass) {
     this.world = new World({
@@ -24,7 +24,7 @@ class Cluster {
       seed,
       replicaClass,
       trace: () => {},
-      wrong: (_, why) => assert.fail(why),
+      wrong: (_, message) => assert.fail(message),
     });
     for (const uid of uids) this.world.machine(uid).start();
   }
@@ -35,65 +35,66 @@ class Cluster {
 
   /** Sends a command to server `to` from a new client. */
   ask(to: Uid, value: string): void {
-    this.#asked += 1;
-    const client = `${this.#asked}`;
+    this.#requestCount += 1;
+    const client = `${this.#requestCount}`;
     const requestId = `${client.padStart(16, '0')}-1-1`;
     this.world.addClient(client, (_, { type }) => {
-      if (type === 'answered') this.answered.push(value);
+      if (type === 'answered') this.acknowledged.push(value);
     });
     this.world.ask(client, to, { type: 'request', requestId, value });
   }
 
   /** Drops the `commit` messages that server `uid` sends for these instances. */
   loseCommits(uid: Uid, instances: readonly number[]): void {
-    const carry = this.world.carry.bind(this.world);
+    const deliver = this.world.carry.bind(this.world);
     this.world.carry = (datagram) => {
       const { from, message } = datagram;
       const isLost = message.type === 'commit' && instances.includes(message.instanceNumber);
-      if (from !== uid || !isLost) carry(datagram);
+      if (from !== uid || !isLost) deliver(datagram);
     };
   }
 
   /** Returns the keys rescued from these servers' disks, and the note on what may be missing. */
-  left(...uids: readonly Uid[]) {
-    const { commands, doubt } = keysWithoutLeader(
+  rescueFrom(...uids: readonly Uid[]) {
+    const { commands, doubt: warning } = keysWithoutLeader(
       uids.map((uid) => this.world.machine(uid).disk.synced),
     );
-    return { keys: [...commands].sort(), doubt };
+    return { keys: [...commands].sort(), warning };
   }
 }
 
 suite('Rescue from EPaxos disks', () => {
   /**
-   * Returns a cluster in which C acknowledged two writes, but the commits of `unknown` were lost.
+   * Returns a cluster in which C acknowledged two writes, but the commits of `lostCommits` were
+   * lost.
    */
-  function afterTwoChanges(unknown: readonly number[]): Cluster {
+  function clusterAfterTwoWrites(lostCommits: readonly number[]): Cluster {
     const cluster = new Cluster(['A', 'B', 'C'], 'rescue', LeaderlessReplica as ReplicaClass);
-    cluster.loseCommits('C', unknown);
+    cluster.loseCommits('C', lostCommits);
     for (const value of ['set k one', 'set k two']) {
       cluster.ask('C', value);
       cluster.run(200);
     }
-    assert.equal(cluster.answered.length, 2);
+    assert.equal(cluster.acknowledged.length, 2);
     return cluster;
   }
 
   test('finds acknowledged writes even if some or all commit messages were lost', () => {
-    for (const unknown of [[3], [3, 6]]) {
-      const cluster = afterTwoChanges(unknown);
+    for (const lostCommits of [[3], [3, 6]]) {
+      const cluster = clusterAfterTwoWrites(lostCommits);
       for (const disks of ['AB', 'BA', 'BC', 'ABC']) {
-        const { keys, doubt } = cluster.left(...disks);
-        assert.deepEqual(keys, ['set k two'], `commits ${unknown} lost, disks of ${disks}`);
-        assert.match(doubt, /^nothing is missing: /);
+        const { keys, warning } = cluster.rescueFrom(...disks);
+        assert.deepEqual(keys, ['set k two'], `commits ${lostCommits} lost, disks of ${disks}`);
+        assert.match(warning, /^nothing is missing: /);
       }
     }
   });
 
   test('reports what may be missing if only one disk is left', () => {
-    const { keys, doubt } = afterTwoChanges([3, 6]).left('B');
+    const { keys, warning } = clusterAfterTwoWrites([3, 6]).rescueFrom('B');
     assert.deepEqual(keys, ['set k two']);
     assert.match(
-      doubt,
+      warning,
       /^commands known only to A and C are missing, .* may never have been chosen$/,
     );
   });
@@ -102,14 +103,14 @@ suite('Rescue from EPaxos disks', () => {
     const cluster = new Cluster(['A', 'B', 'C'], 'rescue', LeaderlessReplica as ReplicaClass);
     cluster.ask('B', 'set j one');
     cluster.run(200);
-    const carry = cluster.world.carry.bind(cluster.world);
+    const deliver = cluster.world.carry.bind(cluster.world);
     cluster.world.carry = (datagram) => {
-      if (datagram.from === null) carry(datagram); // drop all messages between servers
+      if (datagram.from === null) deliver(datagram); // drop all messages between servers
     };
     cluster.ask('A', 'set k one');
     cluster.run(50);
-    assert.deepEqual(cluster.left('A', 'B').keys, ['set j one']);
-    assert.deepEqual(cluster.left('A').keys, ['set j one', 'set k one']);
+    assert.deepEqual(cluster.rescueFrom('A', 'B').keys, ['set j one']);
+    assert.deepEqual(cluster.rescueFrom('A').keys, ['set j one', 'set k one']);
   });
 
   test('finds every acknowledged write on any quorum, whenever the power fails', () => {
@@ -123,23 +124,27 @@ function checkQuorums(seed: string, servers: number): void {
   const cluster = new Cluster(uids, seed, SmallLeaderlessReplica as ReplicaClass);
   cluster.world.network.conditions = { ...FAIR_WEATHER, drop: 0.2, maxDelayMs: 20 };
   const random = new Random(`rescue/${seed}`);
-  const pairs = uids.flatMap((one, index) => uids.slice(index + 1).map((other) => [one, other]));
+  const pairs = uids.flatMap((first, index) =>
+    uids.slice(index + 1).map((second) => [first, second]),
+  );
   for (let number = 1; number <= 150; number += 1) {
     const value = number % 2 === 0 ? 'add total 1' : `set key${number} 1`;
     cluster.ask(random.pick(uids), value);
     cluster.run(random.between(0, 20));
     if (number % 30 > 0) continue;
-    for (const lost of pairs) {
-      const disks = servers === 3 ? lost : uids.filter((uid) => !lost.includes(uid));
-      const { keys } = cluster.left(...disks);
-      const where = `seed ${seed}, command ${number}, disks of ${disks.join(' ')}`;
-      const sets = cluster.answered.filter((one) => one.startsWith('set'));
-      for (const one of sets) assert.ok(keys.includes(one), `${where}: ${one} is missing`);
+    for (const pair of pairs) {
+      const disks = servers === 3 ? pair : uids.filter((uid) => !pair.includes(uid));
+      const { keys } = cluster.rescueFrom(...disks);
+      const context = `seed ${seed}, command ${number}, disks of ${disks.join(' ')}`;
+      const sets = cluster.acknowledged.filter((command) => command.startsWith('set'));
+      for (const command of sets) {
+        assert.ok(keys.includes(command), `${context}: ${command} is missing`);
+      }
       const total = Number(
         /\d+$/.exec(keys.find((key) => key.startsWith('set total')) ?? '0')?.[0],
       );
-      const isRight = total >= cluster.answered.length - sets.length && total <= number / 2;
-      assert.ok(isRight, `${where}: the total is ${total}`);
+      const isInRange = total >= cluster.acknowledged.length - sets.length && total <= number / 2;
+      assert.ok(isInRange, `${context}: the total is ${total}`);
     }
   }
 }

@@ -20,11 +20,11 @@ test('thrifty EPaxos sends one pre_accept instead of two, and commits to all ser
   ]);
 });
 
-for (const [what, spoil] of [
+for (const [description, injectFault] of [
   ['has died', ({ world }: Cluster) => world.machine('B').crash('now', false)],
   ['has become slow', ({ world }: Cluster) => world.network.slowUids.add('B')],
 ] as const) {
-  test(`a thrifty owner waits once for a server that ${what}, then asks another`, () => {
+  test(`a thrifty owner waits once for a server that ${description}, then asks another`, () => {
     const cluster = new Cluster(ThriftyReplica);
     const answersWithin = (ms: number) => {
       cluster.answers.length = 0;
@@ -33,7 +33,7 @@ for (const [what, spoil] of [
       return cluster.answers.length;
     };
     for (let number = 0; number < 5; number += 1) assert.equal(answersWithin(10), 1);
-    spoil(cluster);
+    injectFault(cluster);
     assert.equal(answersWithin(10), 0);
     cluster.run(50);
     assert.equal(cluster.answers.length, 1);

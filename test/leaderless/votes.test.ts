@@ -13,45 +13,45 @@ import { OneReplica } from '../support/replica-harness.ts';
 const id = 'C-00000000-1';
 
 /** A replica that takes a snapshot at every barrier. */
-class Small extends LeaderlessReplica {
+class SnapshotAtEveryBarrier extends LeaderlessReplica {
   protected override get momentEvery(): number {
     return 1;
   }
 }
 
 /** Starts a replica as the first server of `uids`. */
-function started(uids: readonly Uid[], replicaClass: ReplicaClass = Small) {
+function startServer(uids: readonly Uid[], replicaClass: ReplicaClass = SnapshotAtEveryBarrier) {
   const server = new OneReplica(replicaClass, uids);
   server.replica.start();
   return server;
 }
 
-function startedAgain(saved: ServerState | null, uids: readonly Uid[] = ['A', 'B', 'C']) {
-  const server = new OneReplica(Small, uids, saved);
+function restartServer(saved: ServerState | null, uids: readonly Uid[] = ['A', 'B', 'C']) {
+  const server = new OneReplica(SnapshotAtEveryBarrier, uids, saved);
   server.replica.start();
   return server;
 }
 
-const commit = (instanceNumber: number, placed: object | null, after: readonly number[] = []) =>
-  ({ type: 'commit', instanceNumber, link: { placed, after, id } }) as PeerMessage;
-const prepare = (instanceNumber: number, number: number, uid: Uid): PeerMessage => ({
+const commit = (instanceNumber: number, command: object | null, after: readonly number[] = []) =>
+  ({ type: 'commit', instanceNumber, link: { placed: command, after, id } }) as PeerMessage;
+const prepare = (instanceNumber: number, proposalNumber: number, uid: Uid): PeerMessage => ({
   type: 'prepare',
   instanceNumber,
-  proposalId: { number, uid },
+  proposalId: { number: proposalNumber, uid },
 });
 
 /** The first barrier: a server that executes it starts writing a snapshot. */
-const MOMENT = commit(3, { read: null, id });
+const FIRST_BARRIER = commit(3, { read: null, id });
 /** A command, and the next barrier. */
-const LATER = [commit(1, { update: 'set a 1', id }), commit(6, { read: null, id }, [1, 3])];
+const LATER_COMMITS = [commit(1, { update: 'set a 1', id }), commit(6, { read: null, id }, [1, 3])];
 
 /** Returns B's snapshot at #6, the second barrier. B also knows that #7 is a no-op. */
 function snapshotOfB(): SnapshotChunk {
-  const server = started(['B', 'A', 'C']);
-  server.replica.receive('C', MOMENT);
+  const server = startServer(['B', 'A', 'C']);
+  server.replica.receive('C', FIRST_BARRIER);
   server.wait(100);
   server.replica.receive('A', commit(7, null));
-  for (const one of LATER) server.replica.receive('C', one);
+  for (const message of LATER_COMMITS) server.replica.receive('C', message);
   server.wait(100);
   const request = { type: 'snapshot_request', instanceNumber: 7, of: 0, offset: 0 } as const;
   server.replica.receive('C', request);
@@ -59,8 +59,8 @@ function snapshotOfB(): SnapshotChunk {
 }
 
 /** Returns server A after it has received the first chunk of B's snapshot. */
-function readingFromB() {
-  const server = started(['A', 'B', 'C']);
+function startDownloadFromB() {
+  const server = startServer(['A', 'B', 'C']);
   const snapshot = snapshotOfB();
   server.replica.receive('B', { ...snapshot, text: snapshot.text.slice(0, 50) });
   return server;
@@ -68,7 +68,7 @@ function readingFromB() {
 
 suite('An EPaxos server that receives a snapshot', () => {
   test('keeps its promise in an instance that others may not have finished', () => {
-    const server = started(['A', 'B', 'C']);
+    const server = startServer(['A', 'B', 'C']);
     server.replica.receive('B', prepare(7, 5, 'B'));
     server.replica.receive('B', snapshotOfB());
     server.replica.receive('C', prepare(7, 4, 'C'));
@@ -76,29 +76,29 @@ suite('An EPaxos server that receives a snapshot', () => {
   });
 
   test('never votes again in an instance whose votes it has discarded', () => {
-    const server = started(['A', 'B', 'C']);
+    const server = startServer(['A', 'B', 'C']);
     server.replica.receive('B', prepare(1, 5, 'B'));
     server.replica.receive('B', snapshotOfB());
-    for (const one of [server, startedAgain(server.saved)]) {
-      one.replica.receive('C', prepare(1, 4, 'C'));
-      assert.equal(one.sent.at(-1)?.type, 'snapshot_chunk');
+    for (const candidate of [server, restartServer(server.saved)]) {
+      candidate.replica.receive('C', prepare(1, 4, 'C'));
+      assert.equal(candidate.sent.at(-1)?.type, 'snapshot_chunk');
     }
   });
 
   test('stops writing its own older snapshot, which lacks some of its votes', () => {
-    const server = started(['A', 'B', 'C']);
+    const server = startServer(['A', 'B', 'C']);
     server.replica.receive('B', prepare(1, 5, 'B'));
-    server.replica.receive('C', MOMENT);
+    server.replica.receive('C', FIRST_BARRIER);
     server.replica.receive('B', snapshotOfB());
     server.wait(100);
-    const again = startedAgain(server.saved);
-    again.replica.receive('C', prepare(1, 4, 'C'));
-    assert.equal(again.sent.at(-1)?.type, 'snapshot_chunk');
+    const restarted = restartServer(server.saved);
+    restarted.replica.receive('C', prepare(1, 4, 'C'));
+    assert.equal(restarted.sent.at(-1)?.type, 'snapshot_chunk');
   });
 
   test('ignores it if its own state is already newer', () => {
-    const server = started(['A', 'B', 'C']);
-    for (const one of [MOMENT, ...LATER]) server.replica.receive('C', one);
+    const server = startServer(['A', 'B', 'C']);
+    for (const message of [FIRST_BARRIER, ...LATER_COMMITS]) server.replica.receive('C', message);
     server.replica.receive('C', commit(9, { update: 'set a 2', id }, [6]));
     const { digest } = server.replica;
     server.replica.receive('B', snapshotOfB());
@@ -106,23 +106,23 @@ suite('An EPaxos server that receives a snapshot', () => {
   });
 
   test('asks the third server to keep the instances after the snapshot', () => {
-    const server = readingFromB();
+    const server = startDownloadFromB();
     server.wait(300);
     assert.equal(server.sent.at(-1)?.type, 'snapshot_request');
     assert.deepEqual(server.sentTo, ['C']);
   });
 
   test('stops downloading once it has executed the same commands itself', () => {
-    const server = readingFromB();
-    const isAsking = () => server.wait(1_000).some(({ type }) => type === 'snapshot_request');
-    assert.ok(isAsking());
-    for (const one of [MOMENT, ...LATER]) server.replica.receive('C', one);
-    assert.ok(!isAsking());
+    const server = startDownloadFromB();
+    const requestsChunks = () => server.wait(1_000).some(({ type }) => type === 'snapshot_request');
+    assert.ok(requestsChunks());
+    for (const message of [FIRST_BARRIER, ...LATER_COMMITS]) server.replica.receive('C', message);
+    assert.ok(!requestsChunks());
   });
 
   for (const piece of ['["done",null]', '["done",[[1],"x"]]', '["floor",{"number":6}]']) {
     test(`rejects it if it contains the malformed entry ${piece}`, () => {
-      const server = started(['A', 'B', 'C']);
+      const server = startServer(['A', 'B', 'C']);
       const snapshot = snapshotOfB();
       const [name] = JSON.parse(piece);
       const text = snapshot.text.replace(new RegExp(`\\["${name}",.*\\]`), piece);
@@ -133,15 +133,15 @@ suite('An EPaxos server that receives a snapshot', () => {
   }
 
   test('does not reuse one of its own instance numbers after a restart', () => {
-    const server = started(['C', 'A', 'B']);
+    const server = startServer(['C', 'A', 'B']);
     server.replica.receive('B', snapshotOfB());
-    const again = startedAgain(server.saved, ['C', 'A', 'B']);
-    again.replica.submit('set a 2');
-    assert.equal(again.lastSent('pre_accept').instanceNumber, 9);
+    const restarted = restartServer(server.saved, ['C', 'A', 'B']);
+    restarted.replica.submit('set a 2');
+    assert.equal(restarted.lastSent('pre_accept').instanceNumber, 9);
   });
 
   test('ignores late replies in an instance that the snapshot covers', () => {
-    const server = started(['A', 'B', 'C'], Thrifty(Small));
+    const server = startServer(['A', 'B', 'C'], Thrifty(SnapshotAtEveryBarrier));
     server.replica.submit('set a 1');
     server.replica.receive('B', snapshotOfB());
     server.replica.receive('B', { type: 'pre_accepted', instanceNumber: 1, after: [2] });
@@ -151,40 +151,42 @@ suite('An EPaxos server that receives a snapshot', () => {
 });
 
 test('an EPaxos server postpones snapshots for 5 s after a lagging peer asks for commands', () => {
-  const server = started(['A', 'B', 'C']);
-  const taken = () => {
+  const server = startServer(['A', 'B', 'C']);
+  const countSnapshots = () => {
     server.wait(100);
-    return server.decisions.filter((it) => it.event === 'snapshot' && it.what === 'taken').length;
+    return server.decisions.filter(
+      (decision) => decision.event === 'snapshot' && decision.what === 'taken',
+    ).length;
   };
-  server.replica.receive('C', MOMENT);
-  assert.equal(taken(), 1);
-  const [command, moment] = LATER as [PeerMessage, PeerMessage];
+  server.replica.receive('C', FIRST_BARRIER);
+  assert.equal(countSnapshots(), 1);
+  const [command, barrier] = LATER_COMMITS as [PeerMessage, PeerMessage];
   server.replica.receive('C', command);
   server.replica.receive('B', prepare(1, 5, 'B'));
-  server.replica.receive('C', moment);
-  assert.equal(taken(), 1);
+  server.replica.receive('C', barrier);
+  assert.equal(countSnapshots(), 1);
   server.wait(5_000);
   server.replica.receive('C', commit(9, { read: null, id }, [1, 6]));
-  assert.equal(taken(), 2);
+  assert.equal(countSnapshots(), 2);
 });
 
 test('an EPaxos server rejects a saved state with a malformed instance', () => {
-  const server = started(['A', 'B', 'C']);
+  const server = startServer(['A', 'B', 'C']);
   server.replica.receive('B', prepare(1, 5, 'B'));
   const text = JSON.stringify(server.saved);
-  for (const [right, wrong] of [
+  for (const [valid, malformed] of [
     ['"promisedId":{"number":5,"uid":"B"}', '"promisedId":5'],
     ['"seen":null', '"seen":{}'],
     ['"instances":{"0":{"1":', '"instances":{"0":{"x":'],
     ['"instances":{', '"instances":{"1":null,'],
   ] as const) {
-    assert.ok(text.includes(right), right);
-    const saved = JSON.parse(text.replace(right, wrong));
-    assert.throws(() => startedAgain(saved), /^Error: its stored instances are invalid$/);
+    assert.ok(text.includes(valid), valid);
+    const saved = JSON.parse(text.replace(valid, malformed));
+    assert.throws(() => restartServer(saved), /^Error: its stored instances are invalid$/);
   }
 });
 
 test('an EPaxos server refuses to start from a state marked as lost', () => {
   const uids = ['A', 'B', 'C'];
-  assert.throws(() => startedAgain(lostState('A', uids)), /without --leaderless/);
+  assert.throws(() => restartServer(lostState('A', uids)), /without --leaderless/);
 });

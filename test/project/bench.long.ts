@@ -13,27 +13,27 @@ const BENCH = 'test/lab/bench/bench.ts';
  * Runs the benchmark, and returns its output and a function that reads its JSON report. Asserts
  * that it leaves no state files behind.
  */
-async function measured(t: TestContext, flags: string) {
+async function runBenchmark(t: TestContext, flags: string) {
   const directory = temporaryDirectory(t);
-  const states = join(directory, 'state');
-  const out = join(directory, 'bench.json');
-  const places = flags.includes('--rounds') ? ['--out', out] : [];
+  const stateDirectory = join(directory, 'state');
+  const reportFile = join(directory, 'bench.json');
+  const pathFlags = flags.includes('--rounds') ? ['--out', reportFile] : [];
   const keepsStates = /--(?:rounds|restart|saves)/.test(flags);
-  if (keepsStates) places.push('--state-dir', states);
-  const { code, stdout, stderr } = await run(BENCH, ...flags.split(' '), ...places);
+  if (keepsStates) pathFlags.push('--state-dir', stateDirectory);
+  const { code, stdout, stderr } = await run(BENCH, ...flags.split(' '), ...pathFlags);
   assert.deepEqual([code, stderr], [0, '']);
-  if (keepsStates) assert.deepEqual(readdirSync(states), []);
-  return { stdout, report: () => JSON.parse(readFileSync(out, 'utf8')).reports[0] };
+  if (keepsStates) assert.deepEqual(readdirSync(stateDirectory), []);
+  return { stdout, report: () => JSON.parse(readFileSync(reportFile, 'utf8')).reports[0] };
 }
 
 /** Benchmark modes: a description, the flags, and the lines that the output must contain. */
-const PARTS: readonly (readonly [what: string, flags: string, lines: readonly RegExp[]])[] = [
+const MODES: readonly (readonly [what: string, flags: string, lines: readonly RegExp[]])[] = [
   [
     'catch-up, with one and with several datagrams in flight',
     '--catch-up --keys 1000 --value-length 100 --delay 5',
-    ['links', 'a snapshot'].flatMap((way) => [
-      new RegExp(`^by ${way}, one datagram at a time( +[0-9.]+){4} ms$`, 'm'),
-      new RegExp(`^by ${way}( +[0-9.]+){4} times +[0-9.]+ ms$`, 'm'),
+    ['links', 'a snapshot'].flatMap((method) => [
+      new RegExp(`^by ${method}, one datagram at a time( +[0-9.]+){4} ms$`, 'm'),
+      new RegExp(`^by ${method}( +[0-9.]+){4} times +[0-9.]+ ms$`, 'm'),
     ]),
   ],
   [
@@ -69,36 +69,36 @@ const PARTS: readonly (readonly [what: string, flags: string, lines: readonly Re
   ],
 ];
 
-for (const [what, flags, lines] of PARTS) {
-  test(`the benchmark measures ${what}`, async (t) => {
-    const { stdout } = await measured(t, flags);
+for (const [description, flags, lines] of MODES) {
+  test(`the benchmark measures ${description}`, async (t) => {
+    const { stdout } = await runBenchmark(t, flags);
     for (const line of lines) assert.match(stdout, line);
   });
 }
 
 test('the benchmark measures the event-loop turns of a small store', async (t) => {
-  const { stdout } = await measured(t, '--turns --keys 1000 --value-length 10');
+  const { stdout } = await runBenchmark(t, '--turns --keys 1000 --value-length 10');
   assert.match(stdout, /^B catches up by 1000 links$/m);
   assert.match(stdout, /^C reads a snapshot, while A and B serve$/m);
   assert.equal(stdout.match(/( +[0-9]+\.[0-9]{2}){3}$/gm)?.length, 13);
 });
 
 test('the benchmark reports latency and throughput for every subject', async (t) => {
-  const { stdout, report } = await measured(t, '--rounds 1 --updates 2 --no-memory');
+  const { stdout, report } = await runBenchmark(t, '--rounds 1 --updates 2 --no-memory');
   assert.equal(stdout.match(/to reach: at most/g)?.length, 3);
   const { subjects, ratios } = report() as Report;
   for (const subject of SUBJECTS) {
     const { p50Ms, p99Ms, perSecond } = subjects[subject];
     assert.ok(p50Ms > 0 && p99Ms >= p50Ms, subject);
-    const crowds = subject === 'echo' || subject === 'read' ? [1] : CROWDS;
-    for (const crowd of crowds) assert.ok((perSecond[crowd] ?? 0) > 0, subject);
+    const clientCounts = subject === 'echo' || subject === 'read' ? [1] : CROWDS;
+    for (const clients of clientCounts) assert.ok((perSecond[clients] ?? 0) > 0, subject);
   }
   assert.ok(ratios.every(({ ratio }) => ratio > 0));
 });
 
 test('the store benchmark reports latency, throughput, memory and restart time', async (t) => {
-  const size = '--store --rounds 1 --updates 2 --no-memory --links 1000 --fill 300';
-  const { stdout, report } = await measured(t, size);
+  const flags = '--store --rounds 1 --updates 2 --no-memory --links 1000 --fill 300';
+  const { stdout, report } = await runBenchmark(t, flags);
   for (const line of [
     /^memory of the master while it made 300 more updates: [0-9]+, [0-9]+, [0-9]+ MB$/m,
     /^a store killed at instance [0-9]+ has answered [0-9]+ ms after /m,
@@ -109,8 +109,8 @@ test('the store benchmark reports latency, throughput, memory and restart time',
   const { subjects } = report() as StoreReport;
   for (const subject of ['floor', 'store', 'store http', 'read', 'read http'] as const) {
     const figures = subjects[subject] ?? [];
-    const crowds = figures.map(({ crowd }) => crowd);
-    assert.deepEqual(crowds, STORE_CROWDS);
+    const clientCounts = figures.map(({ crowd }) => crowd);
+    assert.deepEqual(clientCounts, STORE_CROWDS);
     for (const { p50Ms, p99Ms, perSecond } of figures) {
       assert.ok(p50Ms > 0 && p99Ms >= p50Ms && perSecond > 0, subject);
     }
@@ -119,12 +119,12 @@ test('the store benchmark reports latency, throughput, memory and restart time',
 });
 
 test('the benchmark rejects incompatible flags', async () => {
-  for (const [flags, why] of [
+  for (const [flags, message] of [
     ['--against etcd', '--against supports only etcd, and requires --store'],
     ['--store --against zookeeper', '--against supports only etcd, and requires --store'],
     ['--delay 20', '--delay requires --store or --catch-up'],
   ] as const) {
     const { code, stderr } = await run(BENCH, ...flags.split(' '));
-    assert.deepEqual([code, stderr], [2, `error: ${why}\n`]);
+    assert.deepEqual([code, stderr], [2, `error: ${message}\n`]);
   }
 });

@@ -52,9 +52,15 @@ suite('A chaos run that fails or is interrupted', () => {
   test('reports a store answer that is not linearizable', async (t) => {
     const chaos = startChaos(t, '--servers', '1', '--seconds', '1', '--store');
     const directory = await directoryOf(t, chaos);
-    const lie = { client: 'liar', line: 'add n0 1', answer: '-7', call: 1e9, return: 1e9 };
+    const impossibleEntry = {
+      client: 'liar',
+      line: 'add n0 1',
+      answer: '-7',
+      call: 1e9,
+      return: 1e9,
+    };
     const history = join(directory, 'history.ndjson');
-    appendFileSync(history, `${JSON.stringify({ ...lie, outcome: 'ok' })}\n`);
+    appendFileSync(history, `${JSON.stringify({ ...impossibleEntry, outcome: 'ok' })}\n`);
     const { code, stdout } = await chaos.end();
     assert.equal(code, 1);
     assert.match(stdout, /: the answers are not those of one store\ninvariant 9 is violated\. /);
@@ -98,16 +104,16 @@ suite('A chaos run that fails or is interrupted', () => {
     const chaos = startChaos(t, '--servers', '1', '--seconds', '1');
     const directory = await directoryOf(t, chaos);
     const history = join(directory, 'history.ndjson');
-    const late = 1e9; // later than everything else in the history
-    const lie = {
+    const lateMs = 1e9; // later than everything else in the history
+    const impossibleEntry = {
       client: 'liar',
       op: 'read',
       value: null,
-      call: late,
-      return: late,
+      call: lateMs,
+      return: lateMs,
       outcome: 'ok',
     };
-    appendFileSync(history, `${JSON.stringify(lie)}\n`);
+    appendFileSync(history, `${JSON.stringify(impossibleEntry)}\n`);
     const { code, stdout } = await chaos.end();
     assert.equal(code, 1);
     assert.match(stdout, /: the answers are not those of one register\ninvariant 9 is violated\. /);

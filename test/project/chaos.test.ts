@@ -16,34 +16,34 @@ import { UIDS } from '../support/chaos-program.ts';
 
 test('a chaos run takes the members from the newest state file, not a stale one', async (t) => {
   const random = new Random(1, 'members');
-  const calm = { drop: 0, duplicate: 0, minDelayMs: 0, maxDelayMs: 0 };
-  const cluster = await ChaosCluster.prepare(['A', 'B', 'C'], ['--members'], calm, random);
+  const noFaults = { drop: 0, duplicate: 0, minDelayMs: 0, maxDelayMs: 0 };
+  const cluster = await ChaosCluster.prepare(['A', 'B', 'C'], ['--members'], noFaults, random);
   t.after(() => {
     cluster.relay.close();
     cluster.clear(false);
   });
-  const ears = { tell: () => {}, count: () => {}, joined: () => {} };
-  const members = await MembersChaos.open(cluster, random, ears);
+  const listener = { tell: () => {}, count: () => {}, joined: () => {} };
+  const members = await MembersChaos.open(cluster, random, listener);
   t.after(() => members.leave());
-  const keep = (uid: string, instanceNumber: number, voters: readonly string[]) => {
+  const writeState = (uid: string, instanceNumber: number, voters: readonly string[]) => {
     const member = { address: `${LOOPBACK}:1`, role: 'voting' } as const;
     const roster = Object.fromEntries(voters.map((voter) => [voter, member]));
     const membership = { since: instanceNumber - 1, used: [], by: '', members: roster };
     const state = { ...lostState(uid, ['A', 'B', 'C']), instanceNumber, membership };
     writeFileSync(join(cluster.directory, 'state', `${uid}.json`), JSON.stringify(state));
   };
-  const left = () => cluster.servers.map(({ uid }) => uid);
+  const remainingUids = () => cluster.servers.map(({ uid }) => uid);
 
   assert.deepEqual(await members.settle(0), []);
-  assert.deepEqual(left(), ['A', 'B', 'C']); // nothing has changed so far
-  keep('A', 190, ['A', 'C']);
-  keep('B', 307, ['B', 'C']);
-  keep('C', 200, ['A', 'C']);
+  assert.deepEqual(remainingUids(), ['A', 'B', 'C']); // nothing has changed so far
+  writeState('A', 190, ['A', 'C']);
+  writeState('B', 307, ['B', 'C']);
+  writeState('C', 200, ['A', 'C']);
   assert.deepEqual(await members.settle(0), []);
-  assert.deepEqual(left(), ['B', 'C']);
-  keep('C', 308, ['C']);
+  assert.deepEqual(remainingUids(), ['B', 'C']);
+  writeState('C', 308, ['C']);
   members.forgetWhoLeft();
-  assert.deepEqual(left(), ['C']);
+  assert.deepEqual(remainingUids(), ['C']);
 });
 
 suite('The plan of a chaos run', () => {
@@ -57,9 +57,15 @@ suite('The plan of a chaos run', () => {
   test('kills, partitions and pauses a master once each, the last two beyond the lease', () => {
     for (let seed = 1; seed <= 100; seed += 1) {
       const { faults } = draw(seed);
-      const pieces = faults.filter(({ needsMaster }) => needsMaster);
-      assert.deepEqual(pieces.map(({ action }) => action.do).sort(), ['crash', 'cut', 'pause']);
-      for (const { action, forMs } of pieces) assert.ok(action.do === 'crash' || forMs > 11_000);
+      const masterFaults = faults.filter(({ needsMaster }) => needsMaster);
+      assert.deepEqual(masterFaults.map(({ action }) => action.do).sort(), [
+        'crash',
+        'cut',
+        'pause',
+      ]);
+      for (const { action, forMs } of masterFaults) {
+        assert.ok(action.do === 'crash' || forMs > 11_000);
+      }
     }
   });
 
@@ -92,30 +98,30 @@ suite('UdpRelay', () => {
     ]);
     const relay = await UdpRelay.open(ports, new Random('a test'));
     t.after(() => relay.close());
-    const whereAFindsB = portIn(relay.clusterOf('A')['B']);
-    const whereBFindsA = portIn(relay.clusterOf('B')['A']);
-    assert.equal(portIn(relay.clusterOf('A')['A']), ports.get('A'));
+    const relayPortToB = parsePort(relay.clusterOf('A')['B']);
+    const relayPortToA = parsePort(relay.clusterOf('B')['A']);
+    assert.equal(parsePort(relay.clusterOf('A')['A']), ports.get('A'));
 
-    a.send('one', whereAFindsB, LOOPBACK);
-    assert.deepEqual(await arrival(b), ['one', whereBFindsA]);
+    a.send('one', relayPortToB, LOOPBACK);
+    assert.deepEqual(await nextDatagram(b), ['one', relayPortToA]);
     relay.cut([['A', 'B']]);
-    a.send('lost', whereAFindsB, LOOPBACK);
-    b.send('two', whereBFindsA, LOOPBACK);
-    assert.deepEqual(await arrival(a), ['two', whereAFindsB]);
+    a.send('lost', relayPortToB, LOOPBACK);
+    b.send('two', relayPortToA, LOOPBACK);
+    assert.deepEqual(await nextDatagram(a), ['two', relayPortToB]);
     assert.equal(relay.lost, 1);
     relay.mend([['A', 'B']]);
-    const inA = await openSocket(t); // a client in the process of A
-    inA.send('asked', whereAFindsB, LOOPBACK);
-    const [asked, door] = await arrival(b);
-    assert.equal(asked, 'asked');
-    b.send('answered', door, LOOPBACK);
-    assert.deepEqual(await arrival(inA), ['answered', whereAFindsB]);
+    const clientOfA = await openSocket(t); // a client in the process of A
+    clientOfA.send('asked', relayPortToB, LOOPBACK);
+    const [request, replyPort] = await nextDatagram(b);
+    assert.equal(request, 'asked');
+    b.send('answered', replyPort, LOOPBACK);
+    assert.deepEqual(await nextDatagram(clientOfA), ['answered', relayPortToB]);
     relay.weather = { ...FAIR_WEATHER, duplicate: 1, maxDelayMs: 1 };
-    const copies = [arrival(b), arrival(b, 2)];
-    a.send('three', whereAFindsB, LOOPBACK);
+    const copies = [nextDatagram(b), nextDatagram(b, 2)];
+    a.send('three', relayPortToB, LOOPBACK);
     assert.deepEqual(await Promise.all(copies), [
-      ['three', whereBFindsA],
-      ['three', whereBFindsA],
+      ['three', relayPortToA],
+      ['three', relayPortToA],
     ]);
   });
 });
@@ -130,19 +136,19 @@ async function openSocket(t: TestContext): Promise<Socket> {
 }
 
 /** Waits for the `nth` datagram from now, and returns its text and source port. */
-async function arrival(socket: Socket, nth = 1): Promise<[string, number]> {
-  return await new Promise((arrived) => {
-    let left = nth;
-    const count = (bytes: Buffer, { port }: { port: number }) => {
-      left -= 1;
-      if (left > 0) return;
-      socket.off('message', count);
-      arrived([bytes.toString(), port]);
+async function nextDatagram(socket: Socket, nth = 1): Promise<[string, number]> {
+  return await new Promise((resolve) => {
+    let remainingUids = nth;
+    const onMessage = (bytes: Buffer, { port }: { port: number }) => {
+      remainingUids -= 1;
+      if (remainingUids > 0) return;
+      socket.off('message', onMessage);
+      resolve([bytes.toString(), port]);
     };
-    socket.on('message', count);
+    socket.on('message', onMessage);
   });
 }
 
-function portIn(address: string | undefined): number {
+function parsePort(address: string | undefined): number {
   return Number(address?.split(':')[1]);
 }

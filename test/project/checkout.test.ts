@@ -8,14 +8,14 @@ import { buildSync } from 'esbuild';
 import { argumentsFor, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
 
-const manifest = JSON.parse(textOf('package.json'));
+const manifest = JSON.parse(readProjectFile('package.json'));
 
-function textOf(path: string): string {
+function readProjectFile(path: string): string {
   return readFileSync(join(PROJECT, path), 'utf8');
 }
 
 test('the server, client and journal programs print the package version with --version', () => {
-  const lock = JSON.parse(textOf('package-lock.json'));
+  const lock = JSON.parse(readProjectFile('package-lock.json'));
   assert.deepEqual([lock.version, lock.packages[''].version], [manifest.version, manifest.version]);
   const programs = ['client.ts', 'src/programs/journal.ts'].map(argumentsFor);
   // Recent releases of Node run TypeScript without tsx.
@@ -62,7 +62,7 @@ test('on an unsupported Node version, the server prints the required version and
 
 test('pnpm and npm have the same settings for install scripts', () => {
   const [, listed = ''] =
-    /^allowBuilds:\n((?: {2}.*\n)*)/m.exec(textOf('pnpm-workspace.yaml')) ?? [];
+    /^allowBuilds:\n((?: {2}.*\n)*)/m.exec(readProjectFile('pnpm-workspace.yaml')) ?? [];
   const entries = listed.trim().split('\n');
   const allowed = entries.map((line) => line.trim().split(': '));
   assert.deepEqual(Object.fromEntries(allowed), { esbuild: 'false' });
@@ -70,5 +70,5 @@ test('pnpm and npm have the same settings for install scripts', () => {
 });
 
 test('.gitattributes enforces LF line endings, also on Windows', () => {
-  assert.match(textOf('.gitattributes'), /^\* text=auto eol=lf$/m);
+  assert.match(readProjectFile('.gitattributes'), /^\* text=auto eol=lf$/m);
 });

@@ -8,8 +8,8 @@ import { applied, formatSurvivors, parseSurvivors, placed } from '../lab/mutate/
 import { mutantsOf } from '../lab/mutate/operators.ts';
 import { PROJECT } from '../support/project.ts';
 
-const LIST = readFileSync(join(PROJECT, 'test/lab/mutate/survivors.txt'), 'utf8');
-const SURVIVORS = parseSurvivors(LIST);
+const SURVIVORS_TEXT = readFileSync(join(PROJECT, 'test/lab/mutate/survivors.txt'), 'utf8');
+const SURVIVORS = parseSurvivors(SURVIVORS_TEXT);
 
 test('each surviving mutant in survivors.txt has a reason', () => {
   for (const { reason, before } of SURVIVORS) {
@@ -18,16 +18,16 @@ test('each surviving mutant in survivors.txt has a reason', () => {
 });
 
 test('survivors.txt has the format that `npm run mutate -- --write` writes', () => {
-  assert.equal(formatSurvivors(SURVIVORS), LIST);
+  assert.equal(formatSurvivors(SURVIVORS), SURVIVORS_TEXT);
 });
 
 test('every file in the list of slow mutation checks exists', () => {
-  const gone = SLOW.filter((name) => !existsSync(join(PROJECT, name)));
-  assert.deepEqual(gone, []);
+  const missing = SLOW.filter((name) => !existsSync(join(PROJECT, name)));
+  assert.deepEqual(missing, []);
 });
 
 /** Returns the changed lines of each mutant of this source text. */
-function changesOf(text: string): readonly string[] {
+function changedLinesOf(text: string): readonly string[] {
   return mutantsOf('a.ts', text).map(({ before, after }) => {
     const isNew = (line: string, index: number) => line !== before[index];
     return after.filter(isNew).join(' ').trim();
@@ -48,7 +48,7 @@ test('a listed mutant is found if its lines have moved, and reported if they are
 
 test('mutantsOf forces, shortens and inverts conditions', () => {
   const text = 'function f(a: number, b: boolean) {\n  if (a < 5 && !b) return a;\n  g();\n}\n';
-  assert.deepEqual(changesOf(text).toSorted(), [
+  assert.deepEqual(changedLinesOf(text).toSorted(), [
     '',
     '',
     'g(); if (a < 5 && !b) return a;',
@@ -62,16 +62,16 @@ test('mutantsOf forces, shortens and inverts conditions', () => {
 });
 
 test('mutantsOf forces a ternary either way, and makes a function return early', () => {
-  assert.deepEqual(changesOf('export const f = (a: boolean) => (a ? g() : h());\n'), [
+  assert.deepEqual(changedLinesOf('export const f = (a: boolean) => (a ? g() : h());\n'), [
     'export const f = (a: boolean) => ( true ? g() : h());',
     'export const f = (a: boolean) => ( false ? g() : h());',
   ]);
-  const bodies = changesOf('export function f(): boolean {\n  return g();\n}\n');
+  const bodies = changedLinesOf('export function f(): boolean {\n  return g();\n}\n');
   assert.ok(bodies.includes('export function f(): boolean { return true;'));
 });
 
 test('mutantsOf replaces a field validator with one that accepts everything', () => {
-  assert.deepEqual(changesOf('export const f = { a: isUid, b: orNull(isLink) };\n'), [
+  assert.deepEqual(changedLinesOf('export const f = { a: isUid, b: orNull(isLink) };\n'), [
     'export const f = { a: () => true, b: orNull(isLink) };',
     'export const f = { a: isUid, b: orNull(() => true) };',
   ]);

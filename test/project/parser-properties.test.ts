@@ -58,7 +58,11 @@ function forAll<T>(runs: number, inputs: Arbitrary<T>, check: (input: T) => unkn
 }
 
 /** Asserts that `parse` throws only its own errors, and that it does so for some of the inputs. */
-async function failsCleanly<T>(runs: number, inputs: Arbitrary<T>, parse: (input: T) => unknown) {
+async function assertFailsCleanly<T>(
+  runs: number,
+  inputs: Arbitrary<T>,
+  parse: (input: T) => unknown,
+) {
   let refusals = 0;
   await forAll(runs, inputs, async (input) => {
     try {
@@ -73,9 +77,9 @@ async function failsCleanly<T>(runs: number, inputs: Arbitrary<T>, parse: (input
 
 /** Checks that an error was thrown on purpose, and does not wrap a runtime error. */
 function isOwnError(error: unknown): boolean {
-  const foreign = [TypeError, RangeError, SyntaxError, ReferenceError, URIError];
+  const runtimeErrors = [TypeError, RangeError, SyntaxError, ReferenceError, URIError];
   if (!(error instanceof Error) || error instanceof assert.AssertionError) return false;
-  if (foreign.some((kind) => error instanceof kind)) return false;
+  if (runtimeErrors.some((kind) => error instanceof kind)) return false;
   return error.cause === undefined || isOwnError(error.cause);
 }
 
@@ -139,7 +143,7 @@ suite('State files', () => {
       withDamagedField([stored]).map((state) => JSON.stringify(state)),
       withTypo([JSON.stringify(stored)]),
     );
-    return failsCleanly(500, files, (file) => {
+    return assertFailsCleanly(500, files, (file) => {
       readServerState(storedIn(Buffer.from(file)).state, 'A', UIDS);
     });
   });
@@ -148,19 +152,19 @@ suite('State files', () => {
 suite('Journals', () => {
   const histories = fc
     .array(data, { minLength: 1, maxLength: 6 })
-    .map((all) => all.map((kept): ServerState => ({ ...STATE, kept })));
+    .map((items) => items.map((layerState): ServerState => ({ ...STATE, kept: layerState })));
   const load = (bytes: Uint8Array) => throughJson(new Journal().load(bytes).state);
 
   /** Saves the states, and returns the contents of the journal file after each save. */
   function filesAfter(states: readonly ServerState[], journal = new Journal()): Buffer[] {
     let file = Buffer.alloc(0);
-    let successor = Buffer.alloc(0);
+    let compactedFile = Buffer.alloc(0);
     return states.map((state) => {
       const { line, piece } = journal.save(state);
       if (line !== null) file = Buffer.concat([file, line]);
-      if (piece?.isFirst) successor = Buffer.alloc(0);
-      if (piece !== null) successor = Buffer.concat([successor, piece.bytes]);
-      if (piece?.isLast) file = successor;
+      if (piece?.isFirst) compactedFile = Buffer.alloc(0);
+      if (piece !== null) compactedFile = Buffer.concat([compactedFile, piece.bytes]);
+      if (piece?.isLast) file = compactedFile;
       return file;
     });
   }
@@ -173,20 +177,20 @@ suite('Journals', () => {
   });
 
   test('a journal with a flipped bit is refused, or gives the latest state', () =>
-    failsCleanly(150, fc.tuple(histories, fc.nat(), fc.nat(7)), ([states, pick, bit]) => {
+    assertFailsCleanly(150, fc.tuple(histories, fc.nat(), fc.nat(7)), ([states, pick, bit]) => {
       const file = filesAfter(states).at(-1) as Buffer;
-      const at = pick % file.length;
-      file.writeUInt8(file.readUInt8(at) ^ (1 << bit), at);
+      const offset = pick % file.length;
+      file.writeUInt8(file.readUInt8(offset) ^ (1 << bit), offset);
       assert.deepEqual(load(file), states.at(-1));
     }));
 
   test('a truncated journal is refused, or gives a state that was saved', () =>
-    failsCleanly(150, fc.tuple(histories, fc.nat()), ([states, pick]) => {
+    assertFailsCleanly(150, fc.tuple(histories, fc.nat()), ([states, pick]) => {
       const files = filesAfter(states);
       const file = files.at(-1) as Buffer;
       const length = pick % file.length;
       const loaded = load(file.subarray(0, length));
-      assert.deepEqual(loaded, states[files.findLastIndex((one) => one.length <= length)]);
+      assert.deepEqual(loaded, states[files.findLastIndex((saved) => saved.length <= length)]);
     }));
 });
 
@@ -208,9 +212,9 @@ suite('Store commands', () => {
     forAll(200, fc.tuple(commands, storeCommand), ([before, line]) => {
       const store = storeAfter(before);
       const { digest } = store;
-      const why = store.whyNoCommand(line);
+      const validationError = store.whyNoCommand(line);
       assert.ok(store.apply(line, before.length + 1).length <= MAX_ANSWER_LENGTH);
-      if (why !== null) assert.equal(store.digest, digest);
+      if (validationError !== null) assert.equal(store.digest, digest);
     }));
 
   test('no query throws or changes the store', () =>
@@ -255,23 +259,27 @@ suite('Snapshots', () => {
     }));
 
   test('a damaged snapshot is restored, or rejected with a clean error', () => {
-    const whole = snapshotOf(storeAfter(['set a 1', 'lock b me 5000', 'set c €']), 999).join('');
-    const lines: unknown[] = whole
+    const snapshotText = snapshotOf(storeAfter(['set a 1', 'lock b me 5000', 'set c €']), 999).join(
+      '',
+    );
+    const lines: unknown[] = snapshotText
       .trimEnd()
       .split('\n')
       .map((line) => JSON.parse(line));
-    const damaged = withDamagedField([lines]).map((all) => {
-      return all.map((line) => `${JSON.stringify(line)}\n`).join('');
+    const damaged = withDamagedField([lines]).map((items) => {
+      return items.map((line) => `${JSON.stringify(line)}\n`).join('');
     });
-    return failsCleanly(300, fc.oneof(damaged, withTypo([whole])), (part) => restore([part]));
+    return assertFailsCleanly(300, fc.oneof(damaged, withTypo([snapshotText])), (part) =>
+      restore([part]),
+    );
   });
 });
 
 suite('Cluster files', () => {
   test('parseJson returns the data that was written, with or without comments', () =>
-    forAll(150, fc.tuple(data, fc.nat(2)), ([written, indent]) => {
-      const file = `// one\n${JSON.stringify(written, null, indent)} /* two */`;
-      assert.deepEqual(parseJson(file), written);
+    forAll(150, fc.tuple(data, fc.nat(2)), ([value, indent]) => {
+      const file = `// one\n${JSON.stringify(value, null, indent)} /* two */`;
+      assert.deepEqual(parseJson(file), value);
     }));
 
   test('parseCluster reads the addresses that formatAddress writes', () => {
@@ -294,7 +302,7 @@ suite('Cluster files', () => {
       withDamagedField([cluster]).map((damaged) => JSON.stringify(damaged)),
       withTypo([JSON.stringify(cluster, null, 2)]),
     );
-    return failsCleanly(400, files, (file) => parseCluster(parseJson(file)));
+    return assertFailsCleanly(400, files, (file) => parseCluster(parseJson(file)));
   });
 });
 
@@ -316,11 +324,11 @@ suite('Stories', () => {
 
   test('a damaged story is refused, or its transcript replays without a difference', () => {
     const typo = fc.oneof(text, fc.constantFrom('', 'Z', ' B', ' 0', '->', '\n', '\nshow\n'));
-    return failsCleanly(100, withTypo(scripts(), typo), (story) => {
-      const told = tellStory(story);
-      const again = tellStory(told.text);
-      assert.equal(again.text, told.text);
-      if (told.violations.length === 0) assert.deepEqual(verdictOf(again), []);
+    return assertFailsCleanly(100, withTypo(scripts(), typo), (story) => {
+      const transcript = tellStory(story);
+      const replay = tellStory(transcript.text);
+      assert.equal(replay.text, transcript.text);
+      if (transcript.violations.length === 0) assert.deepEqual(verdictOf(replay), []);
     });
   });
 });
@@ -335,7 +343,7 @@ suite('Playground URLs', () => {
   test('a damaged URL is parsed, or rejected with a clean error', async () => {
     const fragments = [await fragmentOf('cluster A B\nstart A B'), 'lesson=orphan', 'goal=duel'];
     const typo = fc.oneof(text, fc.constantFrom('', 'A', '_', '=', '%3D', '%'));
-    await failsCleanly(60, withTypo(fragments, typo), wantedIn);
+    await assertFailsCleanly(60, withTypo(fragments, typo), wantedIn);
   });
 });
 
@@ -357,10 +365,10 @@ suite('Traces', () => {
   test('a damaged trace is refused with its name, or can be checked and drawn', (t) => {
     const path = join(temporaryDirectory(t), 'run.ndjson');
     const events = eventsFor('');
-    const asLines = (all: readonly unknown[]) =>
-      all.map((one) => `${JSON.stringify(one)}\n`).join('');
+    const asLines = (items: readonly unknown[]) =>
+      items.map((event) => `${JSON.stringify(event)}\n`).join('');
     const files = fc.oneof(withDamagedField([events]).map(asLines), withTypo([asLines(events)]));
-    return failsCleanly(100, files, (file) => {
+    return assertFailsCleanly(100, files, (file) => {
       writeFileSync(path, file);
       try {
         const { events, uids, traced } = readTraces([path]);
