@@ -42,83 +42,85 @@ export type MembersSituation =
 export class MembersSituations {
   readonly counts = new Map<MembersSituation, number>();
   /** The highest instance seen, so that each change is counted only for the first server. */
-  #seen = 0;
+  #highestInstance = 0;
   #roster: Roster | null = null;
-  #holder: Uid | null = null;
-  #isKnown = true;
-  #lost: Uid | null = null;
+  #leaseHolder: Uid | null = null;
+  #isChangeKnownToQuorum = true;
+  #serverWithLostDisk: Uid | null = null;
 
   observe(event: TraceEvent): void {
     switch (event.event) {
       case 'advance':
-        return this.#advance(event);
+        return this.#onAdvance(event);
       case 'members':
-        if (event.what === 'overtaken') this.#reached('a change overtaken');
-        if (event.what === 'past') this.#reached('a change known to a quorum');
-        if (event.what === 'past') this.#isKnown = true;
-        if (event.what === 'left') this.#reached('a removed server ended');
+        if (event.what === 'overtaken') this.#count('a change overtaken');
+        if (event.what === 'past') this.#count('a change known to a quorum');
+        if (event.what === 'past') this.#isChangeKnownToQuorum = true;
+        if (event.what === 'left') this.#count('a removed server ended');
         return;
       case 'crash':
-        if (event.lost === 'disk') this.#lost = event.server;
-        if (!this.#isKnown) this.#reached('a crash before a quorum knows of a change');
+        if (event.lost === 'disk') this.#serverWithLostDisk = event.server;
+        if (!this.#isChangeKnownToQuorum) this.#count('a crash before a quorum knows of a change');
         return;
       case 'reply':
-        if (event.message.type === 'refused') this.#refused(event.message);
+        if (event.message.type === 'refused') this.#onRefusal(event.message);
     }
   }
 
-  #advance({ link, chain, instanceNumber }: EventOf<'advance'>): void {
-    if (chain?.membership !== undefined) this.#reached('members known by a jump');
-    if (instanceNumber <= this.#seen || link === null) return;
-    this.#seen = instanceNumber;
-    if ('lease' in link) this.#holder = link.lease;
-    if (isMembers(link)) this.#change(link.members);
+  #onAdvance({ link, chain, instanceNumber }: EventOf<'advance'>): void {
+    if (chain?.membership !== undefined) this.#count('members known by a jump');
+    if (instanceNumber <= this.#highestInstance || link === null) return;
+    this.#highestInstance = instanceNumber;
+    if ('lease' in link) this.#leaseHolder = link.lease;
+    if (isMembers(link)) this.#onMembershipChange(link.members);
   }
 
-  #change(roster: Roster): void {
-    const before = this.#roster;
+  #onMembershipChange(roster: Roster): void {
+    const previousRoster = this.#roster;
     this.#roster = roster;
-    this.#isKnown = false;
-    const voters = votersIn(roster);
-    if (voters.length === 1) this.#reached('one server votes');
-    if (voters.length === 5) this.#reached('five servers vote');
-    if (this.#holder !== null && !voters.includes(this.#holder)) {
-      this.#reached('the holder of a lease removed');
+    this.#isChangeKnownToQuorum = false;
+    const voters = votingMembers(roster);
+    if (voters.length === 1) this.#count('one server votes');
+    if (voters.length === 5) this.#count('five servers vote');
+    if (this.#leaseHolder !== null && !voters.includes(this.#leaseHolder)) {
+      this.#count('the holder of a lease removed');
     }
-    if (before === null) return;
+    if (previousRoster === null) return;
     for (const [uid, { role }] of Object.entries(roster)) {
-      const was = before[uid]?.role;
-      if (was === role) continue;
-      if (role === 'joining') this.#reached('a server joined');
-      if (role === 'passive') this.#reached('a server follows permanently');
+      const previousRole = previousRoster[uid]?.role;
+      if (previousRole === role) continue;
+      if (role === 'joining') this.#count('a server joined');
+      if (role === 'passive') this.#count('a server follows permanently');
       if (role !== 'voting') continue;
-      if (was === 'joining') this.#reached('a server that joined votes');
-      if (was === undefined) this.#reached('a server votes that never joined');
+      if (previousRole === 'joining') this.#count('a server that joined votes');
+      if (previousRole === undefined) this.#count('a server votes that never joined');
     }
-    const old = votersIn(before);
-    if (old.some((uid) => roster[uid] === undefined)) this.#reached('a server removed');
-    const isHealed = this.#lost !== null && old.includes(this.#lost);
-    if (isHealed && !voters.includes(this.#lost ?? '')) {
-      this.#reached('a server with a lost disk replaced');
+    const previousVoters = votingMembers(previousRoster);
+    if (previousVoters.some((uid) => roster[uid] === undefined)) this.#count('a server removed');
+    const hadVoterWithLostDisk =
+      this.#serverWithLostDisk !== null && previousVoters.includes(this.#serverWithLostDisk);
+    if (hadVoterWithLostDisk && !voters.includes(this.#serverWithLostDisk ?? '')) {
+      this.#count('a server with a lost disk replaced');
     }
-    if (!old.some((uid) => voters.includes(uid))) this.#reached('all who vote replaced at once');
+    if (!previousVoters.some((uid) => voters.includes(uid)))
+      this.#count('all who vote replaced at once');
   }
 
-  #refused({ why }: RefusedReply): void {
-    if (why.includes('was given before')) this.#reached('a name asked for twice');
+  #onRefusal({ why }: RefusedReply): void {
+    if (why.includes('was given before')) this.#count('a name asked for twice');
     if (/until it has caught up|not answer/.test(why)) {
-      this.#reached('a change refused: not level, or silent');
+      this.#count('a change refused: not level, or silent');
     }
     if (why.includes('handed over first')) {
-      this.#reached('a lease handed over before its holder is removed');
+      this.#count('a lease handed over before its holder is removed');
     }
   }
 
-  #reached(situation: MembersSituation): void {
+  #count(situation: MembersSituation): void {
     this.counts.set(situation, (this.counts.get(situation) ?? 0) + 1);
   }
 }
 
-function votersIn(roster: Roster): readonly Uid[] {
+function votingMembers(roster: Roster): readonly Uid[] {
   return Object.keys(roster).filter((uid) => roster[uid]?.role === 'voting');
 }

@@ -32,13 +32,13 @@ export interface RejoinWorld {
 }
 
 interface Server {
-  readonly open: number;
+  readonly openInstance: number;
   /** As in a state file. */
   readonly votesFrom: number | null;
   /** Each server's answer since this one last lost its disk; 0 if there is none yet. */
-  readonly opened: readonly number[];
+  readonly answers: readonly number[];
   /** Answers from before the last disk loss, which may still arrive. */
-  readonly late: readonly number[];
+  readonly staleAnswers: readonly number[];
 }
 
 interface State {
@@ -49,7 +49,7 @@ interface State {
 }
 
 interface Step {
-  readonly what: string;
+  readonly description: string;
   readonly to: State;
   /** The server that learns in this step where it may vote; null if there is none. */
   readonly returns: number | null;
@@ -66,29 +66,29 @@ export interface RejoinExploration {
 
 /** Explores all reachable states, breadth first. */
 export function exploreRejoin(world: RejoinWorld): RejoinExploration {
-  const reached = new Reached(firstState(world), keyOf, Number.POSITIVE_INFINITY);
-  const stepsOf = (state: State) => stepsFrom(state, world);
+  const reached = new Reached(initialState(world), encodeState, Number.POSITIVE_INFINITY);
+  const nextSteps = (state: State) => possibleSteps(state, world);
   let returns = 0;
   for (const state of reached) {
-    for (const { what, to, returns: index } of stepsOf(state)) {
-      if (!reached.add(to) || index === null) continue;
+    for (const { description, to: nextState, returns: index } of nextSteps(state)) {
+      if (!reached.add(nextState) || index === null) continue;
       returns += 1;
-      if (!mayVoteTwice(to, index)) continue;
-      const way = reached.way(stepsOf).map((step) => step.what);
-      return { states: reached.progress.states, returns, violation: [...way, what] };
+      if (!mayVoteTwice(nextState, index)) continue;
+      const path = reached.way(nextSteps).map((step) => step.description);
+      return { states: reached.progress.states, returns, violation: [...path, description] };
     }
   }
   return { states: reached.progress.states, returns, violation: null };
 }
 
-function firstState({ servers, instances, losses }: RejoinWorld): State {
-  const opened = Array(servers).fill(0);
-  const server = { open: 1, votesFrom: 1, opened, late: opened };
+function initialState({ servers, instances, losses }: RejoinWorld): State {
+  const answers = Array(servers).fill(0);
+  const server = { openInstance: 1, votesFrom: 1, answers, staleAnswers: answers };
   return { servers: Array(servers).fill(server), votes: Array(instances).fill(0), losses };
 }
 
-function hasVote({ open, votesFrom }: Server): boolean {
-  return votesFrom !== null && open >= votesFrom;
+function canVote({ openInstance, votesFrom }: Server): boolean {
+  return votesFrom !== null && openInstance >= votesFrom;
 }
 
 function mayVoteTwice({ servers, votes }: State, index: number): boolean {
@@ -97,65 +97,74 @@ function mayVoteTwice({ servers, votes }: State, index: number): boolean {
 }
 
 /** Encodes a state as a string, with one character for each of its small numbers. */
-function keyOf({ servers, votes, losses }: State): string {
-  const parts = servers.map(({ open, votesFrom, opened, late }) => {
-    return [open, votesFrom ?? 0, ...opened, ...late];
+function encodeState({ servers, votes, losses }: State): string {
+  const parts = servers.map(({ openInstance, votesFrom, answers, staleAnswers }) => {
+    return [openInstance, votesFrom ?? 0, ...answers, ...staleAnswers];
   });
   return String.fromCharCode(losses, ...votes, ...parts.flat());
 }
 
-function stepsFrom(state: State, world: RejoinWorld): Step[] {
+function possibleSteps(state: State, world: RejoinWorld): Step[] {
   const steps: Step[] = [];
   for (const [index, server] of state.servers.entries()) {
     const name = String.fromCharCode(65 + index);
-    const become = (what: string, changed: Partial<Server>, rest: Partial<State> = {}) => {
-      const servers = state.servers.with(index, { ...server, ...changed });
-      const returns = typeof changed.votesFrom === 'number' ? index : null;
-      steps.push({ what: `${name} ${what}`, to: { ...state, servers, ...rest }, returns });
+    const addStep = (
+      description: string,
+      serverChanges: Partial<Server>,
+      stateChanges: Partial<State> = {},
+    ) => {
+      const servers = state.servers.with(index, { ...server, ...serverChanges });
+      const returns = typeof serverChanges.votesFrom === 'number' ? index : null;
+      steps.push({
+        description: `${name} ${description}`,
+        to: { ...state, servers, ...stateChanges },
+        returns,
+      });
     };
-    const { open, votesFrom } = server;
-    const voters = state.votes[open - 1] ?? 0;
-    if (hasVote(server) && open <= world.instances && (voters & (1 << index)) === 0) {
-      const votes = state.votes.with(open - 1, voters | (1 << index));
-      become(`votes in ${open}`, {}, { votes });
+    const { openInstance, votesFrom } = server;
+    const voters = state.votes[openInstance - 1] ?? 0;
+    if (canVote(server) && openInstance <= world.instances && (voters & (1 << index)) === 0) {
+      const votes = state.votes.with(openInstance - 1, voters | (1 << index));
+      addStep(`votes in ${openInstance}`, {}, { votes });
     }
-    if (bitsIn(voters) >= quorumOf(world.servers)) become(`opens ${open + 1}`, { open: open + 1 });
+    if (countBits(voters) >= quorumOf(world.servers))
+      addStep(`opens ${openInstance + 1}`, { openInstance: openInstance + 1 });
     if (state.losses > 0) {
-      const opened = server.opened.map(() => 0);
-      const late = world.oldAnswersCount === true ? server.opened : opened;
-      const lost = { open: 1, votesFrom: null, opened, late };
-      become('loses its disk', lost, { losses: state.losses - 1 });
+      const answers = server.answers.map(() => 0);
+      const staleAnswers = world.oldAnswersCount === true ? server.answers : answers;
+      const wipedServer = { openInstance: 1, votesFrom: null, answers, staleAnswers };
+      addStep('loses its disk', wipedServer, { losses: state.losses - 1 });
     }
-    if (votesFrom === null) hearAnswers(state, index, world, become);
+    if (votesFrom === null) addAnswerSteps(state, index, world, addStep);
   }
   return steps;
 }
 
-function hearAnswers(
+function addAnswerSteps(
   { servers }: State,
   index: number,
   { safe = safeInstance, asksItself = false, allAnswer = false }: RejoinWorld,
-  become: (what: string, changed: Partial<Server>) => void,
+  addStep: (description: string, serverChanges: Partial<Server>) => void,
 ): void {
-  const { opened: before, late } = servers[index] as Server;
-  const hear = (from: number, open: number) => {
-    if (open === 0 || before[from] === open) return;
-    const opened = before.with(from, open);
-    const known = opened.filter((one) => one > 0);
-    const votesFrom = safe(known, quorumOf(servers.length));
-    const said = `hears ${String.fromCharCode(65 + from)}: ${open}`;
-    if (votesFrom === null) become(said, { opened });
-    else become(`${said}, and will vote from ${votesFrom} on`, { opened, votesFrom });
+  const { answers: previousAnswers, staleAnswers } = servers[index] as Server;
+  const receiveAnswer = (from: number, openInstance: number) => {
+    if (openInstance === 0 || previousAnswers[from] === openInstance) return;
+    const answers = previousAnswers.with(from, openInstance);
+    const receivedAnswers = answers.filter((answer) => answer > 0);
+    const votesFrom = safe(receivedAnswers, quorumOf(servers.length));
+    const description = `hears ${String.fromCharCode(65 + from)}: ${openInstance}`;
+    if (votesFrom === null) addStep(description, { answers });
+    else addStep(`${description}, and will vote from ${votesFrom} on`, { answers, votesFrom });
   };
   for (const [from, other] of servers.entries()) {
-    const isAsked = from === index ? asksItself : allAnswer || hasVote(other);
-    if (isAsked) hear(from, other.open);
-    hear(from, late[from] ?? 0);
+    const canAnswer = from === index ? asksItself : allAnswer || canVote(other);
+    if (canAnswer) receiveAnswer(from, other.openInstance);
+    receiveAnswer(from, staleAnswers[from] ?? 0);
   }
 }
 
-function bitsIn(set: number): number {
+function countBits(bitSet: number): number {
   let bits = 0;
-  for (let left = set; left !== 0; left &= left - 1) bits += 1;
+  for (let remaining = bitSet; remaining !== 0; remaining &= remaining - 1) bits += 1;
   return bits;
 }

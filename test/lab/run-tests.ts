@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 
 export function runTests(flags: readonly string[], files: readonly string[]): void {
   process.once('SIGINT', () => {}); // Ctrl-C ends the tests; this process still cleans up
-  const node = [...flags, '--test', '--test-reporter=./test/reporter.mjs'];
-  const { status } = spawnSync(process.execPath, [...node, ...files], { stdio: 'inherit' });
+  const nodeFlags = [...flags, '--test', '--test-reporter=./test/reporter.mjs'];
+  const { status } = spawnSync(process.execPath, [...nodeFlags, ...files], { stdio: 'inherit' });
   process.exitCode = status ?? 1;
 }

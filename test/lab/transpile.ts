@@ -10,19 +10,19 @@ import { type BuildOptions, build, type Plugin } from 'esbuild';
 
 const PROJECT = join(import.meta.dirname, '..', '..');
 /** Modules that programs load into other processes or threads. */
-const LOADED = ['src/programs/common/leash.ts', 'src/programs/invent/worker.ts'];
+const DYNAMIC_ENTRY_POINTS = ['src/programs/common/leash.ts', 'src/programs/invent/worker.ts'];
 /** One dependency is CommonJS, so an ESM bundle must provide `require`. */
-const REQUIRE =
+const REQUIRE_SHIM =
   'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);';
 
 /** Makes `import.meta` in a bundle refer to each module's original source location. */
-const PLACES: Plugin = {
+const IMPORT_META_PLUGIN: Plugin = {
   name: 'places',
   setup({ onLoad }) {
     onLoad({ filter: /\.ts$/ }, ({ path }) => {
-      const place = { dirname: dirname(path), url: pathToFileURL(path).href };
+      const importMeta = { dirname: dirname(path), url: pathToFileURL(path).href };
       const text = readFileSync(path, 'utf8');
-      return { loader: 'ts', contents: `const $place = ${JSON.stringify(place)}; ${text}` };
+      return { loader: 'ts', contents: `const $place = ${JSON.stringify(importMeta)}; ${text}` };
     });
   },
 };
@@ -35,19 +35,19 @@ const OPTIONS: BuildOptions = {
   target: 'node20',
   keepNames: true, // as tsx does: the layers report their names
   define: { 'import.meta.dirname': '$place.dirname', 'import.meta.url': '$place.url' },
-  plugins: [PLACES],
+  plugins: [IMPORT_META_PLUGIN],
 };
 /** A program starts fastest as a single file. */
-const ONE_FILE: BuildOptions = {
+const SINGLE_FILE_OPTIONS: BuildOptions = {
   ...OPTIONS,
   external: ['esbuild', 'tsx'],
-  banner: { js: REQUIRE },
+  banner: { js: REQUIRE_SHIM },
 };
 
 /** Bundles a program from its source text. Imports are resolved from the project directory. */
 export async function transpileText(contents: string, outfile: string): Promise<void> {
   const stdin = { contents, resolveDir: PROJECT, loader: 'ts' } as const;
-  await build({ ...ONE_FILE, stdin, outfile });
+  await build({ ...SINGLE_FILE_OPTIONS, stdin, outfile });
 }
 
 /** Builds all programs and the given tests into a temporary directory, which is removed at exit. */
@@ -56,16 +56,20 @@ export async function transpile(tests: readonly string[] = []): Promise<string> 
   const outdir = realpathSync.native(mkdtempSync(join(tmpdir(), 'paxos-programs-')));
   process.once('exit', () => rmSync(outdir, { recursive: true, force: true }));
   symlinkSync(join(PROJECT, 'node_modules'), join(outdir, 'node_modules'), 'junction');
-  const places = { outdir, outbase: PROJECT, outExtension: { '.js': '.mjs' } };
+  const outputOptions = { outdir, outbase: PROJECT, outExtension: { '.js': '.mjs' } };
   const { scripts } = JSON.parse(readFileSync(join(PROJECT, 'package.json'), 'utf8'));
-  const started = Object.values<string>(scripts)
+  const scriptMatches = Object.values<string>(scripts)
     .join(' ')
     .matchAll(/tsx (src\/\S+\.ts)/g);
-  const programs = ['server.ts', 'client.ts', ...[...started].map(([, file = '']) => file)];
-  await build({ ...ONE_FILE, ...places, entryPoints: [...programs, ...LOADED] });
+  const programs = ['server.ts', 'client.ts', ...[...scriptMatches].map(([, file = '']) => file)];
+  await build({
+    ...SINGLE_FILE_OPTIONS,
+    ...outputOptions,
+    entryPoints: [...programs, ...DYNAMIC_ENTRY_POINTS],
+  });
   await build({
     ...OPTIONS,
-    ...places,
+    ...outputOptions,
     entryPoints: [...tests],
     packages: 'external',
     splitting: true,

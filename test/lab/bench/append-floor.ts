@@ -33,70 +33,72 @@ interface Datagram {
 class AppendFloor {
   readonly #peers: readonly Address[];
   readonly #socket: Socket;
-  readonly #file: number;
-  /** The client of each pending request. `#waiting` has the requests for the next batch. */
+  readonly #fileDescriptor: number;
+  /** The client of each pending request. `#queue` has the requests for the next batch. */
   readonly #clients = new Map<string, Address>();
-  #waiting: [string, string][] = [];
+  #queue: [string, string][] = [];
   /** The requests of each batch that no peer has acknowledged yet. */
-  readonly #open = new Map<number, readonly (readonly [string, string])[]>();
-  #batches = 0;
+  readonly #unacknowledged = new Map<number, readonly (readonly [string, string])[]>();
+  #batchCount = 0;
 
   constructor(peers: readonly Address[], socket: Socket, path: string) {
     this.#peers = peers;
     this.#socket = socket;
-    this.#file = openSync(path, 'a', 0o600);
+    this.#fileDescriptor = openSync(path, 'a', 0o600);
     socket.on('message', (bytes, { address: host, port }) => {
-      const said = JSON.parse(bytes.toString()) as Datagram;
-      if (said.type === 'request') return this.#lead(said, { host, port });
-      if (said.type === 'accept') return this.#accept(bytes, said, { host, port });
-      if (said.type === 'accepted') return this.#answer(said);
+      const message = JSON.parse(bytes.toString()) as Datagram;
+      if (message.type === 'request') return this.#onRequest(message, { host, port });
+      if (message.type === 'accept') return this.#onAccept(bytes, message, { host, port });
+      if (message.type === 'accepted') return this.#onAccepted(message);
       socket.send(bytes, port, host); // echo, to show that this process is running
     });
   }
 
-  #lead({ requestId = '', value = '' }: Datagram, client: Address): void {
+  #onRequest({ requestId = '', value = '' }: Datagram, client: Address): void {
     this.#clients.set(requestId, client);
-    this.#waiting.push([requestId, value]);
-    if (this.#waiting.length === 1) setImmediate(() => this.#sendBatch());
+    this.#queue.push([requestId, value]);
+    if (this.#queue.length === 1) setImmediate(() => this.#sendBatch());
   }
 
   #sendBatch(): void {
     const requests: [string, string][] = [];
     let bytes = 0;
-    while (this.#waiting.length > 0 && bytes < MAX_BATCH_BYTES) {
-      const [first] = this.#waiting.splice(0, 1);
-      if (first === undefined) break;
-      bytes += 2 * (first[0].length + first[1].length);
-      requests.push(first);
+    while (this.#queue.length > 0 && bytes < MAX_BATCH_BYTES) {
+      const [request] = this.#queue.splice(0, 1);
+      if (request === undefined) break;
+      bytes += 2 * (request[0].length + request[1].length);
+      requests.push(request);
     }
-    this.#batches += 1;
-    this.#open.set(this.#batches, requests);
-    const accept = Buffer.from(JSON.stringify({ type: 'accept', batch: this.#batches, requests }));
+    this.#batchCount += 1;
+    this.#unacknowledged.set(this.#batchCount, requests);
+    const accept = Buffer.from(
+      JSON.stringify({ type: 'accept', batch: this.#batchCount, requests }),
+    );
     for (const { host, port } of this.#peers) this.#socket.send(accept, port, host);
     this.#append(accept);
-    if (this.#waiting.length > 0) setImmediate(() => this.#sendBatch());
+    if (this.#queue.length > 0) setImmediate(() => this.#sendBatch());
   }
 
-  #accept(bytes: Buffer, { batch }: Datagram, { host, port }: Address): void {
+  #onAccept(bytes: Buffer, { batch }: Datagram, { host, port }: Address): void {
     this.#append(bytes);
     this.#socket.send(JSON.stringify({ type: 'accepted', batch }), port, host);
   }
 
   #append(bytes: Uint8Array): void {
-    writeSync(this.#file, bytes);
-    fdatasyncSync(this.#file);
+    writeSync(this.#fileDescriptor, bytes);
+    fdatasyncSync(this.#fileDescriptor);
   }
 
   /** Replies to a batch's clients. The leader and one acknowledgement are two of three. */
-  #answer({ batch = 0 }: Datagram): void {
-    const requests = this.#open.get(batch) ?? [];
-    this.#open.delete(batch);
+  #onAccepted({ batch = 0 }: Datagram): void {
+    const requests = this.#unacknowledged.get(batch) ?? [];
+    this.#unacknowledged.delete(batch);
     for (const [requestId] of requests) {
       const client = this.#clients.get(requestId);
       if (client === undefined) continue; // a retransmitted request that was already answered
       this.#clients.delete(requestId);
-      const answer = { type: 'answered', requestId, instanceNumber: batch, answer: 'ok' };
-      this.#socket.send(JSON.stringify(answer), client.port, client.host);
+      const reply = { type: 'answered', requestId, instanceNumber: batch, answer: 'ok' };
+      this.#socket.send(JSON.stringify(reply), client.port, client.host);
     }
   }
 }
@@ -105,7 +107,10 @@ await runProgram(async ([uid = '', clusterFile = '', directory = '']) => {
   const cluster = readClusterFile(clusterFile);
   const { host, port } = addressOf(cluster, uid);
   mkdirSync(directory, { recursive: true });
-  const socket = createSocket({ type: 'udp4', lookup: (name, _o, done) => done(null, name, 4) });
+  const socket = createSocket({
+    type: 'udp4',
+    lookup: (name, _options, callback) => callback(null, name, 4),
+  });
   socket.bind(port, host);
   const peers = [...cluster].flatMap(([peer, address]) => (peer === uid ? [] : [address]));
   new AppendFloor(peers, socket, join(directory, `${uid}.appended`));

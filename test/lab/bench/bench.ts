@@ -40,12 +40,12 @@ import { type StoreReport, storeTableOf } from './store-report.ts';
 import { thriftyTables } from './thrifty.ts';
 import { measureTurns, type TurnsSettings } from './turns.ts';
 
-const MEMORY = '/dev/shm';
+const MEMORY_DIRECTORY = '/dev/shm';
 /** Reads are much faster, so more of them fit into the same time. */
 const READS_PER_UPDATE = 50;
 const SLICES = 10;
 /** The warm-up makes this many times as many requests as one measurement. */
-const WARM_UP = 10;
+const WARM_UP_FACTOR = 10;
 
 interface Settings {
   /** If set, only the duration of turns (event handlers) is measured. */
@@ -55,7 +55,7 @@ interface Settings {
   readonly updates: number;
   readonly stateDirectory: string;
   readonly hasMemory: boolean;
-  readonly out: string;
+  readonly outputFile: string;
   /** If set, only this is measured. */
   readonly only: 'saves' | 'restart' | 'long run' | 'leaderless' | null;
   /** The number of links for `--restart` and `--long-run`. */
@@ -63,21 +63,25 @@ interface Settings {
   /** The delay of datagrams between servers; null: delay is not measured. */
   readonly delayMs: number | null;
   /** The settings of `--store`, or null without that flag. */
-  readonly ofStores: StoreSettings | null;
+  readonly storeSettings: StoreSettings | null;
 }
 
 /** The requests with which one subject is measured. */
 interface Job {
   readonly clients: BenchClients;
   readonly count: number;
-  readonly ask: Ask;
+  readonly buildRequest: Ask;
 }
 
 type Jobs = readonly (readonly [Subject, Job])[];
 type Targets = Readonly<Record<'floor' | 'master' | 'plain' | 'echo', BenchClients>>;
 
-const update: Ask = (requestId) => ({ type: 'request', requestId, value: `value of ${requestId}` });
-const read: Ask = (requestId) => ({ type: 'read', requestId, isLocal: false });
+const buildUpdate: Ask = (requestId) => ({
+  type: 'request',
+  requestId,
+  value: `value of ${requestId}`,
+});
+const buildRead: Ask = (requestId) => ({ type: 'read', requestId, isLocal: false });
 
 function readSettings(args: readonly string[]): Settings {
   const command = new Command('npm run bench --')
@@ -86,7 +90,7 @@ function readSettings(args: readonly string[]): Settings {
     .option('--updates <N>', 'updates in each measurement (default: 200)')
     .option('--seconds <N>', 'with --store: length of each measurement, without --updates', '2')
     .option('--state-dir <DIR>', 'a directory on the disk to measure', DEFAULT_STATE_DIR)
-    .option('--no-memory', `leave out the state on a memory file system, ${MEMORY}`)
+    .option('--no-memory', `leave out the state on a memory file system, ${MEMORY_DIRECTORY}`)
     .option('--saves', 'measure only what a save costs, as a file and in a journal')
     .option('--turns', 'measure only how long the turns of a store with many keys are')
     .option('--journal', 'with --turns: the stores keep journals')
@@ -109,37 +113,37 @@ function readSettings(args: readonly string[]): Settings {
   const rounds = wholeNumber('--rounds', options['rounds'], 1, 1_000);
   const updates = wholeNumber('--updates', options['updates'] ?? '200', 1, 100_000);
   const links = wholeNumber('--links', options['links'], 1_000, 10_000_000);
-  const ofStores = storeSettings(options, { rounds, links });
+  const storeSettings = parseStoreSettings(options, { rounds, links });
   return {
     rounds,
     updates,
-    ofStores,
-    turns: options['turns'] === true ? turnsSettings(options) : null,
+    storeSettings,
+    turns: options['turns'] === true ? parseTurnsSettings(options) : null,
     stateDirectory: options['stateDir'],
     // The comparison with etcd is made on disk only.
-    hasMemory: options['memory'] === true && existsSync(MEMORY) && !ofStores?.etcd,
-    out: options['out'],
-    only: onlyOf(options),
+    hasMemory: options['memory'] === true && existsSync(MEMORY_DIRECTORY) && !storeSettings?.etcd,
+    outputFile: options['out'],
+    only: parseOnly(options),
     links,
-    catchUp: options['catchUp'] === true ? turnsSettings(options) : null,
-    delayMs: delayOf(options['delay'], options['store'] === true || options['catchUp'] === true),
+    catchUp: options['catchUp'] === true ? parseTurnsSettings(options) : null,
+    delayMs: parseDelay(options['delay'], options['store'] === true || options['catchUp'] === true),
   };
 }
 
-function onlyOf(options: Readonly<Record<string, unknown>>): Settings['only'] {
+function parseOnly(options: Readonly<Record<string, unknown>>): Settings['only'] {
   if (options['leaderless'] === true) return 'leaderless';
   if (options['saves'] === true) return 'saves';
   if (options['restart'] === true) return 'restart';
   return options['longRun'] === true ? 'long run' : null;
 }
 
-function delayOf(delay: string | undefined, isOfUse: boolean): number | null {
+function parseDelay(delay: string | undefined, isAllowed: boolean): number | null {
   if (delay === undefined) return null;
-  if (!isOfUse) throw new UsageError('--delay requires --store or --catch-up');
+  if (!isAllowed) throw new UsageError('--delay requires --store or --catch-up');
   return wholeNumber('--delay', delay, 1, 1_000);
 }
 
-function turnsSettings(options: Readonly<Record<string, unknown>>): TurnsSettings {
+function parseTurnsSettings(options: Readonly<Record<string, unknown>>): TurnsSettings {
   const { keys, valueLength, journal } = options;
   return {
     hasJournals: journal === true,
@@ -148,7 +152,7 @@ function turnsSettings(options: Readonly<Record<string, unknown>>): TurnsSetting
   };
 }
 
-function storeSettings(
+function parseStoreSettings(
   options: Readonly<Record<string, string | boolean | undefined>>,
   { rounds, links }: Pick<StoreSettings, 'rounds' | 'links'>,
 ): StoreSettings | null {
@@ -170,36 +174,36 @@ function storeSettings(
   };
 }
 
-async function bench(place: Place, directory: string, settings: Settings): Promise<Report> {
+async function runBenchmark(medium: Place, directory: string, settings: Settings): Promise<Report> {
   const processes = new BenchProcesses(directory);
   try {
-    const targets = await start(processes);
+    const targets = await startTargets(processes);
     processes.placeOnCores(Object.values(targets));
-    await warmUp(targets, WARM_UP * settings.updates);
+    await warmUp(targets, WARM_UP_FACTOR * settings.updates);
     const rounds: Round[] = [];
     for (let round = 0; round < settings.rounds; round += 1) {
       rounds.push(await measureRound(targets, settings.updates));
     }
-    return report(place, resolve(directory), CAN_CHOOSE_CORE, rounds);
+    return report(medium, resolve(directory), CAN_CHOOSE_CORE, rounds);
   } finally {
     await processes.end();
   }
 }
 
-async function benchAllStores(settings: Settings, ofStores: StoreSettings): Promise<void> {
+async function benchAllStores(settings: Settings, storeSettings: StoreSettings): Promise<void> {
   const reports: StoreReport[] = [];
-  if (ofStores.etcd !== null) console.log(etcdVersion(ofStores.etcd));
-  const places = [['disk', settings.stateDirectory] as const, ['memory', MEMORY] as const];
-  for (const [place, directory] of settings.hasMemory ? places : places.slice(0, 1)) {
-    const one = await benchStores(place, directory, ofStores);
-    console.log(`${storeTableOf(one).join('\n')}\n`);
-    reports.push(one);
+  if (storeSettings.etcd !== null) console.log(etcdVersion(storeSettings.etcd));
+  const media = [['disk', settings.stateDirectory] as const, ['memory', MEMORY_DIRECTORY] as const];
+  for (const [medium, directory] of settings.hasMemory ? media : media.slice(0, 1)) {
+    const result = await benchStores(medium, directory, storeSettings);
+    console.log(`${storeTableOf(result).join('\n')}\n`);
+    reports.push(result);
   }
-  for (const line of compareWithYoung(ofStores.links)) console.log(line);
-  write(settings.out, settings, reports);
+  for (const line of compareWithYoung(storeSettings.links)) console.log(line);
+  writeResults(settings.outputFile, settings, reports);
 }
 
-async function start(processes: BenchProcesses): Promise<Targets> {
+async function startTargets(processes: BenchProcesses): Promise<Targets> {
   const clusters = new Map<Kind, BenchClients>();
   // Start them one at a time, so that two clusters cannot pick the same free port.
   for (const kind of KINDS) clusters.set(kind, await processes.startCluster(kind));
@@ -209,8 +213,8 @@ async function start(processes: BenchProcesses): Promise<Targets> {
 
 /** Sends unmeasured requests, so that the JIT compiler has optimised the servers' code. */
 async function warmUp({ floor, master, plain, echo }: Targets, count: number): Promise<void> {
-  for (const clients of [floor, master, plain]) await clients.measure(16, count, update);
-  for (const clients of [echo, master]) await clients.measure(1, count, read);
+  for (const clients of [floor, master, plain]) await clients.measure(16, count, buildUpdate);
+  for (const clients of [echo, master]) await clients.measure(1, count, buildRead);
 }
 
 /** Measures one round: updates from one client and from many concurrent ones, and then reads. */
@@ -219,23 +223,24 @@ async function measureRound(
   count: number,
 ): Promise<Round> {
   const updates: Jobs = [
-    ['floor', { clients: floor, count, ask: update }],
-    ['master', { clients: master, count, ask: update }],
-    ['plain', { clients: plain, count, ask: update }],
+    ['floor', { clients: floor, count, buildRequest: buildUpdate }],
+    ['master', { clients: master, count, buildRequest: buildUpdate }],
+    ['plain', { clients: plain, count, buildRequest: buildUpdate }],
   ];
   const reads: Jobs = [
-    ['echo', { clients: echo, count: count * READS_PER_UPDATE, ask: read }],
-    ['read', { clients: master, count: count * READS_PER_UPDATE, ask: read }],
+    ['echo', { clients: echo, count: count * READS_PER_UPDATE, buildRequest: buildRead }],
+    ['read', { clients: master, count: count * READS_PER_UPDATE, buildRequest: buildRead }],
   ];
-  const alone = await measureInterleaved(updates);
+  const singleClientResults = await measureInterleaved(updates);
   const round = new Map<Subject, Figures>();
   for (const [subject, job] of updates) {
     round.set(
       subject,
-      figuresOf([...(alone.get(subject) ?? []), ...(await measureConcurrent(job))]),
+      figuresOf([...(singleClientResults.get(subject) ?? []), ...(await measureConcurrent(job))]),
     );
   }
-  for (const [subject, one] of await measureInterleaved(reads)) round.set(subject, figuresOf(one));
+  for (const [subject, measurements] of await measureInterleaved(reads))
+    round.set(subject, figuresOf(measurements));
   return Object.fromEntries(round) as unknown as Round;
 }
 
@@ -243,19 +248,24 @@ async function measureRound(
 async function measureInterleaved(jobs: Jobs): Promise<ReadonlyMap<Subject, Crowds>> {
   const slices = new Map(jobs.map(([subject]) => [subject, [] as Measured[]]));
   for (let slice = 0; slice < SLICES; slice += 1) {
-    for (const [subject, { clients, count, ask }] of jobs) {
-      slices.get(subject)?.push(await clients.measure(1, Math.ceil(count / SLICES), ask));
+    for (const [subject, { clients, count, buildRequest }] of jobs) {
+      slices.get(subject)?.push(await clients.measure(1, Math.ceil(count / SLICES), buildRequest));
     }
   }
-  return new Map([...slices].map(([subject, each]) => [subject, [[1, mergeSlices(each)]]]));
+  return new Map(
+    [...slices].map(([subject, measurements]) => [subject, [[1, mergeSlices(measurements)]]]),
+  );
 }
 
-async function measureConcurrent({ clients, count, ask }: Job): Promise<Crowds> {
-  const crowds: [number, Measured][] = [];
-  for (const crowd of CROWDS.filter((size) => size > 1)) {
-    crowds.push([crowd, await clients.measure(crowd, Math.max(count, crowd), ask)]);
+async function measureConcurrent({ clients, count, buildRequest }: Job): Promise<Crowds> {
+  const measurements: [number, Measured][] = [];
+  for (const concurrency of CROWDS.filter((size) => size > 1)) {
+    measurements.push([
+      concurrency,
+      await clients.measure(concurrency, Math.max(count, concurrency), buildRequest),
+    ]);
   }
-  return crowds;
+  return measurements;
 }
 
 function mergeSlices(slices: readonly Measured[]): Measured {
@@ -263,7 +273,11 @@ function mergeSlices(slices: readonly Measured[]): Measured {
   return { eachMs, allMs: slices.reduce((sum, { allMs }) => sum + allMs, 0) };
 }
 
-function write(file: string, settings: Settings, reports: readonly (Report | StoreReport)[]): void {
+function writeResults(
+  file: string,
+  settings: Settings,
+  reports: readonly (Report | StoreReport)[],
+): void {
   const { rounds, updates } = settings;
   const machine = { cpus: cpus().length, model: cpus()[0]?.model ?? '', node: process.version };
   try {
@@ -275,7 +289,7 @@ function write(file: string, settings: Settings, reports: readonly (Report | Sto
 }
 
 function showSaves({ stateDirectory, hasMemory, updates }: Settings): void {
-  for (const directory of [stateDirectory, ...(hasMemory ? [MEMORY] : [])]) {
+  for (const directory of [stateDirectory, ...(hasMemory ? [MEMORY_DIRECTORY] : [])]) {
     console.log([`State in ${directory}`, ...benchSaves(directory, updates), ''].join('\n'));
   }
 }
@@ -295,10 +309,11 @@ async function showLeaderless(stateDirectory: string): Promise<void> {
 }
 
 /** Runs a measurement that needs no cluster, and prints its results. */
-function showOnly(what: 'saves' | 'restart' | 'long run', settings: Settings): void {
+function showOnly(benchmark: 'saves' | 'restart' | 'long run', settings: Settings): void {
   const { links, stateDirectory } = settings;
-  if (what === 'saves') return showSaves(settings);
-  const lines = what === 'restart' ? benchRestarts(stateDirectory, links) : compareWithYoung(links);
+  if (benchmark === 'saves') return showSaves(settings);
+  const lines =
+    benchmark === 'restart' ? benchRestarts(stateDirectory, links) : compareWithYoung(links);
   for (const line of lines) console.log(line);
 }
 
@@ -310,14 +325,14 @@ await runProgram(async (args) => {
   if (turns !== null) return measureTurns(turns, (line) => console.log(line));
   if (catchUp !== null) return showCatchUp(catchUp, delayMs ?? 0);
   if (delayMs !== null) return showDelayed(settings, delayMs);
-  if (settings.ofStores !== null) {
-    await benchAllStores(settings, settings.ofStores);
-    console.log(`All figures are in ${settings.out}.`);
+  if (settings.storeSettings !== null) {
+    await benchAllStores(settings, settings.storeSettings);
+    console.log(`All figures are in ${settings.outputFile}.`);
     return;
   }
-  const reports = [await bench('disk', settings.stateDirectory, settings)];
-  if (settings.hasMemory) reports.push(await bench('memory', MEMORY, settings));
-  for (const one of reports) console.log(`${tableOf(one).join('\n')}\n`);
-  write(settings.out, settings, reports);
-  console.log(`All figures are in ${settings.out}.`);
+  const reports = [await runBenchmark('disk', settings.stateDirectory, settings)];
+  if (settings.hasMemory) reports.push(await runBenchmark('memory', MEMORY_DIRECTORY, settings));
+  for (const result of reports) console.log(`${tableOf(result).join('\n')}\n`);
+  writeResults(settings.outputFile, settings, reports);
+  console.log(`All figures are in ${settings.outputFile}.`);
 });

@@ -10,7 +10,7 @@ import { performance } from 'node:perf_hooks';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import { fill, InMemory, Stations } from './stations.ts';
 
-const BYTES_IN_MEGABYTE = 1_000_000;
+const BYTES_PER_MEGABYTE = 1_000_000;
 
 export interface CatchUpSettings {
   readonly keys: number;
@@ -22,42 +22,56 @@ export interface CatchUpSettings {
 /** Runs the benchmark, and yields the lines of its table. */
 export async function* benchCatchUp(settings: CatchUpSettings): AsyncGenerator<string> {
   const { keys, valueLength, delayMs } = settings;
-  const number = keys.toLocaleString('en');
-  yield `${number} keys of ${valueLength} characters, ${delayMs} ms from one server to another:`;
-  yield rowOf('a store catches up', ['MB', 's', 'MB/s', 'beside one', 'longest turn']);
-  for (const way of ['links', 'a snapshot'] as const) {
-    const [one, many] = [await measure(settings, way, 1), await measure(settings, way, null)];
-    const times = one.seconds / many.seconds;
-    yield rowOf(`by ${way}, one datagram at a time`, [...one.cells, '', one.longest]);
-    yield rowOf(`by ${way}`, [...many.cells, `${times.toFixed(1)} times`, many.longest]);
+  const keysText = keys.toLocaleString('en');
+  yield `${keysText} keys of ${valueLength} characters, ${delayMs} ms from one server to another:`;
+  yield formatRow('a store catches up', ['MB', 's', 'MB/s', 'beside one', 'longest turn']);
+  for (const method of ['links', 'a snapshot'] as const) {
+    const [stopAndWait, windowed] = [
+      await measure(settings, method, 1),
+      await measure(settings, method, null),
+    ];
+    const speedup = stopAndWait.seconds / windowed.seconds;
+    yield formatRow(`by ${method}, one datagram at a time`, [
+      ...stopAndWait.cells,
+      '',
+      stopAndWait.longest,
+    ]);
+    yield formatRow(`by ${method}`, [
+      ...windowed.cells,
+      `${speedup.toFixed(1)} times`,
+      windowed.longest,
+    ]);
   }
 }
 
 async function measure(
   { keys, valueLength, delayMs }: CatchUpSettings,
-  way: 'links' | 'a snapshot',
+  method: 'links' | 'a snapshot',
   window: number | null,
 ) {
-  const stations = new Stations(delayMs);
+  const network = new Stations(delayMs);
   const start = (uid: Uid, keepLinks: number) =>
-    stations.start(uid, keepLinks, new InMemory(), window);
+    network.start(uid, keepLinks, new InMemory(), window);
   // A store that keeps half of the links takes a snapshot at the last one.
-  const giver = start('A', way === 'links' ? keys : keys / 2);
-  const isTaken =
-    way === 'links' || giver.until((it) => it.event === 'snapshot' && it.what === 'taken');
-  fill(giver, keys, valueLength);
-  await isTaken;
+  const source = start('A', method === 'links' ? keys : keys / 2);
+  const snapshotReady =
+    method === 'links' ||
+    source.until((decision) => decision.event === 'snapshot' && decision.what === 'taken');
+  fill(source, keys, valueLength);
+  await snapshotReady;
   const startMs = performance.now();
-  const laggard = start('B', keys); // it requests the links on its own
-  await laggard.until((it) => it.event === 'advance' && it.instanceNumber === keys + 1);
+  const laggingStore = start('B', keys); // it requests the links on its own
+  await laggingStore.until(
+    (decision) => decision.event === 'advance' && decision.instanceNumber === keys + 1,
+  );
   const seconds = (performance.now() - startMs) / 1_000;
-  const megabytes = stations.bytesTo('B') / BYTES_IN_MEGABYTE;
-  const { longestMs } = laggard.watch;
-  for (const uid of ['A', 'B']) stations.stop(uid);
+  const megabytes = network.bytesTo('B') / BYTES_PER_MEGABYTE;
+  const { longestMs } = laggingStore.watch;
+  for (const uid of ['A', 'B']) network.stop(uid);
   const cells = [megabytes, seconds, megabytes / seconds].map((figure) => figure.toFixed(2));
   return { seconds, cells, longest: `${longestMs.toFixed(1)} ms` };
 }
 
-function rowOf(name: string, cells: readonly string[]): string {
+function formatRow(name: string, cells: readonly string[]): string {
   return name.padEnd(40) + cells.map((cell) => cell.padStart(14)).join('');
 }

@@ -9,9 +9,9 @@ import type { ClientMessage, Reply } from '../../../src/messages.ts';
 import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
 import { Failure } from '../../../src/shell/runtime/failure.ts';
 
-const ASK_AGAIN_MS = 200;
+const RETRANSMIT_MS = 200;
 /** Clients give up only after this long without any reply, which allows for slow machines. */
-const LONGEST_SILENCE_MS = 60_000;
+const MAX_SILENCE_MS = 60_000;
 const POLL_MS = 1_000;
 
 /** How long each request took, in milliseconds, and how long all took together. */
@@ -24,29 +24,29 @@ export interface Measured {
 export type Ask = (requestId: RequestId) => ClientMessage;
 
 /** A random prefix that makes this run's client ids unique. */
-const RUN = randomBytes(6).toString('hex');
+const RUN_PREFIX = randomBytes(6).toString('hex');
 /** The number of client ids reserved for each connection. */
 const MAX_CLIENTS = 0x400;
-let connections = 0;
+let connectionCount = 0;
 /** The number of each client's latest request, so that no number is used twice. */
-const numbers = new Map<string, number>();
+const lastRequestNumbers = new Map<string, number>();
 
 /** A group of clients that share one UDP socket, connected to one server. */
 export class BenchClients {
   readonly #socket: Socket;
   /** The number of the first client. */
-  readonly #first = MAX_CLIENTS * connections++;
+  readonly #firstClient = MAX_CLIENTS * connectionCount++;
   /** The callback for the reply to each pending request. */
-  readonly #waiting = new Map<RequestId, (reply: Reply) => void>();
-  readonly #asking = new Set<NodeJS.Timeout>();
-  #heardAtMs = 0;
+  readonly #replyHandlers = new Map<RequestId, (reply: Reply) => void>();
+  readonly #retransmitTimers = new Set<NodeJS.Timeout>();
+  #lastReplyAtMs = 0;
 
   private constructor(socket: Socket) {
     this.#socket = socket;
     socket.on('message', (bytes) => {
       const reply = JSON.parse(bytes.toString()) as Reply;
-      this.#heardAtMs = performance.now();
-      this.#waiting.get(reply.requestId)?.(reply);
+      this.#lastReplyAtMs = performance.now();
+      this.#replyHandlers.get(reply.requestId)?.(reply);
     });
     socket.on('error', () => {}); // the server is not listening yet; the client retries
   }
@@ -59,66 +59,73 @@ export class BenchClients {
   }
 
   /** Retransmits a request until a reply arrives. Throws a `Failure` on timeout. */
-  async answerTo(ask: Ask): Promise<Reply> {
-    const requestId = nextId(this.#first);
-    const bytes = encodeDatagram(0, ask(requestId));
-    const answered = new Promise<Reply>((answer) => this.#waiting.set(requestId, answer));
-    const again = this.#askUntilStopped(bytes);
+  async answerTo(buildRequest: Ask): Promise<Reply> {
+    const requestId = nextRequestId(this.#firstClient);
+    const bytes = encodeDatagram(0, buildRequest(requestId));
+    const reply = new Promise<Reply>((resolve) => this.#replyHandlers.set(requestId, resolve));
+    const timer = this.#sendWithRetransmission(bytes);
     try {
-      return await this.#orGiveUp(answered);
+      return await this.#withSilenceTimeout(reply);
     } finally {
-      this.#stopAsking(again);
-      this.#waiting.delete(requestId);
+      this.#stopRetransmitting(timer);
+      this.#replyHandlers.delete(requestId);
     }
   }
 
   /** Makes `count` requests from `clients` concurrent clients. Throws a `Failure` on a refusal. */
-  async measure(clients: number, count: number, ask: Ask): Promise<Measured> {
-    const eachMs: number[] = [];
+  async measure(clients: number, count: number, buildRequest: Ask): Promise<Measured> {
+    const latenciesMs: number[] = [];
     const startMs = performance.now();
-    const turns = Math.ceil(count / clients);
-    const all = Array.from({ length: clients }, (_, n) => this.#askInTurn(n, turns, ask, eachMs));
-    await this.#orGiveUp(Promise.all(all));
-    return { eachMs, allMs: performance.now() - startMs };
+    const requestCount = Math.ceil(count / clients);
+    const runs = Array.from({ length: clients }, (_, n) =>
+      this.#runClient(n, requestCount, buildRequest, latenciesMs),
+    );
+    await this.#withSilenceTimeout(Promise.all(runs));
+    return { eachMs: latenciesMs, allMs: performance.now() - startMs };
   }
 
   /** Stops all retransmissions and closes the socket. */
   close(): void {
-    for (const again of this.#asking) clearInterval(again);
+    for (const timer of this.#retransmitTimers) clearInterval(timer);
     this.#socket.close();
   }
 
   /** Uses callbacks instead of promises, so that the client itself costs as little as possible. */
-  #askInTurn(client: number, turns: number, ask: Ask, eachMs: number[]): Promise<void> {
-    return new Promise((done, failed) => {
-      const askFor = (turn: number) => {
-        if (turn === turns) return done();
-        const requestId = nextId(this.#first + client);
-        const bytes = encodeDatagram(0, ask(requestId));
+  #runClient(
+    client: number,
+    requestCount: number,
+    buildRequest: Ask,
+    latenciesMs: number[],
+  ): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const sendRequest = (index: number) => {
+        if (index === requestCount) return resolve();
+        const requestId = nextRequestId(this.#firstClient + client);
+        const bytes = encodeDatagram(0, buildRequest(requestId));
         const startMs = performance.now();
-        this.#waiting.set(requestId, (reply) => {
-          eachMs.push(performance.now() - startMs);
-          this.#stopAsking(again);
-          this.#waiting.delete(requestId);
-          if (reply.type === 'refused') return failed(new Failure(`refused: ${reply.why}`));
-          askFor(turn + 1);
+        this.#replyHandlers.set(requestId, (reply) => {
+          latenciesMs.push(performance.now() - startMs);
+          this.#stopRetransmitting(timer);
+          this.#replyHandlers.delete(requestId);
+          if (reply.type === 'refused') return reject(new Failure(`refused: ${reply.why}`));
+          sendRequest(index + 1);
         });
-        const again = this.#askUntilStopped(bytes);
+        const timer = this.#sendWithRetransmission(bytes);
       };
-      askFor(0);
+      sendRequest(0);
     });
   }
 
-  #askUntilStopped(bytes: Uint8Array): NodeJS.Timeout {
-    const again = setInterval(() => this.#send(bytes), ASK_AGAIN_MS);
-    this.#asking.add(again);
+  #sendWithRetransmission(bytes: Uint8Array): NodeJS.Timeout {
+    const timer = setInterval(() => this.#send(bytes), RETRANSMIT_MS);
+    this.#retransmitTimers.add(timer);
     this.#send(bytes);
-    return again;
+    return timer;
   }
 
-  #stopAsking(again: NodeJS.Timeout): void {
-    clearInterval(again);
-    this.#asking.delete(again);
+  #stopRetransmitting(timer: NodeJS.Timeout): void {
+    clearInterval(timer);
+    this.#retransmitTimers.delete(timer);
   }
 
   #send(bytes: Uint8Array): void {
@@ -126,27 +133,27 @@ export class BenchClients {
   }
 
   /** Awaits a promise, but throws a `Failure` if no reply of any kind arrives for too long. */
-  async #orGiveUp<T>(awaited: Promise<T>): Promise<T> {
-    this.#heardAtMs = performance.now();
-    let look: NodeJS.Timeout | undefined;
-    const silence = new Promise<never>((_, fail) => {
-      look = setInterval(() => {
-        if (performance.now() - this.#heardAtMs < LONGEST_SILENCE_MS) return;
-        fail(new Failure(`no answer within ${LONGEST_SILENCE_MS / 1_000} s`));
+  async #withSilenceTimeout<T>(promise: Promise<T>): Promise<T> {
+    this.#lastReplyAtMs = performance.now();
+    let pollTimer: NodeJS.Timeout | undefined;
+    const silence = new Promise<never>((_, reject) => {
+      pollTimer = setInterval(() => {
+        if (performance.now() - this.#lastReplyAtMs < MAX_SILENCE_MS) return;
+        reject(new Failure(`no answer within ${MAX_SILENCE_MS / 1_000} s`));
       }, POLL_MS);
     });
     try {
-      return await Promise.race([awaited, silence]);
+      return await Promise.race([promise, silence]);
     } finally {
-      clearInterval(look);
+      clearInterval(pollTimer);
     }
   }
 }
 
-function nextId(client: number): RequestId {
-  const name = `${RUN}${client.toString(16).padStart(4, '0')}`;
-  const number = (numbers.get(name) ?? 0) + 1;
-  numbers.set(name, number);
+function nextRequestId(client: number): RequestId {
+  const name = `${RUN_PREFIX}${client.toString(16).padStart(4, '0')}`;
+  const number = (lastRequestNumbers.get(name) ?? 0) + 1;
+  lastRequestNumbers.set(name, number);
   // ids are reused, because servers remember only a limited number of clients
   return `${name}-1-${number}`;
 }

@@ -9,7 +9,7 @@
 import { BenchProcesses } from './processes.ts';
 import { median, quantile } from './report.ts';
 
-const CROWD = 64;
+const CLIENTS = 64;
 const VALUE = 'x'.repeat(64);
 
 /** The kind of cluster, its label, and the requests per client. Each takes a few seconds. */
@@ -30,24 +30,28 @@ export async function* benchDelayed(
 ): AsyncGenerator<string> {
   const processes = new BenchProcesses(directory);
   try {
-    const bound = CROWD / ((2 * delayMs) / 1_000);
-    yield `${CROWD} clients, and ${delayMs} ms from one server to another:`;
-    yield rowOf('', ['updates/s', 'links/s', 'updates/link', 'p50 ms', 'bound / it']);
-    for (const [kind, name, turns] of SUBJECTS) {
+    const maxPerSecond = CLIENTS / ((2 * delayMs) / 1_000);
+    yield `${CLIENTS} clients, and ${delayMs} ms from one server to another:`;
+    yield formatRow('', ['updates/s', 'links/s', 'updates/link', 'p50 ms', 'bound / it']);
+    for (const [kind, name, requestsPerClient] of SUBJECTS) {
       const clients = await processes.startCluster(kind, ['--delay', `${delayMs}-${delayMs}`]);
-      const ask = (requestId: string) =>
+      const buildUpdate = (requestId: string) =>
         ({ type: 'request', requestId, value: `set ${requestId} ${VALUE}` }) as const;
-      const open = async () => {
+      const readInstanceNumber = async () => {
         const status = await clients.answerTo((requestId) => ({ type: 'status', requestId }));
         return status.type === 'status_report' ? status.instanceNumber : 0;
       };
-      await clients.measure(CROWD, CROWD, ask);
-      const found: { perSecond: number; linksPerSecond: number; p50Ms: number }[] = [];
+      await clients.measure(CLIENTS, CLIENTS, buildUpdate);
+      const results: { perSecond: number; linksPerSecond: number; p50Ms: number }[] = [];
       for (let round = 0; round < rounds; round += 1) {
-        const before = await open();
-        const { eachMs, allMs } = await clients.measure(CROWD, CROWD * turns, ask);
-        const links = (await open()) - before;
-        found.push({
+        const instanceBefore = await readInstanceNumber();
+        const { eachMs, allMs } = await clients.measure(
+          CLIENTS,
+          CLIENTS * requestsPerClient,
+          buildUpdate,
+        );
+        const links = (await readInstanceNumber()) - instanceBefore;
+        results.push({
           perSecond: (1_000 * eachMs.length) / allMs,
           linksPerSecond: (1_000 * links) / allMs,
           p50Ms: quantile(
@@ -56,22 +60,22 @@ export async function* benchDelayed(
           ),
         });
       }
-      const of = (what: 'perSecond' | 'linksPerSecond' | 'p50Ms') =>
-        median(found.map((one) => one[what]));
-      yield rowOf(name, [
-        of('perSecond').toFixed(0),
-        of('linksPerSecond').toFixed(1),
-        (of('perSecond') / of('linksPerSecond')).toFixed(1),
-        of('p50Ms').toFixed(1),
-        (bound / of('perSecond')).toFixed(2),
+      const medianOf = (field: 'perSecond' | 'linksPerSecond' | 'p50Ms') =>
+        median(results.map((result) => result[field]));
+      yield formatRow(name, [
+        medianOf('perSecond').toFixed(0),
+        medianOf('linksPerSecond').toFixed(1),
+        (medianOf('perSecond') / medianOf('linksPerSecond')).toFixed(1),
+        medianOf('p50Ms').toFixed(1),
+        (maxPerSecond / medianOf('perSecond')).toFixed(2),
       ]);
     }
-    yield rowOf('the bound, with however many open', [bound.toFixed(0)]);
+    yield formatRow('the bound, with however many open', [maxPerSecond.toFixed(0)]);
   } finally {
     await processes.end();
   }
 }
 
-function rowOf(name: string, cells: readonly string[]): string {
+function formatRow(name: string, cells: readonly string[]): string {
   return name.padEnd(36) + cells.map((cell) => cell.padStart(13)).join('');
 }

@@ -10,8 +10,8 @@ import { freePorts, LOOPBACK } from '../../../src/programs/common/free-port.ts';
 import { Failure } from '../../../src/shell/runtime/failure.ts';
 import { HttpClients, type HttpRequest } from './http-clients.ts';
 
-const NAMES = ['A', 'B', 'C'] as const;
-const LEADER_WITHIN_MS = 60_000;
+const MEMBER_NAMES = ['A', 'B', 'C'] as const;
+const ELECTION_TIMEOUT_MS = 60_000;
 const POLL_MS = 100;
 
 /** Returns the first line of `program --version`, or null if that command fails. */
@@ -20,27 +20,29 @@ export function etcdVersion(program: string): string | null {
   return status === 0 ? (stdout.toString().split('\n')[0] ?? '') : null;
 }
 
-/** Starts etcd, which writes only into this directory. `started` is called with each process. */
+/** Starts etcd, which writes only into this directory. `onSpawn` is called with each process. */
 export async function startEtcd(
   program: string,
   directory: string,
-  started: (child: ChildProcess) => void,
+  onSpawn: (child: ChildProcess) => void,
 ): Promise<HttpClients> {
   mkdirSync(directory, { recursive: true });
-  const ports = await freePorts(2 * NAMES.length);
-  const urlOf = (index: number) => `http://${LOOPBACK}:${ports[index]}`;
-  const members = NAMES.map((name, index) => `${name}=${urlOf(NAMES.length + index)}`).join(',');
-  for (const [index, name] of NAMES.entries()) {
-    const [client, peer] = [urlOf(index), urlOf(NAMES.length + index)];
+  const ports = await freePorts(2 * MEMBER_NAMES.length);
+  const urlAt = (index: number) => `http://${LOOPBACK}:${ports[index]}`;
+  const members = MEMBER_NAMES.map(
+    (name, index) => `${name}=${urlAt(MEMBER_NAMES.length + index)}`,
+  ).join(',');
+  for (const [index, name] of MEMBER_NAMES.entries()) {
+    const [client, peer] = [urlAt(index), urlAt(MEMBER_NAMES.length + index)];
     const flags = ['--name', name, '--data-dir', join(directory, name), '--log-level', 'error'];
     const urls = [
       ...['--listen-client-urls', client, '--advertise-client-urls', client],
       ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
     ];
     const cluster = ['--initial-cluster', members, '--initial-cluster-state', 'new'];
-    started(spawn(program, [...flags, ...urls, ...cluster], { stdio: 'ignore' }));
+    onSpawn(spawn(program, [...flags, ...urls, ...cluster], { stdio: 'ignore' }));
   }
-  return findLeader(ports.slice(0, NAMES.length));
+  return findLeader(ports.slice(0, MEMBER_NAMES.length));
 }
 
 interface Status {
@@ -50,12 +52,12 @@ interface Status {
 
 /** Polls the members until one reports that it is the leader, and returns clients for it. */
 async function findLeader(ports: readonly number[]): Promise<HttpClients> {
-  for (let waitedMs = 0; waitedMs < LEADER_WITHIN_MS; waitedMs += POLL_MS) {
+  for (let waitedMs = 0; waitedMs < ELECTION_TIMEOUT_MS; waitedMs += POLL_MS) {
     for (const port of ports) {
       const clients = new HttpClients(port);
-      const status = { method: 'POST', path: '/v3/maintenance/status', body: '{}' };
-      const answer = await clients.ask(status).catch(() => '{}'); // it may not listen yet
-      const { leader, header } = JSON.parse(answer) as Status;
+      const statusRequest = { method: 'POST', path: '/v3/maintenance/status', body: '{}' };
+      const body = await clients.ask(statusRequest).catch(() => '{}'); // it may not listen yet
+      const { leader, header } = JSON.parse(body) as Status;
       if (leader !== undefined && leader === header?.member_id) return clients;
       clients.close();
     }
@@ -65,15 +67,15 @@ async function findLeader(ports: readonly number[]): Promise<HttpClients> {
 }
 
 export function etcdPut(key: string, value: string): HttpRequest {
-  const body = JSON.stringify({ key: inBase64(key), value: inBase64(value) });
+  const body = JSON.stringify({ key: toBase64(key), value: toBase64(value) });
   return { method: 'POST', path: '/v3/kv/put', body };
 }
 
 /** Builds a linearizable read, for which etcd confirms that its leader is still the leader. */
 export function etcdGet(key: string): HttpRequest {
-  return { method: 'POST', path: '/v3/kv/range', body: JSON.stringify({ key: inBase64(key) }) };
+  return { method: 'POST', path: '/v3/kv/range', body: JSON.stringify({ key: toBase64(key) }) };
 }
 
-function inBase64(text: string): string {
+function toBase64(text: string): string {
   return Buffer.from(text).toString('base64');
 }

@@ -44,14 +44,14 @@ class FloorServer {
     this.#socket = socket;
     socket.on('message', (bytes, { address: host, port }) => {
       const message = JSON.parse(bytes.toString()) as Message;
-      if (message.type === 'request') return this.#lead({ host, port }, message);
-      if (message.type === 'accept') return this.#accept(message);
-      if (message.type === 'accepted') return this.#answer(message);
+      if (message.type === 'request') return this.#onRequest({ host, port }, message);
+      if (message.type === 'accept') return this.#onAccept(message);
+      if (message.type === 'accepted') return this.#onAccepted(message);
       socket.send(bytes, port, host); // echo, to show that this process is running
     });
   }
 
-  #lead(client: Address, { requestId: request, value: update }: RequestMessage): void {
+  #onRequest(client: Address, { requestId: request, value: update }: RequestMessage): void {
     this.#clients.set(request, client);
     this.#seq += 1;
     const instanceNumber = this.#seq;
@@ -59,16 +59,16 @@ class FloorServer {
     const proposalId = { number: 1, uid: this.#uid };
     const accept: Accept = { type: 'accept', instanceNumber, proposalId, proposalValue };
     this.#sendToPeers(accept);
-    this.#accept(accept);
+    this.#onAccept(accept);
   }
 
-  #accept(accept: Accept): void {
+  #onAccept(accept: Accept): void {
     this.#save(accept);
     this.#sendToPeers({ ...accept, type: 'accepted' });
   }
 
   /** Replies to the client. The leader and one acknowledgement are two of three. */
-  #answer({ instanceNumber, proposalValue }: Accepted): void {
+  #onAccepted({ instanceNumber, proposalValue }: Accepted): void {
     const { request: requestId } = proposalValue as RequestedLink;
     const client = this.#clients.get(requestId);
     if (client === undefined) return;
@@ -112,18 +112,18 @@ class FloorServer {
 function openSocket({ host, port }: Address): Socket {
   const socket = createSocket({
     type: 'udp4',
-    lookup: (name, _o, answer) => answer(null, name, 4),
+    lookup: (name, _options, callback) => callback(null, name, 4),
   });
   socket.bind(port, host);
   return socket;
 }
 
-await runProgram(async ([first = '', clusterFile, stateDirectory = '']) => {
+await runProgram(async ([uidOrPort = '', clusterFile, stateDirectory = '']) => {
   if (clusterFile === undefined) {
-    const echo = openSocket({ host: LOOPBACK, port: Number(first) });
+    const echo = openSocket({ host: LOOPBACK, port: Number(uidOrPort) });
     echo.on('message', (bytes, { address, port }) => echo.send(bytes, port, address));
     return;
   }
   const cluster = readClusterFile(clusterFile);
-  new FloorServer(first, cluster, stateDirectory, openSocket(addressOf(cluster, first)));
+  new FloorServer(uidOrPort, cluster, stateDirectory, openSocket(addressOf(cluster, uidOrPort)));
 });

@@ -11,7 +11,7 @@ export interface HttpRequest {
   readonly body?: string;
 }
 
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 export class HttpClients {
   readonly #port: number;
@@ -23,29 +23,29 @@ export class HttpClients {
 
   /** Sends a request and returns the response body. Throws a `Failure` on timeout or non-2xx. */
   ask({ method, path, headers = {}, body = '' }: HttpRequest): Promise<string> {
-    return new Promise((answer, fail) => {
-      const asked = request(
+    return new Promise((resolve, reject) => {
+      const outgoing = request(
         {
           ...{ host: LOOPBACK, port: this.#port, agent: this.#agent, method, path },
           headers: { ...headers, 'content-length': Buffer.byteLength(body) },
-          timeout: PATIENCE_MS,
+          timeout: TIMEOUT_MS,
         },
-        (reply) => {
+        (response) => {
           let text = '';
-          reply.setEncoding('utf8');
-          reply.on('data', (piece: string) => {
-            text += piece;
+          response.setEncoding('utf8');
+          response.on('data', (chunk: string) => {
+            text += chunk;
           });
-          reply.on('end', () => {
-            const { statusCode = 0 } = reply;
-            if (statusCode >= 200 && statusCode < 300) return answer(text);
-            fail(new Failure(`${method} ${path} was answered with ${statusCode}: ${text}`));
+          response.on('end', () => {
+            const { statusCode = 0 } = response;
+            if (statusCode >= 200 && statusCode < 300) return resolve(text);
+            reject(new Failure(`${method} ${path} was answered with ${statusCode}: ${text}`));
           });
         },
       );
-      asked.on('timeout', () => asked.destroy(new Error('the HTTP request timed out')));
-      asked.on('error', (error) => fail(new Failure(`${method} ${path}: ${error.message}`)));
-      asked.end(body);
+      outgoing.on('timeout', () => outgoing.destroy(new Error('the HTTP request timed out')));
+      outgoing.on('error', (error) => reject(new Failure(`${method} ${path}: ${error.message}`)));
+      outgoing.end(body);
     });
   }
 
@@ -53,20 +53,20 @@ export class HttpClients {
   async measure(
     clients: number,
     count: number,
-    ask: (n: number) => HttpRequest,
+    buildRequest: (n: number) => HttpRequest,
   ): Promise<Measured> {
-    const eachMs: number[] = [];
+    const latenciesMs: number[] = [];
     const startMs = performance.now();
-    const turns = Math.ceil(count / clients);
-    const askInTurn = async (client: number) => {
-      for (let turn = 0; turn < turns; turn += 1) {
-        const sinceMs = performance.now();
-        await this.ask(ask(client * turns + turn));
-        eachMs.push(performance.now() - sinceMs);
+    const requestsPerClient = Math.ceil(count / clients);
+    const runClient = async (client: number) => {
+      for (let index = 0; index < requestsPerClient; index += 1) {
+        const sentAtMs = performance.now();
+        await this.ask(buildRequest(client * requestsPerClient + index));
+        latenciesMs.push(performance.now() - sentAtMs);
       }
     };
-    await Promise.all(Array.from({ length: clients }, (_, client) => askInTurn(client)));
-    return { eachMs, allMs: performance.now() - startMs };
+    await Promise.all(Array.from({ length: clients }, (_, client) => runClient(client)));
+    return { eachMs: latenciesMs, allMs: performance.now() - startMs };
   }
 
   close(): void {

@@ -15,15 +15,15 @@ import { Random } from '../../../src/learn/simulation/random.ts';
 import { MasterReplica, PlainReplica } from '../../../src/learn/simulation/replicas.ts';
 import { World } from '../../../src/learn/simulation/world.ts';
 
-const KINDS: readonly (readonly [name: string, replicaClass: ReplicaClass])[] = [
+const VARIANTS: readonly (readonly [name: string, replicaClass: ReplicaClass])[] = [
   ['I, no master', PlainReplica],
   ['I, a master', MasterReplica],
   ['II, a master', MasterStoreReplica],
   ['III', LeaderlessReplica],
 ];
 /** By this time a master is elected, and knows its peers' progress. */
-const SETTLED_MS = 15_000;
-const FOR_MS = 5_000;
+const WARM_UP_MS = 15_000;
+const MEASUREMENT_MS = 5_000;
 
 export interface Setting {
   readonly servers: number;
@@ -84,17 +84,17 @@ export function measure(replicaClass: ReplicaClass, setting: Setting): Measured 
     world.machine(uid).saveMs = saveMs;
     world.machine(uid).start();
   }
-  world.runUntil(SETTLED_MS);
+  world.runUntil(WARM_UP_MS);
   const master = uids.find((uid) => world.machine(uid).replica?.isMaster) ?? null;
   const others = uids.filter((uid) => uid !== (master ?? 'A'));
   for (const uid of others.slice(others.length - down)) world.machine(uid).crash('now', false);
-  world.runUntil(SETTLED_MS + 1_000);
+  world.runUntil(WARM_UP_MS + 1_000);
   const random = new Random(1, 'keys');
   const ask = (client: string, number: number) => {
     const [uid = ''] = client.split('/');
     const to = master ?? uid;
     const way = to === uid ? 0 : wayMs;
-    const requestId = `${idOf(client)}-1-${number}`;
+    const requestId = `${formatClientId(client)}-1-${number}`;
     const key = random.chance(hot) ? 'hot' : `of-${client}`;
     askedAtMs.set(requestId, world.nowMs);
     const message = { type: 'request', requestId, value: `set ${key} ${number}` } as const;
@@ -117,17 +117,17 @@ export function measure(replicaClass: ReplicaClass, setting: Setting): Measured 
   }
   datagrams = 0;
   if (dies) {
-    world.runUntil(SETTLED_MS + 2_000);
+    world.runUntil(WARM_UP_MS + 2_000);
     world.machine('A').crash('now', false);
   }
-  world.runUntil(SETTLED_MS + 1_000 + FOR_MS);
+  world.runUntil(WARM_UP_MS + 1_000 + MEASUREMENT_MS);
   const first = master ?? 'A';
   const rest = live.filter((uid) => uid !== first).flatMap((uid) => tookMs.get(uid) ?? []);
   const all = [...tookMs.values()].flat();
   return {
-    firstMs: meanOf(tookMs.get(first) ?? []),
-    othersMs: meanOf(rest),
-    aSecond: all.length / (FOR_MS / 1_000),
+    firstMs: mean(tookMs.get(first) ?? []),
+    othersMs: mean(rest),
+    aSecond: all.length / (MEASUREMENT_MS / 1_000),
     slowestMs: Math.max(...all),
     datagrams: datagrams / all.length,
   };
@@ -137,16 +137,18 @@ function isAnswer(type: string): boolean {
   return type === 'answered' || type === 'chosen';
 }
 
-function idOf(client: string): string {
-  const [uid = '', one = ''] = client.split('/');
-  return `${uid.charCodeAt(0).toString(16)}${one}`.padStart(16, '0');
+function formatClientId(client: string): string {
+  const [uid = '', index = ''] = client.split('/');
+  return `${uid.charCodeAt(0).toString(16)}${index}`.padStart(16, '0');
 }
 
-function meanOf(all: readonly number[]): number {
-  return all.length === 0 ? Number.NaN : all.reduce((sum, one) => sum + one, 0) / all.length;
+function mean(values: readonly number[]): number {
+  return values.length === 0
+    ? Number.NaN
+    : values.reduce((sum, value) => sum + value, 0) / values.length;
 }
 
-const SETTINGS: readonly (readonly [string, Partial<Setting>])[] = [
+const SCENARIOS: readonly (readonly [string, Partial<Setting>])[] = [
   ['one client at a time', { isCalm: true }],
   ['the same, one server down', { isCalm: true, down: 1 }],
   ['clients at all servers', {}],
@@ -171,43 +173,43 @@ export function* leaderlessTables(): Generator<string> {
     [5, 50],
   ] as const) {
     yield `\n${servers} servers, ${wayMs} ms from one to another`;
-    yield* tableOf({ ...BASE, servers, wayMs });
+    yield* latencyTable({ ...BASE, servers, wayMs });
   }
   const { wayMs, saveMs } = LAN;
   yield `\n3 servers in one room, ${wayMs} ms from one to another, ${saveMs} ms for a save`;
-  yield* tableOf({ ...BASE, ...LAN });
+  yield* latencyTable({ ...BASE, ...LAN });
   yield `\nThe same room with ${CLIENTS} clients: changes a second`;
   const clientsEach = CLIENTS / BASE.servers;
-  const kinds = [...KINDS, ['III, thrifty', ThriftyReplica] as const];
-  yield rowOf(
+  const variants = [...VARIANTS, ['III, thrifty', ThriftyReplica] as const];
+  yield formatRow(
     '',
-    kinds.map(([name]) => name),
+    variants.map(([name]) => name),
   );
-  const crowd = kinds.map(([, replicaClass]) => {
+  const throughputs = variants.map(([, replicaClass]) => {
     return measure(replicaClass, { ...BASE, ...LAN, clientsEach }).aSecond.toFixed(0);
   });
-  yield rowOf('', crowd);
+  yield formatRow('', throughputs);
 }
 
-function* tableOf(base: Setting): Generator<string> {
-  yield rowOf(
+function* latencyTable(base: Setting): Generator<string> {
+  yield formatRow(
     '',
-    KINDS.map(([name]) => name),
+    VARIANTS.map(([name]) => name),
   );
-  for (const [name, setting] of SETTINGS) {
-    const cells = KINDS.map(([, replicaClass]) => {
+  for (const [name, setting] of SCENARIOS) {
+    const cells = VARIANTS.map(([, replicaClass]) => {
       const { firstMs, othersMs } = measure(replicaClass, { ...base, ...setting });
-      return [firstMs, othersMs].map((ms) => format(ms, base.wayMs < 1 ? 1 : 0)).join(' / ');
+      return [firstMs, othersMs].map((ms) => formatLatency(ms, base.wayMs < 1 ? 1 : 0)).join(' / ');
     });
-    yield rowOf(name, cells);
+    yield formatRow(name, cells);
   }
 }
 
 /** Formats a latency. It is NaN if duelling proposers kept a server from answering any client. */
-function format(ms: number, digits: number): string {
+function formatLatency(ms: number, digits: number): string {
   return Number.isNaN(ms) ? '-' : ms.toFixed(digits);
 }
 
-function rowOf(name: string, cells: readonly string[]): string {
+function formatRow(name: string, cells: readonly string[]): string {
   return `  ${name.padEnd(26)}${cells.map((cell) => cell.padStart(14)).join('')}`;
 }

@@ -17,13 +17,13 @@ import type { Restart } from './store-report.ts';
 export type Kind = 'floor' | 'master' | 'plain' | 'append' | 'store' | 'leaderless';
 export const KINDS: readonly Kind[] = ['floor', 'master', 'plain'];
 /** The baseline kinds, and the script that each runs instead of `server.ts`. */
-const FLOORS: Partial<Readonly<Record<Kind, string>>> = {
+const BASELINE_SCRIPTS: Partial<Readonly<Record<Kind, string>>> = {
   floor: 'test/lab/bench/floor.ts',
   append: 'test/lab/bench/append-floor.ts',
 };
 
 /** The flags of the kinds that run `server.ts`. */
-const MODES: Partial<Readonly<Record<Kind, readonly string[]>>> = {
+const SERVER_FLAGS: Partial<Readonly<Record<Kind, readonly string[]>>> = {
   master: ['--master'],
   store: ['--store', '--master'],
   leaderless: ['--leaderless'],
@@ -33,7 +33,7 @@ const PROJECT = join(import.meta.dirname, '..', '..', '..');
 const UIDS: readonly Uid[] = ['A', 'B', 'C'];
 const EXIT_CODES = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 const SIGNALS = Object.keys(EXIT_CODES) as (keyof typeof EXIT_CODES)[];
-const MASTER_WITHIN_MS = 120_000;
+const ELECTION_TIMEOUT_MS = 120_000;
 const POLL_MS = 100;
 
 /** Whether processes can be pinned to CPU cores on this system. */
@@ -56,26 +56,26 @@ export class BenchProcesses {
   /** The process to which each group of clients is connected. */
   readonly #clients = new Map<BenchClients, ChildProcess>();
   /** Cleanup functions for other resources. */
-  readonly #closing: (() => void)[] = [];
+  readonly #cleanups: (() => void)[] = [];
   /** For the clients of a store, the port at which it answers over HTTP. */
   readonly #httpPorts = new Map<BenchClients, number>();
   /** A store server that is not the master, for the restart measurement. */
   #follower: BenchServer | null = null;
 
-  readonly #interrupt = (signal: keyof typeof EXIT_CODES) => {
+  readonly #onSignal = (signal: keyof typeof EXIT_CODES) => {
     this.end().finally(() => process.exit(EXIT_CODES[signal]));
   };
 
-  /** Creates a temporary directory in `parent`. On a signal, kills the processes and exits. */
-  constructor(parent: string) {
-    mkdirSync(parent, { recursive: true });
-    this.#directory = mkdtempSync(join(parent, 'bench-'));
-    for (const signal of SIGNALS) process.once(signal, this.#interrupt);
+  /** Creates a temporary directory in `parentDirectory`. On a signal, kills the processes and exits. */
+  constructor(parentDirectory: string) {
+    mkdirSync(parentDirectory, { recursive: true });
+    this.#directory = mkdtempSync(join(parentDirectory, 'bench-'));
+    for (const signal of SIGNALS) process.once(signal, this.#onSignal);
   }
 
-  /** Starts three servers with the extra flags `more`, and returns the leader's clients. */
-  async startCluster(kind: Kind, more: readonly string[] = []): Promise<BenchClients> {
-    const servers = await this.startServers(kind, more);
+  /** Starts three servers with the extra flags `extraFlags`, and returns the leader's clients. */
+  async startCluster(kind: Kind, extraFlags: readonly string[] = []): Promise<BenchClients> {
+    const servers = await this.startServers(kind, extraFlags);
     const clients = servers.map((server) => server.clients);
     const leader = await findLeader(clients, kind === 'store' ? 'set first 1' : 'first');
     if (kind !== 'store') return leader;
@@ -85,7 +85,10 @@ export class BenchProcesses {
   }
 
   /** Starts three servers with these extra flags, and connects clients to each. */
-  async startServers(kind: Kind, more: readonly string[] = []): Promise<readonly BenchServer[]> {
+  async startServers(
+    kind: Kind,
+    extraFlags: readonly string[] = [],
+  ): Promise<readonly BenchServer[]> {
     const directory = join(this.#directory, kind);
     const clusterFile = join(directory, 'cluster.json');
     const stateDirectory = join(directory, 'state');
@@ -94,16 +97,16 @@ export class BenchProcesses {
     const addresses = UIDS.map((uid, index) => [uid, `${LOOPBACK}:${ports[index]}`]);
     writeFileSync(clusterFile, JSON.stringify(Object.fromEntries(addresses)));
 
-    const floor = FLOORS[kind];
+    const baselineScript = BASELINE_SCRIPTS[kind];
     const servers = UIDS.map((uid, index) => {
       const [port = 0, httpPort = 0] = [ports[index], httpPorts[index]];
       const http = kind === 'store' ? ['--http', `${httpPort}`] : [];
-      const flags = [...flagsOf(kind, clusterFile, stateDirectory), ...http, ...more];
+      const flags = [...serverFlags(kind, clusterFile, stateDirectory), ...http, ...extraFlags];
       const args =
-        floor === undefined
+        baselineScript === undefined
           ? ['server.ts', uid, ...flags]
-          : [floor, uid, clusterFile, stateDirectory];
-      return { child: this.#run(...args), args, port, httpPort };
+          : [baselineScript, uid, clusterFile, stateDirectory];
+      return { child: this.#spawn(...args), args, port, httpPort };
     });
     return Promise.all(
       servers.map(async (server) => {
@@ -123,7 +126,7 @@ export class BenchProcesses {
   /** Creates HTTP clients for the same server as the UDP clients `store`. */
   httpOf(store: BenchClients): HttpClients {
     const clients = new HttpClients(this.#httpPorts.get(store) ?? 0);
-    this.#closing.push(() => clients.close());
+    this.#cleanups.push(() => clients.close());
     return clients;
   }
 
@@ -132,9 +135,9 @@ export class BenchProcesses {
     if (this.#follower === null) throw new Error('there is no store');
     const { child, args, port } = this.#follower;
     child.kill('SIGKILL');
-    await untilEnded(child);
+    await waitForExit(child);
     const startMs = performance.now();
-    const clients = await this.#connect(this.#run(...args), port);
+    const clients = await this.#connect(this.#spawn(...args), port);
     const tookMs = performance.now() - startMs;
     const status = await clients.answerTo((requestId) => ({ type: 'status', requestId }));
     const instanceNumber = status.type === 'status_report' ? status.instanceNumber : 0;
@@ -144,53 +147,56 @@ export class BenchProcesses {
   async startEtcd(program: string): Promise<HttpClients> {
     const directory = join(this.#directory, 'etcd');
     const etcd = await startEtcd(program, directory, (child) => this.#children.push(child));
-    this.#closing.push(() => etcd.close());
+    this.#cleanups.push(() => etcd.close());
     return etcd;
   }
 
   async startEcho(): Promise<BenchClients> {
     const port = await freePort();
-    return this.#connect(this.#run('test/lab/bench/floor.ts', `${port}`), port);
+    return this.#connect(this.#spawn('test/lab/bench/floor.ts', `${port}`), port);
   }
 
   /**
-   * Pins this process to the first core and the servers of `asked` to the second, as if they were
+   * Pins this process to the first core and the servers of `targets` to the second, as if they were
    * separate machines. The other processes are spread over both. Otherwise the scheduler would
    * decide which processes share a core, and waking a process on another core can take longer than
    * the operation being measured. Does nothing if the system cannot pin processes.
    */
-  placeOnCores(asked: readonly BenchClients[]): void {
+  placeOnCores(targets: readonly BenchClients[]): void {
     if (!CAN_CHOOSE_CORE) return;
-    const leaders = new Set(asked.map((clients) => this.#clients.get(clients)));
+    const leaders = new Set(targets.map((clients) => this.#clients.get(clients)));
     const others = this.#children.filter((child) => !leaders.has(child));
-    moveTo(0, process.pid);
-    for (const leader of leaders) moveTo(1, leader?.pid);
-    for (const [index, { pid }] of others.entries()) moveTo(index % 2, pid);
+    pinToCore(0, process.pid);
+    for (const leader of leaders) pinToCore(1, leader?.pid);
+    for (const [index, { pid }] of others.entries()) pinToCore(index % 2, pid);
   }
 
   /** Kills all processes, and removes what they have written. */
   async end(): Promise<void> {
     for (const clients of this.#clients.keys()) clients.close();
-    for (const close of this.#closing) close();
+    for (const close of this.#cleanups) close();
     for (const child of this.#children) child.kill('SIGKILL');
-    await Promise.all(this.#children.map(untilEnded));
-    for (const signal of SIGNALS) process.off(signal, this.#interrupt);
+    await Promise.all(this.#children.map(waitForExit));
+    for (const signal of SIGNALS) process.off(signal, this.#onSignal);
     rmSync(this.#directory, { recursive: true, force: true });
   }
 
   async #connect(child: ChildProcess, port: number): Promise<BenchClients> {
     const clients = await BenchClients.connect(port);
     this.#clients.set(clients, child);
-    const ended = once(child, 'exit').then(() => {
+    const exitFailure = once(child, 'exit').then(() => {
       throw new Failure('a benchmark process exited before it was ready');
     });
-    ended.catch(() => {}); // every process exits when the benchmark ends
-    await Promise.race([clients.answerTo((requestId) => ({ type: 'status', requestId })), ended]);
+    exitFailure.catch(() => {}); // every process exits when the benchmark ends
+    await Promise.race([
+      clients.answerTo((requestId) => ({ type: 'status', requestId })),
+      exitFailure,
+    ]);
     return clients;
   }
 
-  #run(...args: readonly string[]): ChildProcess {
-    const { PAXOS_KEY: _none, ...env } = process.env;
+  #spawn(...args: readonly string[]): ChildProcess {
+    const { PAXOS_KEY: _key, ...env } = process.env;
     const child = spawn(process.execPath, ['--import', 'tsx', ...args], {
       cwd: PROJECT,
       env,
@@ -201,17 +207,17 @@ export class BenchProcesses {
   }
 }
 
-function flagsOf(kind: Kind, clusterFile: string, stateDirectory: string): string[] {
+function serverFlags(kind: Kind, clusterFile: string, stateDirectory: string): string[] {
   // `--quiet`, because printing an event takes longer than handling it.
   const flags = ['--quiet', '--cluster', clusterFile, '--state-dir', stateDirectory];
-  return [...(MODES[kind] ?? []), ...flags];
+  return [...(SERVER_FLAGS[kind] ?? []), ...flags];
 }
 
-function moveTo(core: number, pid: number | undefined): void {
+function pinToCore(core: number, pid: number | undefined): void {
   spawnSync('taskset', ['-acp', `${core}`, `${pid}`]);
 }
 
-async function untilEnded(child: ChildProcess): Promise<void> {
+async function waitForExit(child: ChildProcess): Promise<void> {
   if (child.exitCode === null && child.signalCode === null) await once(child, 'exit');
 }
 
@@ -220,7 +226,7 @@ async function untilEnded(child: ChildProcess): Promise<void> {
  * does.
  */
 async function findLeader(servers: readonly BenchClients[], value: string): Promise<BenchClients> {
-  for (let waitedMs = 0; waitedMs < MASTER_WITHIN_MS; waitedMs += POLL_MS) {
+  for (let waitedMs = 0; waitedMs < ELECTION_TIMEOUT_MS; waitedMs += POLL_MS) {
     for (const server of servers) {
       const reply = await server.answerTo((requestId) => ({
         type: 'request',

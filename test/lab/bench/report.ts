@@ -61,16 +61,16 @@ const RATIOS: Readonly<Record<Place, readonly Ratio[]>> = {
 export type Crowds = readonly (readonly [number, Measured])[];
 
 /** Computes the latency of a single client, and the throughput at each concurrency level. */
-export function figuresOf(crowds: Crowds): Figures {
-  const alone = crowds.find(([size]) => size === 1);
-  const sorted = (alone?.[1].eachMs ?? []).toSorted((a, b) => a - b);
-  const speeds = crowds.map(([crowd, { eachMs, allMs }]) => {
-    return [`${crowd}`, (1_000 * eachMs.length) / allMs] as const;
+export function figuresOf(measurements: Crowds): Figures {
+  const singleClient = measurements.find(([size]) => size === 1);
+  const sorted = (singleClient?.[1].eachMs ?? []).toSorted((a, b) => a - b);
+  const throughputs = measurements.map(([concurrency, { eachMs, allMs }]) => {
+    return [`${concurrency}`, (1_000 * eachMs.length) / allMs] as const;
   });
   return {
     p50Ms: quantile(sorted, 0.5),
     p99Ms: quantile(sorted, 0.99),
-    perSecond: Object.fromEntries(speeds),
+    perSecond: Object.fromEntries(throughputs),
   };
 }
 
@@ -81,19 +81,19 @@ export function report(
   rounds: readonly Round[],
 ): Report {
   const subjects = Object.fromEntries(
-    SUBJECTS.map((subject) => [subject, medianOf(rounds.map((round) => round[subject]))]),
+    SUBJECTS.map((subject) => [subject, medianFigures(rounds.map((round) => round[subject]))]),
   ) as unknown as Round;
   const ratios = RATIOS[place].map((ratio) => {
     // Within a round both were measured one right after the other, under the same load.
-    const each = rounds.map((round) => round[ratio.of].p50Ms / round[ratio.to].p50Ms);
-    const value = median(each);
+    const roundRatios = rounds.map((round) => round[ratio.of].p50Ms / round[ratio.to].p50Ms);
+    const value = median(roundRatios);
     const isReached = ratio.atMost === null ? null : value <= ratio.atMost;
     return { ...ratio, ratio: value, isReached };
   });
   return { place, directory, isPinned, subjects, ratios, rounds };
 }
 
-const NAMES: Readonly<Record<Subject, string>> = {
+const SUBJECT_LABELS: Readonly<Record<Subject, string>> = {
   floor: 'floor: the same datagrams and saves, no protocol',
   master: 'update with a master',
   plain: 'update without one',
@@ -106,19 +106,19 @@ export function tableOf({ place, directory, isPinned, subjects, ratios }: Report
   const headings = ['p50 ms', 'p99 ms', ...CROWDS.map(String)];
   const rows = SUBJECTS.map((subject) => {
     const { p50Ms, p99Ms, perSecond } = subjects[subject];
-    const speeds = CROWDS.map((crowd) => perSecond[crowd]?.toFixed(0) ?? '');
-    return rowOf(NAMES[subject], [p50Ms.toFixed(3), p99Ms.toFixed(3), ...speeds]);
+    const throughputs = CROWDS.map((concurrency) => perSecond[concurrency]?.toFixed(0) ?? '');
+    return formatRow(SUBJECT_LABELS[subject], [p50Ms.toFixed(3), p99Ms.toFixed(3), ...throughputs]);
   });
   return [
     `State on ${place === 'disk' ? 'the disk' : 'a memory file system'} (${directory})`,
-    rowOf('one client waiting; how many a second, clients:', headings),
+    formatRow('one client waiting; how many a second, clients:', headings),
     ...rows,
     ...ratios.map(formatRatio),
     ...(isPinned ? [] : ['without taskset: chance placed the processes on the cores']),
   ];
 }
 
-function rowOf(name: string, columns: readonly string[]): string {
+function formatRow(name: string, columns: readonly string[]): string {
   return (
     name.padEnd(50) +
     columns
@@ -129,20 +129,23 @@ function rowOf(name: string, columns: readonly string[]): string {
 }
 
 function formatRatio({ name, ratio, atMost, isReached }: ReachedRatio): string {
-  const measured = `${name.padEnd(32)}${ratio.toFixed(2)}`;
-  if (atMost === null) return measured;
-  return `${measured}  to reach: at most ${atMost}${isReached ? '' : ', NOT REACHED'}`;
+  const ratioText = `${name.padEnd(32)}${ratio.toFixed(2)}`;
+  if (atMost === null) return ratioText;
+  return `${ratioText}  to reach: at most ${atMost}${isReached ? '' : ', NOT REACHED'}`;
 }
 
-function medianOf(figures: readonly Figures[]): Figures {
-  const crowds = Object.keys(figures[0]?.perSecond ?? {});
-  const speeds = crowds.map((crowd) => {
-    return [crowd, median(figures.map(({ perSecond }) => perSecond[crowd] ?? 0))] as const;
+function medianFigures(figures: readonly Figures[]): Figures {
+  const levels = Object.keys(figures[0]?.perSecond ?? {});
+  const throughputs = levels.map((concurrency) => {
+    return [
+      concurrency,
+      median(figures.map(({ perSecond }) => perSecond[concurrency] ?? 0)),
+    ] as const;
   });
   return {
     p50Ms: median(figures.map(({ p50Ms }) => p50Ms)),
     p99Ms: median(figures.map(({ p99Ms }) => p99Ms)),
-    perSecond: Object.fromEntries(speeds),
+    perSecond: Object.fromEntries(throughputs),
   };
 }
 
@@ -151,7 +154,7 @@ export function median(values: readonly number[]): number {
   return ((sorted[(sorted.length - 1) >> 1] ?? 0) + (sorted[sorted.length >> 1] ?? 0)) / 2;
 }
 
-/** Returns a quantile by the nearest-rank method. `part` is from 0 to 1. */
-export function quantile(sorted: readonly number[], part: number): number {
-  return sorted[Math.max(0, Math.ceil(part * sorted.length) - 1)] ?? 0;
+/** Returns a quantile by the nearest-rank method. `fraction` is from 0 to 1. */
+export function quantile(sorted: readonly number[], fraction: number): number {
+  return sorted[Math.max(0, Math.ceil(fraction * sorted.length) - 1)] ?? 0;
 }

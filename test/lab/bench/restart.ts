@@ -15,44 +15,50 @@ import { OneStore } from './long-log.ts';
  * The journal is written only every this many updates: it gets many lines, but is built quickly.
  */
 const SAVE_EVERY = 100;
-const BYTES_IN_MEGABYTE = 1_000_000;
+const BYTES_PER_MEGABYTE = 1_000_000;
 
 /** The contents of a store's disk. */
-interface Kind {
-  readonly what: string;
+interface Scenario {
+  readonly label: string;
   readonly keys: number;
   /** How many links the store keeps; null: the default number. */
   readonly keepLinks: number | null;
 }
 
-/** Yields the lines of the table, for stores with `size` links or keys, in directory `parent`. */
-export function* benchRestarts(parent: string, size: number): Generator<string> {
-  const number = size.toLocaleString('en');
-  const kinds: readonly Kind[] = [
-    { what: `${number} links kept, 1,000 keys`, keys: 1_000, keepLinks: size },
-    { what: `${number} keys`, keys: size, keepLinks: null },
+/** Yields the lines of the table, for stores with `size` links or keys, in directory `parentDirectory`. */
+export function* benchRestarts(parentDirectory: string, size: number): Generator<string> {
+  const sizeText = size.toLocaleString('en');
+  const scenarios: readonly Scenario[] = [
+    { label: `${sizeText} links kept, 1,000 keys`, keys: 1_000, keepLinks: size },
+    { label: `${sizeText} keys`, keys: size, keepLinks: null },
   ];
-  yield rowOf('a store starts again with', ['journal', 'read in', 'made again in', 'together']);
-  for (const kind of kinds) yield measure(parent, size, kind);
+  yield formatRow('a store starts again with', ['journal', 'read in', 'made again in', 'together']);
+  for (const scenario of scenarios) yield measure(parentDirectory, size, scenario);
 }
 
-function measure(parent: string, size: number, { what, keys, keepLinks }: Kind): string {
-  mkdirSync(parent, { recursive: true });
-  const directory = mkdtempSync(join(parent, 'restart-'));
+function measure(
+  parentDirectory: string,
+  size: number,
+  { label, keys, keepLinks }: Scenario,
+): string {
+  mkdirSync(parentDirectory, { recursive: true });
+  const directory = mkdtempSync(join(parentDirectory, 'restart-'));
   try {
-    const links = fill(directory, size, keys, keepLinks);
+    const links = writeJournal(directory, size, keys, keepLinks);
     const startMs = performance.now();
     const file = new JournalFile(directory, 'A');
     const state = file.load();
-    const readMs = performance.now();
-    const replica = new (keeping(StoreReplica, keepLinks))('A', ['A'], startingFrom(state));
+    const loadedAtMs = performance.now();
+    const replica = new (keeping(StoreReplica, keepLinks))('A', ['A'], stubEnvironment(state));
     replica.start();
     const endMs = performance.now();
     if (replica.instanceNumber !== links + 1) throw new Error('the log was not fully replayed');
-    const megabytes = statSync(file.path).size / BYTES_IN_MEGABYTE;
-    return rowOf(what, [
+    const megabytes = statSync(file.path).size / BYTES_PER_MEGABYTE;
+    return formatRow(label, [
       `${megabytes.toFixed(1)} MB`,
-      ...[readMs - startMs, endMs - readMs, endMs - startMs].map((ms) => `${ms.toFixed(0)} ms`),
+      ...[loadedAtMs - startMs, endMs - loadedAtMs, endMs - startMs].map(
+        (ms) => `${ms.toFixed(0)} ms`,
+      ),
     ]);
   } finally {
     rmSync(directory, { recursive: true });
@@ -60,7 +66,12 @@ function measure(parent: string, size: number, { what, keys, keepLinks }: Kind):
 }
 
 /** Writes the journal of a store. Returns the number of links that the store has applied. */
-function fill(directory: string, links: number, keys: number, keepLinks: number | null): number {
+function writeJournal(
+  directory: string,
+  links: number,
+  keys: number,
+  keepLinks: number | null,
+): number {
   const file = new JournalFile(directory, 'A');
   const server = new OneStore({ keys, keepLinks });
   for (let n = 0; n < links; n += 1) {
@@ -72,7 +83,7 @@ function fill(directory: string, links: number, keys: number, keepLinks: number 
   return server.links;
 }
 
-function startingFrom(state: unknown): Environment {
+function stubEnvironment(state: unknown): Environment {
   return {
     clock: { now: () => 0, wallNow: () => 0, after: () => ({ cancel: () => {} }) },
     random: () => 0.5,
@@ -82,6 +93,6 @@ function startingFrom(state: unknown): Environment {
   };
 }
 
-function rowOf(name: string, cells: readonly string[]): string {
+function formatRow(name: string, cells: readonly string[]): string {
   return name.padEnd(36) + cells.map((cell) => cell.padStart(15)).join('');
 }

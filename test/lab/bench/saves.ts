@@ -16,7 +16,7 @@ import type { ServerState } from '../../../src/state.ts';
 
 const SLICES = 10;
 /** Journal saves are much faster, so this many are measured for each save of the JSON file. */
-const LINES_PER_FILE = 10;
+const JOURNAL_SAVES_PER_FILE_SAVE = 10;
 const CLIENTS = 100;
 
 const SUBJECTS = {
@@ -26,7 +26,7 @@ const SUBJECTS = {
 type Subject = keyof typeof SUBJECTS;
 
 /** Generates the successive states that a server would save. */
-class States {
+class StateGenerator {
   readonly #isStore: boolean;
   #chain: ChainState = EMPTY_CHAIN;
   #instanceNumber = 1;
@@ -57,11 +57,11 @@ class States {
       promisedId: id,
       acceptedId: id,
       acceptedValue: link,
-      ...(this.#isStore ? { kept: this.#kept() } : {}),
+      ...(this.#isStore ? { kept: this.#storeData() } : {}),
     };
   }
 
-  #kept(): object {
+  #storeData(): object {
     return {
       snapshot: SNAPSHOT,
       first: this.#instanceNumber - this.#links.length,
@@ -72,51 +72,55 @@ class States {
 
 const SNAPSHOT = { instanceNumber: 1, chain: EMPTY_CHAIN, state: null };
 
-/** Measures saves per second in `parent`, with `count` JSON saves. Returns a table's lines. */
-export function benchSaves(parent: string, count: number): string[] {
-  mkdirSync(parent, { recursive: true });
-  const directory = mkdtempSync(join(parent, 'saves-'));
+/** Measures saves per second in `parentDirectory`, with `count` JSON saves. Returns a table's lines. */
+export function benchSaves(parentDirectory: string, count: number): string[] {
+  mkdirSync(parentDirectory, { recursive: true });
+  const directory = mkdtempSync(join(parentDirectory, 'saves-'));
   try {
     const rows = (Object.keys(SUBJECTS) as Subject[]).map((subject) => {
       const perSecond = measure(join(directory, subject), subject, count);
-      return rowOf(SUBJECTS[subject], [
+      return formatRow(SUBJECTS[subject], [
         perSecond.file.toFixed(0),
         perSecond.journal.toFixed(0),
         (perSecond.journal / perSecond.file).toFixed(1),
       ]);
     });
-    return [rowOf('saves a second', ['JSON file', 'journal', 'times as many']), ...rows];
+    return [formatRow('saves a second', ['JSON file', 'journal', 'times as many']), ...rows];
   } finally {
     rmSync(directory, { recursive: true });
   }
 }
 
-function rowOf(name: string, cells: readonly string[]): string {
+function formatRow(name: string, cells: readonly string[]): string {
   return name.padEnd(32) + cells.map((cell) => cell.padStart(15)).join('');
 }
 
 function measure(directory: string, subject: Subject, count: number) {
-  const states = new States(subject);
+  const states = new StateGenerator(subject);
   const file = new JsonStateFile(join(directory, 'file'), 'A');
   const journal = new JournalFile(join(directory, 'journal'), 'A');
-  const took = { file: 0, journal: 0 };
+  const totalMs = { file: 0, journal: 0 };
   const saves = Math.ceil(count / SLICES);
   // Warm up both kinds of file without measuring.
-  save(states, file, saves);
-  save(states, journal, saves);
+  timeSaves(states, file, saves);
+  timeSaves(states, journal, saves);
   for (let slice = 0; slice < SLICES; slice += 1) {
-    took.file += save(states, file, saves);
-    took.journal += save(states, journal, LINES_PER_FILE * saves);
+    totalMs.file += timeSaves(states, file, saves);
+    totalMs.journal += timeSaves(states, journal, JOURNAL_SAVES_PER_FILE_SAVE * saves);
   }
-  const perSecond = (each: number, ms: number) => (1_000 * SLICES * each) / ms;
+  const perSecond = (savesPerSlice: number, ms: number) => (1_000 * SLICES * savesPerSlice) / ms;
   return {
-    file: perSecond(saves, took.file),
-    journal: perSecond(LINES_PER_FILE * saves, took.journal),
+    file: perSecond(saves, totalMs.file),
+    journal: perSecond(JOURNAL_SAVES_PER_FILE_SAVE * saves, totalMs.journal),
   };
 }
 
 /** Returns the milliseconds that `count` saves take, without the time to build the states. */
-function save(states: States, file: Pick<JsonStateFile, 'save'>, count: number): number {
+function timeSaves(
+  states: StateGenerator,
+  file: Pick<JsonStateFile, 'save'>,
+  count: number,
+): number {
   let tookMs = 0;
   for (let n = 0; n < count; n += 1) {
     const state = states.next();

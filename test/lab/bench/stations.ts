@@ -16,34 +16,36 @@ import type { Decision } from '../../../src/trace/events.ts';
 
 export const UIDS: readonly Uid[] = ['A', 'B', 'C'];
 export const CLUSTER = 'A B C with a store';
-const LINKS_AT_ONCE = 50;
+const LINKS_PER_MESSAGE = 50;
 
 /** Records the duration of turns: elapsed time or CPU time, whichever is less, in milliseconds. */
 export class Stopwatch {
-  readonly #eachMs: number[] = [];
+  readonly #durationsMs: number[] = [];
 
-  time(act: () => void): void {
-    const before = process.cpuUsage();
+  time(action: () => void): void {
+    const cpuBefore = process.cpuUsage();
     const startMs = performance.now();
-    act();
+    action();
     const tookMs = performance.now() - startMs;
-    const { user, system } = process.cpuUsage(before);
+    const { user, system } = process.cpuUsage(cpuBefore);
     this.add(Math.min(tookMs, (user + system) / 1_000));
   }
 
   add(tookMs: number): void {
-    this.#eachMs.push(tookMs);
+    this.#durationsMs.push(tookMs);
   }
 
   get longestMs(): number {
-    return Math.max(0, ...this.#eachMs);
+    return Math.max(0, ...this.#durationsMs);
   }
 
   /** Formats the count, p50, p99.9 and maximum of the recorded turns, and clears them. */
   take(): string {
-    const sorted = this.#eachMs.splice(0).toSorted((a, b) => a - b);
-    const at = (part: number) => sorted[Math.ceil(part * sorted.length) - 1] ?? 0;
-    const columns = [at(0.5), at(0.999), at(1)].map((ms) => ms.toFixed(2).padStart(8));
+    const sorted = this.#durationsMs.splice(0).toSorted((a, b) => a - b);
+    const quantile = (fraction: number) => sorted[Math.ceil(fraction * sorted.length) - 1] ?? 0;
+    const columns = [quantile(0.5), quantile(0.999), quantile(1)].map((ms) =>
+      ms.toFixed(2).padStart(8),
+    );
     return `${String(sorted.length).padStart(8)} ${columns.join(' ')}`;
   }
 }
@@ -70,7 +72,7 @@ export class Station {
       clock: {
         now: () => performance.now(),
         wallNow: () => Date.now(),
-        after: (delayMs, act) => this.#turns.after(delayMs, () => this.watch.time(act)),
+        after: (delayMs, action) => this.#turns.after(delayMs, () => this.watch.time(action)),
       },
       random: () => Math.random(),
       messenger: {
@@ -81,12 +83,12 @@ export class Station {
       storage,
       trace: (decision) => this.#onDecision(decision),
     };
-    this.replica = new (storeOf(keepLinks, window))(uid, UIDS, environment);
+    this.replica = new (createStoreClass(keepLinks, window))(uid, UIDS, environment);
     this.run(() => this.replica.start());
   }
 
-  run(act: () => void): void {
-    this.#turns.run(() => this.watch.time(act));
+  run(action: () => void): void {
+    this.#turns.run(() => this.watch.time(action));
   }
 
   hear(from: Uid, bytes: Uint8Array): void {
@@ -97,16 +99,16 @@ export class Station {
     });
   }
 
-  /** Waits until the store traces a decision that `isIt` accepts. */
-  async until(isIt: (decision: Decision) => boolean): Promise<void> {
+  /** Waits until the store traces a decision that `predicate` accepts. */
+  async until(predicate: (decision: Decision) => boolean): Promise<void> {
     await new Promise<void>((resolve) => {
-      this.#onDecision = (decision) => isIt(decision) && resolve();
+      this.#onDecision = (decision) => predicate(decision) && resolve();
     });
     this.#onDecision = () => {};
   }
 
-  ask(client: number, number: number, value: string, answered: () => void): void {
-    this.#onReply = answered;
+  ask(client: number, number: number, value: string, onReply: () => void): void {
+    this.#onReply = onReply;
     const requestId = `${client.toString(16).padStart(16, '0')}-1-${number}`;
     this.run(() => this.replica.receiveFromClient('', { type: 'request', requestId, value }));
   }
@@ -121,7 +123,7 @@ export class Station {
  * Returns a store class that keeps `keepLinks` links, and allows `window` catch-up datagrams in
  * flight (null for the default).
  */
-function storeOf(keepLinks: number, window: number | null) {
+function createStoreClass(keepLinks: number, window: number | null) {
   return class extends keeping(StoreReplica, keepLinks) {
     protected override get window(): number {
       return window ?? super.window;
@@ -132,8 +134,8 @@ function storeOf(keepLinks: number, window: number | null) {
 /** Several stores, and the network between them. */
 export class Stations {
   readonly #delayMs: number;
-  readonly #stations = new Map<Uid, Station>();
-  readonly #bytes = new Map<Uid, number>();
+  readonly #stores = new Map<Uid, Station>();
+  readonly #bytesReceived = new Map<Uid, number>();
   /** The directions in which the network is partitioned, such as `A->B`. */
   readonly #cuts = new Set<string>();
 
@@ -143,17 +145,17 @@ export class Stations {
 
   start(uid: Uid, keepLinks: number, storage: Storage, window: number | null = null): Station {
     const send = (to: readonly Uid[], bytes: Uint8Array) => {
-      for (const other of to) this.#later(() => this.#deliver(uid, other, bytes));
+      for (const peer of to) this.#afterDelay(() => this.#deliver(uid, peer, bytes));
     };
-    const station = new Station(uid, keepLinks, storage, send, window);
-    this.#stations.set(uid, station);
-    return station;
+    const store = new Station(uid, keepLinks, storage, send, window);
+    this.#stores.set(uid, store);
+    return store;
   }
 
   /** Returns the bytes that a store has received since the last call. */
   bytesTo(uid: Uid): number {
-    const bytes = this.#bytes.get(uid) ?? 0;
-    this.#bytes.set(uid, 0);
+    const bytes = this.#bytesReceived.get(uid) ?? 0;
+    this.#bytesReceived.set(uid, 0);
     return bytes;
   }
 
@@ -163,19 +165,19 @@ export class Stations {
   }
 
   stop(uid: Uid): void {
-    this.#stations.get(uid)?.stop();
-    this.#stations.delete(uid);
+    this.#stores.get(uid)?.stop();
+    this.#stores.delete(uid);
   }
 
-  #later(act: () => void): void {
-    if (this.#delayMs === 0) setImmediate(act);
-    else setTimeout(act, this.#delayMs);
+  #afterDelay(action: () => void): void {
+    if (this.#delayMs === 0) setImmediate(action);
+    else setTimeout(action, this.#delayMs);
   }
 
   #deliver(from: Uid, to: Uid, bytes: Uint8Array): void {
     if (this.#cuts.has(`${from}->${to}`)) return;
-    this.#bytes.set(to, (this.#bytes.get(to) ?? 0) + bytes.length);
-    this.#stations.get(to)?.hear(from, bytes);
+    this.#bytesReceived.set(to, (this.#bytesReceived.get(to) ?? 0) + bytes.length);
+    this.#stores.get(to)?.hear(from, bytes);
   }
 }
 
@@ -198,16 +200,18 @@ export function syncRequest(instanceNumber: number): PeerMessage {
 }
 
 /** Sets `keys` keys, by delivering the links to the store in order, as if B had sent them. */
-export function fill(station: Station, keys: number, valueLength: number): void {
+export function fill(store: Station, keys: number, valueLength: number): void {
   const value = 'x'.repeat(valueLength);
-  for (let first = 1; first <= keys; first += LINKS_AT_ONCE) {
+  for (let first = 1; first <= keys; first += LINKS_PER_MESSAGE) {
     const links: Link[] = [];
-    for (let at = first; at < first + LINKS_AT_ONCE && at <= keys; at += 1) {
-      links.push({ update: `set key-${at} ${value}`, id: `B-0123abcd-${at}` });
+    for (
+      let instance = first;
+      instance < first + LINKS_PER_MESSAGE && instance <= keys;
+      instance += 1
+    ) {
+      links.push({ update: `set key-${instance} ${value}`, id: `B-0123abcd-${instance}` });
     }
     const instanceNumber = first + links.length;
-    station.run(() =>
-      station.replica.receive('B', { type: 'links', instanceNumber, first, links }),
-    );
+    store.run(() => store.replica.receive('B', { type: 'links', instanceNumber, first, links }));
   }
 }

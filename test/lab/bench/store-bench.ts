@@ -22,7 +22,7 @@ import {
 const KEYS = 1_000;
 const VALUE = 'x'.repeat(64);
 /** The number of updates or reads in the first slice. */
-const FIRST_COUNT = 500;
+const FIRST_SLICE_REQUESTS = 500;
 /** At the end this many clients fill the store, in this many steps. */
 const FILLING_CLIENTS = 256;
 const FILLING_STEPS = 3;
@@ -44,47 +44,49 @@ export interface StoreSettings {
 type Measure = (clients: number, count: number) => Promise<Measured>;
 type Subjects = ReadonlyMap<StoreSubject, Measure>;
 /** Like `Measure`, but chooses the number of requests itself. */
-type Slice = (clients: number) => Promise<Measured>;
+type MeasureSlice = (clients: number) => Promise<Measured>;
 
 export async function benchStores(
-  place: Place,
+  medium: Place,
   directory: string,
   settings: StoreSettings,
 ): Promise<StoreReport> {
   const processes = new BenchProcesses(directory);
   try {
-    const subjects = await start(processes, settings);
+    const subjects = await startSubjects(processes, settings);
     // All keys must be there before they are read.
     for (const subject of ['store', 'etcd'] as const) await subjects.get(subject)?.(50, KEYS);
-    const slices = new Map([...subjects].map(([name, of]) => [name, inSlices(of, settings)]));
+    const slices = new Map(
+      [...subjects].map(([name, measure]) => [name, withAdaptiveCount(measure, settings)]),
+    );
     // Code that runs for the first time is slow, so the first round does not count.
     const rounds: StoreRound[] = [];
     for (let round = 0; round <= settings.rounds; round += 1) {
       const order = round % 2 === 0 ? [...slices] : [...slices].reverse();
       rounds.push(await measureRound(order));
     }
-    const filled = await fill(processes, subjects, settings.fill);
+    const memoryUsage = await fillStore(processes, subjects, settings.fill);
     const restart = await processes.restartStore();
-    return storeReport(place, resolve(directory), rounds.slice(1), restart, filled);
+    return storeReport(medium, resolve(directory), rounds.slice(1), restart, memoryUsage);
   } finally {
     await processes.end();
   }
 }
 
 /** Sizes each slice from the previous one's throughput, so that it lasts about `seconds`. */
-function inSlices(measure: Measure, { updates, seconds }: StoreSettings): Slice {
+function withAdaptiveCount(measure: Measure, { updates, seconds }: StoreSettings): MeasureSlice {
   const counts = new Map<number, number>();
   return async (clients) => {
-    const count = Math.max(clients, updates ?? counts.get(clients) ?? FIRST_COUNT);
-    const measured = await measure(clients, count);
-    const { eachMs, allMs } = measured;
+    const count = Math.max(clients, updates ?? counts.get(clients) ?? FIRST_SLICE_REQUESTS);
+    const measurement = await measure(clients, count);
+    const { eachMs, allMs } = measurement;
     counts.set(clients, Math.round((1_000 * seconds * eachMs.length) / allMs));
-    return measured;
+    return measurement;
   };
 }
 
 /** Makes many small updates, and measures the memory of the master after each step. */
-async function fill(
+async function fillStore(
   processes: BenchProcesses,
   subjects: Subjects,
   updates: number,
@@ -97,7 +99,7 @@ async function fill(
   return { updates, megabytes };
 }
 
-async function start(
+async function startSubjects(
   processes: BenchProcesses,
   { etcd: program }: StoreSettings,
 ): Promise<Subjects> {
@@ -105,50 +107,56 @@ async function start(
     await processes.startCluster('append'),
     await processes.startCluster('store'),
   ];
-  let asked = 0;
+  let requestCount = 0;
   const nextKey = () => {
-    asked += 1;
-    return `key-${asked % KEYS}`;
+    requestCount += 1;
+    return `key-${requestCount % KEYS}`;
   };
   const subjects = new Map<StoreSubject, Measure>();
   for (const [subject, clients] of [
     ['floor', floor],
     ['store', store],
   ] as const) {
-    subjects.set(subject, (crowd, count) =>
-      clients.measure(crowd, count, (requestId) => {
+    subjects.set(subject, (concurrency, count) =>
+      clients.measure(concurrency, count, (requestId) => {
         return { type: 'request', requestId, value: `set ${nextKey()} ${VALUE}` };
       }),
     );
   }
-  subjects.set('read', (crowd, count) =>
-    store.measure(crowd, count, (requestId) => {
+  subjects.set('read', (concurrency, count) =>
+    store.measure(concurrency, count, (requestId) => {
       return { type: 'query', requestId, query: `get ${nextKey()}`, isLocal: false };
     }),
   );
   const http = processes.httpOf(store);
-  subjects.set('store http', (crowd, count) =>
-    http.measure(crowd, count, () => ({ method: 'PUT', path: `/kv/${nextKey()}`, body: VALUE })),
+  subjects.set('store http', (concurrency, count) =>
+    http.measure(concurrency, count, () => ({
+      method: 'PUT',
+      path: `/kv/${nextKey()}`,
+      body: VALUE,
+    })),
   );
-  subjects.set('read http', (crowd, count) =>
-    http.measure(crowd, count, () => ({ method: 'GET', path: `/kv/${nextKey()}` })),
+  subjects.set('read http', (concurrency, count) =>
+    http.measure(concurrency, count, () => ({ method: 'GET', path: `/kv/${nextKey()}` })),
   );
   if (program === null) return subjects;
   const etcd = await processes.startEtcd(program);
-  subjects.set('etcd', (crowd, count) =>
-    etcd.measure(crowd, count, () => etcdPut(nextKey(), VALUE)),
+  subjects.set('etcd', (concurrency, count) =>
+    etcd.measure(concurrency, count, () => etcdPut(nextKey(), VALUE)),
   );
-  subjects.set('etcd read', (crowd, count) => etcd.measure(crowd, count, () => etcdGet(nextKey())));
+  subjects.set('etcd read', (concurrency, count) =>
+    etcd.measure(concurrency, count, () => etcdGet(nextKey())),
+  );
   return subjects;
 }
 
-async function measureRound(slices: readonly [StoreSubject, Slice][]): Promise<StoreRound> {
+async function measureRound(slices: readonly [StoreSubject, MeasureSlice][]): Promise<StoreRound> {
   const round = new Map<StoreSubject, [number, OfCrowd][]>();
-  for (const crowd of STORE_CROWDS) {
+  for (const concurrency of STORE_CROWDS) {
     for (const [subject, measure] of slices) {
-      const { eachMs, allMs } = await measure(crowd);
+      const { eachMs, allMs } = await measure(concurrency);
       const figures = { eachMs, perSecond: (1_000 * eachMs.length) / allMs };
-      round.set(subject, [...(round.get(subject) ?? []), [crowd, figures]]);
+      round.set(subject, [...(round.get(subject) ?? []), [concurrency, figures]]);
     }
   }
   return round;

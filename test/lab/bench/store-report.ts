@@ -62,79 +62,84 @@ export function storeReport(
   restart: Restart,
   filled: Filled,
 ): StoreReport {
-  const measured = STORE_SUBJECTS.filter((subject) => rounds[0]?.has(subject));
+  const measuredSubjects = STORE_SUBJECTS.filter((subject) => rounds[0]?.has(subject));
   const subjects = Object.fromEntries(
-    measured.map((subject) => [
+    measuredSubjects.map((subject) => [
       subject,
-      STORE_CROWDS.map((crowd) =>
-        figuresOf(
-          rounds.map((round) => ofCrowd(round, subject, crowd)),
-          crowd,
+      STORE_CROWDS.map((concurrency) =>
+        summarize(
+          rounds.map((round) => findMeasurement(round, subject, concurrency)),
+          concurrency,
         ),
       ),
     ]),
   );
-  return { place, directory, subjects, ratios: ratiosOf(rounds), restart, filled };
+  return { place, directory, subjects, ratios: computeRatios(rounds), restart, filled };
 }
 
-function ofCrowd(round: StoreRound, subject: StoreSubject, crowd: number): OfCrowd {
-  const [, found] = round.get(subject)?.find(([size]) => size === crowd) ?? [];
-  return found ?? { eachMs: [], perSecond: 0 };
+function findMeasurement(round: StoreRound, subject: StoreSubject, concurrency: number): OfCrowd {
+  const [, measurement] = round.get(subject)?.find(([size]) => size === concurrency) ?? [];
+  return measurement ?? { eachMs: [], perSecond: 0 };
 }
 
-function figuresOf(crowds: readonly OfCrowd[], crowd: number): StoreFigures {
-  const quantiles = (part: number) => crowds.map((one) => quantileOf(one, part));
+function summarize(measurements: readonly OfCrowd[], concurrency: number): StoreFigures {
+  const quantiles = (fraction: number) =>
+    measurements.map((measurement) => latencyQuantile(measurement, fraction));
   return {
-    crowd,
+    crowd: concurrency,
     p50Ms: median(quantiles(0.5)),
     p99Ms: median(quantiles(0.99)),
-    perSecond: median(crowds.map(({ perSecond }) => perSecond)),
+    perSecond: median(measurements.map(({ perSecond }) => perSecond)),
   };
 }
 
-function quantileOf({ eachMs }: OfCrowd, part: number): number {
+function latencyQuantile({ eachMs }: OfCrowd, fraction: number): number {
   return quantile(
     eachMs.toSorted((a, b) => a - b),
-    part,
+    fraction,
   );
 }
 
 /**
  * Computes each ratio per round, where both subjects ran under similar load, and takes the median.
  */
-function ratiosOf(rounds: readonly StoreRound[]): StoreRatio[] {
-  const p50 = (of: StoreSubject, to: StoreSubject) =>
+function computeRatios(rounds: readonly StoreRound[]): StoreRatio[] {
+  const latencyRatio = (subject: StoreSubject, baseline: StoreSubject) =>
     median(
       rounds.map(
-        (round) => quantileOf(ofCrowd(round, of, 1), 0.5) / quantileOf(ofCrowd(round, to, 1), 0.5),
+        (round) =>
+          latencyQuantile(findMeasurement(round, subject, 1), 0.5) /
+          latencyQuantile(findMeasurement(round, baseline, 1), 0.5),
       ),
     );
-  const speed = (of: StoreSubject, crowd: number) =>
+  const throughputVsEtcd = (subject: StoreSubject, concurrency: number) =>
     median(
       rounds.map(
-        (round) => ofCrowd(round, of, crowd).perSecond / ofCrowd(round, 'etcd', crowd).perSecond,
+        (round) =>
+          findMeasurement(round, subject, concurrency).perSecond /
+          findMeasurement(round, 'etcd', concurrency).perSecond,
       ),
     );
-  const atMost = (name: string, ratio: number, most: number) => {
-    return { name, ratio, wanted: `at most ${most}`, isReached: ratio <= most };
+  const atMost = (name: string, ratio: number, max: number) => {
+    return { name, ratio, wanted: `at most ${max}`, isReached: ratio <= max };
   };
-  const atLeast = (name: string, ratio: number, least: number) => {
-    return { name, ratio, wanted: `at least ${least}`, isReached: ratio >= least };
+  const atLeast = (name: string, ratio: number, min: number) => {
+    return { name, ratio, wanted: `at least ${min}`, isReached: ratio >= min };
   };
-  const floor = atMost('time of an update / floor', p50('store', 'floor'), 1.3);
+  const floor = atMost('time of an update / floor', latencyRatio('store', 'floor'), 1.3);
   if (!rounds[0]?.has('etcd')) return [floor];
   return [
     floor,
-    atMost('time of an update / etcd', p50('store', 'etcd'), 0.7),
-    atLeast('updates of 64 clients / etcd', speed('store', 64), 2.5),
-    atLeast('updates of 256 clients / etcd', speed('store', 256), 3),
-    atMost('time of an update, HTTP / etcd', p50('store http', 'etcd'), 0.85),
-    atLeast('updates of 64, HTTP / etcd', speed('store http', 64), 1.4),
-    atLeast('updates of 256, HTTP / etcd', speed('store http', 256), 1.3),
+    atMost('time of an update / etcd', latencyRatio('store', 'etcd'), 0.7),
+    atLeast('updates of 64 clients / etcd', throughputVsEtcd('store', 64), 2.5),
+    atLeast('updates of 256 clients / etcd', throughputVsEtcd('store', 256), 3),
+    atMost('time of an update, HTTP / etcd', latencyRatio('store http', 'etcd'), 0.85),
+    atLeast('updates of 64, HTTP / etcd', throughputVsEtcd('store http', 64), 1.4),
+    atLeast('updates of 256, HTTP / etcd', throughputVsEtcd('store http', 256), 1.3),
   ];
 }
 
-const NAMES: Readonly<Record<StoreSubject, string>> = {
+const SUBJECT_LABELS: Readonly<Record<StoreSubject, string>> = {
   floor: 'floor: append and fdatasync',
   store: 'update of a store',
   'store http': 'update of a store, HTTP',
@@ -153,35 +158,38 @@ export function storeTableOf({
   restart,
   filled,
 }: StoreReport): string[] {
-  const cells = (figures: readonly StoreFigures[]) =>
+  const formatCells = (figures: readonly StoreFigures[]) =>
     figures.map(({ p50Ms, p99Ms, perSecond }) => {
       const times = `${p50Ms.toFixed(1)}/${p99Ms.toFixed(1)}`;
       return `${times.padStart(11)} ${perSecond.toFixed(0).padStart(5)}`;
     });
-  const row = (name: string, columns: readonly string[]) => name.padEnd(28) + columns.join(' ');
-  const headings = STORE_CROWDS.map((crowd) => `${crowd} waiting`.padStart(17));
+  const formatRow = (name: string, columns: readonly string[]) =>
+    name.padEnd(28) + columns.join(' ');
+  const headings = STORE_CROWDS.map((concurrency) => `${concurrency} waiting`.padStart(17));
   return [
     `State on ${place === 'disk' ? 'the disk' : 'a memory file system'} (${directory})`,
-    row('p50/p99 in ms, and a second:', headings),
+    formatRow('p50/p99 in ms, and a second:', headings),
     ...STORE_SUBJECTS.flatMap((subject) => {
       const figures = subjects[subject];
-      return figures === undefined ? [] : [row(NAMES[subject], cells(figures))];
+      return figures === undefined
+        ? []
+        : [formatRow(SUBJECT_LABELS[subject], formatCells(figures))];
     }),
     ...ratios.map(({ name, ratio, wanted, isReached }) => {
       const verdict = isReached ? '' : ', NOT REACHED';
       return `${name.padEnd(32)}${ratio.toFixed(2)}  to reach: ${wanted}${verdict}`;
     }),
-    formatFilled(filled),
+    formatMemoryUsage(filled),
     formatRestart(restart),
   ];
 }
 
-function formatFilled({ updates, megabytes }: Filled): string {
+function formatMemoryUsage({ updates, megabytes }: Filled): string {
   const sizes = megabytes.map((size) => size.toFixed(0)).join(', ');
   return `memory of the master while it made ${updates} more updates: ${sizes} MB`;
 }
 
 function formatRestart({ instanceNumber, tookMs }: Restart): string {
-  const killed = `a store killed at instance ${instanceNumber}`;
-  return `${killed} has answered ${tookMs.toFixed(0)} ms after its start`;
+  const serverText = `a store killed at instance ${instanceNumber}`;
+  return `${serverText} has answered ${tookMs.toFixed(0)} ms after its start`;
 }

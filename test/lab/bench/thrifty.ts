@@ -7,20 +7,20 @@
 import { LeaderlessReplica, ThriftyReplica } from '../../../src/beyond/leaderless/replicas.ts';
 import { BASE, measure } from './leaderless.ts';
 
-const KINDS = [['asks all', LeaderlessReplica] as const, ['thrifty', ThriftyReplica] as const];
-const WAY_MS = 50;
+const VARIANTS = [['asks all', LeaderlessReplica] as const, ['thrifty', ThriftyReplica] as const];
+const ONE_WAY_DELAY_MS = 50;
 
 /** Yields the lines of tables with the datagrams per update and the latency. */
 export function* thriftyTables(): Generator<string> {
   for (const servers of [3, 5]) {
-    yield `\n${servers} servers, ${WAY_MS} ms from one to another: datagrams a change; mean, slowest ms`;
+    yield `\n${servers} servers, ${ONE_WAY_DELAY_MS} ms from one to another: datagrams a change; mean, slowest ms`;
     for (const dies of [false, true]) {
-      for (const [kind, replicaClass] of KINDS) {
-        const setting = { ...BASE, servers, wayMs: WAY_MS, dies };
+      for (const [variant, replicaClass] of VARIANTS) {
+        const setting = { ...BASE, servers, wayMs: ONE_WAY_DELAY_MS, dies };
         const { datagrams, othersMs, slowestMs } = measure(replicaClass, setting);
-        const name = `${kind}, ${dies ? 'one server dies' : 'all servers up'}`;
+        const name = `${variant}, ${dies ? 'one server dies' : 'all servers up'}`;
         const figures = [datagrams.toFixed(0), othersMs.toFixed(0), slowestMs.toFixed(0)];
-        yield `  ${name.padEnd(28)}${figures.map((one) => one.padStart(8)).join('')}`;
+        yield `  ${name.padEnd(28)}${figures.map((figure) => figure.padStart(8)).join('')}`;
       }
     }
   }

@@ -33,45 +33,47 @@ import {
   UIDS,
 } from './stations.ts';
 
-const CONTROL_EVERY_MS = 5;
-const CONTROL_COUNTS = 200_000;
+const CONTROL_INTERVAL_MS = 5;
+const CONTROL_ITERATIONS = 200_000;
 
 /** Sets keys one after the other, as fast as they are answered, until it is stopped. */
-class Load {
-  #isOver = false;
-  #number = 0;
+class LoadGenerator {
+  #isStopped = false;
+  #requestCount = 0;
 
-  constructor(station: Station, keys: number) {
-    const ask = () => {
-      if (this.#isOver) return;
-      this.#number += 1;
-      const command = `add key-${this.#number % keys}-more 1`;
-      station.ask(this.#number % 1_000, this.#number, command, () => setImmediate(ask));
+  constructor(store: Station, keys: number) {
+    const sendNext = () => {
+      if (this.#isStopped) return;
+      this.#requestCount += 1;
+      const command = `add key-${this.#requestCount % keys}-more 1`;
+      store.ask(this.#requestCount % 1_000, this.#requestCount, command, () =>
+        setImmediate(sendNext),
+      );
     };
-    ask();
+    sendNext();
   }
 
-  get asked(): number {
-    return this.#number;
+  get requestCount(): number {
+    return this.#requestCount;
   }
 
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
   }
 }
 
 /** A fixed task that only counts, so its longest turn shows the noise from the machine. */
-class Control {
-  readonly watch = new Stopwatch();
+class ControlTask {
+  readonly stopwatch = new Stopwatch();
   readonly #timer: NodeJS.Timeout;
   #sum = 0;
 
   constructor() {
-    this.#timer = setInterval(() => this.watch.time(() => this.#count()), CONTROL_EVERY_MS);
+    this.#timer = setInterval(() => this.stopwatch.time(() => this.#count()), CONTROL_INTERVAL_MS);
   }
 
   #count(): void {
-    for (let number = 0; number < CONTROL_COUNTS; number += 1) this.#sum ^= number;
+    for (let number = 0; number < CONTROL_ITERATIONS; number += 1) this.#sum ^= number;
   }
 
   stop(): void {
@@ -80,26 +82,26 @@ class Control {
 }
 
 /** The pauses for garbage collection. They belong to all three stores, which share one process. */
-class Collections {
-  readonly #watch = new Stopwatch();
-  readonly #observer = new PerformanceObserver((list) => this.#note(list.getEntries()));
+class GcPauses {
+  readonly #stopwatch = new Stopwatch();
+  readonly #observer = new PerformanceObserver((list) => this.#record(list.getEntries()));
 
   constructor() {
     this.#observer.observe({ entryTypes: ['gc'] });
   }
 
   /** The pauses up to now. */
-  get watch(): Stopwatch {
-    this.#note(this.#observer.takeRecords());
-    return this.#watch;
+  get stopwatch(): Stopwatch {
+    this.#record(this.#observer.takeRecords());
+    return this.#stopwatch;
   }
 
   stop(): void {
     this.#observer.disconnect();
   }
 
-  #note(pauses: readonly PerformanceEntry[]): void {
-    for (const { duration } of pauses) this.#watch.add(duration);
+  #record(pauses: readonly PerformanceEntry[]): void {
+    for (const { duration } of pauses) this.#stopwatch.add(duration);
   }
 }
 
@@ -110,75 +112,76 @@ export interface TurnsSettings {
   readonly hasJournals: boolean;
 }
 
-/** Runs the benchmark, and passes each line of output to `say` as soon as it is ready. */
+/** Runs the benchmark, and passes each line of output to `print` as soon as it is ready. */
 export async function measureTurns(
   settings: TurnsSettings,
-  say: (line: string) => void,
+  print: (line: string) => void,
 ): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'paxos-turns-'));
-  const storageOf = (uid: Uid) =>
+  const createStorage = (uid: Uid) =>
     settings.hasJournals ? new JournalFile(directory, uid) : new InMemory();
   try {
-    await measureWith(settings, storageOf, say);
+    await runScenario(settings, createStorage, print);
   } finally {
     rmSync(directory, { recursive: true });
   }
 }
 
-async function measureWith(
+async function runScenario(
   { keys, valueLength, hasJournals }: TurnsSettings,
-  storageOf: (uid: Uid) => Storage,
-  say: (line: string) => void,
+  createStorage: (uid: Uid) => Storage,
+  print: (line: string) => void,
 ): Promise<void> {
-  const control = new Control();
-  const collections = new Collections();
-  const stations = new Stations();
-  const kept = hasJournals ? 'kept in journals' : 'kept in memory';
-  say(`${keys} keys of ${valueLength} characters each, ${kept}; milliseconds a turn:`);
-  say(`${''.padEnd(44)}${'turns'.padStart(8)}      p50    p99.9  longest`);
-  const tell = (what: string, watch: Stopwatch) => say(what.padEnd(44) + watch.take());
+  const control = new ControlTask();
+  const gcPauses = new GcPauses();
+  const network = new Stations();
+  const storageText = hasJournals ? 'kept in journals' : 'kept in memory';
+  print(`${keys} keys of ${valueLength} characters each, ${storageText}; milliseconds a turn:`);
+  print(`${''.padEnd(44)}${'turns'.padStart(8)}      p50    p99.9  longest`);
+  const printRow = (label: string, stopwatch: Stopwatch) =>
+    print(label.padEnd(44) + stopwatch.take());
 
   const keepLinks = Math.min(KEEP_LINKS, keys / 10);
-  const a = stations.start('A', keys, storageOf('A'));
-  const b = stations.start('B', keepLinks, storageOf('B'));
+  const a = network.start('A', keys, createStorage('A'));
+  const b = network.start('B', keepLinks, createStorage('B'));
   fill(a, keys, valueLength);
   a.watch.take();
-  control.watch.take();
-  collections.watch.take();
+  control.stopwatch.take();
+  gcPauses.stopwatch.take();
 
-  say(`B catches up by ${keys} links`);
+  print(`B catches up by ${keys} links`);
   b.hear('A', encodeDatagram(1, syncRequest(keys + 1), CLUSTER));
-  await b.until((it) => it.event === 'advance' && it.instanceNumber === keys + 1);
-  tell('  A tells them', a.watch);
-  tell('  B closes its instances, and takes snapshots', b.watch);
-  tell('  the control', control.watch);
-  tell('  collecting garbage', collections.watch);
+  await b.until((decision) => decision.event === 'advance' && decision.instanceNumber === keys + 1);
+  printRow('  A tells them', a.watch);
+  printRow('  B closes its instances, and takes snapshots', b.watch);
+  printRow('  the control', control.stopwatch);
+  printRow('  collecting garbage', gcPauses.stopwatch);
 
-  const load = new Load(b, keys);
+  const load = new LoadGenerator(b, keys);
   await pause(500);
-  tell('B and A serve', b.watch);
-  await b.until((it) => it.event === 'snapshot' && it.what === 'taken');
-  tell('  B goes on, until it has taken a snapshot', b.watch);
-  tell('  the control', control.watch);
-  tell('  collecting garbage', collections.watch);
+  printRow('B and A serve', b.watch);
+  await b.until((decision) => decision.event === 'snapshot' && decision.what === 'taken');
+  printRow('  B goes on, until it has taken a snapshot', b.watch);
+  printRow('  the control', control.stopwatch);
+  printRow('  collecting garbage', gcPauses.stopwatch);
 
-  const asked = load.asked;
-  stations.cut('A', 'C'); // A has all links, and would send those instead of a snapshot
-  const c = stations.start('C', keepLinks, storageOf('C'));
-  say('C reads a snapshot, while A and B serve');
+  const requestsBefore = load.requestCount;
+  network.cut('A', 'C'); // A has all links, and would send those instead of a snapshot
+  const c = network.start('C', keepLinks, createStorage('C'));
+  print('C reads a snapshot, while A and B serve');
   c.hear('B', encodeDatagram(1, syncRequest(keys + 1), CLUSTER));
-  await c.until((it) => it.event === 'snapshot' && it.what === 'installed');
-  say(`  ${load.asked - asked} updates were answered meanwhile`);
-  tell('  B gives it, and serves', b.watch);
-  tell('  A serves', a.watch);
-  tell('  C reads it', c.watch);
-  tell('  the control', control.watch);
-  tell('  collecting garbage', collections.watch);
+  await c.until((decision) => decision.event === 'snapshot' && decision.what === 'installed');
+  print(`  ${load.requestCount - requestsBefore} updates were answered meanwhile`);
+  printRow('  B gives it, and serves', b.watch);
+  printRow('  A serves', a.watch);
+  printRow('  C reads it', c.watch);
+  printRow('  the control', control.stopwatch);
+  printRow('  collecting garbage', gcPauses.stopwatch);
 
   load.stop();
-  for (const uid of UIDS) stations.stop(uid);
+  for (const uid of UIDS) network.stop(uid);
   control.stop();
-  collections.stop();
+  gcPauses.stop();
 }
 
 function pause(ms: number): Promise<void> {

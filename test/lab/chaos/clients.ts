@@ -25,14 +25,14 @@ import { ClientNetwork } from '../../../src/shell/net/client-network.ts';
 import { UNSEALED } from '../../../src/shell/net/hmac-envelope.ts';
 
 /** Some clients time out before a failed server is back or a lost lease is over; others wait. */
-const SHORTEST_TIMEOUT_MS = 300;
-const LONGEST_TIMEOUT_MS = 3_000;
-const MEET_WITHIN_MS = 2_000;
+const MIN_TIMEOUT_MS = 300;
+const MAX_TIMEOUT_MS = 3_000;
+const LOOKUP_TIMEOUT_MS = 2_000;
 /**
  * The maximum pause between a client's requests. It keeps the longest run below about 50,000
  * operations, which can be checked in seconds because no value is written twice.
  */
-const LONGEST_REST_MS = 100;
+const MAX_PAUSE_MS = 100;
 
 /** An entry for the history, or null if there is nothing to record. */
 type HistoryEntry = Operation | StoreOperation | null;
@@ -59,14 +59,14 @@ export class HistoryFile {
   }
 
   /** Records the start of a request. Call the returned function when the request has ended. */
-  ask(client: string, inquiry: Inquiry): (ended: Outcome) => HistoryEntry {
-    const end = this.#recorder.ask(client, inquiry, this.nowMs);
-    return (ended) => this.add(end(this.nowMs, ended));
+  ask(client: string, request: Inquiry): (result: Outcome) => HistoryEntry {
+    const recordEnd = this.#recorder.ask(client, request, this.nowMs);
+    return (result) => this.add(recordEnd(this.nowMs, result));
   }
 
-  add(told: HistoryEntry): HistoryEntry {
-    if (told !== null) appendFileSync(this.path, `${JSON.stringify(told)}\n`);
-    return told;
+  add(entry: HistoryEntry): HistoryEntry {
+    if (entry !== null) appendFileSync(this.path, `${JSON.stringify(entry)}\n`);
+    return entry;
   }
 }
 
@@ -88,24 +88,24 @@ export class WaitingClient {
   /** The last reason that it was given before it abandoned a request. */
   lastWord = '';
   readonly #network: ClientNetwork;
-  readonly #asker: Asker;
+  readonly #client: Asker;
   readonly #history: HistoryFile;
   readonly #random: Random;
   /** The generator of store commands; null if the servers are not stores. */
-  readonly #questions: StoreQuestions | null;
-  readonly #mayAskQuorum: boolean;
-  #written = 0;
-  #asked = 0;
+  readonly #workload: StoreQuestions | null;
+  readonly #mayUseQuorumReads: boolean;
+  #writeCount = 0;
+  #requestCount = 0;
 
   private constructor(network: ClientNetwork, settings: ClientSettings) {
     const { name, history, random, questions, mayAskQuorum } = settings;
     this.name = name;
-    this.#mayAskQuorum = mayAskQuorum;
+    this.#mayUseQuorumReads = mayAskQuorum;
     this.#network = network;
-    this.#asker = new Asker(network);
+    this.#client = new Asker(network);
     this.#history = history;
     this.#random = random;
-    this.#questions = questions;
+    this.#workload = questions;
   }
 
   static async join(cluster: Cluster, settings: ClientSettings): Promise<WaitingClient> {
@@ -113,48 +113,49 @@ export class WaitingClient {
     return new WaitingClient(network, settings);
   }
 
-  /** Sends random reads and writes, each with a timeout, until `isEnough` returns true. */
-  async askUntil(isEnough: () => boolean): Promise<void> {
+  /** Sends random reads and writes, each with a timeout, until `shouldStop` returns true. */
+  async askUntil(shouldStop: () => boolean): Promise<void> {
     const random = this.#random;
-    while (!isEnough()) {
-      const timeoutMs = random.between(SHORTEST_TIMEOUT_MS, LONGEST_TIMEOUT_MS);
+    while (!shouldStop()) {
+      const timeoutMs = random.between(MIN_TIMEOUT_MS, MAX_TIMEOUT_MS);
       await (random.chance(0.5) ? this.#write(timeoutMs) : this.read(timeoutMs));
-      await sleep(random.between(0, LONGEST_REST_MS));
+      await sleep(random.between(0, MAX_PAUSE_MS));
     }
   }
 
   /** Reads once. Returns true if the read was answered. */
   read(timeoutMs: number): Promise<boolean> {
-    return this.#ask({ type: 'read', isLocal: false }, timeoutMs);
+    return this.#send({ type: 'read', isLocal: false }, timeoutMs);
   }
 
   /** Looks up the address of a server that has joined. */
   meet(uid: Uid): void {
-    void this.#network.find(uid, MEET_WITHIN_MS);
+    void this.#network.find(uid, LOOKUP_TIMEOUT_MS);
   }
 
   leave(): void {
-    this.#asker.stop();
+    this.#client.stop();
     this.#network.close();
   }
 
   /** Writes a value that no client has ever written. */
   #write(timeoutMs: number): Promise<boolean> {
-    this.#written += 1;
-    return this.#ask({ type: 'request', value: `${this.name}: ${this.#written}` }, timeoutMs);
+    this.#writeCount += 1;
+    return this.#send({ type: 'request', value: `${this.name}: ${this.#writeCount}` }, timeoutMs);
   }
 
-  async #ask(question: Asked, timeoutMs: number): Promise<boolean> {
+  async #send(baseRequest: Asked, timeoutMs: number): Promise<boolean> {
     const server = this.#random.pick(this.#network.uids);
-    this.#asked += 1;
-    const seed = `${this.name} ${this.#asked}`;
-    const inquiry = this.#questions?.inquiry(question, seed, this.#mayAskQuorum) ?? question;
-    const end = this.#history.ask(this.name, inquiry);
-    const ended = await this.#asker.ask(inquiry, { server, timeoutMs, mayMove: true });
-    const told = end(ended);
-    if (told !== null && 'line' in told && told.outcome === 'ok') this.#questions?.told(told);
-    if (ended.outcome === 'answered') this.answered += 1;
-    else this.lastWord = ended.lastWord;
-    return ended.outcome === 'answered';
+    this.#requestCount += 1;
+    const seed = `${this.name} ${this.#requestCount}`;
+    const request =
+      this.#workload?.inquiry(baseRequest, seed, this.#mayUseQuorumReads) ?? baseRequest;
+    const recordEnd = this.#history.ask(this.name, request);
+    const result = await this.#client.ask(request, { server, timeoutMs, mayMove: true });
+    const entry = recordEnd(result);
+    if (entry !== null && 'line' in entry && entry.outcome === 'ok') this.#workload?.told(entry);
+    if (result.outcome === 'answered') this.answered += 1;
+    else this.lastWord = result.lastWord;
+    return result.outcome === 'answered';
   }
 }

@@ -16,9 +16,9 @@ import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
 import { describe } from '../../../src/shell/runtime/failure.ts';
 import type { HistoryFile } from './clients.ts';
 
-const SHORTEST_TIMEOUT_MS = 300;
-const LONGEST_TIMEOUT_MS = 3_000;
-const LONGEST_REST_MS = 100;
+const MIN_TIMEOUT_MS = 300;
+const MAX_TIMEOUT_MS = 3_000;
+const MAX_PAUSE_MS = 100;
 
 /** An HTTP response. `status` is 0 if none arrived. */
 interface Reply {
@@ -28,9 +28,11 @@ interface Reply {
 }
 
 /** The outcome of an operation, and the version that was read. */
-type Ended = Pick<StoreOperation, 'answer' | 'outcome'> & { readonly etag?: string | null };
+type OperationResult = Pick<StoreOperation, 'answer' | 'outcome'> & {
+  readonly etag?: string | null;
+};
 
-const UNKNOWN: Ended = { answer: null, outcome: 'unknown' };
+const UNKNOWN_RESULT: OperationResult = { answer: null, outcome: 'unknown' };
 
 export class HttpChaosClient {
   readonly name: string;
@@ -39,50 +41,50 @@ export class HttpChaosClient {
   readonly #ports: ReadonlyMap<Uid, number>;
   readonly #history: HistoryFile;
   readonly #random: Random;
-  readonly #questions: StoreQuestions;
-  #asked = 0;
+  readonly #workload: StoreQuestions;
+  #sequenceNumber = 0;
 
   constructor(
     name: string,
     ports: ReadonlyMap<Uid, number>,
     history: HistoryFile,
     random: Random,
-    questions: StoreQuestions,
+    workload: StoreQuestions,
   ) {
     this.name = name;
     this.#ports = ports;
     this.#history = history;
     this.#random = random;
-    this.#questions = questions;
+    this.#workload = workload;
   }
 
-  /** Sends random reads and writes, each with a timeout, until `isEnough` returns true. */
-  async askUntil(isEnough: () => boolean): Promise<void> {
+  /** Sends random reads and writes, each with a timeout, until `shouldStop` returns true. */
+  async askUntil(shouldStop: () => boolean): Promise<void> {
     const random = this.#random;
-    while (!isEnough()) {
-      const timeoutMs = random.between(SHORTEST_TIMEOUT_MS, LONGEST_TIMEOUT_MS);
+    while (!shouldStop()) {
+      const timeoutMs = random.between(MIN_TIMEOUT_MS, MAX_TIMEOUT_MS);
       await (random.chance(0.5) ? this.#write(timeoutMs) : this.read(timeoutMs));
-      await sleep(random.between(0, LONGEST_REST_MS));
+      await sleep(random.between(0, MAX_PAUSE_MS));
     }
   }
 
   /** Reads a key, and returns true on success. Retries, since a server may time out sooner. */
   async read(timeoutMs: number): Promise<boolean> {
-    const untilMs = performance.now() + timeoutMs;
+    const deadlineMs = performance.now() + timeoutMs;
     do {
-      const { outcome } = await this.#get(this.#keyOf('read'), timeoutMs);
+      const { outcome } = await this.#get(this.#pickKey('read'), timeoutMs);
       if (outcome === 'ok') return true;
-      await sleep(this.#random.between(0, LONGEST_REST_MS));
-    } while (performance.now() < untilMs);
+      await sleep(this.#random.between(0, MAX_PAUSE_MS));
+    } while (performance.now() < deadlineMs);
     return false;
   }
 
   leave(): void {}
 
   async #write(timeoutMs: number): Promise<void> {
-    this.#asked += 1;
-    const value = `${this.name}: ${this.#asked}`;
-    const key = this.#keyOf('write');
+    this.#sequenceNumber += 1;
+    const value = `${this.name}: ${this.#sequenceNumber}`;
+    const key = this.#pickKey('write');
     // Keys that are only set and read are fast to check, even after many fire-and-forget writes.
     const isRegister = key.startsWith('r');
     if (this.#random.chance(0.2) && !isRegister) return void (await this.#delete(key, timeoutMs));
@@ -90,73 +92,87 @@ export class HttpChaosClient {
     if (!isConditional) return void (await this.#put(key, value, timeoutMs));
     const { answer, etag } = await this.#get(key, timeoutMs);
     if (answer === null || etag === null || etag === undefined) return;
-    await this.#putIf(key, { held: answer, etag }, value, timeoutMs);
+    await this.#putIfMatch(key, { held: answer, etag }, value, timeoutMs);
   }
 
   /** Picks a key that the other clients also use. */
-  #keyOf(what: string): string {
-    this.#asked += 1;
+  #pickKey(purpose: string): string {
+    this.#sequenceNumber += 1;
     const read = { type: 'read', isLocal: false } as const;
-    const inquiry = this.#questions.inquiry(read, `${this.name} ${what} ${this.#asked}`, false);
-    return (inquiry.type === 'query' && wordsOf(inquiry.query)?.[1]) || 'r0';
+    const request = this.#workload.inquiry(
+      read,
+      `${this.name} ${purpose} ${this.#sequenceNumber}`,
+      false,
+    );
+    return (request.type === 'query' && wordsOf(request.query)?.[1]) || 'r0';
   }
 
-  #get(key: string, timeoutMs: number): Promise<Ended> {
+  #get(key: string, timeoutMs: number): Promise<OperationResult> {
     return this.#record(`get ${key}`, async () => {
       const { status, etag, text } = await this.#fetch('GET', key, {}, null, timeoutMs);
       if (status === 404) return { answer: null, outcome: 'ok' };
-      return status === 200 ? { answer: text, outcome: 'ok', etag } : this.#unknown(text);
+      return status === 200 ? { answer: text, outcome: 'ok', etag } : this.#unknownResult(text);
     });
   }
 
-  #put(key: string, value: string, timeoutMs: number): Promise<Ended> {
+  #put(key: string, value: string, timeoutMs: number): Promise<OperationResult> {
     return this.#record(`set ${key} ${spelled(value)}`, async () => {
       const { status, text } = await this.#fetch('PUT', key, {}, value, timeoutMs);
       return status === 200 || status === 201
         ? { answer: 'ok', outcome: 'ok' }
-        : this.#unknown(text);
+        : this.#unknownResult(text);
     });
   }
 
-  #putIf(
+  #putIfMatch(
     key: string,
     { held, etag }: { held: string; etag: string },
     value: string,
     timeoutMs: number,
-  ): Promise<Ended> {
+  ): Promise<OperationResult> {
     return this.#record(`swap ${key} ${spelled(held)} ${spelled(value)}`, async () => {
       const headers = { 'if-match': etag };
       const { status, text } = await this.#fetch('PUT', key, headers, value, timeoutMs);
       if (status === 412) return { answer: null, outcome: 'refused' };
-      return status === 200 ? { answer: 'ok', outcome: 'ok' } : this.#unknown(text);
+      return status === 200 ? { answer: 'ok', outcome: 'ok' } : this.#unknownResult(text);
     });
   }
 
-  #delete(key: string, timeoutMs: number): Promise<Ended> {
+  #delete(key: string, timeoutMs: number): Promise<OperationResult> {
     return this.#record(`delete ${key}`, async () => {
       const { status, text } = await this.#fetch('DELETE', key, {}, null, timeoutMs);
       if (status === 404) return { answer: 'there is no such key', outcome: 'ok' };
-      return status === 200 ? { answer: 'ok', outcome: 'ok' } : this.#unknown(text);
+      return status === 200 ? { answer: 'ok', outcome: 'ok' } : this.#unknownResult(text);
     });
   }
 
-  #unknown(text: string): Ended {
+  #unknownResult(text: string): OperationResult {
     this.lastWord = text;
-    return UNKNOWN;
+    return UNKNOWN_RESULT;
   }
 
-  async #record(line: string, act: () => Promise<Ended>): Promise<Ended> {
-    const call = this.#history.nowMs;
-    const ended = await act();
-    const { answer, outcome } = ended;
-    const end = outcome === 'unknown' ? null : this.#history.nowMs;
-    const operation = { client: this.name, line, answer, call, return: end, outcome };
+  async #record(
+    command: string,
+    execute: () => Promise<OperationResult>,
+  ): Promise<OperationResult> {
+    const startMs = this.#history.nowMs;
+    const result = await execute();
+    const { answer, outcome } = result;
+    const endMs = outcome === 'unknown' ? null : this.#history.nowMs;
+    const operation = {
+      client: this.name,
+      line: command,
+      answer,
+      call: startMs,
+      return: endMs,
+      outcome,
+    };
     this.#history.add(operation);
     if (outcome === 'ok') {
-      this.#questions.told(operation);
+      this.#workload.told(operation);
       this.answered += 1;
     }
-    return ended;
+    return result;
   }
 
   async #fetch(

@@ -13,7 +13,7 @@ import { ClientNetwork } from '../../../src/shell/net/client-network.ts';
 import { UNSEALED } from '../../../src/shell/net/hmac-envelope.ts';
 import { type ChaosCluster, type ChaosServer, waitUntil } from './cluster.ts';
 
-type Kind = 'add' | 'remove' | 'replace';
+type ChangeKind = 'add' | 'remove' | 'replace';
 
 /** The counters that are printed at the end of a run. */
 export type MembersCount =
@@ -24,19 +24,21 @@ export type MembersCount =
 
 /** Callbacks for progress and counters. */
 interface Listener {
-  tell(what: string): void;
-  count(what: MembersCount): void;
+  tell(message: string): void;
+  count(counter: MembersCount): void;
   /** This server has joined: clients may ask it, too. */
   joined(uid: Uid): void;
 }
 
 const MIN_VOTERS = 2;
 const MAX_VOTERS = 6;
-const SHORTEST_REST_MS = 500;
-const LONGEST_REST_MS = 4_000;
-const CHANGE_WITHIN_MS = 15_000;
+const MIN_PAUSE_MS = 500;
+const MAX_PAUSE_MS = 4_000;
+const CHANGE_TIMEOUT_MS = 15_000;
 /** Names for all servers that join later. */
-const NAMES = ['', '2', '3', '4', '5', '6', '7'].flatMap((n) => [...'ABCDEFGHI'].map((a) => a + n));
+const SERVER_NAMES = ['', '2', '3', '4', '5', '6', '7'].flatMap((suffix) =>
+  [...'ABCDEFGHI'].map((letter) => letter + suffix),
+);
 
 export class MembersChaos {
   readonly #cluster: ChaosCluster;
@@ -44,8 +46,8 @@ export class MembersChaos {
   readonly #random: Random;
   readonly #listener: Listener;
   readonly #network: ClientNetwork;
-  readonly #asker: Asker;
-  #named: number;
+  readonly #client: Asker;
+  #nextNameIndex: number;
 
   private constructor(
     cluster: ChaosCluster,
@@ -57,9 +59,9 @@ export class MembersChaos {
     this.#random = random;
     this.#listener = listener;
     this.#network = network;
-    this.#asker = new Asker(network);
+    this.#client = new Asker(network);
     this.#founders = cluster.servers.map(({ uid }) => uid);
-    this.#named = this.#founders.length;
+    this.#nextNameIndex = this.#founders.length;
   }
 
   static async open(
@@ -71,36 +73,37 @@ export class MembersChaos {
     return new MembersChaos(cluster, random, listener, network);
   }
 
-  /** Makes random membership changes, one at a time, until `isEnough` returns true. */
-  async changeUntil(isEnough: () => boolean): Promise<void> {
-    while (!isEnough()) {
-      const restMs = this.#random.between(SHORTEST_REST_MS, LONGEST_REST_MS);
-      if (await waitUntil(isEnough, restMs)) return;
-      await this.#change(this.#voters);
+  /** Makes random membership changes, one at a time, until `shouldStop` returns true. */
+  async changeUntil(shouldStop: () => boolean): Promise<void> {
+    while (!shouldStop()) {
+      const pauseMs = this.#random.between(MIN_PAUSE_MS, MAX_PAUSE_MS);
+      if (await waitUntil(shouldStop, pauseMs)) return;
+      await this.#makeRandomChange(this.#voters);
     }
   }
 
   /**
    * Waits for removed servers to exit, then kills the rest. Returns those that should have exited.
    */
-  async settle(patienceMs: number): Promise<readonly Uid[]> {
-    const late = () => this.#removed.filter((one) => one.isRunning && knowsItWasRemoved(one));
-    await waitUntil(() => late().length === 0, patienceMs);
-    const left = late().map(({ uid }) => uid);
+  async settle(timeoutMs: number): Promise<readonly Uid[]> {
+    const overdueServers = () =>
+      this.#removedServers.filter((server) => server.isRunning && knowsItWasRemoved(server));
+    await waitUntil(() => overdueServers().length === 0, timeoutMs);
+    const stillRunning = overdueServers().map(({ uid }) => uid);
     // A server that was down for too long is unknown to the others, so it cannot learn that it was
     // removed.
-    await Promise.all(this.#removed.map((server) => server.kill()));
+    await Promise.all(this.#removedServers.map((server) => server.kill()));
     this.forgetWhoLeft();
-    return left;
+    return stillRunning;
   }
 
   /** Marks removed servers that have exited as gone. An abandoned change may still take effect. */
   forgetWhoLeft(): void {
-    for (const server of this.#removed) server.isGone ||= !server.isRunning;
+    for (const server of this.#removedServers) server.isGone ||= !server.isRunning;
   }
 
   leave(): void {
-    this.#asker.stop();
+    this.#client.stop();
     this.#network.close();
   }
 
@@ -114,7 +117,7 @@ export class MembersChaos {
     return newest?.membership ?? null;
   }
 
-  get #removed(): readonly ChaosServer[] {
+  get #removedServers(): readonly ChaosServer[] {
     const members = this.#membership?.members;
     if (members === undefined) return [];
     return this.#cluster.servers.filter(({ uid }) => !(uid in members));
@@ -126,46 +129,50 @@ export class MembersChaos {
     return Object.keys(members).filter((uid) => members[uid]?.role === 'voting');
   }
 
-  async #change(voters: readonly Uid[]): Promise<void> {
-    const kinds: readonly Kind[] = [
+  async #makeRandomChange(voters: readonly Uid[]): Promise<void> {
+    const kinds: readonly ChangeKind[] = [
       ...(voters.length < MAX_VOTERS ? ['add' as const] : []),
       ...(voters.length > MIN_VOTERS ? ['remove' as const] : []),
       'replace',
     ];
     const kind = this.#random.pick(kinds);
-    const goes = kind === 'add' ? null : this.#random.pick(voters);
-    const comes = kind === 'remove' ? null : await this.#newcomer();
-    if (kind !== 'remove' && comes === null) return;
-    this.#listener.tell(`${kind} ${[goes, comes?.uid].filter((uid) => uid).join(' by ')}`);
-    await this.#ask(goes, comes);
+    const leavingUid = kind === 'add' ? null : this.#random.pick(voters);
+    const newServer = kind === 'remove' ? null : await this.#startNewServer();
+    if (kind !== 'remove' && newServer === null) return;
+    this.#listener.tell(
+      `${kind} ${[leavingUid, newServer?.uid].filter((uid) => uid).join(' by ')}`,
+    );
+    await this.#requestChange(leavingUid, newServer);
   }
 
   /** Starts a new server. Returns null if it was not admitted. */
-  async #newcomer(): Promise<ChaosServer | null> {
-    const uid = NAMES[this.#named];
-    this.#named += 1;
-    const others = this.#cluster.servers.filter(({ isTaken, isRunning }) => !isTaken && isRunning);
-    if (uid === undefined || others.length === 0) return null;
-    const server = await this.#cluster.newcomer(uid, this.#random.pick(others));
+  async #startNewServer(): Promise<ChaosServer | null> {
+    const uid = SERVER_NAMES[this.#nextNameIndex];
+    this.#nextNameIndex += 1;
+    const contacts = this.#cluster.servers.filter(
+      ({ isTaken, isRunning }) => !isTaken && isRunning,
+    );
+    if (uid === undefined || contacts.length === 0) return null;
+    const server = await this.#cluster.newcomer(uid, this.#random.pick(contacts));
     server.isTaken = true;
-    const isIn = await server.join();
+    const hasJoined = await server.join();
     server.isTaken = false;
-    this.#listener.count(isIn ? 'servers that joined' : 'servers that could not join');
-    if (!isIn) return null;
+    this.#listener.count(hasJoined ? 'servers that joined' : 'servers that could not join');
+    if (!hasJoined) return null;
     this.#cluster.add(server);
     this.#listener.joined(uid);
     return server;
   }
 
-  async #ask(goes: Uid | null, comes: ChaosServer | null): Promise<void> {
-    if (goes !== null) this.#cluster.server(goes).mayLeave = true;
-    const vote: Places = comes === null ? {} : { [comes.uid]: null };
-    const remove = goes === null ? [] : [goes];
+  async #requestChange(leavingUid: Uid | null, newServer: ChaosServer | null): Promise<void> {
+    if (leavingUid !== null) this.#cluster.server(leavingUid).mayLeave = true;
+    const vote: Places = newServer === null ? {} : { [newServer.uid]: null };
+    const remove = leavingUid === null ? [] : [leavingUid];
     const change = { remove, vote, join: {}, follow: {}, isForced: false };
     const server = this.#random.pick(this.#cluster.servers).uid;
-    const options = { server, timeoutMs: CHANGE_WITHIN_MS, mayMove: true };
-    const ended = await this.#asker.ask({ type: 'change', ...change }, options);
-    if (ended.outcome === 'answered') return this.#listener.count('changes of members');
+    const options = { server, timeoutMs: CHANGE_TIMEOUT_MS, mayMove: true };
+    const result = await this.#client.ask({ type: 'change', ...change }, options);
+    if (result.outcome === 'answered') return this.#listener.count('changes of members');
     this.#listener.count('changes of members given up');
   }
 }

@@ -32,43 +32,43 @@ interface Listener {
   /** Whether all faults must end now. */
   isCalm(): boolean;
   hasFailed(): boolean;
-  tell(what: string): void;
-  detail(what: string): void;
-  count(what: FaultCount): void;
+  tell(message: string): void;
+  detail(message: string): void;
+  count(counter: FaultCount): void;
 }
 
 /** A fault of a server process: how it begins and ends, and which counters it increments. */
 interface ProcessFault {
-  readonly begins: (server: ChaosServer) => Promise<void> | void;
-  readonly ends: (server: ChaosServer) => Promise<void> | void;
-  readonly counts: FaultCount;
-  /** Also counted if the server is the master, and the fault lasts at least `leastMs`. */
-  readonly ofMaster: FaultCount;
-  readonly leastMs: number;
+  readonly inject: (server: ChaosServer) => Promise<void> | void;
+  readonly undo: (server: ChaosServer) => Promise<void> | void;
+  readonly counter: FaultCount;
+  /** Also counted if the server is the master, and the fault lasts at least `minMasterFaultMs`. */
+  readonly masterCounter: FaultCount;
+  readonly minMasterFaultMs: number;
 }
 
-const ends = (server: ChaosServer) => server.start();
+const restart = (server: ChaosServer) => server.start();
 const PROCESS_FAULTS: Readonly<Record<SeizureName, ProcessFault>> = {
   crash: {
-    begins: (server) => server.kill(),
-    ends,
-    counts: 'kills',
-    ofMaster: 'masters killed',
-    leastMs: 0,
+    inject: (server) => server.kill(),
+    undo: restart,
+    counter: 'kills',
+    masterCounter: 'masters killed',
+    minMasterFaultMs: 0,
   },
   stop: {
-    begins: (server) => server.end(),
-    ends,
-    counts: 'clean stops',
-    ofMaster: 'masters stopped',
-    leastMs: 0,
+    inject: (server) => server.end(),
+    undo: restart,
+    counter: 'clean stops',
+    masterCounter: 'masters stopped',
+    minMasterFaultMs: 0,
   },
   pause: {
-    begins: (server) => server.pause(),
-    ends: (server) => server.wake(),
-    counts: 'pauses',
-    ofMaster: 'masters paused beyond their lease',
-    leastMs: LEASE_WINDOW_MS,
+    inject: (server) => server.pause(),
+    undo: (server) => server.wake(),
+    counter: 'pauses',
+    masterCounter: 'masters paused beyond their lease',
+    minMasterFaultMs: LEASE_WINDOW_MS,
   },
 };
 
@@ -93,72 +93,83 @@ export class ChaosNemesis {
       case 'cut':
         return await this.#cut(action.links, orMaster, forMs);
       default:
-        return await this.#disruptProcess(action.do, this.#victim(action.uid, orMaster), forMs);
+        return await this.#disruptProcess(action.do, this.#pickVictim(action.uid, orMaster), forMs);
     }
   }
 
   /** Waits, but not beyond the end of the faults. Returns how long it waited, in milliseconds. */
   async rest(forMs: number): Promise<number> {
-    const sinceMs = performance.now();
+    const startMs = performance.now();
     await waitUntil(() => this.#listener.isCalm(), forMs);
-    return performance.now() - sinceMs;
+    return performance.now() - startMs;
   }
 
-  #victim(uid: Uid, orMaster: boolean): ChaosServer {
+  #pickVictim(uid: Uid, orMaster: boolean): ChaosServer {
     const { master, servers } = this.#cluster;
     if (orMaster && master !== null && !master.isTaken) return master;
-    const named = servers.find((server) => server.uid === uid);
-    return named ?? servers.at(-1) ?? this.#cluster.server(uid);
+    const plannedVictim = servers.find((server) => server.uid === uid);
+    return plannedVictim ?? servers.at(-1) ?? this.#cluster.server(uid);
   }
 
   /** Crashes, stops or pauses a server for a while, unless another fault is acting on it. */
-  async #disruptProcess(what: SeizureName, server: ChaosServer, forMs: number): Promise<void> {
+  async #disruptProcess(kind: SeizureName, server: ChaosServer, forMs: number): Promise<void> {
     const { uid } = server;
     if (server.isTaken) return this.#listener.detail(`skip ${uid}: it already has a fault`);
     server.isTaken = true;
     const isMaster = server === this.#cluster.master;
-    const { begins, ends, counts, ofMaster, leastMs } = PROCESS_FAULTS[what];
-    this.#listener.tell(`${what} ${uid}${isMaster ? ', the master,' : ''} for ${inSeconds(forMs)}`);
-    this.#listener.count(counts);
-    await begins(server);
-    if (what !== 'pause') this.#listener.detail(`${uid} is down`);
+    const { inject, undo, counter, masterCounter, minMasterFaultMs } = PROCESS_FAULTS[kind];
+    this.#listener.tell(`${kind} ${uid}${isMaster ? ', the master,' : ''} for ${inSeconds(forMs)}`);
+    this.#listener.count(counter);
+    await inject(server);
+    if (kind !== 'pause') this.#listener.detail(`${uid} is down`);
     const lastedMs = await this.rest(forMs);
-    if (isMaster && lastedMs >= leastMs) this.#listener.count(ofMaster);
+    if (isMaster && lastedMs >= minMasterFaultMs) this.#listener.count(masterCounter);
     if (this.#listener.hasFailed()) return;
-    if (what !== 'pause') this.#listener.count('restarts');
-    await ends(server);
+    if (kind !== 'pause') this.#listener.count('restarts');
+    await undo(server);
     this.#listener.detail(`${uid} is running again`);
     server.isTaken = false;
   }
 
   /** Partitions the network. With `orMaster`, the master replaces the most isolated server. */
-  async #cut(planned: readonly Direction[], orMaster: boolean, forMs: number): Promise<void> {
+  async #cut(
+    plannedDirections: readonly Direction[],
+    orMaster: boolean,
+    forMs: number,
+  ): Promise<void> {
     const { master, relay, servers } = this.#cluster;
-    const linksOf = (uid: Uid) => planned.filter((link) => link.includes(uid)).length;
-    const [named = ''] = planned.flat().sort((a, b) => linksOf(b) - linksOf(a));
-    const victim = (orMaster && master?.uid) || named;
-    const swapped = (uid: Uid) => (uid === named ? victim : uid === victim ? named : uid);
-    const links = planned.map(([from, to]) => [swapped(from), swapped(to)] as const);
-    this.#listener.tell(`cut ${sayLinks(links)} for ${inSeconds(forMs)}`);
+    const countCuts = (uid: Uid) =>
+      plannedDirections.filter((direction) => direction.includes(uid)).length;
+    const [plannedVictim = ''] = plannedDirections
+      .flat()
+      .sort((a, b) => countCuts(b) - countCuts(a));
+    const victim = (orMaster && master?.uid) || plannedVictim;
+    const swapVictim = (uid: Uid) =>
+      uid === plannedVictim ? victim : uid === victim ? plannedVictim : uid;
+    const directions = plannedDirections.map(
+      ([from, to]) => [swapVictim(from), swapVictim(to)] as const,
+    );
+    this.#listener.tell(`cut ${sayLinks(directions)} for ${inSeconds(forMs)}`);
     this.#listener.count('cuts');
-    relay.cut(links);
+    relay.cut(directions);
     const lastedMs = await this.rest(forMs);
-    relay.mend(links);
+    relay.mend(directions);
     this.#listener.detail('a cut is removed');
-    const isLostMaster = victim === master?.uid && linksOf(named) === 2 * (servers.length - 1);
-    if (isLostMaster && lastedMs > LEASE_WINDOW_MS) {
+    const isMasterIsolated =
+      victim === master?.uid && countCuts(plannedVictim) === 2 * (servers.length - 1);
+    if (isMasterIsolated && lastedMs > LEASE_WINDOW_MS) {
       this.#listener.count('masters cut off beyond their lease');
     }
   }
 
-  async #degradeNetwork(weather: NetworkFaults, forMs: number): Promise<void> {
+  async #degradeNetwork(conditions: NetworkFaults, forMs: number): Promise<void> {
     const { relay } = this.#cluster;
-    const [drop, delayMs] = [Math.round(100 * weather.drop), Math.round(weather.maxDelayMs)];
+    const [drop, delayMs] = [Math.round(100 * conditions.drop), Math.round(conditions.maxDelayMs)];
     this.#listener.tell(`lose ${drop} %, up to ${delayMs} ms late, for ${inSeconds(forMs)}`);
     this.#listener.count('spells of bad weather');
-    relay.weather = weather;
+    relay.weather = conditions;
     await this.rest(forMs);
-    if (relay.weather === weather) relay.weather = FAIR_WEATHER;
+    if (relay.weather === conditions) relay.weather = FAIR_WEATHER;
     this.#listener.detail('the network is back to normal');
   }
 }

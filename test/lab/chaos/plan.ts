@@ -30,60 +30,65 @@ export interface Plan {
   readonly faults: readonly PlannedFault[];
 }
 
-const OF_PROCESSES: readonly Fault[] = ['crashes', 'stops', 'pauses', 'switches'];
+const PROCESS_FAULTS: readonly Fault[] = ['crashes', 'stops', 'pauses', 'switches'];
 /** These need a relay between the servers, and several servers. */
-const OF_RELAY: readonly Fault[] = ['cuts', 'loss', 'delay'];
+const NETWORK_FAULTS: readonly Fault[] = ['cuts', 'loss', 'delay'];
 /** The simulator draws a fixed number of faults per schedule, so long runs use several. */
 const SCHEDULE_S = 60;
 
-const SHORTEST_FAULT_MS = 100;
-const LONGEST_FAULT_MS = 6_000;
-const SHORTEST_GAP_MS = 300;
-const LONGEST_GAP_MS = 1_500;
-const HOW_OFTEN_APART = 0.7;
+const MIN_FAULT_MS = 100;
+const MAX_FAULT_MS = 6_000;
+const MIN_GAP_MS = 300;
+const MAX_GAP_MS = 1_500;
+const NO_OVERLAP_PROBABILITY = 0.7;
 
 /** A run at least this long has time for the scripted faults that outlast a master's lease. */
-const SCRIPTED_FROM_MS = 45_000;
+const MIN_RUN_FOR_SCRIPTED_MS = 45_000;
 /** The fraction of the run at which each scripted fault begins. */
-const SCRIPTED_AT = [0.08, 0.36, 0.64] as const;
+const SCRIPTED_START_FRACTIONS = [0.08, 0.36, 0.64] as const;
 /** After this time the others have waited out the lease, and one of them is master. */
-const BEYOND_LEASE_MS = LEASE_WINDOW_MS + STAND_WITHIN_MS;
+const FAILOVER_MS = LEASE_WINDOW_MS + STAND_WITHIN_MS;
 const ELECTION_MS = 1_000;
 
-/** Draws the plan of a run of `endMs` milliseconds. The same seed makes the same plan. */
+/** Draws the plan of a run of `durationMs` milliseconds. The same seed makes the same plan. */
 export function drawPlan(
   seed: number,
   uids: readonly Uid[],
-  endMs: number,
+  durationMs: number,
   hasLeases: boolean,
   hasRelay = true,
 ): Plan {
-  const ways = new Random(seed, 'servers');
+  const networkRandom = new Random(seed, 'servers');
   const serverFaults = {
-    drop: ways.chance(0.7) ? ways.between(0, 0.1) : 0,
-    duplicate: ways.chance(0.7) ? ways.between(0, 0.2) : 0,
+    drop: networkRandom.chance(0.7) ? networkRandom.between(0, 0.1) : 0,
+    duplicate: networkRandom.chance(0.7) ? networkRandom.between(0, 0.2) : 0,
     minDelayMs: 0,
-    maxDelayMs: ways.chance(0.7) ? Math.round(ways.between(1, 40)) : 0,
+    maxDelayMs: networkRandom.chance(0.7) ? Math.round(networkRandom.between(1, 40)) : 0,
   };
   const random = new Random(seed, 'faults');
   const hasNetwork = hasRelay && uids.length > 1;
-  const deeds = drawActions(seed, uids.length, hasNetwork);
-  const hasTime = hasLeases && endMs >= SCRIPTED_FROM_MS;
-  const pieces = hasTime ? drawScriptedFaults(random, uids, hasNetwork) : [];
-  const gapMs = () => random.between(SHORTEST_GAP_MS, LONGEST_GAP_MS);
+  const actions = drawActions(seed, uids.length, hasNetwork);
+  const hasScriptedFaults = hasLeases && durationMs >= MIN_RUN_FOR_SCRIPTED_MS;
+  const scriptedFaults = hasScriptedFaults ? drawScriptedFaults(random, uids, hasNetwork) : [];
+  const drawGapMs = () => random.between(MIN_GAP_MS, MAX_GAP_MS);
   // Most faults are short, and some are long, but not in a short run.
-  const longestMs = Math.min(LONGEST_FAULT_MS, endMs / 4);
+  const maxDurationMs = Math.min(MAX_FAULT_MS, durationMs / 4);
   const faults: PlannedFault[] = [];
-  let afterMs = gapMs();
-  for (let atMs = afterMs; atMs < endMs; atMs += afterMs) {
-    const share = SCRIPTED_AT[SCRIPTED_AT.length - pieces.length] ?? 1;
-    const piece = atMs < share * endMs ? undefined : pieces.shift();
-    const forMs = SHORTEST_FAULT_MS * (longestMs / SHORTEST_FAULT_MS) ** random.next();
-    const drawn = { action: deeds.next().value, forMs, orMaster: random.chance(0.5) };
-    const fault = { ...(piece ?? drawn), afterMs, needsMaster: piece !== undefined };
+  let afterMs = drawGapMs();
+  for (let atMs = afterMs; atMs < durationMs; atMs += afterMs) {
+    const startFraction =
+      SCRIPTED_START_FRACTIONS[SCRIPTED_START_FRACTIONS.length - scriptedFaults.length] ?? 1;
+    const scriptedFault = atMs < startFraction * durationMs ? undefined : scriptedFaults.shift();
+    const forMs = MIN_FAULT_MS * (maxDurationMs / MIN_FAULT_MS) ** random.next();
+    const randomFault = { action: actions.next().value, forMs, orMaster: random.chance(0.5) };
+    const fault = {
+      ...(scriptedFault ?? randomFault),
+      afterMs,
+      needsMaster: scriptedFault !== undefined,
+    };
     faults.push(fault);
-    const isApart = fault.needsMaster || random.chance(HOW_OFTEN_APART);
-    afterMs = (isApart ? fault.forMs : 0) + gapMs();
+    const avoidsOverlap = fault.needsMaster || random.chance(NO_OVERLAP_PROBABILITY);
+    afterMs = (avoidsOverlap ? fault.forMs : 0) + drawGapMs();
   }
   return { serverFaults, faults };
 }
@@ -95,9 +100,9 @@ function* drawActions(
   hasNetwork: boolean,
 ): Generator<FaultAction, never> {
   const random = new Random(seed, 'ways');
-  const faults = hasNetwork ? [...OF_PROCESSES, ...OF_RELAY] : OF_PROCESSES;
-  for (let part = 0; ; part += 1) {
-    const { actions } = drawSchedule(seed + part, servers, SCHEDULE_S, faults);
+  const faults = hasNetwork ? [...PROCESS_FAULTS, ...NETWORK_FAULTS] : PROCESS_FAULTS;
+  for (let seedOffset = 0; ; seedOffset += 1) {
+    const { actions } = drawSchedule(seed + seedOffset, servers, SCHEDULE_S, faults);
     for (const action of actions.filter(isFaultAction)) {
       if (action.do !== 'cut' || random.chance(0.5)) {
         yield action;
@@ -123,15 +128,17 @@ function drawScriptedFaults(
   [uid = '', ...others]: readonly Uid[],
   hasNetwork: boolean,
 ) {
-  const longMs = () => BEYOND_LEASE_MS + random.between(0.5, 1.5) * ELECTION_MS;
+  const drawLongDurationMs = () => FAILOVER_MS + random.between(0.5, 1.5) * ELECTION_MS;
   const links = others.flatMap((other) => [[uid, other] as const, [other, uid] as const]);
   const crash = { do: 'crash', uid, point: 'now', power: false, skip: 0, downMs: 0 } as const;
-  const pieces: readonly (readonly [FaultAction, number])[] = [
+  const scriptedFaults: readonly (readonly [FaultAction, number])[] = [
     [{ ...crash, atMs: 0 }, random.between(ELECTION_MS, 4 * ELECTION_MS)],
-    [{ atMs: 0, do: 'pause', uid, forMs: 0 }, longMs()],
-    ...(hasNetwork ? [[{ atMs: 0, do: 'cut', links, forMs: 0 }, longMs()] as const] : []),
+    [{ atMs: 0, do: 'pause', uid, forMs: 0 }, drawLongDurationMs()],
+    ...(hasNetwork
+      ? [[{ atMs: 0, do: 'cut', links, forMs: 0 }, drawLongDurationMs()] as const]
+      : []),
   ];
-  const first = random.below(pieces.length);
-  const order = [...pieces.slice(first), ...pieces.slice(0, first)];
-  return order.map(([action, forMs]) => ({ action, forMs, orMaster: true }));
+  const first = random.below(scriptedFaults.length);
+  const rotated = [...scriptedFaults.slice(first), ...scriptedFaults.slice(0, first)];
+  return rotated.map(([action, forMs]) => ({ action, forMs, orMaster: true }));
 }

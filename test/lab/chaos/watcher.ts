@@ -11,12 +11,12 @@ import type { Random } from '../../../src/learn/simulation/random.ts';
 import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
 
 /** How long it stays at one server. Some watches end between two changes of one instance. */
-const SHORTEST_MS = 200;
-const LONGEST_MS = 4_000;
-const LONGEST_REST_MS = 100;
+const MIN_WATCH_MS = 200;
+const MAX_WATCH_MS = 4_000;
+const MAX_PAUSE_MS = 100;
 /** How often it disconnects for longer, so that the servers may compact what it missed. */
-const ABSENT_SHARE = 0.15;
-const LONGEST_ABSENCE_MS = 8_000;
+const LONG_PAUSE_PROBABILITY = 0.15;
+const MAX_LONG_PAUSE_MS = 8_000;
 const MAX_KEYS = 1_000;
 
 /** The events that a watcher counts. */
@@ -37,9 +37,9 @@ export class ChaosWatcher implements Watched {
   /** The id of the last event received, from which the next watch resumes. */
   #lastId = '0';
   /** The servers that have compacted the changes after that id. */
-  readonly #compactedAt = new Set<Uid>();
+  readonly #compactedServers = new Set<Uid>();
   #server: Uid | null = null;
-  readonly #leaving = new AbortController();
+  readonly #abortController = new AbortController();
 
   constructor(name: string, prefix: string, ports: ReadonlyMap<Uid, number>, random: Random) {
     this.name = name;
@@ -50,7 +50,7 @@ export class ChaosWatcher implements Watched {
 
   /** Watches at one server after another, until `leave` is called. */
   async watch(): Promise<void> {
-    while (!this.#leaving.signal.aborted) {
+    while (!this.#abortController.signal.aborted) {
       const others = [...this.#ports.keys()].filter((uid) => uid !== this.#server);
       this.#server = this.#random.pick(others.length > 0 ? others : [...this.#ports.keys()]);
       try {
@@ -58,49 +58,49 @@ export class ChaosWatcher implements Watched {
       } catch {
         // The server is down, or this watch's time is up. Continue at another server.
       }
-      const isAbsent = this.#random.chance(ABSENT_SHARE);
-      await this.#rest(this.#random.between(0, isAbsent ? LONGEST_ABSENCE_MS : LONGEST_REST_MS));
+      const isLongPause = this.#random.chance(LONG_PAUSE_PROBABILITY);
+      await this.#pause(this.#random.between(0, isLongPause ? MAX_LONG_PAUSE_MS : MAX_PAUSE_MS));
     }
   }
 
-  async #rest(forMs: number): Promise<void> {
-    await sleep(forMs, null, { signal: this.#leaving.signal }).catch(() => {});
+  async #pause(forMs: number): Promise<void> {
+    await sleep(forMs, null, { signal: this.#abortController.signal }).catch(() => {});
   }
 
   leave(): void {
-    this.#leaving.abort();
+    this.#abortController.abort();
   }
 
   async #watchAt(uid: Uid): Promise<void> {
-    const patienceMs = Math.ceil(this.#random.between(SHORTEST_MS, LONGEST_MS));
-    const signal = AbortSignal.any([AbortSignal.timeout(patienceMs), this.#leaving.signal]);
+    const durationMs = Math.ceil(this.#random.between(MIN_WATCH_MS, MAX_WATCH_MS));
+    const signal = AbortSignal.any([AbortSignal.timeout(durationMs), this.#abortController.signal]);
     const headers = { accept: 'text/event-stream', 'last-event-id': this.#lastId };
-    const response = await fetch(this.#urlOf(uid, 'watch'), { headers, signal });
+    const response = await fetch(this.#buildUrl(uid, 'watch'), { headers, signal });
     if (response.status === 410) {
       await response.arrayBuffer();
       return await this.#handleGone(uid, signal);
     }
     if (response.status !== 200 || response.body === null) return void (await response.text());
     this.#count('times a watcher went on at another server');
-    let rest = '';
+    let buffered = '';
     const decoder = new TextDecoder();
     for await (const bytes of response.body) {
-      const blocks = (rest + decoder.decode(bytes, { stream: true })).split('\n\n');
-      rest = blocks.pop() ?? ''; // an incomplete event is dropped; the next server resends it
+      const blocks = (buffered + decoder.decode(bytes, { stream: true })).split('\n\n');
+      buffered = blocks.pop() ?? ''; // an incomplete event is dropped; the next server resends it
       for (const block of blocks) this.#handleEvent(block);
     }
   }
 
   #handleEvent(block: string): void {
-    const fields = new Map(block.split('\n').map(fieldOf));
+    const fields = new Map(block.split('\n').map(parseField));
     const [id, event] = [fields.get('id'), fields.get('event')];
     if (id === undefined) return; // a heartbeat, or `gone`: another server may have more
     this.#lastId = id;
-    this.#compactedAt.clear();
+    this.#compactedServers.clear();
     const { key, value = null, instance, version } = JSON.parse(fields.get('data') ?? '');
     if (event === 'progress') return void this.notes.push({ note: 'all told', upTo: instance });
-    const place = id.replace(/:[0-9]{11}$/, ''); // strip the suffix that identifies the link
-    const change = { id: place, instanceNumber: instance, key, value, version };
+    const changeId = id.replace(/:[0-9]{11}$/, ''); // strip the suffix that identifies the link
+    const change = { id: changeId, instanceNumber: instance, key, value, version };
     this.notes.push({ note: 'change', change });
     this.#count('changes watched');
   }
@@ -108,21 +108,21 @@ export class ChaosWatcher implements Watched {
   /** Handles 410 Gone. Once every server has answered so, reads all keys again. */
   async #handleGone(uid: Uid, signal: AbortSignal): Promise<void> {
     this.#count('times a server had forgotten what a watcher lacked');
-    this.#compactedAt.add(uid);
-    if (this.#compactedAt.size < this.#ports.size) return;
-    const response = await fetch(`${this.#urlOf(uid, 'kv')}&limit=${MAX_KEYS}`, { signal });
+    this.#compactedServers.add(uid);
+    if (this.#compactedServers.size < this.#ports.size) return;
+    const response = await fetch(`${this.#buildUrl(uid, 'kv')}&limit=${MAX_KEYS}`, { signal });
     if (response.status !== 200) return void (await response.text());
-    const { instance, keys, next } = (await response.json()) as KeysRead;
+    const { instance, keys, next } = (await response.json()) as KeyListing;
     if (next !== null) throw new Error('there are too many keys for one page');
     this.notes.push({ note: 'read', upTo: instance, keys });
     this.#count('times a watcher read all keys again');
     this.#lastId = `${instance}`;
-    this.#compactedAt.clear();
+    this.#compactedServers.clear();
   }
 
-  #urlOf(uid: Uid, what: string): string {
+  #buildUrl(uid: Uid, path: string): string {
     const port = this.#ports.get(uid);
-    return `http://${LOOPBACK}:${port}/${what}?prefix=${encodeURIComponent(this.prefix)}`;
+    return `http://${LOOPBACK}:${port}/${path}?prefix=${encodeURIComponent(this.prefix)}`;
   }
 
   #count(name: (typeof WATCHED)[number]): void {
@@ -130,13 +130,13 @@ export class ChaosWatcher implements Watched {
   }
 }
 
-interface KeysRead {
+interface KeyListing {
   readonly instance: number;
   readonly keys: readonly KeptKey[];
   readonly next: string | null;
 }
 
-function fieldOf(line: string): readonly [name: string, value: string] {
+function parseField(line: string): readonly [name: string, value: string] {
   const colon = line.indexOf(':');
   return [line.slice(0, colon), line.slice(colon + 2)];
 }

@@ -19,20 +19,20 @@ export interface Survivor extends Mutant {
 /** Applies a mutant to a file's text. Throws unless its `before` lines occur exactly once. */
 export function applied({ file, before, after }: Mutant, text: string): string {
   const lines = text.split('\n');
-  const [start, ...more] = placesOf(before, lines);
-  if (start === undefined || more.length > 0) {
-    const count = start === undefined ? 'nowhere' : `${1 + more.length} times`;
+  const [start, ...otherMatches] = placesOf(before, lines);
+  if (start === undefined || otherMatches.length > 0) {
+    const count = start === undefined ? 'nowhere' : `${1 + otherMatches.length} times`;
     throw new Failure(`"${before.join(' ')}" occurs ${count} in ${file}, not once`);
   }
   return [...lines.slice(0, start), ...after, ...lines.slice(start + before.length)].join('\n');
 }
 
-/** Returns the indexes at which the `wanted` lines occur, ignoring indentation. */
-export function placesOf(wanted: readonly string[], lines: readonly string[]): readonly number[] {
-  const trimmed = lines.map((line) => line.trim());
-  return trimmed.flatMap((_, start) => {
-    const isHere = wanted.every((line, offset) => trimmed[start + offset] === line);
-    return isHere ? [start] : [];
+/** Returns the indexes at which the `block` lines occur, ignoring indentation. */
+export function placesOf(block: readonly string[], lines: readonly string[]): readonly number[] {
+  const trimmedLines = lines.map((line) => line.trim());
+  return trimmedLines.flatMap((_, start) => {
+    const isMatch = block.every((line, offset) => trimmedLines[start + offset] === line);
+    return isMatch ? [start] : [];
   });
 }
 
@@ -47,10 +47,10 @@ export function placed<T extends Mutant>(
   const files = [...sources].map(([file, text]) => ({ file, lines: text.split('\n') }));
   const [found, lost]: [T[], T[]] = [[], []];
   for (const mutant of mutants) {
-    const homes = files.filter(({ lines }) => placesOf(mutant.before, lines).length === 1);
-    const home = homes.find(({ file }) => file === mutant.file) ?? homes[0];
-    const isFound = home !== undefined && (home.file === mutant.file || homes.length === 1);
-    if (isFound) found.push({ ...mutant, file: home.file });
+    const candidates = files.filter(({ lines }) => placesOf(mutant.before, lines).length === 1);
+    const match = candidates.find(({ file }) => file === mutant.file) ?? candidates[0];
+    const isFound = match !== undefined && (match.file === mutant.file || candidates.length === 1);
+    if (isFound) found.push({ ...mutant, file: match.file });
     else lost.push(mutant);
   }
   return { found, lost };
@@ -70,13 +70,18 @@ export function parseSurvivors(text: string): readonly Survivor[] {
   const [, ...sections] = text.split(/^== /m);
   return sections.map((section) => {
     const [file = '', ...lines] = section.split('\n');
-    const those = (mark: string) =>
-      lines.flatMap((line) => (line.startsWith(mark) ? [line.slice(mark.length).trim()] : []));
-    return { file, reason: those('# ').join(' '), before: those('- '), after: those('+ ') };
+    const linesWithPrefix = (prefix: string) =>
+      lines.flatMap((line) => (line.startsWith(prefix) ? [line.slice(prefix.length).trim()] : []));
+    return {
+      file,
+      reason: linesWithPrefix('# ').join(' '),
+      before: linesWithPrefix('- '),
+      after: linesWithPrefix('+ '),
+    };
   });
 }
 
-const HEAD = `\
+const FILE_HEADER = `\
 Small changes of the protocol that no check of "npm run mutate" notices, each with the reason why
 that may be so. With --write it takes out what is noticed, and adds what is not, without a reason:
 find a check that notices, or take the line away, or say why neither is needed.
@@ -85,12 +90,12 @@ find a check that notices, or take the line away, or say why neither is needed.
 export function formatSurvivors(survivors: readonly Survivor[]): string {
   const sections = survivors.map((survivor) => {
     const [heading = '', ...change] = nameOf(survivor).split('\n');
-    return [heading, ...wrapped(survivor.reason), ...change, ''].join('\n');
+    return [heading, ...formatReason(survivor.reason), ...change, ''].join('\n');
   });
-  return [HEAD, ...sections].join('\n');
+  return [FILE_HEADER, ...sections].join('\n');
 }
 
-function wrapped(reason: string): readonly string[] {
+function formatReason(reason: string): readonly string[] {
   if (reason === '') return [];
   return (reason.match(/.{1,96}(?:\s|$)/g) ?? []).map((line) => `# ${line.trim()}`);
 }

@@ -20,23 +20,23 @@ import {
 } from './mutants.ts';
 import { mutantsOf } from './operators.ts';
 
-const LIST = 'test/lab/mutate/survivors.txt';
+const SURVIVORS_FILE = 'test/lab/mutate/survivors.txt';
 /** Named mutants for plausible mistakes that no mutation operator generates. */
-const BY_HAND = 'test/lab/mutate/hand-written.txt';
+const HAND_WRITTEN_FILE = 'test/lab/mutate/hand-written.txt';
 /** The folders with the protocol for a single value. */
 const FOLDERS = ['src', 'src/client', 'src/time', 'src/trouble', 'src/wire'];
-const MAX_AT_ONCE = 64;
+const MAX_CONCURRENCY = 64;
 const EXIT_CODES = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 interface Settings {
   readonly files: readonly string[];
   readonly seeds: number;
-  readonly atOnce: number;
+  readonly concurrency: number;
   readonly sample: number | null;
   readonly seed: string;
-  readonly isToWrite: boolean;
-  readonly isListed: boolean;
-  readonly isToShow: boolean;
+  readonly shouldWriteList: boolean;
+  readonly onlyListed: boolean;
+  readonly onlyShow: boolean;
   readonly isQuick: boolean;
 }
 
@@ -48,48 +48,49 @@ function readSettings(args: readonly string[]): Settings {
     .option('--at-once <N>', 'number of mutants to try at the same time', '2')
     .option('--sample <N>', 'try only this many mutants, drawn at random')
     .option('--seed <SEED>', 'seed of the random sample', `${Date.now() % 1_000_000}`)
-    .option('--write', `write ${LIST} again, and keep the known reasons`)
+    .option('--write', `write ${SURVIVORS_FILE} again, and keep the known reasons`)
     .option('--quick', 'skip the slowest checks, to try more mutants per minute')
-    .option('--listed', `try only the mutants in ${LIST}: does a test notice them now?`)
+    .option('--listed', `try only the mutants in ${SURVIVORS_FILE}: does a test notice them now?`)
     .option('--show', 'show the mutants, and try none')
     .addHelpText('after', '\nExamples:\n  npm run mutate -- src/update-queue.ts');
-  const named = parseArguments(command, args);
+  const requestedFiles = parseArguments(command, args);
   const options = command.opts();
-  const all = sources();
-  const unknown = named.find((file) => !all.includes(file));
-  if (unknown !== undefined) throw new UsageError(`${unknown} is not one of ${all.join(', ')}`);
+  const allFiles = listSourceFiles();
+  const unknownFile = requestedFiles.find((file) => !allFiles.includes(file));
+  if (unknownFile !== undefined)
+    throw new UsageError(`${unknownFile} is not one of ${allFiles.join(', ')}`);
   const sample = options['sample'];
   if (sample !== undefined && options['write'] === true) {
     throw new UsageError('a sample is not enough to write the list: leave out --write');
   }
   return {
-    files: named.length === 0 ? all : named,
+    files: requestedFiles.length === 0 ? allFiles : requestedFiles,
     seeds: wholeNumber('--seeds', options['seeds'], 0, 1_000_000),
-    atOnce: wholeNumber('--at-once', options['atOnce'], 1, MAX_AT_ONCE),
+    concurrency: wholeNumber('--at-once', options['atOnce'], 1, MAX_CONCURRENCY),
     sample: sample === undefined ? null : wholeNumber('--sample', sample, 1, 1_000_000),
     seed: options['seed'],
-    isToWrite: options['write'] === true,
-    isListed: options['listed'] === true,
-    isToShow: options['show'] === true,
+    shouldWriteList: options['write'] === true,
+    onlyListed: options['listed'] === true,
+    onlyShow: options['show'] === true,
     isQuick: options['quick'] === true,
   };
 }
 
-function sources(): readonly string[] {
+function listSourceFiles(): readonly string[] {
   return FOLDERS.flatMap((folder) => {
     const names = readdirSync(join(PROJECT, folder)).filter((name) => name.endsWith('.ts'));
     return names.toSorted().map((name) => `${folder}/${name}`);
   });
 }
 
-function textOf(path: string): string {
+function readProjectFile(path: string): string {
   return readFileSync(join(PROJECT, path), 'utf8');
 }
 
 /** Reads a list of mutants, and locates their lines. Prints those whose lines no longer exist. */
-function readList(path: string, advice: string): readonly Survivor[] {
-  const texts = new Map(sources().map((file) => [file, textOf(file)]));
-  const { found, lost } = placed(parseSurvivors(textOf(path)), texts);
+function readMutantList(path: string, advice: string): readonly Survivor[] {
+  const texts = new Map(listSourceFiles().map((file) => [file, readProjectFile(file)]));
+  const { found, lost } = placed(parseSurvivors(readProjectFile(path)), texts);
   if (lost.length > 0) {
     console.log(`${path} names lines that no source contains any more; ${advice}:`);
     console.log(`\n${lost.map(nameOf).join('\n\n')}\n`);
@@ -98,89 +99,111 @@ function readList(path: string, advice: string): readonly Survivor[] {
 }
 
 /** Draws a seeded sample. A mutant's rank depends only on its own lines, not on other edits. */
-function draw(mutants: readonly Mutant[], { sample, seed }: Settings): readonly Mutant[] {
+function drawSample(mutants: readonly Mutant[], { sample, seed }: Settings): readonly Mutant[] {
   if (sample === null) return mutants;
-  const lots = mutants.map((mutant) => {
+  const rankedMutants = mutants.map((mutant) => {
     return { mutant, lot: new Random(seed, 'mutants', nameOf(mutant)).below(2 ** 32) };
   });
-  const drawn = lots.toSorted((a, b) => a.lot - b.lot).slice(0, sample);
-  return drawn.map(({ mutant }) => mutant);
+  const sampledMutants = rankedMutants.toSorted((a, b) => a.lot - b.lot).slice(0, sample);
+  return sampledMutants.map(({ mutant }) => mutant);
 }
 
 /** Tries all mutants, several at once. Returns the survivors, in their original order. */
-async function survivorsOf(
+async function findSurvivors(
   mutants: readonly Mutant[],
   checks: Checks,
-  atOnce: number,
+  concurrency: number,
 ): Promise<readonly Mutant[]> {
   const survivors = new Set<Mutant>();
-  const waiting = mutants.entries();
-  const work = async () => {
-    for (const [index, mutant] of waiting) {
-      const noticed = await checks.whoNotices(mutant);
-      if (noticed === null) survivors.add(mutant);
-      const count = `${index + 1} of ${mutants.length}, ${survivors.size} unnoticed`;
-      console.log(`${nameOf(mutant)}\n${count}: ${noticed ?? 'NOBODY NOTICES'}\n`);
+  const queue = mutants.entries();
+  const runWorker = async () => {
+    for (const [index, mutant] of queue) {
+      const killedBy = await checks.whoNotices(mutant);
+      if (killedBy === null) survivors.add(mutant);
+      const progress = `${index + 1} of ${mutants.length}, ${survivors.size} unnoticed`;
+      console.log(`${nameOf(mutant)}\n${progress}: ${killedBy ?? 'NOBODY NOTICES'}\n`);
     }
   };
-  await Promise.all(Array.from({ length: atOnce }, work));
+  await Promise.all(Array.from({ length: concurrency }, runWorker));
   return mutants.filter((mutant) => survivors.has(mutant));
 }
 
 /** Updates the list: removes the mutants that a check now kills, and adds new survivors. */
-function write(
+function writeSurvivors(
   survivors: readonly Mutant[],
-  known: readonly Survivor[],
+  knownSurvivors: readonly Survivor[],
   files: readonly string[],
 ): void {
-  const reasons = new Map(known.map((survivor) => [nameOf(survivor), survivor.reason]));
-  const others = known.filter(({ file }) => !files.includes(file));
-  const found = survivors.map((mutant) => {
+  const reasons = new Map(knownSurvivors.map((survivor) => [nameOf(survivor), survivor.reason]));
+  const otherFilesSurvivors = knownSurvivors.filter(({ file }) => !files.includes(file));
+  const currentSurvivors = survivors.map((mutant) => {
     return { ...mutant, reason: reasons.get(nameOf(mutant)) ?? '' };
   });
-  const all = [...others, ...found].toSorted((a, b) =>
+  const updatedList = [...otherFilesSurvivors, ...currentSurvivors].toSorted((a, b) =>
     a.file < b.file ? -1 : Number(a.file > b.file),
   );
-  writeFileSync(join(PROJECT, LIST), formatSurvivors(all));
-  console.log(`${LIST} names ${all.length} mutants; ${noReason(all).length} lack a reason.`);
+  writeFileSync(join(PROJECT, SURVIVORS_FILE), formatSurvivors(updatedList));
+  console.log(
+    `${SURVIVORS_FILE} names ${updatedList.length} mutants; ${withoutReason(updatedList).length} lack a reason.`,
+  );
 }
 
-function noReason(survivors: readonly Survivor[]): readonly Survivor[] {
+function withoutReason(survivors: readonly Survivor[]): readonly Survivor[] {
   return survivors.filter(({ reason }) => reason === '');
 }
 
 /** Selects the mutants to try. Known survivors are slowest, so they are skipped by default. */
-function toTry(
+function selectMutants(
   mutants: readonly Mutant[],
-  known: readonly Survivor[],
-  { isToWrite, isListed }: Settings,
+  knownSurvivors: readonly Survivor[],
+  { shouldWriteList, onlyListed }: Settings,
 ): readonly Mutant[] {
-  if (isToWrite) return mutants;
-  const names = new Set(known.map(nameOf));
-  return mutants.filter((mutant) => names.has(nameOf(mutant)) === isListed);
+  if (shouldWriteList) return mutants;
+  const names = new Set(knownSurvivors.map(nameOf));
+  return mutants.filter((mutant) => names.has(nameOf(mutant)) === onlyListed);
 }
 
-function judge(tried: readonly Mutant[], survivors: readonly Mutant[], isListed: boolean): void {
-  const wrong = isListed ? tried.filter((mutant) => !survivors.includes(mutant)) : survivors;
-  if (wrong.length === 0) return console.log(`${LIST} explains every mutant that no test notices.`);
-  console.log(wrong.map(nameOf).join('\n\n'));
-  if (isListed) throw new Failure(`tests now notice ${wrong.length} mutants that ${LIST} contains`);
-  throw new Failure(`no test notices ${wrong.length} mutants that ${LIST} does not explain`);
+function reportResult(
+  testedMutants: readonly Mutant[],
+  survivors: readonly Mutant[],
+  onlyListed: boolean,
+): void {
+  const unexpectedMutants = onlyListed
+    ? testedMutants.filter((mutant) => !survivors.includes(mutant))
+    : survivors;
+  if (unexpectedMutants.length === 0)
+    return console.log(`${SURVIVORS_FILE} explains every mutant that no test notices.`);
+  console.log(unexpectedMutants.map(nameOf).join('\n\n'));
+  if (onlyListed)
+    throw new Failure(
+      `tests now notice ${unexpectedMutants.length} mutants that ${SURVIVORS_FILE} contains`,
+    );
+  throw new Failure(
+    `no test notices ${unexpectedMutants.length} mutants that ${SURVIVORS_FILE} does not explain`,
+  );
 }
 
 await runProgram(async (args) => {
   const settings = readSettings(args);
-  const byHand = readList(BY_HAND, 'change them there, or take the mistake out');
-  const known = readList(LIST, '--write takes them out');
-  const all = settings.files.flatMap((file) => {
-    return [...mutantsOf(file, textOf(file)), ...byHand.filter((mutant) => mutant.file === file)];
+  const handWrittenMutants = readMutantList(
+    HAND_WRITTEN_FILE,
+    'change them there, or take the mistake out',
+  );
+  const knownSurvivors = readMutantList(SURVIVORS_FILE, '--write takes them out');
+  const allMutants = settings.files.flatMap((file) => {
+    return [
+      ...mutantsOf(file, readProjectFile(file)),
+      ...handWrittenMutants.filter((mutant) => mutant.file === file),
+    ];
   });
-  const drawn = draw(all, settings);
-  const mutants = toTry(drawn, known, settings);
-  const sampled = settings.sample === null ? '' : `, a sample by --seed ${settings.seed}`;
-  const explained = drawn.length - mutants.length;
-  console.log(`${mutants.length} of ${all.length} mutants${sampled}; ${explained} are left out\n`);
-  if (settings.isToShow) return console.log(mutants.map(nameOf).join('\n\n'));
+  const sampledMutants = drawSample(allMutants, settings);
+  const mutants = selectMutants(sampledMutants, knownSurvivors, settings);
+  const sampleText = settings.sample === null ? '' : `, a sample by --seed ${settings.seed}`;
+  const skippedCount = sampledMutants.length - mutants.length;
+  console.log(
+    `${mutants.length} of ${allMutants.length} mutants${sampleText}; ${skippedCount} are left out\n`,
+  );
+  if (settings.onlyShow) return console.log(mutants.map(nameOf).join('\n\n'));
 
   const checks = new Checks(settings.seeds, settings.isQuick);
   for (const [signal, code] of Object.entries(EXIT_CODES)) {
@@ -191,9 +214,9 @@ await runProgram(async (args) => {
   }
   try {
     await checks.prepare(settings.files);
-    const survivors = await survivorsOf(mutants, checks, settings.atOnce);
-    if (settings.isToWrite) write(survivors, known, settings.files);
-    else judge(mutants, survivors, settings.isListed);
+    const survivors = await findSurvivors(mutants, checks, settings.concurrency);
+    if (settings.shouldWriteList) writeSurvivors(survivors, knownSurvivors, settings.files);
+    else reportResult(mutants, survivors, settings.onlyListed);
   } finally {
     checks.end();
   }

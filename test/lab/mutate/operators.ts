@@ -10,10 +10,10 @@ import { applied, type Mutant, placesOf } from './mutants.ts';
 interface Edit {
   readonly start: number;
   readonly end: number;
-  readonly by: string;
+  readonly replacement: string;
 }
 
-const SWAPS: readonly (readonly [RegExp, string])[] = [
+const SUBSTITUTIONS: readonly (readonly [RegExp, string])[] = [
   [/(?<=\s)<(?=\s)/g, '<='],
   [/(?<=\s)<=(?=\s)/g, '<'],
   [/(?<=\s)>(?=\s)/g, '>='],
@@ -48,85 +48,93 @@ const SWAPS: readonly (readonly [RegExp, string])[] = [
 export function mutantsOf(file: string, text: string): readonly Mutant[] {
   const code = blankCommentsAndStrings(text);
   const edits = [
-    ...swaps(code),
-    ...withoutStatements(code),
-    ...inAnotherOrder(code, text),
-    ...conditions(code, text),
-    ...ternaries(code),
-    ...emptyBodies(code),
+    ...substituteTokens(code),
+    ...deleteStatements(code),
+    ...swapStatements(code, text),
+    ...mutateConditions(code, text),
+    ...mutateTernaries(code),
+    ...insertEarlyReturns(code),
   ];
-  const seen = new Set([scriptOf(text)]);
+  const seenScripts = new Set([compile(text)]);
   return edits
     .toSorted((a, b) => a.start - b.start)
     .flatMap((edit) => {
-      const mutant = mutantOf(file, text, edit);
-      const script = scriptOf(applied(mutant, text));
-      if (script === null || seen.has(script)) return [];
-      seen.add(script);
+      const mutant = editToMutant(file, text, edit);
+      const script = compile(applied(mutant, text));
+      if (script === null || seenScripts.has(script)) return [];
+      seenScripts.add(script);
       return [mutant];
     });
 }
 
 /** Compiles a source to minified JavaScript. Returns null on a syntax error. */
-function scriptOf(text: string): string | null {
+function compile(text: string): string | null {
   try {
-    const layout = { minifyWhitespace: true, minifySyntax: true };
-    return transformSync(text, { loader: 'ts', logLevel: 'silent', ...layout }).code;
+    const minifyOptions = { minifyWhitespace: true, minifySyntax: true };
+    return transformSync(text, { loader: 'ts', logLevel: 'silent', ...minifyOptions }).code;
   } catch {
     return null;
   }
 }
 
 /** Converts an edit to a mutant, with enough context lines to make its location unique. */
-function mutantOf(file: string, text: string, { start, end, by }: Edit): Mutant {
+function editToMutant(file: string, text: string, { start, end, replacement }: Edit): Mutant {
   const lines = text.split('\n');
   const lineAt = (index: number) => text.slice(0, index).split('\n').length - 1;
   let [from, to] = [lineAt(start), lineAt(end)];
-  const changed = `${text.slice(0, start)}${by}${text.slice(end)}`.split('\n');
-  const added = changed.length - lines.length;
-  const trimmed = (all: readonly string[], until: number) => {
-    return all.slice(from, until + 1).map((line) => line.trim());
+  const changedLines = `${text.slice(0, start)}${replacement}${text.slice(end)}`.split('\n');
+  const addedLineCount = changedLines.length - lines.length;
+  const trimRange = (sourceLines: readonly string[], until: number) => {
+    return sourceLines.slice(from, until + 1).map((line) => line.trim());
   };
-  while (placesOf(trimmed(lines, to), lines).length > 1) {
+  while (placesOf(trimRange(lines, to), lines).length > 1) {
     if (from > 0) from -= 1;
     else to += 1;
   }
-  return { file, before: trimmed(lines, to), after: trimmed(changed, to + added) };
+  return {
+    file,
+    before: trimRange(lines, to),
+    after: trimRange(changedLines, to + addedLineCount),
+  };
 }
 
 /** Replaces comments and string literals with spaces, so that offsets stay the same. */
 function blankCommentsAndStrings(text: string): string {
-  const words =
+  const commentsAndStrings =
     /\/\*[\s\S]*?\*\/|\/\/.*|'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\[\s\S]|[^`\\])*`/g;
-  return text.replaceAll(words, (found) => found.replaceAll(/[^\n]/g, ' '));
+  return text.replaceAll(commentsAndStrings, (match) => match.replaceAll(/[^\n]/g, ' '));
 }
 
-function swaps(code: string): readonly Edit[] {
-  return SWAPS.flatMap(([wanted, by]) => {
-    return [...code.matchAll(wanted)].map(({ 0: found, index }) => {
-      return { start: index, end: index + found.length, by: by.replace('$&', found) };
+function substituteTokens(code: string): readonly Edit[] {
+  return SUBSTITUTIONS.flatMap(([pattern, replacement]) => {
+    return [...code.matchAll(pattern)].map(({ 0: match, index }) => {
+      return {
+        start: index,
+        end: index + match.length,
+        replacement: replacement.replace('$&', match),
+      };
     });
   });
 }
 
 /** Matches the start of a class field declaration. */
-const DECLARES = /^(?:protected )?(?:readonly )?#?\w+!?: /;
+const FIELD_DECLARATION = /^(?:protected )?(?:readonly )?#?\w+!?: /;
 
 /** Leaves out each statement, except for declarations and blocks. */
-function withoutStatements(code: string): readonly Edit[] {
+function deleteStatements(code: string): readonly Edit[] {
   const starts = code.matchAll(
     /(?<=[;{})]\s*\n\s*)(?:return|throw|if|await|this|super|[#\w.]+)\b/g,
   );
   return [...starts].flatMap(({ 0: word, index: start }) => {
     if (/^(?:const|let|export|import|type|override|protected|readonly|else)$/.test(word)) return [];
-    if (DECLARES.test(code.slice(start))) return [];
+    if (FIELD_DECLARATION.test(code.slice(start))) return [];
     const end = endOfStatement(code, start);
-    return end === null ? [] : [{ start, end, by: '' }];
+    return end === null ? [] : [{ start, end, replacement: '' }];
   });
 }
 
 /** Swaps two neighbouring statements of one line each. */
-function inAnotherOrder(code: string, text: string): readonly Edit[] {
+function swapStatements(code: string, text: string): readonly Edit[] {
   const starts = code.matchAll(/(?<=\n)( +)(?=\S.*;\n\1\S.*;\n)/g);
   return [...starts].flatMap(({ index: start }) => {
     const middle = text.indexOf('\n', start) + 1;
@@ -134,10 +142,12 @@ function inAnotherOrder(code: string, text: string): readonly Edit[] {
     const [first, second] = [text.slice(start, middle), text.slice(middle, end)];
     const lines = [first.trim(), second.trim()] as const;
     if (areIndependent(...lines)) return [];
-    const isDeclared = lines.some((line) => {
-      return /^(?:const|let|return|throw)\b/.test(line) || DECLARES.test(line);
+    const mustKeepOrder = lines.some((line) => {
+      return /^(?:const|let|return|throw)\b/.test(line) || FIELD_DECLARATION.test(line);
     });
-    return isDeclared ? [] : [{ start, end: end - 1, by: `${second}${first.trimEnd()}` }];
+    return mustKeepOrder
+      ? []
+      : [{ start, end: end - 1, replacement: `${second}${first.trimEnd()}` }];
   });
 }
 
@@ -146,55 +156,60 @@ function inAnotherOrder(code: string, text: string): readonly Edit[] {
  * result; two guards; or a line that only reports what happens.
  */
 function areIndependent(first: string, second: string): boolean {
-  if (IS_GUARD.test(first) && IS_GUARD.test(second)) return true;
-  if (IS_REPORT.test(first) || IS_REPORT.test(second)) return true;
+  if (GUARD_STATEMENT.test(first) && GUARD_STATEMENT.test(second)) return true;
+  if (TRACE_STATEMENT.test(first) || TRACE_STATEMENT.test(second)) return true;
   const [a, b] = [first, second].map((line) => /^([\w.#]+) = (.*);$/.exec(line));
   if (a?.[1] === undefined || b?.[1] === undefined) return false;
   return !a[2]?.includes(b[1]) && !b[2]?.includes(a[1]) && a[1] !== b[1];
 }
 
-const IS_GUARD = /^if .*\b(?:return|throw)\b/;
-const IS_REPORT = /^(?:if \(.*\) )?this\.(?:#say|ignore|environment\.trace)\(/;
+const GUARD_STATEMENT = /^if .*\b(?:return|throw)\b/;
+const TRACE_STATEMENT = /^(?:if \(.*\) )?this\.(?:#say|ignore|environment\.trace)\(/;
 
 /** Returns the index after a statement's semicolon, or null if the statement has a block. */
 function endOfStatement(code: string, start: number): number | null {
   let depth = 0;
-  for (let at = start; at < code.length; at += 1) {
-    const character = code.charAt(at);
-    const isBlock = character === '{' && !/(?:[=?:(,>[]|return)\s*$/.test(code.slice(start, at));
+  for (let offset = start; offset < code.length; offset += 1) {
+    const character = code.charAt(offset);
+    const isBlock =
+      character === '{' && !/(?:[=?:(,>[]|return)\s*$/.test(code.slice(start, offset));
     if (depth < 0 || (depth === 0 && isBlock)) return null;
     if ('([{'.includes(character)) depth += 1;
     if (')]}'.includes(character)) depth -= 1;
-    if (character === ';' && depth === 0) return at + 1;
+    if (character === ';' && depth === 0) return offset + 1;
   }
   return null;
 }
 
 /** Makes `if` conditions constant, and drops single operands from `&&` and `||` expressions. */
-function conditions(code: string, text: string): readonly Edit[] {
-  const ofIfs = [...code.matchAll(/\bif \(/g)].flatMap(({ 0: found, index }) => {
-    const start = index + found.length;
+function mutateConditions(code: string, text: string): readonly Edit[] {
+  const ifEdits = [...code.matchAll(/\bif \(/g)].flatMap(({ 0: match, index }) => {
+    const start = index + match.length;
     const end = endOfExpression(code, start);
-    return ['true', 'false', ...withoutParts(code, text, start, end)].map((by) => {
-      return { start, end, by };
+    return ['true', 'false', ...dropEachOperand(code, text, start, end)].map((replacement) => {
+      return { start, end, replacement };
     });
   });
-  const ofReturns = [...code.matchAll(/\breturn |(?<==>) |(?<= =)\s/g)].flatMap(
-    ({ 0: found, index }) => {
-      const start = index + found.length;
+  const expressionEdits = [...code.matchAll(/\breturn |(?<==>) |(?<= =)\s/g)].flatMap(
+    ({ 0: match, index }) => {
+      const start = index + match.length;
       const end = endOfExpression(code, start);
-      return withoutParts(code, text, start, end).map((by) => ({ start, end, by }));
+      return dropEachOperand(code, text, start, end).map((replacement) => ({
+        start,
+        end,
+        replacement,
+      }));
     },
   );
-  return [...ofIfs, ...ofReturns];
+  return [...ifEdits, ...expressionEdits];
 }
 
 /** Returns where an expression ends: at a separator, or at an enclosing closing bracket. */
 function endOfExpression(code: string, start: number): number {
   let depth = 0;
-  for (let at = start; at < code.length; at += 1) {
-    const character = code.charAt(at);
-    if (depth === 0 && ')]},;'.includes(character)) return at;
+  for (let offset = start; offset < code.length; offset += 1) {
+    const character = code.charAt(offset);
+    if (depth === 0 && ')]},;'.includes(character)) return offset;
     if ('([{'.includes(character)) depth += 1;
     if (')]}'.includes(character)) depth -= 1;
   }
@@ -202,26 +217,33 @@ function endOfExpression(code: string, start: number): number {
 }
 
 /** Returns an `&&` or `||` expression without each operand in turn; nothing for a ternary. */
-function withoutParts(code: string, text: string, start: number, end: number): readonly string[] {
+function dropEachOperand(
+  code: string,
+  text: string,
+  start: number,
+  end: number,
+): readonly string[] {
   for (const operator of ['||', '&&']) {
-    const cuts: number[] = [];
+    const operatorOffsets: number[] = [];
     let depth = 0;
-    for (let at = start; at < end; at += 1) {
-      if ('([{'.includes(code.charAt(at))) depth += 1;
-      if (')]}'.includes(code.charAt(at))) depth -= 1;
-      if (depth === 0 && /[?]\s/.test(code.slice(at, at + 2))) return [];
-      if (depth === 0 && code.startsWith(operator, at)) cuts.push(at);
+    for (let offset = start; offset < end; offset += 1) {
+      if ('([{'.includes(code.charAt(offset))) depth += 1;
+      if (')]}'.includes(code.charAt(offset))) depth -= 1;
+      if (depth === 0 && /[?]\s/.test(code.slice(offset, offset + 2))) return [];
+      if (depth === 0 && code.startsWith(operator, offset)) operatorOffsets.push(offset);
     }
-    if (cuts.length === 0) continue;
-    const starts = [start, ...cuts.map((at) => at + operator.length)];
-    const parts = starts.map((from, n) => text.slice(from, cuts[n] ?? end).trim());
-    return parts.map((_, left) => parts.filter((_part, n) => n !== left).join(` ${operator} `));
+    if (operatorOffsets.length === 0) continue;
+    const starts = [start, ...operatorOffsets.map((offset) => offset + operator.length)];
+    const operands = starts.map((from, n) => text.slice(from, operatorOffsets[n] ?? end).trim());
+    return operands.map((_, droppedIndex) =>
+      operands.filter((_operand, n) => n !== droppedIndex).join(` ${operator} `),
+    );
   }
   return [];
 }
 
 /** Makes the condition of each ternary expression always true or always false. */
-function ternaries(code: string): readonly Edit[] {
+function mutateTernaries(code: string): readonly Edit[] {
   return [...code.matchAll(/\s\? /g)].flatMap(({ index: end }) => {
     let start = end;
     for (let depth = 0; start > 0; start -= 1) {
@@ -231,17 +253,21 @@ function ternaries(code: string): readonly Edit[] {
       if (')]}'.includes(code.charAt(start - 1))) depth += 1;
       if ('([{'.includes(code.charAt(start - 1))) depth -= 1;
     }
-    return ['true', 'false'].map((by) => ({ start, end, by: ` ${by}` }));
+    return ['true', 'false'].map((replacement) => ({ start, end, replacement: ` ${replacement}` }));
   });
 }
 
 /** Makes each void function return at once, and each boolean function return a constant. */
-function emptyBodies(code: string): readonly Edit[] {
+function insertEarlyReturns(code: string): readonly Edit[] {
   return [...code.matchAll(/\): (void|boolean) \{(?=\n)/g)].flatMap(
-    ({ 0: found, 1: type, index }) => {
-      const start = index + found.length;
-      const answers = type === 'void' ? [''] : [' true', ' false'];
-      return answers.map((answer) => ({ start, end: start, by: ` return${answer};` }));
+    ({ 0: match, 1: type, index }) => {
+      const start = index + match.length;
+      const returnValues = type === 'void' ? [''] : [' true', ' false'];
+      return returnValues.map((returnValue) => ({
+        start,
+        end: start,
+        replacement: ` return${returnValue};`,
+      }));
     },
   );
 }

@@ -11,16 +11,16 @@ import { drawSchedule } from '../../../src/learn/simulation/schedule.ts';
 import { scenarioOf } from '../../../src/programs/explore/deviations.ts';
 
 const SECONDS = 60;
-const SIZES = [3, 5, 1, 2, 4];
+const CLUSTER_SIZES = [3, 5, 1, 2, 4];
 const MAX_RUNS = 3_000;
 
-function firstFault(seeds: number): string | null {
+function findFirstViolation(seeds: number): string | null {
   for (let seed = 1; seed <= seeds; seed += 1) {
-    for (const servers of SIZES.slice(0, seed % 10 === 0 ? SIZES.length : 2)) {
+    for (const servers of CLUSTER_SIZES.slice(0, seed % 10 === 0 ? CLUSTER_SIZES.length : 2)) {
       for (const leases of [false, true]) {
         const { violation } = run(drawSchedule(seed, servers, SECONDS, null), { leases });
-        const where = `seed ${seed} of ${servers} servers${leases ? ' with leases' : ''}`;
-        if (violation !== null) return `invariant ${violation.invariant} is violated in ${where}`;
+        const runName = `seed ${seed} of ${servers} servers${leases ? ' with leases' : ''}`;
+        if (violation !== null) return `invariant ${violation.invariant} is violated in ${runName}`;
       }
     }
   }
@@ -33,8 +33,8 @@ function firstFault(seeds: number): string | null {
   return null;
 }
 
-const fault = firstFault(Number(process.argv[2]));
-if (fault !== null) {
-  console.log(`not ok - ${fault}`);
+const violationText = findFirstViolation(Number(process.argv[2]));
+if (violationText !== null) {
+  console.log(`not ok - ${violationText}`);
   process.exitCode = 1;
 }

@@ -19,42 +19,44 @@ export interface Verdict {
   readonly costs: ReadonlyMap<string, number>;
 }
 
-type Act = (context: object) => unknown;
+type TestFunction = (context: object) => unknown;
 
 const requireBuiltIn = createRequire(import.meta.url);
 const STDOUT = 1;
 const CONTEXT = { diagnostic: () => {} };
 
-async function judge({ script, order }: Job): Promise<Verdict> {
-  const tests: { readonly name: string; readonly act: Act }[] = [];
+async function runJob({ script, order }: Job): Promise<Verdict> {
+  const tests: { readonly name: string; readonly run: TestFunction }[] = [];
   // An options argument may come between the name and the function.
-  const runner = {
-    test: (name: string, ...given: unknown[]) => tests.push({ name, act: given.at(-1) as Act }),
-    suite: (_name: string, ...given: unknown[]) => (given.at(-1) as () => void)(),
+  const nodeTestStub = {
+    test: (name: string, ...args: unknown[]) =>
+      tests.push({ name, run: args.at(-1) as TestFunction }),
+    suite: (_name: string, ...args: unknown[]) => (args.at(-1) as () => void)(),
   };
-  const requireHere = (name: string) => (name === 'node:test' ? runner : requireBuiltIn(name));
-  const took = new Map<string, number>();
+  const requireWithRunner = (name: string) =>
+    name === 'node:test' ? nodeTestStub : requireBuiltIn(name);
+  const durationsMs = new Map<string, number>();
   try {
-    new Function('require', 'module', script)(requireHere, {});
+    new Function('require', 'module', script)(requireWithRunner, {});
   } catch (error) {
-    return { fault: `it does not start: ${error}`, costs: took };
+    return { fault: `it does not start: ${error}`, costs: durationsMs };
   }
   const ranks = new Map(order?.map((name, rank) => [name, rank]));
   const rankOf = ({ name }: { name: string }) => ranks.get(name) ?? -1;
-  const chosen = order === null ? tests : tests.filter(({ name }) => ranks.has(name));
-  for (const { name, act } of chosen.toSorted((a, b) => rankOf(a) - rankOf(b))) {
+  const selectedTests = order === null ? tests : tests.filter(({ name }) => ranks.has(name));
+  for (const { name, run } of selectedTests.toSorted((a, b) => rankOf(a) - rankOf(b))) {
     writeSync(STDOUT, '.'); // tells the parent that the previous test has ended
-    const before = process.cpuUsage();
+    const cpuBefore = process.cpuUsage();
     try {
-      await act(CONTEXT);
+      await run(CONTEXT);
     } catch {
-      return { fault: name, costs: took };
+      return { fault: name, costs: durationsMs };
     }
-    const { user, system } = process.cpuUsage(before); // does not depend on how busy the machine is
-    took.set(name, (user + system) / 1_000);
+    const { user, system } = process.cpuUsage(cpuBefore); // does not depend on how busy the machine is
+    durationsMs.set(name, (user + system) / 1_000);
   }
-  return { fault: null, costs: took };
+  return { fault: null, costs: durationsMs };
 }
 
-process.on('message', async (job: Job) => process.send?.(await judge(job)));
+process.on('message', async (job: Job) => process.send?.(await runJob(job)));
 process.on('disconnect', () => process.exit());
