@@ -9,24 +9,24 @@ import type { EventOf, TraceEvent } from '../../src/trace/events.ts';
 
 export const MEMBERS_SITUATIONS = [
   'a server joined',
-  'a server follows permanently',
+  'a server became a passive member',
   'a server that joined votes',
   'a server votes that never joined',
   'a server removed',
   'a server with a lost disk replaced',
-  'all who vote replaced at once',
-  'one server votes',
-  'five servers vote',
+  'all voters replaced at once',
+  'a cluster of one voter',
+  'a cluster of five voters',
   'a change known to a quorum',
-  'a removed server ended',
+  'a removed server exited',
   'a crash before a quorum knows of a change',
-  'a name asked for twice',
-  'a change refused: not level, or silent',
-  'members known by a jump',
+  'a server name requested twice',
+  'a change refused: a server is lagging or unreachable',
+  'members learned by skipping instances',
 ] as const;
 
 /** A master serialises membership changes, so these situations are rare with a master. */
-export const MEMBERS_PLAIN_SITUATIONS = ['a change overtaken'] as const;
+export const MEMBERS_PLAIN_SITUATIONS = ['a change superseded by another'] as const;
 
 /** These happen only with leases. */
 export const MEMBERS_LEASE_SITUATIONS = [
@@ -53,10 +53,10 @@ export class MembersSituations {
       case 'advance':
         return this.#onAdvance(event);
       case 'members':
-        if (event.what === 'overtaken') this.#count('a change overtaken');
+        if (event.what === 'overtaken') this.#count('a change superseded by another');
         if (event.what === 'past') this.#count('a change known to a quorum');
         if (event.what === 'past') this.#isChangeKnownToQuorum = true;
-        if (event.what === 'left') this.#count('a removed server ended');
+        if (event.what === 'left') this.#count('a removed server exited');
         return;
       case 'crash':
         if (event.lost === 'disk') this.#serverWithLostDisk = event.server;
@@ -68,7 +68,7 @@ export class MembersSituations {
   }
 
   #onAdvance({ link, chain, instanceNumber }: EventOf<'advance'>): void {
-    if (chain?.membership !== undefined) this.#count('members known by a jump');
+    if (chain?.membership !== undefined) this.#count('members learned by skipping instances');
     if (instanceNumber <= this.#highestInstance || link === null) return;
     this.#highestInstance = instanceNumber;
     if ('lease' in link) this.#leaseHolder = link.lease;
@@ -80,8 +80,8 @@ export class MembersSituations {
     this.#roster = roster;
     this.#isChangeKnownToQuorum = false;
     const voters = votingMembers(roster);
-    if (voters.length === 1) this.#count('one server votes');
-    if (voters.length === 5) this.#count('five servers vote');
+    if (voters.length === 1) this.#count('a cluster of one voter');
+    if (voters.length === 5) this.#count('a cluster of five voters');
     if (this.#leaseHolder !== null && !voters.includes(this.#leaseHolder)) {
       this.#count('the holder of a lease removed');
     }
@@ -90,7 +90,7 @@ export class MembersSituations {
       const previousRole = previousRoster[uid]?.role;
       if (previousRole === role) continue;
       if (role === 'joining') this.#count('a server joined');
-      if (role === 'passive') this.#count('a server follows permanently');
+      if (role === 'passive') this.#count('a server became a passive member');
       if (role !== 'voting') continue;
       if (previousRole === 'joining') this.#count('a server that joined votes');
       if (previousRole === undefined) this.#count('a server votes that never joined');
@@ -103,13 +103,13 @@ export class MembersSituations {
       this.#count('a server with a lost disk replaced');
     }
     if (!previousVoters.some((uid) => voters.includes(uid)))
-      this.#count('all who vote replaced at once');
+      this.#count('all voters replaced at once');
   }
 
   #onRefusal({ why }: RefusedReply): void {
-    if (why.includes('was given before')) this.#count('a name asked for twice');
+    if (why.includes('was given before')) this.#count('a server name requested twice');
     if (/until it has caught up|not answer/.test(why)) {
-      this.#count('a change refused: not level, or silent');
+      this.#count('a change refused: a server is lagging or unreachable');
     }
     if (why.includes('handed over first')) {
       this.#count('a lease handed over before its holder is removed');

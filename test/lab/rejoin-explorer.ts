@@ -17,11 +17,12 @@ import { quorumOf } from '../../src/composable-paxos.ts';
 import { Reached } from '../../src/learn/simulation/explorer/reached.ts';
 import { safeInstance } from '../../src/trouble/rejoin-strategy.ts';
 
+/** The bounds of the model, and the variant of the protocol to check. */
 export interface RejoinWorld {
   readonly servers: number;
   /** No server votes beyond this instance. */
   readonly instances: number;
-  /** How many disks are lost in all. */
+  /** The total number of disk losses. */
   readonly losses: number;
   /** The rule to test. The default is the real `safeInstance`. */
   readonly safe?: (opened: readonly number[], quorum: number) => number | null;
@@ -33,9 +34,9 @@ export interface RejoinWorld {
 
 interface Server {
   readonly openInstance: number;
-  /** As in a state file. */
+  /** The first instance in which it may vote; null until it has learned that after a disk loss. */
   readonly votesFrom: number | null;
-  /** Each server's answer since this one last lost its disk; 0 if there is none yet. */
+  /** The open instance that each server has reported since the last disk loss; 0 if none yet. */
   readonly answers: readonly number[];
   /** Answers from before the last disk loss, which may still arrive. */
   readonly staleAnswers: readonly number[];
@@ -51,7 +52,7 @@ interface State {
 interface Step {
   readonly description: string;
   readonly to: State;
-  /** The server that learns in this step where it may vote; null if there is none. */
+  /** The index of the server that regains its vote in this step; null if there is none. */
   readonly returns: number | null;
 }
 
@@ -127,8 +128,9 @@ function possibleSteps(state: State, world: RejoinWorld): Step[] {
       const votes = state.votes.with(openInstance - 1, voters | (1 << index));
       addStep(`votes in ${openInstance}`, {}, { votes });
     }
-    if (countBits(voters) >= quorumOf(world.servers))
+    if (countBits(voters) >= quorumOf(world.servers)) {
       addStep(`opens ${openInstance + 1}`, { openInstance: openInstance + 1 });
+    }
     if (state.losses > 0) {
       const answers = server.answers.map(() => 0);
       const staleAnswers = world.oldAnswersCount === true ? server.answers : answers;

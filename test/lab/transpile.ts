@@ -17,12 +17,15 @@ const REQUIRE_SHIM =
 
 /** Makes `import.meta` in a bundle refer to each module's original source location. */
 const IMPORT_META_PLUGIN: Plugin = {
-  name: 'places',
+  name: 'import-meta',
   setup({ onLoad }) {
     onLoad({ filter: /\.ts$/ }, ({ path }) => {
       const importMeta = { dirname: dirname(path), url: pathToFileURL(path).href };
       const text = readFileSync(path, 'utf8');
-      return { loader: 'ts', contents: `const $place = ${JSON.stringify(importMeta)}; ${text}` };
+      return {
+        loader: 'ts',
+        contents: `const $importMeta = ${JSON.stringify(importMeta)}; ${text}`,
+      };
     });
   },
 };
@@ -34,7 +37,7 @@ const OPTIONS: BuildOptions = {
   format: 'esm',
   target: 'node20',
   keepNames: true, // as tsx does: the layers report their names
-  define: { 'import.meta.dirname': '$place.dirname', 'import.meta.url': '$place.url' },
+  define: { 'import.meta.dirname': '$importMeta.dirname', 'import.meta.url': '$importMeta.url' },
   plugins: [IMPORT_META_PLUGIN],
 };
 /** A program starts fastest as a single file. */
@@ -52,7 +55,7 @@ export async function transpileText(contents: string, outfile: string): Promise<
 
 /** Builds all programs and the given tests into a temporary directory, which is removed at exit. */
 export async function transpile(tests: readonly string[] = []): Promise<string> {
-  // Source maps use relative paths, which break if the directory is behind a link, as on macOS.
+  // Source maps use relative paths, which break if the directory is behind a symlink, as on macOS.
   const outdir = realpathSync.native(mkdtempSync(join(tmpdir(), 'paxos-programs-')));
   process.once('exit', () => rmSync(outdir, { recursive: true, force: true }));
   symlinkSync(join(PROJECT, 'node_modules'), join(outdir, 'node_modules'), 'junction');
@@ -61,7 +64,8 @@ export async function transpile(tests: readonly string[] = []): Promise<string> 
   const scriptMatches = Object.values<string>(scripts)
     .join(' ')
     .matchAll(/tsx (src\/\S+\.ts)/g);
-  const programs = ['server.ts', 'client.ts', ...[...scriptMatches].map(([, file = '']) => file)];
+  const scriptFiles = Array.from(scriptMatches, ([, file = '']) => file);
+  const programs = ['server.ts', 'client.ts', ...scriptFiles];
   await build({
     ...SINGLE_FILE_OPTIONS,
     ...outputOptions,

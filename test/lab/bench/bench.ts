@@ -289,7 +289,8 @@ function writeResults(
 }
 
 function showSaves({ stateDirectory, hasMemory, updates }: Settings): void {
-  for (const directory of [stateDirectory, ...(hasMemory ? [MEMORY_DIRECTORY] : [])]) {
+  const directories = hasMemory ? [stateDirectory, MEMORY_DIRECTORY] : [stateDirectory];
+  for (const directory of directories) {
     console.log([`State in ${directory}`, ...benchSaves(directory, updates), ''].join('\n'));
   }
 }

@@ -26,10 +26,8 @@ export async function* benchCatchUp(settings: CatchUpSettings): AsyncGenerator<s
   yield `${keysText} keys of ${valueLength} characters, ${delayMs} ms from one server to another:`;
   yield formatRow('a store catches up', ['MB', 's', 'MB/s', 'beside one', 'longest turn']);
   for (const method of ['links', 'a snapshot'] as const) {
-    const [stopAndWait, windowed] = [
-      await measure(settings, method, 1),
-      await measure(settings, method, null),
-    ];
+    const stopAndWait = await measure(settings, method, 1);
+    const windowed = await measure(settings, method, null);
     const speedup = stopAndWait.seconds / windowed.seconds;
     yield formatRow(`by ${method}, one datagram at a time`, [
       ...stopAndWait.cells,

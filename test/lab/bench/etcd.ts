@@ -33,14 +33,15 @@ export async function startEtcd(
     (name, index) => `${name}=${urlAt(MEMBER_NAMES.length + index)}`,
   ).join(',');
   for (const [index, name] of MEMBER_NAMES.entries()) {
-    const [client, peer] = [urlAt(index), urlAt(MEMBER_NAMES.length + index)];
+    const client = urlAt(index);
+    const peer = urlAt(MEMBER_NAMES.length + index);
     const flags = ['--name', name, '--data-dir', join(directory, name), '--log-level', 'error'];
-    const urls = [
-      ...['--listen-client-urls', client, '--advertise-client-urls', client],
-      ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
-    ];
+    const clientFlags = ['--listen-client-urls', client, '--advertise-client-urls', client];
+    const peerFlags = ['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer];
     const cluster = ['--initial-cluster', members, '--initial-cluster-state', 'new'];
-    onSpawn(spawn(program, [...flags, ...urls, ...cluster], { stdio: 'ignore' }));
+    onSpawn(
+      spawn(program, [...flags, ...clientFlags, ...peerFlags, ...cluster], { stdio: 'ignore' }),
+    );
   }
   return findLeader(ports.slice(0, MEMBER_NAMES.length));
 }

@@ -26,7 +26,11 @@ export class HttpClients {
     return new Promise((resolve, reject) => {
       const outgoing = request(
         {
-          ...{ host: LOOPBACK, port: this.#port, agent: this.#agent, method, path },
+          host: LOOPBACK,
+          port: this.#port,
+          agent: this.#agent,
+          method,
+          path,
           headers: { ...headers, 'content-length': Buffer.byteLength(body) },
           timeout: TIMEOUT_MS,
         },

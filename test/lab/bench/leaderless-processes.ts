@@ -4,7 +4,8 @@ import { BenchProcesses } from './processes.ts';
 
 const CLIENTS = 64;
 /** The number of updates per client, in the warm-up and in the measurement. */
-const [WARM_UP_UPDATES, MEASURED_UPDATES] = [20, 100];
+const WARM_UP_UPDATES = 20;
+const MEASURED_UPDATES = 100;
 
 const KINDS = [
   ['a master, whom all clients ask', 'store'],

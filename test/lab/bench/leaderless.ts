@@ -14,7 +14,9 @@ import { FAIR_WEATHER } from '../../../src/learn/simulation/network.ts';
 import { Random } from '../../../src/learn/simulation/random.ts';
 import { MasterReplica, PlainReplica } from '../../../src/learn/simulation/replicas.ts';
 import { World } from '../../../src/learn/simulation/world.ts';
+import type { TraceEvent } from '../../../src/trace/events.ts';
 
+/** The replicas to compare. The numerals are the parts of the tutorial; part III is EPaxos. */
 const VARIANTS: readonly (readonly [name: string, replicaClass: ReplicaClass])[] = [
   ['I, no master', PlainReplica],
   ['I, a master', MasterReplica],
@@ -27,12 +29,14 @@ const MEASUREMENT_MS = 5_000;
 
 export interface Setting {
   readonly servers: number;
+  /** How many servers are down throughout the measurement. */
   readonly down: number;
   /** The one-way delay between servers, and the duration of each save. */
   readonly wayMs: number;
   readonly saveMs: number;
   /** The share of commands that change the same key. */
   readonly hot: number;
+  /** The number of clients at each server. */
   readonly clientsEach: number;
   /** If true, the clients take turns, so that only one request is in flight. */
   readonly isCalm: boolean;
@@ -41,96 +45,141 @@ export interface Setting {
 }
 
 interface Measured {
-  /**
-   * The mean latency for clients at the master (or at A), and at the others; updates per second.
-   */
+  /** The mean latency for clients at the master, or at A if there is none. */
   readonly firstMs: number;
+  /** The mean latency for clients at the other servers. */
   readonly othersMs: number;
+  /** Updates per second. */
   readonly aSecond: number;
   readonly slowestMs: number;
   /** The number of datagrams between servers, per update. */
   readonly datagrams: number;
 }
 
+/** Simulates one cluster under load, and returns its latency, throughput and message count. */
 export function measure(replicaClass: ReplicaClass, setting: Setting): Measured {
-  const { servers, down, wayMs, saveMs, hot, clientsEach, isCalm, dies } = setting;
-  const uids = 'ABCDEFGHI'.slice(0, servers).split('');
-  const askedAtMs = new Map<string, number>();
-  const tookMs = new Map<Uid, number[]>();
-  const answered = new Set<string>();
-  let datagrams = 0;
-  const world: World = new World({
-    uids,
-    replicaClass,
-    seed: 1,
-    wrong: (_, why) => {
-      throw new Error(why);
-    },
-    // A reply to a co-located client arrives at once. For other clients, `next` adds the delay.
-    trace: ({ event, at, ...more }) => {
-      // Progress messages are periodic, and do not depend on the number of updates.
-      if (event === 'send' && 'to' in more && 'message' in more) {
-        if (more.message.type !== 'progress') datagrams += more.to.length;
-      }
-      if (event !== 'reply' || !('message' in more) || !isAnswer(more.message.type)) return;
-      const { requestId } = more.message as { requestId: string };
-      if (answered.has(requestId)) return;
-      answered.add(requestId);
-      next(`${'to' in more ? more.to : ''}`, requestId, at);
-    },
-  });
-  world.network.conditions = { ...FAIR_WEATHER, minDelayMs: wayMs, maxDelayMs: wayMs };
-  for (const uid of uids) {
-    world.machine(uid).saveMs = saveMs;
-    world.machine(uid).start();
+  return new SimulatedLoad(replicaClass, setting).run();
+}
+
+/** A simulated cluster and its closed-loop clients. A client's name is `<server>/<index>`. */
+class SimulatedLoad {
+  readonly #setting: Setting;
+  readonly #uids: readonly Uid[];
+  readonly #world: World;
+  readonly #random = new Random(1, 'keys');
+  readonly #sentAtMs = new Map<string, number>();
+  /** The latencies of the clients at each server. */
+  readonly #latenciesMs = new Map<Uid, number[]>();
+  readonly #answeredRequests = new Set<string>();
+  #master: Uid | null = null;
+  /** The servers that are up when the measurement starts. */
+  #liveUids: readonly Uid[] = [];
+  #datagrams = 0;
+
+  constructor(replicaClass: ReplicaClass, setting: Setting) {
+    this.#setting = setting;
+    this.#uids = 'ABCDEFGHI'.slice(0, setting.servers).split('');
+    this.#world = new World({
+      uids: this.#uids,
+      replicaClass,
+      seed: 1,
+      wrong: (_, why) => {
+        throw new Error(why);
+      },
+      trace: (event) => this.#observe(event),
+    });
   }
-  world.runUntil(WARM_UP_MS);
-  const master = uids.find((uid) => world.machine(uid).replica?.isMaster) ?? null;
-  const others = uids.filter((uid) => uid !== (master ?? 'A'));
-  for (const uid of others.slice(others.length - down)) world.machine(uid).crash('now', false);
-  world.runUntil(WARM_UP_MS + 1_000);
-  const random = new Random(1, 'keys');
-  const ask = (client: string, number: number) => {
+
+  run(): Measured {
+    const { clientsEach, isCalm, dies } = this.#setting;
+    this.#startCluster();
+    for (const uid of isCalm ? this.#liveUids.slice(0, 1) : this.#liveUids) {
+      for (let index = 0; index < clientsEach; index += 1) this.#sendUpdate(`${uid}/${index}`, 1);
+    }
+    this.#datagrams = 0;
+    if (dies) {
+      this.#world.runUntil(WARM_UP_MS + 2_000);
+      this.#world.machine('A').crash('now', false);
+    }
+    this.#world.runUntil(WARM_UP_MS + 1_000 + MEASUREMENT_MS);
+    return this.#summarize();
+  }
+
+  /** Starts all servers, waits for an election, and crashes the servers that should be down. */
+  #startCluster(): void {
+    const { down, wayMs: delayMs, saveMs } = this.#setting;
+    const world = this.#world;
+    world.network.conditions = { ...FAIR_WEATHER, minDelayMs: delayMs, maxDelayMs: delayMs };
+    for (const uid of this.#uids) {
+      world.machine(uid).saveMs = saveMs;
+      world.machine(uid).start();
+    }
+    world.runUntil(WARM_UP_MS);
+    this.#master = this.#uids.find((uid) => world.machine(uid).replica?.isMaster) ?? null;
+    const others = this.#uids.filter((uid) => uid !== (this.#master ?? 'A'));
+    for (const uid of others.slice(others.length - down)) world.machine(uid).crash('now', false);
+    world.runUntil(WARM_UP_MS + 1_000);
+    this.#liveUids = this.#uids.filter((uid) => world.machine(uid).replica !== null);
+  }
+
+  #observe(event: TraceEvent): void {
+    // Progress messages are periodic, and do not depend on the number of updates.
+    if (event.event === 'send' && event.message.type !== 'progress') {
+      this.#datagrams += event.to.length;
+    }
+    if (event.event !== 'reply' || !isAnswer(event.message.type)) return;
+    const { requestId } = event.message;
+    if (this.#answeredRequests.has(requestId)) return;
+    this.#answeredRequests.add(requestId);
+    this.#onAnswer(event.to, requestId, event.at);
+  }
+
+  #sendUpdate(client: string, number: number): void {
+    const world = this.#world;
     const [uid = ''] = client.split('/');
-    const to = master ?? uid;
-    const way = to === uid ? 0 : wayMs;
+    const to = this.#master ?? uid;
     const requestId = `${formatClientId(client)}-1-${number}`;
-    const key = random.chance(hot) ? 'hot' : `of-${client}`;
-    askedAtMs.set(requestId, world.nowMs);
+    const key = this.#random.chance(this.#setting.hot) ? 'hot' : `of-${client}`;
+    this.#sentAtMs.set(requestId, world.nowMs);
     const message = { type: 'request', requestId, value: `set ${key} ${number}` } as const;
     const datagram = { from: null, to, seq: number, message, client };
-    world.later(way, () => world.machine(to).receive(datagram));
-  };
-  const next = (client: string, requestId: string, atMs: number) => {
+    world.later(this.#clientDelayMs(uid), () => world.machine(to).receive(datagram));
+  }
+
+  /** Records the latency of a request that was answered at `atMs`, and schedules the next one. */
+  #onAnswer(client: string, requestId: string, atMs: number): void {
     const [uid = ''] = client.split('/');
-    const way = (master ?? uid) === uid ? 0 : wayMs;
-    const took = atMs + way - (askedAtMs.get(requestId) ?? 0);
-    tookMs.set(uid, [...(tookMs.get(uid) ?? []), took]);
+    const delayMs = this.#clientDelayMs(uid);
+    const latenciesMs = this.#latenciesMs.get(uid) ?? [];
+    latenciesMs.push(atMs + delayMs - (this.#sentAtMs.get(requestId) ?? 0));
+    this.#latenciesMs.set(uid, latenciesMs);
     const number = Number(requestId.split('-')[2]) + 1;
-    const after = isCalm ? (live[(live.indexOf(uid) + 1) % live.length] ?? uid) : uid;
-    const then = isCalm ? `${after}/0` : client;
-    world.later(Math.max(0, atMs - world.nowMs) + way, () => ask(then, number));
-  };
-  const live = uids.filter((uid) => world.machine(uid).replica !== null);
-  for (const uid of isCalm ? live.slice(0, 1) : live) {
-    for (let one = 0; one < clientsEach; one += 1) ask(`${uid}/${one}`, 1);
+    const live = this.#liveUids;
+    const nextUid = live[(live.indexOf(uid) + 1) % live.length] ?? uid;
+    const nextClient = this.#setting.isCalm ? `${nextUid}/0` : client;
+    const waitMs = Math.max(0, atMs - this.#world.nowMs) + delayMs;
+    this.#world.later(waitMs, () => this.#sendUpdate(nextClient, number));
   }
-  datagrams = 0;
-  if (dies) {
-    world.runUntil(WARM_UP_MS + 2_000);
-    world.machine('A').crash('now', false);
+
+  /** Returns the one-way delay between a client at `uid` and the server that it sends to. */
+  #clientDelayMs(uid: Uid): number {
+    return (this.#master ?? uid) === uid ? 0 : this.#setting.wayMs;
   }
-  world.runUntil(WARM_UP_MS + 1_000 + MEASUREMENT_MS);
-  const first = master ?? 'A';
-  const rest = live.filter((uid) => uid !== first).flatMap((uid) => tookMs.get(uid) ?? []);
-  const all = [...tookMs.values()].flat();
-  return {
-    firstMs: mean(tookMs.get(first) ?? []),
-    othersMs: mean(rest),
-    aSecond: all.length / (MEASUREMENT_MS / 1_000),
-    slowestMs: Math.max(...all),
-    datagrams: datagrams / all.length,
-  };
+
+  #summarize(): Measured {
+    const firstUid = this.#master ?? 'A';
+    const otherLatenciesMs = this.#liveUids
+      .filter((uid) => uid !== firstUid)
+      .flatMap((uid) => this.#latenciesMs.get(uid) ?? []);
+    const allLatenciesMs = [...this.#latenciesMs.values()].flat();
+    return {
+      firstMs: mean(this.#latenciesMs.get(firstUid) ?? []),
+      othersMs: mean(otherLatenciesMs),
+      aSecond: allLatenciesMs.length / (MEASUREMENT_MS / 1_000),
+      slowestMs: Math.max(...allLatenciesMs),
+      datagrams: this.#datagrams / allLatenciesMs.length,
+    };
+  }
 }
 
 function isAnswer(type: string): boolean {
@@ -157,8 +206,13 @@ const SCENARIOS: readonly (readonly [string, Partial<Setting>])[] = [
   ['one server down', { down: 1 }],
 ];
 export const BASE = {
-  ...{ servers: 3, down: 0, saveMs: 0, hot: 0 },
-  ...{ clientsEach: 1, isCalm: false, dies: false },
+  servers: 3,
+  down: 0,
+  saveMs: 0,
+  hot: 0,
+  clientsEach: 1,
+  isCalm: false,
+  dies: false,
 };
 /** Typical LAN values for the one-way delay and for a save. */
 const LAN = { wayMs: 0.1, saveMs: 1 };

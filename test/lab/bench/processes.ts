@@ -66,14 +66,16 @@ export class BenchProcesses {
     this.end().finally(() => process.exit(EXIT_CODES[signal]));
   };
 
-  /** Creates a temporary directory in `parentDirectory`. On a signal, kills the processes and exits. */
+  /**
+   * Creates a temporary directory in `parentDirectory`. On a signal, kills the processes and exits.
+   */
   constructor(parentDirectory: string) {
     mkdirSync(parentDirectory, { recursive: true });
     this.#directory = mkdtempSync(join(parentDirectory, 'bench-'));
     for (const signal of SIGNALS) process.once(signal, this.#onSignal);
   }
 
-  /** Starts three servers with the extra flags `extraFlags`, and returns the leader's clients. */
+  /** Starts three servers with these extra flags, and returns the leader's clients. */
   async startCluster(kind: Kind, extraFlags: readonly string[] = []): Promise<BenchClients> {
     const servers = await this.startServers(kind, extraFlags);
     const clients = servers.map((server) => server.clients);
@@ -93,13 +95,15 @@ export class BenchProcesses {
     const clusterFile = join(directory, 'cluster.json');
     const stateDirectory = join(directory, 'state');
     mkdirSync(directory);
-    const [ports, httpPorts] = [await freePorts(UIDS.length), await freePorts(UIDS.length)];
+    const ports = await freePorts(UIDS.length);
+    const httpPorts = await freePorts(UIDS.length);
     const addresses = UIDS.map((uid, index) => [uid, `${LOOPBACK}:${ports[index]}`]);
     writeFileSync(clusterFile, JSON.stringify(Object.fromEntries(addresses)));
 
     const baselineScript = BASELINE_SCRIPTS[kind];
     const servers = UIDS.map((uid, index) => {
-      const [port = 0, httpPort = 0] = [ports[index], httpPorts[index]];
+      const port = ports[index] ?? 0;
+      const httpPort = httpPorts[index] ?? 0;
       const http = kind === 'store' ? ['--http', `${httpPort}`] : [];
       const flags = [...serverFlags(kind, clusterFile, stateDirectory), ...http, ...extraFlags];
       const args =
@@ -132,7 +136,8 @@ export class BenchProcesses {
 
   /** Kills a follower of the store, restarts it, and measures the time until it answers. */
   async restartStore(): Promise<Restart> {
-    if (this.#follower === null) throw new Error('there is no store');
+    if (this.#follower === null)
+      throw new Error('cannot restart a store: no store cluster was started');
     const { child, args, port } = this.#follower;
     child.kill('SIGKILL');
     await waitForExit(child);

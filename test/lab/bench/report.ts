@@ -1,7 +1,7 @@
 /** The results of the benchmark: statistics of the measurements, and their table. */
 import type { Measured } from './client.ts';
 
-/** The subjects, in the order of the table. */
+/** What is measured, in the order of the table. `floor` is the baseline without a protocol. */
 export const SUBJECTS = ['floor', 'master', 'plain', 'echo', 'read'] as const;
 export type Subject = (typeof SUBJECTS)[number];
 
@@ -20,7 +20,9 @@ export type Round = Readonly<Record<Subject, Figures>>;
 /** The ratio of two subjects' p50 latencies, and its target maximum, if any. */
 interface Ratio {
   readonly name: string;
+  /** The numerator. */
   readonly of: Subject;
+  /** The denominator. */
   readonly to: Subject;
   readonly atMost: number | null;
 }
@@ -28,6 +30,7 @@ interface Ratio {
 export interface ReachedRatio extends Ratio {
   /** The median of the ratios of the rounds. */
   readonly ratio: number;
+  /** Whether the target is met; null if there is no target. */
   readonly isReached: boolean | null;
 }
 
@@ -42,6 +45,7 @@ export interface Report {
   readonly rounds: readonly Round[];
 }
 
+/** Where the servers keep their state. */
 export type Place = 'disk' | 'memory';
 
 const RATIOS: Readonly<Record<Place, readonly Ratio[]>> = {

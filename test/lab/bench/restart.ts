@@ -25,7 +25,7 @@ interface Scenario {
   readonly keepLinks: number | null;
 }
 
-/** Yields the lines of the table, for stores with `size` links or keys, in directory `parentDirectory`. */
+/** Yields the lines of the table, for stores with `size` links or keys, in `parentDirectory`. */
 export function* benchRestarts(parentDirectory: string, size: number): Generator<string> {
   const sizeText = size.toLocaleString('en');
   const scenarios: readonly Scenario[] = [

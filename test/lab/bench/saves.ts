@@ -48,7 +48,7 @@ class StateGenerator {
     this.#instanceNumber += 1;
     this.#links = [...this.#links, link].slice(-KEEP_LINKS);
     const id = { number: 1, uid: 'A' };
-    return {
+    const state: ServerState = {
       uid: 'A',
       members: ['A', 'B', 'C'],
       instanceNumber,
@@ -57,8 +57,8 @@ class StateGenerator {
       promisedId: id,
       acceptedId: id,
       acceptedValue: link,
-      ...(this.#isStore ? { kept: this.#storeData() } : {}),
     };
+    return this.#isStore ? { ...state, kept: this.#storeData() } : state;
   }
 
   #storeData(): object {
@@ -72,7 +72,9 @@ class StateGenerator {
 
 const SNAPSHOT = { instanceNumber: 1, chain: EMPTY_CHAIN, state: null };
 
-/** Measures saves per second in `parentDirectory`, with `count` JSON saves. Returns a table's lines. */
+/**
+ * Measures saves per second in `parentDirectory`, with `count` JSON saves. Returns a table's lines.
+ */
 export function benchSaves(parentDirectory: string, count: number): string[] {
   mkdirSync(parentDirectory, { recursive: true });
   const directory = mkdtempSync(join(parentDirectory, 'saves-'));

@@ -1,5 +1,5 @@
 /**
- * Runs several stores ("stations") in one process. They encode and validate their datagrams, and
+ * Runs several stores in one process. They encode and validate their datagrams, and
  * use real timers. Their work takes real time; the network delay is configurable.
  */
 
@@ -15,6 +15,7 @@ import type { ServerState } from '../../../src/state.ts';
 import type { Decision } from '../../../src/trace/events.ts';
 
 export const UIDS: readonly Uid[] = ['A', 'B', 'C'];
+/** The cluster description that every datagram is encoded with and checked against. */
 export const CLUSTER = 'A B C with a store';
 const LINKS_PER_MESSAGE = 50;
 
@@ -53,6 +54,7 @@ export class Stopwatch {
 /** A store whose turns are timed. */
 export class Station {
   readonly replica: StoreReplica;
+  /** Times this store's turns (event handlers). */
   readonly watch = new Stopwatch();
   readonly #turns: Turns;
   #onDecision: (decision: Decision) => void = () => {};
@@ -91,6 +93,7 @@ export class Station {
     this.#turns.run(() => this.watch.time(action));
   }
 
+  /** Delivers a datagram from a peer. */
   hear(from: Uid, bytes: Uint8Array): void {
     this.run(() => {
       const decoded = decodeDatagram(bytes, UIDS, CLUSTER);
@@ -107,6 +110,7 @@ export class Station {
     this.#onDecision = () => {};
   }
 
+  /** Sends a client request to the store. */
   ask(client: number, number: number, value: string, onReply: () => void): void {
     this.#onReply = onReply;
     const requestId = `${client.toString(16).padStart(16, '0')}-1-${number}`;

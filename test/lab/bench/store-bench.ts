@@ -103,10 +103,8 @@ async function startSubjects(
   processes: BenchProcesses,
   { etcd: program }: StoreSettings,
 ): Promise<Subjects> {
-  const [floor, store] = [
-    await processes.startCluster('append'),
-    await processes.startCluster('store'),
-  ];
+  const floor = await processes.startCluster('append');
+  const store = await processes.startCluster('store');
   let requestCount = 0;
   const nextKey = () => {
     requestCount += 1;

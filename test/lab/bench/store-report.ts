@@ -3,9 +3,14 @@ import { median, type Place, quantile } from './report.ts';
 
 /** The subjects, in the order of the table. */
 export const STORE_SUBJECTS = [
-  ...(['floor', 'store', 'store http', 'etcd'] as const),
-  ...(['read', 'read http', 'etcd read'] as const),
-];
+  'floor',
+  'store',
+  'store http',
+  'etcd',
+  'read',
+  'read http',
+  'etcd read',
+] as const;
 export type StoreSubject = (typeof STORE_SUBJECTS)[number];
 
 /** The concurrency levels: the numbers of clients that send requests at the same time. */
@@ -13,6 +18,7 @@ export const STORE_CROWDS: readonly number[] = [1, 16, 64, 256];
 
 /** The measurements at one concurrency level. */
 export interface OfCrowd {
+  /** The latency of each request. */
   readonly eachMs: readonly number[];
   readonly perSecond: number;
 }
@@ -25,7 +31,7 @@ export interface Restart {
   readonly tookMs: number;
 }
 
-/** The memory of the master while it made this many small updates. */
+/** Samples of the master's memory use, taken during `updates` small updates. */
 export interface Filled {
   readonly updates: number;
   readonly megabytes: readonly number[];
@@ -33,6 +39,7 @@ export interface Filled {
 
 /** Medians of all rounds. */
 export interface StoreFigures {
+  /** The number of concurrent clients. */
   readonly crowd: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
@@ -42,6 +49,7 @@ export interface StoreFigures {
 interface StoreRatio {
   readonly name: string;
   readonly ratio: number;
+  /** The target, such as "at most 1.3". */
   readonly wanted: string;
   readonly isReached: boolean;
 }

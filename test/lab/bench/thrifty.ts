@@ -13,7 +13,8 @@ const ONE_WAY_DELAY_MS = 50;
 /** Yields the lines of tables with the datagrams per update and the latency. */
 export function* thriftyTables(): Generator<string> {
   for (const servers of [3, 5]) {
-    yield `\n${servers} servers, ${ONE_WAY_DELAY_MS} ms from one to another: datagrams a change; mean, slowest ms`;
+    const cluster = `${servers} servers, ${ONE_WAY_DELAY_MS} ms from one to another`;
+    yield `\n${cluster}: datagrams a change; mean, slowest ms`;
     for (const dies of [false, true]) {
       for (const [variant, replicaClass] of VARIANTS) {
         const setting = { ...BASE, servers, wayMs: ONE_WAY_DELAY_MS, dies };

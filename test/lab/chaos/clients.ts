@@ -75,6 +75,7 @@ interface ClientSettings {
   readonly name: string;
   readonly history: HistoryFile;
   readonly random: Random;
+  /** The generator of store commands; null if the servers are not stores. */
   readonly questions: StoreQuestions | null;
   /** Whether the client may use quorum reads. */
   readonly mayAskQuorum: boolean;
@@ -85,7 +86,7 @@ export class WaitingClient {
   readonly name: string;
   /** The number of its requests that were answered. */
   answered = 0;
-  /** The last reason that it was given before it abandoned a request. */
+  /** The reason why its latest unanswered request failed. */
   lastWord = '';
   readonly #network: ClientNetwork;
   readonly #client: Asker;
@@ -108,6 +109,7 @@ export class WaitingClient {
     this.#workload = questions;
   }
 
+  /** Opens a socket, and creates a client of the cluster. */
   static async join(cluster: Cluster, settings: ClientSettings): Promise<WaitingClient> {
     const network = await ClientNetwork.open(cluster, UNSEALED, () => {});
     return new WaitingClient(network, settings);
@@ -133,6 +135,7 @@ export class WaitingClient {
     void this.#network.find(uid, LOOKUP_TIMEOUT_MS);
   }
 
+  /** Stops the client and closes its socket. */
   leave(): void {
     this.#client.stop();
     this.#network.close();

@@ -36,7 +36,9 @@ const UNKNOWN_RESULT: OperationResult = { answer: null, outcome: 'unknown' };
 
 export class HttpChaosClient {
   readonly name: string;
+  /** The number of its requests that were answered. */
   answered = 0;
+  /** The error text of its latest failed request. */
   lastWord = '';
   readonly #ports: ReadonlyMap<Uid, number>;
   readonly #history: HistoryFile;
@@ -79,6 +81,7 @@ export class HttpChaosClient {
     return false;
   }
 
+  /** Does nothing: unlike the UDP client, this one has no socket to close. */
   leave(): void {}
 
   async #write(timeoutMs: number): Promise<void> {
@@ -87,12 +90,18 @@ export class HttpChaosClient {
     const key = this.#pickKey('write');
     // Keys that are only set and read are fast to check, even after many fire-and-forget writes.
     const isRegister = key.startsWith('r');
-    if (this.#random.chance(0.2) && !isRegister) return void (await this.#delete(key, timeoutMs));
+    if (this.#random.chance(0.2) && !isRegister) {
+      await this.#delete(key, timeoutMs);
+      return;
+    }
     const isConditional = this.#random.chance(0.4) && !isRegister;
-    if (!isConditional) return void (await this.#put(key, value, timeoutMs));
+    if (!isConditional) {
+      await this.#put(key, value, timeoutMs);
+      return;
+    }
     const { answer, etag } = await this.#get(key, timeoutMs);
     if (answer === null || etag === null || etag === undefined) return;
-    await this.#putIfMatch(key, { held: answer, etag }, value, timeoutMs);
+    await this.#putIfMatch(key, { oldValue: answer, etag }, value, timeoutMs);
   }
 
   /** Picks a key that the other clients also use. */
@@ -126,11 +135,11 @@ export class HttpChaosClient {
 
   #putIfMatch(
     key: string,
-    { held, etag }: { held: string; etag: string },
+    { oldValue, etag }: { oldValue: string; etag: string },
     value: string,
     timeoutMs: number,
   ): Promise<OperationResult> {
-    return this.#record(`swap ${key} ${spelled(held)} ${spelled(value)}`, async () => {
+    return this.#record(`swap ${key} ${spelled(oldValue)} ${spelled(value)}`, async () => {
       const headers = { 'if-match': etag };
       const { status, text } = await this.#fetch('PUT', key, headers, value, timeoutMs);
       if (status === 412) return { answer: null, outcome: 'refused' };

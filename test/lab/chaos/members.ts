@@ -24,9 +24,10 @@ export type MembersCount =
 
 /** Callbacks for progress and counters. */
 interface Listener {
+  /** Prints a progress line. */
   tell(message: string): void;
   count(counter: MembersCount): void;
-  /** This server has joined: clients may ask it, too. */
+  /** Called when a server has joined, so that clients can use it too. */
   joined(uid: Uid): void;
 }
 
@@ -102,6 +103,7 @@ export class MembersChaos {
     for (const server of this.#removedServers) server.isGone ||= !server.isRunning;
   }
 
+  /** Stops the client and closes its socket. */
   leave(): void {
     this.#client.stop();
     this.#network.close();
@@ -130,11 +132,10 @@ export class MembersChaos {
   }
 
   async #makeRandomChange(voters: readonly Uid[]): Promise<void> {
-    const kinds: readonly ChangeKind[] = [
-      ...(voters.length < MAX_VOTERS ? ['add' as const] : []),
-      ...(voters.length > MIN_VOTERS ? ['remove' as const] : []),
-      'replace',
-    ];
+    const kinds: ChangeKind[] = [];
+    if (voters.length < MAX_VOTERS) kinds.push('add');
+    if (voters.length > MIN_VOTERS) kinds.push('remove');
+    kinds.push('replace');
     const kind = this.#random.pick(kinds);
     const leavingUid = kind === 'add' ? null : this.#random.pick(voters);
     const newServer = kind === 'remove' ? null : await this.#startNewServer();

@@ -32,7 +32,9 @@ interface Listener {
   /** Whether all faults must end now. */
   isCalm(): boolean;
   hasFailed(): boolean;
+  /** Prints a progress line. */
   tell(message: string): void;
+  /** Prints a line, but only with `--verbose`. */
   detail(message: string): void;
   count(counter: FaultCount): void;
 }
@@ -118,7 +120,8 @@ export class ChaosNemesis {
     server.isTaken = true;
     const isMaster = server === this.#cluster.master;
     const { inject, undo, counter, masterCounter, minMasterFaultMs } = PROCESS_FAULTS[kind];
-    this.#listener.tell(`${kind} ${uid}${isMaster ? ', the master,' : ''} for ${inSeconds(forMs)}`);
+    const target = isMaster ? `${uid}, the master,` : uid;
+    this.#listener.tell(`${kind} ${target} for ${inSeconds(forMs)}`);
     this.#listener.count(counter);
     await inject(server);
     if (kind !== 'pause') this.#listener.detail(`${uid} is down`);
@@ -144,8 +147,10 @@ export class ChaosNemesis {
       .flat()
       .sort((a, b) => countCuts(b) - countCuts(a));
     const victim = (orMaster && master?.uid) || plannedVictim;
-    const swapVictim = (uid: Uid) =>
-      uid === plannedVictim ? victim : uid === victim ? plannedVictim : uid;
+    const swapVictim = (uid: Uid) => {
+      if (uid === plannedVictim) return victim;
+      return uid === victim ? plannedVictim : uid;
+    };
     const directions = plannedDirections.map(
       ([from, to]) => [swapVictim(from), swapVictim(to)] as const,
     );
@@ -164,8 +169,9 @@ export class ChaosNemesis {
 
   async #degradeNetwork(conditions: NetworkFaults, forMs: number): Promise<void> {
     const { relay } = this.#cluster;
-    const [drop, delayMs] = [Math.round(100 * conditions.drop), Math.round(conditions.maxDelayMs)];
-    this.#listener.tell(`lose ${drop} %, up to ${delayMs} ms late, for ${inSeconds(forMs)}`);
+    const dropPercent = Math.round(100 * conditions.drop);
+    const delayMs = Math.round(conditions.maxDelayMs);
+    this.#listener.tell(`lose ${dropPercent} %, up to ${delayMs} ms late, for ${inSeconds(forMs)}`);
     this.#listener.count('spells of bad weather');
     relay.weather = conditions;
     await this.rest(forMs);

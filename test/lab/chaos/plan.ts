@@ -10,7 +10,7 @@ import type { NetworkFaults } from '../../../src/shell/net/udp-messenger.ts';
 
 /** The kinds of fault that affect one server process. */
 export type SeizureName = 'crash' | 'stop' | 'pause';
-/** `switch` kills all servers at once. */
+/** `cut` partitions the network, `weather` degrades it, and `switch` kills all servers at once. */
 type FaultAction = Action & { readonly do: SeizureName | 'cut' | 'weather' | 'switch' };
 
 /** A fault that begins `afterMs` after the start of the previous one, and lasts for `forMs`. */
@@ -131,13 +131,13 @@ function drawScriptedFaults(
   const drawLongDurationMs = () => FAILOVER_MS + random.between(0.5, 1.5) * ELECTION_MS;
   const links = others.flatMap((other) => [[uid, other] as const, [other, uid] as const]);
   const crash = { do: 'crash', uid, point: 'now', power: false, skip: 0, downMs: 0 } as const;
-  const scriptedFaults: readonly (readonly [FaultAction, number])[] = [
+  const scriptedFaults: [action: FaultAction, forMs: number][] = [
     [{ ...crash, atMs: 0 }, random.between(ELECTION_MS, 4 * ELECTION_MS)],
     [{ atMs: 0, do: 'pause', uid, forMs: 0 }, drawLongDurationMs()],
-    ...(hasNetwork
-      ? [[{ atMs: 0, do: 'cut', links, forMs: 0 }, drawLongDurationMs()] as const]
-      : []),
   ];
+  if (hasNetwork) {
+    scriptedFaults.push([{ atMs: 0, do: 'cut', links, forMs: 0 }, drawLongDurationMs()]);
+  }
   const first = random.below(scriptedFaults.length);
   const rotated = [...scriptedFaults.slice(first), ...scriptedFaults.slice(0, first)];
   return rotated.map(([action, forMs]) => ({ action, forMs, orMaster: true }));

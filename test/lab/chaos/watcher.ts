@@ -19,7 +19,7 @@ const LONG_PAUSE_PROBABILITY = 0.15;
 const MAX_LONG_PAUSE_MS = 8_000;
 const MAX_KEYS = 1_000;
 
-/** The events that a watcher counts. */
+/** The names of a watcher's counters, as printed at the end of a run. */
 export const WATCHED = [
   'changes watched',
   'times a watcher went on at another server',
@@ -67,6 +67,7 @@ export class ChaosWatcher implements Watched {
     await sleep(forMs, null, { signal: this.#abortController.signal }).catch(() => {});
   }
 
+  /** Stops watching. */
   leave(): void {
     this.#abortController.abort();
   }
@@ -80,7 +81,10 @@ export class ChaosWatcher implements Watched {
       await response.arrayBuffer();
       return await this.#handleGone(uid, signal);
     }
-    if (response.status !== 200 || response.body === null) return void (await response.text());
+    if (response.status !== 200 || response.body === null) {
+      await response.text(); // frees the connection
+      return;
+    }
     this.#count('times a watcher went on at another server');
     let buffered = '';
     const decoder = new TextDecoder();
@@ -93,12 +97,16 @@ export class ChaosWatcher implements Watched {
 
   #handleEvent(block: string): void {
     const fields = new Map(block.split('\n').map(parseField));
-    const [id, event] = [fields.get('id'), fields.get('event')];
+    const id = fields.get('id');
+    const event = fields.get('event');
     if (id === undefined) return; // a heartbeat, or `gone`: another server may have more
     this.#lastId = id;
     this.#compactedServers.clear();
     const { key, value = null, instance, version } = JSON.parse(fields.get('data') ?? '');
-    if (event === 'progress') return void this.notes.push({ note: 'all told', upTo: instance });
+    if (event === 'progress') {
+      this.notes.push({ note: 'all told', upTo: instance });
+      return;
+    }
     const changeId = id.replace(/:[0-9]{11}$/, ''); // strip the suffix that identifies the link
     const change = { id: changeId, instanceNumber: instance, key, value, version };
     this.notes.push({ note: 'change', change });
@@ -111,7 +119,10 @@ export class ChaosWatcher implements Watched {
     this.#compactedServers.add(uid);
     if (this.#compactedServers.size < this.#ports.size) return;
     const response = await fetch(`${this.#buildUrl(uid, 'kv')}&limit=${MAX_KEYS}`, { signal });
-    if (response.status !== 200) return void (await response.text());
+    if (response.status !== 200) {
+      await response.text(); // frees the connection
+      return;
+    }
     const { instance, keys, next } = (await response.json()) as KeyListing;
     if (next !== null) throw new Error('there are too many keys for one page');
     this.notes.push({ note: 'read', upTo: instance, keys });

@@ -45,7 +45,8 @@ export function placed<T extends Mutant>(
   sources: ReadonlyMap<string, string>,
 ): { readonly found: readonly T[]; readonly lost: readonly T[] } {
   const files = [...sources].map(([file, text]) => ({ file, lines: text.split('\n') }));
-  const [found, lost]: [T[], T[]] = [[], []];
+  const found: T[] = [];
+  const lost: T[] = [];
   for (const mutant of mutants) {
     const candidates = files.filter(({ lines }) => placesOf(mutant.before, lines).length === 1);
     const match = candidates.find(({ file }) => file === mutant.file) ?? candidates[0];

@@ -61,7 +61,7 @@ function readSettings(args: readonly string[]): Settings {
     throw new UsageError(`${unknownFile} is not one of ${allFiles.join(', ')}`);
   const sample = options['sample'];
   if (sample !== undefined && options['write'] === true) {
-    throw new UsageError('a sample is not enough to write the list: leave out --write');
+    throw new UsageError('--write needs all mutants, so it cannot be combined with --sample');
   }
   return {
     files: requestedFiles.length === 0 ? allFiles : requestedFiles,
@@ -92,7 +92,7 @@ function readMutantList(path: string, advice: string): readonly Survivor[] {
   const texts = new Map(listSourceFiles().map((file) => [file, readProjectFile(file)]));
   const { found, lost } = placed(parseSurvivors(readProjectFile(path)), texts);
   if (lost.length > 0) {
-    console.log(`${path} names lines that no source contains any more; ${advice}:`);
+    console.log(`${path} lists mutants whose lines no longer exist; ${advice}:`);
     console.log(`\n${lost.map(nameOf).join('\n\n')}\n`);
   }
   return found;
@@ -118,7 +118,7 @@ async function findSurvivors(
   const queue = mutants.entries();
   const runWorker = async () => {
     for (const [index, mutant] of queue) {
-      const killedBy = await checks.whoNotices(mutant);
+      const killedBy = await checks.findKillingCheck(mutant);
       if (killedBy === null) survivors.add(mutant);
       const progress = `${index + 1} of ${mutants.length}, ${survivors.size} unnoticed`;
       console.log(`${nameOf(mutant)}\n${progress}: ${killedBy ?? 'NOBODY NOTICES'}\n`);
@@ -143,8 +143,9 @@ function writeSurvivors(
     a.file < b.file ? -1 : Number(a.file > b.file),
   );
   writeFileSync(join(PROJECT, SURVIVORS_FILE), formatSurvivors(updatedList));
+  const unexplained = withoutReason(updatedList).length;
   console.log(
-    `${SURVIVORS_FILE} names ${updatedList.length} mutants; ${withoutReason(updatedList).length} lack a reason.`,
+    `${SURVIVORS_FILE} lists ${updatedList.length} mutants; ${unexplained} lack a reason.`,
   );
 }
 
@@ -185,11 +186,8 @@ function reportResult(
 
 await runProgram(async (args) => {
   const settings = readSettings(args);
-  const handWrittenMutants = readMutantList(
-    HAND_WRITTEN_FILE,
-    'change them there, or take the mistake out',
-  );
-  const knownSurvivors = readMutantList(SURVIVORS_FILE, '--write takes them out');
+  const handWrittenMutants = readMutantList(HAND_WRITTEN_FILE, 'update or delete these entries');
+  const knownSurvivors = readMutantList(SURVIVORS_FILE, '--write removes them');
   const allMutants = settings.files.flatMap((file) => {
     return [
       ...mutantsOf(file, readProjectFile(file)),
@@ -200,9 +198,8 @@ await runProgram(async (args) => {
   const mutants = selectMutants(sampledMutants, knownSurvivors, settings);
   const sampleText = settings.sample === null ? '' : `, a sample by --seed ${settings.seed}`;
   const skippedCount = sampledMutants.length - mutants.length;
-  console.log(
-    `${mutants.length} of ${allMutants.length} mutants${sampleText}; ${skippedCount} are left out\n`,
-  );
+  const countText = `${mutants.length} of ${allMutants.length} mutants`;
+  console.log(`${countText}${sampleText}; ${skippedCount} are left out\n`);
   if (settings.onlyShow) return console.log(mutants.map(nameOf).join('\n\n'));
 
   const checks = new Checks(settings.seeds, settings.isQuick);

@@ -81,7 +81,8 @@ function compile(text: string): string | null {
 function editToMutant(file: string, text: string, { start, end, replacement }: Edit): Mutant {
   const lines = text.split('\n');
   const lineAt = (index: number) => text.slice(0, index).split('\n').length - 1;
-  let [from, to] = [lineAt(start), lineAt(end)];
+  let from = lineAt(start);
+  let to = lineAt(end);
   const changedLines = `${text.slice(0, start)}${replacement}${text.slice(end)}`.split('\n');
   const addedLineCount = changedLines.length - lines.length;
   const trimRange = (sourceLines: readonly string[], until: number) => {
@@ -139,7 +140,8 @@ function swapStatements(code: string, text: string): readonly Edit[] {
   return [...starts].flatMap(({ index: start }) => {
     const middle = text.indexOf('\n', start) + 1;
     const end = text.indexOf('\n', middle) + 1;
-    const [first, second] = [text.slice(start, middle), text.slice(middle, end)];
+    const first = text.slice(start, middle);
+    const second = text.slice(middle, end);
     const lines = [first.trim(), second.trim()] as const;
     if (areIndependent(...lines)) return [];
     const mustKeepOrder = lines.some((line) => {
@@ -153,7 +155,7 @@ function swapStatements(code: string, text: string): readonly Edit[] {
 
 /**
  * Whether the order of two lines does not matter: two assignments that do not use each other's
- * result; two guards; or a line that only reports what happens.
+ * result; two guards; or a line that only emits a trace event.
  */
 function areIndependent(first: string, second: string): boolean {
   if (GUARD_STATEMENT.test(first) && GUARD_STATEMENT.test(second)) return true;

@@ -14,9 +14,10 @@ export interface Job {
 }
 
 export interface Verdict {
-  readonly fault: string | null;
+  /** The name of the first failing test; null if all passed. */
+  readonly failure: string | null;
   /** How long each test took, in milliseconds. */
-  readonly costs: ReadonlyMap<string, number>;
+  readonly durationsMs: ReadonlyMap<string, number>;
 }
 
 type TestFunction = (context: object) => unknown;
@@ -39,7 +40,7 @@ async function runJob({ script, order }: Job): Promise<Verdict> {
   try {
     new Function('require', 'module', script)(requireWithRunner, {});
   } catch (error) {
-    return { fault: `it does not start: ${error}`, costs: durationsMs };
+    return { failure: `the test script failed to load: ${error}`, durationsMs };
   }
   const ranks = new Map(order?.map((name, rank) => [name, rank]));
   const rankOf = ({ name }: { name: string }) => ranks.get(name) ?? -1;
@@ -50,12 +51,13 @@ async function runJob({ script, order }: Job): Promise<Verdict> {
     try {
       await run(CONTEXT);
     } catch {
-      return { fault: name, costs: durationsMs };
+      return { failure: name, durationsMs };
     }
-    const { user, system } = process.cpuUsage(cpuBefore); // does not depend on how busy the machine is
+    // CPU time, unlike elapsed time, does not depend on how busy the machine is.
+    const { user, system } = process.cpuUsage(cpuBefore);
     durationsMs.set(name, (user + system) / 1_000);
   }
-  return { fault: null, costs: durationsMs };
+  return { failure: null, durationsMs };
 }
 
 process.on('message', async (job: Job) => process.send?.(await runJob(job)));
