@@ -4,16 +4,21 @@
  */
 import * as fs from 'node:fs';
 import { join, relative } from 'node:path';
-import type { ServerOptions } from '../beyond/shell/server-options.ts';
-import { newNameFor } from '../beyond/store/new-name.ts';
 import { quorumOf, type Uid } from '../composable-paxos.ts';
+import { newNameFor } from '../trouble/new-name.ts';
 import { formatAddress, normalUid } from './config/cluster.ts';
 import type { PlainOptions } from './plain-options.ts';
 import { BOOK } from './runtime/failure.ts';
 import { asCalled, commandLine, shellQuote } from './runtime/invocation.ts';
 import { contentOf } from './storage/state-directory.ts';
 
-export type AdviceOptions = PlainOptions & Partial<ServerOptions>;
+/** A server's options, with those of parts II and III that change the advice. */
+export interface AdviceOptions extends PlainOptions {
+  readonly hasMembers?: boolean;
+  readonly isLeaderless?: boolean;
+  /** The server named by `--join`. */
+  readonly join?: Uid | null;
+}
 
 const SERVER_FILE = /^([A-Z][0-9]*)\.(?:json|journal|mark|ids)(?:\.tmp)?$/;
 /** The flags whose value can look like the name of a server. */
@@ -74,9 +79,10 @@ export function rescue(): string[] {
 
 function replaceMember({ uid, cluster }: AdviceOptions, peer: Uid): string[] {
   const name = newNameFor(uid, cluster.keys());
-  const [own = '', theirs = ''] = [cluster.get(uid), cluster.get(peer)].map((address) =>
-    address === undefined ? 'HOST:PORT' : formatAddress(address),
-  );
+  const addressText = (server: Uid) => {
+    const address = cluster.get(server);
+    return address === undefined ? 'HOST:PORT' : formatAddress(address);
+  };
   const shared = selectFlags(process.argv.slice(2), ['--cluster', '--key-file']).selected;
   const client = (...args: string[]) =>
     asCalled(
@@ -85,7 +91,14 @@ function replaceMember({ uid, cluster }: AdviceOptions, peer: Uid): string[] {
   const flags = argumentsWithout(['--join', '--listen']).filter(
     (arg, index, args) => normalUid(arg) !== uid || TAKE_A_NAME.includes(args[index - 1] ?? ''),
   );
-  const join = [name, ...flags, '--join', `${peer}=${theirs}`, '--listen', own];
+  const join = [
+    name,
+    ...flags,
+    '--join',
+    `${peer}=${addressText(peer)}`,
+    '--listen',
+    addressText(uid),
+  ];
   return [
     `If it is lost, start the other servers, and replace ${uid} by a new member:`,
     ...indent(client('--remove', uid), commandLine('server.ts', join), client('--add', name)),

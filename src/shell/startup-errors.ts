@@ -1,15 +1,14 @@
 /**
- * What can be done when a server cannot start from its state? A state that is given up takes its
- * promises with it, and a value that was chosen may follow. So the harmless causes come first: a
- * flag that is missing, the file of another server, another version.
+ * Error messages and advice for a server that cannot start from its state, or must stop. Discarding
+ * a state discards its promises, which can lose a chosen value. So the advice names harmless causes
+ * first: a missing flag, the file of another server, another version.
  */
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
-import { isOfLeaderless } from '../beyond/leaderless/instances.ts';
-import { newNameFor } from '../beyond/store/new-name.ts';
 import type { Uid } from '../composable-paxos.ts';
 import { type ServerState, STATE_IS_MISSING } from '../state.ts';
 import { MustStop, OtherClusterError } from '../trouble/cluster-check.ts';
+import { newNameFor } from '../trouble/new-name.ts';
 import { WrongStorageError } from '../trouble/storage-ids.ts';
 import { isRecord, UID } from '../wire/shapes.ts';
 import { NEWER } from '../wire/version.ts';
@@ -24,10 +23,10 @@ import {
   useAnotherDirectory,
 } from './recovery-advice.ts';
 import { BOOK, describe, Failure, FailureWithAdvice } from './runtime/failure.ts';
+import { readJsonState } from './storage/json-state-file.ts';
 import type { StateFile } from './storage/state-directory.ts';
-import { stateOnDisk } from './storage/state-on-disk.ts';
 
-/** That a server finds no state, after which it may say what to do if there is none elsewhere. */
+/** Formats the part of an error message that says that no state was found, and where to look. */
 export function noStateIn({ stateDirectory }: Pick<PlainOptions, 'stateDirectory'>): string {
   const first = 'start it where it was started before, or name its directory with --state-dir';
   return `it has no state in ${resolve(stateDirectory)}: ${first}`;
@@ -124,36 +123,52 @@ function existingPath({ path }: StateFile, { stateDirectory, uid }: Options): st
 }
 
 /** Returns the state on disk if it is what was saved, or else null. */
-function intactState({ isIntact }: StateFile, options: Options): Record<string, unknown> | null {
-  const state = readable(options.stateDirectory, options.uid);
-  return isRecord(state) && (isIntact || !('checksum' in state)) ? state : null;
+function intactState(
+  file: StateFile,
+  { stateDirectory, uid }: Options,
+): Record<string, unknown> | null {
+  const state = orNullOnError(() => {
+    if (file.peek !== undefined) return file.peek();
+    return hasJournal(stateDirectory, uid) ? null : readJsonState(stateDirectory, uid);
+  });
+  return isRecord(state) && (file.isIntact || !('checksum' in state)) ? state : null;
 }
 
 function whoseFile(state: Record<string, unknown>, { stateDirectory }: Options): string {
   const owner = String(state['uid']).slice(0, 20);
-  const isItsOwn = UID.test(owner) && readable(stateDirectory, owner) === null;
+  const isItsOwn = UID.test(owner) && !hasState(stateDirectory, owner);
   const start = isItsOwn ? `start that one, and give the file its name back` : 'start that one';
   return `it belongs to server ${JSON.stringify(owner)}: ${start}, or choose another --state-dir`;
 }
 
 function whichFlagIsMissing(state: Record<string, unknown>, options: Options): string | null {
-  if (isOfLeaderless(state) && !options.isLeaderless) {
+  const { kept } = state;
+  const isLeaderlessState = isRecord(kept) && isRecord(kept['instances']);
+  if (isLeaderlessState && !options.isLeaderless) {
     return 'it is of a server without a leader: start it with --leaderless';
   }
   if (options.hasMembers || state['membership'] === undefined) return null;
   return 'the members of its cluster have changed: start it with --members';
 }
 
-/** What the disk holds, as far as anybody can read it. */
-function readable(directory: string, uid: Uid): unknown {
+function hasJournal(directory: string, uid: Uid): boolean {
+  return fs.existsSync(join(directory, `${uid}.journal`));
+}
+
+function hasState(directory: string, uid: Uid): boolean {
+  return hasJournal(directory, uid) || orNullOnError(() => readJsonState(directory, uid)) !== null;
+}
+
+/** Returns null if `read` throws: a damaged file must not prevent the advice about it. */
+function orNullOnError(read: () => unknown): unknown {
   try {
-    return stateOnDisk(directory, uid);
+    return read();
   } catch {
     return null;
   }
 }
 
-/** Whether a link, say, is where the state should be. */
+/** Whether the state's path holds something other than a regular file, such as a symbolic link. */
 function isElsewhere({ stateDirectory, uid }: Options): boolean {
   const paths = ['journal', 'json'].map((end) => join(stateDirectory, `${uid}.${end}`));
   return paths.some((path) => fs.lstatSync(path, { throwIfNoEntry: false })?.isFile() === false);
@@ -177,7 +192,7 @@ function adviceForWrongStorage(peer: Uid, options: Options): string[] {
   ];
 }
 
-/** Why nobody can tell where a server is to listen that the cluster file does not name. */
+/** Explains why a server has no address: neither the cluster file nor its state has one. */
 export function whyNowhere(state: ServerState | null, options: Options): Failure {
   const { uid } = options;
   const why = `server ${uid} is not in the cluster file`;

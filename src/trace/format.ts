@@ -8,15 +8,14 @@
 import type { Uid } from '../composable-paxos.ts';
 import { isRecord, isWhole } from '../wire/shapes.ts';
 import { beginsEarly, upgraded } from './early-events.ts';
+import { encodeTraceEvent, TRACE_VERSION } from './encode.ts';
 import { type TraceEvent, wrongInEvent } from './events.ts';
 
-const VERSION = 3;
 /** The error text for a newer format. The caller puts the line's location before it. */
 export const IS_NEWER = 'is from a newer version of this program: read it with that version';
 
 export function lineOf(event: TraceEvent): string {
-  const startsRun = event.event === 'start' || event.event === 'resume';
-  return `${JSON.stringify(startsRun ? { ...event, version: VERSION } : event)}\n`;
+  return encodeTraceEvent(event);
 }
 
 /** Reads the lines of one file, which may be of several versions. */
@@ -36,7 +35,7 @@ export class EventReader {
     let event = line;
     if (isRecord(line) && (line['event'] === 'start' || line['event'] === 'resume')) {
       const { version = 1, ...fields } = line;
-      if (!isWhole(1, VERSION)(version)) {
+      if (!isWhole(1, TRACE_VERSION)(version)) {
         return IS_NEWER;
       }
       event = fields;

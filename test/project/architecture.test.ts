@@ -138,6 +138,46 @@ test('no file imports from a higher tier of the source tree', () => {
   }
 });
 
+/** These read the traces of all parts, for the checker and the diagrams. No server loads them. */
+const TRACE_READERS = ['early-events', 'events', 'format'].map((name) => `src/trace/${name}.ts`);
+const PART_ONE = SOURCE_TREE.filter((path) => {
+  return !/^src\/(?:beyond|learn|programs|exports)\//.test(path) && !TRACE_READERS.includes(path);
+});
+
+test('part I imports only part I, including types and dynamic imports', () => {
+  assert.ok(PART_ONE.includes('src/shell/plain-server.ts'));
+  for (const path of PART_ONE) {
+    const sources = importsOf(path).filter((name) => name.startsWith('src/'));
+    assert.deepEqual(
+      sources.filter((name) => !PART_ONE.includes(name)),
+      [],
+      path,
+    );
+  }
+});
+
+test('server.ts and client.ts each have one dynamic import, and the code they load has none', () => {
+  const countDynamicImports = (path: string) => codeOf(path).match(/\bimport\(/g)?.length ?? 0;
+  for (const path of PROGRAMS) assert.equal(countDynamicImports(path), 1, path);
+  for (const path of [...PART_ONE, ...sourcesBelow('src/beyond')]) {
+    assert.equal(countDynamicImports(path), 0, path);
+  }
+});
+
+test('the folders that do I/O for servers do not import each other in a cycle', () => {
+  const sources = SOURCE_TREE.filter((path) =>
+    /^src\/(?:shell|beyond\/(?:shell|http))\//.test(path),
+  );
+  const visit = (folder: string, trail: readonly string[]): void => {
+    assert.ok(!trail.includes(folder), [...trail, folder].join(' -> '));
+    const imports = sources.filter((path) => posix.dirname(path) === folder).flatMap(importsOf);
+    const folders = new Set(imports.filter((name) => sources.includes(name)).map(posix.dirname));
+    folders.delete(folder);
+    for (const next of folders) visit(next, [...trail, folder]);
+  };
+  for (const folder of new Set(sources.map(posix.dirname))) visit(folder, []);
+});
+
 test('no file imports itself, directly or indirectly', () => {
   const done = new Set<string>();
   const visit = (path: string, way: readonly string[]): void => {
@@ -171,8 +211,8 @@ test('a layer imports the base and the layers below it, and nothing else imports
 });
 
 /**
- * The files that `server.ts` and `client.ts` load when no flag of part II or III is given: all that
- * a learner has to read or copy. A new file here needs a good reason.
+ * The files that `server.ts` and `client.ts` load when no flag of part II or III is given. Each one
+ * adds to the startup time and to what a learner may have to read, so a new one needs a reason.
  */
 const READING_LISTS: Readonly<Record<string, string>> = {
   'server.ts': `
@@ -181,22 +221,24 @@ const READING_LISTS: Readonly<Record<string, string>> = {
       state sync-strategy update-queue
     src/client: answers forwarding messages tracking
     src/exports: hook-aliases
-    src/shell/config: argument-values cluster npm-flags typos
-    src/shell/net: loopback-messenger loopback-transport storage-id-exchange udp-socket
-    src/shell/output: chalk-paint terminal
-    src/shell: plain-options plain-server program system-environment
-    src/shell/runtime: alarm check-node-version failure heap-limit invocation throttle turns
+    src/shell/config: argument-values cluster-file cluster npm-flags other-parts typos
+    src/shell/net: address-book envelope fragmentation hmac-envelope shared-key storage-id-exchange
+      udp-messenger udp-socket udp-transport
+    src/shell/output: chalk-paint terminal trace-file
+    src/shell: plain-options plain-server program recovery-advice startup-errors system-environment
+    src/shell/runtime: alarm check-node-version failure heap-limit invocation text-file throttle
+      turns
     src/shell/storage: json-state-file retry-while-locked state-directory storage-id-file
     src/time: steady-wall-clock suspend-aware-clock
-    src/trace: console line message-words printable recent retransmissions saying words
-    src/trouble: cluster-check divergence-check plausibility rejoin-strategy storage-ids
+    src/trace: console encode fold line message-words printable recent retransmissions saying words
+    src/trouble: cluster-check divergence-check new-name plausibility rejoin-strategy storage-ids
     src/wire: claims datagrams digest fields legacy-replies mismatch shapes version words
   `,
   'client.ts': `
     .: client config
     src: chain messages
     src/shell/config: argument-values cluster npm-flags typos
-    src/shell/net: fire-and-forget udp-socket
+    src/shell/net: envelope fire-and-forget hmac-envelope udp-socket
     src/shell: program
     src/shell/runtime: check-node-version failure invocation
     src/trace: printable

@@ -1,5 +1,7 @@
-/** Tests that `server.ts` runs from a copy of only the files that it loads at startup. */
+/** Tests that `server.ts` runs in a copy without `beyond/`, `learn/` and `programs/`. */
 import assert from 'node:assert/strict';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
@@ -34,14 +36,34 @@ suite('A server with only the files that server.ts loads at startup', () => {
     await server.exited;
   });
 
+  test('refuses a request of part II as final, and names the missing flag', async (t) => {
+    const { port, start } = await copy(t);
+    const server = start();
+    t.after(async () => {
+      server.signal('SIGKILL');
+      await server.exited;
+    });
+    await server.says(/with a new state/);
+    const client = createSocket('udp4');
+    t.after(() => client.close());
+    const query = {
+      type: 'query',
+      requestId: '0123456789abcdef-1-1',
+      query: 'get a',
+      isLocal: false,
+    };
+    client.send(JSON.stringify(query), port, '127.0.0.1');
+    const [bytes] = await once(client, 'message');
+    const reply = JSON.parse(String(bytes));
+    assert.equal(reply.isFinal, true);
+    assert.match(reply.why, /not a store: start all of them with --store/);
+  });
+
   test('still explains why it cannot start if its state file is missing', async (t) => {
     const { directory, start } = await copy(t);
     writeFileSync(join(directory, 'A.mark'), 'A state.\n');
     const { code, stderr } = await start().exited;
     assert.equal(code, 1);
-    assert.match(
-      stderr,
-      /^error: server A stops: it is missing, and with it all that was promised/,
-    );
+    assert.match(stderr, /^error: server A stops: its state file .* cannot be used: it is missing/);
   });
 });

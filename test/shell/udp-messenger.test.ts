@@ -6,12 +6,12 @@ import { suite, type TestContext, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { encodeDatagram } from '../../src/beyond/datagrams.ts';
+import { LocalMessenger } from '../../src/exports/shell/messengers.ts';
 import type { PeerMessage, Reply } from '../../src/messages.ts';
 import { type Cluster, parseCluster } from '../../src/shell/config/cluster-file.ts';
 import { UNSEALED } from '../../src/shell/net/envelope.ts';
 import { Parts, SHORT_BYTES } from '../../src/shell/net/fragmentation.ts';
 import { keyOf, sealer } from '../../src/shell/net/hmac-envelope.ts';
-import { LocalMessenger } from '../../src/shell/net/loopback-messenger.ts';
 import {
   isShortEnough,
   type MessengerOptions,

@@ -1,11 +1,11 @@
 /** Runs a rolling upgrade: each server in turn is stopped, and restarted with the new version. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
+import { Asker } from '../../src/beyond/shell/client/async-client.ts';
+import { ClientNetwork } from '../../src/beyond/shell/client/client-network.ts';
 import type { Outcome } from '../../src/client/session.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { readClusterFile } from '../../src/shell/config/cluster-file.ts';
-import { Asker } from '../../src/shell/net/async-client.ts';
-import { ClientNetwork } from '../../src/shell/net/client-network.ts';
 import { sealer } from '../../src/shell/net/hmac-envelope.ts';
 import { PATIENCE_MS, prepareCluster } from './processes.ts';
 

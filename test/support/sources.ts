@@ -20,7 +20,9 @@ export function loadedWith(program: string): readonly string[] {
   const visit = (path: string): void => {
     if (seen.has(path)) return;
     seen.add(path);
-    const imports = codeOf(path).matchAll(/^(?:import|export)\b(?! type\b)[^;'()]*?'(\.[^']+)'/gm);
+    const imports = codeOf(path).matchAll(
+      /^(?:import|export)\b(?! type\b)[^;'()]*?'(\.[./][^']+)'/gm,
+    );
     for (const [, name = ''] of imports) visit(posix.join(posix.dirname(path), name));
   };
   visit(program);

@@ -11,13 +11,16 @@ import { describe, Failure } from '../../shell/runtime/failure.ts';
 import type { Sink, Turns } from '../../shell/runtime/turns.ts';
 import { whyNoStart, whyNowhere } from '../../shell/startup-errors.ts';
 import type { StateFile } from '../../shell/storage/state-directory.ts';
-import { stateOnDisk } from '../../shell/storage/state-on-disk.ts';
 import type { ServerState } from '../../state.ts';
 import { isRecord } from '../../wire/shapes.ts';
-import type { HttpDoor } from '../http/server.ts';
+import { HttpDoor } from '../http/server.ts';
+import { preferring } from '../store/preference.ts';
 import type { Store } from '../store/store.ts';
+import { Watch } from '../store/watch.ts';
+import { join } from './join.ts';
 import { JournalFile } from './journal-file.ts';
 import type { ServerOptions } from './server-options.ts';
+import { stateOnDisk } from './state-on-disk.ts';
 
 export class WholeServer extends PlainServer<ServerOptions> {
   #httpServer: HttpDoor | null = null;
@@ -58,7 +61,6 @@ export class WholeServer extends PlainServer<ServerOptions> {
   protected override async opened(turns: Turns): Promise<void> {
     const { http } = this.options;
     if (http === null) return;
-    const { HttpDoor } = await import('../http/server.ts');
     this.#httpServer = await HttpDoor.open(http, { ...this.options, turns });
   }
 
@@ -78,7 +80,6 @@ export class WholeServer extends PlainServer<ServerOptions> {
     const { cluster, join: asked, hasMembers } = this.options;
     const stored = hasMembers ? this.#loadState(file) : null;
     if (stored === null && asked !== null) {
-      const { join } = await import('./join.ts');
       return join(this.options, own);
     }
     const knows = stored !== null && (asked !== null || isRecord(stored['membership']));
@@ -100,11 +101,9 @@ export class WholeServer extends PlainServer<ServerOptions> {
     const { preferred, isLeaderless } = this.options;
     let Replica = await super.wrapped(Given);
     if (preferred !== null) {
-      const { preferring } = await import('../store/preference.ts');
       Replica = preferring(Replica as Constructor<MasterLeases & ClientAnswers>, preferred);
     }
     if (this.#httpServer === null || isLeaderless) return Replica;
-    const { Watch } = await import('../store/watch.ts');
     return Watch(Replica as Constructor<Store>);
   }
 

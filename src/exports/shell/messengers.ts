@@ -1,15 +1,15 @@
-/** The messengers, with the methods that version 1.2 had for its start-up poll. */
+/** The two messengers of version 1.2, with the methods that they had then. */
 import type { Uid } from '../../composable-paxos.ts';
-import { LocalMessenger } from '../../shell/net/loopback-messenger.ts';
-import { Post } from '../../shell/net/udp-transport.ts';
+import type { Cluster } from '../../shell/config/cluster.ts';
+import { type MessengerOptions, UdpMessenger } from '../../shell/net/udp-messenger.ts';
+import type { Turns } from '../../shell/runtime/turns.ts';
 import { showsState } from '../../wire/datagrams.ts';
 import type { Witness } from './witness.ts';
 
-export * from '../../shell/net/loopback-messenger.ts';
 export * from '../../shell/net/udp-messenger.ts';
 
-declare module '../../shell/net/loopback-messenger.ts' {
-  interface LocalMessenger {
+declare module '../../shell/net/udp-messenger.ts' {
+  interface UdpMessenger {
     /** @deprecated Servers check storage ids instead: see `checkPeersWith`. */
     callWitness(witness: Witness, peers: readonly Uid[]): Promise<Uid | null>;
     /** @deprecated Only `callWitness` needs to know whether a name is being looked up. */
@@ -17,18 +17,37 @@ declare module '../../shell/net/loopback-messenger.ts' {
   }
 }
 
-LocalMessenger.prototype.isSought = function (uid) {
-  const transport = this['post'];
-  return transport instanceof Post && transport.book.isSought(uid);
+/** @deprecated Use `UdpMessenger` with `isLoopbackOnly`. */
+export class LocalMessenger extends UdpMessenger {
+  static override open(
+    uid: Uid,
+    servers: Cluster,
+    turns: Turns,
+    { faults }: MessengerOptions,
+  ): Promise<LocalMessenger> {
+    // biome-ignore lint/complexity/noThisInStatic: `super` keeps the class to instantiate
+    return super.open(uid, servers, turns, { faults, isLoopbackOnly: true });
+  }
+}
+
+/** The current name of each renamed protected member, by its old name. */
+const RENAMED_MEMBERS = { ears: 'listener', moves: 'applyMembership', heard: 'recordSender' };
+for (const [oldName, name] of Object.entries(RENAMED_MEMBERS)) {
+  const member = Object.getOwnPropertyDescriptor(UdpMessenger.prototype, name);
+  Object.defineProperty(UdpMessenger.prototype, oldName, member as PropertyDescriptor);
+}
+
+UdpMessenger.prototype.isSought = function (uid) {
+  return this['transport'].book.isSought(uid);
 };
 
-LocalMessenger.prototype.callWitness = async function (witness, peers) {
+UdpMessenger.prototype.callWitness = async function (witness, peers) {
   this.checkPeersWith({
     suffix: () => (witness.hasState ? ' ' : ''),
     receiveControl: (from, datagram) => {
-      const result = witness.take(from, datagram);
-      if (result?.answer) this.sendDatagram(from, result.answer);
-      return result !== null;
+      const taken = witness.take(from, datagram);
+      if (taken?.answer) this.sendDatagram(from, taken.answer);
+      return taken !== null;
     },
     admit: (from, datagram, message) => {
       if (showsState(datagram, message)) witness.see(from);
@@ -37,7 +56,7 @@ LocalMessenger.prototype.callWitness = async function (witness, peers) {
   });
   if (!witness.isNew) return null;
   return witness.ask(peers, (to, datagram) => this.sendDatagram(to, datagram), {
-    addressOf: (uid) => this['post'].addressOf(uid),
+    addressOf: (uid) => this['transport'].addressOf(uid),
     isSought: (uid) => this.isSought(uid),
   });
 };

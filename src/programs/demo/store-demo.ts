@@ -4,9 +4,9 @@
  * servers' own output would be too long, so the demo summarizes it in lines that start with `--`.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import { Asker } from '../../beyond/shell/client/async-client.ts';
+import { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { Asker } from '../../shell/net/async-client.ts';
-import { ClientNetwork } from '../../shell/net/client-network.ts';
 import { UNSEALED } from '../../shell/net/hmac-envelope.ts';
 import { Failure } from '../../shell/runtime/failure.ts';
 import type { TraceEvent } from '../../trace/events.ts';

@@ -10,7 +10,7 @@ import type { Message } from '../../messages.ts';
 import { encodeDatagram } from '../../wire/datagrams.ts';
 import { type Address, formatAddress } from '../config/cluster.ts';
 import { codeOf, describe, Failure } from '../runtime/failure.ts';
-import type { Envelope } from './envelope.ts';
+import { type Envelope, sealer } from './hmac-envelope.ts';
 import { wantBuffers } from './udp-socket.ts';
 
 /** How long to wait for an ICMP "port unreachable" error, which comes promptly or not at all. */
@@ -70,7 +70,6 @@ async function send(socket: Socket, bytes: Uint8Array): Promise<void> {
  * the body is then sent again with the server's session nonce.
  */
 async function sendSealed(socket: Socket, body: Uint8Array, { uid, key }: Sharing): Promise<void> {
-  const { sealer } = await import('./hmac-envelope.ts');
   const envelope = sealer(key);
   const greeted = waitForHandshake(socket, envelope, uid);
   socket.send(envelope.seal(uid, body));

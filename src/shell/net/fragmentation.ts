@@ -12,7 +12,7 @@
  * Clients that wait for replies use the same protocol. A server sends parts to a client only if
  * that client has sent it a part or a probe.
  */
-import type { Lose } from './loopback-transport.ts';
+import type { Lose } from './udp-socket.ts';
 
 /** IPv6 guarantees an MTU of 1,280 bytes. IP and UDP headers and the envelope need the rest. */
 export const SHORT_BYTES = 1_100;
@@ -86,12 +86,20 @@ export class Parts {
     lose: Lose,
   ): void {
     const { datagrams, probe } = this.cut(to, message);
-    const cutOrLose: Lose = (why, isTooLong) => {
+    for (const datagram of datagrams) this.sendWholeIfPossible(datagram, put, lose);
+    if (probe !== null) put(probe);
+  }
+
+  /** Sends a message with `put`, in fragments only if the operating system refuses its length. */
+  sendWholeIfPossible(
+    message: Uint8Array,
+    put: (datagram: Uint8Array, lose?: Lose) => void,
+    lose: Lose,
+  ): void {
+    put(message, (why, isTooLong) => {
       if (!isTooLong) return lose(why, false);
       for (const part of this.partsOf(message)) put(part, lose);
-    };
-    for (const datagram of datagrams) put(datagram, cutOrLose);
-    if (probe !== null) put(probe);
+    });
   }
 
   /** Returns the datagrams to send for a message: the whole message or its parts. */

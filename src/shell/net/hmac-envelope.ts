@@ -28,11 +28,10 @@
  * can drop and delay datagrams. Any holder of the key can impersonate any other. A flood costs the
  * receiver one HMAC check per datagram. State files and traces are not protected.
  */
+import { createHmac, type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto';
 import { type Envelope, type Opened, UNSEALED } from './envelope.ts';
 
 export * from './envelope.ts';
-
-import { createHmac, type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto';
 
 /**
  * Returns an envelope that authenticates with `key`, or `UNSEALED` if `key` is null. A server

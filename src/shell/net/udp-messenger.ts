@@ -1,16 +1,32 @@
 /**
- * The messenger of a server whose peers may be on other machines.
+ * The messenger of a real server. It encodes, validates and traces messages, and passes the
+ * datagrams to the transport (`udp-transport.ts`). It also tracks the peers' protocol versions,
+ * and their addresses if the membership changes.
  *
- * It adds to `LocalMessenger`: authentication with a shared key, repeated DNS lookups,
- * fragmentation of long messages, and addresses that change with the membership.
+ * A datagram's HMAC or, without a key, its source address identifies the peer. Any other sender is
+ * a client, and may only send client messages. A datagram between servers names the sender's
+ * cluster, and is rejected if that cluster is a different one.
  */
 
 import type { KeyObject } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type ChainState, isUpdate, type Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { MAX_DATAGRAM_BYTES, releaseOf } from '../../wire/datagrams.ts';
-import { encodedBytes } from '../../wire/fields.ts';
+import type { ClientAddress, Messenger } from '../../environment.ts';
+import type { ClientMessage, PeerMessage, Reply } from '../../messages.ts';
+import {
+  decodeDatagram,
+  encodeDatagram,
+  isClientMessage,
+  isPeerMessage,
+  MAX_DATAGRAM_BYTES,
+  releaseOf,
+  UNKNOWN_TYPE,
+  wrongCluster,
+} from '../../wire/datagrams.ts';
+import { encodedBytes, isClusterName } from '../../wire/fields.ts';
+import { firstForm } from '../../wire/legacy-replies.ts';
+import type { KnownServers } from '../../wire/shapes.ts';
 import {
   type Address,
   addressOf,
@@ -20,16 +36,35 @@ import {
   isLoopback,
   splitAddress,
 } from '../config/cluster.ts';
+import { OTHER_REQUEST_REFUSALS } from '../config/other-parts.ts';
 import { describe, Failure, UsageError } from '../runtime/failure.ts';
 import type { Turns } from '../runtime/turns.ts';
 import { type AddressNews, type Lookup, systemLookup } from './address-book.ts';
-import { type Envelope, UNSEALED } from './envelope.ts';
 import { SHORT_PROBE } from './fragmentation.ts';
-import { LocalMessenger, type NetworkFaults, type Receiver } from './loopback-messenger.ts';
-import { familyOf } from './udp-socket.ts';
-import { Post } from './udp-transport.ts';
+import { sealer } from './hmac-envelope.ts';
+import { isStorageIdQuery, type PeerCheck } from './storage-id-exchange.ts';
+import { familyOf, type Lose } from './udp-socket.ts';
+import { type Arrival, type Ears, Post } from './udp-transport.ts';
 
-export type { NetworkFaults, Receiver } from './loopback-messenger.ts';
+/** Fault injection for the datagrams that are sent to peers. */
+export interface NetworkFaults {
+  /** The probabilities, from 0 to 1, that a datagram is dropped and that it is sent twice. */
+  readonly drop: number;
+  readonly duplicate: number;
+  /** Each copy is delayed by a random time in this range, in milliseconds. */
+  readonly minDelayMs: number;
+  readonly maxDelayMs: number;
+}
+
+/** The replica to which messages are delivered. */
+export interface Receiver {
+  /** The name of the replica's cluster. It never changes. */
+  readonly cluster: string;
+  /** The servers that a message may name. The default is those in the cluster file. */
+  readonly knownServers?: KnownServers;
+  receive(from: Uid, message: PeerMessage): void;
+  receiveFromClient(client: ClientAddress, message: ClientMessage): void;
+}
 
 /** The members as recorded in the chain, in a cluster that supports reconfiguration. */
 type Roster = NonNullable<ChainState['membership']>['members'];
@@ -50,8 +85,15 @@ export interface MessengerOptions {
   /** The address to bind; null for the server's address in the cluster configuration. */
   readonly listen?: Address | null;
   readonly lookup?: Lookup;
+  /** Whether all servers are on this machine, so that long messages need not be fragmented. */
+  readonly isLoopbackOnly?: boolean;
 }
 
+const NOT_UNDERSTOOD = 'this server does not understand the request';
+/** Maximum number of datagrams that wait until the server has started. */
+const MAX_EARLY = 256;
+/** Version 1.2 sends this single byte to find out whether a port is open. It needs no answer. */
+const PORT_PROBE = 6;
 /** An upper bound for the other fields of an accept message plus its envelope. */
 const ROOM_BESIDE_VALUE_BYTES = 512;
 const STARTUP_LOOKUP_TIMEOUT_MS = 1_000;
@@ -60,43 +102,61 @@ const PROBE_TIMEOUT_MS = 3_000;
 /** The first protocol version that supports fragments and probes. */
 const FIRST_RELEASE_WITH_PARTS = 2;
 
-export class UdpMessenger extends LocalMessenger {
+export class UdpMessenger implements Messenger {
+  /** Called when a server with other flags, or with another list of servers, is heard. */
+  onOtherCluster: (source: string) => void = () => {};
+  protected readonly transport: Post;
+  readonly #uid: Uid;
+  readonly #servers: Cluster;
+  readonly #turns: Turns;
+  readonly #faults: NetworkFaults;
+  readonly #isLoopbackOnly: boolean;
+  #receiver: Receiver | null = null;
+  #peerCheck: PeerCheck | null = null;
+  /** The messages that arrived before the server started. */
+  readonly #early: Arrival[] = [];
+  /** A cache of `receiver.cluster`, which would otherwise be rebuilt for every datagram. */
+  #cluster: string | null = null;
+  #seq = 0;
+  #isClosed = false;
   /** The membership whose addresses were last passed to the transport. */
   #appliedRoster: Roster | null = null;
   /** Addresses in the chain that are known to be stale, and are ignored. */
   #outdated: ReadonlyMap<Uid, string> = new Map();
   /** The listen addresses. Binding the first one must succeed. */
   readonly #own: readonly Address[];
-  readonly #post: Post;
   /** The protocol version of each peer from which a datagram has arrived. */
   readonly #releases = new Map<Uid, number>();
   /** When `unheard` first probed the peers, or null if it never has. */
   #askedAllAtMs: number | null = null;
 
-  private constructor(
+  protected constructor(
     uid: Uid,
     cluster: Cluster,
     own: readonly Address[],
     turns: Turns,
-    envelope: Envelope,
-    { faults, lookup = systemLookup }: MessengerOptions,
+    options: MessengerOptions,
   ) {
-    super(uid, cluster, turns, faults);
+    this.#uid = uid;
+    this.#servers = cluster;
     this.#own = own;
+    this.#turns = turns;
+    this.#faults = options.faults;
+    this.#isLoopbackOnly = options.isLoopbackOnly ?? false;
     // A server does not send to itself over the network.
     const peers = new Map([...cluster].filter(([peer]) => peer !== uid));
-    this.#post = new Post(peers, {
-      ...this.ears,
+    this.transport = new Post(peers, {
+      ...this.listener,
       own,
-      lookup,
-      envelope,
+      lookup: options.lookup ?? systemLookup,
+      envelope: sealer(options.protection?.key ?? null, uid),
+      isLoopbackOnly: this.#isLoopbackOnly,
       after: turns.after.bind(turns),
       tell: (news) => turns.run(() => this.#traceLookup(news)),
       heardParts: (peer) => {
         if (!this.#releases.has(peer)) this.#releases.set(peer, FIRST_RELEASE_WITH_PARTS);
       },
     });
-    this.post = this.#post;
   }
 
   /**
@@ -105,7 +165,7 @@ export class UdpMessenger extends LocalMessenger {
    * `Failure` with advice if binding fails, and a `UsageError` if other machines could reach the
    * server although there is neither a key nor `--trust-network`.
    */
-  static override async open(
+  static async open(
     uid: Uid,
     cluster: Cluster,
     turns: Turns,
@@ -114,9 +174,8 @@ export class UdpMessenger extends LocalMessenger {
     const { protection = NO_PROTECTION, lookup = systemLookup } = options;
     const own = await resolveOwnAddresses(uid, options.listen ?? addressOf(cluster, uid), lookup);
     for (const address of own) checkProtection(address, protection);
-    const envelope = await envelopeFor(protection, uid);
-    const messenger = new UdpMessenger(uid, cluster, own, turns, envelope, options);
-    const post = messenger.#post;
+    const messenger = new this(uid, cluster, own, turns, options);
+    const post = messenger.transport;
     await post.openSockets();
     const why = own[0] === undefined ? 'no address to listen on' : post.whyNot(own[0]);
     if (why !== null) {
@@ -129,8 +188,74 @@ export class UdpMessenger extends LocalMessenger {
     return messenger;
   }
 
+  protected get listener(): Ears {
+    return {
+      receive: (bytes, source) => this.#turns.run(() => this.#receive(bytes, source)),
+      failed: (why) => this.#turns.run(() => this.#reject('the network', why)),
+    };
+  }
+
+  /** Starts delivering messages to `receiver`, one per turn, including those that came early. */
+  deliverTo(receiver: Receiver): void {
+    this.#receiver = receiver;
+    this.#cluster = receiver.cluster;
+    for (const arrival of this.#early.splice(0)) {
+      setImmediate(() => this.#turns.run(() => this.#decodeAndDeliver(receiver, arrival)));
+    }
+  }
+
+  /** Applies this check to all datagrams between servers from now on. */
+  checkPeersWith(check: PeerCheck): void {
+    this.#peerCheck = check;
+  }
+
+  /** Sends bytes to a peer as they are, without a trace event. */
+  sendDatagram(to: Uid, datagram: Uint8Array): void {
+    if (!this.#isClosed) this.transport.send(to, datagram);
+  }
+
+  send(to: readonly Uid[], message: PeerMessage): void {
+    if (this.#isClosed) return;
+    this.applyMembership();
+    this.#seq += 1;
+    const seq = this.#seq;
+    const bytes = encodeDatagram(seq, message, this.#cluster, this.#peerCheck?.suffix());
+    this.#turns.trace({ event: 'send', to, seq, message });
+
+    const dropped = to.filter(() => Math.random() < this.#faults.drop);
+    if (dropped.length > 0) {
+      this.#turns.trace({ event: 'lost', to: dropped, seq, why: 'dropped on purpose' });
+    }
+    for (const peer of to) {
+      if (!dropped.includes(peer)) this.#sendCopies(peer, bytes, seq);
+    }
+  }
+
+  /**
+   * Sends a reply in the current format and, where one exists, also in the legacy format. A
+   * client ignores the one that it does not understand.
+   */
+  reply(to: ClientAddress, message: Reply): void {
+    if (this.#isClosed) return;
+    this.#seq += 1;
+    const seq = this.#seq;
+    this.#turns.trace({ event: 'reply', to, seq, message });
+    for (const form of [message, firstForm(message) as Reply | null]) {
+      if (form === null) continue;
+      const lose = this.#sendErrorHandler([], seq, 'an answer to a client: ');
+      this.transport.answer(to, encodeDatagram(seq, form), lose);
+    }
+  }
+
+  /** Stops sending and receiving. Datagrams that `--delay` still holds back are dropped. */
+  close(): void {
+    if (!this.#isClosed) this.transport.close();
+    this.#isClosed = true;
+  }
+
   canCarry(link: Link): boolean {
-    const { longestBytes } = this.#post;
+    if (this.#isLoopbackOnly) return true;
+    const { longestBytes } = this.transport;
     return longestBytes >= MAX_DATAGRAM_BYTES || isShortEnough(link, longestBytes);
   }
 
@@ -146,25 +271,25 @@ export class UdpMessenger extends LocalMessenger {
    */
   unheard(): readonly Uid[] {
     const members = this.#members;
-    const voters = members === null ? [...this.servers.keys()] : Object.keys(members);
-    const unheard = voters.filter((uid) => uid !== this.uid && !this.#releases.has(uid));
+    const voters = members === null ? [...this.#servers.keys()] : Object.keys(members);
+    const unheard = voters.filter((uid) => uid !== this.#uid && !this.#releases.has(uid));
     if (unheard.length === 0) return [];
     this.#askedAllAtMs ??= performance.now();
     if (performance.now() > this.#askedAllAtMs + PROBE_TIMEOUT_MS) return [];
-    for (const uid of unheard) this.#post.send(uid, SHORT_PROBE);
+    for (const uid of unheard) this.transport.send(uid, SHORT_PROBE);
     return unheard;
   }
 
   /** Adds or updates the addresses of these servers, as learned from a peer or from the chain. */
   meet(cluster: Cluster): void {
     for (const [uid, address] of cluster) {
-      if (uid !== this.uid) this.#post.book.meet(uid, address);
+      if (uid !== this.#uid) this.transport.book.meet(uid, address);
     }
-    void this.#post.openSockets();
+    void this.transport.openSockets();
   }
 
   /** Applies the addresses in the chain. They override the cluster file, unless they are stale. */
-  protected override moves(): void {
+  protected applyMembership(): void {
     const members = this.#members;
     if (members === null || members === this.#appliedRoster) return;
     if (this.#appliedRoster === null) this.#outdated = this.#outdatedIn(members);
@@ -184,47 +309,151 @@ export class UdpMessenger extends LocalMessenger {
    * each other.
    */
   #outdatedIn(members: Roster): ReadonlyMap<Uid, string> {
-    const peer = this.uid;
+    const peer = this.#uid;
     const before = members[peer]?.address;
-    const file = this.servers.get(peer);
+    const file = this.#servers.get(peer);
     const isThere = [file, ...this.#own].some((one) => one && formatAddress(one) === before);
     if (before === undefined || file === undefined || isThere) return new Map();
     const address = formatAddress(file);
     const why = `moved: register with --add ${peer}=${address} (the membership has ${before})`;
-    this.turns.trace({ event: 'address', peer, address, why });
-    const moved = Object.entries(members).filter(([uid]) => this.servers.has(uid));
+    this.#turns.trace({ event: 'address', peer, address, why });
+    const moved = Object.entries(members).filter(([uid]) => this.#servers.has(uid));
     return new Map(moved.map(([uid, member]) => [uid, member.address]));
   }
 
   /** Traces a lookup result. Before the server starts it is dropped; a failed lookup is retried. */
   #traceLookup({ peer, address, why, againMs }: AddressNews): void {
-    if (this.receiver === null) return;
+    if (this.#receiver === null) return;
     const again = againMs === null ? '' : `; it is looked up again in ${againMs / 1_000} s`;
-    this.turns.trace({ event: 'address', peer, address, why: `${why}${again}` });
+    this.#turns.trace({ event: 'address', peer, address, why: `${why}${again}` });
   }
 
   /** The membership in the chain, or null if the cluster has no reconfiguration. */
   get #members(): Roster | null {
     return (
-      (this.receiver as (Receiver & { readonly members?: Roster | null }) | null)?.members ?? null
+      (this.#receiver as (Receiver & { readonly members?: Roster | null }) | null)?.members ?? null
     );
   }
 
-  protected override heard(peer: Uid | null, body: Uint8Array): void {
-    if (peer === null) return this.#post.book.doubt();
-    this.#post.book.heard(peer);
+  /** Records the sender of a server-to-server message. `peer` is null if it is not a known server. */
+  protected recordSender(peer: Uid | null, body: Uint8Array): void {
+    if (peer === null) return this.transport.book.doubt();
+    this.transport.book.heard(peer);
     this.#releases.set(peer, releaseOf(body));
+  }
+
+  #sendCopies(peer: Uid, bytes: Uint8Array, seq: number): void {
+    const { duplicate, minDelayMs, maxDelayMs } = this.#faults;
+    for (let copies = Math.random() < duplicate ? 2 : 1; copies > 0; copies -= 1) {
+      const delayMs = minDelayMs + Math.random() * (maxDelayMs - minDelayMs);
+      if (maxDelayMs === 0) this.#sendNow(peer, bytes, seq);
+      else setTimeout(() => this.#sendNow(peer, bytes, seq), delayMs).unref();
+    }
+  }
+
+  #sendNow(peer: Uid, bytes: Uint8Array, seq: number): void {
+    if (this.#isClosed) return;
+    this.transport.send(peer, bytes, this.#sendErrorHandler([peer], seq));
+  }
+
+  #sendErrorHandler(to: readonly Uid[], seq: number, what = ''): Lose {
+    return (why) =>
+      this.#turns.run(() => {
+        this.#turns.report({ event: 'lost', to, seq, why: `${what}${why}` });
+      });
+  }
+
+  #receive(bytes: Uint8Array, source: Address): void {
+    if (this.#receiver === null && this.#peerCheck === null) return;
+    if (bytes.length === 1 && bytes[0] === PORT_PROBE) return;
+    this.applyMembership();
+    // A forged datagram can have source port 0, to which the system refuses to send a reply.
+    if (source.port === 0) {
+      return this.#reject(formatAddress(source), 'cannot reply to source port 0');
+    }
+    const arrival = this.transport.open(bytes, source);
+    if (arrival === null) return;
+    if ('rejected' in arrival) return this.#reject(arrival.source, arrival.rejected);
+    const { peer, body } = arrival;
+    if (peer !== null && this.#peerCheck?.receiveControl(peer, body)) return;
+    if (isStorageIdQuery(body)) return this.onOtherCluster(arrival.source);
+    this.#deliverOrQueue(arrival);
+  }
+
+  #deliverOrQueue(arrival: Arrival): void {
+    if (this.#receiver !== null) return this.#decodeAndDeliver(this.#receiver, arrival);
+    if (this.#early.length < MAX_EARLY) this.#early.push(arrival);
+  }
+
+  #decodeAndDeliver(receiver: Receiver, arrival: Arrival): void {
+    const { body, peer, client, source } = arrival;
+    const known = receiver.knownServers ?? [...this.#servers.keys()];
+    const decoded = decodeDatagram(body, known, this.#cluster);
+    if ('rejected' in decoded) {
+      const { rejected, asked } = decoded;
+      if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectForOtherPart(arrival, asked)) return;
+      if (decoded.isOtherCluster) this.onOtherCluster(source);
+      if (peer === null && asked !== undefined) this.#refuse(client, asked, rejected);
+      return this.#reject(source, rejected);
+    }
+
+    const { seq, message } = decoded;
+    if (peer === null) {
+      if (isClientMessage(message)) {
+        this.#turns.trace({ event: 'receive', from: null, seq, message });
+        return receiver.receiveFromClient(client, message);
+      }
+      this.recordSender(null, body);
+      const advice = 'send it from the address of a server of the cluster';
+      return this.#reject(client, `only a server may send ${message.type}: ${advice}`);
+    }
+    if (!isPeerMessage(message)) {
+      return this.#reject(peer, `${message.type} is not a message between servers`);
+    }
+    this.recordSender(peer, body);
+    const conflict = this.#peerCheck?.admit(peer, body, message) ?? null;
+    if (conflict !== null) return this.#reject(peer, conflict);
+    this.#turns.trace({ event: 'receive', from: peer, seq, message });
+    receiver.receive(peer, message);
+  }
+
+  /**
+   * Rejects a message of an unknown type with a specific reason, if it is meant for a server of
+   * part II or III. Returns false if nothing suggests that.
+   */
+  #rejectForOtherPart({ body, peer, client, source }: Arrival, requestId?: string): boolean {
+    const { type, cluster } = JSON.parse(new TextDecoder().decode(body));
+    const refusal = OTHER_REQUEST_REFUSALS.get(type);
+    if (refusal !== undefined && peer === null && requestId !== undefined) {
+      this.reply(client, { type: 'refused', requestId, why: refusal, master: null, isFinal: true });
+      this.#reject(source, refusal);
+      return true;
+    }
+    if (this.#cluster === null || !isClusterName(cluster)) return false;
+    const mismatch = wrongCluster(cluster, this.#cluster);
+    if (mismatch === null) return false;
+    this.onOtherCluster(source);
+    this.#reject(source, mismatch);
+    return true;
+  }
+
+  /** Refuses a request, but not finally: another server may run a version that understands it. */
+  #refuse(client: ClientAddress, requestId: string, rejected: string): void {
+    const why = `${NOT_UNDERSTOOD}: ${rejected}`;
+    this.reply(client, { type: 'refused', requestId, why, master: null, isFinal: false });
+  }
+
+  #reject(from: string, why: string): void {
+    if (this.#receiver === null) return; // a server's trace must begin with its start event
+    this.#turns.report({ event: 'reject', from, why });
   }
 }
 
 /** Whether an authenticated accept message with this link fits into `longestBytes`. */
 export function isShortEnough(link: Link, longestBytes: number): boolean {
-  const carried = 'batch' in link ? link.batch : isUpdate(link) ? link.update : null;
-  return carried === null || encodedBytes(carried) + ROOM_BESIDE_VALUE_BYTES <= longestBytes;
-}
-
-async function envelopeFor({ key }: Protection, uid: Uid): Promise<Envelope> {
-  return key === null ? UNSEALED : (await import('./hmac-envelope.ts')).sealer(key, uid);
+  const maxValueBytes = longestBytes - ROOM_BESIDE_VALUE_BYTES;
+  if ('batch' in link) return encodedBytes(link.batch) <= maxValueBytes;
+  return !isUpdate(link) || encodedBytes(link.update) <= maxValueBytes;
 }
 
 function checkProtection(address: Address, { key, trustsNetwork }: Protection): void {

@@ -7,6 +7,9 @@ import { codeOf, describe } from '../runtime/failure.ts';
 /** The IP version of a socket or an address. */
 export type Family = 4 | 6;
 
+/** Called asynchronously if sending fails. `isTooLong` means EMSGSIZE. */
+export type Lose = (why: string, isTooLong: boolean) => void;
+
 /** Large enough for any message. With the default size, some systems send at most 9,216 bytes. */
 export const SEND_BUFFER_BYTES = 256 * 1_024;
 /** Room for a few hundred datagrams that arrive while the server waits for its disk. */

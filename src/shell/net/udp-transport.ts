@@ -1,5 +1,5 @@
 /**
- * The UDP transport between machines, for servers and clients. It resolves the servers' addresses,
+ * The UDP transport of servers and clients. It resolves the servers' addresses,
  * keeps one socket for each IP family in use, authenticates datagrams with an `Envelope`, fragments
  * long messages, and identifies the sender of each received datagram.
  */
@@ -17,13 +17,35 @@ import { codeOf, describe } from '../runtime/failure.ts';
 import { AddressBook, type BookOptions } from './address-book.ts';
 import { type Envelope, isClientName } from './envelope.ts';
 import { isOfParts, Parts } from './fragmentation.ts';
-import type { Arrival, Carrier, Ears, Lose } from './loopback-transport.ts';
-import { type Family, familyOf, openSocket, whyNotBound } from './udp-socket.ts';
+import { type Family, familyOf, type Lose, openSocket, whyNotBound } from './udp-socket.ts';
+
+/** A received datagram and its sender. */
+export interface Arrival {
+  readonly body: Uint8Array;
+  /** The server that sent it, or null if the sender is a client. */
+  readonly peer: Uid | null;
+  /** The address for replies. */
+  readonly client: ClientAddress;
+  /** The sender's name in error reports: a uid or an address. */
+  readonly source: string;
+}
+
+/** A transport listener: the callbacks for received datagrams and socket errors. */
+export interface Ears {
+  receive(bytes: Uint8Array, source: Address): void;
+  /** Called on a socket error, for example when an earlier datagram went to a closed port. */
+  failed(why: string): void;
+}
 
 export interface PostOptions extends Omit<BookOptions, 'now'>, Ears {
   readonly envelope: Envelope;
   /** A server's listen addresses, at most one per IP family. Clients use an ephemeral port. */
   readonly own?: readonly Address[];
+  /**
+   * Whether all servers are on this machine, where no network drops long datagrams. A message is
+   * then fragmented only if the operating system refuses to send it whole.
+   */
+  readonly isLoopbackOnly?: boolean;
   /** Called when a server sends a fragment or probe datagram, which version 1.0 never does. */
   readonly heardParts?: (peer: Uid) => void;
 }
@@ -31,7 +53,7 @@ export interface PostOptions extends Omit<BookOptions, 'now'>, Ears {
 /** Maximum number of clients whose messages may come in parts. */
 const MAX_CLIENTS = 32;
 
-export class Post implements Carrier {
+export class Post {
   readonly book: AddressBook;
   readonly #options: PostOptions;
   /** The socket for each family, or why there is none. */
@@ -87,7 +109,9 @@ export class Post implements Carrier {
 
   /** Sends a message to a server. It is handed to the operating system before this returns. */
   send(to: Uid, body: Uint8Array, lose: Lose = () => {}): void {
-    this.#parts.send(to, body, (datagram, lost) => this.#sendWhole(to, datagram, lost), lose);
+    const put = (datagram: Uint8Array, lost?: Lose) => this.#sendWhole(to, datagram, lost);
+    if (this.#options.isLoopbackOnly) this.#parts.sendWholeIfPossible(body, put, lose);
+    else this.#parts.send(to, body, put, lose);
   }
 
   /**
@@ -108,7 +132,8 @@ export class Post implements Carrier {
     const [address = '', name = ''] = client.split('/');
     const put = (datagram: Uint8Array, lost: Lose = () => {}) =>
       this.#sendTo(splitAddress(address), this.#options.envelope.seal(name, datagram), lost);
-    if (this.#partsOfClients.knows(client)) this.#partsOfClients.send(client, body, put, lose);
+    const mayFragment = !this.#options.isLoopbackOnly && this.#partsOfClients.knows(client);
+    if (mayFragment) this.#partsOfClients.send(client, body, put, lose);
     else put(body, lose);
   }
 
@@ -185,7 +210,8 @@ export class Post implements Carrier {
  * wildcard address. A client, which has no `own`, gets an ephemeral port.
  */
 function bindAddressFor(own: Address | undefined, family: Family): Address {
-  const [loopback, everywhere] = family === 6 ? ['::1', '::'] : ['127.0.0.1', '0.0.0.0'];
+  const loopback = family === 6 ? '::1' : '127.0.0.1';
+  const everywhere = family === 6 ? '::' : '0.0.0.0';
   if (own === undefined) return { host: everywhere, port: 0 };
   return { host: isLoopback(own) ? loopback : everywhere, port: own.port };
 }

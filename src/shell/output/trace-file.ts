@@ -11,10 +11,10 @@ import {
   writeSync,
 } from 'node:fs';
 import type { Uid } from '../../composable-paxos.ts';
-import type { TraceEvent } from '../../trace/events.ts';
+import { encodeTraceEvent } from '../../trace/encode.ts';
 import { Beginning } from '../../trace/fold.ts';
-import { lineOf } from '../../trace/format.ts';
 import { printable } from '../../trace/printable.ts';
+import type { TraceEvent } from '../../wire/events.ts';
 import { describe, Failure } from '../runtime/failure.ts';
 import type { Sink } from '../runtime/turns.ts';
 import { onceFree } from '../storage/retry-while-locked.ts';
@@ -166,7 +166,7 @@ export class TraceFile implements Sink {
 
   #write(event: TraceEvent): void {
     if (this.#isLost) return;
-    const bytes = Buffer.from(lineOf(event));
+    const bytes = Buffer.from(encodeTraceEvent(event));
     for (let written = 0; written < bytes.length; ) {
       written += writeSync(this.#file, bytes, written);
     }

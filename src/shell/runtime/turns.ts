@@ -92,7 +92,7 @@ export class Turns {
     throttle.report(problem);
   }
 
-  /** Stops handling events while the caller prepares the error message for `fail`. */
+  /** Stops handling events, for a caller that prepares the error for `fail` asynchronously. */
   halt(): void {
     this.#isHalted = true;
   }

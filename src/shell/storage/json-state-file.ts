@@ -19,7 +19,13 @@ import { lostState, type ServerState, STATE_IS_MISSING } from '../../state.ts';
 import { MustStop } from '../../trouble/cluster-check.ts';
 import { isRecord } from '../../wire/shapes.ts';
 import { checkVersion } from '../../wire/version.ts';
-import { attempt, type FileSystem, StateDirectory, type StateFile } from './state-directory.ts';
+import {
+  attempt,
+  contentOf,
+  type FileSystem,
+  StateDirectory,
+  type StateFile,
+} from './state-directory.ts';
 
 const CHECKSUM_DIGITS = 16;
 
@@ -59,7 +65,8 @@ export class JsonStateFile implements StateFile {
       return [directory.read(this.path), directory.has(this.#journalPath)] as const;
     });
     if (hasJournal) {
-      const advice = 'start it with --journal, or with --store if the journal belongs to a store';
+      const advice =
+        'start it with --journal, or with --store or --leaderless if it was started that way';
       throw new MustStop(`${this.#journalPath} has replaced it: ${advice}`);
     }
     if (bytes === null) {
@@ -115,6 +122,15 @@ export class JsonStateFile implements StateFile {
       return false; // for example, it is not a regular file
     }
   }
+}
+
+/** Reads a server's JSON state without changing anything; null if it has none. Throws if corrupt. */
+export function readJsonState(directory: string, uid: Uid): ServerState | null {
+  const file = contentOf(join(directory, `${uid}.json`), nodeFs, true);
+  if (file === null) return null;
+  const { state } = storedIn(file);
+  // This is only a stub that points to a journal, which is missing.
+  return 'see' in state ? null : (state as ServerState);
 }
 
 /**

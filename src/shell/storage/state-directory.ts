@@ -54,6 +54,8 @@ export interface StateFile extends Storage {
   readonly takesOver: string | null;
   /** Whether the loaded state was verified by a checksum. */
   readonly isIntact: boolean;
+  /** Reads a journal's state without changing anything, for an error message. May throw. */
+  peek?(): unknown;
   /**
    * Completes a migration once the server has accepted the loaded state, by removing the file in
    * the other format. The server must not send anything before this returns. Throws a `Failure` if

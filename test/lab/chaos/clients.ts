@@ -12,6 +12,8 @@
  */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Asker } from '../../../src/beyond/shell/client/async-client.ts';
+import { ClientNetwork } from '../../../src/beyond/shell/client/client-network.ts';
 import type { Inquiry, Outcome } from '../../../src/client/session.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import { Recorder } from '../../../src/learn/checker/history.ts';
@@ -20,8 +22,6 @@ import type { StoreOperation } from '../../../src/learn/checker/store-history.ts
 import type { Random } from '../../../src/learn/simulation/random.ts';
 import type { Asked, StoreQuestions } from '../../../src/learn/simulation/store-clients.ts';
 import type { Cluster } from '../../../src/shell/config/cluster-file.ts';
-import { Asker } from '../../../src/shell/net/async-client.ts';
-import { ClientNetwork } from '../../../src/shell/net/client-network.ts';
 import { UNSEALED } from '../../../src/shell/net/hmac-envelope.ts';
 
 /** Some clients time out before a failed server is back or a lost lease is over; others wait. */

@@ -4,12 +4,12 @@
  * exit by itself, and the rest of the cluster must keep working.
  */
 
+import { Asker } from '../../../src/beyond/shell/client/async-client.ts';
+import { ClientNetwork } from '../../../src/beyond/shell/client/client-network.ts';
 import type { Membership } from '../../../src/beyond/store/members-link.ts';
 import type { Places } from '../../../src/beyond/store/messages.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { Random } from '../../../src/learn/simulation/random.ts';
-import { Asker } from '../../../src/shell/net/async-client.ts';
-import { ClientNetwork } from '../../../src/shell/net/client-network.ts';
 import { UNSEALED } from '../../../src/shell/net/hmac-envelope.ts';
 import { type ChaosCluster, type ChaosServer, waitUntil } from './cluster.ts';
 

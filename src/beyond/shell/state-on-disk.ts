@@ -1,13 +1,13 @@
 /** Reads the state of a server without changing anything. */
 import * as nodeFs from 'node:fs';
 import { join } from 'node:path';
-import { readUpToGap } from '../../beyond/store/journal.ts';
-import type { JournalGap } from '../../beyond/store/journal-lines.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import { chunkReader } from '../../shell/storage/file-chunks.ts';
+import { readJsonState } from '../../shell/storage/json-state-file.ts';
+import { withOpenFile } from '../../shell/storage/state-directory.ts';
 import type { ServerState } from '../../state.ts';
-import { chunkReader } from './file-chunks.ts';
-import { storedIn } from './json-state-file.ts';
-import { contentOf, withOpenFile } from './state-directory.ts';
+import { readUpToGap } from '../store/journal.ts';
+import type { JournalGap } from '../store/journal-lines.ts';
 
 /**
  * Reads the state of server `uid` from its journal or JSON file, or returns null if it has none.
@@ -31,14 +31,6 @@ export function stateInBackup(
   const journal = withOpenFile(join(directory, `${uid}.journal`), nodeFs, true, (file) => {
     return readUpToGap(chunkReader(file, nodeFs));
   });
-  if (journal === null) return { state: stateInJsonFile(directory, uid), gap: null };
+  if (journal === null) return { state: readJsonState(directory, uid), gap: null };
   return { state: journal.state as ServerState, gap: journal.gap };
-}
-
-function stateInJsonFile(directory: string, uid: Uid): ServerState | null {
-  const file = contentOf(join(directory, `${uid}.json`), nodeFs, true);
-  if (file === null) return null;
-  const { state } = storedIn(file);
-  // This is only a stub that points to a journal, which is missing. See `json-state-file.ts`.
-  return 'see' in state ? null : (state as ServerState);
 }

@@ -7,19 +7,24 @@
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
-import { decodeDatagram, encodeDatagram, isReply } from '../../beyond/datagrams.ts';
-import type { MembersReply } from '../../beyond/store/messages.ts';
-import type { Uid } from '../../composable-paxos.ts';
-import type { ClientMessage, Reply } from '../../messages.ts';
-import { ANY_UID } from '../../wire/shapes.ts';
-import { type Address, type Cluster, canonicalHost, splitAddress } from '../config/cluster-file.ts';
-import { Alarm } from '../runtime/alarm.ts';
-import { Failure } from '../runtime/failure.ts';
-import { Throttle } from '../runtime/throttle.ts';
-import { type Lookup, systemLookup } from './address-book.ts';
-import { SHORT_PROBE } from './fragmentation.ts';
-import type { Envelope } from './hmac-envelope.ts';
-import { Post } from './udp-transport.ts';
+import type { Uid } from '../../../composable-paxos.ts';
+import type { ClientMessage, Reply } from '../../../messages.ts';
+import {
+  type Address,
+  type Cluster,
+  canonicalHost,
+  splitAddress,
+} from '../../../shell/config/cluster-file.ts';
+import { type Lookup, systemLookup } from '../../../shell/net/address-book.ts';
+import { SHORT_PROBE } from '../../../shell/net/fragmentation.ts';
+import type { Envelope } from '../../../shell/net/hmac-envelope.ts';
+import { Post } from '../../../shell/net/udp-transport.ts';
+import { Alarm } from '../../../shell/runtime/alarm.ts';
+import { Failure } from '../../../shell/runtime/failure.ts';
+import { Throttle } from '../../../shell/runtime/throttle.ts';
+import { ANY_UID } from '../../../wire/shapes.ts';
+import { decodeDatagram, encodeDatagram, isReply } from '../../datagrams.ts';
+import type { MembersReply } from '../../store/messages.ts';
 
 /** Handles a server's reply. Returns false if the reply matches no pending request. */
 export type Listener = (from: Uid, reply: Reply) => boolean;

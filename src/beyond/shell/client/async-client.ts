@@ -1,9 +1,14 @@
 /** An async client: a promise wrapper around `ClientSession`, on the real network. */
 import { randomBytes } from 'node:crypto';
-import { ClientSession, type Inquiry, type Options, type Outcome } from '../../client/session.ts';
-import type { Uid } from '../../composable-paxos.ts';
-import type { ClientMessage } from '../../messages.ts';
-import { Alarm } from '../runtime/alarm.ts';
+import {
+  ClientSession,
+  type Inquiry,
+  type Options,
+  type Outcome,
+} from '../../../client/session.ts';
+import type { Uid } from '../../../composable-paxos.ts';
+import type { ClientMessage } from '../../../messages.ts';
+import { Alarm } from '../../../shell/runtime/alarm.ts';
 import type { ClientNetwork } from './client-network.ts';
 
 /** Sends one request at a time. */

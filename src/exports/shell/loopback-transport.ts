@@ -1,0 +1,39 @@
+/** The separate transport that version 1.2 had for a cluster on one machine. */
+import type { Address, Cluster } from '../../shell/config/cluster.ts';
+import { UNSEALED } from '../../shell/net/envelope.ts';
+import { type Ears, Post } from '../../shell/net/udp-transport.ts';
+import { Alarm } from '../../shell/runtime/alarm.ts';
+import { Failure } from '../../shell/runtime/failure.ts';
+
+export type { Lose } from '../../shell/net/udp-socket.ts';
+export type { Arrival, Ears } from '../../shell/net/udp-transport.ts';
+
+/** @deprecated There is only one transport: see `udp-transport.ts`. */
+export type Carrier = Pick<Post, 'send' | 'answer' | 'open' | 'addressOf' | 'close'>;
+
+/** @deprecated Use the transport of `udp-transport.ts` with `isLoopbackOnly`. */
+export class LocalPost extends Post {
+  /** Binds the address `own`. Throws a `Failure` with advice if that fails. */
+  static async open(servers: Cluster, own: Address, listener: Ears): Promise<LocalPost> {
+    let isOpen = false;
+    const transport = new LocalPost(servers, {
+      own: [own],
+      envelope: UNSEALED,
+      isLoopbackOnly: true,
+      after: (delayMs, callback) => new Alarm(delayMs, callback).unref(),
+      tell: () => {},
+      receive: (bytes, source) => listener.receive(bytes, source),
+      failed: (reason) => {
+        if (isOpen) listener.failed(reason);
+      },
+    });
+    await transport.openSockets();
+    const bindError = transport.whyNot(own);
+    if (bindError !== null) {
+      transport.close();
+      throw new Failure(bindError);
+    }
+    isOpen = true;
+    return transport;
+  }
+}

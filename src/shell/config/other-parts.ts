@@ -1,0 +1,52 @@
+/**
+ * What a part I server tells users about parts II and III: their flags, and why it refuses their
+ * requests. These are plain strings, because part I imports nothing from `src/beyond/`. Tests
+ * compare them with the definitions there.
+ */
+
+type FlagHelp = readonly [flags: string, help: string];
+
+/** The flags that select a kind of server. */
+const MODE_FLAGS: readonly FlagHelp[] = [
+  ['--store', 'run a key-value store (all servers or none)'],
+  ['--leaderless', 'run a leaderless key-value store (all servers or none)'],
+  ['--members', 'allow membership changes at run time (all servers or none)'],
+];
+
+/** The last lines of `server.ts --help`. */
+export const SHORT_HELP: readonly FlagHelp[] = [
+  ...MODE_FLAGS,
+  ['--http <ADDRESS>', 'serve HTTP (for a key-value store)'],
+  ['--help all', 'all flags, with examples'],
+];
+
+/** The flags for members and stores. */
+export const SERVER_FLAGS: readonly FlagHelp[] = [
+  ['--prefer <UID>', 'with --master: hand the lease to this server once it has caught up'],
+  ['--keep-links <N>', 'with --store: keep at least this many links (default: 10000)'],
+  ['--join <A=ADDRESS>', 'join the cluster through this server; needs --listen'],
+  ['--passive', 'with --join: replicate, but never vote'],
+];
+
+/** All flags that part I does not have, so that it can recognise them in a mistyped command. */
+export const OTHER_FLAGS: readonly FlagHelp[] = [
+  ...MODE_FLAGS,
+  ...SERVER_FLAGS,
+  ['--thrifty', ''],
+  ['--journal', ''],
+  ['--http <ADDRESS>', ''],
+  ['--http-token-file <FILE>', ''],
+  ['--http-allow-origin <ORIGIN>', ''],
+];
+
+const NOT_A_STORE =
+  'this server is not a store: start all of them with --store, and with an empty --state-dir';
+const FIXED_MEMBERS = 'the members of this cluster never change: start all servers with --members';
+
+/** The reason for refusing each type of client request that only part II defines. */
+export const OTHER_REQUEST_REFUSALS: ReadonlyMap<string, string> = new Map([
+  ['query', NOT_A_STORE],
+  ['quorum_query', NOT_A_STORE],
+  ['members', FIXED_MEMBERS],
+  ['change', FIXED_MEMBERS],
+]);

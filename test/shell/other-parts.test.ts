@@ -1,0 +1,18 @@
+/** Tests that the texts which part I has about parts II and III match their definitions. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { TRAITS } from '../../src/beyond/kinds.ts';
+import '../../src/beyond/register-all.ts';
+import { UNANSWERED } from '../../src/client/messages.ts';
+import { OTHER_REQUEST_REFUSALS, SHORT_HELP } from '../../src/shell/config/other-parts.ts';
+
+test('the short help describes each kind of server as the full help does', () => {
+  const shortHelp = new Map(SHORT_HELP);
+  for (const { flag, help, layer, needs } of TRAITS) {
+    if (layer !== undefined && needs === undefined) assert.equal(shortHelp.get(`--${flag}`), help);
+  }
+});
+
+test('a part I server refuses requests of part II with the reasons that part II gives', () => {
+  assert.deepEqual(Object.fromEntries(OTHER_REQUEST_REFUSALS), UNANSWERED);
+});
