@@ -16,7 +16,7 @@ interface Trait {
   /** The text for `--help`. Missing if part I defines the flag. */
   readonly help?: string;
   /** The phrase that follows `servers` or `stores` in `describeKind`. */
-  readonly says?: string;
+  readonly phrase?: string;
   /** The name of the layer that the trait requires. Missing if every replica supports it. */
   readonly layer?: string;
   /** Another trait that this one requires. */
@@ -26,7 +26,7 @@ interface Trait {
 }
 
 const ROWS = [
-  { name: 'leases', flag: 'master', option: 'isMaster', says: 'with leases' },
+  { name: 'leases', flag: 'master', option: 'isMaster', phrase: 'with leases' },
   {
     name: 'store',
     flag: 'store',
@@ -39,7 +39,7 @@ const ROWS = [
     flag: 'leaderless',
     option: 'isLeaderless',
     help: 'run a leaderless key-value store (all servers or none)',
-    says: 'without a leader',
+    phrase: 'without a leader',
     layer: 'Leaderless',
     excludes: {
       leases: 'a leaderless cluster has no master',
@@ -52,7 +52,7 @@ const ROWS = [
     flag: 'thrifty',
     option: 'isThrifty',
     help: 'with --leaderless: ask only as many servers as a quorum needs',
-    says: 'thrifty',
+    phrase: 'thrifty',
     layer: 'Thrifty',
     needs: 'leaderless',
   },
@@ -61,14 +61,14 @@ const ROWS = [
     flag: 'journal',
     option: 'hasJournal',
     help: 'keep the state in a journal (write-ahead log): a save appends only the changes',
-    says: 'with journals',
+    phrase: 'with journals',
   },
   {
     name: 'members',
     flag: 'members',
     option: 'hasMembers',
     help: 'allow membership changes at run time (all servers or none)',
-    says: 'whose members change',
+    phrase: 'whose members change',
     layer: 'Members',
   },
 ] as const satisfies readonly Trait[];
@@ -98,10 +98,10 @@ export function optionsOf(kind: Kind): KindOptions {
 
 /** Checks that the traits are compatible. Returns an error message that names flags, or null. */
 export function whyNoKind(kind: Kind): string | null {
-  const chosen = TRAITS.filter(({ name }) => kind[name] === true);
-  const has = (wanted: string) => chosen.some(({ name }) => name === wanted);
-  const flagOf = (wanted: string) => `--${TRAITS.find(({ name }) => name === wanted)?.flag}`;
-  for (const { name, needs = name, excludes = {} } of chosen) {
+  const enabled = TRAITS.filter(({ name }) => kind[name] === true);
+  const has = (traitName: string) => enabled.some(({ name }) => name === traitName);
+  const flagOf = (traitName: string) => `--${TRAITS.find(({ name }) => name === traitName)?.flag}`;
+  for (const { name, needs = name, excludes = {} } of enabled) {
     if (!has(needs)) return `${flagOf(name)} requires ${flagOf(needs)}`;
     const [other, why] = Object.entries(excludes).find(([excluded]) => has(excluded)) ?? [];
     if (other === undefined) continue;
@@ -114,7 +114,7 @@ export function whyNoKind(kind: Kind): string | null {
 export function describeKind(kind: Kind): string {
   const { store, leases, leaderless } = kind;
   const noun = store === true && leaderless !== true ? 'stores' : 'servers';
-  const leads = leases === true || leaderless === true ? [] : ['without leases'];
-  const said = TRAITS.flatMap(({ name, says = '' }) => (kind[name] === true ? [says] : []));
-  return `${noun} ${[...leads, ...said.filter((words) => words !== '')].join(', ')}`;
+  const leaseNote = leases === true || leaderless === true ? [] : ['without leases'];
+  const phrases = TRAITS.flatMap(({ name, phrase = '' }) => (kind[name] === true ? [phrase] : []));
+  return `${noun} ${[...leaseNote, ...phrases.filter((phrase) => phrase !== '')].join(', ')}`;
 }

@@ -1,2 +1,2 @@
-/** Forwards an old path, which custom servers written for an earlier release import. */
+/** @deprecated An old path, which custom servers written for an earlier release import. */
 export * from '../exports/shell/program.ts';

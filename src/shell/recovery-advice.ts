@@ -22,19 +22,21 @@ export interface AdviceOptions extends PlainOptions {
 
 const SERVER_FILE = /^([A-Z][0-9]*)\.(?:json|journal|mark|ids)(?:\.tmp)?$/;
 /** The flags whose value can look like the name of a server. */
-const TAKE_A_NAME = ['--prefer', '--state-dir', '--cluster', '--trace', '--key-file'];
+const FLAGS_WITH_NAME_VALUE = ['--prefer', '--state-dir', '--cluster', '--trace', '--key-file'];
 
 /** Explains how to discard all data. */
 export function startOver({ stateDirectory }: AdviceOptions): string[] {
-  const names = fileNamesIn(stateDirectory);
-  const ours = names.filter((name) => SERVER_FILE.test(name));
+  const names = listFiles(stateDirectory);
+  const stateFiles = names.filter((name) => SERVER_FILE.test(name));
   // Never advise removing a directory that holds anything else.
-  const hasOnlyOurs = ours.length > 0 && ours.length === names.length;
-  const isOursAlone = hasOnlyOurs && relative('', stateDirectory) !== '';
-  const remove = isOursAlone ? [`rm -r ${shellQuote(stateDirectory)}`] : rm(stateDirectory, ours);
+  const hasOnlyStateFiles = stateFiles.length > 0 && stateFiles.length === names.length;
+  const canRemoveDirectory = hasOnlyStateFiles && relative('', stateDirectory) !== '';
+  const removal = canRemoveDirectory
+    ? [`rm -r ${shellQuote(stateDirectory)}`]
+    : removeCommands(stateDirectory, stateFiles);
   return [
     'To start over and lose all data, stop all servers, remove the state of each, and start them:',
-    ...indent(...remove, restartCommand([])),
+    ...indent(...removal, restartCommand([])),
   ];
 }
 
@@ -50,10 +52,12 @@ export function useAnotherDirectory({ stateDirectory }: AdviceOptions): string[]
 /** Explains how the cluster keeps its data without the state of this server. */
 export function replaceLostState(options: AdviceOptions, peer?: Uid): string[] {
   const { uid, cluster, stateDirectory, hasMembers, isLeaderless } = options;
-  const left = [...cluster.keys()].filter((other) => other !== uid && !isLost(options, other));
+  const survivors = [...cluster.keys()].filter(
+    (other) => other !== uid && !hasLostState(options, other),
+  );
   // A server that has joined knows only the member that it asks, and not the size of the cluster.
   const hasJoined = (options.join ?? null) !== null;
-  if (!hasJoined && left.length < quorumOf(cluster.size)) {
+  if (!hasJoined && survivors.length < quorumOf(cluster.size)) {
     return [`If it is lost, too few other servers have a state to take ${uid} back.`, ...rescue()];
   }
   if (isLeaderless) {
@@ -62,11 +66,14 @@ export function replaceLostState(options: AdviceOptions, peer?: Uid): string[] {
       `keys to a new cluster, see "Take the keys elsewhere" in ${BOOK}.`,
     ];
   }
-  if (hasMembers) return replaceMember(options, peer ?? left[0] ?? uid);
-  const own = fileNamesIn(stateDirectory).filter((name) => isStateOf(uid, name));
+  if (hasMembers) return adviceToReplaceMember(options, peer ?? survivors[0] ?? uid);
+  const ownFiles = listFiles(stateDirectory).filter((name) => isStateFileOf(uid, name));
   return [
     `If it is lost, start the other servers, and let ${uid} rejoin them:`,
-    ...indent(...own.map((name) => moveAside(stateDirectory, name)), restartCommand(['--rejoin'])),
+    ...indent(
+      ...ownFiles.map((name) => renameCommand(stateDirectory, name)),
+      restartCommand(['--rejoin']),
+    ),
   ];
 }
 
@@ -77,19 +84,20 @@ export function rescue(): string[] {
   ];
 }
 
-function replaceMember({ uid, cluster }: AdviceOptions, peer: Uid): string[] {
+function adviceToReplaceMember({ uid, cluster }: AdviceOptions, peer: Uid): string[] {
   const name = newNameFor(uid, cluster.keys());
   const addressText = (server: Uid) => {
     const address = cluster.get(server);
     return address === undefined ? 'HOST:PORT' : formatAddress(address);
   };
-  const shared = selectFlags(process.argv.slice(2), ['--cluster', '--key-file']).selected;
-  const client = (...args: string[]) =>
+  const sharedFlags = selectFlags(process.argv.slice(2), ['--cluster', '--key-file']).selected;
+  const clientCommand = (...args: string[]) =>
     asCalled(
-      ['node --import tsx client.ts', ...[peer, ...args, ...shared].map(shellQuote)].join(' '),
+      ['node --import tsx client.ts', ...[peer, ...args, ...sharedFlags].map(shellQuote)].join(' '),
     );
   const flags = argumentsWithout(['--join', '--listen']).filter(
-    (arg, index, args) => normalUid(arg) !== uid || TAKE_A_NAME.includes(args[index - 1] ?? ''),
+    (arg, index, args) =>
+      normalUid(arg) !== uid || FLAGS_WITH_NAME_VALUE.includes(args[index - 1] ?? ''),
   );
   const join = [
     name,
@@ -101,7 +109,11 @@ function replaceMember({ uid, cluster }: AdviceOptions, peer: Uid): string[] {
   ];
   return [
     `If it is lost, start the other servers, and replace ${uid} by a new member:`,
-    ...indent(client('--remove', uid), commandLine('server.ts', join), client('--add', name)),
+    ...indent(
+      clientCommand('--remove', uid),
+      commandLine('server.ts', join),
+      clientCommand('--add', name),
+    ),
   ];
 }
 
@@ -123,7 +135,7 @@ function selectFlags(args: readonly string[], flags: readonly string[]) {
 }
 
 /** Tests whether the state directory shows that server `uid` had a state and has lost it. */
-function isLost({ stateDirectory }: AdviceOptions, uid: Uid): boolean {
+function hasLostState({ stateDirectory }: AdviceOptions, uid: Uid): boolean {
   const path = join(stateDirectory, uid);
   return (
     fs.existsSync(`${path}.mark`) &&
@@ -143,7 +155,7 @@ export function hasJsonState(path: string): boolean {
 }
 
 /** Formats a command that renames a file. It may turn out to be the only copy of the data. */
-function moveAside(directory: string, name: string): string {
+function renameCommand(directory: string, name: string): string {
   const path = join(directory, name);
   return `mv ${shellQuote(path)} ${shellQuote(unusedPath(`${path}.old`))}`;
 }
@@ -156,15 +168,15 @@ function unusedPath(path: string): string {
   return `${path}-${number}`;
 }
 
-function isStateOf(uid: Uid, name: string): boolean {
+function isStateFileOf(uid: Uid, name: string): boolean {
   return name === `${uid}.json` || name === `${uid}.journal`;
 }
 
-function fileNamesIn(directory: string): string[] {
+function listFiles(directory: string): string[] {
   return fs.existsSync(directory) ? fs.readdirSync(directory).sort() : [];
 }
 
-function rm(directory: string, names: readonly string[]): string[] {
+function removeCommands(directory: string, names: readonly string[]): string[] {
   const paths = names.map((name) => shellQuote(join(directory, name)));
   return paths.length === 0 ? [] : [`rm ${paths.join(' ')}`];
 }

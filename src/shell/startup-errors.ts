@@ -28,8 +28,8 @@ import type { StateFile } from './storage/state-directory.ts';
 
 /** Formats the part of an error message that says that no state was found, and where to look. */
 export function noStateIn({ stateDirectory }: Pick<PlainOptions, 'stateDirectory'>): string {
-  const first = 'start it where it was started before, or name its directory with --state-dir';
-  return `it has no state in ${resolve(stateDirectory)}: ${first}`;
+  const advice = 'start it where it was started before, or name its directory with --state-dir';
+  return `it has no state in ${resolve(stateDirectory)}: ${advice}`;
 }
 
 /** Explains why the server cannot start from its state file, and what to do. */
@@ -41,26 +41,27 @@ export function whyNoStart(error: unknown, file: StateFile, options: Options): F
   const why = describe(error);
   if (why.includes(NEWER)) return failure(why);
 
-  const state = intactState(file, options);
-  if (state !== null && state['uid'] !== options.uid) return failure(whoseFile(state, options));
-  const newCluster = [...useAnotherDirectory(options), ...startOver(options)];
-  const missingFlag = state === null ? null : whichFlagIsMissing(state, options);
-  if (missingFlag !== null) return failure(missingFlag, newCluster);
+  const state = readIntactState(file, options);
+  if (state !== null && state['uid'] !== options.uid)
+    return failure(describeWrongOwner(state, options));
+  const newClusterAdvice = [...useAnotherDirectory(options), ...startOver(options)];
+  const missingFlag = state === null ? null : describeMissingFlag(state, options);
+  if (missingFlag !== null) return failure(missingFlag, newClusterAdvice);
   if (error instanceof OtherClusterError) {
     const origin = originOf(options.cluster);
-    const keep = `To keep the data, list exactly the servers ${error.members} in ${origin} again.`;
-    return failure(why, [keep], newCluster);
+    const fix = `To keep the data, list exactly the servers ${error.members} in ${origin} again.`;
+    return failure(why, [fix], newClusterAdvice);
   }
-  if (error instanceof MustStop) return failure(why, newCluster);
+  if (error instanceof MustStop) return failure(why, newClusterAdvice);
   if (file.isIntact) return failure(`${why}; it is what was saved, so ${NEWER}`);
-  if (isElsewhere(options)) {
+  if (isIrregularFile(options)) {
     return failure(`${why}; put the file itself there, or name its directory with --state-dir`);
   }
-  const keep =
+  const keepDataAdvice =
     why === STATE_IS_MISSING
       ? 'To keep the data, move the file back, but never an older copy of it.'
       : 'To keep the data, undo any edit that you have made to the file.';
-  return failure(why, [keep], replaceLostState(options), startOver(options));
+  return failure(why, [keepDataAdvice], replaceLostState(options), startOver(options));
 }
 
 /** Explains why the server cannot start from its file of storage ids, and what to do. */
@@ -68,8 +69,12 @@ export function whyNoStorageIds(error: unknown, path: string, options: Options):
   if (error instanceof Failure) return error;
   const why = `its file of storage ids ${path} cannot be used: ${describe(error)}`;
   if (why.includes(NEWER)) return new Failure(why);
-  const keep = 'To keep the data, undo any edit that you have made to the file.';
-  return new FailureWithAdvice(why, [keep, ...replaceLostState(options), ...startOver(options)]);
+  const keepDataAdvice = 'To keep the data, undo any edit that you have made to the file.';
+  return new FailureWithAdvice(why, [
+    keepDataAdvice,
+    ...replaceLostState(options),
+    ...startOver(options),
+  ]);
 }
 
 /** Returns the advice for a server that stops while it runs; none if its state is not the cause. */
@@ -123,7 +128,7 @@ function existingPath({ path }: StateFile, { stateDirectory, uid }: Options): st
 }
 
 /** Returns the state on disk if it is what was saved, or else null. */
-function intactState(
+function readIntactState(
   file: StateFile,
   { stateDirectory, uid }: Options,
 ): Record<string, unknown> | null {
@@ -134,14 +139,14 @@ function intactState(
   return isRecord(state) && (file.isIntact || !('checksum' in state)) ? state : null;
 }
 
-function whoseFile(state: Record<string, unknown>, { stateDirectory }: Options): string {
+function describeWrongOwner(state: Record<string, unknown>, { stateDirectory }: Options): string {
   const owner = String(state['uid']).slice(0, 20);
-  const isItsOwn = UID.test(owner) && !hasState(stateDirectory, owner);
-  const start = isItsOwn ? `start that one, and give the file its name back` : 'start that one';
+  const isMisnamed = UID.test(owner) && !hasState(stateDirectory, owner);
+  const start = isMisnamed ? `start that one, and give the file its name back` : 'start that one';
   return `it belongs to server ${JSON.stringify(owner)}: ${start}, or choose another --state-dir`;
 }
 
-function whichFlagIsMissing(state: Record<string, unknown>, options: Options): string | null {
+function describeMissingFlag(state: Record<string, unknown>, options: Options): string | null {
   const { kept } = state;
   const isLeaderlessState = isRecord(kept) && isRecord(kept['instances']);
   if (isLeaderlessState && !options.isLeaderless) {
@@ -169,15 +174,16 @@ function orNullOnError(read: () => unknown): unknown {
 }
 
 /** Whether the state's path holds something other than a regular file, such as a symbolic link. */
-function isElsewhere({ stateDirectory, uid }: Options): boolean {
-  const paths = ['journal', 'json'].map((end) => join(stateDirectory, `${uid}.${end}`));
+function isIrregularFile({ stateDirectory, uid }: Options): boolean {
+  const paths = ['journal', 'json'].map((extension) => join(stateDirectory, `${uid}.${extension}`));
   return paths.some((path) => fs.lstatSync(path, { throwIfNoEntry: false })?.isFile() === false);
 }
 
 /** Explains why a server does not start with an empty disk: `peer` has counted its votes. */
 export function whyNotNew(peer: Uid, options: Options): Failure {
-  const where = resolve(options.stateDirectory);
-  const why = `server ${options.uid} has voted, as ${peer} knows, and it has no state in ${where}`;
+  const directory = resolve(options.stateDirectory);
+  const { uid } = options;
+  const why = `server ${uid} has voted, as ${peer} knows, and it has no state in ${directory}`;
   return new FailureWithAdvice(why, adviceForWrongStorage(peer, options));
 }
 

@@ -54,8 +54,8 @@ const SOURCE_TREE = sourcesBelow('src').filter((path) => !isForwarder(path));
 const TESTS = sourcesBelow('test').filter((path) => !path.startsWith('test/earlier/'));
 const ALL = [...SOURCE_TREE, ...TESTS, ...sourcesIn('.')];
 /** The folders that do real I/O. All other code must also run in a browser. */
-const REAL = /^src\/(?:(?:exports\/)?(?:shell|programs)|beyond\/(?:http|shell))\//;
-const PORTABLE = SOURCE_TREE.filter((path) => !REAL.test(path));
+const IO_FOLDERS = /^src\/(?:(?:exports\/)?(?:shell|programs)|beyond\/(?:http|shell))\//;
+const PORTABLE = SOURCE_TREE.filter((path) => !IO_FOLDERS.test(path));
 /** The folders that use browser APIs. Their code may be async, and needs a browser to test. */
 const BROWSER = /^src\/learn\/(?:app|(?:playground|invent)\/page)\//;
 
@@ -87,26 +87,30 @@ function folderOf(path: string): string {
 
 /** Returns whether a file only re-exports other files. */
 function isForwarder(path: string): boolean {
-  const isOnlyThat = /^\s*(?:export \* from '[^']+';\s*)+$/.test(codeOf(path));
-  return isOnlyThat && !path.startsWith('src/exports/');
+  const hasOnlyReExports = /^\s*(?:export \* from '[^']+';\s*)+$/.test(codeOf(path));
+  return hasOnlyReExports && !path.startsWith('src/exports/');
 }
 
 /** All that a source imports or re-exports, including types: packages by name, files by path. */
 function importsOf(path: string): string[] {
-  const found = codeOf(path).matchAll(/\b(?:from|import)\s*\(?\s*'([^'\n]+)'/g);
-  return [...found].map(([, name = '']) => {
+  const matches = codeOf(path).matchAll(/\b(?:from|import)\s*\(?\s*'([^'\n]+)'/g);
+  return [...matches].map(([, name = '']) => {
     return name.startsWith('.') ? posix.join(posix.dirname(path), name) : name;
   });
 }
 
 /** Asserts that no line of these files matches `isWrong`. A failure lists all that do. */
-function assertNoLine(paths: readonly string[], isWrong: (line: string) => boolean, what: string) {
-  const wrong = paths.flatMap((path) =>
+function assertNoLine(
+  paths: readonly string[],
+  isWrong: (line: string) => boolean,
+  message: string,
+) {
+  const offenders = paths.flatMap((path) =>
     textOf(path)
       .split('\n')
       .flatMap((line, index) => (isWrong(line) ? [`${path}:${index + 1}: ${line.trim()}`] : [])),
   );
-  assert.deepEqual(wrong, [], what);
+  assert.deepEqual(offenders, [], message);
 }
 
 test('the import scanner finds the sources, and every imported file exists', () => {
@@ -124,7 +128,7 @@ test('the import scanner finds the sources, and every imported file exists', () 
 test('portable code imports no package, Node module or folder that does I/O', () => {
   for (const path of PORTABLE) {
     for (const name of importsOf(path)) {
-      assert.ok(name.startsWith('src/') && !REAL.test(name), `${path} imports ${name}`);
+      assert.ok(name.startsWith('src/') && !IO_FOLDERS.test(name), `${path} imports ${name}`);
     }
   }
 });
@@ -156,7 +160,7 @@ test('part I imports only part I, including types and dynamic imports', () => {
   }
 });
 
-test('server.ts and client.ts each have one dynamic import, and the code they load has none', () => {
+test('server.ts and client.ts each have one dynamic import, and their modules have none', () => {
   const countDynamicImports = (path: string) => codeOf(path).match(/\bimport\(/g)?.length ?? 0;
   for (const path of PROGRAMS) assert.equal(countDynamicImports(path), 1, path);
   for (const path of [...PART_ONE, ...sourcesBelow('src/beyond')]) {
@@ -180,10 +184,10 @@ test('the folders that do I/O for servers do not import each other in a cycle', 
 
 test('no file imports itself, directly or indirectly', () => {
   const done = new Set<string>();
-  const visit = (path: string, way: readonly string[]): void => {
-    assert.ok(!way.includes(path), [...way, path].join(' -> '));
+  const visit = (path: string, trail: readonly string[]): void => {
+    assert.ok(!trail.includes(path), [...trail, path].join(' -> '));
     if (done.has(path)) return;
-    for (const name of importsOf(path)) if (ALL.includes(name)) visit(name, [...way, path]);
+    for (const name of importsOf(path)) if (ALL.includes(name)) visit(name, [...trail, path]);
     done.add(path);
   };
   for (const path of ALL) visit(path, []);
@@ -194,8 +198,8 @@ test('the core imports nothing, and the protocol only itself, trouble/, wire/ an
   assert.deepEqual(importsOf('src/composable-paxos.ts'), []);
   for (const path of PROTOCOL) {
     for (const name of importsOf(path)) {
-      const isItsOwn = PROTOCOL.includes(name) || /^src\/(?:trouble|wire|time)\//.test(name);
-      assert.ok(isItsOwn, `${path} imports ${name}`);
+      const isAllowed = PROTOCOL.includes(name) || /^src\/(?:trouble|wire|time)\//.test(name);
+      assert.ok(isAllowed, `${path} imports ${name}`);
     }
   }
 });
@@ -290,10 +294,10 @@ test('portable code uses no clock, randomness, timer or process API', () => {
   /** Formatting a given time is arithmetic, and reads no clock. */
   const withoutArithmetic = (line: string) => line.replaceAll(/\bnew Date\((?=\w)/g, '(');
   for (const path of PORTABLE.filter((path) => !BROWSER.test(path))) {
-    const wrong = codeOf(path)
+    const offenders = codeOf(path)
       .split('\n')
       .filter((line) => forbidden.test(withoutArithmetic(line)));
-    assert.deepEqual(wrong, [], path);
+    assert.deepEqual(offenders, [], path);
   }
 });
 
@@ -308,9 +312,10 @@ test('lines have at most 100 columns', () => {
 test('no work is left for later, and no test is skipped', () => {
   // Split up, so that this file does not match itself.
   const later = new RegExp(['\\bTO', 'DO\\b|\\bFIX', 'ME\\b|\\bX', 'XX\\b'].join(''));
-  const left = new RegExp(['\\.(?:sk', 'ip|on', 'ly|to', 'do)\\('].join(''));
-  const option = new RegExp(['\\b(?:sk', 'ip|on', 'ly|to', 'do): true'].join(''));
-  const isWrong = (line: string) => [later, left, option].some((pattern) => pattern.test(line));
+  const skipCall = new RegExp(['\\.(?:sk', 'ip|on', 'ly|to', 'do)\\('].join(''));
+  const skipOption = new RegExp(['\\b(?:sk', 'ip|on', 'ly|to', 'do): true'].join(''));
+  const isWrong = (line: string) =>
+    [later, skipCall, skipOption].some((pattern) => pattern.test(line));
   assertNoLine(ALL, isWrong, 'left for later');
 });
 
@@ -356,7 +361,7 @@ test('the length of functions is measured correctly', () => {
 test('layers in a wrong order do not compile', () => {
   // `tsc` fails if one of the lines below an expectation has no error.
   const Driven = BackoffResolution(CatchUp(ReplicatedValue));
-  const wrong = [
+  const offenders = [
     // @ts-expect-error a queue needs a layer that drives
     UpdateQueue(ReplicatedValue),
     // @ts-expect-error catching up is not driving
@@ -383,7 +388,7 @@ test('layers in a wrong order do not compile', () => {
     UpdateQueue(Batches(ReplicatedValue)),
   ];
   const Queued = UpdateQueue(Driven);
-  const right = [
+  const valid = [
     Rejoin(Queued),
     ClientAnswers(MasterLeases(Queued)),
     ClientAnswers(Queued),
@@ -391,5 +396,5 @@ test('layers in a wrong order do not compile', () => {
     Batches(MasterLeases(Queued)),
     Queued,
   ];
-  for (const layers of [...wrong, ...right]) assert.equal(typeof layers, 'function');
+  for (const layers of [...offenders, ...valid]) assert.equal(typeof layers, 'function');
 });

@@ -25,15 +25,15 @@ function parse(...args: string[]) {
   return { operands, flags: command.opts() };
 }
 
-/** Returns the message of the `UsageError` that `act` throws. */
-function refusalOf(act: () => unknown): string {
+/** Returns the message of the `UsageError` that `action` throws. */
+function catchUsageError(action: () => unknown): string {
   try {
-    act();
+    action();
   } catch (error) {
     assert.ok(error instanceof UsageError, String(error));
     return error.message;
   }
-  assert.fail('it was accepted');
+  assert.fail('expected a UsageError, but the arguments were accepted');
 }
 
 /** Sets environment variables until the test ends. Removes those of the npm that runs the tests. */
@@ -43,19 +43,19 @@ function setEnvironment(t: TestContext, variables: Readonly<Record<string, strin
     for (const name of Object.keys(process.env)) delete process.env[name];
     Object.assign(process.env, values);
   };
-  const kept = Object.entries(before).filter(([name]) => !/^npm_/i.test(name));
-  replace({ ...Object.fromEntries(kept), ...variables });
+  const withoutNpm = Object.entries(before).filter(([name]) => !/^npm_/i.test(name));
+  replace({ ...Object.fromEntries(withoutNpm), ...variables });
   t.after(() => replace(before));
 }
 
 /** Pretends that `npm run x` started this process, with these settings. */
 function startByNpm(t: TestContext, settings: Readonly<Record<string, string>> = {}): void {
-  const all = Object.entries({ user_agent: 'npm/11.0.0', ...settings });
+  const entries = Object.entries({ user_agent: 'npm/11.0.0', ...settings });
   setEnvironment(t, {
     npm_lifecycle_event: 'x',
     npm_package_json: resolve('package.json'),
     npm_lifecycle_script: `node ${process.argv[1]}`,
-    ...Object.fromEntries(all.map(([name, value]) => [`npm_config_${name}`, value])),
+    ...Object.fromEntries(entries.map(([name, value]) => [`npm_config_${name}`, value])),
   });
 }
 
@@ -82,25 +82,25 @@ suite('A mistyped flag', () => {
     [['--', 'a.txt', '--master'], 'a.txt --master'],
   ] as const) {
     test(`in ${JSON.stringify(typed)} is refused with the corrected command`, () => {
-      const [, advice] = refusalOf(() => parse(...typed)).split('; try: ');
+      const [, advice] = catchUsageError(() => parse(...typed)).split('; try: ');
       assert.equal(advice, `npm run draw -- ${corrected}`);
     });
   }
 
-  test('gets no correction that would be refused, too', () => {
+  test('gets no suggestion if the corrected command would also be invalid', () => {
     assert.match(
-      refusalOf(() => parse('--mastr', '--nonsense')),
+      catchUsageError(() => parse('--mastr', '--nonsense')),
       /; see --help$/,
     );
     assert.match(
-      refusalOf(() => parse('a', 'b')),
+      catchUsageError(() => parse('a', 'b')),
       /^too many arguments: "b" .*; see --help$/,
     );
   });
 
   test('is not taken for the value of the flag before it', () => {
     assert.match(
-      refusalOf(() => parse('--state-dir', '--master')),
+      catchUsageError(() => parse('--state-dir', '--master')),
       /^--state-dir needs a value/,
     );
   });
@@ -108,13 +108,13 @@ suite('A mistyped flag', () => {
   test('of another part is recognised by a server of part I', async () => {
     await assert.rejects(readPlainOptions(['A', 'store']), /try: .* A --store$/);
     const known = [...Object.values(FLAGS).flat(), ...OTHER_FLAGS].map(([flags]) => flags);
-    const all = wholeCommand().options.map(({ flags }) => flags);
-    assert.deepEqual(known.toSorted(), all.toSorted());
+    const entries = wholeCommand().options.map(({ flags }) => flags);
+    assert.deepEqual(known.toSorted(), entries.toSorted());
   });
 });
 
 suite('A value on the command line', () => {
-  test('loses stray whitespace, and so does a flag', () => {
+  test('is trimmed of stray whitespace, as is a flag', () => {
     const { operands, flags } = parse(' a.txt ', '--seed', ' 5\r', '--master\r');
     assert.deepEqual([operands, flags['seed'], flags['master']], [['a.txt'], '5', true]);
   });
@@ -128,13 +128,14 @@ suite('A value on the command line', () => {
     assert.deepEqual(flags, { ...paths, seed: '~' });
     assert.deepEqual(parse('~a.txt').operands, ['~a.txt']);
     assert.match(
-      refusalOf(() => parse('~bob/a.txt')),
+      catchUsageError(() => parse('~bob/a.txt')),
       /use ~\/ or an absolute path/,
     );
   });
 
   test('is taken literally, with a warning, if that path exists: it may hold state', (t) => {
-    const [before, directory] = [process.cwd(), temporaryDirectory(t)];
+    const before = process.cwd();
+    const directory = temporaryDirectory(t);
     const warnings = captureWarnings(t);
     mkdirSync(join(directory, '~', 'paxos'), { recursive: true });
     process.chdir(directory);
@@ -150,7 +151,7 @@ suite('A value on the command line', () => {
   });
 });
 
-suite('A flag that npm has kept', () => {
+suite('A flag that npm consumed because -- was missing', () => {
   for (const [settings, args, corrected] of [
     [{ master: 'true' }, [], '--master'],
     [{ mastr: 'true' }, ['a.txt'], 'a.txt --master'],
@@ -162,7 +163,7 @@ suite('A flag that npm has kept', () => {
   ] as const) {
     test(`as ${JSON.stringify(settings)} is refused with the corrected command`, (t) => {
       startByNpm(t, settings);
-      const [, advice] = refusalOf(() => parse(...args)).split(', as in: ');
+      const [, advice] = catchUsageError(() => parse(...args)).split(', as in: ');
       assert.equal(advice, `npm run x -- ${corrected}`);
     });
   }
@@ -175,7 +176,9 @@ suite('A flag that npm has kept', () => {
   ] as const) {
     test(`as ${JSON.stringify(settings)} is recognised by the client`, (t) => {
       startByNpm(t, settings);
-      assert.ok(refusalOf(() => readClientOptions(['A'], 'keys')).endsWith(`-- ${corrected}`));
+      assert.ok(
+        catchUsageError(() => readClientOptions(['A'], 'keys')).endsWith(`-- ${corrected}`),
+      );
     });
   }
 
@@ -198,7 +201,7 @@ suite('A flag that npm has kept', () => {
     assert.equal(parse('--seed=2').flags['seed'], '2');
   });
 
-  test("does not concern a script of the user's own package", (t) => {
+  test("is not reported for a script of the user's own package", (t) => {
     const manifest = join(temporaryDirectory(t), 'package.json');
     writeFileSync(manifest, '{}');
     startByNpm(t, { master: 'true' });
@@ -206,7 +209,7 @@ suite('A flag that npm has kept', () => {
     assert.deepEqual(parse().operands, []);
   });
 
-  test('does not concern a program that the script has started in turn', (t) => {
+  test('is not reported by a child process of the script', (t) => {
     startByNpm(t, { master: 'true' });
     process.env['npm_lifecycle_script'] = 'node other.ts';
     assert.deepEqual(parse().operands, []);
@@ -220,7 +223,8 @@ test('The -- that pnpm passes on is ignored', (t) => {
 
 test('onSignal ignores the copy of a signal that npm forwards, but not a second keypress', (t) => {
   startByNpm(t);
-  let [nowMs, calls] = [0, 0];
+  let nowMs = 0;
+  let calls = 0;
   t.mock.method(performance, 'now', () => nowMs);
   t.after(onSignal('SIGWINCH', () => (calls += 1)));
   const callsAt = (ms: number) => {

@@ -47,7 +47,7 @@ suite('A cluster', () => {
     assert.deepEqual([...cluster], [...parseCluster({ A: 'a:1', B: 'b.example:2' })]);
   });
 
-  const bad: [string, unknown, RegExp][] = [
+  const invalidCases: [string, unknown, RegExp][] = [
     ['is not an object', ['127.0.0.1:1234'], /not an object/],
     ['is null', null, /not an object/],
     ['is empty', {}, /names no server/],
@@ -70,30 +70,30 @@ suite('A cluster', () => {
     ['has a wildcard address', { A: '0.0.0.0:1234' }, /others can send to/],
     ['has one address twice', { A: '[::1]:1', B: '[0:0::1]:1' }, /A and B have the same address/],
   ];
-  for (const [what, written, says] of bad) {
-    test(`that ${what} is refused`, () => {
-      assert.throws(() => parseCluster(written), says);
+  for (const [description, config, expected] of invalidCases) {
+    test(`that ${description} is refused`, () => {
+      assert.throws(() => parseCluster(config), expected);
     });
   }
 
   test('lists its servers in the error if an unknown server is requested', () => {
-    const ask = () => addressOf(parseCluster(servers(2)), 'X');
-    assert.throws(ask, /there is no server X in this cluster, only A, B/);
+    const lookUp = () => addressOf(parseCluster(servers(2)), 'X');
+    assert.throws(lookUp, /there is no server X in this cluster, only A, B/);
   });
 });
 
 suite('A cluster file', () => {
-  const refusals: [string, string, RegExp][] = [
+  const invalidFiles: [string, string, RegExp][] = [
     ['is not JSON', '{"A": ', /cannot be used: line 1 is not JSON/],
     ['has a bad address', '{\n// "B": "b:1",\n"A": "a:1",\n"B": "b"}', /line 4: the address of B/],
     ['has an address twice', '{"B": "a:1",\n"A": "a:1"}', /line 2: B and A have the same address/],
     ['is not a cluster', '[]', /cannot be used: it is not an object/],
   ];
-  for (const [what, text, says] of refusals) {
-    test(`that ${what} is named in the error`, (t) => {
+  for (const [description, text, expected] of invalidFiles) {
+    test(`that ${description} is named in the error`, (t) => {
       const file = join(temporaryDirectory(t), 'cluster.json');
       writeFileSync(file, text);
-      assert.throws(() => readClusterFile(file), isUsageError(says));
+      assert.throws(() => readClusterFile(file), isUsageError(expected));
       assert.throws(() => readClusterFile(file), /cluster\.json/);
     });
   }
@@ -138,8 +138,8 @@ suite('The options of a server', () => {
     assert.equal(wantsColour(options, true, { NO_COLOR: '' }), true);
     assert.equal(wantsColour(options, false, { FORCE_COLOR: '1', NO_COLOR: '1' }), true);
     assert.equal(wantsColour(options, true, { FORCE_COLOR: '0' }), false);
-    const never = readServerOptions(['A', '--no-color']);
-    assert.equal(wantsColour(never, true, { FORCE_COLOR: '1' }), false);
+    const noColorOptions = readServerOptions(['A', '--no-color']);
+    assert.equal(wantsColour(noColorOptions, true, { FORCE_COLOR: '1' }), false);
   });
 
   test('let a server rejoin only if the others can be a quorum', (t) => {
@@ -156,7 +156,7 @@ suite('The options of a server', () => {
     }
   });
 
-  const bad: [string[], RegExp][] = [
+  const invalidCases: [string[], RegExp][] = [
     [[], /missing required argument 'uid'/],
     [['X'], /no server X in config.ts, only A, B, C/],
     [['A', 'B'], /too many arguments: start each server in a terminal of its own; try: .* A$/],
@@ -179,9 +179,9 @@ suite('The options of a server', () => {
     [['A', '--delay', '50-5'], /--delay must be/],
     [['A', '--delay', '0-60001'], /up to 60000/],
   ];
-  for (const [args, says] of bad) {
+  for (const [args, expected] of invalidCases) {
     test(`reject ${JSON.stringify(args)} with a one-line error`, () => {
-      assert.throws(() => readServerOptions(args), isUsageError(says));
+      assert.throws(() => readServerOptions(args), isUsageError(expected));
     });
   }
 });
@@ -191,11 +191,11 @@ function servers(count: number): Record<string, string> {
   return Object.fromEntries(uids.map((uid, index) => [uid, `10.0.0.1:${index + 1}`]));
 }
 
-function isUsageError(says: RegExp) {
+function isUsageError(expected: RegExp) {
   return (error: unknown) => {
     assert.ok(error instanceof UsageError);
     assert.equal(error.exitCode, 2);
-    assert.match(error.message, says);
+    assert.match(error.message, expected);
     assert.doesNotMatch(error.message, /\n/);
     return true;
   };
@@ -248,14 +248,14 @@ test('a store keeps a journal, and with --journal every server does', () => {
 test('an unknown name in an option is rejected, with similar names as suggestions', () => {
   const rows = ['lost disks', 'slow disks', 'loss'].map((name) => ({ name }));
   assert.equal(named('--faults', 'loss', rows), rows[2]);
-  for (const [name, says] of [
+  for (const [name, expected] of [
     ['nothing', /^unknown --faults name "nothing"; see --help$/],
     [
       'lost-disk',
       /^unknown --faults name "lost-disk" \(did you mean lost disks or slow disks\?\); see --help$/,
     ],
   ] as const) {
-    assert.throws(() => named('--faults', name, rows), isUsageError(says));
+    assert.throws(() => named('--faults', name, rows), isUsageError(expected));
   }
 });
 
@@ -265,12 +265,13 @@ test('whyNoKind rejects incompatible cluster traits, and describeKind names vali
     [{ leases: true, store: true, members: true }, 'stores with leases, whose members change'],
     [{ leaderless: true, thrifty: true }, 'servers without a leader, thrifty'],
   ];
-  for (const [kind, says] of kinds) {
+  for (const [kind, expected] of kinds) {
     assert.equal(whyNoKind(kind), null);
-    assert.equal(describeKind(kind), says);
+    assert.equal(describeKind(kind), expected);
   }
-  const leads = '--leaderless cannot be used with --master: a leaderless cluster has no master';
-  assert.equal(whyNoKind({ leases: true, leaderless: true }), leads);
+  const conflictMessage =
+    '--leaderless cannot be used with --master: a leaderless cluster has no master';
+  assert.equal(whyNoKind({ leases: true, leaderless: true }), conflictMessage);
   const traits = TRAITS.map(({ name }) => name);
   for (const { needs, excludes = {} } of TRAITS) {
     const others = [...Object.keys(excludes), ...(needs === undefined ? [] : [needs])];

@@ -27,7 +27,7 @@ import {
 import { columnsOf, printable, shorten } from '../../src/trace/printable.ts';
 import { MAX_NUMBER } from '../../src/wire/fields.ts';
 
-type What = Decision | WorldEvent;
+type EventBody = Decision | WorldEvent;
 
 interface Options {
   readonly uids?: readonly Uid[];
@@ -37,7 +37,7 @@ interface Options {
 }
 
 /** The lines of server A if all these events happen in one turn. */
-function linesOf(events: readonly What[], options: Options = {}): string[] {
+function renderLines(events: readonly EventBody[], options: Options = {}): string[] {
   const lines: string[] = [];
   const { uids = ['A', 'B', 'C'], verbose = false, paint = plainPaint, time = 'short' } = options;
   const write = (line: string) => lines.push(line);
@@ -48,40 +48,40 @@ function linesOf(events: readonly What[], options: Options = {}): string[] {
 }
 
 /** The lines without time and server, which are always the same here. */
-function shown(...events: readonly What[]): string[] {
-  return linesOf(events).map((line) => line.slice(12));
+function shortLines(...events: readonly EventBody[]): string[] {
+  return renderLines(events).map((line) => line.slice(12));
 }
 
 const id = (number: number, uid: Uid): ProposalId => ({ number, uid });
 const hello: Link = { update: 'hello', id: 'A-00000000-1' };
-const handedBack: Link = { lease: null, id: 'A-00000000-3' };
+const releasedLease: Link = { lease: null, id: 'A-00000000-3' };
 const round = { instanceNumber: 3, proposalId: id(2, 'A') };
-const their = { instanceNumber: 3, proposalId: id(2, 'B') };
+const peerRound = { instanceNumber: 3, proposalId: id(2, 'B') };
 const state: ServerState = { ...lostState('A', ['A']), instanceNumber: 3, votesFrom: 1 };
 
-const receive = (from: Uid | null, message: Message): What => {
+const receive = (from: Uid | null, message: Message): EventBody => {
   return { event: 'receive', from, seq: 5, message };
 };
-const send = (to: readonly Uid[], message: PeerMessage): What => {
+const send = (to: readonly Uid[], message: PeerMessage): EventBody => {
   return { event: 'send', to, seq: 6, message };
 };
-const ignore = (why: string, instanceNumber = 3): What => {
+const ignore = (why: string, instanceNumber = 3): EventBody => {
   return { event: 'ignore', instanceNumber, why };
 };
-const count = (of: 'promise' | 'accepted', count: number, servers = 3): What => {
+const count = (of: 'promise' | 'accepted', count: number, servers = 3): EventBody => {
   return { event: 'count', of, ...round, count, servers };
 };
-const seven: Link = { batch: Array(7).fill(hello), id: 'A-0123abcd-8' };
+const batchOfSeven: Link = { batch: Array(7).fill(hello), id: 'A-0123abcd-8' };
 const promised = (lastAcceptedValue: Link | null): Promised => {
   const lastAcceptedId = lastAcceptedValue === null ? null : id(2, 'C');
   return { type: 'promise', ...round, lastAcceptedId, lastAcceptedValue };
 };
 const accepted: Accepted = { type: 'accepted', ...round, proposalValue: hello };
-const choice = (about: typeof round, value: Link): What => {
+const chosenEvent = (about: typeof round, value: Link): EventBody => {
   return { event: 'chosen', ...about, value, count: 2, servers: 3 };
 };
 
-const refusedBy = (from: Uid): What => {
+const refusedBy = (from: Uid): EventBody => {
   return { event: 'refused', from, ...round, promisedId: id(3, 'C') };
 };
 const catchUp: CatchUpMessage = {
@@ -94,14 +94,18 @@ const catchUp: CatchUpMessage = {
 const sync: PeerMessage = { type: 'sync_request', instanceNumber: 3, digest: '01234567' };
 const requestId = '0123456789abcdef-1-1';
 const CLIENT = '127.0.0.1:5000';
-const reply = (message: Reply): What => ({ event: 'reply', to: CLIENT, seq: 8, message });
-const refusedUpdate: What = {
-  ...{ event: 'update', what: 'refused', value: 'hello', id: null, waiting: 2 },
+const reply = (message: Reply): EventBody => ({ event: 'reply', to: CLIENT, seq: 8, message });
+const refusedUpdate: EventBody = {
+  event: 'update',
+  what: 'refused',
+  value: 'hello',
+  id: null,
+  waiting: 2,
   why: 'the master is B',
 };
 
 /** Lines that no story prints. The stories in `stories/` cover all other lines. */
-const WORDS: readonly (readonly [string, readonly What[], readonly string[]])[] = [
+const LINE_CASES: readonly (readonly [string, readonly EventBody[], readonly string[]])[] = [
   [
     'a refusal by its own acceptor',
     [{ event: 'refuse', to: 'A', ...round, promisedId: id(3, 'C') }, refusedBy('A')],
@@ -114,7 +118,7 @@ const WORDS: readonly (readonly [string, readonly What[], readonly string[]])[] 
   ],
   [
     'a batch that is chosen, and a lease that is handed back',
-    [choice(round, seven), choice(round, handedBack)],
+    [chosenEvent(round, batchOfSeven), chosenEvent(round, releasedLease)],
     [
       '·   chosen   2.A  #3   2 of 3: ★ a batch of 7: "hello" is CHOSEN',
       '·   chosen   2.A  #3   2 of 3: ★ lease handed back is CHOSEN',
@@ -122,12 +126,12 @@ const WORDS: readonly (readonly [string, readonly What[], readonly string[]])[] 
   ],
   [
     'a prepare during a lease',
-    [receive('B', { type: 'prepare', ...their }), ignore('C holds the lease')],
+    [receive('B', { type: 'prepare', ...peerRound }), ignore('C holds the lease')],
     ['←B  prepare  2.B  #3   no answer: C holds the lease'],
   ],
   [
     'the end of a lease, of another server and its own',
-    ['B', 'A'].map((holder): What => {
+    ['B', 'A'].map((holder): EventBody => {
       return { event: 'lease', what: 'over', holder, instanceNumber: 12, lastsMs: 0 };
     }),
     [
@@ -136,7 +140,7 @@ const WORDS: readonly (readonly [string, readonly What[], readonly string[]])[] 
     ],
   ],
   [
-    'a datagram that is lost between the message of a server and its own vote',
+    'a lost datagram, traced between a send and the count of the own vote',
     [
       { event: 'accept', from: 'A', ...round, value: hello },
       send(['B', 'C'], accepted),
@@ -149,7 +153,7 @@ const WORDS: readonly (readonly [string, readonly What[], readonly string[]])[] 
     ],
   ],
   [
-    'a datagram that is lost at its receiver, which counts differently from its sender',
+    'a datagram lost at its receiver, whose sequence number matches an unrelated send',
     [
       send(['B'], { type: 'prepare', ...round }),
       { event: 'lost', to: ['A'], seq: 6, why: 'nobody listens' },
@@ -160,18 +164,18 @@ const WORDS: readonly (readonly [string, readonly What[], readonly string[]])[] 
     ],
   ],
   [
-    'messages that are not believed',
+    'rejected messages',
     [
       { event: 'reject', from: 'B', why: 'it is too long' },
-      { event: 'reject', from: '127.0.0.1:5', why: 'its proposalId is not what it must be' },
+      { event: 'reject', from: '127.0.0.1:5', why: 'invalid proposalId: expected an object' },
     ],
     [
       '←B  reject             it is too long',
-      '←?  reject   127.0.0.1:5: its proposalId is not what it must be',
+      '←?  reject   127.0.0.1:5: invalid proposalId: expected an object',
     ],
   ],
   [
-    'how far the chain is',
+    'a request for the current instance number',
     [
       receive(null, { type: 'reach', requestId }),
       reply({ type: 'reached', requestId, instanceNumber: 3 }),
@@ -183,7 +187,7 @@ const WORDS: readonly (readonly [string, readonly What[], readonly string[]])[] 
   ],
   ['a read', [receive(null, { type: 'read', requestId, isLocal: false })], ['←cl read']],
   [
-    'a crash, and what a power cut took',
+    'a crash, and the data that a power cut lost',
     [
       { event: 'crash', where: 'now', lost: null },
       { event: 'crash', where: 'now', lost: 'nothing' },
@@ -204,14 +208,23 @@ const WORDS: readonly (readonly [string, readonly What[], readonly string[]])[] 
   ],
 ];
 
-for (const [what, events, lines] of WORDS) {
-  test(`terminal line: ${what}`, () => assert.deepEqual(shown(...events), lines));
+for (const [description, events, lines] of LINE_CASES) {
+  test(`terminal line: ${description}`, () => assert.deepEqual(shortLines(...events), lines));
 }
 
 const chosen: ChosenReply = { type: 'chosen', requestId, instanceNumber: 3 };
 const report: StatusReply = {
-  ...{ type: 'status_report', requestId, instanceNumber: 3, value: null, promisedId: null },
-  ...{ acceptedId: null, hasLeases: true, master: 'B', leaseLeftMs: 0, waiting: 0, uptimeMs: 1 },
+  type: 'status_report',
+  requestId,
+  instanceNumber: 3,
+  value: null,
+  promisedId: null,
+  acceptedId: null,
+  hasLeases: true,
+  master: 'B',
+  leaseLeftMs: 0,
+  waiting: 0,
+  uptimeMs: 1,
   reign: null,
   heardMs: { B: 1, C: null },
   log: null,
@@ -224,37 +237,41 @@ const refusal = (master: Uid | null, why: string): Reply => {
 };
 
 test('a list of recipients that includes a later member stays separated from the verb', () => {
-  const line = shown(send(['B', 'C', 'D'], { type: 'prepare', ...round }))[0] ?? '';
+  const line = shortLines(send(['B', 'C', 'D'], { type: 'prepare', ...round }))[0] ?? '';
   assert.match(line, /^→BCD prepare +2\.A +#3 /);
 });
 
 /** Events that are shown only with `--verbose`. */
-const CHATTER: readonly (readonly [string, readonly What[], readonly string[]])[] = [
+const VERBOSE_ONLY_CASES: readonly (readonly [string, readonly EventBody[], readonly string[]])[] =
   [
-    'a question about the status',
-    [receive(null, { type: 'status', requestId }), reply(report)],
-    ['←cl status', '→cl answer        #3   how I am'],
-  ],
-  [
-    'a question between servers that are equally far',
-    [send(['B'], sync), receive('B', sync), ignore('we are equally far')],
-    ['→B  sync          #3   have I missed anything?', '←B  sync          #3   we are equally far'],
-  ],
-  [
-    'what other lines already report',
     [
-      { event: 'advance', instanceNumber: 4, link: hello, chain: null, digest: '01234567' },
-      refusedBy('A'),
+      'a status request and its reply',
+      [receive(null, { type: 'status', requestId }), reply(report)],
+      ['←cl status', '→cl answer        #3   how I am'],
     ],
-    [],
-  ],
-];
+    [
+      'a sync request between servers at the same instance',
+      [send(['B'], sync), receive('B', sync), ignore('we are equally far')],
+      [
+        '→B  sync          #3   have I missed anything?',
+        '←B  sync          #3   we are equally far',
+      ],
+    ],
+    [
+      'events that other lines already report',
+      [
+        { event: 'advance', instanceNumber: 4, link: hello, chain: null, digest: '01234567' },
+        refusedBy('A'),
+      ],
+      [],
+    ],
+  ];
 
-for (const [what, events, lines] of CHATTER) {
-  test(`only with --verbose: ${what}`, () => {
-    assert.deepEqual(linesOf(events), []);
+for (const [description, events, lines] of VERBOSE_ONLY_CASES) {
+  test(`only with --verbose: ${description}`, () => {
+    assert.deepEqual(renderLines(events), []);
     assert.deepEqual(
-      linesOf(events, { verbose: true }).map((line) => line.slice(12)),
+      renderLines(events, { verbose: true }).map((line) => line.slice(12)),
       lines,
     );
   });
@@ -264,7 +281,7 @@ test('a start shows the restored state, and below it the layers', () => {
   const layers = ['PlainReplica', 'UpdateQueue', 'CatchUp', 'ReplicatedValue'];
   const restored = { ...state, promisedId: id(3, 'A') };
   const accepted = { ...restored, acceptedId: id(2, 'B'), acceptedValue: hello };
-  const words: readonly (readonly [ServerState, boolean, string])[] = [
+  const cases: readonly (readonly [ServerState, boolean, string])[] = [
     [state, false, 'with a new state: nothing promised yet'],
     [state, true, 'from disk: there is no value yet'],
     [{ ...state, currentValue: 'hi' }, true, 'from disk: "hi" is the value'],
@@ -272,9 +289,9 @@ test('a start shows the restored state, and below it the layers', () => {
     [restored, true, 'from disk: promised 3.A, nothing accepted'],
     [accepted, true, 'from disk: promised 3.A, accepted 2.B'],
   ];
-  for (const [state, restored, why] of words) {
+  for (const [state, restored, why] of cases) {
     assert.deepEqual(
-      linesOf([{ event: 'start', uids: ['A', 'B', 'C'], layers, restored, state }]),
+      renderLines([{ event: 'start', uids: ['A', 'B', 'C'], layers, restored, state }]),
       [
         `01:01.002 A ·   start         #3   ${why}`,
         '          UpdateQueue(CatchUp(ReplicatedValue))',
@@ -283,11 +300,11 @@ test('a start shows the restored state, and below it the layers', () => {
   }
 });
 
-test('a held line is printed at the end of its turn at the latest', () => {
+test('a buffered line is printed at the end of its turn at the latest', () => {
   const lines: string[] = [];
   const write = (line: string) => lines.push(line);
   const console = new ConsoleLines({ uids: ['A', 'B'], verbose: false, paint: plainPaint, write });
-  const prepare = receive('B', { type: 'prepare', ...their });
+  const prepare = receive('B', { type: 'prepare', ...peerRound });
   console.show({ at: 0, server: 'A', turn: 1, ...prepare });
   assert.equal(lines.length, 0);
   console.show({ at: 0, server: 'B', turn: 1, event: 'stop' });
@@ -297,17 +314,23 @@ test('a held line is printed at the end of its turn at the latest', () => {
   );
 });
 
-function kindsOfStores(
+function storeEvents(
   value: string,
   instanceNumber: number,
-): Record<'apply' | 'snapshot' | 'members' | 'seen' | 'heard' | 'told' | 'done', What[]> {
+): Record<'apply' | 'snapshot' | 'members' | 'seen' | 'heard' | 'told' | 'done', EventBody[]> {
   const digest = '0123abcd';
   const link: Link = { update: value, id: hello.id };
   const placed = { placed: link, after: [1], id: link.id };
   return {
     apply: [{ event: 'apply', instanceNumber, requests: [null], answers: [value], digest }],
     members: (['changed', 'overtaken', 'past', 'removed', 'left'] as const).map((what) => {
-      return { event: 'members', what, instanceNumber, voters: ['A', 'D2'], others: ['E'] };
+      return {
+        event: 'members',
+        what,
+        instanceNumber,
+        voters: ['A', 'D2'],
+        others: ['E'],
+      };
     }),
     seen: [{ event: 'seen', from: 'B', instanceNumber, value: placed, after: [1, 2] }],
     heard: [{ event: 'heard', instanceNumber, count: 1, servers: 3 }],
@@ -332,7 +355,10 @@ function kindsOfStores(
 const FORWARDED = ['held', 'sent', 'refused', 'abandoned', 'lost'] as const;
 
 /** At least one event of every kind. The compiler makes sure that none is missing. */
-function everyKind(value: string, number: number): Record<TraceEvent['event'], readonly What[]> {
+function eventsOfEveryKind(
+  value: string,
+  number: number,
+): Record<TraceEvent['event'], readonly EventBody[]> {
   const round = { instanceNumber: number, proposalId: id(number, 'A') };
   const link: Link = { update: value, id: hello.id };
   const promisedId = id(number, 'B');
@@ -352,7 +378,7 @@ function everyKind(value: string, number: number): Record<TraceEvent['event'], r
       { event: 'start', uids: ['A', 'B', 'C'], layers: ['Base'], restored: false, state },
     ],
     stop: [{ event: 'stop' }],
-    ...kindsOfStores(value, number),
+    ...storeEvents(value, number),
     promise: [{ event: 'promise', to: 'B', ...round }],
     refuse: [{ event: 'refuse', to: 'B', ...round, promisedId }],
     accept: [{ event: 'accept', from: 'B', ...round, value: link }],
@@ -369,14 +395,29 @@ function everyKind(value: string, number: number): Record<TraceEvent['event'], r
     backoff: [{ event: 'backoff', instanceNumber: number, delayMs: number }],
     ignore: [{ event: 'ignore', instanceNumber: number, why: value }],
     timer: [{ event: 'timer', instanceNumber: number, why: value }],
-    update: (['queued', 'refused', 'chosen', 'lost'] as const).map((what) => ({ ...update, what })),
-    forward: FORWARDED.map((what) => ({ event: 'forward', what, value, to: 'B', why: value })),
+    update: (['queued', 'refused', 'chosen', 'lost'] as const).map((what) => ({
+      ...update,
+      what,
+    })),
+    forward: FORWARDED.map((what) => ({
+      event: 'forward',
+      what,
+      value,
+      to: 'B',
+      why: value,
+    })),
     lease: (['wanted', 'ours', 'theirs', 'unknown', 'over'] as const).map((what) => {
-      return { event: 'lease', what, holder: 'B', instanceNumber: number, lastsMs: number };
+      return {
+        event: 'lease',
+        what,
+        holder: 'B',
+        instanceNumber: number,
+        lastsMs: number,
+      };
     }),
     rejoin: (['asking', 'counting', 'waiting', 'voting'] as const).map((what) => {
-      const far = { instanceNumber: number, votesFrom: number };
-      return { event: 'rejoin', what, ...far, answers: number, quorum: number };
+      const progress = { instanceNumber: number, votesFrom: number };
+      return { event: 'rejoin', what, ...progress, answers: number, quorum: number };
     }),
     send: [send(['B', 'C'], message), send(['B'], { ...catchUp, currentValue: value })],
     receive: [
@@ -403,15 +444,15 @@ function everyKind(value: string, number: number): Record<TraceEvent['event'], r
 
 test('every kind of event has a line, but common ones only with --verbose', () => {
   const quiet = new Set<string>(['save']);
-  for (const [kind, events] of Object.entries(everyKind('x', 1))) {
+  for (const [kind, events] of Object.entries(eventsOfEveryKind('x', 1))) {
     for (const event of events) {
       const isQuiet =
         quiet.has(kind) ||
         (event.event === 'snapshot' && event.what === 'restored') ||
         (event.event === 'update' && event.what === 'queued') ||
         (event.event === 'reply' && event.message.type === 'status_report');
-      assert.equal(linesOf([event]).length > 0, !isQuiet, kind);
-      assert.ok(linesOf([event], { verbose: true }).length > 0, kind);
+      assert.equal(renderLines([event]).length > 0, !isQuiet, kind);
+      assert.ok(renderLines([event], { verbose: true }).length > 0, kind);
     }
   }
 });
@@ -419,10 +460,16 @@ test('every kind of event has a line, but common ones only with --verbose', () =
 test('errors are shown completely, on as many lines as that takes', () => {
   const from = '[2001:db8:1234:5678:9abc:def0:1234:5678]:65535';
   const why = 'only a server may say sync_request, and none is there';
-  const miss = 'the host c.example of server C is not found: unknown node or service (EAI_NONAME)';
-  const lines = linesOf([
+  const lookupError =
+    'the host c.example of server C is not found: unknown node or service (EAI_NONAME)';
+  const lines = renderLines([
     { event: 'reject', from, why },
-    { event: 'address', peer: 'C', address: null, why: `${miss}; it is looked up again in 4 s` },
+    {
+      event: 'address',
+      peer: 'C',
+      address: null,
+      why: `${lookupError}; it is looked up again in 4 s`,
+    },
     { event: 'fail', why: 'short' },
   ]);
   assert.deepEqual(lines, [
@@ -435,16 +482,16 @@ test('errors are shown completely, on as many lines as that takes', () => {
 });
 
 test('a lost catch-up always has a line', () => {
-  const lost = (seq: number): What => ({ event: 'lost', to: ['B'], seq, why: 'too large' });
-  const lines = shown(send(['B'], catchUp), lost(6));
+  const lost = (seq: number): EventBody => ({ event: 'lost', to: ['B'], seq, why: 'too large' });
+  const lines = shortLines(send(['B'], catchUp), lost(6));
   assert.equal(lines.at(-1), '✗B  catch-up      #9   lost: too large');
-  assert.deepEqual(shown(send(['B'], sync), lost(6)), []);
+  assert.deepEqual(shortLines(send(['B'], sync), lost(6)), []);
 });
 
 test('a full time shows date and time of day, and the rest of the line stays the same', () => {
-  const events = Object.values(everyKind('hello', 4)).flat();
-  const full = linesOf(events, { time: 'full', verbose: true });
-  const short = linesOf(events, { verbose: true });
+  const events = Object.values(eventsOfEveryKind('hello', 4)).flat();
+  const full = renderLines(events, { time: 'full', verbose: true });
+  const short = renderLines(events, { verbose: true });
   assert.match(full[0] ?? '', /^1970-01-01T00:01:01\.002Z A /);
   const isFirst = (line: string) => !line.startsWith('  ');
   const rest = (lines: string[], columns: number) => {
@@ -453,7 +500,7 @@ test('a full time shows date and time of day, and the rest of the line stays the
   assert.deepEqual(rest(full, 24), rest(short, 9));
 });
 
-const NASTY = '\u001b[2J\u009b\u202e\ud800漢字👨‍👩‍👧\u0301 '.repeat(40);
+const HOSTILE_TEXT = '\u001b[2J\u009b\u202e\ud800漢字👨‍👩‍👧\u0301 '.repeat(40);
 const CLUSTERS = ['A', 'ABC', 'ABCDE', 'ABCDEFGHI'].map((uids) => [...uids]);
 
 test('no line is wider than 80 columns, whatever it contains', () => {
@@ -461,11 +508,11 @@ test('no line is wider than 80 columns, whatever it contains', () => {
     for (const [value, number] of [
       ['', 1],
       ['hello', 99],
-      [NASTY, MAX_NUMBER],
+      [HOSTILE_TEXT, MAX_NUMBER],
       ['漢'.repeat(99), 1_234],
     ] as const) {
-      const events = Object.values(everyKind(value, number)).flat();
-      for (const line of linesOf(events, { uids, verbose: true })) {
+      const events = Object.values(eventsOfEveryKind(value, number)).flat();
+      for (const line of renderLines(events, { uids, verbose: true })) {
         assert.ok(columnsOf(line) <= 80, line);
         assert.equal(line, line.trimEnd());
         assert.equal(line, printable(line));
@@ -481,11 +528,11 @@ test('a coloured line equals the plain one once its colour codes are removed', (
   });
   chalk.level = 3;
   for (const uids of CLUSTERS) {
-    const events = Object.values(everyKind('hello', 4)).flat();
-    const coloured = linesOf(events, { uids, verbose: true, paint: chalkPaint(uids) });
+    const events = Object.values(eventsOfEveryKind('hello', 4)).flat();
+    const coloured = renderLines(events, { uids, verbose: true, paint: chalkPaint(uids) });
     assert.deepEqual(
       coloured.map(stripVTControlCharacters),
-      linesOf(events, { uids, verbose: true }),
+      renderLines(events, { uids, verbose: true }),
     );
     assert.notDeepEqual(coloured, coloured.map(stripVTControlCharacters));
   }

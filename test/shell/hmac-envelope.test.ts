@@ -35,7 +35,7 @@ const KEY_TEXT = 'correct horse battery staple';
 const KEY = keyOf(Buffer.from(KEY_TEXT));
 const OTHER_KEY = keyOf(Buffer.from('0123456789abcdef'));
 const BODY = Buffer.from('{"hello":1}');
-const anybody = () => true;
+const allowAnySender = () => true;
 
 function bodyOf(opened: Opened): string {
   assert.ok('body' in opened, JSON.stringify(opened));
@@ -53,7 +53,7 @@ function answerOf(opened: Opened): Uint8Array {
   return answer;
 }
 
-function rejected(opened: Opened): string {
+function rejectionOf(opened: Opened): string {
   assert.ok('rejected' in opened, JSON.stringify(opened));
   return opened.rejected;
 }
@@ -63,102 +63,120 @@ function afterHandshake(): { a: Envelope; b: Envelope } {
   const a = sealer(KEY, 'A');
   const b = sealer(KEY, 'B');
   assert.equal(bodyOf(deliver(a, b, 'A', 'B')), BODY.toString());
-  assert.equal(bodyOf(b.open(a.seal('B', BODY), anybody)), BODY.toString());
+  assert.equal(bodyOf(b.open(a.seal('B', BODY), allowAnySender)), BODY.toString());
   return { a, b };
 }
 
-/** Sends a body on first contact: the datagram, the receiver's greeting, then the resend. */
+/** Sends a body on first contact: the datagram, the receiver's handshake, then the resend. */
 function deliver(from: Envelope, to: Envelope, fromName: string, toName: string): Opened {
-  const greeting = answerOf(to.open(from.seal(toName, BODY), (name) => name === fromName));
-  const again = answerOf(from.open(greeting, (name) => name === toName));
-  return to.open(again, (name) => name === fromName);
+  const handshake = answerOf(to.open(from.seal(toName, BODY), (name) => name === fromName));
+  const resent = answerOf(from.open(handshake, (name) => name === toName));
+  return to.open(resent, (name) => name === fromName);
 }
 
 suite('An authenticated datagram', () => {
   test('is delivered after a one-round-trip handshake, and directly from then on', () => {
     const { a, b } = afterHandshake();
-    assert.deepEqual(a.open(b.seal('A', BODY), anybody), { from: 'B', body: BODY });
+    assert.deepEqual(a.open(b.seal('A', BODY), allowAnySender), { from: 'B', body: BODY });
   });
 
   test('is accepted exactly once, in any order of arrival', () => {
     const { a, b } = afterHandshake();
     const sealed = Array.from({ length: 100 }, (_, n) => a.seal('B', Buffer.from(`${n}`)));
-    for (const bytes of sealed.toReversed()) bodyOf(b.open(bytes, anybody));
+    for (const bytes of sealed.toReversed()) bodyOf(b.open(bytes, allowAnySender));
     for (const bytes of sealed)
-      assert.equal(rejected(b.open(bytes, anybody)), 'duplicate, or older than the replay window');
+      assert.equal(
+        rejectionOf(b.open(bytes, allowAnySender)),
+        'duplicate, or older than the replay window',
+      );
   });
 
   test('is rejected if it is older than the replay window', () => {
     const { a, b } = afterHandshake();
     const late = a.seal('B', BODY);
-    for (let n = 0; n < 300; n += 1) bodyOf(b.open(a.seal('B', BODY), anybody));
-    assert.equal(rejected(b.open(late, anybody)), 'duplicate, or older than the replay window');
+    for (let n = 0; n < 300; n += 1) bodyOf(b.open(a.seal('B', BODY), allowAnySender));
+    assert.equal(
+      rejectionOf(b.open(late, allowAnySender)),
+      'duplicate, or older than the replay window',
+    );
   });
 
   test('cannot be replayed after its receiver has restarted', () => {
     const { a, b } = afterHandshake();
-    const kept = a.seal('B', BODY);
-    bodyOf(b.open(kept, anybody));
+    const recorded = a.seal('B', BODY);
+    bodyOf(b.open(recorded, allowAnySender));
     const restarted = sealer(KEY, 'B');
-    const greeting = answerOf(restarted.open(kept, anybody));
+    const handshake = answerOf(restarted.open(recorded, allowAnySender));
     // A learns the new session, but does not resend what may already have been accepted.
-    assert.deepEqual(answersOf(a.open(greeting, anybody)), []);
-    assert.equal(rejected(a.open(greeting, anybody)), 'duplicate, or older than the replay window');
-    answersOf(restarted.open(kept, anybody));
-    bodyOf(restarted.open(a.seal('B', BODY), anybody));
+    assert.deepEqual(answersOf(a.open(handshake, allowAnySender)), []);
+    assert.equal(
+      rejectionOf(a.open(handshake, allowAnySender)),
+      'duplicate, or older than the replay window',
+    );
+    answersOf(restarted.open(recorded, allowAnySender));
+    bodyOf(restarted.open(a.seal('B', BODY), allowAnySender));
   });
 
   test('cannot be replayed after its sender has restarted', () => {
     const { a, b } = afterHandshake();
-    const kept = a.seal('B', BODY);
-    bodyOf(b.open(kept, anybody));
+    const recorded = a.seal('B', BODY);
+    bodyOf(b.open(recorded, allowAnySender));
     const restarted = sealer(KEY, 'A');
     bodyOf(deliver(restarted, b, 'A', 'B'));
-    assert.equal(rejected(b.open(kept, anybody)), 'duplicate, or older than the replay window');
+    assert.equal(
+      rejectionOf(b.open(recorded, allowAnySender)),
+      'duplicate, or older than the replay window',
+    );
     // The handshake worked both ways, so the restarted server accepts B's datagrams at once.
-    bodyOf(restarted.open(b.seal('A', BODY), anybody));
+    bodyOf(restarted.open(b.seal('A', BODY), allowAnySender));
   });
 
   test('that was delayed while its sender restarted is accepted once', () => {
     const { a, b } = afterHandshake();
     const late = a.seal('B', BODY);
     bodyOf(deliver(sealer(KEY, 'A'), b, 'A', 'B'));
-    bodyOf(b.open(late, anybody));
-    assert.equal(rejected(b.open(late, anybody)), 'duplicate, or older than the replay window');
+    bodyOf(b.open(late, allowAnySender));
+    assert.equal(
+      rejectionOf(b.open(late, allowAnySender)),
+      'duplicate, or older than the replay window',
+    );
   });
 
-  test('sent before the handshake is resent only once, even after two greetings', () => {
+  test('sent before the handshake is resent only once, even after two handshake replies', () => {
     const a = sealer(KEY, 'A');
     const b = sealer(KEY, 'B');
     const first = a.seal('B', BODY);
-    const [greeting, other] = [answerOf(b.open(first, anybody)), answerOf(b.open(first, anybody))];
-    bodyOf(b.open(answerOf(a.open(greeting, anybody)), anybody));
-    assert.deepEqual(answersOf(a.open(other, anybody)), []);
+    const handshake = answerOf(b.open(first, allowAnySender));
+    const other = answerOf(b.open(first, allowAnySender));
+    bodyOf(b.open(answerOf(a.open(handshake, allowAnySender)), allowAnySender));
+    assert.deepEqual(answersOf(a.open(other, allowAnySender)), []);
   });
 
   test('sent before the handshake is not resent if too many others are pending', () => {
     const a = sealer(KEY, 'A');
     const b = sealer(KEY, 'B');
     const sealed = Array.from({ length: KEPT_BODIES + 1 }, () => a.seal('B', BODY));
-    const greetings = sealed.map((bytes) => answerOf(b.open(bytes, anybody)));
-    const again = greetings.map((greeting) => answersOf(a.open(greeting, anybody)).length);
-    assert.deepEqual(again, [0, ...Array.from({ length: KEPT_BODIES }, () => 1)]);
+    const handshakes = sealed.map((bytes) => answerOf(b.open(bytes, allowAnySender)));
+    const resent = handshakes.map(
+      (handshake) => answersOf(a.open(handshake, allowAnySender)).length,
+    );
+    assert.deepEqual(resent, [0, ...Array.from({ length: KEPT_BODIES }, () => 1)]);
   });
 
   test('is rejected if it is altered, truncated, or made with another key', () => {
     const { a, b } = afterHandshake();
     const sealed = a.seal('B', BODY);
     for (const other of [sealer(OTHER_KEY, 'A').seal('B', BODY), UNSEALED.seal('B', BODY)]) {
-      assert.equal(rejected(b.open(other, anybody)), 'it is not sealed with our key');
+      assert.equal(rejectionOf(b.open(other, allowAnySender)), 'it is not sealed with our key');
     }
     for (let index = 0; index < sealed.length; index += 1) {
       const forged = Uint8Array.from(sealed);
       forged[index] = (forged[index] ?? 0) ^ 1;
-      assert.equal(rejected(b.open(forged, anybody)), 'it is not sealed with our key');
-      const cut = sealed.subarray(0, index);
-      assert.equal(rejected(b.open(cut, anybody)), 'it is not sealed with our key');
+      assert.equal(rejectionOf(b.open(forged, allowAnySender)), 'it is not sealed with our key');
+      const truncated = sealed.subarray(0, index);
+      assert.equal(rejectionOf(b.open(truncated, allowAnySender)), 'it is not sealed with our key');
     }
-    bodyOf(b.open(sealed, anybody));
+    bodyOf(b.open(sealed, allowAnySender));
   });
 
   test('cannot be reflected, redirected, or sent from another address', () => {
@@ -166,14 +184,17 @@ suite('An authenticated datagram', () => {
     const sealed = a.seal('B', BODY);
     const c = sealer(KEY, 'C');
     for (const other of [a, c]) {
-      assert.equal(rejected(other.open(sealed, anybody)), 'it is sealed for another receiver');
+      assert.equal(
+        rejectionOf(other.open(sealed, allowAnySender)),
+        'it is sealed for another receiver',
+      );
     }
     const fromC = (name: string) => name === 'C';
     assert.equal(
-      rejected(b.open(sealed, fromC)),
+      rejectionOf(b.open(sealed, fromC)),
       'its authenticated sender does not match its source address',
     );
-    bodyOf(b.open(sealed, anybody)); // the rejected attempts have not consumed it
+    bodyOf(b.open(sealed, allowAnySender)); // the rejected attempts have not consumed it
   });
 
   test('triggers a new handshake if the server has evicted the session of its client', () => {
@@ -187,22 +208,24 @@ suite('An authenticated datagram', () => {
     for (const { envelope, name } of clients.slice(0, 3)) {
       bodyOf(deliver(envelope, server, name, 'A'));
     }
-    const kept = first.envelope.seal('A', BODY);
-    bodyOf(server.open(kept, anybody));
+    const recorded = first.envelope.seal('A', BODY);
+    bodyOf(server.open(recorded, allowAnySender));
     bodyOf(deliver(fourth.envelope, server, fourth.name, 'A'));
 
     // The server has evicted the first client, so both must repeat the handshake.
-    answerOf(first.envelope.open(server.seal(first.name, BODY), anybody));
-    const greeting = answerOf(server.open(kept, anybody));
-    assert.deepEqual(answersOf(first.envelope.open(greeting, anybody)), []);
-    bodyOf(server.open(first.envelope.seal('A', BODY), anybody));
+    answerOf(first.envelope.open(server.seal(first.name, BODY), allowAnySender));
+    const handshake = answerOf(server.open(recorded, allowAnySender));
+    assert.deepEqual(answersOf(first.envelope.open(handshake, allowAnySender)), []);
+    bodyOf(server.open(first.envelope.seal('A', BODY), allowAnySender));
 
     // There is room again: two clients handshake concurrently, and neither evicts the other.
     const newcomers = [fifth.envelope, sixth.envelope];
-    const greetings = newcomers.map((one) => answerOf(server.open(one.seal('A', BODY), anybody)));
-    for (const [index, one] of newcomers.entries()) {
-      const again = answerOf(one.open(greetings[index] ?? BODY, anybody));
-      bodyOf(server.open(again, anybody));
+    const handshakes = newcomers.map((envelope) =>
+      answerOf(server.open(envelope.seal('A', BODY), allowAnySender)),
+    );
+    for (const [index, envelope] of newcomers.entries()) {
+      const resent = answerOf(envelope.open(handshakes[index] ?? BODY, allowAnySender));
+      bodyOf(server.open(resent, allowAnySender));
     }
   });
 
@@ -227,12 +250,12 @@ suite('A shared key', () => {
   test('must have at least 16 bytes, and never appears in an error', (t) => {
     const file = join(temporaryDirectory(t), 'key');
     writeFileSync(file, 'too short\n', { mode: 0o600 });
-    const isTold = ({ message }: Error) =>
+    const isShortKeyError = ({ message }: Error) =>
       /cannot be used: it has [0-9]+ bytes, but the minimum is 16/.test(message) &&
       !message.includes('short');
-    assert.throws(() => chosenKey(file, {}), isTold);
-    assert.throws(() => chosenKey(undefined, { PAXOS_KEY: 'short' }), isTold);
-    assert.throws(() => chosenKey(undefined, { PAXOS_KEY: '' }), isTold);
+    assert.throws(() => chosenKey(file, {}), isShortKeyError);
+    assert.throws(() => chosenKey(undefined, { PAXOS_KEY: 'short' }), isShortKeyError);
+    assert.throws(() => chosenKey(undefined, { PAXOS_KEY: '' }), isShortKeyError);
     assert.throws(() => chosenKey(`${file}.not`, {}), /no such file/);
     assert.equal(JSON.stringify({ KEY }).includes('horse'), false);
   });
@@ -304,7 +327,7 @@ suite('A shared key', () => {
   });
 
   test('lets a client send a value without --wait, even if the handshake is slow', async (t) => {
-    const { server, shared } = await openServer(t);
+    const { server, clientFlags } = await openServer(t);
     const envelope = sealer(KEY, 'A');
     const bodies: string[] = [];
     const end = new Promise<void>((ended) => {
@@ -315,7 +338,7 @@ suite('A shared key', () => {
         for (const answer of answersOf(opened)) setTimeout(() => server.send(answer, port), 500);
       });
     });
-    const { code, stderr } = await run('client.ts', 'A', 'fired', ...shared);
+    const { code, stderr } = await run('client.ts', 'A', 'fired', ...clientFlags);
     assert.deepEqual([code, stderr], [0, '']);
     await sendBytes(server.address().port, 'the end');
     await end;
@@ -324,17 +347,17 @@ suite('A shared key', () => {
   });
 
   test('lets a client report that the server never answered the handshake', async (t) => {
-    const { shared } = await openServer(t);
-    const { code, stderr } = await run('client.ts', 'A', 'fired', ...shared);
+    const { clientFlags } = await openServer(t);
+    const { code, stderr } = await run('client.ts', 'A', 'fired', ...clientFlags);
     assert.equal(code, 1);
     assert.match(stderr, /^error: server A has not answered .* was not delivered: .*same key\?\n$/);
   });
 
   const NEEDS_ICMP = skipOnWindows('Node on Windows does not report a closed UDP port');
   test('lets a client notice that the port is closed', NEEDS_ICMP, async (t) => {
-    const { server, shared } = await openServer(t);
+    const { server, clientFlags } = await openServer(t);
     server.close();
-    const dead = await run('client.ts', 'A', 'fired', ...shared);
+    const dead = await run('client.ts', 'A', 'fired', ...clientFlags);
     assert.equal(dead.code, 1);
     assert.match(dead.stderr, /^error: nobody listens on 127\.0\.0\.1:[0-9]+: .*\n$/);
   });
@@ -354,5 +377,5 @@ async function openServer(t: TestContext) {
   await once(server, 'listening');
   const clusterFile = join(temporaryDirectory(t), 'cluster.json');
   writeFileSync(clusterFile, JSON.stringify({ A: `${LOOPBACK}:${server.address().port}` }));
-  return { server, shared: ['--cluster', clusterFile, '--key-file', keyFile(t)] };
+  return { server, clientFlags: ['--cluster', clusterFile, '--key-file', keyFile(t)] };
 }

@@ -20,7 +20,7 @@ const KINDS: readonly (readonly string[])[] = [
 ];
 
 /** Tests whether this server has recorded all others: by id, or in its marker if it is older. */
-function knowsAll({ stateDirectory, uids }: Cluster, uid: Uid): boolean {
+function hasRecordedAllPeers({ stateDirectory, uids }: Cluster, uid: Uid): boolean {
   const paths = ['ids', 'mark'].map((extension) => join(stateDirectory, `${uid}.${extension}`));
   const text = paths.filter(existsSync).map((path) => readFileSync(path, 'latin1'));
   const isRecorded = (peer: Uid) => new RegExp(`"${peer}":"|${peer} has voted`).test(text.join());
@@ -33,7 +33,7 @@ async function useOnce(cluster: Cluster, ...key: readonly string[]): Promise<voi
   const exit = await client(cluster, 'A', 'set color blue', '--wait', ...key);
   assert.equal(exit.code, 0, exit.stderr);
   for (const uid of cluster.uids) {
-    await cluster.waitFor(`${uid} to know the others`, () => knowsAll(cluster, uid));
+    await cluster.waitFor(`${uid} to know the others`, () => hasRecordedAllPeers(cluster, uid));
   }
   await cluster.kill();
 }
@@ -76,8 +76,8 @@ const MIXED = [
   { what: 'a peer that knows it only as an older server', before: [NEW, OLD, NEW], peer: NEW },
 ] as const;
 
-for (const { what, before, peer } of MIXED) {
-  test(`a server without its state is refused by ${what}`, async (t) => {
+for (const { what: description, before, peer } of MIXED) {
+  test(`a server without its state is refused by ${description}`, async (t) => {
     const cluster = await prepareCluster(t);
     for (const [index, server] of cluster.servers.entries()) server.file = before[index] ?? NEW;
     await useOnce(cluster);

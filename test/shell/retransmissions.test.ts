@@ -9,7 +9,7 @@ import { plainPaint } from '../../src/trace/console.ts';
 import { QuietLines } from '../../src/trace/retransmissions.ts';
 
 /** Starts the servers `running` of `names`, each with a terminal, and fires a value at A. */
-function cluster(kind: Kind, names: string, running: string, verbose = false) {
+function simulateCluster(kind: Kind, names: string, running: string, verbose = false) {
   const uids = [...names];
   let lines: string[] = [];
   const options = { uids, verbose, paint: plainPaint, write: (line: string) => lines.push(line) };
@@ -39,7 +39,7 @@ function cluster(kind: Kind, names: string, running: string, verbose = false) {
 
 for (const kind of [{}, { leases: true }, { leaderless: true }]) {
   test(`a lone server names the missing servers once: ${describeKind(kind)}`, () => {
-    const { world, wait } = cluster(kind, 'ABC', 'A');
+    const { world, wait } = simulateCluster(kind, 'ABC', 'A');
     assert.equal(wait(5_000).match(/quorum .*no answer from B and C/g)?.length, 1);
     assert.equal(wait(18_000), ''); // with leases, it drops the value after 30 seconds
     world.machine('B').start();
@@ -50,14 +50,14 @@ for (const kind of [{}, { leases: true }, { leaderless: true }]) {
 }
 
 test('two servers of five both stay quiet, and only the other three are named', () => {
-  const { wait } = cluster({}, 'ABCDE', 'AB');
+  const { wait } = simulateCluster({}, 'ABCDE', 'AB');
   assert.match(wait(2_000), /no answer from C, D and E/);
   wait(20_000); // B takes over, and finds that it has no quorum either
   assert.equal(wait(30_000), '');
 });
 
 test('a server that loses its quorum a second time reports it again', () => {
-  const { world, wait } = cluster({}, 'ABC', 'A');
+  const { world, wait } = simulateCluster({}, 'ABC', 'A');
   wait(3_000);
   world.machine('B').start();
   wait(3_000);
@@ -67,7 +67,7 @@ test('a server that loses its quorum a second time reports it again', () => {
 });
 
 test('a verbose terminal shows every retransmission', () => {
-  const { wait } = cluster({}, 'ABC', 'A', true);
+  const { wait } = simulateCluster({}, 'ABC', 'A', true);
   wait(5_500);
   assert.equal(wait(10_000).match(/→BC prepare/g)?.length, 10);
 });

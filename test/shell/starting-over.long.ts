@@ -26,7 +26,7 @@ function commandsAfter(text: string, heading: RegExp): string[][] {
 }
 
 /** Runs these commands in order. Returns the server that they have started. */
-async function follow(t: TestContext, commands: readonly string[][]) {
+async function runCommands(t: TestContext, commands: readonly string[][]) {
   const started = [];
   for (const [name, ...words] of commands) {
     const [file = '', ...args] = words.slice(2); // after `--import tsx`
@@ -52,14 +52,14 @@ async function set(cluster: Cluster, uid: Uid, value: string): Promise<string> {
   return exit.stdout;
 }
 
-async function usedCluster(t: TestContext, ...flags: string[]): Promise<Cluster> {
+async function startClusterWithData(t: TestContext, ...flags: string[]): Promise<Cluster> {
   const cluster = await startCluster(t, { flags });
   for (const uid of cluster.uids) await set(cluster, uid, `by-${uid}`);
-  await cluster.waitFor('all to have it', () => cluster.agreesOn('by-C'));
+  await cluster.waitFor('all servers to have the last value', () => cluster.agreesOn('by-C'));
   return cluster;
 }
 
-async function refusalOf(cluster: Cluster, uid: Uid): Promise<string> {
+async function startAndExpectRefusal(cluster: Cluster, uid: Uid): Promise<string> {
   const { code, stderr } = await run('server.ts', ...cluster.server(uid).commandLine());
   assert.equal(code, 1);
   return stderr;
@@ -70,10 +70,13 @@ function removeState(cluster: Cluster, uid: Uid, ...extensions: string[]): void 
 }
 
 test('a server that has lost its files rejoins by following the advice', async (t) => {
-  const cluster = await usedCluster(t);
+  const cluster = await startClusterWithData(t);
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'json', 'mark');
-  const b = await follow(t, commandsAfter(await refusalOf(cluster, 'B'), /^If it is lost/));
+  const b = await runCommands(
+    t,
+    commandsAfter(await startAndExpectRefusal(cluster, 'B'), /^If it is lost/),
+  );
   await b.says(/I shall vote from/);
   assert.match((await client(cluster, 'B', '--status')).stdout, /rejoining, and votes from/);
   for (const value of ['one', 'two']) await set(cluster, 'A', value);
@@ -83,16 +86,16 @@ test('a server that has lost its files rejoins by following the advice', async (
 });
 
 test('a member that has lost its state is replaced by following the advice', async (t) => {
-  const cluster = await usedCluster(t, '--members');
+  const cluster = await startClusterWithData(t, '--members');
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'json');
-  await follow(t, commandsAfter(await refusalOf(cluster, 'B'), /^If it is lost/));
+  await runCommands(t, commandsAfter(await startAndExpectRefusal(cluster, 'B'), /^If it is lost/));
   await cluster.server('C').kill();
   await set(cluster, 'A', 'with-B2');
 });
 
 test('servers that all wait to rejoin say so, and tell how to start over', async (t) => {
-  const cluster = await usedCluster(t);
+  const cluster = await startClusterWithData(t);
   await cluster.kill();
   for (const uid of cluster.uids) removeState(cluster, uid, 'json');
   await cluster.start('--rejoin');
@@ -100,7 +103,7 @@ test('servers that all wait to rejoin say so, and tell how to start over', async
   await program.says(/To start over.*\n.*\n.*\n/);
   assert.match((await client(cluster, 'A', '--status')).stdout, /cannot rejoin/);
   await cluster.kill();
-  await follow(t, commandsAfter(program.stdout, /^To start over/));
+  await runCommands(t, commandsAfter(program.stdout, /^To start over/));
   await cluster.server('B').start();
   assert.match(await set(cluster, 'A', 'again'), /instance 1,/);
 });
@@ -117,6 +120,6 @@ test('a server whose directory is removed while it runs tells how to start over'
   rmSync(cluster.stateDirectory, { recursive: true });
   await cluster.propose('A', 'hello');
   const { stderr } = await cluster.server('A').program.end();
-  await follow(t, commandsAfter(stderr, /^To start over/));
+  await runCommands(t, commandsAfter(stderr, /^To start over/));
   await set(cluster, 'A', 'again');
 });

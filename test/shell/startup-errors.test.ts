@@ -19,20 +19,20 @@ import { NEEDS_SPECIAL_FILES, NEEDS_SYMLINKS } from '../support/platform.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
 const UIDS = ['A', 'B', 'C'];
-/** This advice costs votes if it is followed without need. */
+/** Advice that would needlessly discard the server's votes. */
 const HARMFUL = /--rejoin|away|remove|take its place|replace it|new name/;
 
-/** Starts a server with these flags. Returns the error message; empty if it could go on. */
+/** Starts a server with these flags. Returns the error message; empty if it starts. */
 function start(directory: string, flags: readonly string[], uids: readonly Uid[] = UIDS): string {
   return failureOf(directory, flags, uids)?.message ?? '';
 }
 
 function failureOf(directory: string, flags: readonly string[], uids: readonly Uid[] = UIDS) {
   const clusterFile = join(directory, 'cluster.json');
-  const places = uids.map((uid, index) => [uid, `127.0.0.1:${index + 1}`]);
-  writeFileSync(clusterFile, JSON.stringify(Object.fromEntries(places)));
-  const own = ['--cluster', clusterFile, '--state-dir', directory];
-  const options = readServerOptions(['A', ...own, ...flags]);
+  const addresses = uids.map((uid, index) => [uid, `127.0.0.1:${index + 1}`]);
+  writeFileSync(clusterFile, JSON.stringify(Object.fromEntries(addresses)));
+  const fileFlags = ['--cluster', clusterFile, '--state-dir', directory];
+  const options = readServerOptions(['A', ...fileFlags, ...flags]);
   const file = new (options.hasJournal ? JournalFile : JsonStateFile)(directory, 'A');
   const Replica = leaderlessReplica(options) ?? databaseReplica(options) ?? PlainReplica;
   const replica = new Replica('A', uids, { ...silentWorld(null), storage: file });
@@ -48,8 +48,10 @@ suite('A server that cannot start from its state', () => {
   const state = { ...lostState('A', UIDS), votesFrom: 1, instanceNumber: 3 };
   const member = (port: number) => ({ address: `a:${port}`, role: 'voting' }) as const;
   const membership = {
-    ...{ members: { A: member(1), D: member(2) }, used: ['A', 'B', 'C', 'D'] },
-    ...{ by: '0123456789abcdef-1-1', since: 2 },
+    members: { A: member(1), D: member(2) },
+    used: ['A', 'B', 'C', 'D'],
+    by: '0123456789abcdef-1-1',
+    since: 2,
   };
   const save = (directory: string, saved: object = state) =>
     new JsonStateFile(directory, 'A').save({ ...state, ...saved });
@@ -65,36 +67,63 @@ suite('A server that cannot start from its state', () => {
     new JournalFile(directory, 'A').save({ ...lostState('A', UIDS), votesFrom: 1, kept });
   };
 
-  /** What it needs, its state, its flags, what it says, and the flags if one does that. */
-  const harmless: readonly [string, (at: string) => void, string[], RegExp, string[]?][] = [
+  /** The remedy, the setup, the flags used, the expected error, and the flags that work. */
+  const harmlessCases: readonly [
+    string,
+    (directory: string) => void,
+    string[],
+    RegExp,
+    string[]?,
+  ][] = [
     [
       '--members',
-      (at) => save(at, { membership }),
+      (directory) => save(directory, { membership }),
       [],
       /: start it with --members$/,
       ['--members'],
     ],
     ['--store', journal, [], /: start it with --journal, or with --store /, ['--journal']],
+    ['its earlier flags', leaderless, [], /with --store or --leaderless /, ['--leaderless']],
     ['no --store', save, ['--store'], /: omit that flag$/, []],
     ['--leaderless', leaderless, ['--store'], /: start it with --leaderless$/, ['--leaderless']],
     ['no --leaderless', save, ['--leaderless'], /: omit that flag, /, []],
-    ['its own file', (at) => save(at, { uid: 'B' }), [], /belongs to server "B": start that one/],
-    ['its own old file', (at) => write(at, { ...state, uid: 'B' }), [], /"B": start that one/],
-    ['its cluster file', (at) => save(at, { members: ['A'] }), [], /to cluster A, not A B C$/],
-    ['its version', (at) => write(at, { ...state, version: 9 }), [], /: start that version again$/],
+    [
+      'its own file',
+      (directory) => save(directory, { uid: 'B' }),
+      [],
+      /belongs to server "B": start that one/,
+    ],
+    [
+      'its own old file',
+      (directory) => write(directory, { ...state, uid: 'B' }),
+      [],
+      /"B": start that one/,
+    ],
+    [
+      'its cluster file',
+      (directory) => save(directory, { members: ['A'] }),
+      [],
+      /to cluster A, not A B C$/,
+    ],
+    [
+      'its version',
+      (directory) => write(directory, { ...state, version: 9 }),
+      [],
+      /: start that version again$/,
+    ],
     [
       'the file behind a link',
-      (at) => {
-        save(at);
-        renameSync(join(at, 'A.json'), join(at, 'there.json'));
-        symlinkSync(join(at, 'there.json'), join(at, 'A.json'));
+      (directory) => {
+        save(directory);
+        renameSync(join(directory, 'A.json'), join(directory, 'there.json'));
+        symlinkSync(join(directory, 'there.json'), join(directory, 'A.json'));
       },
       [],
       /it is a symbolic link; put the file itself there/,
     ],
     [
       'the file in place of a pipe',
-      (at) => execFileSync('mkfifo', [join(at, 'A.json')]),
+      (directory) => execFileSync('mkfifo', [join(directory, 'A.json')]),
       [],
       /it is not a regular file; put the file itself there/,
     ],
@@ -103,18 +132,23 @@ suite('A server that cannot start from its state', () => {
     ['the file behind a link', NEEDS_SYMLINKS],
     ['the file in place of a pipe', NEEDS_SPECIAL_FILES],
   ]);
-  for (const [needs, prepare, flags, says, better] of harmless) {
-    test(`is told that it needs ${needs}, and nothing harmful`, options.get(needs), (t) => {
-      const directory = temporaryDirectory(t);
-      prepare(directory);
-      const why = start(directory, flags);
-      assert.match(why, says);
-      assert.doesNotMatch(why, HARMFUL);
-      if (better !== undefined) assert.equal(start(directory, better), '', 'the advice helps');
-    });
+  for (const [needs, prepare, flags, expected, correctFlags] of harmlessCases) {
+    test(
+      `is told that it needs ${needs}, and not to discard its state`,
+      options.get(needs),
+      (t) => {
+        const directory = temporaryDirectory(t);
+        prepare(directory);
+        const why = start(directory, flags);
+        assert.match(why, expected);
+        assert.doesNotMatch(why, HARMFUL);
+        if (correctFlags !== undefined)
+          assert.equal(start(directory, correctFlags), '', 'the advised flags start the server');
+      },
+    );
   }
 
-  test('is told to give a file its own name back, if its owner has no other', (t) => {
+  test('is told to rename the file of another server, if that server has no state', (t) => {
     const directory = temporaryDirectory(t);
     save(directory, { uid: 'B' });
     assert.match(start(directory, []), /start that one, and give the file its name back, or/);
@@ -122,10 +156,10 @@ suite('A server that cannot start from its state', () => {
     assert.match(start(directory, []), /"B": start that one, or choose another --state-dir$/);
   });
 
-  test('is told the right cause if nobody knows where it listens', () => {
+  test('is told why if neither the cluster file nor its state has its address', () => {
     const options = readServerOptions(['A', '--members', '--state-dir', 'there']);
-    const why = (known: Parameters<typeof whyNowhere>[0], uid = 'D') =>
-      whyNowhere(known, { ...options, uid }).message;
+    const why = (savedState: Parameters<typeof whyNowhere>[0], uid = 'D') =>
+      whyNowhere(savedState, { ...options, uid }).message;
     assert.match(
       why(null),
       /^server D is not in the cluster file, and it has no state in .*there: /,
@@ -134,8 +168,14 @@ suite('A server that cannot start from its state', () => {
       why(state),
       'server D is not in the cluster file: start it with the one of its cluster, A B C',
     );
-    const left = { ...state, membership: { ...membership, used: ['A', 'B', 'C', 'C2', 'D'] } };
-    assert.match(why(left, 'C'), /^server C was removed .* new name: server\.ts C3 with --join/);
+    const afterRemoval = {
+      ...state,
+      membership: { ...membership, used: ['A', 'B', 'C', 'C2', 'D'] },
+    };
+    assert.match(
+      why(afterRemoval, 'C'),
+      /^server C was removed .* new name: server\.ts C3 with --join/,
+    );
   });
 
   /** Returns the advice for server A after the states of the servers in `lost` were removed. */
@@ -145,7 +185,7 @@ suite('A server that cannot start from its state', () => {
     return adviceOf(failureOf(directory, flags, uids)).join('\n');
   }
 
-  test('is told how to keep the data without its state, in a way that can succeed', (t) => {
+  test('is given recovery advice that fits its kind of cluster if its state is lost', (t) => {
     const cases: readonly [RegExp, string[], string[]?, string[]?][] = [
       [/let A rejoin them:\n {4}.* --rejoin$/m, []],
       [

@@ -28,7 +28,7 @@ suite('A state file', () => {
     const file = new JsonStateFile(temporaryDirectory(t), 'A');
     file.save({ ...STATE, currentValue: 'hello' });
     const bytes = readFileSync(file.path);
-    const says = new Map<string, number>();
+    const errorCounts = new Map<string, number>();
     for (let bit = 0; bit < 8 * (bytes.length - 1); bit += 1) {
       const flipped = Buffer.from(bytes);
       flipped.writeUInt8((bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7)), bit >> 3);
@@ -38,14 +38,14 @@ suite('A state file', () => {
         assert.notDeepEqual(Object.keys(file.load() as object), Object.keys(STATE));
       } catch (error) {
         const { message } = error as Error;
-        says.set(message, (says.get(message) ?? 0) + 1);
+        errorCounts.set(message, (errorCounts.get(message) ?? 0) + 1);
       }
     }
     const reasons = [
       'it is not JSON in UTF-8',
       'its checksum is wrong: the content changed after it was saved',
     ];
-    assert.deepEqual([...says.keys()].sort(), reasons);
+    assert.deepEqual([...errorCounts.keys()].sort(), reasons);
   });
 
   test('may be reformatted, or edited once its checksum is removed', (t) => {
@@ -102,7 +102,7 @@ suite('A state file', () => {
     };
     const file = new JsonStateFile(directory, 'A', { ...fs, writeSync, fsyncSync });
     assert.deepEqual(file.load(), STATE);
-    assert.deepEqual(calls, ['fsync', 'write', 'fsync', 'fsync'], 'the name, and then the marker');
+    assert.deepEqual(calls, ['fsync', 'write', 'fsync', 'fsync'], 'directory, then marker');
     file.save(STATE);
     assert.match(readFileSync(file.path, 'utf8'), /^\{"checksum":"[0-9a-f]{16}","uid":"A"/);
     fs.rmSync(file.path);
@@ -129,7 +129,7 @@ suite('A state file', () => {
     assert.equal(readFileSync(file.path, 'utf8'), '');
   });
 
-  for (const [code, words] of [
+  for (const [code, description] of [
     ['EACCES', 'permission denied'],
     ['EIO', 'i/o error'],
   ] as const) {
@@ -139,10 +139,10 @@ suite('A state file', () => {
       const fail = () => {
         throw Object.assign(new Error(code), { code, errno });
       };
-      const openSync: FileSystem['openSync'] = (path, ...how) =>
-        String(path).endsWith('A.json') ? fail() : fs.openSync(path, ...how);
+      const openSync: FileSystem['openSync'] = (path, ...rest) =>
+        String(path).endsWith('A.json') ? fail() : fs.openSync(path, ...rest);
       const unopened = new JsonStateFile(directory, 'A', { ...fs, openSync });
-      const message = new RegExp(`A\\.json cannot be read: ${words} \\(${code}\\); fix that`);
+      const message = new RegExp(`A\\.json cannot be read: ${description} \\(${code}\\); fix that`);
       assert.throws(() => unopened.load(), { name: 'Error', message });
 
       new JsonStateFile(directory, 'A').save(STATE);
@@ -155,14 +155,19 @@ suite('A state file', () => {
     const directory = temporaryDirectory(t);
     const open = (platform: NodeJS.Platform) => {
       let tries = 0;
-      const heldFor = <Act extends (...args: never[]) => unknown>(act: Act) =>
+      const failWhileLocked = <Operation extends (...args: never[]) => unknown>(
+        operation: Operation,
+      ) =>
         ((...args) => {
           tries += 1;
           if (tries % 4 !== 0) throw Object.assign(new Error('held'), { code: 'EPERM' });
-          return act(...args);
-        }) as Act;
-      const held = { renameSync: heldFor(fs.renameSync), rmSync: heldFor(fs.rmSync) };
-      return new JsonStateFile(directory, 'A', { ...fs, ...held }, platform);
+          return operation(...args);
+        }) as Operation;
+      const lockedOperations = {
+        renameSync: failWhileLocked(fs.renameSync),
+        rmSync: failWhileLocked(fs.rmSync),
+      };
+      return new JsonStateFile(directory, 'A', { ...fs, ...lockedOperations }, platform);
     };
     writeFileSync(join(directory, 'A.json.tmp'), 'left over from a crash');
     const onWindows = open('win32');
@@ -173,24 +178,28 @@ suite('A state file', () => {
 
   test('tolerates a failed directory fsync only for EPERM on Windows', (t) => {
     const directory = join(temporaryDirectory(t), 'new');
-    const refused = (code: string) => Object.assign(new Error(code), { code });
-    const open = (platform: NodeJS.Platform, isOf: (file: number) => boolean, code: string) => {
+    const systemError = (code: string) => Object.assign(new Error(code), { code });
+    const open = (
+      platform: NodeJS.Platform,
+      shouldFail: (file: number) => boolean,
+      code: string,
+    ) => {
       const fsyncSync = (file: number) => {
-        if (isOf(file)) throw refused(code);
+        if (shouldFail(file)) throw systemError(code);
         fs.fsyncSync(file);
       };
       return new JsonStateFile(directory, 'A', { ...fs, fsyncSync }, platform);
     };
-    const ofDirectory = (file: number) => fs.fstatSync(file).isDirectory();
-    const ofFile = (file: number) => fs.fstatSync(file).isFile();
+    const isDirectory = (file: number) => fs.fstatSync(file).isDirectory();
+    const isFile = (file: number) => fs.fstatSync(file).isFile();
 
-    const onWindows = open('win32', ofDirectory, 'EPERM');
+    const onWindows = open('win32', isDirectory, 'EPERM');
     onWindows.save(STATE);
     assert.deepEqual(onWindows.load(), STATE);
-    assert.throws(() => open('win32', ofFile, 'EPERM').save(STATE), Failure);
-    assert.throws(() => open('win32', ofDirectory, 'EIO').save(STATE), Failure);
-    assert.throws(() => open('linux', ofDirectory, 'EPERM').save(STATE), Failure);
-    assert.throws(() => open('linux', ofDirectory, 'EPERM').load(), /EPERM/);
+    assert.throws(() => open('win32', isFile, 'EPERM').save(STATE), Failure);
+    assert.throws(() => open('win32', isDirectory, 'EIO').save(STATE), Failure);
+    assert.throws(() => open('linux', isDirectory, 'EPERM').save(STATE), Failure);
+    assert.throws(() => open('linux', isDirectory, 'EPERM').load(), /EPERM/);
 
     assert.match(whatMayBeLost('win32') ?? '', /power cut/);
     assert.equal(whatMayBeLost('linux'), null);
@@ -203,8 +212,8 @@ suite('A state file', () => {
     const synced: (string | undefined)[] = [];
     new JsonStateFile(join(directory, 'one', 'two'), 'A', {
       ...fs,
-      openSync: (path, ...how) => {
-        const file = fs.openSync(path, ...how);
+      openSync: (path, ...rest) => {
+        const file = fs.openSync(path, ...rest);
         opened.set(file, String(path));
         return file;
       },
@@ -221,7 +230,7 @@ suite('A state file', () => {
     assert.deepEqual(file.load(), STATE);
   });
 
-  const bad: [string, (path: string) => void, RegExp][] = [
+  const invalidFiles: [string, (path: string) => void, RegExp][] = [
     ['is empty', (path) => writeFileSync(path, ''), /^it is empty$/],
     ['is truncated', (path) => writeFileSync(path, '{"uid":"A"'), /^it is not JSON/],
     ['is not UTF-8', (path) => writeFileSync(path, Buffer.from([0x22, 0xff, 0x22])), /UTF-8$/],
@@ -229,12 +238,16 @@ suite('A state file', () => {
     ['is a symbolic link', (path) => symlinkSync('/dev/null', path), /^it is a symbolic link$/],
     ['is a directory', (path) => mkdirSync(path), /^it is not a regular file$/],
   ];
-  for (const [what, make, says] of bad) {
-    test(`that ${what} is refused`, what === 'is a symbolic link' ? NEEDS_SYMLINKS : {}, (t) => {
-      const file = new JsonStateFile(temporaryDirectory(t), 'A');
-      make(file.path);
-      assert.throws(() => file.load(), { message: says });
-    });
+  for (const [description, make, expected] of invalidFiles) {
+    test(
+      `that ${description} is refused`,
+      description === 'is a symbolic link' ? NEEDS_SYMLINKS : {},
+      (t) => {
+        const file = new JsonStateFile(temporaryDirectory(t), 'A');
+        make(file.path);
+        assert.throws(() => file.load(), { message: expected });
+      },
+    );
   }
 });
 

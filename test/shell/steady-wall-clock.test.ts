@@ -7,50 +7,50 @@ const HOUR_MS = 3_600_000;
 
 suite('SteadyWallClock', () => {
   /** Builds the clock on a fake monotonic clock and a fake wall clock with 1 ms resolution. */
-  function machine() {
+  function createClock() {
     const time = { monotonicMs: 100, wallMs: 5_000_000 };
     const clock = new SteadyWallClock({
       now: () => time.monotonicMs,
       wallNow: () => Math.floor(time.wallMs),
     });
-    const pass = (ms: number) => {
+    const advance = (ms: number) => {
       time.monotonicMs += ms;
       time.wallMs += ms;
       return clock.now();
     };
-    return { time, pass };
+    return { time, advance };
   }
 
   test('has a finer resolution than the wall clock, and stays within 1 ms of it', () => {
-    const { time, pass } = machine();
-    const seen = Array.from({ length: 1_000 }, () => {
-      const atMs = pass(0.3);
+    const { time, advance } = createClock();
+    const timestamps = Array.from({ length: 1_000 }, () => {
+      const atMs = advance(0.3);
       assert.ok(Math.abs(atMs - time.wallMs) <= 1);
       return atMs;
     });
-    assert.equal(new Set(seen).size, seen.length);
+    assert.equal(new Set(timestamps).size, timestamps.length);
     assert.deepEqual(
-      seen,
-      seen.toSorted((a, b) => a - b),
+      timestamps,
+      timestamps.toSorted((a, b) => a - b),
     );
   });
 
   test('follows at once after a suspend, or if the wall clock is set forward', () => {
-    const { time, pass } = machine();
-    pass(1);
+    const { time, advance } = createClock();
+    advance(1);
     time.wallMs += HOUR_MS;
-    assert.ok(Math.abs(pass(1) - time.wallMs) <= 1);
+    assert.ok(Math.abs(advance(1) - time.wallMs) <= 1);
   });
 
   test('slows down if the wall clock is set back, until the two agree again', () => {
-    const { time, pass } = machine();
-    let lastMs = pass(1);
+    const { time, advance } = createClock();
+    let lastMs = advance(1);
     time.wallMs -= 1_000;
     for (let passedMs = 0; passedMs < 2_100; passedMs += 10) {
-      const atMs = pass(10);
+      const atMs = advance(10);
       assert.ok(atMs > lastMs);
       lastMs = atMs;
     }
-    assert.ok(Math.abs(pass(1) - time.wallMs) <= 1);
+    assert.ok(Math.abs(advance(1) - time.wallMs) <= 1);
   });
 });

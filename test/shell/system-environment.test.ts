@@ -16,7 +16,8 @@ suite('The clocks of a real server', () => {
     const messenger = { send: () => {}, reply: () => {}, canCarry: () => true };
     const { clock } = new SystemEnvironment(turns, messenger, new JsonStateFile('nowhere', 'A'));
     const realNow = Date.now;
-    const [startedMs, wallStartedMs] = [clock.now(), clock.wallNow()];
+    const startedMs = clock.now();
+    const wallStartedMs = clock.wallNow();
     for (const byMs of [HOUR_MS, -HOUR_MS]) {
       t.mock.method(Date, 'now', () => realNow() + byMs);
       const passedMs = clock.now() - startedMs;

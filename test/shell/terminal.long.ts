@@ -17,9 +17,9 @@ const TERMINAL_SCRIPT = `
 import os, pty, sys, threading
 if sys.argv[1] == 'terminal': pid, output = pty.fork()
 else:
-    output, theirs = os.pipe()
+    output, write_end = os.pipe()
     pid = os.fork()
-    if pid == 0: os.dup2(theirs, 1)
+    if pid == 0: os.dup2(write_end, 1)
 if pid == 0: os.execvp(sys.argv[2], sys.argv[2:])
 def obey():
     for line in sys.stdin:
@@ -39,13 +39,13 @@ const skip = status === 0 ? false : 'there is no python3 to make terminals';
 /** Starts server A on a terminal or pipe that is not read yet. Also returns its pid. */
 async function startOn(
   t: TestContext,
-  place: 'terminal' | 'pipe',
+  outputKind: 'terminal' | 'pipe',
   uids = ['A'],
   ...command: readonly string[]
 ) {
   const cluster = await prepareCluster(t, { uids });
   const server = cluster.server('A');
-  const node = ['python3', '-c', TERMINAL_SCRIPT, place, ...command, process.execPath];
+  const node = ['python3', '-c', TERMINAL_SCRIPT, outputKind, ...command, process.execPath];
   const options = { node, cwd: cluster.directory, hasInput: true };
   const program = startProgram(t, 'server.ts', server.commandLine('--verbose'), options);
   const [, pid] = await program.says(/^runs as (\d+)$/m);
@@ -59,8 +59,8 @@ async function askStatus({ port }: Server, times: number): Promise<void> {
   const socket = createSocket('udp4');
   try {
     for (let n = 1; n <= times; n += 1) {
-      const question = { type: 'status', requestId: `0123456789abcdef-1-${n}` } as const;
-      socket.send(encodeDatagram(n, question), port, LOOPBACK);
+      const request = { type: 'status', requestId: `0123456789abcdef-1-${n}` } as const;
+      socket.send(encodeDatagram(n, request), port, LOOPBACK);
       await once(socket, 'message', { signal: AbortSignal.timeout(20_000) });
     }
   } finally {
@@ -69,16 +69,18 @@ async function askStatus({ port }: Server, times: number): Promise<void> {
 }
 
 /** Enough requests to overflow the output buffers of the pipe or terminal, and of the server. */
-const MANY = 4_000;
+const OVERFLOW_REQUESTS = 4_000;
 
 suite('A server whose output is not read', { skip }, () => {
-  for (const place of ['pipe', 'terminal'] as const) {
-    test(`keeps serving, reports dropped lines, and exits cleanly: ${place}`, async (t) => {
-      const { server, program, pid } = await startOn(t, place);
-      await askStatus(server, MANY);
+  for (const outputKind of ['pipe', 'terminal'] as const) {
+    test(`keeps serving, reports dropped lines, and exits cleanly: ${outputKind}`, async (t) => {
+      const { server, program, pid } = await startOn(t, outputKind);
+      await askStatus(server, OVERFLOW_REQUESTS);
       program.type('READ\n');
-      const told = program.says(/^-- [0-9]{3,} lines were not shown: nobody read them --\r?$/m);
-      while ((await Promise.race([told, askStatus(server, 1)])) === undefined);
+      const dropNotice = program.says(
+        /^-- [0-9]{3,} lines were not shown: nobody read them --\r?$/m,
+      );
+      while ((await Promise.race([dropNotice, askStatus(server, 1)])) === undefined);
       process.kill(pid, 'SIGTERM');
       await program.says(/^ended with 0$/m);
       assert.equal(server.events.at(-1)?.event, 'stop');
@@ -97,7 +99,7 @@ suite('Closing the terminal', { skip }, () => {
   test('shuts down cleanly even if SIGHUP arrives twice', async (t) => {
     const { cluster, server, program, pid } = await startOn(t, 'terminal', ['A', 'B', 'C']);
     await cluster.propose('A', 'waits for a quorum that is not there');
-    await server.waitForEvent('it has been taken', ({ event }) => event === 'update');
+    await server.waitForEvent('the value to be queued', ({ event }) => event === 'update');
     program.type('READ\n');
     process.kill(pid, 'SIGHUP');
     await program.says(/stopping in good order/);

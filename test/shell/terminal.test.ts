@@ -8,23 +8,24 @@ import { type LineStream, Lines } from '../../src/shell/output/terminal.ts';
 class BlockedStream implements LineStream {
   text = '';
   writableLength = 0;
-  #drained: (() => void)[] = [];
-  #written: (() => void)[] = [];
+  #drainListeners: (() => void)[] = [];
+  #writeCallbacks: (() => void)[] = [];
 
   write(text: string, written?: () => void): boolean {
     this.text += text;
     this.writableLength += text.length;
-    if (written !== undefined) this.#written.push(written);
+    if (written !== undefined) this.#writeCallbacks.push(written);
     return false;
   }
 
-  once(_event: 'drain', act: () => void): void {
-    this.#drained.push(act);
+  once(_event: 'drain', callback: () => void): void {
+    this.#drainListeners.push(callback);
   }
 
   drain(): void {
     this.writableLength = 0;
-    for (const act of [...this.#written.splice(0), ...this.#drained.splice(0)]) act();
+    for (const callback of [...this.#writeCallbacks.splice(0), ...this.#drainListeners.splice(0)])
+      callback();
   }
 }
 
@@ -32,32 +33,32 @@ suite('Terminal output lines', () => {
   const line = 'x'.repeat(63);
 
   test('are buffered for a slow stream, up to a limit', () => {
-    const dam = new BlockedStream();
-    const lines = new Lines(dam);
+    const stream = new BlockedStream();
+    const lines = new Lines(stream);
     for (let n = 0; n < 1_024; n += 1) lines.write(line);
-    assert.equal(dam.text.length, 65_536);
+    assert.equal(stream.text.length, 65_536);
     lines.write(line);
-    assert.equal(dam.text.length, 65_536);
+    assert.equal(stream.text.length, 65_536);
   });
 
   test('that were dropped are counted, and the count is printed in their place', () => {
-    const dam = new BlockedStream();
-    const lines = new Lines(dam);
+    const stream = new BlockedStream();
+    const lines = new Lines(stream);
     for (let n = 0; n < 1_024 + 212; n += 1) lines.write(line);
-    dam.drain();
+    stream.drain();
     lines.write('the next one');
-    const told = dam.text.slice(65_536);
-    assert.equal(told, '-- 212 lines were not shown: nobody read them --\nthe next one\n');
+    const tail = stream.text.slice(65_536);
+    assert.equal(tail, '-- 212 lines were not shown: nobody read them --\nthe next one\n');
 
-    dam.drain();
+    stream.drain();
     for (let n = 0; n < 1_025; n += 1) lines.write(line);
-    dam.drain();
-    assert.match(dam.text, /-- 1 line was not shown: nobody read them --\n$/);
+    stream.drain();
+    assert.match(stream.text, /-- 1 line was not shown: nobody read them --\n$/);
   });
 
   test('get a short time to be flushed at shutdown', async () => {
-    const dam = new BlockedStream();
-    const lines = new Lines(dam);
+    const stream = new BlockedStream();
+    const lines = new Lines(stream);
     lines.write('the last one');
     let ends = 0;
     const ended = new Promise<void>((end) => {
@@ -67,13 +68,13 @@ suite('Terminal output lines', () => {
       });
     });
     await ended; // even without a reader
-    assert.match(dam.text, /the last one/);
-    dam.drain();
-    assert.equal(ends, 1, 'it ends once');
+    assert.match(stream.text, /the last one/);
+    stream.drain();
+    assert.equal(ends, 1, 'the callback runs only once');
 
-    const other = new Lines(dam);
+    const other = new Lines(stream);
     const atOnce = new Promise<void>((end) => other.end(end));
-    dam.drain();
+    stream.drain();
     await atOnce;
   });
 });

@@ -14,7 +14,7 @@ import { temporaryDirectory } from '../support/processes.ts';
 
 const bigEndian = (text: string) => Buffer.from(text, 'utf16le').swap16();
 /** The same text, as different editors and shells save it. */
-const SAVED: Readonly<Record<string, (text: string) => Buffer>> = {
+const ENCODINGS: Readonly<Record<string, (text: string) => Buffer>> = {
   'in plain UTF-8': (text) => Buffer.from(text),
   'with a byte order mark': (text) => Buffer.from(`\ufeff${text}`),
   'in UTF-16': (text) => Buffer.from(`\ufeff${text}`, 'utf16le'),
@@ -23,18 +23,18 @@ const SAVED: Readonly<Record<string, (text: string) => Buffer>> = {
   'with empty lines at the end': (text) => Buffer.from(`${text}\n \r\n\n`),
 };
 
-async function* piecesOf(bytes: Uint8Array, length: number): AsyncGenerator<Uint8Array> {
+async function* inChunks(bytes: Uint8Array, length: number): AsyncGenerator<Uint8Array> {
   for (let from = 0; from < bytes.length; from += length) yield bytes.subarray(from, from + length);
 }
 
-async function allOf<T>(values: AsyncIterable<T>): Promise<T[]> {
+async function collect<T>(values: AsyncIterable<T>): Promise<T[]> {
   const all: T[] = [];
   for await (const value of values) all.push(value);
   return all;
 }
 
 suite('A text file', () => {
-  for (const [how, save] of Object.entries(SAVED)) {
+  for (const [how, save] of Object.entries(ENCODINGS)) {
     test(`is parsed the same if it is saved ${how}`, async (t) => {
       const file = join(temporaryDirectory(t), 'file');
       writeFileSync(file, save('{"A": "10.0.0.1:1",\n"B": "b.example:2"}\n'));
@@ -60,15 +60,15 @@ suite('A text file', () => {
   }
 
   test('is read line by line, however it is split into chunks', async () => {
-    for (const save of Object.values(SAVED)) {
+    for (const save of Object.values(ENCODINGS)) {
       for (const length of [1, 2, 3, 5, 100]) {
-        const lines = await allOf(linesOf(piecesOf(save('größer\n\nb 𝒳\nc'), length)));
+        const lines = await collect(linesOf(inChunks(save('größer\n\nb 𝒳\nc'), length)));
         assert.deepEqual(lines.slice(0, 4), ['größer', '', 'b 𝒳', 'c']);
         assert.deepEqual(lines.slice(4).join('').trim(), '');
       }
     }
-    const classic = Buffer.from('a\rb\r');
-    assert.deepEqual(await allOf(linesOf(piecesOf(classic, 2))), ['a', 'b']);
+    const crOnly = Buffer.from('a\rb\r');
+    assert.deepEqual(await collect(linesOf(inChunks(crOnly, 2))), ['a', 'b']);
   });
 
   test('with an invalid encoding is rejected with the line number', async () => {
@@ -76,9 +76,9 @@ suite('A text file', () => {
     assert.throws(() => textIn(Buffer.from('a\nb', 'utf16le')), /^Error: line 1 has a zero byte/);
     for (const length of [4, 100]) {
       const read: string[] = [];
-      const cut = linesOf(piecesOf(Buffer.from('a\nb\nä\nc', 'latin1'), length));
+      const lines = linesOf(inChunks(Buffer.from('a\nb\nä\nc', 'latin1'), length));
       const reading = (async () => {
-        for await (const line of cut) read.push(line);
+        for await (const line of lines) read.push(line);
       })();
       await assert.rejects(reading, /^Error: line 3 is not UTF-8/);
       assert.deepEqual(read, ['a', 'b'], 'and the lines before it are read');
@@ -107,7 +107,7 @@ test('JSON may have comments and trailing commas, and an error names the line', 
       B: [2],
     },
   );
-  const wrong: readonly (readonly [string, RegExp])[] = [
+  const invalidCases: readonly (readonly [string, RegExp])[] = [
     ['', /it is empty/],
     ['{"A": 1\n\n"B": 2}', /^Error: line 1 is not JSON: a comma is missing/],
     ['{\n"A":\n}', /^Error: line 2 is not JSON: a value is missing/],
@@ -119,7 +119,7 @@ test('JSON may have comments and trailing commas, and an error names the line', 
     ['```json\n{"A": 1}\n```', /^Error: line 1 is not JSON: [^\n]+$/],
     ['{"A": "1",\n"B": {"A": "2:"},\n"A": "2"}', /^Error: line 3 names "A" a second time$/],
   ];
-  for (const [text, why] of wrong) assert.throws(() => parseJson(text), why, text);
+  for (const [text, expected] of invalidCases) assert.throws(() => parseJson(text), expected, text);
 });
 
 test('JSON that lacks any one quote, colon or comma is reported in the line that lacks it', () => {
@@ -144,21 +144,25 @@ test('a relative path is resolved from where `npm run` was typed, then from the 
     const command = new Command('x').argument('[file]').option('-o, --output <FILE>', '', 'x.svg');
     return [...parseArguments(command, args), command.opts()['output']];
   };
-  const beside = join('test', 'stories', '02-duel.txt');
+  const storyPath = join('test', 'stories', '02-duel.txt');
   assert.deepEqual(parse('02-duel.txt', '-o', 'new.svg'), [
-    beside,
+    storyPath,
     join('test', 'stories', 'new.svg'),
   ]);
-  for (const path of [beside, '-', join(stories, '02-duel.txt')]) {
+  for (const path of [storyPath, '-', join(stories, '02-duel.txt')]) {
     assert.deepEqual(parse(path), [path, 'x.svg']);
   }
   process.env['npm_package_json'] = join(stories, 'package.json');
-  assert.deepEqual(parse('02-duel.txt'), ['02-duel.txt', 'x.svg'], 'npm has not moved it');
+  assert.deepEqual(
+    parse('02-duel.txt'),
+    ['02-duel.txt', 'x.svg'],
+    'npm did not change the directory',
+  );
 });
 
 test('invisible characters are part of a shared key, and cause a warning', (t) => {
-  const said: string[] = [];
-  t.mock.method(console, 'error', (line: string) => said.push(line));
+  const warnings: string[] = [];
+  t.mock.method(console, 'error', (line: string) => warnings.push(line));
   const key = '0123456789abcdef';
   assert.equal(unseenIn(Buffer.from(key)), null);
   assert.equal(unseenIn(Buffer.from(`\ufeff${key}`)), 'a byte order mark');
@@ -172,14 +176,14 @@ test('invisible characters are part of a shared key, and cause a warning', (t) =
   const file = join(temporaryDirectory(t), 'key');
   writeFileSync(file, `${key}\r\n`, { mode: 0o600 });
   assert.equal(chosenKey(file)?.export().toString(), key);
-  assert.deepEqual(said, []);
+  assert.deepEqual(warnings, []);
   writeFileSync(file, `${key} \n`);
   assert.equal(chosenKey(file)?.export().toString(), `${key} `);
   assert.match(
-    said.join('\n'),
+    warnings.join('\n'),
     /^warning: the key file .* has leading .*, which is part of the key: /,
   );
 
   assert.equal(chosenKey(undefined, { PAXOS_KEY: file })?.export().toString(), file);
-  assert.match(said.at(-1) ?? '', /^warning: PAXOS_KEY looks like a path.* --key-file$/);
+  assert.match(warnings.at(-1) ?? '', /^warning: PAXOS_KEY looks like a path.* --key-file$/);
 });

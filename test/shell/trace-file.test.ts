@@ -28,12 +28,12 @@ import { temporaryDirectory } from '../support/processes.ts';
 const EVENT: TraceEvent = { at: 1, server: 'A', turn: 1, event: 'stop' };
 const LINE = `${JSON.stringify(EVENT)}\n`;
 
-function fileIn(t: TestContext): string {
+function temporaryTracePath(t: TestContext): string {
   return join(temporaryDirectory(t), 'a.ndjson');
 }
 
 test('TraceFile appends events, and starts a new line after a truncated one', (t) => {
-  const path = fileIn(t);
+  const path = temporaryTracePath(t);
   for (const [before, after] of [
     ['', LINE],
     [LINE, LINE + LINE],
@@ -46,11 +46,11 @@ test('TraceFile appends events, and starts a new line after a truncated one', (t
 });
 
 test('noteKill appends one crash event to the trace of a killed server', (t) => {
-  const path = fileIn(t);
+  const path = temporaryTracePath(t);
   noteKill(path, 'A', 5);
   assert.ok(!existsSync(path));
-  const timer = { at: 9, server: 'A', turn: 7, event: 'reject', from: 'ü', why: '' };
-  const line = `${JSON.stringify(timer)}\n`;
+  const rejectEvent = { at: 9, server: 'A', turn: 7, event: 'reject', from: 'ü', why: '' };
+  const line = `${JSON.stringify(rejectEvent)}\n`;
   const crash = '{"at":9,"server":"A","turn":8,"event":"crash","where":"now","lost":null}\n';
   for (const [before, after] of [
     ['', ''],
@@ -69,41 +69,46 @@ test('noteKill appends one crash event to the trace of a killed server', (t) => 
 });
 
 test('all trace readers agree even if the writer is killed twice, at any byte', (t) => {
-  const path = fileIn(t);
+  const path = temporaryTracePath(t);
   const state = lostState('A', ['A']);
-  const begun = { uids: ['A'], layers: ['Base'], restored: false, state };
-  const start: TraceEvent = { at: 1, server: 'A', turn: 1, event: 'start', ...begun };
-  const said = { event: 'reject', from: 'ü', why: '"\n' } as const;
-  const timer: TraceEvent = { at: 2, server: 'A', turn: 2, ...said };
+  const startFields = { uids: ['A'], layers: ['Base'], restored: false, state };
+  const start: TraceEvent = { at: 1, server: 'A', turn: 1, event: 'start', ...startFields };
+  const rejectFields = { event: 'reject', from: 'ü', why: '"\n' } as const;
+  const rejectEvent: TraceEvent = { at: 2, server: 'A', turn: 2, ...rejectFields };
   const write = () => {
     const file = new TraceFile(path);
-    for (const event of [start, timer]) file.show(event);
+    for (const event of [start, rejectEvent]) file.show(event);
     file.close();
   };
   write();
   const bytes = readFileSync(path);
   const wholeLines = (length: number) =>
     bytes.subarray(0, length).toString().split('\n').length - 1;
-  for (let killed = 0; killed <= bytes.length; killed += 1) {
-    writeFileSync(path, bytes.subarray(0, killed));
-    const isEnded = killed > 0 && bytes[killed - 1] !== 10;
-    const before = wholeLines(isEnded ? killed + 1 : killed); // may lack only its newline
+  for (let killOffset = 0; killOffset <= bytes.length; killOffset += 1) {
+    writeFileSync(path, bytes.subarray(0, killOffset));
+    const endsMidLine = killOffset > 0 && bytes[killOffset - 1] !== 10;
+    // The last line counts if it lacks only its newline.
+    const before = wholeLines(endsMidLine ? killOffset + 1 : killOffset);
     // The next run is killed too: before its first line, or in the middle of it.
-    const ended = readFileSync(path).length + (isEnded ? 1 : 0);
-    for (const more of [0, 1, 40]) {
-      writeFileSync(path, bytes.subarray(0, killed));
+    const repairedLength = readFileSync(path).length + (endsMidLine ? 1 : 0);
+    for (const extraBytes of [0, 1, 40]) {
+      writeFileSync(path, bytes.subarray(0, killOffset));
       write();
-      truncateSync(path, ended + more);
+      truncateSync(path, repairedLength + extraBytes);
       write();
-      const expected: readonly TraceEvent[] = [...[start, timer].slice(0, before), start, timer];
-      assert.deepEqual(new TraceReader(path).read(), expected, `${killed} and ${more}`);
-      assert.deepEqual(readTraces([path]).events, expected, `${killed} and ${more}`);
+      const expected: readonly TraceEvent[] = [
+        ...[start, rejectEvent].slice(0, before),
+        start,
+        rejectEvent,
+      ];
+      assert.deepEqual(new TraceReader(path).read(), expected, `${killOffset} and ${extraBytes}`);
+      assert.deepEqual(readTraces([path]).events, expected, `${killOffset} and ${extraBytes}`);
     }
   }
 });
 
 test('TraceReader continues after the truncated line of a killed server', (t) => {
-  const path = fileIn(t);
+  const path = temporaryTracePath(t);
   new TraceFile(path).show({ ...EVENT, event: 'fail', why: 'first' });
   const reader = new TraceReader(path);
   assert.equal(reader.read().length, 1);
@@ -116,15 +121,15 @@ test('TraceReader continues after the truncated line of a killed server', (t) =>
 test('a trace is rotated at its size limit, and the result can still be checked', (t) => {
   const directory = temporaryDirectory(t);
   const paths = UIDS.map((uid) => join(directory, `${uid}.ndjson`));
-  const mostBytes = 20_000;
-  const files = paths.map((path) => new TraceFile(path, mostBytes));
-  const whole: TraceEvent[] = [];
+  const maxBytes = 20_000;
+  const files = paths.map((path) => new TraceFile(path, maxBytes));
+  const allEvents: TraceEvent[] = [];
   const schedule = drawSchedule(7, UIDS.length, 120, ['loss', 'delay', 'crashes']);
   run(schedule, { leases: true }, (event) => {
     const file = files[UIDS.indexOf(event.server)];
-    const last = whole.findLast(({ server }) => server === event.server);
+    const last = allEvents.findLast(({ server }) => server === event.server);
     if (last !== undefined && last.turn !== event.turn) file?.endTurn();
-    whole.push(event);
+    allEvents.push(event);
     file?.show(event);
   });
   const stream = new TraceStream(paths);
@@ -133,16 +138,16 @@ test('a trace is rotated at its size limit, and the result can still be checked'
   const { events, violation } = checkTraces(recorded, true);
   assert.ok(resumed.length > 0);
   assert.equal(violation, null);
-  assert.ok(events < whole.length / 2 && events > 100, `${events} of ${whole.length}`);
+  assert.ok(events < allEvents.length / 2 && events > 100, `${events} of ${allEvents.length}`);
   for (const path of paths) {
     assert.ok(existsSync(`${path}.1`));
-    assert.ok(statSync(path).size < 2 * mostBytes);
+    assert.ok(statSync(path).size < 2 * maxBytes);
     assert.equal(JSON.parse(readFileSync(path, 'utf8').split('\n')[0] ?? '').event, 'resume');
   }
   // The rotated file is read first. If it is empty, reading starts with the current file.
-  const longer = readTraces([paths[0] ?? '']).events.length;
+  const countWithRotated = readTraces([paths[0] ?? '']).events.length;
   writeFileSync(`${paths[0]}.1`, '');
-  assert.ok(readTraces([paths[0] ?? '']).events.length < longer);
+  assert.ok(readTraces([paths[0] ?? '']).events.length < countWithRotated);
 });
 
 /** Writes the traces of a story, calling `disturb` with A's file before each of A's turns. */

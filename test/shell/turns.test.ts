@@ -8,7 +8,7 @@ import type { TraceEvent } from '../../src/trace/events.ts';
 
 suite('Turns', () => {
   test('stamp each event with the turn number, the server and the time', () => {
-    const { turns, events } = recorded();
+    const { turns, events } = createRecordedTurns();
     const before = Date.now();
     turns.run(() => {
       turns.trace({ event: 'stop' });
@@ -30,7 +30,7 @@ suite('Turns', () => {
   });
 
   test('use the correct time even after a suspend', (t) => {
-    const { turns, events } = recorded();
+    const { turns, events } = createRecordedTurns();
     turns.run(() => turns.trace({ event: 'stop' }));
     const wallNow = Date.now;
     const sleptMs = 3_600_000;
@@ -41,7 +41,7 @@ suite('Turns', () => {
   });
 
   test('stop at the first exception, even in a timer, and report it once', async () => {
-    const { turns, events, failure } = recorded();
+    const { turns, events, failure } = createRecordedTurns();
     turns.after(1, () => {
       throw new Error('a bug');
     });
@@ -57,34 +57,34 @@ suite('Turns', () => {
   });
 
   test('stop if writing the trace fails', async () => {
-    const failed: unknown[] = [];
+    const errors: unknown[] = [];
     const show = () => {
       throw new Error('the disk is full');
     };
     const sink = { show, endTurn: () => {} };
-    const turns = new Turns('A', [sink], (error) => failed.push(error));
+    const turns = new Turns('A', [sink], (error) => errors.push(error));
     turns.run(() => turns.trace({ event: 'stop' }));
-    assert.deepEqual(failed.map(String), ['Error: the disk is full']);
+    assert.deepEqual(errors.map(String), ['Error: the disk is full']);
   });
 
   test('scheduled without a delay run before all timers, unless cancelled', async () => {
-    const { turns } = recorded();
-    const seen: string[] = [];
+    const { turns } = createRecordedTurns();
+    const calls: string[] = [];
     const done = new Promise<void>((resolve) => turns.after(1, resolve));
-    turns.after(0, () => seen.push('never')).cancel();
-    turns.after(0, () => seen.push('soon'));
-    assert.deepEqual(seen, []);
+    turns.after(0, () => calls.push('never')).cancel();
+    turns.after(0, () => calls.push('soon'));
+    assert.deepEqual(calls, []);
     await done;
-    assert.deepEqual(seen, ['soon']);
+    assert.deepEqual(calls, ['soon']);
   });
 
   test('scheduled with a delay never run early', async () => {
-    const { turns } = recorded();
+    const { turns } = createRecordedTurns();
     const delays = Array.from({ length: 50 }, (_, index) => 1 + index / 7);
     const wakeUps = delays.map((delayMs) => {
       const startedMs = performance.now();
-      return new Promise<number>((woken) => {
-        turns.after(delayMs, () => woken(performance.now() - startedMs - delayMs));
+      return new Promise<number>((resolve) => {
+        turns.after(delayMs, () => resolve(performance.now() - startedMs - delayMs));
       });
     });
     for (const lateMs of await Promise.all(wakeUps)) assert.ok(lateMs >= 0);
@@ -92,18 +92,18 @@ suite('Turns', () => {
 
   test('scheduled with a delay do not run early even if system timers do', async (t) => {
     const real = globalThis.setTimeout;
-    const early = (act: () => void, delayMs: number) => real(act, delayMs / 2);
+    const early = (callback: () => void, delayMs: number) => real(callback, delayMs / 2);
     t.mock.method(globalThis, 'setTimeout', early as typeof setTimeout);
-    const { turns } = recorded();
+    const { turns } = createRecordedTurns();
     const startedMs = performance.now();
-    const lateMs = await new Promise<number>((woken) => {
-      turns.after(60, () => woken(performance.now() - startedMs - 60));
+    const lateMs = await new Promise<number>((resolve) => {
+      turns.after(60, () => resolve(performance.now() - startedMs - 60));
     });
     assert.ok(lateMs >= 0, `${lateMs}`);
   });
 
   test('that are cancelled do not run', async () => {
-    const { turns } = recorded();
+    const { turns } = createRecordedTurns();
     const cancelled = turns.after(1, () => assert.fail('it was cancelled'));
     cancelled.cancel();
     cancelled.cancel();
@@ -113,7 +113,7 @@ suite('Turns', () => {
   });
 });
 
-function recorded() {
+function createRecordedTurns() {
   const events: TraceEvent[] = [];
   const sink = { show: (event: TraceEvent) => events.push(event), endTurn: () => {} };
   const failures = new EventEmitter();

@@ -26,7 +26,7 @@ import type { TraceEvent } from '../../src/trace/events.ts';
 import { freePort, hasIpv6 } from '../support/processes.ts';
 
 const HOST = '127.0.0.1';
-const NOBODY = `${HOST}:9`;
+const UNUSED_ADDRESS = `${HOST}:9`;
 const NO_FAULTS: NetworkFaults = { drop: 0, duplicate: 0, minDelayMs: 0, maxDelayMs: 0 };
 const DIGEST = '01234567';
 const HELLO: PeerMessage = { type: 'sync_request', instanceNumber: 3, digest: DIGEST };
@@ -51,15 +51,16 @@ for (const Messenger of [LocalMessenger, UdpMessenger]) {
     });
 
     test('numbers and traces its messages, and sends the cluster name only to peers', async (t) => {
-      const [peer, client] = [await openPeer(t), await openPeer(t)];
+      const peer = await openPeer(t);
+      const client = await openPeer(t);
       const { messenger, events } = await openA(t, `${HOST}:${peer.port}`, { Messenger });
       const to = `${HOST}:${client.port}`;
       messenger.send(['B'], HELLO);
       messenger.send(['B'], HELLO);
       messenger.reply(to, CHOSEN);
-      const said = [...(await peer.arrivals(2)), ...(await client.arrivals(1))];
+      const datagramTexts = [...(await peer.arrivals(2)), ...(await client.arrivals(1))];
       assert.deepEqual(
-        said.map((text) => JSON.parse(text)),
+        datagramTexts.map((text) => JSON.parse(text)),
         [
           { seq: 1, cluster: 'A B', ...HELLO },
           { seq: 2, cluster: 'A B', ...HELLO },
@@ -79,19 +80,19 @@ for (const Messenger of [LocalMessenger, UdpMessenger]) {
     test('recognizes peers by address, and accepts only client messages from others', async (t) => {
       const peer = await openPeer(t);
       const client = await openPeer(t);
-      const { port, events, received, seen } = await openA(t, `${HOST}:${peer.port}`, {
+      const { port, events, received, waitForEvents } = await openA(t, `${HOST}:${peer.port}`, {
         Messenger,
       });
       client.send(port, encodeDatagram(1, HELLO, 'A B'));
       client.send(port, encodeDatagram(2, CHOSEN));
-      await seen('reject', 2);
+      await waitForEvents('reject', 2);
       peer.send(port, encodeDatagram(3, { type: 'propose', value: 'x' }));
       peer.send(port, encodeDatagram(4, CHOSEN));
-      await seen('reject', 4);
+      await waitForEvents('reject', 4);
       client.send(port, encodeDatagram(5, { type: 'propose', value: 'x' }));
       client.send(port, encodeDatagram(6, { type: 'status', requestId: REQUEST_ID }));
       peer.send(port, encodeDatagram(7, HELLO, 'A B'));
-      await seen('receive', 3);
+      await waitForEvents('receive', 3);
 
       const from = `${HOST}:${client.port}`;
       const expected = [`${from}: propose`, `${from}: status`, 'B: sync_request'];
@@ -108,24 +109,26 @@ for (const Messenger of [LocalMessenger, UdpMessenger]) {
     test('replies to an unintelligible request only if it comes from a client', async (t) => {
       const peer = await openPeer(t);
       const client = await openPeer(t);
-      const { port, received, seen } = await openA(t, `${HOST}:${peer.port}`, { Messenger });
-      const question = { seq: 1, type: 'foresee', requestId: REQUEST_ID };
-      const grown = { ...question, type: 'status', depth: 3 };
-      for (const sent of [question, grown]) {
+      const { port, received, waitForEvents } = await openA(t, `${HOST}:${peer.port}`, {
+        Messenger,
+      });
+      const request = { seq: 1, type: 'foresee', requestId: REQUEST_ID };
+      const withExtraField = { ...request, type: 'status', depth: 3 };
+      for (const sent of [request, withExtraField]) {
         client.send(port, Buffer.from(JSON.stringify(sent)));
         peer.send(port, Buffer.from(JSON.stringify(sent)));
       }
-      client.send(port, Buffer.from(JSON.stringify({ ...question, requestId: 'x' })));
-      await seen('reject', 5);
-      const told = (await client.arrivals(4)).map((text) => JSON.parse(text));
-      const whys = [
+      client.send(port, Buffer.from(JSON.stringify({ ...request, requestId: 'x' })));
+      await waitForEvents('reject', 5);
+      const replies = (await client.arrivals(4)).map((text) => JSON.parse(text));
+      const reasons = [
         'unknown field "depth": expected only requestId',
         'unknown type "foresee": expected a type like ' +
           'propose, prepare, promise, nack, accept, accepted, sync_request, catchup',
       ];
       assert.deepEqual(
-        told.flatMap(({ isFinal, why }) => (isFinal === false ? [why] : [])).sort(),
-        whys.map((why) => `this server does not understand the request: ${why}`),
+        replies.flatMap(({ isFinal, why }) => (isFinal === false ? [why] : [])).sort(),
+        reasons.map((why) => `this server does not understand the request: ${why}`),
       );
       assert.deepEqual(received, []);
     });
@@ -133,7 +136,7 @@ for (const Messenger of [LocalMessenger, UdpMessenger]) {
     test('rejects servers of another cluster, whatever their address, and says so', async (t) => {
       const peer = await openPeer(t);
       const stranger = await openPeer(t);
-      const { port, events, received, seen } = await openA(t, `${HOST}:${peer.port}`, {
+      const { port, events, received, waitForEvents } = await openA(t, `${HOST}:${peer.port}`, {
         Messenger,
       });
       for (const [count, from, cluster] of [
@@ -142,7 +145,7 @@ for (const Messenger of [LocalMessenger, UdpMessenger]) {
         [3, peer, null],
       ] as const) {
         from.send(port, encodeDatagram(1, HELLO, cluster));
-        await seen('reject', count);
+        await waitForEvents('reject', count);
       }
       assert.deepEqual(
         events.map((event) => event.event === 'reject' && [event.from, event.why]),
@@ -161,12 +164,12 @@ for (const Messenger of [LocalMessenger, UdpMessenger]) {
 
     test('survives a failed send, and traces the datagram as lost', async (t) => {
       // A broadcast needs a permission that this socket does not have.
-      const nowhere = '255.255.255.255:1';
-      const { messenger, events, seen } = await openA(t, nowhere, { Messenger });
-      for (const client of [`${HOST}:${await freePort()}`, nowhere])
+      const broadcastAddress = '255.255.255.255:1';
+      const { messenger, events, waitForEvents } = await openA(t, broadcastAddress, { Messenger });
+      for (const client of [`${HOST}:${await freePort()}`, broadcastAddress])
         messenger.reply(client, CHOSEN);
       messenger.send(['B'], HELLO);
-      await seen('lost', 2);
+      await waitForEvents('lost', 2);
       const lost = events.flatMap((event) =>
         event.event === 'lost' ? [[event.to, event.seq]] : [],
       );
@@ -178,7 +181,7 @@ for (const Messenger of [LocalMessenger, UdpMessenger]) {
 
     test('traces a datagram dropped by fault injection as lost', async (t) => {
       const faults = { ...NO_FAULTS, drop: 1 };
-      const { messenger, events } = await openA(t, NOBODY, { Messenger, faults });
+      const { messenger, events } = await openA(t, UNUSED_ADDRESS, { Messenger, faults });
       messenger.send(['B'], HELLO);
       assert.deepEqual(
         events.map(({ event }) => event),
@@ -225,49 +228,52 @@ suite('A UdpMessenger', () => {
     const hosts: string[] = [];
     const lookup = async (host: string) => {
       if (host === HOST) return [HOST];
-      if (hosts.length === 0) throw new Error('nobody knows it');
+      if (hosts.length === 0) throw new Error('unknown host');
       return hosts;
     };
-    const { messenger, events, seen } = await openA(t, `b.example:${peer.port}`, { lookup });
+    const { messenger, events, waitForEvents } = await openA(t, `b.example:${peer.port}`, {
+      lookup,
+    });
     messenger.send(['B'], HELLO);
-    await seen('lost', 1);
+    await waitForEvents('lost', 1);
     hosts.push(HOST);
-    await seen('address', 1);
+    await waitForEvents('address', 1);
     messenger.send(['B'], HELLO);
     assert.equal((await peer.arrivals(1)).length, 1);
-    const whys = events.flatMap((event) => ('why' in event ? [event.why] : []));
+    const reasons = events.flatMap((event) => ('why' in event ? [event.why] : []));
     const found = `server B is at ${HOST}:${peer.port}`;
-    assert.deepEqual(whys, ['the host of server B is not resolved', found]);
+    assert.deepEqual(reasons, ['the host of server B is not resolved', found]);
   });
 
   test('accepts a peer at a new address once its host name resolves to it', async (t) => {
     const peer = await openPeer(t);
     const hosts = ['192.0.2.1'];
     const lookup = async (host: string) => (host === HOST ? [HOST] : hosts);
-    const { port, received, seen } = await openA(t, `b.example:${peer.port}`, { lookup });
+    const { port, received, waitForEvents } = await openA(t, `b.example:${peer.port}`, { lookup });
     hosts[0] = HOST;
     peer.send(port, encodeDatagram(1, HELLO, 'A B'));
-    await seen('reject', 1);
-    await seen('address', 1);
+    await waitForEvents('reject', 1);
+    await waitForEvents('address', 1);
     peer.send(port, encodeDatagram(2, HELLO, 'A B'));
-    await seen('receive', 1);
+    await waitForEvents('receive', 1);
     assert.deepEqual(received, ['B: sync_request']);
   });
 
   test('reaches a peer of the other address family, or says that it cannot', async (t) => {
-    const [portOfA, portOfB] = [await freePort(), await freePort()];
+    const portOfA = await freePort();
+    const portOfB = await freePort();
     const cluster = parseCluster({ A: `${HOST}:${portOfA}`, B: `[::1]:${portOfB}` });
     const a = await openCluster(t, cluster);
     if (!(await hasIpv6())) {
       a.messenger.send(['B'], HELLO);
-      await a.seen('lost', 1);
+      await a.waitForEvents('lost', 1);
       const lost = a.events.find(({ event }) => event === 'lost');
       return assert.deepEqual(lost?.event === 'lost' && lost.to, ['B']);
     }
     const b = await openCluster(t, cluster, {}, 'B');
     a.messenger.send(['B'], HELLO);
     b.messenger.send(['A'], HELLO);
-    await Promise.all([a.seen('receive', 1), b.seen('receive', 1)]);
+    await Promise.all([a.waitForEvents('receive', 1), b.waitForEvents('receive', 1)]);
     assert.deepEqual([a.received, b.received], [['B: sync_request'], ['A: sync_request']]);
   });
 
@@ -275,22 +281,24 @@ suite('A UdpMessenger', () => {
     const peer = await openPeer(t);
     const stranger = await openPeer(t);
     const protection = { key: KEY, trustsNetwork: false };
-    const { port, received, seen, events } = await openA(t, `${HOST}:${peer.port}`, { protection });
+    const { port, received, waitForEvents, events } = await openA(t, `${HOST}:${peer.port}`, {
+      protection,
+    });
     const envelope = sealer(KEY, 'B');
     stranger.send(port, envelope.seal('A', encodeDatagram(1, HELLO, 'A B')));
-    const [greeting] = await stranger.datagrams(1);
-    assert.ok(greeting);
-    const opened = envelope.open(greeting, (name) => name === 'A');
+    const [handshake] = await stranger.datagrams(1);
+    assert.ok(handshake);
+    const opened = envelope.open(handshake, (name) => name === 'A');
     assert.ok('answers' in opened);
     for (const answer of opened.answers) stranger.send(port, answer);
-    await seen('receive', 1);
+    await waitForEvents('receive', 1);
     assert.deepEqual(received, ['B: sync_request']);
 
     stranger.send(port, encodeDatagram(2, HELLO, 'A B'));
     stranger.send(port, sealer(KEY, 'A').seal('A', encodeDatagram(3, HELLO, 'A B')));
-    await seen('reject', 2);
-    const whys = events.flatMap((event) => (event.event === 'reject' ? [event.why] : []));
-    assert.deepEqual(whys, [
+    await waitForEvents('reject', 2);
+    const reasons = events.flatMap((event) => (event.event === 'reject' ? [event.why] : []));
+    assert.deepEqual(reasons, [
       'it is not sealed with our key',
       'its authenticated sender does not match its source address',
     ]);
@@ -300,9 +308,11 @@ suite('A UdpMessenger', () => {
     const port = await freePort();
     const peer = await openPeer(t);
     const cluster = parseCluster({ A: '192.0.2.1:1', B: `${HOST}:${peer.port}` });
-    const { received, seen } = await openCluster(t, cluster, { listen: { host: HOST, port } });
+    const { received, waitForEvents } = await openCluster(t, cluster, {
+      listen: { host: HOST, port },
+    });
     peer.send(port, encodeDatagram(1, HELLO, 'A B'));
-    await seen('receive', 1);
+    await waitForEvents('receive', 1);
     assert.deepEqual(received, ['B: sync_request']);
 
     for (const host of ['0.0.0.0', '::']) {
@@ -323,21 +333,21 @@ suite('A UdpMessenger', () => {
 
 suite('Throttle (rate limit)', () => {
   test('passes on a few reports per window, and counts the rest', () => {
-    const told: string[] = [];
+    const replies: string[] = [];
     let endOfWindow = () => {};
-    const after = (_delayMs: number, act: () => void) => {
-      endOfWindow = act;
+    const after = (_delayMs: number, callback: () => void) => {
+      endOfWindow = callback;
       return { cancel: () => {} };
     };
-    const throttle = new Throttle<{ why: string }>(2, after, ({ why }) => told.push(why));
+    const throttle = new Throttle<{ why: string }>(2, after, ({ why }) => replies.push(why));
     for (const why of ['1', '2', '3', '4', '5']) throttle.report({ why });
-    assert.deepEqual(told, ['1', '2']);
+    assert.deepEqual(replies, ['1', '2']);
     endOfWindow();
-    assert.deepEqual(told, ['1', '2', '5 (and 2 more)']);
+    assert.deepEqual(replies, ['1', '2', '5 (and 2 more)']);
     throttle.report({ why: '6' });
-    assert.equal(told.at(-1), '6');
+    assert.equal(replies.at(-1), '6');
     endOfWindow();
-    assert.equal(told.length, 4);
+    assert.equal(replies.length, 4);
   });
 });
 
@@ -388,10 +398,10 @@ async function openA(t: TestContext, addressOfB: string, options: Options = {}) 
 /** Opens the messenger of server `uid` in this cluster, and records its events. */
 async function openCluster(t: TestContext, cluster: Cluster, options: Options = {}, uid = 'A') {
   const events: TraceEvent[] = [];
-  const news = new EventEmitter();
+  const emitter = new EventEmitter();
   const show = (event: TraceEvent) => {
     events.push(event);
-    news.emit('event');
+    emitter.emit('event');
   };
   const turns = new Turns(uid, [{ show, endTurn: () => {} }], assert.ifError);
   const { Messenger = UdpMessenger, ...others } = options;
@@ -405,17 +415,18 @@ async function openCluster(t: TestContext, cluster: Cluster, options: Options = 
     receive: (from, message) => received.push(`${from}: ${message.type}`),
     receiveFromClient: (client, message) => received.push(`${client}: ${message.type}`),
   });
-  const seen = async (kind: TraceEvent['event'], count: number) => {
-    while (events.filter(({ event }) => event === kind).length < count) await once(news, 'event');
+  const waitForEvents = async (kind: TraceEvent['event'], count: number) => {
+    while (events.filter(({ event }) => event === kind).length < count)
+      await once(emitter, 'event');
   };
-  return { messenger, events, received, seen };
+  return { messenger, events, received, waitForEvents };
 }
 
-for (const [what, protection] of [
+for (const [titleSuffix, protection] of [
   ['', NO_KEY],
   [', with a key', { key: KEY, trustsNetwork: false }],
 ] as const) {
-  test(`a long message is fragmented if long datagrams are lost${what}`, async (t) => {
+  test(`a long message is fragmented if long datagrams are lost${titleSuffix}`, async (t) => {
     const ports = [await freePort(), await freePort()];
     const cluster = parseCluster({ A: `${HOST}:${ports[0]}`, B: `${HOST}:${ports[1]}` });
     const a = await openCluster(t, cluster, { protection });
@@ -428,41 +439,62 @@ for (const [what, protection] of [
     const proposal = { instanceNumber: 3, proposalId: { number: 2, uid: 'A' } };
     const long = { type: 'accept', ...proposal, proposalValue: { update: 'x'.repeat(30_000), id } };
     /** Waits until both ends have handled everything that arrived before. */
-    const greetEachOther = async (count: number) => {
+    const exchangeMessages = async (count: number) => {
       a.messenger.send(['B'], HELLO);
-      await b.seen('receive', count);
+      await b.waitForEvents('receive', count);
       b.messenger.send(['A'], HELLO);
-      await a.seen('receive', count);
+      await a.waitForEvents('receive', count);
     };
-    await greetEachOther(1);
+    await exchangeMessages(1);
     a.messenger.send(['B'], long as PeerMessage);
-    await greetEachOther(2);
+    await exchangeMessages(2);
     a.messenger.send(['B'], long as PeerMessage);
-    await b.seen('receive', 3);
+    await b.waitForEvents('receive', 3);
     assert.deepEqual(b.received.slice(1), ['A: sync_request', 'A: accept']);
   });
 }
 
+test('a messenger with isLoopbackOnly sends a long message as one datagram of JSON', async (t) => {
+  const peer = await openPeer(t);
+  const { messenger } = await openA(t, `${HOST}:${peer.port}`, { isLoopbackOnly: true });
+  const proposalValue = { update: 'x'.repeat(8_000), id: 'A-0123abcd-1' };
+  const proposalId = { number: 2, uid: 'A' };
+  messenger.send(['B'], { type: 'accept', instanceNumber: 3, proposalId, proposalValue });
+  messenger.send(['B'], HELLO);
+  const types = (await peer.arrivals(2)).map((text) => JSON.parse(text).type);
+  assert.deepEqual(types, ['accept', 'sync_request']);
+});
+
+test('a messenger blames the other cluster for a peer message of an unknown type', async (t) => {
+  const peer = await openPeer(t);
+  const { port, messenger, waitForEvents } = await openA(t, `${HOST}:${peer.port}`);
+  const sources: string[] = [];
+  messenger.onOtherCluster = (source) => sources.push(source);
+  peer.send(port, JSON.stringify({ seq: 1, type: 'foresee', cluster: 'A B with a store' }));
+  await waitForEvents('reject', 1);
+  assert.deepEqual(sources, ['B']);
+});
+
 test('a LocalMessenger reassembles a fragmented message', async (t) => {
   const peer = await openPeer(t);
-  const { port, seen, received } = await openA(t, `${HOST}:${peer.port}`, {
+  const { port, waitForEvents, received } = await openA(t, `${HOST}:${peer.port}`, {
     Messenger: LocalMessenger,
   });
-  const theirs = new Parts(() => 0);
+  const peerFragmenter = new Parts(() => 0);
   const id = 'A-0123abcd-1';
   const proposal = { instanceNumber: 3, proposalId: { number: 2, uid: 'B' } };
   const proposalValue = { update: 'x'.repeat(30_000), id };
   const long: PeerMessage = { type: 'accept', ...proposal, proposalValue };
   const bytes = encodeDatagram(1, long, 'A B');
-  const { probe } = theirs.cut('A', bytes);
+  const { probe } = peerFragmenter.cut('A', bytes);
   assert.ok(probe);
   peer.send(port, probe);
   const [answer] = await peer.datagrams(1);
-  assert.deepEqual(theirs.join('A', answer as Buffer).whole, null);
-  const parts = theirs.cut('A', bytes).datagrams;
+  assert.deepEqual(peerFragmenter.join('A', answer as Buffer).whole, null);
+  const parts = peerFragmenter.cut('A', bytes).datagrams;
   assert.ok(parts.length > 20);
   for (const part of parts) peer.send(port, part);
-  await seen('receive', 1);
+  await waitForEvents('receive', 1);
   assert.deepEqual(received, ['B: accept']);
 });
 
@@ -477,20 +509,20 @@ test('isShortEnough checks that a link fits the maximum datagram size', () => {
 test('a server fragments replies only for the last 32 clients that sent fragments', async (t) => {
   const clients = await Promise.all([1, 2, 3].map(() => openSocket({ host: HOST, port: 0 })));
   const own = [{ host: HOST, port: 0 }];
-  const after = () => assert.fail('it waits for nothing');
-  const ears = { receive: assert.fail, failed: assert.fail, tell: () => {} };
-  const post = new Post(new Map(), { ...ears, own, envelope: UNSEALED, after });
-  t.after(() => [post, ...clients].forEach((one) => void one.close()));
-  await post.openSockets();
+  const after = () => assert.fail('unexpected timer');
+  const listener = { receive: assert.fail, failed: assert.fail, tell: () => {} };
+  const transport = new Post(new Map(), { ...listener, own, envelope: UNSEALED, after });
+  t.after(() => [transport, ...clients].forEach((closable) => void closable.close()));
+  await transport.openSockets();
 
   const [stranger = 0, first = 0, second = 0] = clients.map((client) => client.address().port);
   const [part = new Uint8Array()] = new Parts(() => 0).partsOf(new Uint8Array(2_000));
   const others = Array.from({ length: 31 }, (_, index) => 1 + index);
-  for (const port of [first, second, ...others]) post.open(part, { host: HOST, port });
+  for (const port of [first, second, ...others]) transport.open(part, { host: HOST, port });
 
   const answers = clients.map((client) => once(client, 'message'));
   for (const port of [stranger, first, second])
-    post.answer(`${HOST}:${port}`, new Uint8Array(3_000));
+    transport.answer(`${HOST}:${port}`, new Uint8Array(3_000));
   const lengths = (await Promise.all(answers)).map(([datagram]) => datagram.length);
   assert.deepEqual(lengths, [3_000, 3_000, SHORT_BYTES]);
 });

@@ -29,8 +29,8 @@ export class WholeServer extends PlainServer<ServerOptions> {
   /** This server's address: from the cluster file, or else from the members in its saved state. */
   protected override get place(): Address {
     const { uid, cluster, hasMembers, stateDirectory } = this.options;
-    const known = cluster.get(uid);
-    if (known !== undefined || !hasMembers) return addressOf(cluster, uid);
+    const configured = cluster.get(uid);
+    if (configured !== undefined || !hasMembers) return addressOf(cluster, uid);
     let state: ServerState | null;
     try {
       state = stateOnDisk(stateDirectory, uid);
@@ -58,6 +58,7 @@ export class WholeServer extends PlainServer<ServerOptions> {
     return this.#messenger;
   }
 
+  /** Binds the HTTP port, once the UDP port is bound. */
   protected override async opened(turns: Turns): Promise<void> {
     const { http } = this.options;
     if (http === null) return;
@@ -70,20 +71,24 @@ export class WholeServer extends PlainServer<ServerOptions> {
   }
 
   /** Finds the peers: from the cluster file, from the saved state, or by joining a cluster. */
-  protected override async whoTheOthersAre(file: StateFile, own: Address): Promise<Joined> {
-    const joined = await this.#joined(file, own);
+  protected override async whoTheOthersAre(
+    file: StateFile,
+    listenAddress: Address,
+  ): Promise<Joined> {
+    const joined = await this.#findMembers(file, listenAddress);
     this.#messenger?.meet(joined.cluster);
     return joined;
   }
 
-  async #joined(file: StateFile, own: Address): Promise<Joined> {
-    const { cluster, join: asked, hasMembers } = this.options;
+  async #findMembers(file: StateFile, listenAddress: Address): Promise<Joined> {
+    const { cluster, join: joinThrough, hasMembers } = this.options;
     const stored = hasMembers ? this.#loadState(file) : null;
-    if (stored === null && asked !== null) {
-      return join(this.options, own);
+    if (stored === null && joinThrough !== null) {
+      return join(this.options, listenAddress);
     }
-    const knows = stored !== null && (asked !== null || isRecord(stored['membership']));
-    if (!knows) return super.whoTheOthersAre(file, own);
+    const hasSavedMembers =
+      stored !== null && (joinThrough !== null || isRecord(stored['membership']));
+    if (!hasSavedMembers) return super.whoTheOthersAre(file, listenAddress);
     const { members } = stored;
     return { founders: Array.isArray(members) ? members : [], cluster };
   }
@@ -97,6 +102,7 @@ export class WholeServer extends PlainServer<ServerOptions> {
     }
   }
 
+  /** Adds the layers for `--prefer` and for watching keys over HTTP. */
   protected override async wrapped(Given: ReplicaClass): Promise<ReplicaClass> {
     const { preferred, isLeaderless } = this.options;
     let Replica = await super.wrapped(Given);
@@ -107,9 +113,12 @@ export class WholeServer extends PlainServer<ServerOptions> {
     return Watch(Replica as Constructor<Store>);
   }
 
+  /** Routes the replies to HTTP clients through the HTTP server. */
   protected override around(messenger: Messenger): Messenger {
     return this.#httpServer?.around(messenger) ?? messenger;
   }
+
+  // The HTTP server follows the replica's startup and shutdown.
 
   protected override starts(): void {
     if (this.#httpServer === null) return;

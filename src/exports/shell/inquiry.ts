@@ -21,22 +21,22 @@ export interface Reach {
   isSought(uid: Uid): boolean;
 }
 
-const RETRY_INTERVAL_MS = 100;
+const QUERY_INTERVAL_MS = 100;
 const PROBE_INTERVAL_MS = 1_000;
 /** The minimum wait for a peer that is not running, in case it is just starting. */
 const MIN_WAIT_MS = 300;
 /** The wait for such a peer is also at least this many times the slowest round trip so far. */
-const MIN_WAIT_ROUND_TRIPS = 4;
+const ROUND_TRIPS = 4;
 /** The timeout for a silent peer, whose machine is down or unreachable. */
-const SILENT_PEER_TIMEOUT_MS = 5_000;
+const SILENT_TIMEOUT_MS = 5_000;
 const LOOKUP_TIMEOUT_MS = 10_000;
 
 /** The poll's state for one peer. */
-interface PeerState {
+interface PeerPoll {
   /** When the peer was first asked; null while its address is being looked up. */
   askedAtMs: number | null;
   /** The time until the first response: an answer, or a report that the port is closed. */
-  tookMs: number | null;
+  responseMs: number | null;
   hasDenied: boolean;
   knock: Knock | null;
 }
@@ -44,21 +44,20 @@ interface PeerState {
 /** @deprecated Only the deprecated `Witness` uses it. */
 export class Inquiry {
   readonly #network: Reach;
-  readonly #peers: ReadonlyMap<Uid, PeerState>;
-  readonly #onResult: (witness: Uid | null) => void;
-  readonly #startMs = performance.now();
+  readonly #peers: ReadonlyMap<Uid, PeerPoll>;
+  readonly #onDone: (witness: Uid | null) => void;
+  readonly #startedAtMs = performance.now();
   readonly #timers: readonly NodeJS.Timeout[];
-  #isFinished = false;
+  #isDone = false;
 
-  /** Starts the poll. Calls `end` once, with a peer that has seen this server vote, or null. */
-  constructor(peers: readonly Uid[], network: Reach, onResult: (witness: Uid | null) => void) {
+  /** Starts the poll. Calls `onDone` once, with a peer that has seen this server vote, or null. */
+  constructor(peers: readonly Uid[], network: Reach, onDone: (witness: Uid | null) => void) {
     this.#network = network;
-    this.#onResult = onResult;
-    this.#peers = new Map(
-      peers.map((uid) => [uid, { askedAtMs: null, tookMs: null, hasDenied: false, knock: null }]),
-    );
+    this.#onDone = onDone;
+    const unknown = { askedAtMs: null, responseMs: null, hasDenied: false, knock: null };
+    this.#peers = new Map(peers.map((uid) => [uid, { ...unknown }]));
     this.#timers = [
-      setInterval(() => this.#askAll(), RETRY_INTERVAL_MS),
+      setInterval(() => this.#askAll(), QUERY_INTERVAL_MS),
       setInterval(() => this.#probeAgain(), PROBE_INTERVAL_MS),
     ];
     this.#askAll();
@@ -68,14 +67,14 @@ export class Inquiry {
   hear(from: Uid, hasVoted: boolean | null): void {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
-    if (hasVoted === true) return this.#finish(from);
+    if (hasVoted === true) return this.#close(from);
     if (hasVoted === null) {
       if (!peer.hasDenied) this.#network.ask(from);
       return;
     }
     peer.hasDenied = true;
     this.#recordResponseTime(peer);
-    this.#finishIfDue();
+    this.#closeIfDue();
   }
 
   #askAll(): void {
@@ -88,42 +87,40 @@ export class Inquiry {
       else this.#ask(uid, peer, address);
     }
     // If this process was paused, answers may be waiting to be read. Handle those first.
-    setImmediate(() => this.#finishIfDue());
+    setImmediate(() => this.#closeIfDue());
   }
 
-  #ask(uid: Uid, peer: PeerState, address: Address): void {
+  #ask(uid: Uid, peer: PeerPoll, address: Address): void {
     peer.knock ??= knock(address, () => this.#recordResponseTime(peer));
     this.#network.ask(uid);
   }
 
   #probeAgain(): void {
-    for (const { knock, tookMs } of this.#peers.values()) if (tookMs === null) knock?.again();
+    for (const { knock, responseMs } of this.#peers.values())
+      if (responseMs === null) knock?.again();
   }
 
-  #recordResponseTime(peer: PeerState): void {
-    peer.tookMs ??= performance.now() - (peer.askedAtMs ?? 0);
+  #recordResponseTime(peer: PeerPoll): void {
+    peer.responseMs ??= performance.now() - (peer.askedAtMs ?? 0);
   }
 
-  #finishIfDue(): void {
+  #closeIfDue(): void {
     const peers = [...this.#peers.values()];
-    const slowestMs = Math.max(0, ...peers.map(({ tookMs }) => tookMs ?? 0));
-    const shortTimeoutMs = Math.min(
-      SILENT_PEER_TIMEOUT_MS,
-      Math.max(MIN_WAIT_MS, MIN_WAIT_ROUND_TRIPS * slowestMs),
-    );
-    const deadlineOf = ({ hasDenied, askedAtMs, tookMs }: PeerState) => {
+    const slowestMs = Math.max(0, ...peers.map(({ responseMs }) => responseMs ?? 0));
+    const graceMs = Math.min(SILENT_TIMEOUT_MS, Math.max(MIN_WAIT_MS, ROUND_TRIPS * slowestMs));
+    const deadlineMs = ({ hasDenied, askedAtMs, responseMs }: PeerPoll) => {
       if (hasDenied) return 0;
-      if (askedAtMs === null) return this.#startMs + LOOKUP_TIMEOUT_MS;
-      return askedAtMs + (tookMs === null ? SILENT_PEER_TIMEOUT_MS : shortTimeoutMs);
+      if (askedAtMs === null) return this.#startedAtMs + LOOKUP_TIMEOUT_MS;
+      return askedAtMs + (responseMs === null ? SILENT_TIMEOUT_MS : graceMs);
     };
-    if (performance.now() >= Math.max(0, ...peers.map(deadlineOf))) this.#finish(null);
+    if (performance.now() >= Math.max(0, ...peers.map(deadlineMs))) this.#close(null);
   }
 
-  #finish(witness: Uid | null): void {
-    if (this.#isFinished) return;
-    this.#isFinished = true;
+  #close(witness: Uid | null): void {
+    if (this.#isDone) return;
+    this.#isDone = true;
     for (const timer of this.#timers) clearInterval(timer);
     for (const { knock } of this.#peers.values()) knock?.end();
-    this.#onResult(witness);
+    this.#onDone(witness);
   }
 }

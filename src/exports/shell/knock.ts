@@ -23,25 +23,22 @@ export function isKnock(bytes: Uint8Array): boolean {
 /** A server on the same machine answers sooner, unless the machine is very busy. */
 const LOOPBACK_TIMEOUT_MS = 200;
 
-/** A running port probe. */
 export interface Knock {
-  /** Sends the probe again. */
   again(): void;
-  /** Stops probing, and closes the socket. */
   end(): void;
 }
 
 /**
- * Probes a port, and calls `onPortClosed` each time that it is found closed.
+ * Probes a port, and calls `onClosed` each time that it is found closed.
  * @deprecated Only the deprecated `Witness` uses it.
  */
 export function knock(
   { host, port }: Address,
-  onPortClosed: () => void,
+  onClosed: () => void,
   platform: NodeJS.Platform = process.platform,
 ): Knock {
-  const needsTimeout = platform === 'win32' && isLoopback({ host });
-  const timeout = needsTimeout ? setTimeout(onPortClosed, LOOPBACK_TIMEOUT_MS) : undefined;
+  const lacksIcmpErrors = platform === 'win32' && isLoopback({ host });
+  const timeout = lacksIcmpErrors ? setTimeout(onClosed, LOOPBACK_TIMEOUT_MS) : undefined;
   const family = familyOf(host);
   const socket = createSocket({
     type: family === 6 ? 'udp6' : 'udp4',
@@ -52,16 +49,16 @@ export function knock(
   let isConnected = false;
   let isEnded = false;
   const sendProbe = () => {
-    if (isConnected) socket.send(PROBE, (error) => error !== null && onPortClosed());
+    if (isConnected) socket.send(PROBE, (error) => error !== null && onClosed());
   };
   const settle = (error?: Error) => {
     isSettled = true;
     isConnected = error === undefined && !isEnded;
     if (isEnded) socket.close();
     else if (isConnected) sendProbe();
-    else onPortClosed();
+    else onClosed();
   };
-  socket.on('error', onPortClosed);
+  socket.on('error', onClosed);
   socket.connect(port, host, settle);
   return {
     again: sendProbe,

@@ -45,9 +45,9 @@ UdpMessenger.prototype.callWitness = async function (witness, peers) {
   this.checkPeersWith({
     suffix: () => (witness.hasState ? ' ' : ''),
     receiveControl: (from, datagram) => {
-      const taken = witness.take(from, datagram);
-      if (taken?.answer) this.sendDatagram(from, taken.answer);
-      return taken !== null;
+      const result = witness.take(from, datagram);
+      if (result?.answer) this.sendDatagram(from, result.answer);
+      return result !== null;
     },
     admit: (from, datagram, message) => {
       if (showsState(datagram, message)) witness.see(from);

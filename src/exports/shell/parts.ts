@@ -2,8 +2,8 @@
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { PeerMessage } from '../../messages.ts';
-import { Throttle as CurrentThrottle } from '../../shell/runtime/throttle.ts';
-import { Witness as CurrentWitness, QUESTION, type Say } from './witness.ts';
+import { Throttle as ThrottleToday } from '../../shell/runtime/throttle.ts';
+import { QUESTION, type Say, Witness as WitnessToday } from './witness.ts';
 
 /** A `Timer` that wraps a timeout which the caller has already set. */
 export class Alarm implements Timer {
@@ -18,13 +18,13 @@ export class Alarm implements Timer {
   }
 }
 
-type SetTimer = (delayMs: number, callback: () => void) => Timer;
+type After = (delayMs: number, callback: () => void) => Timer;
 
-export class Throttle<Report extends { readonly why: string }> extends CurrentThrottle<Report> {
+export class Throttle<Report extends { readonly why: string }> extends ThrottleToday<Report> {
   #window: Timer | null = null;
 
-  constructor(limit: number, setTimer: SetTimer, onReport: (report: Report) => void) {
-    super(limit, (delayMs, callback) => (this.#window = setTimer(delayMs, callback)), onReport);
+  constructor(limit: number, after: After, emit: (report: Report) => void) {
+    super(limit, (delayMs, callback) => (this.#window = after(delayMs, callback)), emit);
   }
 
   /** Cancels the pending summary of suppressed reports. */
@@ -33,15 +33,15 @@ export class Throttle<Report extends { readonly why: string }> extends CurrentTh
   }
 }
 
-const VOTE_TYPES: readonly string[] = ['promise', 'nack', 'accepted', 'pre_accepted'];
-const RETRY_INTERVAL_MS = 100;
+const VOTES: readonly string[] = ['promise', 'nack', 'accepted', 'pre_accepted'];
+const QUERY_INTERVAL_MS = 100;
 /** The peers' addresses are unknown, so the poll uses its shortest timeout. */
-const NO_ADDRESSES = { addressOf: () => null, isSought: () => false };
+const UNKNOWN_ADDRESSES = { addressOf: () => null, isSought: () => false };
 
-export class Witness extends CurrentWitness {
+export class Witness extends WitnessToday {
   /** Records that the sender has a state. If a message is given, does so only for a vote. */
   override see(from: Uid, message?: PeerMessage): void {
-    if (message === undefined || VOTE_TYPES.includes(message.type)) super.see(from);
+    if (message === undefined || VOTES.includes(message.type)) super.see(from);
   }
 
   /**
@@ -50,15 +50,15 @@ export class Witness extends CurrentWitness {
   override async ask(
     peers: readonly Uid[],
     send: Say,
-    network?: Parameters<CurrentWitness['ask']>[2],
+    network?: Parameters<WitnessToday['ask']>[2],
   ): Promise<Uid | null> {
     if (network !== undefined) return super.ask(peers, send, network);
     const askAll = () => {
       for (const uid of peers) send(uid, Uint8Array.of(QUESTION));
     };
-    const retryTimer = setInterval(askAll, RETRY_INTERVAL_MS);
-    const answer = super.ask(peers, send, NO_ADDRESSES);
+    const interval = setInterval(askAll, QUERY_INTERVAL_MS);
+    const answer = super.ask(peers, send, UNKNOWN_ADDRESSES);
     askAll();
-    return answer.finally(() => clearInterval(retryTimer));
+    return answer.finally(() => clearInterval(interval));
   }
 }

@@ -9,14 +9,14 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Joined } from '../../shell/net/fragmentation.ts';
 import { Inquiry, type Reach } from './inquiry.ts';
 
-/** The first byte of a question. Fragments use 1 to 3, and a JSON message begins with `{`. */
+/** The first byte of a question. Fragmentation uses 1 to 3, and a JSON message begins with `{`. */
 export const QUESTION = 4;
 const ANSWER = 5;
 
 /**
  * A record in the marker file. A server has a state once it votes, or soon after it sees a vote.
  */
-const RECORD_PATTERN = /^([A-Z][0-9]*) has voted$/gm;
+const VOTER_RECORD = /^([A-Z][0-9]*) has voted$/gm;
 
 /** Sends a datagram that may be lost. */
 export type Say = (to: Uid, datagram: Uint8Array) => void;
@@ -25,9 +25,9 @@ export type Say = (to: Uid, datagram: Uint8Array) => void;
 export class Witness {
   readonly #directory: string;
   readonly #uid: Uid;
-  /** The peers known to have had a state. `#recordedVoters` has those that are recorded on disk. */
+  /** The peers known to have had a state. `#recorded` has those that are recorded on disk. */
   readonly #voters: Set<Uid>;
-  readonly #recordedVoters: Set<Uid>;
+  readonly #recorded: Set<Uid>;
   #hasState = false;
   /** The running poll, if any. */
   #poll: Inquiry | null = null;
@@ -36,20 +36,20 @@ export class Witness {
   constructor(directory: string, uid: Uid) {
     this.#directory = directory;
     this.#uid = uid;
-    this.#recordedVoters = new Set(
-      [...this.#marker.matchAll(RECORD_PATTERN)].map(([, voter = '']) => voter),
+    this.#recorded = new Set(
+      [...this.#marker.matchAll(VOTER_RECORD)].map(([, voter = '']) => voter),
     );
-    this.#voters = new Set(this.#recordedVoters);
+    this.#voters = new Set(this.#recorded);
   }
 
   /** Whether this server has never kept a state in its directory. */
   get isNew(): boolean {
-    return !['json', 'journal', 'mark'].some((extension) => this.#fileExists(extension));
+    return !['json', 'journal', 'mark'].some((end) => this.#has(end));
   }
 
   /** Whether this server has saved a state. If so, it must never again start without one. */
   get hasState(): boolean {
-    this.#hasState ||= this.#fileExists('mark');
+    this.#hasState ||= this.#has('mark');
     return this.#hasState;
   }
 
@@ -57,20 +57,17 @@ export class Witness {
   see(from: Uid): void {
     this.#voters.add(from);
     // The records go into the marker file, which does not exist before the first save.
-    if (this.#recordedVoters.size === this.#voters.size || !this.hasState) return;
-    const missing = [...this.#voters].filter((uid) => !this.#recordedVoters.has(uid));
+    if (this.#recorded.size === this.#voters.size || !this.hasState) return;
+    const missing = [...this.#voters].filter((uid) => !this.#recorded.has(uid));
     if (!this.#append(missing.map((uid) => `\n${uid} has voted\n`).join(''))) return;
-    for (const uid of missing) this.#recordedVoters.add(uid);
+    for (const uid of missing) this.#recorded.add(uid);
   }
 
   /** Handles a peer's datagram. Returns null if it is neither a question nor an answer. */
   take(from: Uid, datagram: Uint8Array): Joined | null {
     const [kind, hasVoted] = datagram;
-    if (kind === ANSWER) {
-      this.#poll?.hear(from, hasVoted === 1);
-      return { whole: null, answer: null };
-    }
-    if (kind !== QUESTION) return null;
+    if (kind === ANSWER) this.#poll?.hear(from, hasVoted === 1);
+    if (kind !== QUESTION) return kind === ANSWER ? { whole: null, answer: null } : null;
     this.#poll?.hear(from, null);
     return { whole: null, answer: Uint8Array.of(ANSWER, Number(this.#voters.has(from))) };
   }
@@ -79,8 +76,8 @@ export class Witness {
   async ask(peers: readonly Uid[], send: Say, network: Omit<Reach, 'ask'>): Promise<Uid | null> {
     if (peers.length === 0) return null;
     const ask = (uid: Uid) => send(uid, Uint8Array.of(QUESTION));
-    const witness = await new Promise<Uid | null>((resolve) => {
-      this.#poll = new Inquiry(peers, { ...network, ask }, resolve);
+    const witness = await new Promise<Uid | null>((end) => {
+      this.#poll = new Inquiry(peers, { ...network, ask }, end);
     });
     this.#poll = null;
     return witness;
@@ -95,12 +92,12 @@ export class Witness {
     }
   }
 
-  #path(extension: string): string {
-    return join(this.#directory, `${this.#uid}.${extension}`);
+  #path(end: string): string {
+    return join(this.#directory, `${this.#uid}.${end}`);
   }
 
-  #fileExists(extension: string): boolean {
-    return fs.existsSync(this.#path(extension));
+  #has(end: string): boolean {
+    return fs.existsSync(this.#path(end));
   }
 
   /**

@@ -16,31 +16,31 @@ const HOME_OF_USER = /^~[\w.-]+[/\\]/;
  * returned unchanged, with a warning: it may hold a server's votes. Throws a `UsageError` for
  * `~user/`.
  */
-export function expandPath(typed: string): string {
-  const path = typed.trim();
+export function expandPath(input: string): string {
+  const path = input.trim();
   const expanded = HOME.test(path) ? join(homedir(), path.replace(HOME, '')) : path;
-  if (expanded === typed && !HOME_OF_USER.test(path)) return typed;
-  const shown = JSON.stringify(typed);
-  if (existsSync(typed)) {
-    const literal = JSON.stringify(resolve(typed));
-    console.error(printable(`warning: ${shown} is taken literally, because ${literal} exists`));
-    return typed;
+  if (expanded === input && !HOME_OF_USER.test(path)) return input;
+  const quoted = JSON.stringify(input);
+  if (existsSync(input)) {
+    const literal = JSON.stringify(resolve(input));
+    console.error(printable(`warning: ${quoted} is taken literally, because ${literal} exists`));
+    return input;
   }
   if (!HOME_OF_USER.test(path)) return expanded;
-  throw new UsageError(`the path ${shown} starts with ~USER: use ~/ or an absolute path`);
+  throw new UsageError(`the path ${quoted} starts with ~USER: use ~/ or an absolute path`);
 }
 
 /**
  * Expands a path from the command line. `npm run` starts a program in the root of the package, so
  * a relative path is looked up where the command was typed first, and then in the root.
  */
-export function locatePath(typed: string): string {
-  const path = expandPath(typed);
-  const { INIT_CWD: typedIn, npm_package_json: manifest } = process.env;
-  const isMoved = typedIn !== undefined && manifest !== undefined && path !== '-';
-  if (!isMoved || dirname(manifest) !== process.cwd() || isAbsolute(path)) return path;
-  const beside = relative('', join(typedIn, path));
-  return existsSync(beside) || !existsSync(path) ? beside : path;
+export function locatePath(input: string): string {
+  const path = expandPath(input);
+  const { INIT_CWD: callerDirectory, npm_package_json: manifest } = process.env;
+  const isRunByNpm = callerDirectory !== undefined && manifest !== undefined && path !== '-';
+  if (!isRunByNpm || dirname(manifest) !== process.cwd() || isAbsolute(path)) return path;
+  const fromCaller = relative('', join(callerDirectory, path));
+  return existsSync(fromCaller) || !existsSync(path) ? fromCaller : path;
 }
 
 const PATH = /<(?:file|files|dir|traces|chapters)(?:\.\.\.)?>/i;
@@ -66,8 +66,8 @@ export function normalizeValues(command: Command): readonly string[] {
       return source === 'cli' ? locatePath(text) : expandPath(text);
     };
     const value = command.getOptionValue(name);
-    const normal = Array.isArray(value) ? value.map(normalize) : normalize(value);
-    command.setOptionValueWithSource(name, normal, source);
+    const normalized = Array.isArray(value) ? value.map(normalize) : normalize(value);
+    command.setOptionValueWithSource(name, normalized, source);
   }
   const [first] = command.registeredArguments;
   const arePaths = first !== undefined && PATH.test(`<${first.name()}>`);

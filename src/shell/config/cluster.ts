@@ -58,9 +58,9 @@ export class EntryError extends Error {
 }
 
 /** Validates the contents of a cluster file or `config.ts`. Throws an `Error` if invalid. */
-export function parseCluster(written: unknown): Cluster {
-  if (!isRecord(written)) throw new Error('it is not an object like {"A": "127.0.0.1:1234"}');
-  const { version, ...servers } = written;
+export function parseCluster(config: unknown): Cluster {
+  if (!isRecord(config)) throw new Error('it is not an object like {"A": "127.0.0.1:1234"}');
+  const { version, ...servers } = config;
   if (version !== undefined && !Number.isInteger(version)) {
     throw new EntryError(
       'version',
@@ -81,17 +81,17 @@ export function parseCluster(written: unknown): Cluster {
       throw new EntryError(key, describe(error));
     }
   }
-  return new Map([...cluster].sort(([one], [other]) => (one < other ? -1 : 1)));
+  return new Map([...cluster].sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-function parseEntry(key: string, text: unknown, earlier: Cluster): readonly [Uid, Address] {
+function parseEntry(key: string, text: unknown, parsedSoFar: Cluster): readonly [Uid, Address] {
   const uid = normalUid(key);
   if (!UID.test(uid)) {
     const name = JSON.stringify(key.slice(0, 60));
     const example = '{"A": "127.0.0.1:1234", "B": "127.0.0.1:1235"}';
     throw new Error(`invalid server name ${name}: expected a name like A or D2, as in ${example}`);
   }
-  if (earlier.has(uid)) throw new Error(`it names ${uid} twice`);
+  if (parsedSoFar.has(uid)) throw new Error(`it names ${uid} twice`);
   const address = parseAddress(`the address of ${uid}`, text);
   const formatted = formatAddress(address);
   if (isEverywhere(address)) {
@@ -99,9 +99,10 @@ function parseEntry(key: string, text: unknown, earlier: Cluster): readonly [Uid
     const advice = `write this machine's address here, and start ${uid} with --listen ${formatted}`;
     throw new Error(`${why}; ${advice}`);
   }
-  const [other] = [...earlier].find(([, used]) => formatAddress(used) === formatted) ?? [];
-  if (other === undefined) return [uid, address];
-  throw new Error(`${other} and ${uid} have the same address: give ${uid} another port`);
+  const [owner] =
+    [...parsedSoFar].find(([, otherAddress]) => formatAddress(otherAddress) === formatted) ?? [];
+  if (owner === undefined) return [uid, address];
+  throw new Error(`${owner} and ${uid} have the same address: give ${uid} another port`);
 }
 
 /** Converts a server's name as it was typed to its usual form: `a` is A. Does not validate it. */
@@ -122,8 +123,8 @@ export function uidNamed(text: string): Uid {
 export function addressOf(cluster: Cluster, uid: Uid): Address {
   const address = cluster.get(uid);
   if (address !== undefined) return address;
-  const known = [...cluster.keys()].join(', ');
-  throw new UsageError(`there is no server ${uid} in ${originOf(cluster)}, only ${known}`);
+  const names = [...cluster.keys()].join(', ');
+  throw new UsageError(`there is no server ${uid} in ${originOf(cluster)}, only ${names}`);
 }
 
 /** Formats an address as `127.0.0.1:1234` or `[::1]:1234`. */
@@ -154,17 +155,17 @@ export function isEverywhere({ host }: Address): boolean {
   return WILDCARD_HOSTS.includes(host);
 }
 
-/** Parses `host:port`. Throws an `Error` if it is invalid; `whose` is that message's subject. */
-export function parseAddress(whose: string, text: unknown): Address {
-  const typed = typeof text === 'string' ? text.trim().replace(/\s?:\s?(?=[0-9]+$)/, ':') : '';
-  const [, ipv6, name, digits] = ADDRESS.exec(typed) ?? [];
+/** Parses `host:port`. Throws an `Error` if it is invalid; `subject` is that message's subject. */
+export function parseAddress(subject: string, text: unknown): Address {
+  const normalized = typeof text === 'string' ? text.trim().replace(/\s?:\s?(?=[0-9]+$)/, ':') : '';
+  const [, ipv6, name, digits] = ADDRESS.exec(normalized) ?? [];
   const host = ipv6 ?? name;
   const port = Number(digits);
   const isHost = host !== undefined && (ipv6 === undefined || isIP(ipv6) === 6);
   if (!isHost || port < 1 || port > MAX_PORT) {
-    const shown = JSON.stringify(text)?.slice(0, 60);
+    const quoted = JSON.stringify(text)?.slice(0, 60);
     const range = isHost ? `: a port is a number from 1 to ${MAX_PORT}` : '';
-    throw new Error(`${whose} must be like 10.0.0.1:1234 or [::1]:1234, not ${shown}${range}`);
+    throw new Error(`${subject} must be like 10.0.0.1:1234 or [::1]:1234, not ${quoted}${range}`);
   }
   return { host: canonicalHost(host), port };
 }

@@ -26,9 +26,9 @@ const RENAMED: Readonly<Record<string, string>> = {
   token_description: '--to',
 };
 /** npm has these flags, too, so they may have been meant for npm. */
-const SHARED = ['--force', '--json', '--no-color', '--quiet', '--verbose'];
+const FLAGS_SHARED_WITH_NPM = ['--force', '--json', '--no-color', '--quiet', '--verbose'];
 
-interface Swallowed {
+interface SwallowedFlag {
   readonly flag: string;
   readonly option: Option | undefined;
   /** The value that followed `=`; null if there was none. */
@@ -52,26 +52,28 @@ export function checkNpmFlags(command: Command, args: readonly string[]): void {
   const corrected = commandLine(command.name(), withFlagsRestored(args, swallowed));
   const why = `npm kept ${flags.join(', ')} for itself`;
   const hint = `${why}; all flags go after --, as in: ${corrected}`;
-  if (flags.some((flag) => !SHARED.includes(flag))) throw new UsageError(hint);
+  if (flags.some((flag) => !FLAGS_SHARED_WITH_NPM.includes(flag))) throw new UsageError(hint);
   console.error(`warning: ${hint}`);
 }
 
-function swallowedFlags(command: Command): readonly Swallowed[] {
-  const settings = npmSettings();
+function swallowedFlags(command: Command): readonly SwallowedFlag[] {
+  const settings = readNpmSettings();
   const flags = command.options.flatMap(({ long }) => long ?? []);
   const found = new Map<string, string | null>();
   for (const flag of flags) {
-    const traces = Object.entries(ABBREVIATIONS[flag] ?? {});
-    const isSet = traces.every(([name, value]) => process.env[`npm_config_${name}`] === value);
-    if (isSet && traces.some(([name]) => settings.has(name))) found.set(flag, null);
+    const expectedSettings = Object.entries(ABBREVIATIONS[flag] ?? {});
+    const isSet = expectedSettings.every(
+      ([name, value]) => process.env[`npm_config_${name}`] === value,
+    );
+    if (isSet && expectedSettings.some(([name]) => settings.has(name))) found.set(flag, null);
   }
   for (const [name, value] of settings) {
     if (value === 'false') continue; // inherited: npm itself writes false as an empty string
-    const typed = RENAMED[name] ?? `--${value === '' ? 'no-' : ''}${name.replaceAll('_', '-')}`;
+    const typedFlag = RENAMED[name] ?? `--${value === '' ? 'no-' : ''}${name.replaceAll('_', '-')}`;
     const isNumber = /^[0-9]+$/.test(name);
     const short = isNumber ? `-${name}` : findOption(command, `-${name}`)?.long;
-    const near = value === 'true' ? closestName(typed, flags) : null;
-    const flag = flags.includes(typed) ? typed : (short ?? near);
+    const similarFlag = value === 'true' ? closestName(typedFlag, flags) : null;
+    const flag = flags.includes(typedFlag) ? typedFlag : (short ?? similarFlag);
     if (flag !== null) found.set(flag, value === 'true' || value === '' ? null : value);
   }
   return [...found.keys()].sort().map((flag) => {
@@ -80,11 +82,11 @@ function swallowedFlags(command: Command): readonly Swallowed[] {
 }
 
 /** Returns the settings that npm exported, except those that come from an `.npmrc` file. */
-function npmSettings(): ReadonlyMap<string, string> {
+function readNpmSettings(): ReadonlyMap<string, string> {
   const { env } = process;
   const project = join(env['npm_config_local_prefix'] ?? '', '.npmrc');
   const files = [project, env['npm_config_userconfig'], env['npm_config_globalconfig']];
-  const configured = files.flatMap((file) => (file === undefined ? [] : settingNamesIn(file)));
+  const configured = files.flatMap((file) => (file === undefined ? [] : readSettingNames(file)));
   const settings = Object.entries(env).flatMap(([variable, value = '']) => {
     const [, name] = /^npm_config_(.+)$/.exec(variable) ?? [];
     return name === undefined || configured.includes(name) ? [] : [[name, value] as const];
@@ -92,7 +94,7 @@ function npmSettings(): ReadonlyMap<string, string> {
   return new Map(settings);
 }
 
-function settingNamesIn(file: string): readonly string[] {
+function readSettingNames(file: string): readonly string[] {
   try {
     const names = readFileSync(file, 'utf8').match(/^[ \t]*[\w-]+/gm) ?? [];
     return names.map((name) => name.trim().replaceAll('-', '_'));
@@ -105,27 +107,27 @@ function settingNamesIn(file: string): readonly string[] {
  * Rebuilds the arguments as they were typed. The order is lost, so a value is put back behind its
  * flag only if no other word can be that value. Otherwise the result has placeholders.
  */
-function withFlagsRestored(args: readonly string[], flags: readonly Swallowed[]): string[] {
+function withFlagsRestored(args: readonly string[], flags: readonly SwallowedFlag[]): string[] {
   const pending = flags.filter(({ option, value }) => option?.required && value === null);
-  const places = new Map<Swallowed, number>();
+  const valueIndexes = new Map<SwallowedFlag, number>();
   for (const flag of pending) {
-    const [place, second] = candidatesFor(flag, args);
-    if (place !== undefined && second === undefined) places.set(flag, place);
+    const [valueIndex, second] = candidatesFor(flag, args);
+    if (valueIndex !== undefined && second === undefined) valueIndexes.set(flag, valueIndex);
   }
-  const taken = new Set(places.values());
+  const taken = new Set(valueIndexes.values());
   const isCertain = taken.size === pending.length;
   const restored = flags.flatMap((flag) => {
     if (!flag.option?.required) return [flag.flag];
-    const found = isCertain ? args[places.get(flag) ?? -1] : undefined;
+    const found = isCertain ? args[valueIndexes.get(flag) ?? -1] : undefined;
     return [flag.flag, flag.value ?? found ?? placeholderOf(flag)];
   });
   const others = args.filter((_, index) => !taken.has(index));
-  const hasOthers = args.length > pending.length;
-  return [...(isCertain ? others : hasOthers ? ['…'] : []), ...restored];
+  if (isCertain) return [...others, ...restored];
+  return args.length > pending.length ? ['…', ...restored] : restored;
 }
 
 /** Returns the indexes of the arguments that fit the flag best. */
-function candidatesFor(flag: Swallowed, args: readonly string[]): readonly number[] {
+function candidatesFor(flag: SwallowedFlag, args: readonly string[]): readonly number[] {
   const isNumber = (arg: string) => /^[0-9.]+(?:-[0-9]+)?$/.test(arg);
   const isServer = (arg: string) => UID.test(arg.toUpperCase());
   const isWord = (arg: string) => !isNumber(arg) && !isServer(arg);
@@ -133,13 +135,15 @@ function candidatesFor(flag: Swallowed, args: readonly string[]): readonly numbe
   const placeholder = placeholderOf(flag);
   const wantsPath = /^(?:FILES?|DIR)$/.test(placeholder);
   const wantsServer = /^(?:UID|[A-E])$/.test(placeholder);
-  const tests = wantsPath ? [isPath, isWord] : wantsServer ? [isServer] : [isNumber, isWord];
+  let tests = [isNumber, isWord];
+  if (wantsPath) tests = [isPath, isWord];
+  if (wantsServer) tests = [isServer];
   const matches = tests.map((fits) => args.flatMap((arg, index) => (fits(arg) ? index : [])));
   const best = matches.find(({ length }) => length > 0) ?? [];
   // The first server is the one that is started or asked.
   return best.length > 1 && tests[0] === isServer ? best.slice(1) : best;
 }
 
-function placeholderOf({ option }: Swallowed): string {
+function placeholderOf({ option }: SwallowedFlag): string {
   return /<(.+?)(?:\.\.\.)?>/.exec(option?.flags ?? '')?.[1]?.toUpperCase() ?? '';
 }

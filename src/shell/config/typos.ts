@@ -20,24 +20,25 @@ const MIN_FUZZY_LENGTH = 4;
  * Ignores case, dashes and underscores, and allows one wrong, missing, extra or swapped letter.
  */
 export function closestName(typed: string, names: readonly string[]): string | null {
-  const word = lettersOf(typed);
-  const same = names.filter((name) => lettersOf(name) === word);
-  const near = names.filter((name) => {
-    const other = lettersOf(name);
+  const word = normalizeName(typed);
+  const exactMatches = names.filter((name) => normalizeName(name) === word);
+  const nearMatches = names.filter((name) => {
+    const other = normalizeName(name);
     return other.length >= MIN_FUZZY_LENGTH && isOneEditApart(word, other);
   });
-  const [match = null, second] = same.length > 0 ? same : near;
+  const [match = null, second] = exactMatches.length > 0 ? exactMatches : nearMatches;
   return second === undefined ? match : null;
 }
 
-function lettersOf(name: string): string {
+function normalizeName(name: string): string {
   return name.toLowerCase().replaceAll(/[\s_-]/g, '');
 }
 
-function isOneEditApart(one: string, other: string): boolean {
-  let at = 0;
-  while (at < one.length && one[at] === other[at]) at += 1;
-  const [a, b] = [one.slice(at), other.slice(at)];
+function isOneEditApart(first: string, other: string): boolean {
+  let index = 0;
+  while (index < first.length && first[index] === other[index]) index += 1;
+  const a = first.slice(index);
+  const b = other.slice(index);
   const isSwapped = a[0] === b[1] && a[1] === b[0] && a.slice(2) === b.slice(2);
   return isSwapped || a.slice(1) === b.slice(1) || a.slice(1) === b || a === b.slice(1);
 }
@@ -63,7 +64,7 @@ function looksLikeFlag(word: string): boolean {
  * the command has no room for them as operands.
  */
 export function respelled(command: Command, args: readonly string[]): readonly string[] {
-  const rest = args.filter((arg, at) => arg !== '=' || !args[at - 1]?.startsWith('--'));
+  const rest = args.filter((arg, index) => arg !== '=' || !args[index - 1]?.startsWith('--'));
   const fixed: string[] = [];
   let operandsLeft = maxOperands(command);
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
@@ -71,7 +72,7 @@ export function respelled(command: Command, args: readonly string[]): readonly s
     const isOperand = !looksLikeFlag(word.trim()) && operandsLeft-- > 0;
     if (!isOperand && word.trim() === '') continue;
     const [, typed = '', value = ''] = /^([^\s=]*)[\s=]*(.*)$/s.exec(word.trim()) ?? [];
-    const option = isOperand ? undefined : optionMeant(command, typed);
+    const option = isOperand ? undefined : guessOption(command, typed);
     const flag = typed === option?.short ? typed : option?.long;
     if (flag === undefined) fixed.push(word);
     else if (option?.required) fixed.push(flag, ...(value === '' ? rest.splice(0, 1) : [value]));
@@ -81,13 +82,13 @@ export function respelled(command: Command, args: readonly string[]): readonly s
   return fixed;
 }
 
-function optionMeant(command: Command, typed: string): Option | undefined {
+function guessOption(command: Command, typed: string): Option | undefined {
   const flags = optionsOf(command).flatMap(({ long }) => long ?? []);
   if (!DASHES.test(typed)) return findOption(command, `--${typed}`);
   const long = `--${typed.replace(DASHES, '')}`;
   const [completed, second] = flags.filter((flag) => long.length > 4 && flag.startsWith(long));
-  const meant = closestName(long, flags) ?? (second === undefined ? completed : undefined);
-  return findOption(command, typed) ?? findOption(command, meant ?? long.slice(1));
+  const intended = closestName(long, flags) ?? (second === undefined ? completed : undefined);
+  return findOption(command, typed) ?? findOption(command, intended ?? long.slice(1));
 }
 
 /**
@@ -98,17 +99,17 @@ function optionMeant(command: Command, typed: string): Option | undefined {
 export function tidied(command: Command, args: readonly string[]): readonly string[] {
   const isPnpm = npmScript() !== null && process.env['npm_config_user_agent']?.startsWith('pnpm');
   const words = args.slice(isPnpm && args[0] === '--' ? 1 : 0);
-  for (let at = 0; at < words.length && words[at] !== '--'; at += 1) {
-    const flag = words[at]?.trimEnd() ?? '';
+  for (let index = 0; index < words.length && words[index] !== '--'; index += 1) {
+    const flag = words[index]?.trimEnd() ?? '';
     const option = findOption(command, flag);
-    if (option !== undefined) words[at] = flag;
+    if (option !== undefined) words[index] = flag;
     else if (findOption(command, flag.slice(0, 2))?.required && findOption(command, `-${flag}`)) {
-      const corrected = commandLine(command.name(), words.with(at, `-${flag}`));
+      const corrected = commandLine(command.name(), words.with(index, `-${flag}`));
       throw new UsageError(`unknown option '${flag}'; try: ${corrected}`);
     }
     if (!option?.required) continue;
-    at += 1;
-    const value = words[at] ?? '';
+    index += 1;
+    const value = words[index] ?? '';
     if (VERBATIM.test(option.flags) || findOption(command, value) === undefined) continue;
     throw new UsageError(`${flag} needs a value before ${value}: ${option.flags}`);
   }
@@ -126,9 +127,9 @@ function maxOperands({ registeredArguments: operands }: Command): number {
 export function correctFlags(
   command: Command,
   why: string,
-  meant: readonly string[],
+  intended: readonly string[],
 ): Correction | null {
-  const args = [meant, meant.filter((arg) => arg !== '--')].find((candidate) => {
+  const args = [intended, intended.filter((arg) => arg !== '--')].find((candidate) => {
     const { operands, unknown } = classify(command, candidate);
     return unknown.length === 0 && operands.length <= maxOperands(command);
   });
@@ -137,13 +138,13 @@ export function correctFlags(
 
 /** Sorts arguments into operands, known options with their values, and unknown options. */
 export function classify(command: Command, args: readonly string[]) {
-  const found = { operands: [] as string[], options: [] as string[], unknown: [] as string[] };
+  const groups = { operands: [] as string[], options: [] as string[], unknown: [] as string[] };
   const rest = [...args];
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
     const option = findOption(command, word);
-    if (word === '--') found.operands.push(...rest.splice(0));
-    else if (option !== undefined) found.options.push(word, ...rest.splice(0, +option.required));
-    else found[looksLikeFlag(word) ? 'unknown' : 'operands'].push(word);
+    if (word === '--') groups.operands.push(...rest.splice(0));
+    else if (option !== undefined) groups.options.push(word, ...rest.splice(0, +option.required));
+    else groups[looksLikeFlag(word) ? 'unknown' : 'operands'].push(word);
   }
-  return found;
+  return groups;
 }

@@ -31,7 +31,7 @@ export interface AddressNews {
 }
 
 export interface BookOptions {
-  readonly after: (delayMs: number, act: () => void) => Timer;
+  readonly after: (delayMs: number, callback: () => void) => Timer;
   readonly now: () => number;
   /** Called when an address changes or a lookup fails, so that the user can be told. */
   readonly tell: (news: AddressNews) => void;
@@ -51,9 +51,9 @@ interface Entry {
   readonly port: number;
   addresses: readonly Address[];
   /** The result of the latest lookup, including addresses that belong to another server. */
-  found: readonly string[];
-  heardAtMs: number;
-  waitMs: number;
+  resolved: readonly string[];
+  lastMessageAtMs: number;
+  backoffMs: number;
   timer: Timer | null;
   isBeingLookedUp: boolean;
 }
@@ -63,14 +63,14 @@ export class AddressBook {
   readonly #options: BookOptions;
   readonly #lookup: Lookup;
   #owners: ReadonlyMap<string, Uid> = new Map();
-  #doubtedAtMs = Number.NEGATIVE_INFINITY;
+  #lastRefreshAtMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
   /** Creates an entry for each server. Their names are not resolved until `open` is called. */
   constructor(servers: Cluster, options: BookOptions) {
     this.#options = options;
     this.#lookup = options.lookup ?? systemLookup;
-    for (const [uid, address] of servers) this.#entries.set(uid, entryOf(uid, address));
+    for (const [uid, address] of servers) this.#entries.set(uid, createEntry(uid, address));
     this.#rebuildOwners();
   }
 
@@ -79,17 +79,17 @@ export class AddressBook {
     const known = this.#entries.get(uid);
     if (known?.host === address.host && known.port === address.port) return;
     known?.timer?.cancel();
-    const entry = entryOf(uid, address);
+    const entry = createEntry(uid, address);
     this.#entries.set(uid, entry);
-    this.#takeFromOthers(entry);
+    this.#removeFromOtherEntries(entry);
     this.#rebuildOwners();
     if (entry.addresses.length === 0) void this.#lookUp(entry);
   }
 
   /** Resolves all host names now, and keeps them up to date until `close`. Never throws. */
   async open(): Promise<void> {
-    const named = [...this.#entries.values()].filter(({ host }) => isIP(host) === 0);
-    await Promise.all(named.map((entry) => this.#lookUp(entry)));
+    const withHostNames = [...this.#entries.values()].filter(({ host }) => isIP(host) === 0);
+    await Promise.all(withHostNames.map((entry) => this.#lookUp(entry)));
   }
 
   /** Stops all further lookups. */
@@ -132,8 +132,8 @@ export class AddressBook {
   heard(uid: Uid): void {
     const entry = this.#entries.get(uid);
     if (entry === undefined) return;
-    entry.heardAtMs = this.#options.now();
-    entry.waitMs = FIRST_WAIT_MS;
+    entry.lastMessageAtMs = this.#options.now();
+    entry.backoffMs = FIRST_WAIT_MS;
   }
 
   /**
@@ -142,8 +142,8 @@ export class AddressBook {
    */
   doubt(): void {
     const now = this.#options.now();
-    if (now < this.#doubtedAtMs + DOUBT_AGAIN_AFTER_MS) return;
-    this.#doubtedAtMs = now;
+    if (now < this.#lastRefreshAtMs + DOUBT_AGAIN_AFTER_MS) return;
+    this.#lastRefreshAtMs = now;
     void this.open();
   }
 
@@ -157,63 +157,65 @@ export class AddressBook {
       if (!this.#isClosed) this.#reportFailure(entry, describe(error));
     }
     entry.isBeingLookedUp = false;
-    if (!this.#isClosed) this.#lookUpLater(entry);
+    if (!this.#isClosed) this.#scheduleLookup(entry);
   }
 
-  #lookUpLater(entry: Entry): void {
-    const isKnown = entry.addresses.length > 0;
-    const waitMs = waitMsOf(entry);
-    entry.waitMs = Math.min(2 * entry.waitMs, LONGEST_WAIT_MS);
+  #scheduleLookup(entry: Entry): void {
+    const isResolved = entry.addresses.length > 0;
+    const waitMs = nextLookupDelayMs(entry);
+    entry.backoffMs = Math.min(2 * entry.backoffMs, LONGEST_WAIT_MS);
     entry.timer?.cancel();
     entry.timer = this.#options.after(waitMs, () => {
-      const silentMs = this.#options.now() - entry.heardAtMs;
-      if (isKnown && silentMs < SILENT_AFTER_MS) return this.#lookUpLater(entry);
+      const silentMs = this.#options.now() - entry.lastMessageAtMs;
+      if (isResolved && silentMs < SILENT_AFTER_MS) return this.#scheduleLookup(entry);
       void this.#lookUp(entry);
     });
   }
 
   #applyLookup(entry: Entry, hosts: readonly string[]): void {
     const { uid, port } = entry;
-    const found = hosts.map((one) => ({ host: canonicalHost(one), port }));
-    entry.found = found.map(formatAddress);
-    const free = found.filter((address) => !this.#isTaken(formatAddress(address), uid));
-    const [first] = free;
+    const found = hosts.map((candidate) => ({ host: canonicalHost(candidate), port }));
+    entry.resolved = found.map(formatAddress);
+    const unclaimed = found.filter((address) => !this.#isTaken(formatAddress(address), uid));
+    const [first] = unclaimed;
     if (first === undefined) {
-      const where = entry.found.join(' ');
+      const where = entry.resolved.join(' ');
       return this.#reportFailure(entry, `it resolves to ${where}, another server's address`);
     }
     const before = entry.addresses.map(formatAddress);
-    entry.addresses = free;
-    this.#takeFromOthers(entry);
+    entry.addresses = unclaimed;
+    this.#removeFromOtherEntries(entry);
     this.#rebuildOwners();
     const isNew = !before.includes(formatAddress(first));
     if (!isNew) return;
     const address = formatAddress(first);
-    const was = before.length === 0 ? '' : `, no longer at ${before.join(' ')}`;
-    const why = `server ${uid} is at ${address}${was}`;
+    const previously = before.length === 0 ? '' : `, no longer at ${before.join(' ')}`;
+    const why = `server ${uid} is at ${address}${previously}`;
     this.#options.tell({ peer: uid, address, why, againMs: null });
   }
 
   /** Reports a failed lookup. The entry keeps its previous addresses. */
   #reportFailure(entry: Entry, why: string): void {
     const { uid: peer, host } = entry;
-    const what = `the host ${host} of server ${peer} cannot be resolved: ${why}`;
-    this.#options.tell({ peer, address: null, why: what, againMs: waitMsOf(entry) });
+    const message = `the host ${host} of server ${peer} cannot be resolved: ${why}`;
+    this.#options.tell({ peer, address: null, why: message, againMs: nextLookupDelayMs(entry) });
   }
 
   /** Whether another server has this address, and that server's latest lookup confirms it. */
   #isTaken(address: string, uid: Uid): boolean {
     return [...this.#entries.values()].some((other) => {
-      const isThere = other.addresses.some((one) => formatAddress(one) === address);
-      return other.uid !== uid && isThere && other.found.includes(address);
+      const hasAddress = other.addresses.some((candidate) => formatAddress(candidate) === address);
+      return other.uid !== uid && hasAddress && other.resolved.includes(address);
     });
   }
 
-  #takeFromOthers({ uid, addresses }: Entry): void {
+  #removeFromOtherEntries({ uid, addresses }: Entry): void {
     const taken = addresses.map(formatAddress);
     for (const other of this.#entries.values()) {
       if (other.uid === uid) continue;
-      other.addresses = other.addresses.filter((one) => !taken.includes(formatAddress(one)));
+      other.addresses = other.addresses.filter(
+        (candidate) => !taken.includes(formatAddress(candidate)),
+      );
     }
   }
 
@@ -238,17 +240,24 @@ export class AddressBook {
   }
 }
 
-function entryOf(uid: Uid, { host, port }: Address): Entry {
+function createEntry(uid: Uid, { host, port }: Address): Entry {
   const addresses = isIP(host) === 0 ? [] : [{ host, port }];
-  const [heardAtMs, waitMs] = [Number.NEGATIVE_INFINITY, FIRST_WAIT_MS];
-  const found = addresses.map(formatAddress);
-  const rest = { addresses, found, heardAtMs, waitMs, timer: null, isBeingLookedUp: false };
-  return { uid, host, port, ...rest };
+  return {
+    uid,
+    host,
+    port,
+    addresses,
+    resolved: addresses.map(formatAddress),
+    lastMessageAtMs: Number.NEGATIVE_INFINITY,
+    backoffMs: FIRST_WAIT_MS,
+    timer: null,
+    isBeingLookedUp: false,
+  };
 }
 
 /** Returns the delay until the next lookup. A resolved server first gets time to send something. */
-function waitMsOf({ addresses, waitMs }: Entry): number {
-  return addresses.length > 0 ? Math.max(SILENT_AFTER_MS, waitMs) : waitMs;
+function nextLookupDelayMs({ addresses, backoffMs }: Entry): number {
+  return addresses.length > 0 ? Math.max(SILENT_AFTER_MS, backoffMs) : backoffMs;
 }
 
 /** Resolves a host with the operating system's resolver. */

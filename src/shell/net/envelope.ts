@@ -12,10 +12,10 @@ export interface Envelope {
   /** Returns the datagram that carries `body` to the receiver named `to`. */
   seal(to: string, body: Uint8Array): Uint8Array;
   /**
-   * Verifies and unwraps a datagram. `mayBe` says whether a sender with the given name is allowed
-   * at the datagram's source address. Never throws.
+   * Verifies and unwraps a datagram. `isAllowedSender` says whether a sender with the given name is
+   * allowed at the datagram's source address. Never throws.
    */
-  open(bytes: Uint8Array, mayBe: (name: string) => boolean): Opened;
+  open(bytes: Uint8Array, isAllowedSender: (name: string) => boolean): Opened;
 }
 
 export type Opened =

@@ -14,7 +14,7 @@ import { type Envelope, sealer } from './hmac-envelope.ts';
 import { wantBuffers } from './udp-socket.ts';
 
 /** How long to wait for an ICMP "port unreachable" error, which comes promptly or not at all. */
-const LISTEN_MS = 50;
+const ICMP_WAIT_MS = 50;
 /** The handshake timeout. A running server responds immediately. */
 const HANDSHAKE_TIMEOUT_MS = 2_000;
 const NO_SEQ = 0; // this client does not number its datagrams
@@ -26,35 +26,39 @@ export interface Sharing {
 }
 
 /**
- * Sends one message to a server, authenticated if `sharing` is given. Delivery is not guaranteed.
- * Throws a `Failure` if the message is known not to have been delivered.
+ * Sends one message to a server, authenticated if `credentials` is given. Delivery is not
+ * guaranteed. Throws a `Failure` if the message is known not to have been delivered.
  */
 export async function fire(
   address: Address,
   message: Message,
-  sharing: Sharing | null = null,
+  credentials: Sharing | null = null,
 ): Promise<void> {
   const { host, port } = address;
   const bytes = encodeDatagram(NO_SEQ, message);
   try {
-    const found = await lookup(host);
-    const socket = createSocket(found.family === 6 ? 'udp6' : 'udp4');
+    const resolved = await lookup(host);
+    const socket = createSocket(resolved.family === 6 ? 'udp6' : 'udp4');
     try {
-      socket.connect(port, found.address);
+      socket.connect(port, resolved.address);
       await once(socket, 'connect');
       wantBuffers(socket);
-      await (sharing === null ? send(socket, bytes) : sendSealed(socket, bytes, sharing));
+      await (credentials === null
+        ? send(socket, bytes)
+        : sendAuthenticated(socket, bytes, credentials));
     } finally {
       socket.close();
     }
   } catch (error) {
     if (error instanceof Failure) throw error;
-    const where = formatAddress(address);
+    const target = formatAddress(address);
     if (codeOf(error) !== 'ECONNREFUSED') {
-      throw new Failure(`nothing can be sent to ${where}: ${describe(error)}`);
+      throw new Failure(`nothing can be sent to ${target}: ${describe(error)}`);
     }
     const source = address.origin === undefined ? '' : ` (the address is from ${address.origin})`;
-    throw new Failure(`nobody listens on ${where}: start that server, or ask another one${source}`);
+    throw new Failure(
+      `nobody listens on ${target}: start that server, or ask another one${source}`,
+    );
   }
 }
 
@@ -62,18 +66,22 @@ export async function fire(
 async function send(socket: Socket, bytes: Uint8Array): Promise<void> {
   const refused = once(socket, 'error').then(([error]) => Promise.reject(error));
   socket.send(bytes);
-  await Promise.race([refused, pause(LISTEN_MS)]);
+  await Promise.race([refused, pause(ICMP_WAIT_MS)]);
 }
 
 /**
  * Sends an authenticated message. The first datagram only triggers the server's handshake response;
  * the body is then sent again with the server's session nonce.
  */
-async function sendSealed(socket: Socket, body: Uint8Array, { uid, key }: Sharing): Promise<void> {
+async function sendAuthenticated(
+  socket: Socket,
+  body: Uint8Array,
+  { uid, key }: Sharing,
+): Promise<void> {
   const envelope = sealer(key);
-  const greeted = waitForHandshake(socket, envelope, uid);
+  const handshake = waitForHandshake(socket, envelope, uid);
   socket.send(envelope.seal(uid, body));
-  for (const bytes of await greeted) await send(socket, bytes);
+  for (const bytes of await handshake) await send(socket, bytes);
 }
 
 /** Waits for the server's handshake response, and returns the datagrams to send next. */
@@ -91,8 +99,6 @@ async function waitForHandshake(
   } catch (error) {
     if (!signal.aborted) throw error;
   }
-  const silence = `server ${uid} has not answered within ${HANDSHAKE_TIMEOUT_MS} ms`;
-  throw new Failure(
-    `${silence}, so the value was not delivered: is it running, with the same key?`,
-  );
+  const reason = `server ${uid} has not answered within ${HANDSHAKE_TIMEOUT_MS} ms`;
+  throw new Failure(`${reason}, so the value was not delivered: is it running, with the same key?`);
 }

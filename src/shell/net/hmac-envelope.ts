@@ -43,24 +43,24 @@ export function sealer(key: KeyObject | null, name = randomHex()): Envelope {
 
 // magic, kind, sender's session, receiver's session, counter, length of names, names | body | seal
 const MAGIC = Buffer.from('PXS1');
-const KIND_AT = 4;
-const SENDER_SESSION_AT = 5;
-const RECEIVER_SESSION_AT = 13;
-const COUNTER_AT = 21;
-const NAMES_LENGTH_AT = 27;
-const NAMES_AT = 28;
+const KIND_OFFSET = 4;
+const SENDER_SESSION_OFFSET = 5;
+const RECEIVER_SESSION_OFFSET = 13;
+const COUNTER_OFFSET = 21;
+const NAMES_LENGTH_OFFSET = 27;
+const NAMES_OFFSET = 28;
 const SESSION_BYTES = 8;
 const COUNTER_BYTES = 6;
-const SEAL_BYTES = 32;
+const HMAC_BYTES = 32;
 const MAX_NAMES_LENGTH = 40;
 /** A datagram is at most this many bytes longer than its body. */
-export const MAX_ENVELOPE_BYTES = NAMES_AT + MAX_NAMES_LENGTH + SEAL_BYTES;
+export const MAX_ENVELOPE_BYTES = NAMES_OFFSET + MAX_NAMES_LENGTH + HMAC_BYTES;
 
-const ORDINARY = 0;
+const DATA = 0;
 const HANDSHAKE = 1;
 const UNKNOWN_SESSION = '00'.repeat(SESSION_BYTES);
 
-const NOT_OURS = 'it is not sealed with our key';
+const WRONG_KEY_REASON = 'it is not sealed with our key';
 const MAX_REMEMBERED_SENDERS = 10_000;
 /** The maximum number of first-contact bodies kept for resending after the handshake. */
 export const KEPT_BODIES = 16;
@@ -73,10 +73,10 @@ interface Header {
   readonly receiverSession: string;
   readonly counter: number;
   /** The offset of the body. */
-  readonly end: number;
+  readonly bodyOffset: number;
 }
 
-interface Kept {
+interface PendingBody {
   readonly to: string;
   readonly counter: number;
   readonly body: Uint8Array;
@@ -88,11 +88,11 @@ export class SealedDatagrams implements Envelope {
   readonly #maxSenders: number;
   #session = randomHex();
   #counter = 0;
-  #kept: Kept[] = [];
+  #pendingBodies: PendingBody[] = [];
   /** The latest session of each sender that has been accepted during our current session. */
   readonly #sessions = new Map<string, string>();
   /** The replay window for each pair of sender and sender session. */
-  readonly #seen = new Map<string, ReplayWindow>();
+  readonly #replayWindows = new Map<string, ReplayWindow>();
 
   constructor(key: KeyObject, name: string, maxSenders = MAX_REMEMBERED_SENDERS) {
     this.#key = key;
@@ -102,38 +102,39 @@ export class SealedDatagrams implements Envelope {
 
   seal(to: string, body: Uint8Array): Uint8Array {
     const receiverSession = this.#sessions.get(to);
-    const bytes = this.#write(ORDINARY, to, receiverSession ?? UNKNOWN_SESSION, body);
-    if (receiverSession === undefined) this.#keep({ to, counter: this.#counter, body });
+    const bytes = this.#encode(DATA, to, receiverSession ?? UNKNOWN_SESSION, body);
+    if (receiverSession === undefined) this.#keepForResend({ to, counter: this.#counter, body });
     return bytes;
   }
 
-  open(datagram: Uint8Array, mayBe: (name: string) => boolean): Opened {
+  open(datagram: Uint8Array, isAllowedSender: (name: string) => boolean): Opened {
     const bytes = Buffer.from(datagram.buffer, datagram.byteOffset, datagram.byteLength);
-    const head = this.#readHeader(bytes);
-    if (head === null) return { rejected: NOT_OURS };
+    const header = this.#readHeader(bytes);
+    if (header === null) return { rejected: WRONG_KEY_REASON };
 
-    const { from } = head;
-    if (head.to !== this.#name) return { rejected: 'it is sealed for another receiver' };
-    if (!mayBe(from))
+    const { from } = header;
+    if (header.to !== this.#name) return { rejected: 'it is sealed for another receiver' };
+    if (!isAllowedSender(from))
       return { rejected: 'its authenticated sender does not match its source address' };
-    if (head.receiverSession !== this.#session) return { answers: [this.#buildHandshake(head)] };
+    if (header.receiverSession !== this.#session)
+      return { answers: [this.#buildHandshake(header)] };
 
-    if (!this.#windowOf(head).add(head.counter))
+    if (!this.#windowOf(header).add(header.counter))
       return { rejected: 'duplicate, or older than the replay window' };
 
-    this.#sessions.set(from, head.senderSession);
-    const body = bytes.subarray(head.end, -SEAL_BYTES);
-    if (head.kind === ORDINARY) return { from, body };
+    this.#sessions.set(from, header.senderSession);
+    const body = bytes.subarray(header.bodyOffset, -HMAC_BYTES);
+    if (header.kind === DATA) return { from, body };
     if (body.length !== COUNTER_BYTES) return { rejected: 'invalid handshake datagram' };
     return { answers: this.#sealAgain(from, body.readUIntBE(0, COUNTER_BYTES)) };
   }
 
   /** Builds the handshake datagram, which names our session and the dropped datagram's counter. */
   #buildHandshake({ from, senderSession, counter }: Header): Uint8Array {
-    if (this.#seen.size >= this.#maxSenders) this.#beginSession();
+    if (this.#replayWindows.size >= this.#maxSenders) this.#beginSession();
     const body = Buffer.alloc(COUNTER_BYTES);
     body.writeUIntBE(counter, 0, COUNTER_BYTES);
-    return this.#write(HANDSHAKE, from, senderSession, body);
+    return this.#encode(HANDSHAKE, from, senderSession, body);
   }
 
   /**
@@ -141,16 +142,18 @@ export class SealedDatagrams implements Envelope {
    * receiver session, since no receiver accepts such a datagram. One that named a session may have
    * been delivered before the receiver restarted.
    */
-  #keep(one: Kept): void {
-    this.#kept.push(one);
-    if (this.#kept.length > KEPT_BODIES) this.#kept.shift();
+  #keepForResend(entry: PendingBody): void {
+    this.#pendingBodies.push(entry);
+    if (this.#pendingBodies.length > KEPT_BODIES) this.#pendingBodies.shift();
   }
 
   #sealAgain(to: string, counter: number): Uint8Array[] {
-    const kept = this.#kept.find((one) => one.to === to && one.counter === counter);
-    if (kept === undefined) return [];
-    this.#kept = this.#kept.filter((one) => one !== kept);
-    return [this.seal(to, kept.body)];
+    const pending = this.#pendingBodies.find(
+      (entry) => entry.to === to && entry.counter === counter,
+    );
+    if (pending === undefined) return [];
+    this.#pendingBodies = this.#pendingBodies.filter((entry) => entry !== pending);
+    return [this.seal(to, pending.body)];
   }
 
   /**
@@ -159,65 +162,70 @@ export class SealedDatagrams implements Envelope {
    */
   #beginSession(): void {
     this.#session = randomHex();
-    this.#seen.clear();
+    this.#replayWindows.clear();
     this.#sessions.clear();
   }
 
   /** Returns the replay window for the sender's session, creating it if necessary. */
   #windowOf({ from, senderSession }: Header): ReplayWindow {
     const name = `${from} ${senderSession}`;
-    const seen = this.#seen.get(name) ?? new ReplayWindow();
-    this.#seen.set(name, seen);
-    return seen;
+    const window = this.#replayWindows.get(name) ?? new ReplayWindow();
+    this.#replayWindows.set(name, window);
+    return window;
   }
 
-  #write(kind: number, to: string, receiverSession: string, body: Uint8Array): Uint8Array {
+  #encode(kind: number, to: string, receiverSession: string, body: Uint8Array): Uint8Array {
     const names = `${this.#name} ${to}`;
     if (names.length > MAX_NAMES_LENGTH) throw new Error(`the names ${names} are too long`);
     this.#counter += 1;
-    const sealAt = NAMES_AT + names.length + body.length;
-    const bytes = Buffer.alloc(sealAt + SEAL_BYTES);
+    const hmacOffset = NAMES_OFFSET + names.length + body.length;
+    const bytes = Buffer.alloc(hmacOffset + HMAC_BYTES);
     bytes.set(MAGIC);
-    bytes.writeUInt8(kind, KIND_AT);
-    bytes.write(this.#session, SENDER_SESSION_AT, 'hex');
-    bytes.write(receiverSession, RECEIVER_SESSION_AT, 'hex');
-    bytes.writeUIntBE(this.#counter, COUNTER_AT, COUNTER_BYTES);
-    bytes.writeUInt8(names.length, NAMES_LENGTH_AT);
-    bytes.write(names, NAMES_AT, 'latin1');
-    bytes.set(body, NAMES_AT + names.length);
-    bytes.set(this.#sealOf(bytes.subarray(0, sealAt)), sealAt);
+    bytes.writeUInt8(kind, KIND_OFFSET);
+    bytes.write(this.#session, SENDER_SESSION_OFFSET, 'hex');
+    bytes.write(receiverSession, RECEIVER_SESSION_OFFSET, 'hex');
+    bytes.writeUIntBE(this.#counter, COUNTER_OFFSET, COUNTER_BYTES);
+    bytes.writeUInt8(names.length, NAMES_LENGTH_OFFSET);
+    bytes.write(names, NAMES_OFFSET, 'latin1');
+    bytes.set(body, NAMES_OFFSET + names.length);
+    bytes.set(this.#computeHmac(bytes.subarray(0, hmacOffset)), hmacOffset);
     return bytes;
   }
 
   /** Verifies the HMAC, and only then parses the header. Returns null if the HMAC is wrong. */
   #readHeader(bytes: Buffer): Header | null {
-    const sealAt = bytes.length - SEAL_BYTES;
-    if (sealAt < NAMES_AT || !bytes.subarray(0, MAGIC.length).equals(MAGIC)) return null;
-    if (!timingSafeEqual(this.#sealOf(bytes.subarray(0, sealAt)), bytes.subarray(sealAt))) {
+    const hmacOffset = bytes.length - HMAC_BYTES;
+    if (hmacOffset < NAMES_OFFSET || !bytes.subarray(0, MAGIC.length).equals(MAGIC)) return null;
+    if (
+      !timingSafeEqual(this.#computeHmac(bytes.subarray(0, hmacOffset)), bytes.subarray(hmacOffset))
+    ) {
       return null;
     }
-    const end = NAMES_AT + bytes.readUInt8(NAMES_LENGTH_AT);
-    const [from = '', to = ''] = bytes.toString('latin1', NAMES_AT, end).split(' ');
+    const bodyOffset = NAMES_OFFSET + bytes.readUInt8(NAMES_LENGTH_OFFSET);
+    const [from = '', to = ''] = bytes.toString('latin1', NAMES_OFFSET, bodyOffset).split(' ');
     return {
-      kind: bytes.readUInt8(KIND_AT),
+      kind: bytes.readUInt8(KIND_OFFSET),
       from,
       to,
-      senderSession: sessionAt(bytes, SENDER_SESSION_AT),
-      receiverSession: sessionAt(bytes, RECEIVER_SESSION_AT),
-      counter: bytes.readUIntBE(COUNTER_AT, COUNTER_BYTES),
-      end,
+      senderSession: readSession(bytes, SENDER_SESSION_OFFSET),
+      receiverSession: readSession(bytes, RECEIVER_SESSION_OFFSET),
+      counter: bytes.readUIntBE(COUNTER_OFFSET, COUNTER_BYTES),
+      bodyOffset,
     };
   }
 
-  #sealOf(bytes: Uint8Array): Buffer {
+  #computeHmac(bytes: Uint8Array): Buffer {
     return createHmac('sha256', this.#key).update(bytes).digest();
   }
 }
 
-const WINDOW = 256;
-const ALL = (1n << BigInt(WINDOW)) - 1n;
+const WINDOW_SIZE = 256;
+const WINDOW_MASK = (1n << BigInt(WINDOW_SIZE)) - 1n;
 
-/** The recent counters that were seen. It tolerates reordering by fewer than `WINDOW` datagrams. */
+/**
+ * The recent counters that were seen. It tolerates reordering by fewer than `WINDOW_SIZE`
+ * datagrams.
+ */
 class ReplayWindow {
   #highest = 0;
   /** Bit n is set if the counter `#highest - n` was seen. */
@@ -227,19 +235,19 @@ class ReplayWindow {
   add(counter: number): boolean {
     const ahead = counter - this.#highest;
     if (ahead > 0) {
-      this.#bits = ahead >= WINDOW ? 1n : ((this.#bits << BigInt(ahead)) | 1n) & ALL;
+      this.#bits = ahead >= WINDOW_SIZE ? 1n : ((this.#bits << BigInt(ahead)) | 1n) & WINDOW_MASK;
       this.#highest = counter;
       return true;
     }
-    const bit = 1n << BigInt(Math.min(-ahead, WINDOW));
-    if (-ahead >= WINDOW || (this.#bits & bit) !== 0n) return false;
+    const bit = 1n << BigInt(Math.min(-ahead, WINDOW_SIZE));
+    if (-ahead >= WINDOW_SIZE || (this.#bits & bit) !== 0n) return false;
     this.#bits |= bit;
     return true;
   }
 }
 
-function sessionAt(bytes: Buffer, at: number): string {
-  return bytes.toString('hex', at, at + SESSION_BYTES);
+function readSession(bytes: Buffer, offset: number): string {
+  return bytes.toString('hex', offset, offset + SESSION_BYTES);
 }
 
 function randomHex(): string {

@@ -11,12 +11,14 @@ export { isLoopback } from '../config/cluster.ts';
 /** Maximum size of a key file. */
 const MAX_KEY_FILE_BYTES = 4_096;
 /** The permission bits of all users except the owner. */
-const OTHERS = 0o077;
+const GROUP_AND_OTHER_BITS = 0o077;
 /**
  * Kubernetes mounts a secret so that a group may read it, and nobody may write. No editor gives a
  * file this mode by accident.
  */
-const MOUNTED = 0o440;
+const MOUNTED_SECRET_MODE = 0o440;
+const LINE_FEED = 0x0a;
+const CARRIAGE_RETURN = 0x0d;
 
 /**
  * Loads the key from `file`, without its final line ending, or else from the environment variable
@@ -51,15 +53,15 @@ export function unseenIn(key: Uint8Array): string | null {
   return text === text.trim() ? null : 'leading or trailing white space';
 }
 
-function readKey(what: string, read: () => Uint8Array): KeyObject {
+function readKey(source: string, read: () => Uint8Array): KeyObject {
   try {
     const bytes = read();
-    const unseen = unseenIn(bytes);
+    const invisible = unseenIn(bytes);
     const why = 'which is part of the key: servers whose key lacks it will reject these datagrams';
-    if (unseen !== null) console.error(`warning: ${what} has ${unseen}, ${why}`);
+    if (invisible !== null) console.error(`warning: ${source} has ${invisible}, ${why}`);
     return keyOf(bytes);
   } catch (error) {
-    throw new UsageError(`${what} cannot be used: ${describe(error)}`);
+    throw new UsageError(`${source} cannot be used: ${describe(error)}`);
   }
 }
 
@@ -70,8 +72,8 @@ function readKey(what: string, read: () => Uint8Array): KeyObject {
 export function secretIn(file: string): Buffer {
   checkFile(file);
   const bytes = readFileSync(file);
-  const end = bytes.at(-1) === 0x0a ? (bytes.at(-2) === 0x0d ? -2 : -1) : bytes.length;
-  return bytes.subarray(0, end);
+  if (bytes.at(-1) !== LINE_FEED) return bytes;
+  return bytes.subarray(0, bytes.at(-2) === CARRIAGE_RETURN ? -2 : -1);
 }
 
 /** Like `secretIn`, but decodes the file as text and trims whitespace. */
@@ -88,7 +90,8 @@ function checkFile(file: string): void {
     throw new Error(`it has ${stats.size} bytes, but the maximum is ${MAX_KEY_FILE_BYTES}`);
   }
   // Windows uses access control lists instead of mode bits.
-  const isPrivate = (stats.mode & OTHERS) === 0 || (stats.mode & 0o777) === MOUNTED;
+  const isPrivate =
+    (stats.mode & GROUP_AND_OTHER_BITS) === 0 || (stats.mode & 0o777) === MOUNTED_SECRET_MODE;
   if (process.platform !== 'win32' && !isPrivate) {
     throw new Error(`other users have access to it: chmod 600 ${shellQuote(file)}`);
   }

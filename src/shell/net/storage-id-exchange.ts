@@ -80,9 +80,9 @@ export class StorageIdExchange implements PeerCheck {
     for (const peer of peers) this.#unanswered.add(peer);
     const error = await new Promise<WrongStorageError | null>((resolve) => {
       // If the process was held up, `setImmediate` lets it read the replies that have arrived.
-      const limit = setTimeout(() => setImmediate(resolve, null), MAX_START_DELAY_MS);
+      const timeout = setTimeout(() => setImmediate(resolve, null), MAX_START_DELAY_MS);
       this.#endDelay = (result) => {
-        clearTimeout(limit);
+        clearTimeout(timeout);
         resolve(result);
       };
       this.#query(QUERY_INTERVAL_MS);
@@ -107,7 +107,7 @@ export class StorageIdExchange implements PeerCheck {
 
   admit(from: Uid, datagram: Uint8Array, message: PeerMessage): string | null {
     const { check } = this.#options;
-    const claim = this.#claimIn(from, datagram);
+    const claim = this.#readClaim(from, datagram);
     if (claim === null) {
       check.admitWithoutClaim(from, showsState(datagram, message));
       return null;
@@ -154,7 +154,7 @@ export class StorageIdExchange implements PeerCheck {
     else if (uid !== null) this.#options.onDisagreement(from, uid);
   }
 
-  #claimIn(from: Uid, datagram: Uint8Array): Claim | null {
+  #readClaim(from: Uid, datagram: Uint8Array): Claim | null {
     const bytes = claimBytesOf(datagram);
     const latest = this.#decoded.get(from);
     if (latest?.bytes.equals(bytes)) return latest.claim;

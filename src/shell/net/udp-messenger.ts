@@ -67,7 +67,7 @@ export interface Receiver {
 }
 
 /** The members as recorded in the chain, in a cluster that supports reconfiguration. */
-type Roster = NonNullable<ChainState['membership']>['members'];
+type Members = NonNullable<ChainState['membership']>['members'];
 
 /** The settings that keep unauthorised senders out. */
 export interface Protection {
@@ -91,16 +91,16 @@ export interface MessengerOptions {
 
 const NOT_UNDERSTOOD = 'this server does not understand the request';
 /** Maximum number of datagrams that wait until the server has started. */
-const MAX_EARLY = 256;
+const MAX_EARLY_ARRIVALS = 256;
 /** Version 1.2 sends this single byte to find out whether a port is open. It needs no answer. */
 const PORT_PROBE = 6;
 /** An upper bound for the other fields of an accept message plus its envelope. */
-const ROOM_BESIDE_VALUE_BYTES = 512;
+const ACCEPT_OVERHEAD_BYTES = 512;
 const STARTUP_LOOKUP_TIMEOUT_MS = 1_000;
 /** A server that has not answered probes for this long is assumed to be down. */
 const PROBE_TIMEOUT_MS = 3_000;
 /** The first protocol version that supports fragments and probes. */
-const FIRST_RELEASE_WITH_PARTS = 2;
+const FIRST_VERSION_WITH_FRAGMENTS = 2;
 
 export class UdpMessenger implements Messenger {
   /** Called when a server with other flags, or with another list of servers, is heard. */
@@ -114,32 +114,32 @@ export class UdpMessenger implements Messenger {
   #receiver: Receiver | null = null;
   #peerCheck: PeerCheck | null = null;
   /** The messages that arrived before the server started. */
-  readonly #early: Arrival[] = [];
+  readonly #earlyArrivals: Arrival[] = [];
   /** A cache of `receiver.cluster`, which would otherwise be rebuilt for every datagram. */
   #cluster: string | null = null;
   #seq = 0;
   #isClosed = false;
   /** The membership whose addresses were last passed to the transport. */
-  #appliedRoster: Roster | null = null;
+  #appliedMembers: Members | null = null;
   /** Addresses in the chain that are known to be stale, and are ignored. */
-  #outdated: ReadonlyMap<Uid, string> = new Map();
+  #staleAddresses: ReadonlyMap<Uid, string> = new Map();
   /** The listen addresses. Binding the first one must succeed. */
-  readonly #own: readonly Address[];
+  readonly #listenAddresses: readonly Address[];
   /** The protocol version of each peer from which a datagram has arrived. */
-  readonly #releases = new Map<Uid, number>();
+  readonly #peerVersions = new Map<Uid, number>();
   /** When `unheard` first probed the peers, or null if it never has. */
-  #askedAllAtMs: number | null = null;
+  #firstProbeAtMs: number | null = null;
 
   protected constructor(
     uid: Uid,
     cluster: Cluster,
-    own: readonly Address[],
+    listenAddresses: readonly Address[],
     turns: Turns,
     options: MessengerOptions,
   ) {
     this.#uid = uid;
     this.#servers = cluster;
-    this.#own = own;
+    this.#listenAddresses = listenAddresses;
     this.#turns = turns;
     this.#faults = options.faults;
     this.#isLoopbackOnly = options.isLoopbackOnly ?? false;
@@ -147,14 +147,15 @@ export class UdpMessenger implements Messenger {
     const peers = new Map([...cluster].filter(([peer]) => peer !== uid));
     this.transport = new Post(peers, {
       ...this.listener,
-      own,
+      own: listenAddresses,
       lookup: options.lookup ?? systemLookup,
       envelope: sealer(options.protection?.key ?? null, uid),
       isLoopbackOnly: this.#isLoopbackOnly,
       after: turns.after.bind(turns),
-      tell: (news) => turns.run(() => this.#traceLookup(news)),
+      tell: (result) => turns.run(() => this.#traceLookup(result)),
       heardParts: (peer) => {
-        if (!this.#releases.has(peer)) this.#releases.set(peer, FIRST_RELEASE_WITH_PARTS);
+        if (!this.#peerVersions.has(peer))
+          this.#peerVersions.set(peer, FIRST_VERSION_WITH_FRAGMENTS);
       },
     });
   }
@@ -172,19 +173,29 @@ export class UdpMessenger implements Messenger {
     options: MessengerOptions,
   ): Promise<UdpMessenger> {
     const { protection = NO_PROTECTION, lookup = systemLookup } = options;
-    const own = await resolveOwnAddresses(uid, options.listen ?? addressOf(cluster, uid), lookup);
-    for (const address of own) checkProtection(address, protection);
-    const messenger = new this(uid, cluster, own, turns, options);
-    const post = messenger.transport;
-    await post.openSockets();
-    const why = own[0] === undefined ? 'no address to listen on' : post.whyNot(own[0]);
+    const listenAddresses = await resolveOwnAddresses(
+      uid,
+      options.listen ?? addressOf(cluster, uid),
+      lookup,
+    );
+    for (const address of listenAddresses) checkProtection(address, protection);
+    const messenger = new this(uid, cluster, listenAddresses, turns, options);
+    const transport = messenger.transport;
+    await transport.openSockets();
+    const why =
+      listenAddresses[0] === undefined
+        ? 'no address to listen on'
+        : transport.whyNot(listenAddresses[0]);
     if (why !== null) {
       messenger.close();
       throw new Failure(why);
     }
     // Slower lookups finish in the background while the server runs.
-    await Promise.race([post.book.open(), pause(STARTUP_LOOKUP_TIMEOUT_MS, null, { ref: false })]);
-    await post.openSockets();
+    await Promise.race([
+      transport.book.open(),
+      pause(STARTUP_LOOKUP_TIMEOUT_MS, null, { ref: false }),
+    ]);
+    await transport.openSockets();
     return messenger;
   }
 
@@ -199,7 +210,7 @@ export class UdpMessenger implements Messenger {
   deliverTo(receiver: Receiver): void {
     this.#receiver = receiver;
     this.#cluster = receiver.cluster;
-    for (const arrival of this.#early.splice(0)) {
+    for (const arrival of this.#earlyArrivals.splice(0)) {
       setImmediate(() => this.#turns.run(() => this.#decodeAndDeliver(receiver, arrival)));
     }
   }
@@ -240,10 +251,10 @@ export class UdpMessenger implements Messenger {
     this.#seq += 1;
     const seq = this.#seq;
     this.#turns.trace({ event: 'reply', to, seq, message });
-    for (const form of [message, firstForm(message) as Reply | null]) {
-      if (form === null) continue;
-      const lose = this.#sendErrorHandler([], seq, 'an answer to a client: ');
-      this.transport.answer(to, encodeDatagram(seq, form), lose);
+    for (const encoding of [message, firstForm(message) as Reply | null]) {
+      if (encoding === null) continue;
+      const onError = this.#sendErrorHandler([], seq, 'an answer to a client: ');
+      this.transport.answer(to, encodeDatagram(seq, encoding), onError);
     }
   }
 
@@ -255,13 +266,13 @@ export class UdpMessenger implements Messenger {
 
   canCarry(link: Link): boolean {
     if (this.#isLoopbackOnly) return true;
-    const { longestBytes } = this.transport;
-    return longestBytes >= MAX_DATAGRAM_BYTES || isShortEnough(link, longestBytes);
+    const { longestBytes: maxBytes } = this.transport;
+    return maxBytes >= MAX_DATAGRAM_BYTES || isShortEnough(link, maxBytes);
   }
 
-  olderThan(release: number): readonly Uid[] {
+  olderThan(minVersion: number): readonly Uid[] {
     const members = this.#members;
-    const older = [...this.#releases].filter(([, theirs]) => theirs < release);
+    const older = [...this.#peerVersions].filter(([, version]) => version < minVersion);
     return older.map(([uid]) => uid).filter((uid) => members === null || uid in members);
   }
 
@@ -272,10 +283,10 @@ export class UdpMessenger implements Messenger {
   unheard(): readonly Uid[] {
     const members = this.#members;
     const voters = members === null ? [...this.#servers.keys()] : Object.keys(members);
-    const unheard = voters.filter((uid) => uid !== this.#uid && !this.#releases.has(uid));
+    const unheard = voters.filter((uid) => uid !== this.#uid && !this.#peerVersions.has(uid));
     if (unheard.length === 0) return [];
-    this.#askedAllAtMs ??= performance.now();
-    if (performance.now() > this.#askedAllAtMs + PROBE_TIMEOUT_MS) return [];
+    this.#firstProbeAtMs ??= performance.now();
+    if (performance.now() > this.#firstProbeAtMs + PROBE_TIMEOUT_MS) return [];
     for (const uid of unheard) this.transport.send(uid, SHORT_PROBE);
     return unheard;
   }
@@ -291,15 +302,15 @@ export class UdpMessenger implements Messenger {
   /** Applies the addresses in the chain. They override the cluster file, unless they are stale. */
   protected applyMembership(): void {
     const members = this.#members;
-    if (members === null || members === this.#appliedRoster) return;
-    if (this.#appliedRoster === null) this.#outdated = this.#outdatedIn(members);
-    this.#appliedRoster = members;
-    const places = Object.entries(members).flatMap(([uid, { address }]) => {
-      if (this.#outdated.get(uid) === address) return [];
+    if (members === null || members === this.#appliedMembers) return;
+    if (this.#appliedMembers === null) this.#staleAddresses = this.#findStaleAddresses(members);
+    this.#appliedMembers = members;
+    const addresses = Object.entries(members).flatMap(([uid, { address }]) => {
+      if (this.#staleAddresses.get(uid) === address) return [];
       const { host, port } = splitAddress(address);
       return [[uid, { host: canonicalHost(host), port }] as const];
     });
-    this.meet(new Map(places));
+    this.meet(new Map(addresses));
   }
 
   /**
@@ -308,14 +319,17 @@ export class UdpMessenger implements Messenger {
    * trusted for the other servers too, because the chain cannot be corrected until they can reach
    * each other.
    */
-  #outdatedIn(members: Roster): ReadonlyMap<Uid, string> {
+  #findStaleAddresses(members: Members): ReadonlyMap<Uid, string> {
     const peer = this.#uid;
-    const before = members[peer]?.address;
-    const file = this.#servers.get(peer);
-    const isThere = [file, ...this.#own].some((one) => one && formatAddress(one) === before);
-    if (before === undefined || file === undefined || isThere) return new Map();
-    const address = formatAddress(file);
-    const why = `moved: register with --add ${peer}=${address} (the membership has ${before})`;
+    const chainAddress = members[peer]?.address;
+    const fileAddress = this.#servers.get(peer);
+    const isUnchanged = [fileAddress, ...this.#listenAddresses].some(
+      (candidate) => candidate && formatAddress(candidate) === chainAddress,
+    );
+    if (chainAddress === undefined || fileAddress === undefined || isUnchanged) return new Map();
+    const address = formatAddress(fileAddress);
+    const advice = `register with --add ${peer}=${address}`;
+    const why = `moved: ${advice} (the membership has ${chainAddress})`;
     this.#turns.trace({ event: 'address', peer, address, why });
     const moved = Object.entries(members).filter(([uid]) => this.#servers.has(uid));
     return new Map(moved.map(([uid, member]) => [uid, member.address]));
@@ -324,22 +338,22 @@ export class UdpMessenger implements Messenger {
   /** Traces a lookup result. Before the server starts it is dropped; a failed lookup is retried. */
   #traceLookup({ peer, address, why, againMs }: AddressNews): void {
     if (this.#receiver === null) return;
-    const again = againMs === null ? '' : `; it is looked up again in ${againMs / 1_000} s`;
-    this.#turns.trace({ event: 'address', peer, address, why: `${why}${again}` });
+    const retryNote = againMs === null ? '' : `; it is looked up again in ${againMs / 1_000} s`;
+    this.#turns.trace({ event: 'address', peer, address, why: `${why}${retryNote}` });
   }
 
   /** The membership in the chain, or null if the cluster has no reconfiguration. */
-  get #members(): Roster | null {
+  get #members(): Members | null {
     return (
-      (this.#receiver as (Receiver & { readonly members?: Roster | null }) | null)?.members ?? null
+      (this.#receiver as (Receiver & { readonly members?: Members | null }) | null)?.members ?? null
     );
   }
 
-  /** Records the sender of a server-to-server message. `peer` is null if it is not a known server. */
+  /** Records the sender of a server-to-server message. `peer` is null if it is unknown. */
   protected recordSender(peer: Uid | null, body: Uint8Array): void {
-    if (peer === null) return this.transport.book.doubt();
+    if (peer === null) return this.transport.book.doubt(); // a server may have moved
     this.transport.book.heard(peer);
-    this.#releases.set(peer, releaseOf(body));
+    this.#peerVersions.set(peer, releaseOf(body));
   }
 
   #sendCopies(peer: Uid, bytes: Uint8Array, seq: number): void {
@@ -356,10 +370,10 @@ export class UdpMessenger implements Messenger {
     this.transport.send(peer, bytes, this.#sendErrorHandler([peer], seq));
   }
 
-  #sendErrorHandler(to: readonly Uid[], seq: number, what = ''): Lose {
+  #sendErrorHandler(to: readonly Uid[], seq: number, prefix = ''): Lose {
     return (why) =>
       this.#turns.run(() => {
-        this.#turns.report({ event: 'lost', to, seq, why: `${what}${why}` });
+        this.#turns.report({ event: 'lost', to, seq, why: `${prefix}${why}` });
       });
   }
 
@@ -382,18 +396,18 @@ export class UdpMessenger implements Messenger {
 
   #deliverOrQueue(arrival: Arrival): void {
     if (this.#receiver !== null) return this.#decodeAndDeliver(this.#receiver, arrival);
-    if (this.#early.length < MAX_EARLY) this.#early.push(arrival);
+    if (this.#earlyArrivals.length < MAX_EARLY_ARRIVALS) this.#earlyArrivals.push(arrival);
   }
 
   #decodeAndDeliver(receiver: Receiver, arrival: Arrival): void {
     const { body, peer, client, source } = arrival;
-    const known = receiver.knownServers ?? [...this.#servers.keys()];
-    const decoded = decodeDatagram(body, known, this.#cluster);
+    const knownServers = receiver.knownServers ?? [...this.#servers.keys()];
+    const decoded = decodeDatagram(body, knownServers, this.#cluster);
     if ('rejected' in decoded) {
-      const { rejected, asked } = decoded;
-      if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectForOtherPart(arrival, asked)) return;
+      const { rejected, asked: requestId } = decoded;
+      if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectForOtherPart(arrival, requestId)) return;
       if (decoded.isOtherCluster) this.onOtherCluster(source);
-      if (peer === null && asked !== undefined) this.#refuse(client, asked, rejected);
+      if (peer === null && requestId !== undefined) this.#refuse(client, requestId, rejected);
       return this.#reject(source, rejected);
     }
 
@@ -450,8 +464,8 @@ export class UdpMessenger implements Messenger {
 }
 
 /** Whether an authenticated accept message with this link fits into `longestBytes`. */
-export function isShortEnough(link: Link, longestBytes: number): boolean {
-  const maxValueBytes = longestBytes - ROOM_BESIDE_VALUE_BYTES;
+export function isShortEnough(link: Link, maxBytes: number): boolean {
+  const maxValueBytes = maxBytes - ACCEPT_OVERHEAD_BYTES;
   if ('batch' in link) return encodedBytes(link.batch) <= maxValueBytes;
   return !isUpdate(link) || encodedBytes(link.update) <= maxValueBytes;
 }
@@ -470,8 +484,10 @@ async function resolveOwnAddresses(uid: Uid, address: Address, lookup: Lookup): 
   try {
     const hosts = (await lookup(host)).map(canonicalHost);
     const families = hosts.map(familyOf);
-    const first = hosts.filter((one, index) => families.indexOf(familyOf(one)) === index);
-    return first.map((one) => ({ ...address, host: one }));
+    const onePerFamily = hosts.filter(
+      (candidate, index) => families.indexOf(familyOf(candidate)) === index,
+    );
+    return onePerFamily.map((candidate) => ({ ...address, host: candidate }));
   } catch (error) {
     const advice = 'fix that, or give the address to bind to with --listen';
     throw new Failure(

@@ -30,7 +30,7 @@ export async function openSocket({ host, port }: Address): Promise<Socket> {
   const socket = createSocket({
     type: family === 6 ? 'udp6' : 'udp4',
     ipv6Only: family === 6, // a separate socket binds the same port for IPv4
-    lookup: (host, _options, answer) => answer(null, host, family),
+    lookup: (host, _options, callback) => callback(null, host, family),
   });
   const listening = once(socket, 'listening'); // `bind` may emit this synchronously
   try {
@@ -46,13 +46,13 @@ export async function openSocket({ host, port }: Address): Promise<Socket> {
 
 /** Asks the system for larger buffers. */
 export function wantBuffers(socket: Socket): void {
-  const wants = [
+  const setters = [
     () => socket.setSendBufferSize(SEND_BUFFER_BYTES),
     () => socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES),
   ];
-  for (const want of wants) {
+  for (const setSize of setters) {
     try {
-      want();
+      setSize();
     } catch {
       // Keep the default size. Failed sends are reported, but incoming datagrams may be dropped.
     }
@@ -61,22 +61,22 @@ export function wantBuffers(socket: Socket): void {
 
 /** Explains why a server cannot bind `address`, and what to do about it. */
 export function whyNotBound(error: unknown, address: Address): string {
-  const where = formatAddress(address);
+  const addressText = formatAddress(address);
   const { port, origin } = address;
-  const change = origin === undefined ? '' : ` in ${origin}`;
+  const inOrigin = origin === undefined ? '' : ` in ${origin}`;
   switch (codeOf(error)) {
     case 'EADDRINUSE': {
-      const advice = `If another program has the port, change it${change}`;
-      return `the address ${where} is in use: is this server running already? ${advice}`;
+      const advice = `If another program has the port, change it${inOrigin}`;
+      return `the address ${addressText} is in use: is this server running already? ${advice}`;
     }
     case 'EADDRNOTAVAIL': {
-      const advice = `start this server on the machine that has it, or correct it${change}`;
-      return `the address ${where} does not belong to this machine: ${advice}`;
+      const advice = `start this server on the machine that has it, or correct it${inOrigin}`;
+      return `the address ${addressText} does not belong to this machine: ${advice}`;
     }
     case 'EACCES':
-      return `${whyPortIsDenied(where, port)}${change}`;
+      return `${whyPortIsDenied(addressText, port)}${inOrigin}`;
     default:
-      return `cannot listen on ${where}: ${describe(error)}`;
+      return `cannot listen on ${addressText}: ${describe(error)}`;
   }
 }
 
@@ -84,9 +84,9 @@ export function whyNotBound(error: unknown, address: Address): string {
  * Explains EACCES for a UDP or TCP port. Ports below 1024 need privileges. Any other port may be
  * reserved, as Windows does for Hyper-V, or forbidden by a security policy.
  */
-export function whyPortIsDenied(where: string, port: number): string {
+export function whyPortIsDenied(addressText: string, port: number): string {
   if (port > 0 && port < MIN_UNPRIVILEGED_PORT) {
-    return `this user may not listen on ${where}: choose a port above 1023`;
+    return `this user may not listen on ${addressText}: choose a port above 1023`;
   }
-  return `the system reserves or blocks ${where} (EACCES): choose another port`;
+  return `the system reserves or blocks ${addressText} (EACCES): choose another port`;
 }

@@ -50,28 +50,29 @@ export interface PostOptions extends Omit<BookOptions, 'now'>, Ears {
   readonly heardParts?: (peer: Uid) => void;
 }
 
-/** Maximum number of clients whose messages may come in parts. */
+/** Maximum number of clients whose messages may arrive in fragments. */
 const MAX_CLIENTS = 32;
 
 export class Post {
+  /** The servers' resolved addresses. */
   readonly book: AddressBook;
   readonly #options: PostOptions;
   /** The socket for each family, or why there is none. */
   readonly #sockets = new Map<Family, Socket | string>();
   /** The smallest send buffer of the sockets. Some systems refuse to send a longer datagram. */
   longestBytes = Number.POSITIVE_INFINITY;
-  readonly #parts = new Parts(() => performance.now());
-  readonly #partsOfClients = new Parts(() => performance.now(), MAX_CLIENTS);
+  readonly #peerFragmenter = new Parts(() => performance.now());
+  readonly #clientFragmenter = new Parts(() => performance.now(), MAX_CLIENTS);
   #isClosed = false;
 
   constructor(servers: Cluster, options: PostOptions) {
     this.#options = options;
     const now = () => performance.now();
-    const tell: BookOptions['tell'] = (news) => {
-      options.tell(news);
+    const onLookup: BookOptions['tell'] = (result) => {
+      options.tell(result);
       void this.openSockets();
     };
-    this.book = new AddressBook(servers, { ...options, now, tell });
+    this.book = new AddressBook(servers, { ...options, now, tell: onLookup });
   }
 
   /** Opens a socket for each IP family that a listen address or a known server uses. */
@@ -84,7 +85,7 @@ export class Post {
       const address =
         own.find(({ host }) => familyOf(host) === family) ?? bindAddressFor(own[0], family);
       try {
-        this.#sockets.set(family, this.#listenTo(await openSocket(address)));
+        this.#sockets.set(family, this.#attachListeners(await openSocket(address)));
       } catch (error) {
         const why = whyNotBound(error, address);
         this.#sockets.set(family, why);
@@ -101,40 +102,51 @@ export class Post {
 
   /** Returns a server's address, preferably in our own IP family, or null if it is unreachable. */
   addressOf(uid: Uid): Address | null {
-    const reachable = this.book.addressesOf(uid).filter((one) => this.whyNot(one) === null);
+    const reachable = this.book
+      .addressesOf(uid)
+      .filter((candidate) => this.whyNot(candidate) === null);
     const [own] = this.#options.own ?? [];
-    const isOurs = ({ host }: Address) => familyOf(host) === familyOf(own?.host ?? host);
-    return reachable.find(isOurs) ?? reachable[0] ?? null;
+    const isOwnFamily = ({ host }: Address) => familyOf(host) === familyOf(own?.host ?? host);
+    return reachable.find(isOwnFamily) ?? reachable[0] ?? null;
   }
 
   /** Sends a message to a server. It is handed to the operating system before this returns. */
-  send(to: Uid, body: Uint8Array, lose: Lose = () => {}): void {
-    const put = (datagram: Uint8Array, lost?: Lose) => this.#sendWhole(to, datagram, lost);
-    if (this.#options.isLoopbackOnly) this.#parts.sendWholeIfPossible(body, put, lose);
-    else this.#parts.send(to, body, put, lose);
+  send(to: Uid, body: Uint8Array, onError: Lose = () => {}): void {
+    const sendDatagram = (datagram: Uint8Array, onDatagramError?: Lose) =>
+      this.#sealAndSend(to, datagram, onDatagramError);
+    if (this.#options.isLoopbackOnly)
+      this.#peerFragmenter.sendWholeIfPossible(body, sendDatagram, onError);
+    else this.#peerFragmenter.send(to, body, sendDatagram, onError);
   }
 
   /**
    * Seals and sends one datagram. Sealing happens at the last moment, because replay protection
    * accepts each counter only once, and only while it is recent.
    */
-  #sendWhole(to: Uid, body: Uint8Array, lose: Lose = () => {}): void {
+  #sealAndSend(to: Uid, body: Uint8Array, onError: Lose = () => {}): void {
     const address = this.addressOf(to);
-    if (address !== null) return this.#sendTo(address, this.#options.envelope.seal(to, body), lose);
-    const [there] = this.book.addressesOf(to);
+    if (address !== null)
+      return this.#sendTo(address, this.#options.envelope.seal(to, body), onError);
+    const [unreachable] = this.book.addressesOf(to);
     const why =
-      there === undefined ? `the host of server ${to} is not resolved` : this.whyNot(there);
-    setImmediate(lose, why ?? '', false);
+      unreachable === undefined
+        ? `the host of server ${to} is not resolved`
+        : this.whyNot(unreachable);
+    setImmediate(onError, why ?? '', false);
   }
 
   /** Sends a message to the `client` address of an `Arrival`. */
-  answer(client: ClientAddress, body: Uint8Array, lose: Lose = () => {}): void {
+  answer(client: ClientAddress, body: Uint8Array, onError: Lose = () => {}): void {
     const [address = '', name = ''] = client.split('/');
-    const put = (datagram: Uint8Array, lost: Lose = () => {}) =>
-      this.#sendTo(splitAddress(address), this.#options.envelope.seal(name, datagram), lost);
-    const mayFragment = !this.#options.isLoopbackOnly && this.#partsOfClients.knows(client);
-    if (mayFragment) this.#partsOfClients.send(client, body, put, lose);
-    else put(body, lose);
+    const sendDatagram = (datagram: Uint8Array, onDatagramError: Lose = () => {}) =>
+      this.#sendTo(
+        splitAddress(address),
+        this.#options.envelope.seal(name, datagram),
+        onDatagramError,
+      );
+    const mayFragment = !this.#options.isLoopbackOnly && this.#clientFragmenter.knows(client);
+    if (mayFragment) this.#clientFragmenter.send(client, body, sendDatagram, onError);
+    else sendDatagram(body, onError);
   }
 
   /**
@@ -157,16 +169,18 @@ export class Post {
     }
     const { from: name, body } = opened;
     const client = name === null ? address : `${address}/${name}`;
-    return this.#join({ body, peer: book.has(name ?? '') ? name : owner, client, source });
+    return this.#reassemble({ body, peer: book.has(name ?? '') ? name : owner, client, source });
   }
 
   /** Reassembles fragments. Returns the complete message, or null if there is none yet. */
-  #join(arrival: Arrival): Arrival | null {
+  #reassemble(arrival: Arrival): Arrival | null {
     const { body, peer, client } = arrival;
     const hasClients = this.#options.own !== undefined;
     if (peer === null && !(hasClients && isOfParts(body))) return arrival;
     const { whole, answer } =
-      peer === null ? this.#partsOfClients.join(client, body) : this.#parts.join(peer, body);
+      peer === null
+        ? this.#clientFragmenter.join(client, body)
+        : this.#peerFragmenter.join(peer, body);
     if (answer !== null) this.answer(client, answer);
     if (whole !== null) return { ...arrival, body: whole };
     if (peer !== null) this.#options.heardParts?.(peer);
@@ -181,18 +195,18 @@ export class Post {
     this.#sockets.clear();
   }
 
-  #sendTo(to: Address, bytes: Uint8Array, lose: Lose): void {
+  #sendTo(to: Address, bytes: Uint8Array, onError: Lose): void {
     const socket = this.#sockets.get(familyOf(to.host));
     if (socket === undefined || typeof socket === 'string') {
-      setImmediate(lose, this.whyNot(to) ?? '', false);
+      setImmediate(onError, this.whyNot(to) ?? '', false);
       return;
     }
     socket.send(bytes, to.port, to.host, (error) => {
-      if (error !== null) lose(describe(error), codeOf(error) === 'EMSGSIZE');
+      if (error !== null) onError(describe(error), codeOf(error) === 'EMSGSIZE');
     });
   }
 
-  #listenTo(socket: Socket): Socket | string {
+  #attachListeners(socket: Socket): Socket | string {
     if (this.#isClosed) {
       socket.close();
       return 'it is closed';
@@ -211,7 +225,7 @@ export class Post {
  */
 function bindAddressFor(own: Address | undefined, family: Family): Address {
   const loopback = family === 6 ? '::1' : '127.0.0.1';
-  const everywhere = family === 6 ? '::' : '0.0.0.0';
-  if (own === undefined) return { host: everywhere, port: 0 };
-  return { host: isLoopback(own) ? loopback : everywhere, port: own.port };
+  const wildcard = family === 6 ? '::' : '0.0.0.0';
+  if (own === undefined) return { host: wildcard, port: 0 };
+  return { host: isLoopback(own) ? loopback : wildcard, port: own.port };
 }

@@ -6,27 +6,27 @@ import type { Paint } from '../../trace/console.ts';
 /** A server's colour: a bright shade for text, and a dark one as the background of its name. */
 interface Hue {
   readonly text: string;
-  readonly mark: string;
+  readonly background: string;
 }
 
 /** Nine colours that are easy to tell apart. Red is reserved for problems. */
 const HUES: readonly Hue[] = [
-  { text: '#0087d7', mark: '#005faf' },
-  { text: '#d78700', mark: '#af5f00' },
-  { text: '#d75faf', mark: '#af0087' },
-  { text: '#00a85f', mark: '#00703f' },
-  { text: '#8f76ff', mark: '#5f3fdf' },
-  { text: '#00a5a5', mark: '#006f6f' },
-  { text: '#9a9a00', mark: '#6a6a00' },
-  { text: '#b0826a', mark: '#7a4a35' },
-  { text: '#8a8a8a', mark: '#5a5a5a' },
+  { text: '#0087d7', background: '#005faf' },
+  { text: '#d78700', background: '#af5f00' },
+  { text: '#d75faf', background: '#af0087' },
+  { text: '#00a85f', background: '#00703f' },
+  { text: '#8f76ff', background: '#5f3fdf' },
+  { text: '#00a5a5', background: '#006f6f' },
+  { text: '#9a9a00', background: '#6a6a00' },
+  { text: '#b0826a', background: '#7a4a35' },
+  { text: '#8a8a8a', background: '#5a5a5a' },
 ];
 
 /** Creates a `Paint` with one colour per server. Chalk detects what the terminal supports. */
 export function chalkPaint(uids: readonly Uid[]): Paint {
   const hues = new Map([...uids].sort().map((uid, index) => [uid, HUES[index % HUES.length]]));
   return {
-    tag: (uid, text) => chalk.white.bgHex(hues.get(uid)?.mark ?? '#444444').bold(text),
+    tag: (uid, text) => chalk.white.bgHex(hues.get(uid)?.background ?? '#444444').bold(text),
     id: (uid, text) => {
       const hue = hues.get(uid);
       return hue === undefined ? text : chalk.hex(hue.text)(text);

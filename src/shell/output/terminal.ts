@@ -19,17 +19,18 @@ export interface TerminalOptions {
 }
 
 /** The size of the output buffer: about 800 lines. */
-const MAX_WAITING_BYTES = 64 * 1_024;
+const MAX_BUFFERED_BYTES = 64 * 1_024;
 /** How long an exiting server waits for its output to be flushed. */
 const FLUSH_TIMEOUT_MS = 200;
 
 /** The part of a writable stream that `Lines` uses. */
 export interface LineStream {
-  write(text: string, written?: () => void): boolean;
-  once(event: 'drain', act: () => void): unknown;
+  write(text: string, onWritten?: () => void): boolean;
+  once(event: 'drain', listener: () => void): unknown;
   readonly writableLength: number;
 }
 
+/** Creates the sink that prints trace events as terminal lines. */
 export function terminal(uids: readonly Uid[], options: TerminalOptions, lines: Lines): Sink {
   const paint = wantsColour(options) ? chalkPaint(uids) : plainPaint;
   const { isVerbose: verbose, time } = options;
@@ -47,7 +48,7 @@ export class Lines {
 
   /** Writes a line, or drops it if the buffer is full. Never blocks. */
   write(line: string): void {
-    if (this.#dropped === 0 && this.#stream.writableLength < MAX_WAITING_BYTES) {
+    if (this.#dropped === 0 && this.#stream.writableLength < MAX_BUFFERED_BYTES) {
       this.#stream.write(`${line}\n`);
       return;
     }
@@ -57,20 +58,20 @@ export class Lines {
 
   /** Calls `done` once the output is flushed, or after a short timeout. */
   end(done: () => void): void {
-    let isOver = false;
+    let isDone = false;
     const end = () => {
-      if (!isOver) done();
-      isOver = true;
+      if (!isDone) done();
+      isDone = true;
     };
     setTimeout(end, FLUSH_TIMEOUT_MS);
     this.#stream.write('', end);
   }
 
   #reportDropped(): void {
-    const [lines, were] = this.#dropped === 1 ? ['line', 'was'] : ['lines', 'were'];
-    const words = `-- ${this.#dropped} ${lines} ${were} not shown: nobody read them --`;
+    const subject = this.#dropped === 1 ? '1 line was' : `${this.#dropped} lines were`;
+    const notice = `-- ${subject} not shown: nobody read them --`;
     this.#dropped = 0;
-    this.#stream.write(`${words}\n`);
+    this.#stream.write(`${notice}\n`);
   }
 }
 
@@ -107,8 +108,8 @@ export function wantsColour(
   isTerminal = process.stdout.isTTY,
   env: Readonly<Record<string, string | undefined>> = process.env,
 ): boolean {
-  const { NO_COLOR: forbidden = '', FORCE_COLOR: forced } = env;
+  const { NO_COLOR: noColor = '', FORCE_COLOR: forceColor } = env;
   if (!isColoured) return false;
-  if (forced !== undefined) return !['0', 'false'].includes(forced);
-  return isTerminal && forbidden === '';
+  if (forceColor !== undefined) return !['0', 'false'].includes(forceColor);
+  return isTerminal && noColor === '';
 }

@@ -46,8 +46,8 @@ function readLastEvent(path: string): TraceEvent | null {
     const from = Math.max(0, fstatSync(file).size - TAIL_BYTES);
     const tail = Buffer.alloc(TAIL_BYTES);
     const lines = tail.toString('utf8', 0, readSync(file, tail, 0, TAIL_BYTES, from)).split('\n');
-    const whole = lines.slice(0, -1).findLast((line) => line.endsWith('}'));
-    return whole === undefined ? null : (JSON.parse(whole) as TraceEvent);
+    const lastComplete = lines.slice(0, -1).findLast((line) => line.endsWith('}'));
+    return lastComplete === undefined ? null : (JSON.parse(lastComplete) as TraceEvent);
   } catch (error) {
     if (error instanceof SyntaxError) return null;
     throw error;
@@ -66,13 +66,13 @@ export class TraceFile implements Sink {
   readonly #warn: (message: string) => void;
   #file: number;
   /** The open file as it was when it was opened: its identity, and whether it is a regular file. */
-  #opened: Stats;
+  #openedStats: Stats;
   /** The file is gone and cannot be created again, and the user was told. */
   #isLost = false;
   #bytes = 0;
   /** Tracks the state for the `resume` event with which a new file must begin. */
-  readonly #beginning = new Beginning();
-  #latest: TraceEvent | null = null;
+  readonly #resumeTracker = new Beginning();
+  #latestEvent: TraceEvent | null = null;
 
   /**
    * Opens the file for appending, creating it if necessary, or throws a `Failure`. When the file
@@ -85,7 +85,7 @@ export class TraceFile implements Sink {
     this.#maxBytes = maxBytes;
     try {
       this.#file = openSync(path, 'a+');
-      this.#opened = this.#goToEnd();
+      this.#openedStats = this.#prepareToAppend();
     } catch (error) {
       throw this.#failure(error);
     }
@@ -94,9 +94,9 @@ export class TraceFile implements Sink {
   /** Writes the event synchronously, so that the trace is complete even if the server is killed. */
   show(event: TraceEvent): void {
     try {
-      if (event.turn !== this.#latest?.turn) this.#reopenIfGone();
-      this.#latest = event;
-      this.#beginning.follow(event);
+      if (event.turn !== this.#latestEvent?.turn) this.#reopenIfGone();
+      this.#latestEvent = event;
+      this.#resumeTracker.follow(event);
       this.#write(event);
     } catch (error) {
       throw this.#failure(error);
@@ -105,12 +105,12 @@ export class TraceFile implements Sink {
 
   /** Rotates the file if it is full. Between turns, the server's state is enough to resume from. */
   endTurn(): void {
-    if (this.#bytes < this.#maxBytes || this.#beginning.resume() === null) return;
+    if (this.#bytes < this.#maxBytes || this.#resumeTracker.resume() === null) return;
     try {
       this.#reopenIfGone();
       if (this.#bytes < this.#maxBytes) return;
       onceFree(() => renameSync(this.#path, this.#path + OLDER_PIECE));
-      this.#continueIn(openSync(this.#path, 'a+'));
+      this.#switchTo(openSync(this.#path, 'a+'));
     } catch (error) {
       throw this.#failure(error);
     }
@@ -125,12 +125,12 @@ export class TraceFile implements Sink {
    * each turn. If no new file can be created, the server goes on, and the next turn tries again.
    */
   #reopenIfGone(): void {
-    if (!this.#opened.isFile()) return; // a pipe or a terminal
+    if (!this.#openedStats.isFile()) return; // a pipe or a terminal
     let file: number;
     try {
-      const now = statSync(this.#path, { throwIfNoEntry: false });
-      const isSame = now?.ino === this.#opened.ino && now.dev === this.#opened.dev;
-      if (isSame && !this.#isLost && now.size >= this.#bytes) return;
+      const stats = statSync(this.#path, { throwIfNoEntry: false });
+      const isSame = stats?.ino === this.#openedStats.ino && stats.dev === this.#openedStats.dev;
+      if (isSame && !this.#isLost && stats.size >= this.#bytes) return;
       file = openSync(this.#path, 'a+');
     } catch (error) {
       const why = `cannot be opened again: ${describe(error)}; events are lost until it can`;
@@ -140,24 +140,24 @@ export class TraceFile implements Sink {
       return;
     }
     this.#isLost = false;
-    this.#continueIn(file);
-    const what = 'was deleted, replaced or truncated';
-    this.#warn(`the trace file ${this.#path} ${what}: it begins again with the current state`);
+    this.#switchTo(file);
+    const cause = 'was deleted, replaced or truncated';
+    this.#warn(`the trace file ${this.#path} ${cause}: it begins again with the current state`);
   }
 
   /** Switches to another open file, and writes the server's state there for its readers. */
-  #continueIn(file: number): void {
+  #switchTo(file: number): void {
     closeSync(this.#file);
     this.#file = file;
-    this.#opened = this.#goToEnd();
-    const resumed = this.#beginning.resume();
-    if (resumed === null || this.#latest === null) return;
-    const { at, server, turn } = this.#latest;
-    this.#write({ at, server, turn, ...resumed });
+    this.#openedStats = this.#prepareToAppend();
+    const resumeEvent = this.#resumeTracker.resume();
+    if (resumeEvent === null || this.#latestEvent === null) return;
+    const { at, server, turn } = this.#latestEvent;
+    this.#write({ at, server, turn, ...resumeEvent });
   }
 
   /** Prepares a newly opened file for appending, and returns its status. */
-  #goToEnd(): Stats {
+  #prepareToAppend(): Stats {
     this.#terminatePartialLine();
     const stats = fstatSync(this.#file);
     this.#bytes = stats.size;

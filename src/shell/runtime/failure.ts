@@ -32,8 +32,8 @@ export class UsageError extends Failure {
 export function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { errno } = error as NodeJS.ErrnoException;
-  const [code, words] = getSystemErrorMap().get(errno ?? 0) ?? [];
-  return code === undefined ? error.message : `${words} (${code})`;
+  const [code, description] = getSystemErrorMap().get(errno ?? 0) ?? [];
+  return code === undefined ? error.message : `${description} (${code})`;
 }
 
 /** Returns the `code` of a system error, such as `'ENOENT'`, or null if the error has none. */

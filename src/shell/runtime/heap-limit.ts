@@ -26,19 +26,21 @@ export interface ProcessLimits {
 }
 
 /** Returns the bytes that the old space can reach before V8 or the system ends the process. */
-export function oldSpaceBytes({ flags, heapBytes, systemBytes } = ownLimits()): number {
-  const flag = (name: string): number => {
+export function oldSpaceBytes({ flags, heapBytes, systemBytes } = readProcessLimits()): number {
+  const flagValue = (name: string): number => {
     const pattern = new RegExp(`--${name.replaceAll('-', '[-_]')}[= ]"?([0-9.]+)`, 'g');
     return Number([...flags.matchAll(pattern)].at(-1)?.[1] ?? 0);
   };
-  const given =
-    (flag('max-old-space-size-percentage') / 100) * systemBytes || flag('max-old-space-size') * MIB;
-  const youngBytes = SEMI_SPACES * flag('max-semi-space-size') * MIB;
-  const oldBytes = given || Math.min(DEFAULT_OLD_SHARE * heapBytes, heapBytes - youngBytes);
+  const configuredBytes =
+    (flagValue('max-old-space-size-percentage') / 100) * systemBytes ||
+    flagValue('max-old-space-size') * MIB;
+  const youngBytes = SEMI_SPACES * flagValue('max-semi-space-size') * MIB;
+  const oldBytes =
+    configuredBytes || Math.min(DEFAULT_OLD_SHARE * heapBytes, heapBytes - youngBytes);
   return Math.floor(Math.min(oldBytes, heapBytes, systemBytes - OTHER_BYTES));
 }
 
-function ownLimits(): ProcessLimits {
+function readProcessLimits(): ProcessLimits {
   return {
     flags: [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' '),
     heapBytes: getHeapStatistics().heap_size_limit,

@@ -16,7 +16,7 @@ export function asCalled(text: string): string {
   if (!IS_INSTALLED) return text;
   return text
     .replaceAll(/npm start(?: --(?= |$))?/g, `${COMMAND} start`)
-    .replaceAll(/node --import tsx (\w+)\.ts|npm run (?:--silent )?([\w-]+)(?: --)?/g, command)
+    .replaceAll(/node --import tsx (\w+)\.ts|npm run (?:--silent )?([\w-]+)(?: --)?/g, toNpxCommand)
     .replace(/^Usage: (?!npx)([\w-]+)(?:\.ts)?/, `Usage: ${COMMAND} $1`);
 }
 
@@ -30,8 +30,8 @@ export function release(): string {
  * in the installed package, such as `test/stories/02-duel.txt`.
  */
 export function orInPackage(path: string): string {
-  const packed = join(PACKAGE, path);
-  return IS_INSTALLED && !existsSync(path) && existsSync(packed) ? packed : path;
+  const pathInPackage = join(PACKAGE, path);
+  return IS_INSTALLED && !existsSync(path) && existsSync(pathInPackage) ? pathInPackage : path;
 }
 
 /** Returns the name of the npm script that started this very program; null if none did. */
@@ -52,9 +52,9 @@ export function commandLine(name: string, args: readonly string[]): string {
   const script = npmScript();
   if (script === null && name.endsWith('.ts')) {
     // The user may be running a modified copy, such as my-server.ts.
-    const [, started = ''] = process.argv;
-    const isCopy = started.endsWith('.ts') && !(IS_INSTALLED && dirname(started) === PACKAGE);
-    const start = `node --import tsx ${isCopy ? shellQuote(relative('', started)) : name}`;
+    const [, scriptPath = ''] = process.argv;
+    const isCopy = scriptPath.endsWith('.ts') && !(IS_INSTALLED && dirname(scriptPath) === PACKAGE);
+    const start = `node --import tsx ${isCopy ? shellQuote(relative('', scriptPath)) : name}`;
     return [isCopy ? start : asCalled(start), ...words].join(' ');
   }
   const run = script === 'start' ? 'start' : `run ${script ?? name.replace(/^npm run | --$/g, '')}`;
@@ -71,7 +71,7 @@ export function shellQuote(word: string): string {
 
 const COMMAND = 'npx multi-paxos';
 
-function command(_call: string, program?: string, script?: string): string {
+function toNpxCommand(_call: string, program?: string, script?: string): string {
   return `${COMMAND} ${program ?? script}`;
 }
 

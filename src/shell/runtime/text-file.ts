@@ -13,25 +13,29 @@ const MAX_LINE_BYTES = 1 << 20;
 /** Decodes a text that arrives in pieces, according to its byte order mark, or as UTF-8. */
 export class TextDecoding {
   #decoder: TextDecoder | null = null;
-  #first: Uint8Array = new Uint8Array();
+  #firstBytes: Uint8Array = new Uint8Array();
 
   /** Decodes the next chunk. Throws a `TypeError` if the bytes are invalid in the encoding. */
   decode(bytes: Uint8Array): string {
     if (this.#decoder !== null) return this.#decoder.decode(bytes, { stream: true });
-    this.#first = Buffer.concat([this.#first, bytes]);
-    return this.#first.length < 2 ? '' : this.#begin().decode(this.#first, { stream: true });
+    this.#firstBytes = Buffer.concat([this.#firstBytes, bytes]);
+    return this.#firstBytes.length < 2
+      ? ''
+      : this.#createDecoder().decode(this.#firstBytes, { stream: true });
   }
 
   /** Returns the remaining text. Call it after the last chunk. */
   end(): string {
-    return this.#decoder === null ? this.#begin().decode(this.#first) : this.#decoder.decode();
+    return this.#decoder === null
+      ? this.#createDecoder().decode(this.#firstBytes)
+      : this.#decoder.decode();
   }
 
-  #begin(): TextDecoder {
-    const [first, second] = this.#first;
-    const isLittle = first === 0xff && second === 0xfe;
-    const isBig = first === 0xfe && second === 0xff;
-    const encoding = isLittle ? 'utf-16le' : isBig ? 'utf-16be' : 'utf-8';
+  #createDecoder(): TextDecoder {
+    const [first, second] = this.#firstBytes;
+    let encoding = 'utf-8';
+    if (first === 0xff && second === 0xfe) encoding = 'utf-16le';
+    if (first === 0xfe && second === 0xff) encoding = 'utf-16be';
     this.#decoder = new TextDecoder(encoding, { fatal: true });
     return this.#decoder;
   }
@@ -47,6 +51,7 @@ export function readText(path: string): string {
   return textIn(readFileSync(path));
 }
 
+/** Decodes the bytes of a text file, as `readText` does. Throws an `Error` if they are not text. */
 export function textIn(bytes: Uint8Array): string {
   let text: string;
   try {
@@ -70,9 +75,11 @@ export async function* linesOf(
   maxBytes = MAX_LINE_BYTES,
 ): AsyncGenerator<string> {
   const decoding = new TextDecoding();
-  let [number, line, bytes] = [1, '', 0];
+  let number = 1;
+  let line = '';
+  let bytes = 0;
   let isAfterReturn = false; // a CR at the end of a piece may be half of a CRLF
-  function* take(decode: () => string): Generator<string> {
+  function* splitLines(decode: () => string): Generator<string> {
     let text: string;
     try {
       text = decode();
@@ -84,7 +91,9 @@ export async function* linesOf(
     for (const [index, part] of parts.entries()) {
       if (index > 0) {
         yield line;
-        [number, line, bytes] = [number + 1, '', 0];
+        number += 1;
+        line = '';
+        bytes = 0;
       }
       line += part;
       bytes += Buffer.byteLength(part);
@@ -94,14 +103,14 @@ export async function* linesOf(
     }
   }
   for await (const chunk of stream) {
-    for (const piece of cutAtLines(chunk)) yield* take(() => decoding.decode(piece));
+    for (const piece of splitAfterNewlines(chunk)) yield* splitLines(() => decoding.decode(piece));
   }
-  yield* take(() => decoding.end());
+  yield* splitLines(() => decoding.end());
   if (line !== '') yield line;
 }
 
 /** Splits a chunk after each newline, so that the lines before an invalid one are still decoded. */
-function* cutAtLines(bytes: Uint8Array): Generator<Uint8Array> {
+function* splitAfterNewlines(bytes: Uint8Array): Generator<Uint8Array> {
   for (let from = 0; from < bytes.length; ) {
     const end = bytes.indexOf(NEWLINE, from) + 1 || bytes.length;
     yield bytes.subarray(from, end);
@@ -109,17 +118,17 @@ function* cutAtLines(bytes: Uint8Array): Generator<Uint8Array> {
   }
 }
 
-function lineOfFirst(sign: string, bytes: Uint8Array): string {
-  const [before = ''] = new TextDecoder().decode(bytes).split(sign);
+function lineOfFirst(token: string, bytes: Uint8Array): string {
+  const [before = ''] = new TextDecoder().decode(bytes).split(token);
   return `line ${before.split(/\r\n?|\n/).length}`;
 }
 
 const STRING = /"(?:[^"\\\n]|\\.)*"/;
 const COMMENT = /\/\/.*|\/\*[\s\S]*?\*\//;
 /** Unicode spaces, which often come with text that was copied from a web page. */
-const ODD_SPACE = /[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/;
-const LAST_COMMA = /,(?=\s*[}\]])/;
-const withFlags = (...parts: readonly RegExp[]) =>
+const UNICODE_SPACE = /[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/;
+const TRAILING_COMMA = /,(?=\s*[}\]])/;
+const anyOf = (...parts: readonly RegExp[]) =>
   new RegExp(parts.map(({ source }) => source).join('|'), 'g');
 
 /**
@@ -128,49 +137,55 @@ const withFlags = (...parts: readonly RegExp[]) =>
  */
 export function parseJson(text: string): unknown {
   if (text.trim() === '') throw new Error('it is empty');
-  const plain = strictJson(text);
-  const why = whyNotJson(plain);
+  const strict = toStrictJson(text);
+  const why = jsonError(strict);
   if (why === null) {
-    checkDuplicateKeys(plain);
-    return JSON.parse(plain);
+    checkDuplicateKeys(strict);
+    return JSON.parse(strict);
   }
-  const at = errorOffset(plain);
-  const before = plain.slice(0, at).trimEnd();
-  const refuse = (offset: number, problem: string) =>
-    new Error(`line ${lineAt(plain, offset)} is not JSON: ${problem}`);
+  const errorAt = errorOffset(strict);
+  const before = strict.slice(0, errorAt).trimEnd();
+  const syntaxError = (offset: number, problem: string) =>
+    new Error(`line ${lineAt(strict, offset)} is not JSON: ${problem}`);
   // The parser notices some mistakes only at the next token, which may be lines later.
-  if (plain.slice(at).trim() === '') {
-    throw refuse(before.length, 'the text ends too early: a closing ", } or ] is missing');
+  if (strict.slice(errorAt).trim() === '') {
+    throw syntaxError(before.length, 'the text ends too early: a closing ", } or ] is missing');
   }
-  if (plain[at] === '\n') throw refuse(at, 'a string has no closing "');
-  if (before.endsWith(':') && /[,}]/.test(plain[at] ?? '')) {
-    throw refuse(before.length, 'a value is missing after the colon');
+  if (strict[errorAt] === '\n') throw syntaxError(errorAt, 'a string has no closing "');
+  if (before.endsWith(':') && /[,}]/.test(strict[errorAt] ?? '')) {
+    throw syntaxError(before.length, 'a value is missing after the colon');
   }
-  if (plain.startsWith('```', at)) throw refuse(at, 'remove the ``` lines of Markdown');
-  const isCommaMissing = whyNotJsonYet(`${before},${plain[at]}`) === null;
-  if (isCommaMissing && /^\s/.test(plain.slice(before.length))) {
-    throw refuse(before.length, 'a comma is missing after an entry');
+  if (strict.startsWith('```', errorAt))
+    throw syntaxError(errorAt, 'remove the ``` lines of Markdown');
+  const isCommaMissing = jsonPrefixError(`${before},${strict[errorAt]}`) === null;
+  if (isCommaMissing && /^\s/.test(strict.slice(before.length))) {
+    throw syntaxError(before.length, 'a comma is missing after an entry');
   }
-  if (/^['“”„‘’a-z]/i.test(plain.slice(at))) {
-    throw refuse(at, 'names and strings need straight double quotes, as in {"A": "text"}');
+  if (/^['“”„‘’a-z]/i.test(strict.slice(errorAt))) {
+    throw syntaxError(
+      errorAt,
+      'names and strings need straight double quotes, as in {"A": "text"}',
+    );
   }
-  throw refuse(at, why.replace(EXCERPT, ''));
+  throw syntaxError(errorAt, why.replace(EXCERPT, ''));
 }
 
 /** Blanks out comments, trailing commas and non-breaking spaces. Offsets stay the same. */
-function strictJson(text: string): string {
-  const keep = (part: string) => (part.startsWith('"') ? part : part.replaceAll(/[^\n]/g, ' '));
+function toStrictJson(text: string): string {
+  const blankUnlessString = (part: string) =>
+    part.startsWith('"') ? part : part.replaceAll(/[^\n]/g, ' ');
   return text
-    .replace(withFlags(STRING, COMMENT, ODD_SPACE), keep)
-    .replace(withFlags(STRING, LAST_COMMA), keep);
+    .replace(anyOf(STRING, COMMENT, UNICODE_SPACE), blankUnlessString)
+    .replace(anyOf(STRING, TRAILING_COMMA), blankUnlessString);
 }
 
 /** Finds the first character that no JSON text can have there, or else the end of the text. */
 function errorOffset(text: string): number {
-  let [valid, invalid] = [0, text.length + 1];
+  let valid = 0;
+  let invalid = text.length + 1;
   while (invalid - valid > 1) {
     const length = Math.floor((valid + invalid) / 2);
-    if (whyNotJsonYet(text.slice(0, length)) === null) valid = length;
+    if (jsonPrefixError(text.slice(0, length)) === null) valid = length;
     else invalid = length;
   }
   return valid;
@@ -183,9 +198,9 @@ function lineAt(text: string, offset: number): number {
 /** Returns the line of a top-level key, in a text that `parseJson` accepts. */
 export function lineOfKey(text: string, key: string): number {
   let depth = 0;
-  for (const { 0: sign, 1: name, index } of strictJson(text).matchAll(KEYS_AND_BRACES)) {
-    if (sign === '{') depth += 1;
-    if (sign === '}') depth -= 1;
+  for (const { 0: token, 1: name, index } of toStrictJson(text).matchAll(KEYS_AND_BRACES)) {
+    if (token === '{') depth += 1;
+    if (token === '}') depth -= 1;
     if (depth === 1 && name !== undefined && JSON.parse(name) === key) return lineAt(text, index);
   }
   return 1;
@@ -197,19 +212,19 @@ const KEYS_AND_BRACES = /("(?:[^"\\]|\\.)*")\s*:|"(?:[^"\\]|\\.)*"|[{}]/g;
 
 /** Throws if an object has a duplicate key. `JSON.parse` would silently keep the last value. */
 function checkDuplicateKeys(text: string): void {
-  const open: Set<string>[] = [];
-  for (const { 0: sign, 1: name, index } of text.matchAll(KEYS_AND_BRACES)) {
-    if (sign === '{') open.push(new Set());
-    if (sign === '}') open.pop();
+  const openObjects: Set<string>[] = [];
+  for (const { 0: token, 1: name, index } of text.matchAll(KEYS_AND_BRACES)) {
+    if (token === '{') openObjects.push(new Set());
+    if (token === '}') openObjects.pop();
     if (name === undefined) continue;
-    if (open.at(-1)?.has(name)) {
+    if (openObjects.at(-1)?.has(name)) {
       throw new Error(`line ${lineAt(text, index)} names ${name} a second time`);
     }
-    open.at(-1)?.add(name);
+    openObjects.at(-1)?.add(name);
   }
 }
 
-function whyNotJson(text: string): string | null {
+function jsonError(text: string): string | null {
   try {
     JSON.parse(text);
     return null;
@@ -218,9 +233,9 @@ function whyNotJson(text: string): string | null {
   }
 }
 
-/** Like `whyNotJson`, but also accepts a prefix of valid JSON. */
-function whyNotJsonYet(text: string): string | null {
-  const why = whyNotJson(text);
+/** Like `jsonError`, but also accepts a prefix of valid JSON. */
+function jsonPrefixError(text: string): string | null {
+  const why = jsonError(text);
   const [, position] = /at position (\d+)/.exec(why ?? '') ?? [];
   return /end of JSON input/.test(why ?? '') || Number(position) >= text.length ? null : why;
 }

@@ -9,39 +9,39 @@ const WINDOW_MS = 1_000;
  */
 export class Throttle<Report extends { readonly why: string }> {
   readonly #limit: number;
-  readonly #after: (delayMs: number, act: () => void) => Timer;
+  readonly #after: (delayMs: number, callback: () => void) => Timer;
   readonly #emit: (report: Report) => void;
   #window: Timer | null = null;
-  #told = 0;
-  #heldBack = 0;
-  #last: Report | null = null;
+  #emittedCount = 0;
+  #suppressedCount = 0;
+  #lastSuppressed: Report | null = null;
 
   constructor(
     limit: number,
-    after: (delayMs: number, act: () => void) => Timer,
-    tell: (report: Report) => void,
+    after: (delayMs: number, callback: () => void) => Timer,
+    emit: (report: Report) => void,
   ) {
     this.#limit = limit;
     this.#after = after;
-    this.#emit = tell;
+    this.#emit = emit;
   }
 
   report(report: Report): void {
     this.#window ??= this.#after(WINDOW_MS, () => this.#endWindow());
-    if (this.#told < this.#limit) {
-      this.#told += 1;
+    if (this.#emittedCount < this.#limit) {
+      this.#emittedCount += 1;
       return this.#emit(report);
     }
-    this.#heldBack += 1;
-    this.#last = report;
+    this.#suppressedCount += 1;
+    this.#lastSuppressed = report;
   }
 
   #endWindow(): void {
-    const others = this.#heldBack - 1;
-    const last = this.#last;
+    const others = this.#suppressedCount - 1;
+    const last = this.#lastSuppressed;
     this.#window = null;
-    this.#told = this.#heldBack = 0;
-    this.#last = null;
+    this.#emittedCount = this.#suppressedCount = 0;
+    this.#lastSuppressed = null;
     if (last === null) return;
     this.#emit(others > 0 ? { ...last, why: `${last.why} (and ${others} more)` } : last);
   }

@@ -26,30 +26,30 @@ const MAX_REPORTS_PER_SECOND = 10;
 export class Turns {
   readonly #server: Uid;
   readonly #sinks: readonly Sink[];
-  readonly #failed: (error: unknown) => void;
+  readonly #onFailure: (error: unknown) => void;
   /** One rate limiter for each event type. */
   readonly #throttles = new Map<string, Throttle<DatagramProblem>>();
   readonly #clock = new SteadyWallClock(
     { now: () => performance.now(), wallNow: () => Date.now() },
     performance.timeOrigin,
   );
-  #number = 0;
-  #isOver = false;
+  #turnNumber = 0;
+  #hasEnded = false;
   #isHalted = false;
 
-  /** `failed` is called at most once, and after that no turn runs. */
-  constructor(server: Uid, sinks: readonly Sink[], failed: (error: unknown) => void) {
+  /** `onFailure` is called at most once, and after that no turn runs. */
+  constructor(server: Uid, sinks: readonly Sink[], onFailure: (error: unknown) => void) {
     this.#server = server;
     this.#sinks = sinks;
-    this.#failed = failed;
+    this.#onFailure = onFailure;
   }
 
-  /** Runs `act` as one turn. If it throws, the server ends. */
-  run(act: () => void): void {
-    if (this.#isOver || this.#isHalted) return;
-    this.#number += 1;
+  /** Runs `handler` as one turn. If it throws, the server ends. */
+  run(handler: () => void): void {
+    if (this.#hasEnded || this.#isHalted) return;
+    this.#turnNumber += 1;
     try {
-      act();
+      handler();
       this.#endTurn();
     } catch (error) {
       this.fail(error);
@@ -57,15 +57,15 @@ export class Turns {
   }
 
   /**
-   * Runs `act` as a turn after at least `delayMs` milliseconds. With a delay of 0, it runs after
-   * the datagrams that have already arrived are handled.
+   * Runs `handler` as a turn after at least `delayMs` milliseconds. With a delay of 0, it runs
+   * after the datagrams that have already arrived are handled.
    */
-  after(delayMs: number, act: () => void): Timer {
+  after(delayMs: number, handler: () => void): Timer {
     if (delayMs === 0) {
-      const immediate = setImmediate(() => this.run(act));
+      const immediate = setImmediate(() => this.run(handler));
       return { cancel: () => clearImmediate(immediate) };
     }
-    return new Alarm(delayMs, () => this.run(act));
+    return new Alarm(delayMs, () => this.run(handler));
   }
 
   /** Whether there is a sink for events. If not, they need not be computed. */
@@ -74,18 +74,18 @@ export class Turns {
   }
 
   trace(event: Decision | WorldEvent): void {
-    if (this.#isOver || !this.isWatched) return;
+    if (this.#hasEnded || !this.isWatched) return;
     const at = Math.round(this.#clock.now() * 1_000) / 1_000;
-    const stamp = { at, server: this.#server, turn: this.#number };
+    const stamp = { at, server: this.#server, turn: this.#turnNumber };
     for (const sink of this.#sinks) sink.show({ ...stamp, ...event });
   }
 
   /** Traces a rejected or lost datagram, subject to a rate limit. */
   report(problem: DatagramProblem): void {
     const { event } = problem;
-    const after = (delayMs: number, act: () => void) =>
-      new Alarm(delayMs, () => this.run(act)).unref();
-    const trace = (one: DatagramProblem) => this.trace(one);
+    const after = (delayMs: number, handler: () => void) =>
+      new Alarm(delayMs, () => this.run(handler)).unref();
+    const trace = (report: DatagramProblem) => this.trace(report);
     const throttle =
       this.#throttles.get(event) ?? new Throttle(MAX_REPORTS_PER_SECOND, after, trace);
     this.#throttles.set(event, throttle);
@@ -99,7 +99,7 @@ export class Turns {
 
   /** Ends the server after an unexpected error. */
   fail(error: unknown): void {
-    if (this.#isOver) return;
+    if (this.#hasEnded) return;
     try {
       this.trace({ event: 'fail', why: describe(error) });
       this.#endTurn();
@@ -107,12 +107,12 @@ export class Turns {
       // The trace itself may have failed. The error appears on stderr in any case.
     }
     this.end();
-    this.#failed(error);
+    this.#onFailure(error);
   }
 
   /** Ends all turns and the trace. */
   end(): void {
-    this.#isOver = true;
+    this.#hasEnded = true;
   }
 
   #endTurn(): void {

@@ -6,9 +6,9 @@
  * continue from a promise or a value that it did not save. To edit the file on purpose, remove the
  * checksum.
  *
- * When a server has migrated to a journal, the file becomes a *signpost*: a stub that points to the
+ * When a server has migrated to a journal, the file becomes a stub that points to the
  * journal. Releases before version 1.0 do not know journals. If the file were missing, they would
- * start with no promises; the signpost makes them refuse to start.
+ * start with no promises; the stub makes them refuse to start.
  */
 
 import { createHash } from 'node:crypto';
@@ -37,7 +37,7 @@ export class JsonStateFile implements StateFile {
   readonly #directory: StateDirectory;
   /** Where the state is if the server has migrated to a journal. */
   readonly #journalPath: string;
-  readonly #signpost: Buffer;
+  readonly #journalStub: Buffer;
 
   /** Opens the state directory for server `uid`. Throws a `Failure` if that fails. */
   constructor(
@@ -49,8 +49,8 @@ export class JsonStateFile implements StateFile {
     this.path = join(directory, `${uid}.json`);
     this.#journalPath = join(directory, `${uid}.journal`);
     this.#uid = uid;
-    const said = { uid: `${uid} of a newer version`, see: `${uid}.journal` };
-    this.#signpost = Buffer.from(`${JSON.stringify(said)}\n`);
+    const stub = { uid: `${uid} of a newer version`, see: `${uid}.journal` };
+    this.#journalStub = Buffer.from(`${JSON.stringify(stub)}\n`);
     this.#directory = new StateDirectory(directory, uid, fs, platform);
   }
 
@@ -61,9 +61,8 @@ export class JsonStateFile implements StateFile {
    */
   load(): unknown {
     const directory = this.#directory;
-    const [bytes, hasJournal] = attempt(this.path, 'read', () => {
-      return [directory.read(this.path), directory.has(this.#journalPath)] as const;
-    });
+    const bytes = attempt(this.path, 'read', () => directory.read(this.path));
+    const hasJournal = attempt(this.path, 'read', () => directory.has(this.#journalPath));
     if (hasJournal) {
       const advice =
         'start it with --journal, or with --store or --leaderless if it was started that way';
@@ -73,7 +72,7 @@ export class JsonStateFile implements StateFile {
       attempt(this.path, 'read', () => directory.checkNeverUsed());
       return null;
     }
-    if (this.#signpost.equals(bytes)) throw new Error(STATE_IS_MISSING);
+    if (this.#journalStub.equals(bytes)) throw new Error(STATE_IS_MISSING);
     if (bytes.length === 0) throw new Error('it is empty');
     // The previous process may have been killed after its rename, but before it fsynced the
     // directory or created the marker file.
@@ -100,31 +99,31 @@ export class JsonStateFile implements StateFile {
   settle(): void {}
 
   saveAsLost(members: readonly Uid[]): void {
-    const directory = this.#directory;
-    directory.checkLost(...(this.isThere ? [this.path] : []), this.#journalPath);
+    if (this.isThere) this.#directory.checkLost(this.path);
+    this.#directory.checkLost(this.#journalPath);
     this.save(lostState(this.#uid, members));
   }
 
-  /** Whether the file exists and is not a signpost. */
+  /** Whether the file exists and is not a stub. */
   get isThere(): boolean {
-    return this.#directory.has(this.path) && !this.#hasSignpost();
+    return this.#directory.has(this.path) && !this.#isJournalStub();
   }
 
-  /** Durably replaces the file with a signpost to the journal. */
+  /** Durably replaces the file with a stub that points to the journal. */
   giveWay(): void {
-    if (!this.#hasSignpost()) this.#directory.replace(this.path, this.#signpost);
+    if (!this.#isJournalStub()) this.#directory.replace(this.path, this.#journalStub);
   }
 
-  #hasSignpost(): boolean {
+  #isJournalStub(): boolean {
     try {
-      return this.#directory.read(this.path)?.equals(this.#signpost) ?? false;
+      return this.#directory.read(this.path)?.equals(this.#journalStub) ?? false;
     } catch {
       return false; // for example, it is not a regular file
     }
   }
 }
 
-/** Reads a server's JSON state without changing anything; null if it has none. Throws if corrupt. */
+/** Reads a JSON state, changing nothing. Returns null if it has none; throws if corrupt. */
 export function readJsonState(directory: string, uid: Uid): ServerState | null {
   const file = contentOf(join(directory, `${uid}.json`), nodeFs, true);
   if (file === null) return null;

@@ -8,30 +8,31 @@ import { codeOf } from '../runtime/failure.ts';
 /** The error codes that Windows uses for a locked file, and also for missing permissions. */
 const LOCK_ERROR_CODES = ['EPERM', 'EACCES', 'EBUSY'];
 /** A failure that lasts longer than this is not caused by a scanner. */
-const PATIENCE_MS = 10_000;
-const [FIRST_WAIT_MS, LONGEST_WAIT_MS] = [1, 100];
+const TIMEOUT_MS = 10_000;
+const FIRST_WAIT_MS = 1;
+const MAX_WAIT_MS = 100;
 
 /**
- * Runs the file operation `act`. On Windows, retries with backoff while the file is locked, and
- * throws the last error after a timeout. It blocks the whole process, because a server must not
+ * Runs the file operation `operation`. On Windows, retries with backoff while the file is locked,
+ * and throws the last error after a timeout. It blocks the whole process, because a server must not
  * send anything until its state is durable.
  */
 export function onceFree<Result>(
-  act: () => Result,
+  operation: () => Result,
   platform: NodeJS.Platform = process.platform,
 ): Result {
-  const endMs = performance.now() + PATIENCE_MS;
-  for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(2 * waitMs, LONGEST_WAIT_MS)) {
+  const deadlineMs = performance.now() + TIMEOUT_MS;
+  for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(2 * waitMs, MAX_WAIT_MS)) {
     try {
-      return act();
+      return operation();
     } catch (error) {
-      const isHeld = platform === 'win32' && LOCK_ERROR_CODES.includes(codeOf(error) ?? '');
-      if (!isHeld || performance.now() >= endMs) throw error;
+      const isLocked = platform === 'win32' && LOCK_ERROR_CODES.includes(codeOf(error) ?? '');
+      if (!isLocked || performance.now() >= deadlineMs) throw error;
       sleep(waitMs);
     }
   }
 }
 
-function sleep(forMs: number): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, forMs);
+function sleep(durationMs: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs);
 }

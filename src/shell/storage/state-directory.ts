@@ -36,13 +36,19 @@ export interface FileSystem
     | 'rmSync'
     | 'readdirSync'
   > {
-  /** Writes up to `length` bytes at the file offset `place`, and returns how many it wrote. */
-  writeSync(file: number, bytes: Uint8Array, from: number, length: number, place: number): number;
+  /** Writes up to `length` bytes at the file offset `position`, and returns how many it wrote. */
+  writeSync(
+    file: number,
+    bytes: Uint8Array,
+    from: number,
+    length: number,
+    position: number,
+  ): number;
 }
 
 const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL } = constants;
 const { O_NOFOLLOW, O_NONBLOCK, O_DIRECTORY } = constants;
-const MARK =
+const MARKER_TEXT =
   'This server has kept a state here. If it is missing, its next start says what to do.\n';
 const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;
@@ -72,27 +78,27 @@ export interface StateFile extends Storage {
 /**
  * Reads a whole file, or returns null if it does not exist. Throws an `Error` if it is not a
  * regular file. Symbolic links are refused because a save would replace the link itself; callers
- * that only read can allow them with `mayBeLink`.
+ * that only read can allow them with `followSymlinks`.
  */
 export function contentOf(
   path: string,
   fs: Pick<FileSystem, 'openSync' | 'closeSync' | 'fstatSync' | 'readFileSync'>,
-  mayBeLink = false,
+  followSymlinks = false,
 ): Buffer | null {
-  return withOpenFile(path, fs, mayBeLink, (file) => fs.readFileSync(file));
+  return withOpenFile(path, fs, followSymlinks, (file) => fs.readFileSync(file));
 }
 
 /** Opens a file as `contentOf` does, and returns the result of `read`, or null if it is missing. */
 export function withOpenFile<Result>(
   path: string,
   fs: Pick<FileSystem, 'openSync' | 'closeSync' | 'fstatSync'>,
-  mayBeLink: boolean,
+  followSymlinks: boolean,
   read: (file: number) => Result,
 ): Result | null {
   let file: number;
   try {
     // O_NONBLOCK: opening a named pipe must not wait for a writer.
-    file = fs.openSync(path, O_RDONLY | O_NONBLOCK | (mayBeLink ? 0 : O_NOFOLLOW));
+    file = fs.openSync(path, O_RDONLY | O_NONBLOCK | (followSymlinks ? 0 : O_NOFOLLOW));
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return null; // only ENOENT proves that there is no file
     if (codeOf(error) === 'ELOOP') throw new Error('it is a symbolic link');
@@ -108,7 +114,7 @@ export function withOpenFile<Result>(
 
 export class StateDirectory {
   readonly path: string;
-  readonly #markPath: string;
+  readonly #markerPath: string;
   readonly #fs: FileSystem;
   readonly #platform: NodeJS.Platform;
   /** The directory's file descriptor. It stays open because many saves fsync it. */
@@ -122,7 +128,7 @@ export class StateDirectory {
    */
   constructor(path: string, uid: Uid, fs: FileSystem, platform: NodeJS.Platform) {
     this.path = path;
-    this.#markPath = join(path, `${uid}.mark`);
+    this.#markerPath = join(path, `${uid}.mark`);
     this.#fs = fs;
     this.#platform = platform;
     try {
@@ -147,7 +153,7 @@ export class StateDirectory {
 
   /** Throws a `Failure` if one of these files exists, because the state is then not lost. */
   checkLost(...paths: readonly string[]): void {
-    const path = paths.find((known) => this.has(known));
+    const path = paths.find((candidate) => this.has(candidate));
     if (path === undefined) return;
     const why = '--rejoin is only for a server that has lost its state';
     throw new Failure(`the state file ${path} exists, and ${why}: omit --rejoin`);
@@ -155,7 +161,7 @@ export class StateDirectory {
 
   /** Throws an `Error` if the marker file exists. Call it when the state file is missing. */
   checkNeverUsed(): void {
-    if (this.has(this.#markPath)) throw new Error(STATE_IS_MISSING);
+    if (this.has(this.#markerPath)) throw new Error(STATE_IS_MISSING);
   }
 
   /**
@@ -195,11 +201,11 @@ export class StateDirectory {
     return this.#fs.openSync(path, O_WRONLY | O_NOFOLLOW);
   }
 
-  /** Writes all the bytes, starting at the file offset `place`. */
-  write(file: number, bytes: Uint8Array, place: number): void {
+  /** Writes all the bytes, starting at the file offset `position`. */
+  write(file: number, bytes: Uint8Array, position: number): void {
     for (let written = 0; written < bytes.length; ) {
-      const left = bytes.length - written;
-      written += this.#fs.writeSync(file, bytes, written, left, place + written);
+      const remaining = bytes.length - written;
+      written += this.#fs.writeSync(file, bytes, written, remaining, position + written);
     }
   }
 
@@ -216,9 +222,12 @@ export class StateDirectory {
   /** Durably creates the marker file, unless it exists. */
   mark(): void {
     if (this.#isMarked) return;
-    if (!this.has(this.#markPath)) {
+    if (!this.has(this.#markerPath)) {
       const flags = O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW;
-      this.#writeAndClose(this.#fs.openSync(this.#markPath, flags, FILE_MODE), Buffer.from(MARK));
+      this.#writeAndClose(
+        this.#fs.openSync(this.#markerPath, flags, FILE_MODE),
+        Buffer.from(MARKER_TEXT),
+      );
       this.sync();
     }
     this.#isMarked = true;
@@ -238,10 +247,14 @@ export class StateDirectory {
    * Creates a directory and its missing parents, and fsyncs each directory that gained an entry.
    */
   #createDirectory(directory: string): void {
-    const first = this.#fs.mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE });
-    if (first === undefined) return;
-    for (let made = directory; made.length >= first.length; made = dirname(made)) {
-      const parent = this.#fs.openSync(dirname(made), O_RDONLY | O_DIRECTORY);
+    const firstCreated = this.#fs.mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE });
+    if (firstCreated === undefined) return;
+    for (
+      let created = directory;
+      created.length >= firstCreated.length;
+      created = dirname(created)
+    ) {
+      const parent = this.#fs.openSync(dirname(created), O_RDONLY | O_DIRECTORY);
       this.sync(parent);
       this.#fs.closeSync(parent);
     }
@@ -249,15 +262,15 @@ export class StateDirectory {
 }
 
 /**
- * Runs `act`, and converts a system error into a `Failure` that says that the file cannot be `done`
- * (for example "read"). Other errors are rethrown unchanged.
+ * Runs `operation`, and converts a system error into a `Failure` that says that the file cannot be
+ * `participle` (for example "read"). Other errors are rethrown unchanged.
  */
-export function attempt<Result>(path: string, done: string, act: () => Result): Result {
+export function attempt<Result>(path: string, participle: string, operation: () => Result): Result {
   try {
-    return act();
+    return operation();
   } catch (error) {
     if (codeOf(error) === null) throw error;
-    const why = `cannot be ${done}: ${describe(error)}`;
+    const why = `cannot be ${participle}: ${describe(error)}`;
     throw new Failure(`the state file ${path} ${why}; fix that, then restart the server`);
   }
 }

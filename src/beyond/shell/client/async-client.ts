@@ -15,23 +15,23 @@ import type { ClientNetwork } from './client-network.ts';
 export class Asker {
   readonly #session: ClientSession;
 
-  /** `asking` is called with the target server and the message each time a request is sent. */
+  /** `onSend` is called with the target server and the message each time a request is sent. */
   constructor(
     network: ClientNetwork,
-    asking: (to: Uid, message: ClientMessage) => void = () => {},
+    onSend: (to: Uid, message: ClientMessage) => void = () => {},
   ) {
     this.#session = new ClientSession(randomBytes(8).toString('hex'), network.uids, {
-      after: (delayMs, act) => new Alarm(delayMs, act),
+      after: (delayMs, callback) => new Alarm(delayMs, callback),
       send: (to, message) => {
-        asking(to, message);
+        onSend(to, message);
         network.send(to, message);
       },
     });
     network.listen((from, reply) => this.#session.receive(from, reply));
   }
 
-  ask(question: Inquiry, options: Options): Promise<Outcome> {
-    return new Promise((done) => this.#session.inquire(question, options, done));
+  ask(request: Inquiry, options: Options): Promise<Outcome> {
+    return new Promise((resolve) => this.#session.inquire(request, options, resolve));
   }
 
   /** Abandons the pending request. Its promise never settles. */

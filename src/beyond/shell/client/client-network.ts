@@ -29,16 +29,16 @@ import type { MembersReply } from '../../store/messages.ts';
 /** Handles a server's reply. Returns false if the reply matches no pending request. */
 export type Listener = (from: Uid, reply: Reply) => boolean;
 
-const NOTES_PER_SECOND = 1;
-const ASK_AGAIN_AFTER_MS = 100;
+const MAX_LOG_LINES_PER_SECOND = 1;
+const MEMBERS_RETRY_MS = 100;
 
 export class ClientNetwork {
   /** All known servers. The list grows when a server reports other members. */
   readonly uids: Uid[];
-  readonly #post: Post;
+  readonly #transport: Post;
   /** The messages that were already sent, to recognise retransmissions. */
   readonly #sent = new WeakSet<ClientMessage>();
-  readonly #notes: Throttle<{ readonly why: string }>;
+  readonly #logThrottle: Throttle<{ readonly why: string }>;
   readonly #listeners = new Set<Listener>();
   /** The error text of the latest failed DNS lookup. */
   #lookupError = '';
@@ -50,18 +50,18 @@ export class ClientNetwork {
   private constructor(
     cluster: Cluster,
     envelope: Envelope,
-    note: (why: string) => void,
+    log: (why: string) => void,
     lookup: Lookup,
   ) {
     this.uids = [...cluster.keys()];
-    this.#notes = new Throttle(NOTES_PER_SECOND, after, ({ why }) => note(why));
-    this.#post = new Post(cluster, {
+    this.#logThrottle = new Throttle(MAX_LOG_LINES_PER_SECOND, after, ({ why }) => log(why));
+    this.#transport = new Post(cluster, {
       envelope,
       lookup,
       after,
       tell: ({ address, why }) => {
         if (address === null) this.#lookupError = why;
-        note(why);
+        log(why);
       },
       failed: (why) => this.#ignore(`the network: ${why}`),
       receive: (bytes, source) => this.#receive(bytes, source),
@@ -70,19 +70,19 @@ export class ClientNetwork {
 
   /**
    * Resolves the servers' host names and opens the sockets. Failed lookups are retried in the
-   * background. `note` is called with one line about each lookup result and, rate-limited, about
+   * background. `log` is called with one line about each lookup result and, rate-limited, about
    * ignored datagrams. Throws a `Failure` if no host can be resolved.
    */
   static async open(
     cluster: Cluster,
     envelope: Envelope,
-    note: (why: string) => void,
+    log: (why: string) => void,
     lookup: Lookup = systemLookup,
   ): Promise<ClientNetwork> {
-    const network = new ClientNetwork(cluster, envelope, note, lookup);
-    await network.#post.book.open();
-    await network.#post.openSockets();
-    if (network.#post.book.allAddresses.length > 0) return network;
+    const network = new ClientNetwork(cluster, envelope, log, lookup);
+    await network.#transport.book.open();
+    await network.#transport.openSockets();
+    if (network.#transport.book.allAddresses.length > 0) return network;
     network.close();
     throw new Failure(network.#lookupError);
   }
@@ -98,16 +98,16 @@ export class ClientNetwork {
 
   /** Sends a message to a server. Delivery is not guaranteed. */
   send(to: Uid, message: ClientMessage): void {
-    if (!this.#post.book.has(to)) return this.#askForMembers();
-    if (this.#post.addressOf(to) === null) return; // the failed lookup was already reported
+    if (!this.#transport.book.has(to)) return this.#askForMembers();
+    if (this.#transport.addressOf(to) === null) return; // the failed lookup was already reported
     this.#seq += 1;
     // This is a retransmission, so the reply may have been too long for the network. A probe tells
     // the server that it may fragment its replies to this client.
-    if (this.#sent.has(message)) this.#post.send(to, SHORT_PROBE);
+    if (this.#sent.has(message)) this.#transport.send(to, SHORT_PROBE);
     this.#sent.add(message);
     // If the datagram is lost, the client retries.
     const bytes = encodeDatagram(this.#seq, message);
-    this.#post.send(to, bytes, (why) => this.#notes.report({ why }));
+    this.#transport.send(to, bytes, (why) => this.#logThrottle.report({ why }));
   }
 
   /**
@@ -115,12 +115,12 @@ export class ClientNetwork {
    * Returns null if none of them reports it within the timeout.
    */
   async find(uid: Uid, timeoutMs: number): Promise<Address | null> {
-    const untilMs = performance.now() + timeoutMs;
-    while (!this.#post.book.has(uid) && performance.now() < untilMs) {
+    const deadlineMs = performance.now() + timeoutMs;
+    while (!this.#transport.book.has(uid) && performance.now() < deadlineMs) {
       this.#askForMembers();
-      await pause(ASK_AGAIN_AFTER_MS);
+      await pause(MEMBERS_RETRY_MS);
     }
-    return this.#post.book.placeOf(uid);
+    return this.#transport.book.placeOf(uid);
   }
 
   /** Asks all known servers for the membership, to find a server that the cluster file lacks. */
@@ -132,18 +132,18 @@ export class ClientNetwork {
     for (const [uid, { address }] of Object.entries(members)) {
       if (address === null) continue;
       const { host, port } = splitAddress(address);
-      this.#post.book.meet(uid, { host: canonicalHost(host), port });
+      this.#transport.book.meet(uid, { host: canonicalHost(host), port });
       if (!this.uids.includes(uid)) this.uids.push(uid);
     }
-    void this.#post.openSockets();
+    void this.#transport.openSockets();
   }
 
   close(): void {
-    this.#post.close();
+    this.#transport.close();
   }
 
   #receive(bytes: Uint8Array, source: Address): void {
-    const arrival = this.#post.open(bytes, source);
+    const arrival = this.#transport.open(bytes, source);
     if (arrival === null) return;
     const { source: from } = arrival;
     if ('rejected' in arrival) return this.#ignore(`${from}: ${arrival.rejected}`);
@@ -154,20 +154,20 @@ export class ClientNetwork {
     const { message } = decoded;
     if (!isReply(message)) return this.#ignore(`${peer}: ${message.type} is not a reply`);
 
-    this.#post.book.heard(peer);
+    this.#transport.book.heard(peer);
     if (message.type === 'members_report') this.#addMembers(message);
     if (message.requestId === this.#requestId) return;
-    const isWanted = [...this.#listeners].some((listener) => listener(peer, message));
-    if (!isWanted) this.#ignore(`${peer}: this ${message.type} matches no pending request`);
+    const isHandled = [...this.#listeners].some((listener) => listener(peer, message));
+    if (!isHandled) this.#ignore(`${peer}: this ${message.type} matches no pending request`);
   }
 
   #ignore(why: string): void {
     this.#ignored += 1;
-    this.#notes.report({ why: `ignored: ${why}` });
+    this.#logThrottle.report({ why: `ignored: ${why}` });
   }
 }
 
 /** Starts a timer that does not keep the process alive. */
-function after(delayMs: number, act: () => void) {
-  return new Alarm(delayMs, act).unref();
+function after(delayMs: number, callback: () => void) {
+  return new Alarm(delayMs, callback).unref();
 }
