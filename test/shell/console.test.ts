@@ -354,28 +354,22 @@ function storeEvents(
 
 const FORWARDED = ['held', 'sent', 'refused', 'abandoned', 'lost'] as const;
 
+type EventsByKind = Record<TraceEvent['event'], readonly EventBody[]>;
+
 /** At least one event of every kind. The compiler makes sure that none is missing. */
-function eventsOfEveryKind(
-  value: string,
-  number: number,
-): Record<TraceEvent['event'], readonly EventBody[]> {
+function eventsOfEveryKind(value: string, number: number): EventsByKind {
   const round = { instanceNumber: number, proposalId: id(number, 'A') };
   const link: Link = { update: value, id: hello.id };
   const promisedId = id(number, 'B');
   const counted = { ...round, count: 2, servers: 3 };
   const update = { event: 'update', value, id: null, waiting: 10_000, why: value } as const;
   const message: PeerMessage = { type: 'accept', ...round, proposalValue: link };
+  const uids = ['A', 'B', 'C'];
   const full = { ...state, instanceNumber: number, currentValue: value, promisedId };
   return {
     start: [
-      {
-        event: 'start',
-        uids: ['A', 'B', 'C'],
-        layers: [value, value],
-        restored: true,
-        state: full,
-      },
-      { event: 'start', uids: ['A', 'B', 'C'], layers: ['Base'], restored: false, state },
+      { event: 'start', uids, layers: [value, value], restored: true, state: full },
+      { event: 'start', uids, layers: ['Base'], restored: false, state },
     ],
     stop: [{ event: 'stop' }],
     ...storeEvents(value, number),
@@ -399,21 +393,9 @@ function eventsOfEveryKind(
       ...update,
       what,
     })),
-    forward: FORWARDED.map((what) => ({
-      event: 'forward',
-      what,
-      value,
-      to: 'B',
-      why: value,
-    })),
+    forward: FORWARDED.map((what) => ({ event: 'forward', what, value, to: 'B', why: value })),
     lease: (['wanted', 'ours', 'theirs', 'unknown', 'over'] as const).map((what) => {
-      return {
-        event: 'lease',
-        what,
-        holder: 'B',
-        instanceNumber: number,
-        lastsMs: number,
-      };
+      return { event: 'lease', what, holder: 'B', instanceNumber: number, lastsMs: number };
     }),
     rejoin: (['asking', 'counting', 'waiting', 'voting'] as const).map((what) => {
       const progress = { instanceNumber: number, votesFrom: number };
