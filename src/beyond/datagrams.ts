@@ -1,5 +1,5 @@
 /** Re-exports the datagram codec, with the message types of all parts registered. */
 import './register-all.ts';
 
-export { WORDS } from '../messages.ts';
+export { MESSAGE_SCHEMAS } from '../messages.ts';
 export * from '../wire/datagrams.ts';

@@ -91,13 +91,13 @@ export function kindWith(has: (trait: Row) => boolean): Kind {
 }
 
 /** Converts a kind to server options. */
-export function optionsOf(kind: Kind): KindOptions {
+export function kindToOptions(kind: Kind): KindOptions {
   const options = TRAITS.map(({ name, option }) => [option, kind[name] === true]);
   return Object.fromEntries(options);
 }
 
 /** Checks that the traits are compatible. Returns an error message that names flags, or null. */
-export function whyNoKind(kind: Kind): string | null {
+export function findTraitConflict(kind: Kind): string | null {
   const enabled = TRAITS.filter(({ name }) => kind[name] === true);
   const has = (traitName: string) => enabled.some(({ name }) => name === traitName);
   const flagOf = (traitName: string) => `--${TRAITS.find(({ name }) => name === traitName)?.flag}`;

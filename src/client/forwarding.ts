@@ -11,14 +11,14 @@
  * They wait in memory, also during an election, and a crash loses them. A server never passes on a
  * value that was forwarded to it: a value travels one hop at most.
  */
-import type { LinkId, RequestId, Standing } from '../chain.ts';
+import type { LinkId, RequestId, RequestStatus } from '../chain.ts';
 import type { Uid } from '../composable-paxos.ts';
 import type { Environment, Timer } from '../environment.ts';
-import { MAX_WAITING, type Refusal, whyTooLong } from '../update-queue.ts';
+import { checkQueueMemory, MAX_WAITING, type Refusal } from '../update-queue.ts';
 import type { Decisions } from '../wire/decisions.ts';
 
 /** Time between two attempts. A master drops a request that is not repeated for ten seconds. */
-export const FORWARD_AGAIN_AFTER_MS = 2_000;
+export const FORWARD_RETRY_MS = 2_000;
 /**
  * Maximum number of attempts at one master, or without any. They last longer than two leases, so a
  * dead master is replaced before they end. A value that waited longer could replace much newer
@@ -37,7 +37,7 @@ export interface ForwardingServer {
   master(): Uid | null;
   isMaster(): boolean;
   newLinkId(): LinkId;
-  standingOf(request: RequestId): Standing;
+  standingOf(request: RequestId): RequestStatus;
   /** Passes a request to the master. */
   send(master: Uid, request: RequestId, value: string): void;
   /** Queues a value at this server, which has become master. */
@@ -84,7 +84,7 @@ export class Forwarder {
     if (this.#whenEmpty !== null) return { why: 'this server is stopping', master: null };
     if (this.waiting >= MAX_WAITING)
       return { why: `${MAX_WAITING} requests are already waiting`, master: null };
-    return whyTooLong(this.#bytes, this.#server.environment);
+    return checkQueueMemory(this.#bytes, this.#server.environment);
   }
 
   /** Takes a value, and sends it at once if it is next. Call `whyFull` first. */
@@ -92,7 +92,7 @@ export class Forwarder {
     this.#values.push(value);
     this.#bytes += 2 * value.length;
     if (this.waiting === 1 && this.#server.master() !== null) return this.#send();
-    if (this.waiting === 1) this.#scheduleSend(FORWARD_AGAIN_AFTER_MS);
+    if (this.waiting === 1) this.#scheduleSend(FORWARD_RETRY_MS);
     const why = this.waiting > 1 ? `number ${this.waiting} in line` : 'no master yet';
     this.#trace('held', value, why);
   }
@@ -107,7 +107,7 @@ export class Forwarder {
     const master = this.#server.master();
     // In a turn of its own: this server may be the master, and is still applying a link.
     if (master !== null && master !== this.#inFlight?.master) this.#scheduleSend(0);
-    else if (status !== 'new') this.#scheduleSend(FORWARD_AGAIN_AFTER_MS);
+    else if (status !== 'new') this.#scheduleSend(FORWARD_RETRY_MS);
   }
 
   /** Drops the value of this request, which the master has refused, and goes on to the next. */
@@ -149,8 +149,7 @@ export class Forwarder {
   /** Keeps the timer running: if the same master returns, `advanced` does not resend. */
   #waitForMaster(): void {
     this.#attemptsWithoutMaster += 1;
-    if (this.#attemptsWithoutMaster < MAX_FORWARD_ATTEMPTS)
-      this.#scheduleSend(FORWARD_AGAIN_AFTER_MS);
+    if (this.#attemptsWithoutMaster < MAX_FORWARD_ATTEMPTS) this.#scheduleSend(FORWARD_RETRY_MS);
     else this.giveUp('there has been no master for too long');
   }
 
@@ -162,7 +161,7 @@ export class Forwarder {
     }
     const request = previous?.request ?? this.#newRequestId();
     this.#inFlight = { request, master, attempts, isQueuedHere };
-    this.#scheduleSend(FORWARD_AGAIN_AFTER_MS);
+    this.#scheduleSend(FORWARD_RETRY_MS);
     this.#trace('sent', value, attempts === 1 ? `the master is ${master}` : NOT_CHOSEN_YET);
     this.#server.send(master, request, value);
   }

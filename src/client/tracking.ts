@@ -16,7 +16,7 @@ import type { MasterLeases } from '../master-strategy.ts';
 import type { Reply } from '../messages.ts';
 import type { Constructor } from '../replicated-value.ts';
 import type { ClientAnswers } from './answers.ts';
-import type { ReignReport } from './messages.ts';
+import type { MasterTermReport } from './messages.ts';
 
 interface Term {
   readonly holder: Uid;
@@ -68,7 +68,7 @@ export function LeaderTracking<TBase extends Constructor<MasterLeases & ClientAn
     }
 
     /** The term of the current master; null if this server knows no master. */
-    get reign(): ReignReport | null {
+    get reign(): MasterTermReport | null {
       if (this.#term === null || this.master !== this.#term.holder) return null;
       const { since, atMs } = this.#term;
       return { since, forMs: this.environment.clock.now() - atMs };

@@ -4,7 +4,12 @@ import type { Link as AnyLink } from '../chain.ts';
 
 export { type BatchLink, isBatch } from '../beyond/store/links.ts';
 export {
-  isMembers,
+  formatRoster,
+  /** @deprecated Use `formatRoster`. */
+  formatRoster as textOfRoster,
+  isMembersLink,
+  /** @deprecated Use `isMembersLink`. */
+  isMembersLink as isMembers,
   type Member,
   type MembersByVote as Roll,
   type Membership,
@@ -12,9 +17,8 @@ export {
   membersByVote as rollOf,
   type Role,
   type Roster,
-  textOfRoster,
 } from '../beyond/store/members-link.ts';
-export { isAlreadySo as isMade } from '../beyond/store/membership.ts';
+export { isChangeInEffect as isMade } from '../beyond/store/membership.ts';
 export type { Link as SingleLink } from '../chain.ts';
 export * from '../chain.ts';
 export { digestOf } from '../wire/digest.ts';
@@ -30,3 +34,22 @@ export type Link = ReadableAsUpdate<AnyLink>;
 type ReadableAsUpdate<L> = L extends { readonly placed: unknown }
   ? L & { readonly [field: `update${string}`]: never }
   : L;
+
+export {
+  /** @deprecated Use `CHAIN_EXTENSIONS`. */
+  CHAIN_EXTENSIONS as PARTS,
+  /** @deprecated Use `LINK_KINDS`. */
+  LINK_KINDS as KINDS,
+  /** @deprecated Use `LinkKind`. */
+  type LinkKind as Kind,
+  /** @deprecated Use `parseRequestId`. */
+  parseRequestId as partsOf,
+  /** @deprecated Use `RequestStatus`. */
+  type RequestStatus as Standing,
+  /** @deprecated Use `requestStatusFromLatest`. */
+  requestStatusFromLatest as standingBeside,
+  /** @deprecated Use `requestStatusOf`. */
+  requestStatusOf as standingOf,
+  /** @deprecated Use `unbatchLink`. */
+  unbatchLink as singlesOf,
+} from '../chain.ts';

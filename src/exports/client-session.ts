@@ -12,3 +12,13 @@ export class ClientSession extends CurrentClientSession {
     this.inquire(...args);
   }
 }
+export {
+  /** @deprecated Use `ClientEnvironment`. */
+  type ClientEnvironment as ClientWorld,
+  /** @deprecated Use `FIRST_RETRY_DELAY_MS`. */
+  FIRST_RETRY_DELAY_MS as ASK_AGAIN_MS,
+  /** @deprecated Use `MAX_RETRY_DELAY_MS`. */
+  MAX_RETRY_DELAY_MS as LONGEST_ASK_AGAIN_MS,
+  /** @deprecated Use `SessionRequest`. */
+  type SessionRequest as Inquiry,
+} from '../client/session.ts';

@@ -5,4 +5,9 @@
 export * from '../learn/checker/invariants/all.ts';
 export * from '../learn/checker/invariants/checker.ts';
 export type { Invariant } from '../learn/checker/invariants/invariant.ts';
-export { instanceOf, resumedIn } from '../trace/fold.ts';
+export {
+  findResumedStates,
+  /** @deprecated Use `findResumedStates`. */
+  findResumedStates as resumedIn,
+  instanceOf,
+} from '../trace/fold.ts';

@@ -1,6 +1,6 @@
 /** Compatibility entry point: everything that `messages.ts` exported in earlier releases. */
 
-import { WORDS } from '../beyond/datagrams.ts';
+import { MESSAGE_SCHEMAS } from '../beyond/datagrams.ts';
 import type { ClientMessages, PeerMessages, Replies } from '../messages.ts';
 
 export {
@@ -11,29 +11,47 @@ export {
   isPeerMessage,
   isReply,
   MAX_DATAGRAM_BYTES,
-  wrongCluster,
-  wrongMessage,
+  validateClusterName,
+  /** @deprecated Use `validateClusterName`. */
+  validateClusterName as wrongCluster,
+  validateMessage,
+  /** @deprecated Use `validateMessage`. */
+  validateMessage as wrongMessage,
 } from '../beyond/datagrams.ts';
 export {
+  type AddressesByUid,
+  /** @deprecated Use `AddressesByUid`. */
+  type AddressesByUid as Places,
   type AnsweredReply,
   type ChangeMessage,
-  type Extent,
+  type ExtentReply,
+  /** @deprecated Use `ExtentReply`. */
+  type ExtentReply as Extent,
   type ExtentRequest,
   type FoundReply,
   isAddress,
-  type Level,
+  type LevelReply,
+  /** @deprecated Use `LevelReply`. */
+  type LevelReply as Level,
   type LevelRequest,
   type LinksMessage,
   type LogReport,
   MAX_BATCH_BYTES,
-  MAX_IN_BATCH,
-  MAX_OTHERS,
-  MAX_PART,
-  MAX_USED,
+  MAX_BATCH_LINKS,
+  /** @deprecated Use `MAX_BATCH_LINKS`. */
+  MAX_BATCH_LINKS as MAX_IN_BATCH,
+  MAX_NON_VOTERS,
+  /** @deprecated Use `MAX_NON_VOTERS`. */
+  MAX_NON_VOTERS as MAX_OTHERS,
+  MAX_PART_BYTES,
+  /** @deprecated Use `MAX_PART_BYTES`. */
+  MAX_PART_BYTES as MAX_PART,
+  MAX_USED_NAMES,
+  /** @deprecated Use `MAX_USED_NAMES`. */
+  MAX_USED_NAMES as MAX_USED,
   MAX_VOTERS,
   type MemberReport,
   type MembersReply,
-  type Places,
   SNAPSHOT_TEXT,
   type SnapshotChunk,
   type SnapshotRequest,
@@ -41,17 +59,24 @@ export {
 } from '../beyond/store/messages.ts';
 export type {
   ChosenReply,
+  MasterTermReport,
+  /** @deprecated Use `MasterTermReport`. */
+  MasterTermReport as ReignReport,
   ReadMessage,
   RefusedReply,
-  ReignReport,
   RequestMessage,
   TransferMessage,
   ValueReply,
 } from '../client/messages.ts';
 export * from '../messages.ts';
-export { highestNumberIn, NOT_BELIEVED } from '../trouble/plausibility.ts';
 export {
-  CHAIN as CHAIN_FIELDS,
+  highestNumberIn,
+  IMPLAUSIBLE_PREFIX,
+  /** @deprecated Use `IMPLAUSIBLE_PREFIX`. */
+  IMPLAUSIBLE_PREFIX as NOT_BELIEVED,
+} from '../trouble/plausibility.ts';
+export {
+  CHAIN_SCHEMA as CHAIN_FIELDS,
   encodedBytes,
   isCount,
   isDigest,
@@ -63,7 +88,9 @@ export {
   isValue,
   MAX_NUMBER,
   MAX_VALUE_BYTES,
-  wrongStateField,
+  validateStateFields,
+  /** @deprecated Use `validateStateFields`. */
+  validateStateFields as wrongStateField,
 } from '../wire/fields.ts';
 export {
   ANY_UID,
@@ -75,7 +102,9 @@ export {
   type KnownServers as Names,
   orNull,
   UID,
-  wrongField,
+  validateFields,
+  /** @deprecated Use `validateFields`. */
+  validateFields as wrongField,
 } from '../wire/shapes.ts';
 export type RejoinRequest = PeerMessages['rejoin_request'];
 export type RejoinAnswer = PeerMessages['rejoin_answer'];
@@ -88,6 +117,14 @@ export type MembersMessage = ClientMessages['members'];
 export type ReachedReply = Replies['reached'];
 export type TransferredReply = Replies['transferred'];
 export type ChangedReply = Replies['changed'];
-export const CLIENT_TYPES: ReadonlySet<string> = new Set(Object.keys(WORDS.client));
-export const REPLY_TYPES: ReadonlySet<string> = new Set(Object.keys(WORDS.reply));
-export const MESSAGE_TYPES: readonly string[] = Object.values(WORDS).flatMap(Object.keys);
+export const CLIENT_TYPES: ReadonlySet<string> = new Set(Object.keys(MESSAGE_SCHEMAS.client));
+export const REPLY_TYPES: ReadonlySet<string> = new Set(Object.keys(MESSAGE_SCHEMAS.reply));
+export const MESSAGE_TYPES: readonly string[] = Object.values(MESSAGE_SCHEMAS).flatMap(Object.keys);
+export {
+  /** @deprecated Use `CLIENT_SCHEMAS`. */
+  CLIENT_SCHEMAS as CLIENTS,
+  /** @deprecated Use `MESSAGE_SCHEMAS`. */
+  MESSAGE_SCHEMAS as WORDS,
+  /** @deprecated Use `PEER_SCHEMAS`. */
+  PEER_SCHEMAS as PEERS,
+} from '../messages.ts';

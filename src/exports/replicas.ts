@@ -12,3 +12,26 @@ const Parent: typeof LeaderlessReplica = Object.getPrototypeOf(LeaderlessReplica
 const WithRemovedHooks = StoreSize(CallbackReads(Parent));
 Object.setPrototypeOf(LeaderlessReplica, WithRemovedHooks);
 Object.setPrototypeOf(LeaderlessReplica.prototype, WithRemovedHooks.prototype);
+
+export {
+  /** @deprecated Use `leaderlessReplicaFor`. */
+  leaderlessReplicaFor as leaderlessReplica,
+} from '../beyond/leaderless/replicas.ts';
+export {
+  /** @deprecated Use `LogReplica`. */
+  LogReplica as Logged,
+  /** @deprecated Use `ReplicaFlags`. */
+  type ReplicaFlags as Kind,
+} from '../beyond/store/replicas.ts';
+export {
+  /** @deprecated Use `changingMembersReplicaClass`. */
+  changingMembersReplicaClass as membersReplicaOf,
+  /** @deprecated Use `fixedMembersReplicaClass`. */
+  fixedMembersReplicaClass as replicaOf,
+  /** @deprecated Use `replicaClassForKind`. */
+  replicaClassForKind as replicaOfKind,
+  /** @deprecated Use `SMALL_CLIENT_TABLE_SIZE`. */
+  SMALL_CLIENT_TABLE_SIZE as FEW_CLIENTS,
+  /** @deprecated Use `withThrifty`. */
+  withThrifty as thrifty,
+} from '../learn/simulation/replicas.ts';

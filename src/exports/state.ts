@@ -1,3 +1,7 @@
 /** Compatibility entry point: everything that `state.ts` exported in earlier releases. */
 export * from '../state.ts';
-export { MustStop } from '../trouble/cluster-check.ts';
+export {
+  FatalStateError,
+  /** @deprecated Use `FatalStateError`. */
+  FatalStateError as MustStop,
+} from '../trouble/cluster-check.ts';

@@ -6,3 +6,9 @@ export * from '../update-queue.ts';
 
 export type UpdateQueue = CurrentUpdateQueue & OldHooks;
 export const UpdateQueue = CurrentUpdateQueue;
+export {
+  /** @deprecated Use `checkQueueMemory`. */
+  checkQueueMemory as whyTooLong,
+  /** @deprecated Use `QueuedLink`. */
+  type QueuedLink as Waiting,
+} from '../update-queue.ts';

@@ -1,14 +1,20 @@
 /** `npm run lost-master`: measures the duration of a master failover in the simulator. */
 import { Command } from 'commander';
-import { LOSSES, type Loss, masterlessMs } from '../learn/simulation/lost-master.ts';
-import { parseArguments, runProgram, wholeNumber } from '../shell/program.ts';
+import {
+  MASTER_LOSSES,
+  type MasterLoss,
+  measureFailoverMs,
+} from '../learn/simulation/lost-master.ts';
+import { parseArguments, parseWholeNumber, runProgram } from '../shell/program.ts';
 
 const CLUSTER_SIZES = [3, 4, 5];
 const COLUMN_WIDTH = 14;
 
 /** Formats the shortest and longest time without a master over `runs` seeds, in seconds. */
-function measure(loss: Loss, servers: number, runs: number): string {
-  const times = Array.from({ length: runs }, (_, index) => masterlessMs(loss, servers, index + 1));
+function measure(loss: MasterLoss, servers: number, runs: number): string {
+  const times = Array.from({ length: runs }, (_, index) =>
+    measureFailoverMs(loss, servers, index + 1),
+  );
   if (times.includes(Number.POSITIVE_INFINITY)) return 'stays master';
   return [Math.min(...times), Math.max(...times)].map((ms) => (ms / 1_000).toFixed(1)).join(' - ');
 }
@@ -19,9 +25,9 @@ await runProgram(async (args) => {
     .option('--runs <N>', 'runs of each kind', '100')
     .addHelpText('after', '\nExamples:\n  npm run lost-master\n  npm run lost-master -- --runs 10');
   parseArguments(command, args);
-  const runs = wholeNumber('--runs', command.opts()['runs'], 1, 10_000);
+  const runs = parseWholeNumber('--runs', command.opts()['runs'], 1, 10_000);
 
-  const labelWidth = Math.max(...LOSSES.map(({ length }) => length));
+  const labelWidth = Math.max(...MASTER_LOSSES.map(({ length }) => length));
   const formatRow = (name: string, cells: readonly string[]) =>
     name.padEnd(labelWidth) + cells.map((cell) => cell.padStart(COLUMN_WIDTH)).join('');
   console.log(
@@ -30,7 +36,7 @@ await runProgram(async (args) => {
       CLUSTER_SIZES.map((servers) => `${servers} servers`),
     ),
   );
-  for (const loss of LOSSES) {
+  for (const loss of MASTER_LOSSES) {
     console.log(
       formatRow(
         loss,

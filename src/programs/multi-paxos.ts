@@ -8,8 +8,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { closestName } from '../shell/config/typos.ts';
-import { complain, UsageError } from '../shell/runtime/failure.ts';
-import { release, shellQuote } from '../shell/runtime/invocation.ts';
+import { printFatalError, UsageError } from '../shell/runtime/failure.ts';
+import { readPackageVersion, shellQuote } from '../shell/runtime/invocation.ts';
 
 /** The package root: two levels up from this file, and also from its compiled copy. */
 const PROJECT = join(import.meta.dirname, '..', '..');
@@ -48,11 +48,11 @@ Examples:
   multi-paxos server --help
   multi-paxos --version`);
 } else if (['--version', '-v', '-V', 'version'].includes(name)) {
-  console.log(release());
+  console.log(readPackageVersion());
 } else {
   const names = [...programFiles.keys()];
   const suggestion = closestName(name.replace(/\.ts$/, ''), names);
   const corrected = ['multi-paxos', suggestion, ...args.map(shellQuote)].join(' ');
   const advice = suggestion === null ? `, only ${names.join(', ')}` : `; try: ${corrected}`;
-  process.exitCode = complain(new UsageError(`there is no program "${name}"${advice}`));
+  process.exitCode = printFatalError(new UsageError(`there is no program "${name}"${advice}`));
 }

@@ -6,11 +6,11 @@ import * as fs from 'node:fs';
 import { join, relative } from 'node:path';
 import { quorumOf, type Uid } from '../composable-paxos.ts';
 import { newNameFor } from '../trouble/new-name.ts';
-import { formatAddress, normalUid } from './config/cluster.ts';
+import { formatAddress, normalizeUid } from './config/cluster.ts';
 import type { PlainOptions } from './plain-options.ts';
-import { BOOK } from './runtime/failure.ts';
-import { asCalled, commandLine, shellQuote } from './runtime/invocation.ts';
-import { contentOf } from './storage/state-directory.ts';
+import { RECOVERY_GUIDE } from './runtime/failure.ts';
+import { adaptCommands, commandLine, shellQuote } from './runtime/invocation.ts';
+import { readRegularFile } from './storage/state-directory.ts';
 
 /** A server's options, with those of parts II and III that change the advice. */
 export interface AdviceOptions extends PlainOptions {
@@ -25,7 +25,7 @@ const SERVER_FILE = /^([A-Z][0-9]*)\.(?:json|journal|mark|ids)(?:\.tmp)?$/;
 const FLAGS_WITH_NAME_VALUE = ['--prefer', '--state-dir', '--cluster', '--trace', '--key-file'];
 
 /** Explains how to discard all data. */
-export function startOver({ stateDirectory }: AdviceOptions): string[] {
+export function adviceToStartOver({ stateDirectory }: AdviceOptions): string[] {
   const names = listFiles(stateDirectory);
   const stateFiles = names.filter((name) => SERVER_FILE.test(name));
   // Never advise removing a directory that holds anything else.
@@ -41,7 +41,7 @@ export function startOver({ stateDirectory }: AdviceOptions): string[] {
 }
 
 /** Explains how to run a new cluster beside the data of the old one. */
-export function useAnotherDirectory({ stateDirectory }: AdviceOptions): string[] {
+export function adviceToUseNewDirectory({ stateDirectory }: AdviceOptions): string[] {
   const base = stateDirectory.replace(/(?<=.)[\\/]+$/, '');
   return [
     'To keep the old data and begin a new cluster, stop all servers, and use a new directory:',
@@ -50,7 +50,7 @@ export function useAnotherDirectory({ stateDirectory }: AdviceOptions): string[]
 }
 
 /** Explains how the cluster keeps its data without the state of this server. */
-export function replaceLostState(options: AdviceOptions, peer?: Uid): string[] {
+export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): string[] {
   const { uid, cluster, stateDirectory, hasMembers, isLeaderless } = options;
   const survivors = [...cluster.keys()].filter(
     (other) => other !== uid && !hasLostState(options, other),
@@ -58,12 +58,15 @@ export function replaceLostState(options: AdviceOptions, peer?: Uid): string[] {
   // A server that has joined knows only the member that it asks, and not the size of the cluster.
   const hasJoined = (options.join ?? null) !== null;
   if (!hasJoined && survivors.length < quorumOf(cluster.size)) {
-    return [`If it is lost, too few other servers have a state to take ${uid} back.`, ...rescue()];
+    return [
+      `If it is lost, too few other servers have a state to take ${uid} back.`,
+      ...adviceToRescue(),
+    ];
   }
   if (isLeaderless) {
     return [
       `If it is lost, the others can go on without ${uid}, but nothing can replace it. To move the`,
-      `keys to a new cluster, see "Take the keys elsewhere" in ${BOOK}.`,
+      `keys to a new cluster, see "Take the keys elsewhere" in ${RECOVERY_GUIDE}.`,
     ];
   }
   if (hasMembers) return adviceToReplaceMember(options, peer ?? survivors[0] ?? uid);
@@ -78,9 +81,9 @@ export function replaceLostState(options: AdviceOptions, peer?: Uid): string[] {
 }
 
 /** Points to the last resort when a quorum has lost its state. */
-export function rescue(): string[] {
+export function adviceToRescue(): string[] {
   return [
-    `To keep what the remaining states hold, see "When a quorum is lost for good" in ${BOOK}.`,
+    `To keep what the remaining states hold, see "When a quorum is lost for good" in ${RECOVERY_GUIDE}.`,
   ];
 }
 
@@ -92,12 +95,12 @@ function adviceToReplaceMember({ uid, cluster }: AdviceOptions, peer: Uid): stri
   };
   const sharedFlags = selectFlags(process.argv.slice(2), ['--cluster', '--key-file']).selected;
   const clientCommand = (...args: string[]) =>
-    asCalled(
+    adaptCommands(
       ['node --import tsx client.ts', ...[peer, ...args, ...sharedFlags].map(shellQuote)].join(' '),
     );
   const flags = argumentsWithout(['--join', '--listen']).filter(
     (arg, index, args) =>
-      normalUid(arg) !== uid || FLAGS_WITH_NAME_VALUE.includes(args[index - 1] ?? ''),
+      normalizeUid(arg) !== uid || FLAGS_WITH_NAME_VALUE.includes(args[index - 1] ?? ''),
   );
   const join = [
     name,
@@ -147,7 +150,7 @@ function hasLostState({ stateDirectory }: AdviceOptions, uid: Uid): boolean {
 /** Tests whether a JSON file exists and is more than a pointer to a journal. */
 export function hasJsonState(path: string): boolean {
   try {
-    const bytes = contentOf(path, fs);
+    const bytes = readRegularFile(path, fs);
     return bytes !== null && !('see' in JSON.parse(String(bytes)));
   } catch {
     return true; // it exists, but is damaged

@@ -7,44 +7,46 @@ import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Uid } from '../composable-paxos.ts';
 import { type ServerState, STATE_IS_MISSING } from '../state.ts';
-import { MustStop, OtherClusterError } from '../trouble/cluster-check.ts';
+import { FatalStateError, OtherClusterError } from '../trouble/cluster-check.ts';
 import { newNameFor } from '../trouble/new-name.ts';
 import { WrongStorageError } from '../trouble/storage-ids.ts';
 import { isRecord, UID } from '../wire/shapes.ts';
-import { NEWER } from '../wire/version.ts';
+import { NEWER_VERSION_MESSAGE } from '../wire/version.ts';
 import { originOf } from './config/cluster.ts';
 import type { PlainOptions } from './plain-options.ts';
 import {
+  adviceToReplaceLostState,
+  adviceToRescue,
+  adviceToStartOver,
+  adviceToUseNewDirectory,
   hasJsonState,
   type AdviceOptions as Options,
-  replaceLostState,
-  rescue,
-  startOver,
-  useAnotherDirectory,
 } from './recovery-advice.ts';
-import { BOOK, describe, Failure, FailureWithAdvice } from './runtime/failure.ts';
+import { describeError, Failure, FailureWithAdvice, RECOVERY_GUIDE } from './runtime/failure.ts';
 import { readJsonState } from './storage/json-state-file.ts';
 import type { StateFile } from './storage/state-directory.ts';
 
 /** Formats the part of an error message that says that no state was found, and where to look. */
-export function noStateIn({ stateDirectory }: Pick<PlainOptions, 'stateDirectory'>): string {
+export function describeMissingState({
+  stateDirectory,
+}: Pick<PlainOptions, 'stateDirectory'>): string {
   const advice = 'start it where it was started before, or name its directory with --state-dir';
   return `it has no state in ${resolve(stateDirectory)}: ${advice}`;
 }
 
 /** Explains why the server cannot start from its state file, and what to do. */
-export function whyNoStart(error: unknown, file: StateFile, options: Options): Failure {
+export function explainUnusableState(error: unknown, file: StateFile, options: Options): Failure {
   if (error instanceof Failure) return error;
   const path = existingPath(file, options);
   const failure = (why: string, ...advice: string[][]) =>
     new FailureWithAdvice(`its state file ${path} cannot be used: ${why}`, advice.flat());
-  const why = describe(error);
-  if (why.includes(NEWER)) return failure(why);
+  const why = describeError(error);
+  if (why.includes(NEWER_VERSION_MESSAGE)) return failure(why);
 
   const state = readIntactState(file, options);
   if (state !== null && state['uid'] !== options.uid)
     return failure(describeWrongOwner(state, options));
-  const newClusterAdvice = [...useAnotherDirectory(options), ...startOver(options)];
+  const newClusterAdvice = [...adviceToUseNewDirectory(options), ...adviceToStartOver(options)];
   const missingFlag = state === null ? null : describeMissingFlag(state, options);
   if (missingFlag !== null) return failure(missingFlag, newClusterAdvice);
   if (error instanceof OtherClusterError) {
@@ -52,8 +54,8 @@ export function whyNoStart(error: unknown, file: StateFile, options: Options): F
     const fix = `To keep the data, list exactly the servers ${error.members} in ${origin} again.`;
     return failure(why, [fix], newClusterAdvice);
   }
-  if (error instanceof MustStop) return failure(why, newClusterAdvice);
-  if (file.isIntact) return failure(`${why}; it is what was saved, so ${NEWER}`);
+  if (error instanceof FatalStateError) return failure(why, newClusterAdvice);
+  if (file.isIntact) return failure(`${why}; it is what was saved, so ${NEWER_VERSION_MESSAGE}`);
   if (isIrregularFile(options)) {
     return failure(`${why}; put the file itself there, or name its directory with --state-dir`);
   }
@@ -61,33 +63,41 @@ export function whyNoStart(error: unknown, file: StateFile, options: Options): F
     why === STATE_IS_MISSING
       ? 'To keep the data, move the file back, but never an older copy of it.'
       : 'To keep the data, undo any edit that you have made to the file.';
-  return failure(why, [keepDataAdvice], replaceLostState(options), startOver(options));
+  return failure(
+    why,
+    [keepDataAdvice],
+    adviceToReplaceLostState(options),
+    adviceToStartOver(options),
+  );
 }
 
 /** Explains why the server cannot start from its file of storage ids, and what to do. */
-export function whyNoStorageIds(error: unknown, path: string, options: Options): Failure {
+export function explainUnusableStorageIds(error: unknown, path: string, options: Options): Failure {
   if (error instanceof Failure) return error;
-  const why = `its file of storage ids ${path} cannot be used: ${describe(error)}`;
-  if (why.includes(NEWER)) return new Failure(why);
+  const why = `its file of storage ids ${path} cannot be used: ${describeError(error)}`;
+  if (why.includes(NEWER_VERSION_MESSAGE)) return new Failure(why);
   const keepDataAdvice = 'To keep the data, undo any edit that you have made to the file.';
   return new FailureWithAdvice(why, [
     keepDataAdvice,
-    ...replaceLostState(options),
-    ...startOver(options),
+    ...adviceToReplaceLostState(options),
+    ...adviceToStartOver(options),
   ]);
 }
 
 /** Returns the advice for a server that stops while it runs; none if its state is not the cause. */
 export function adviceAfterStop(error: unknown, options: Options): string[] {
   if (error instanceof WrongStorageError) return adviceForWrongStorage(error.peer, options);
-  if (error instanceof MustStop) {
-    return [`To keep the data, find out which state is wrong: see ${BOOK}.`, ...startOver(options)];
+  if (error instanceof FatalStateError) {
+    return [
+      `To keep the data, find out which state is wrong: see ${RECOVERY_GUIDE}.`,
+      ...adviceToStartOver(options),
+    ];
   }
   if (fs.existsSync(options.stateDirectory)) return [];
   return [
     'Its state directory was removed while it ran. If a quorum of the others still has a state,',
     'you can keep the data: start it again, and follow its advice.',
-    ...startOver(options),
+    ...adviceToStartOver(options),
   ];
 }
 
@@ -109,15 +119,15 @@ export function adviceWhileRejoining({ uid, isMaster }: Options): string[] {
 
 /** Returns the advice for servers that wait to rejoin, when too few others can take them back. */
 export function adviceForStuckRejoin(options: Options): string[] {
-  return [...rescue(), ...startOver(options)];
+  return [...adviceToRescue(), ...adviceToStartOver(options)];
 }
 
 /** Returns the advice for two servers that have counted different states of server `uid`. */
 export function adviceForDisagreement(peer: Uid, uid: Uid, options: Options): string[] {
   return [
     `${options.uid} and ${peer} ignore each other: ${uid} has voted with two different states.`,
-    `To keep the data of one of them, see "Two states under one name" in ${BOOK}.`,
-    ...startOver(options),
+    `To keep the data of one of them, see "Two states under one name" in ${RECOVERY_GUIDE}.`,
+    ...adviceToStartOver(options),
   ];
 }
 
@@ -180,7 +190,7 @@ function isIrregularFile({ stateDirectory, uid }: Options): boolean {
 }
 
 /** Explains why a server does not start with an empty disk: `peer` has counted its votes. */
-export function whyNotNew(peer: Uid, options: Options): Failure {
+export function explainLostState(peer: Uid, options: Options): Failure {
   const directory = resolve(options.stateDirectory);
   const { uid } = options;
   const why = `server ${uid} has voted, as ${peer} knows, and it has no state in ${directory}`;
@@ -193,18 +203,18 @@ function adviceForWrongStorage(peer: Uid, options: Options): string[] {
     `To begin a new cluster, first stop ${peer} and all other servers of the earlier one.`,
     `To keep the data, start ${uid} with the state that it had before: from the same working`,
     `directory, or with a --state-dir that has all its files, ${uid}.ids among them.`,
-    ...replaceLostState(options, peer),
-    ...startOver(options),
+    ...adviceToReplaceLostState(options, peer),
+    ...adviceToStartOver(options),
   ];
 }
 
 /** Explains why a server has no address: neither the cluster file nor its state has one. */
-export function whyNowhere(state: ServerState | null, options: Options): Failure {
+export function explainMissingAddress(state: ServerState | null, options: Options): Failure {
   const { uid } = options;
   const why = `server ${uid} is not in the cluster file`;
   if (state === null) {
     const advice = 'if it was no member before, start it with --join and --listen';
-    return new Failure(`${why}, and ${noStateIn(options)}; ${advice}`);
+    return new Failure(`${why}, and ${describeMissingState(options)}; ${advice}`);
   }
   const { membership, members = [uid] } = state; // an old state does not name its cluster
   if (membership === undefined) {

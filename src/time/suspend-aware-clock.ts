@@ -12,7 +12,7 @@ const JITTER_MS = 2;
  * One error remains: if the wall clock is set back during the sleep itself, the sleep seems that
  * much shorter.
  */
-export class SleeplessClock {
+export class SuspendAwareClock {
   readonly #clock: Pick<Clock, 'now' | 'wallNow'>;
   #sleptMs = 0;
   /** How far the wall clock is ahead of the monotonic one. */

@@ -2,7 +2,7 @@
  * A timer queue: a binary min-heap of scheduled actions, ordered by time. It drives the simulator.
  */
 
-export interface Entry {
+export interface TimerEntry {
   readonly atMs: number;
   /** Breaks ties: the entry that was added first comes first. */
   readonly order: number;
@@ -10,8 +10,8 @@ export interface Entry {
   act: (() => void) | null;
 }
 
-export class Agenda {
-  #heap: Entry[] = [];
+export class TimerQueue {
+  #heap: TimerEntry[] = [];
   #order = 0;
 
   /** The time of the next entry that is not cancelled, or infinity if there is none. */
@@ -20,27 +20,27 @@ export class Agenda {
     return this.#heap[0]?.atMs ?? Number.POSITIVE_INFINITY;
   }
 
-  add(atMs: number, act: () => void): Entry {
-    const entry: Entry = { atMs, order: this.#order, act };
+  add(atMs: number, act: () => void): TimerEntry {
+    const entry: TimerEntry = { atMs, order: this.#order, act };
     this.#order += 1;
     this.#siftUp(this.#heap.length, entry);
     return entry;
   }
 
   /** Removes and returns the earliest entry, which may be a cancelled one. */
-  take(): Entry | undefined {
+  take(): TimerEntry | undefined {
     const first = this.#heap[0];
     const last = this.#heap.pop();
     if (last !== undefined && last !== first) this.#siftDown(last);
     return first;
   }
 
-  #siftUp(from: number, entry: Entry): void {
+  #siftUp(from: number, entry: TimerEntry): void {
     const heap = this.#heap;
     let index = from;
     while (index > 0) {
       const parent = (index - 1) >> 1;
-      const parentEntry = heap[parent] as Entry;
+      const parentEntry = heap[parent] as TimerEntry;
       if (!isBefore(entry, parentEntry)) break;
       heap[index] = parentEntry;
       index = parent;
@@ -48,15 +48,15 @@ export class Agenda {
     heap[index] = entry;
   }
 
-  #siftDown(entry: Entry): void {
+  #siftDown(entry: TimerEntry): void {
     const heap = this.#heap;
     let index = 0;
     for (;;) {
       let child = 2 * index + 1;
       if (child >= heap.length) break;
       const right = heap[child + 1];
-      if (right !== undefined && isBefore(right, heap[child] as Entry)) child += 1;
-      const childEntry = heap[child] as Entry;
+      if (right !== undefined && isBefore(right, heap[child] as TimerEntry)) child += 1;
+      const childEntry = heap[child] as TimerEntry;
       if (!isBefore(childEntry, entry)) break;
       heap[index] = childEntry;
       index = child;
@@ -65,6 +65,6 @@ export class Agenda {
   }
 }
 
-function isBefore(a: Entry, b: Entry): boolean {
+function isBefore(a: TimerEntry, b: TimerEntry): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
 }

@@ -6,8 +6,8 @@
 import { chainOf, digestOf } from '../beyond/store/links.ts';
 import type { Uid } from '../composable-paxos.ts';
 import type { ServerState } from '../state.ts';
-import { CHAIN, wrongStateField } from '../wire/fields.ts';
-import { ANY_UID, isRecord, wrongField } from '../wire/shapes.ts';
+import { CHAIN_SCHEMA, validateStateFields } from '../wire/fields.ts';
+import { ANY_UID, isRecord, validateFields } from '../wire/shapes.ts';
 
 type Line = Readonly<Record<string, unknown>>;
 
@@ -15,12 +15,12 @@ type Line = Readonly<Record<string, unknown>>;
 const NO_DIGEST = '00000000';
 
 /** Returns whether this line is a start event in the preview format. */
-export function beginsEarly(line: Line): boolean {
+export function isPreviewStartEvent(line: Line): boolean {
   return line['event'] === 'start' && 'layers' in line && !('uids' in line);
 }
 
 /** Converts a line to the current format. `uids` is the cluster. Invalid lines are left as is. */
-export function upgraded(line: Line, uids: readonly Uid[]): Line {
+export function upgradePreviewEvent(line: Line, uids: readonly Uid[]): Line {
   const { event, state, chain, message, ...fields } = line;
   const fullState = parseState(state, uids);
   if (event === 'start' && fullState !== null) return { ...fields, event, uids, state: fullState };
@@ -32,7 +32,7 @@ export function upgraded(line: Line, uids: readonly Uid[]): Line {
   }
   if (event === 'advance' && isRecord(chain)) {
     const chainFields = { instanceNumber: line['instanceNumber'], ...chain };
-    if (wrongField(chainFields, CHAIN, ANY_UID) !== null) return line;
+    if (validateFields(chainFields, CHAIN_SCHEMA, ANY_UID) !== null) return line;
     const digest = digestOf(chainOf(chainFields as unknown as ServerState));
     return { ...fields, event, chain: line['link'] === null ? chain : null, digest };
   }
@@ -43,7 +43,7 @@ export function upgraded(line: Line, uids: readonly Uid[]): Line {
 function parseState(state: unknown, uids: readonly Uid[]): ServerState | null {
   if (!isRecord(state)) return null;
   const fullState = { members: uids, votesFrom: 1, ...state };
-  return wrongStateField(fullState, ANY_UID) === null
+  return validateStateFields(fullState, ANY_UID) === null
     ? (fullState as unknown as ServerState)
     : null;
 }

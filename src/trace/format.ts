@@ -6,15 +6,16 @@
  * Format 3 adds forwarded values.
  */
 import type { Uid } from '../composable-paxos.ts';
-import { isRecord, isWhole } from '../wire/shapes.ts';
-import { beginsEarly, upgraded } from './early-events.ts';
+import { isIntegerBetween, isRecord } from '../wire/shapes.ts';
+import { isPreviewStartEvent, upgradePreviewEvent } from './early-events.ts';
 import { encodeTraceEvent, TRACE_VERSION } from './encode.ts';
-import { type TraceEvent, wrongInEvent } from './events.ts';
+import { type TraceEvent, validateTraceEvent } from './events.ts';
 
 /** The error text for a newer format. The caller puts the line's location before it. */
-export const IS_NEWER = 'is from a newer version of this program: read it with that version';
+export const NEWER_TRACE_MESSAGE =
+  'is from a newer version of this program: read it with that version';
 
-export function lineOf(event: TraceEvent): string {
+export function encodeTraceLine(event: TraceEvent): string {
   return encodeTraceEvent(event);
 }
 
@@ -35,19 +36,19 @@ export class EventReader {
     let event = line;
     if (isRecord(line) && (line['event'] === 'start' || line['event'] === 'resume')) {
       const { version = 1, ...fields } = line;
-      if (!isWhole(1, TRACE_VERSION)(version)) {
-        return IS_NEWER;
+      if (!isIntegerBetween(1, TRACE_VERSION)(version)) {
+        return NEWER_TRACE_MESSAGE;
       }
       event = fields;
       this.#previewServers.delete(line['server']);
-      if (beginsEarly(fields)) {
+      if (isPreviewStartEvent(fields)) {
         this.#previewServers.add(line['server']);
         this.#cluster = this.#findCluster();
       }
     }
     if (isRecord(event) && this.#previewServers.has(event['server']))
-      event = upgraded(event, this.#cluster);
-    const problem = wrongInEvent(event);
+      event = upgradePreviewEvent(event, this.#cluster);
+    const problem = validateTraceEvent(event);
     return problem === null ? (event as TraceEvent) : `is not an event of a trace: ${problem}`;
   }
 }

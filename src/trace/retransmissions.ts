@@ -7,10 +7,10 @@
 import type { Uid } from '../composable-paxos.ts';
 import type { Message } from '../messages.ts';
 import type { EventOf, TraceEvent } from '../wire/events.ts';
-import type { Mood } from '../wire/words.ts';
+import type { LineTone } from '../wire/words.ts';
 import { ConsoleLines, type ConsoleOptions } from './console.ts';
 import { RecentMap } from './recent.ts';
-import { formatId, saying } from './saying.ts';
+import { formatId, lineContent } from './saying.ts';
 
 /** The messages that a server repeats until a quorum has answered, and their answers. */
 const ANSWERS: Readonly<Record<string, readonly string[]>> = {
@@ -127,9 +127,9 @@ export class QuietLines {
     if (provesQuorum(event) || event.event === 'advance') this.#missing = null;
   }
 
-  #showQuorumLine(event: TraceEvent, before: string, mood: Mood): void {
+  #showQuorumLine(event: TraceEvent, before: string, mood: LineTone): void {
     this.#release();
-    this.#lines.say(event, saying('quorum', { words: { before }, mood }));
+    this.#lines.say(event, lineContent('quorum', { words: { before }, mood }));
   }
 }
 

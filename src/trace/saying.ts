@@ -1,16 +1,16 @@
 /** The content of a terminal line, without its time, server and direction. */
 import type { ProposalId } from '../composable-paxos.ts';
-import type { Mood, Words } from '../wire/words.ts';
+import type { LineText, LineTone } from '../wire/words.ts';
 
-export interface Saying {
+export interface LineContent {
   /** The message type or event name that the line shows. */
   readonly verb: string;
   readonly proposalId: ProposalId | null;
   readonly instanceNumber: number | null;
   /** The explanation at the end of the line. */
-  readonly words: Words;
+  readonly words: LineText;
   /** The style in which the explanation is printed. */
-  readonly mood: Mood;
+  readonly mood: LineTone;
   /** Whether the line is shown only with `--verbose`. */
   readonly isChatter: boolean;
 }
@@ -21,7 +21,7 @@ export function formatId({ number, uid }: ProposalId): string {
 }
 
 /** Builds a line's content, with defaults for the fields that are left out. */
-export function saying(verb: string, fields: Partial<Omit<Saying, 'verb'>>): Saying {
+export function lineContent(verb: string, fields: Partial<Omit<LineContent, 'verb'>>): LineContent {
   return {
     verb,
     proposalId: null,
@@ -34,21 +34,21 @@ export function saying(verb: string, fields: Partial<Omit<Saying, 'verb'>>): Say
 }
 
 /** Builds the content of a line about an event's instance and proposal. */
-export function about(
+export function instanceLineContent(
   verb: string,
   event: { readonly instanceNumber: number; readonly proposalId?: ProposalId },
-  text: Words | string,
-  mood: Mood = 'plain',
-): Saying {
+  text: LineText | string,
+  mood: LineTone = 'plain',
+): LineContent {
   const { instanceNumber, proposalId = null } = event;
-  return saying(verb, { instanceNumber, proposalId, words: wordsOf(text), mood });
+  return lineContent(verb, { instanceNumber, proposalId, words: toLineText(text), mood });
 }
 
-/** Converts a plain string to `Words` without a value. */
-export function wordsOf(text: Words | string): Words {
+/** Converts a plain string to `LineText` without a value. */
+export function toLineText(text: LineText | string): LineText {
   return typeof text === 'string' ? { before: text } : text;
 }
 
-export function currentValue(value: string | null): Words {
+export function currentValueText(value: string | null): LineText {
   return value === null ? { after: 'there is no value yet' } : { value, after: ' is the value' };
 }

@@ -2,10 +2,10 @@ import type { Uid } from '../composable-paxos.ts';
 import { ANY_UID, isListOf, isUid } from '../wire/shapes.ts';
 
 /** A fatal error: the server must not continue with its state. The message says why. */
-export class MustStop extends Error {}
+export class FatalStateError extends Error {}
 
 /** The state belongs to a cluster with other servers than the ones that this server was given. */
-export class OtherClusterError extends MustStop {
+export class OtherClusterError extends FatalStateError {
   /** The servers that the state names, separated by spaces. */
   readonly members: string;
 

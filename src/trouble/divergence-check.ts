@@ -8,13 +8,13 @@
  */
 
 import type { Uid } from '../composable-paxos.ts';
-import { MustStop } from './cluster-check.ts';
+import { FatalStateError } from './cluster-check.ts';
 
 /** The minimum interval between reports of one mismatch. It is shorter than the poll interval. */
 const REPORT_INTERVAL_MS = 5_000;
 
 /** The latest digest from each peer that is at our instance, and when it arrived. */
-export class Digests {
+export class DivergenceCheck {
   readonly #latest = new Map<Uid, { readonly digest: string; readonly atMs: number }>();
 
   /** Forgets all digests. Call it when a new instance opens. */
@@ -30,7 +30,7 @@ export class Digests {
   }
 
   /**
-   * Throws `MustStop` if a quorum of `voters` reported the digest `peerDigest`, which differs from
+   * Throws `FatalStateError` if a quorum of `voters` reported the digest `peerDigest`, which differs from
    * ours. Quorums intersect, so no quorum can then agree with us.
    */
   stopIfOutvoted(
@@ -44,6 +44,6 @@ export class Digests {
     const where = `${[...agreeing].sort().join(' and ')} in instance ${instance}`;
     const causes =
       'a server was started from the wrong directory or an old copy, or its disk is faulty';
-    throw new MustStop(`its state differs from that of ${where}: ${causes}`);
+    throw new FatalStateError(`its state differs from that of ${where}: ${causes}`);
   }
 }

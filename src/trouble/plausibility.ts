@@ -22,7 +22,7 @@ export const MAX_NUMBER_LEAP = 2 ** 20;
 export const MAX_INSTANCE_LEAP = 2 ** 36;
 
 /** The prefix of the reason given for an implausible message. */
-export const NOT_BELIEVED = 'not believed';
+export const IMPLAUSIBLE_PREFIX = 'not believed';
 
 /** Returns the highest proposal number in a message. */
 export function highestNumberIn(message: ProposalMessage): number {
@@ -35,7 +35,7 @@ export function highestNumberIn(message: ProposalMessage): number {
 }
 
 /** Detects messages with implausibly high numbers. */
-export class Doubt {
+export class PlausibilityCheck {
   /** The open instance, and the limit that a rejected proposal number last exceeded in it. */
   #instanceNumber = 0;
   #exceededLimit = 0;
@@ -50,7 +50,7 @@ export class Doubt {
    */
   of(message: PeerMessage, openInstance: number, highestNumber: number): string | null {
     if (message.instanceNumber > openInstance + MAX_INSTANCE_LEAP) {
-      return `${NOT_BELIEVED}: too far an instance`;
+      return `${IMPLAUSIBLE_PREFIX}: too far an instance`;
     }
     if (message.instanceNumber !== openInstance || !('proposalId' in message)) return null;
     if (openInstance !== this.#instanceNumber) this.#exceededLimit = 0;
@@ -58,6 +58,6 @@ export class Doubt {
     const limit = Math.max(highestNumber, this.#exceededLimit) + MAX_NUMBER_LEAP;
     if (highestNumberIn(message) <= limit) return null;
     this.#exceededLimit = limit;
-    return `${NOT_BELIEVED}: too high a number`;
+    return `${IMPLAUSIBLE_PREFIX}: too high a number`;
   }
 }

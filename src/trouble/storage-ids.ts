@@ -42,7 +42,7 @@
  * An intact new state is refused too, if an older receiver heard it and was never heard by it.
  */
 import type { Uid } from '../composable-paxos.ts';
-import { MustStop } from './cluster-check.ts';
+import { FatalStateError } from './cluster-check.ts';
 
 /** Eight random hexadecimal digits, or `r7` for a server that has rejoined from instance 7 on. */
 export type StorageId = string;
@@ -52,7 +52,7 @@ export type StorageIds = Readonly<Record<Uid, StorageId>>;
 export const UNKNOWN_ID = 'unknown';
 
 /** The messages that an idle server sends, which no one counts as a vote. Layers add theirs. */
-export const POLLS = new Set<string>(['sync_request']);
+export const POLL_MESSAGE_TYPES = new Set<string>(['sync_request']);
 
 /** What one server keeps on disk about storage ids. */
 export interface IdRecord {
@@ -99,7 +99,7 @@ export interface Conflict {
 }
 
 /** Stops a server whose peer knows it by another storage id. */
-export class WrongStorageError extends MustStop {
+export class WrongStorageError extends FatalStateError {
   readonly peer: Uid;
 
   constructor(peer: Uid) {
@@ -175,7 +175,7 @@ export class StorageIdCheck {
     const conflict = this.verify(from, claim) ?? this.#conflictAboutOthers(claim);
     if (conflict !== null) return conflict;
 
-    const isBinding = claim.hasState || !POLLS.has(messageType);
+    const isBinding = claim.hasState || !POLL_MESSAGE_TYPES.has(messageType);
     if (claim.id !== null && isBinding) this.#learn(from, claim.id);
     for (const [uid, id] of Object.entries(claim.peers)) {
       // Only a server itself can show that it is the one that was recorded without an id.

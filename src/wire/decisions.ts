@@ -10,10 +10,10 @@
  */
 import type { ChainState, Link } from '../chain.ts';
 import type { AcceptorState, Uid } from '../composable-paxos.ts';
-import { PEERS, type Question } from '../messages.ts';
+import { PEER_SCHEMAS, type Question } from '../messages.ts';
 import type { ServerState } from '../state.ts';
 import {
-  CHAIN,
+  CHAIN_SCHEMA,
   isCount,
   isDigest,
   isLink,
@@ -21,7 +21,7 @@ import {
   isStoredId,
   isStoredNumber,
   isValue,
-  wrongStateField,
+  validateStateFields,
 } from './fields.ts';
 import { expecting } from './mismatch.ts';
 import {
@@ -33,7 +33,7 @@ import {
   orNull,
   type RecordOf,
   type Shape,
-  wrongField,
+  validateFields,
 } from './shapes.ts';
 
 // Validators for field values.
@@ -51,16 +51,16 @@ export const isUids: Shape<readonly Uid[]> = (value, uids): value is readonly Ui
   isUidList(value, uids) && value.length > 0;
 
 const isChain: Shape<ChainState> = (value, uids): value is ChainState => {
-  const { instanceNumber: _, ...fields } = CHAIN; // read on each call: other files add fields
-  return isRecord(value) && wrongField(value, fields, uids) === null;
+  const { instanceNumber: _, ...fields } = CHAIN_SCHEMA; // read on each call: other files add fields
+  return isRecord(value) && validateFields(value, fields, uids) === null;
 };
 const isState: Shape<ServerState> = (value, uids): value is ServerState =>
-  isRecord(value) && wrongStateField(value, uids) === null;
+  isRecord(value) && validateStateFields(value, uids) === null;
 const isQuestion: Shape<Question> = (value, uids): value is Question => {
   if (!isRecord(value)) return false;
   const { type, ...fields } = value;
   if (type !== 'prepare' && type !== 'accept') return false;
-  return wrongField(fields, PEERS[type], uids) === null;
+  return validateFields(fields, PEER_SCHEMAS[type], uids) === null;
 };
 
 expecting('a string', isText);
@@ -75,9 +75,9 @@ const instanceFields = { instanceNumber: isStoredNumber };
 const proposalFields = { ...instanceFields, proposalId: isStoredId };
 const countFields = { ...proposalFields, count: isCount, servers: isPositive };
 /** The fields of a start event: the cluster, the layers (outermost first) and the stored state. */
-export const BEGUN = { uids: isUids, layers: isListOf<string>(isText), state: isState };
+export const START_FIELDS = { uids: isUids, layers: isListOf<string>(isText), state: isState };
 /** The contents of an acceptor's disk. */
-export const ACCEPTOR = {
+export const ACCEPTOR_FIELDS = {
   promisedId: orNull(isStoredId),
   acceptedId: orNull(isStoredId),
   acceptedValue: orNull(isLink),
@@ -85,7 +85,7 @@ export const ACCEPTOR = {
 
 export const DECISIONS = {
   /** The server has started. */
-  start: { ...BEGUN, restored: isBoolean },
+  start: { ...START_FIELDS, restored: isBoolean },
   /** The server has shut down cleanly. */
   stop: {},
   /** Its acceptor promised. */

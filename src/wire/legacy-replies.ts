@@ -15,12 +15,12 @@ const DEFAULTS: Readonly<Record<string, object>> = {
 };
 
 /** Adds the default for each field that an older server omitted from a reply. */
-export function completed(type: string, fields: object): object {
+export function withReplyDefaults(type: string, fields: object): object {
   return { ...DEFAULTS[type], ...fields };
 }
 
 /** Converts a reply to the legacy format. Returns null if its type needs no conversion. */
-export function firstForm(reply: AnyReply): object | null {
+export function toLegacyReply(reply: AnyReply): object | null {
   if (reply.type === 'refused') {
     const { isFinal: _, isFull: __, ...legacy } = reply;
     return legacy;

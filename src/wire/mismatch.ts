@@ -32,7 +32,7 @@ export interface Description {
 const DESCRIPTIONS = new WeakMap<Check, Description>();
 
 /** Attaches a description to a check, and returns the check. */
-export function described<C extends Check>(check: C, description: Description): C {
+export function withDescription<C extends Check>(check: C, description: Description): C {
   DESCRIPTIONS.set(check, description);
   return check;
 }
@@ -43,7 +43,7 @@ export function described<C extends Check>(check: C, description: Description): 
  */
 export function expecting<C extends Check>(expected: string, check: C, base: Check = check): C {
   const inner = DESCRIPTIONS.get(base)?.locate;
-  return described(check, {
+  return withDescription(check, {
     expected,
     locate: (value, uids, path) =>
       base(value, uids) ? null : (inner?.(value, uids, path) ?? null),
@@ -70,14 +70,14 @@ export function locate(
 export function explain(check: Check, value: unknown, uids: KnownServers, path: string): Mismatch {
   return (
     locate(check, value, uids, path) ?? {
-      text: invalid(path, expectedBy(check, uids), value),
+      text: formatInvalidField(path, expectedBy(check, uids), value),
       strayFields: 0,
     }
   );
 }
 
 /** Formats the error for a field with a wrong value. `undefined` means that it is missing. */
-export function invalid(path: string, expected: string, value: unknown): string {
+export function formatInvalidField(path: string, expected: string, value: unknown): string {
   if (value === undefined) return `${path} is missing: expected ${expected}`;
   return `invalid ${path}: expected ${expected}, got ${excerpt(value)}`;
 }

@@ -4,12 +4,13 @@
  * Format version 1 is what version 1.0 of the program wrote, and has no `version` field. A format
  * that older releases cannot read gets `"version": 2`, and so on. See `test/formats.adoc`.
  */
-import { MustStop } from '../trouble/cluster-check.ts';
+import { FatalStateError } from '../trouble/cluster-check.ts';
 
-export const NEWER = 'a newer version of this program wrote it: start that version again';
+export const NEWER_VERSION_MESSAGE =
+  'a newer version of this program wrote it: start that version again';
 
-/** Throws `MustStop` unless the `version` field is absent or an integer of at most `latest`. */
+/** Throws `FatalStateError` unless the `version` field is absent or an integer of at most `latest`. */
 export function checkVersion(version: unknown, latest = 1): void {
   const isKnown = Number.isSafeInteger(version) && Number(version) <= latest;
-  if (version !== undefined && !isKnown) throw new MustStop(NEWER);
+  if (version !== undefined && !isKnown) throw new FatalStateError(NEWER_VERSION_MESSAGE);
 }

@@ -6,33 +6,33 @@ import { suite, test } from 'node:test';
 import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
 import { Merge, mergeTraces } from '../../src/learn/checker/merge.ts';
 import { run as runSchedule } from '../../src/learn/simulation/run.ts';
-import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { checkHistory } from '../../src/programs/check/history.ts';
 import { checkTraces } from '../../src/programs/check/traces.ts';
 import { readHistory } from '../../src/programs/common/read-history.ts';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
 import { TraceFile } from '../../src/shell/output/trace-file.ts';
 import type { EventOf, TraceEvent } from '../../src/trace/events.ts';
-import { Beginning } from '../../src/trace/fold.ts';
-import { HandMadeRun, id, UIDS, update } from '../support/hand-made-run.ts';
+import { ResumeTracker } from '../../src/trace/fold.ts';
+import { id, TraceBuilder, UIDS, update } from '../support/hand-made-run.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
-import { asLines, tracesOf, writeFiles } from '../support/trace-files.ts';
+import { splitByServer, toNdjson, writeFiles } from '../support/trace-files.ts';
 
 const X = update('x');
 
-function runWithXChosen(): HandMadeRun {
-  return new HandMadeRun().startAll().ask('A', X).round(id(2, 'A'), X);
+function runWithXChosen(): TraceBuilder {
+  return new TraceBuilder().startAll().request('A', X).round(id(2, 'A'), X);
 }
 
 /** The events that each server of a simulated run has traced, with crashes, losses and leases. */
 function simulatedTraces(): TraceEvent[][] {
   const faults = ['loss', 'delay', 'duplication', 'crashes', 'stops'] as const;
   const events: TraceEvent[] = [];
-  const schedule = drawSchedule(7, UIDS.length, 30, faults);
+  const schedule = generateSchedule(7, UIDS.length, 30, faults);
   const { violation } = runSchedule(schedule, { leases: true }, (event) => events.push(event));
   assert.equal(violation, null);
-  return tracesOf(events);
+  return splitByServer(events);
 }
 
 test('a correct run passes the check wherever one of its traces is cut off', () => {
@@ -79,9 +79,9 @@ suite('npm run check', () => {
   });
 
   test('names the invariant, the location and the event that violates it', async (t) => {
-    const builder = runWithXChosen().ask('B', update('y\u202e', 'B'));
-    builder.sayUpdate('B', 'chosen', update('y\u202e', 'B'), -1);
-    const traces = tracesOf(builder.events);
+    const builder = runWithXChosen().request('B', update('y\u202e', 'B'));
+    builder.recordUpdate('B', 'chosen', update('y\u202e', 'B'), -1);
+    const traces = splitByServer(builder.events);
     const pattern =
       'invariant 9 is violated. No answer is a lie: ' +
       'an update answered as chosen is in the chain, exactly once\n' +
@@ -91,8 +91,8 @@ suite('npm run check', () => {
   });
 
   test('reports running servers that have not caught up by the end of a healed run', async (t) => {
-    const builder = new HandMadeRun().startAll().ask('A', X).round(id(2, 'A'), X, ['A', 'B']);
-    const paths = writeFiles(t, ...tracesOf(builder.events));
+    const builder = new TraceBuilder().startAll().request('A', X).round(id(2, 'A'), X, ['A', 'B']);
+    const paths = writeFiles(t, ...splitByServer(builder.events));
     await assertOutput(paths, 0, '.*: all invariants but 10 hold');
     const why = 'at the end A at instance 2 and C at 1 have not converged';
     await assertOutput(['--healed', ...paths], 1, `invariant 10 is violated.*\n  ${why}`);
@@ -118,20 +118,22 @@ suite('npm run check', () => {
   });
 
   test('skips the truncated last line of a killed server, and reports that', async (t) => {
-    const [a = [], b = [], c = []] = tracesOf(runWithXChosen().events);
-    const paths = writeFiles(t, a, b, `${asLines(c)}{"at":99,"server":"C","tu`);
+    const [a = [], b = [], c = []] = splitByServer(runWithXChosen().events);
+    const paths = writeFiles(t, a, b, `${toNdjson(c)}{"at":99,"server":"C","tu`);
     const note = 'note: .*c.ndjson:[0-9]+ is not a whole line: its server was killed.*';
     await assertOutput(paths, 0, `${note}\n.*: all invariants but 10 hold`);
   });
 
   test('checks the client history for linearizability', async (t) => {
-    const schedule = drawSchedule(3, UIDS.length, 30, []);
+    const schedule = generateSchedule(3, UIDS.length, 30, []);
     const { history } = runSchedule(schedule, { leases: false });
     const afterLastMs =
       1 + Math.max(...history.map((operation) => operation.return ?? operation.call));
     const ok = { outcome: 'ok', call: afterLastMs, return: afterLastMs + 1 } as const;
     const staleRead = { client: 'c\u202e', op: 'read', value: null, ...ok } as const;
-    const [path = '', stalePath = ''] = writeFiles(t, `${asLines(history)}{"client":`, [staleRead]);
+    const [path = '', stalePath = ''] = writeFiles(t, `${toNdjson(history)}{"client":`, [
+      staleRead,
+    ]);
     const note = 'note: .*a.ndjson:[0-9]+ is not a whole line: its client was.*\n';
     const size =
       '[0-9]+ operations of [0-9]+ clients \\([0-9]+ answered, [0-9]+ unknown\\): the answers are ';
@@ -149,7 +151,7 @@ suite('npm run check', () => {
     [
       'an event without a required field',
       [],
-      asLines(new HandMadeRun(['A']).startAll().events) + incompleteSave,
+      toNdjson(new TraceBuilder(['A']).startAll().events) + incompleteSave,
       '2 is not an event of a trace: in "save", instanceNumber is missing: expected .*',
     ],
     ['a history that is not JSON', ['--history'], '{"client":\n{}\n', '1 is not JSON'],
@@ -180,7 +182,7 @@ suite('npm run check', () => {
 });
 
 suite('readTraces', () => {
-  const start = asLines(new HandMadeRun(['A']).startAll().events);
+  const start = toNdjson(new TraceBuilder(['A']).startAll().events);
 
   const invalidTraces: readonly [string, string, RegExp][] = [
     ['a line that is not JSON', `${start}\nhello\n`, /a\.ndjson:3 is not JSON$/],
@@ -253,8 +255,8 @@ suite('readTraces', () => {
   });
 
   test('refuses a server that is not in the cluster', (t) => {
-    const twoServerRun = new HandMadeRun(['A', 'B']).startAll().sendPrepare('A', id(2, 'A'));
-    const [a = '', b = ''] = tracesOf(twoServerRun.events).map(asLines);
+    const twoServerRun = new TraceBuilder(['A', 'B']).startAll().sendPrepare('A', id(2, 'A'));
+    const [a = '', b = ''] = splitByServer(twoServerRun.events).map(toNdjson);
     const singleServerTrace = a.replaceAll('"uids":["A","B"]', '"uids":["A"]');
     assert.throws(
       () => readTraces(writeFiles(t, singleServerTrace)),
@@ -299,7 +301,7 @@ suite('Traces and histories of other versions', () => {
     copyFileSync(previewTrace, path);
     const before = readTraces([previewTrace]).events;
     const last = before.at(-1) as TraceEvent;
-    const beginning = new Beginning();
+    const beginning = new ResumeTracker();
     for (const event of before) beginning.follow(event);
     const resumeEvent = beginning.resume() as EventOf<'resume'>;
     const start = { ...last, ...resumeEvent, turn: 1, event: 'start', restored: true } as const;
@@ -313,7 +315,7 @@ suite('Traces and histories of other versions', () => {
   });
 
   test('a trace in a newer format is reported as newer', (t) => {
-    const [event] = new HandMadeRun(['A']).startAll().events;
+    const [event] = new TraceBuilder(['A']).startAll().events;
     const trace = [{ ...event, version: 4, more: 1 }];
     const history = [{ client: 'c1', op: 'append', version: 2 }];
     const message = /:1 is from a newer version of this program: read it with that version$/;
@@ -338,7 +340,7 @@ suite('Merging traces', () => {
   const assertKeepsTraces = (
     merged: readonly TraceEvent[],
     traces: readonly (readonly TraceEvent[])[],
-  ) => assert.deepEqual(tracesOf(merged), traces);
+  ) => assert.deepEqual(splitByServer(merged), traces);
 
   test('orders events by time, and keeps the order of each trace', () => {
     const traces = simulatedTraces();
@@ -358,7 +360,7 @@ suite('Merging traces', () => {
   });
 
   test('terminates even if each trace receives messages before the other has sent them', () => {
-    const [a = [], b = []] = tracesOf(runWithXChosen().events);
+    const [a = [], b = []] = splitByServer(runWithXChosen().events);
     const message = { type: 'sync_request', instanceNumber: 2, digest: '01234567' } as const;
     const receive = { event: 'receive', from: 'B', seq: 99, message } as const;
     const send = { event: 'send', to: ['B'], seq: 99, message } as const;

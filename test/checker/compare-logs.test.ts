@@ -7,18 +7,18 @@ import assert from 'node:assert/strict';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
-import { MAX_PART } from '../../src/beyond/store/messages.ts';
+import { MAX_PART_BYTES } from '../../src/beyond/store/messages.ts';
 import { StoreReplica } from '../../src/beyond/store/replicas.ts';
 import { type SnapshotSource, SnapshotWriter } from '../../src/beyond/store/snapshot.ts';
 import type { Link } from '../../src/chain.ts';
-import { compareLogs, ToldLog } from '../../src/learn/checker/compare-logs.ts';
+import { compareLogs, TracedLog } from '../../src/learn/checker/compare-logs.ts';
 import { run as runSchedule } from '../../src/learn/simulation/run.ts';
-import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { compareLogFiles } from '../../src/programs/check/logs.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const UIDS = ['A', 'B', 'C'];
 
@@ -31,15 +31,15 @@ function links(count: number): Link[] {
 }
 
 /** Returns the log that is reconstructed from the trace of a store that applies these links. */
-function tracedLog(name: string, chosenLinks: readonly Link[]): ToldLog {
+function tracedLog(name: string, chosenLinks: readonly Link[]): TracedLog {
   const { decisions } = storeAfter(name, chosenLinks);
-  const log = new ToldLog(name);
+  const log = new TracedLog(name);
   for (const decision of decisions) log.observe(decision);
   return log;
 }
 
-function storeAfter(uid: string, chosenLinks: readonly Link[]): OneReplica {
-  const harness = new OneReplica(StoreReplica, [uid, ...UIDS.filter((other) => other !== uid)]);
+function storeAfter(uid: string, chosenLinks: readonly Link[]): ReplicaHarness {
+  const harness = new ReplicaHarness(StoreReplica, [uid, ...UIDS.filter((other) => other !== uid)]);
   harness.replica.start();
   const message = {
     type: 'links',
@@ -147,7 +147,7 @@ suite('npm run check -- --store', () => {
   test('compares the traces of a run with all its restarts and snapshots', async (t) => {
     const events: TraceEvent[] = [];
     const faults = ['loss', 'delay', 'duplication', 'crashes', 'stops'] as const;
-    runSchedule(drawSchedule(7, 3, 60, faults), { leases: false, store: true }, (event) => {
+    runSchedule(generateSchedule(7, 3, 60, faults), { leases: false, store: true }, (event) => {
       events.push(event);
     });
     const directory = temporaryDirectory(t);
@@ -180,8 +180,12 @@ suite('npm run check -- --store', () => {
 
 /** The snapshot of the state that this server has reached. */
 function snapshotAfter(saved: { readonly kept?: unknown }): unknown {
-  const restored = new OneReplica(StoreReplica, ['B', 'A', 'C'], saved as OneReplica['saved']);
+  const restored = new ReplicaHarness(
+    StoreReplica,
+    ['B', 'A', 'C'],
+    saved as ReplicaHarness['saved'],
+  );
   restored.replica.start();
   const { replica } = restored as unknown as { replica: { takeSnapshot(): SnapshotSource } };
-  return new SnapshotWriter(replica.takeSnapshot(), MAX_PART).write(Number.POSITIVE_INFINITY);
+  return new SnapshotWriter(replica.takeSnapshot(), MAX_PART_BYTES).write(Number.POSITIVE_INFINITY);
 }

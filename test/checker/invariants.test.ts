@@ -10,10 +10,10 @@ import { UNTOUCHED } from '../../src/composable-paxos.ts';
 import { INVARIANTS } from '../../src/learn/checker/invariants/all.ts';
 import { Invariants, type Violation } from '../../src/learn/checker/invariants/checker.ts';
 import { lostState } from '../../src/state.ts';
-import type { EventOf, TraceEvent, WorldEvent } from '../../src/trace/events.ts';
-import { Beginning } from '../../src/trace/fold.ts';
+import type { EnvironmentEvent, EventOf, TraceEvent } from '../../src/trace/events.ts';
+import { ResumeTracker } from '../../src/trace/fold.ts';
 import { RecentMap } from '../../src/trace/recent.ts';
-import { HandMadeRun, id, LEASES, lease, UIDS, update } from '../support/hand-made-run.ts';
+import { id, LEASE_LAYERS, lease, TraceBuilder, UIDS, update } from '../support/hand-made-run.ts';
 
 const X = update('x', 'A', 1);
 const Y = update('y', 'B', 1);
@@ -28,7 +28,7 @@ function collectViolations(
 }
 
 /** Defines a test that this run satisfies all invariants. */
-function testNoViolation(title: string, run: () => HandMadeRun): void {
+function testNoViolation(title: string, run: () => TraceBuilder): void {
   test(title, () => assert.deepEqual(collectViolations(run().events), []));
 }
 
@@ -37,7 +37,7 @@ function testViolation(
   invariant: number,
   title: string,
   expectedMessage: RegExp,
-  buildRun: () => HandMadeRun,
+  buildRun: () => TraceBuilder,
 ): void {
   const { name, sentence } = INVARIANTS[invariant - 1] as (typeof INVARIANTS)[number];
   test(`invariant ${invariant} (${name}) is violated by ${title}`, () => {
@@ -52,33 +52,37 @@ function testViolation(
   });
 }
 
-function started(layers: readonly string[] = []): HandMadeRun {
-  return new HandMadeRun().startAll(layers);
+function started(layers: readonly string[] = []): TraceBuilder {
+  return new TraceBuilder().startAll(layers);
 }
 
 /** Returns a run in which A has started a round to propose x. */
-function preparingX(): HandMadeRun {
-  return started().ask('A', X).prepare('A', id(2, 'A'));
+function preparingX(): TraceBuilder {
+  return started().request('A', X).prepare('A', id(2, 'A'));
 }
 
 /** A and B have accepted x, and no server knows yet that it is chosen. */
-function acceptedX(): HandMadeRun {
-  return started().ask('A', X).ask('B', Y).accept('A', id(2, 'A'), X).accept('B', id(2, 'A'), X);
+function acceptedX(): TraceBuilder {
+  return started()
+    .request('A', X)
+    .request('B', Y)
+    .accept('A', id(2, 'A'), X)
+    .accept('B', id(2, 'A'), X);
 }
 
 /** x was chosen in instance 1, and these servers have learned it. */
-function runWithXChosen(learners = UIDS): HandMadeRun {
-  return started().ask('A', X).round(id(2, 'A'), X, learners);
+function runWithXChosen(learners = UIDS): TraceBuilder {
+  return started().request('A', X).round(id(2, 'A'), X, learners);
 }
 
 /** C has missed two links. */
-function runWithCBehind(): HandMadeRun {
-  return runWithXChosen(['A', 'B']).ask('A', Z).round(id(2, 'A'), Z, ['A', 'B']);
+function runWithCBehind(): TraceBuilder {
+  return runWithXChosen(['A', 'B']).request('A', Z).round(id(2, 'A'), Z, ['A', 'B']);
 }
 
 /** A run with leases in which A holds the first one, for 9,000 ms. */
-function runWithMasterA(run = started(LEASES)): HandMadeRun {
-  return run.ask('A', lease('A')).round(id(2, 'A'), lease('A')).sayLease('A', 'ours', 9_000);
+function runWithMasterA(run = started(LEASE_LAYERS)): TraceBuilder {
+  return run.request('A', lease('A')).round(id(2, 'A'), lease('A')).recordLease('A', 'ours', 9_000);
 }
 
 test('The invariants are numbered 1 to 13, in order', () => {
@@ -88,7 +92,7 @@ test('The invariants are numbered 1 to 13, in order', () => {
 
 suite('The checker finds no violation in a correct run', () => {
   testNoViolation('whose earlier history was not traced', () => {
-    const run = new HandMadeRun();
+    const run = new TraceBuilder();
     const before = { currentValue: 'old', latestUpdateIds: { B: 'B-00000000-9' } };
     const accepted = { promisedId: id(2, 'A'), acceptedId: id(2, 'A'), acceptedValue: X };
     for (const uid of UIDS) run.start(uid, [], { ...before, instanceNumber: 7, ...accepted });
@@ -96,10 +100,10 @@ suite('The checker finds no violation in a correct run', () => {
   });
 
   test('in which only some of the servers were traced', () => {
-    const run = started().ask('B', Y).promise('C', id(2, 'B'));
+    const run = started().request('B', Y).promise('C', id(2, 'B'));
     run.accept('A', id(2, 'B'), Y).accept('C', id(2, 'B'), Y);
     run.learn('A', id(2, 'B'), Y).learn('C', id(2, 'B'), Y);
-    run.catchUp('B', 'C').sayUpdate('B', 'chosen', Y, -1);
+    run.catchUp('B', 'C').recordUpdate('B', 'chosen', Y, -1);
     const tracedEvents = run.events.filter(({ server }) => server === 'B');
     assert.deepEqual(collectViolations(tracedEvents, new Invariants(UIDS, ['B'])), []);
   });
@@ -107,16 +111,20 @@ suite('The checker finds no violation in a correct run', () => {
   testNoViolation(
     'with a lease that is renewed, handed back, and then goes to another server',
     () => {
-      const run = runWithMasterA().ask('A', X).wait(4_000).round(id(1, 'A'), X);
+      const run = runWithMasterA().request('A', X).wait(4_000).round(id(1, 'A'), X);
       const renewed = lease('A', 2);
-      run.ask('A', renewed).round(id(1, 'A'), renewed).sayLease('A', 'ours', 8_990).wait(7_000);
+      run
+        .request('A', renewed)
+        .round(id(1, 'A'), renewed)
+        .recordLease('A', 'ours', 8_990)
+        .wait(7_000);
       // Servers that know that the lease is free need not wait until A knows it, too.
       const handBack = lease('A', 3, null);
-      run.ask('A', handBack).lead('A', id(1, 'A')).sendAccept('A', id(1, 'A'), handBack);
+      run.request('A', handBack).lead('A', id(1, 'A')).sendAccept('A', id(1, 'A'), handBack);
       for (const uid of UIDS) run.accept(uid, id(1, 'A'), handBack);
       run.learn('B', id(1, 'A'), handBack).learn('C', id(1, 'A'), handBack);
-      run.ask('B', lease('B')).round(id(2, 'B'), lease('B'), ['B', 'C']);
-      return run.sayLease('B', 'ours', 9_000).sayLease('C', 'theirs', 0);
+      run.request('B', lease('B')).round(id(2, 'B'), lease('B'), ['B', 'C']);
+      return run.recordLease('B', 'ours', 9_000).recordLease('C', 'theirs', 0);
     },
   );
 });
@@ -131,11 +139,11 @@ suite('Checking accepted and chosen values:', () => {
   });
 
   testViolation(2, 'counting one acceptor twice for a quorum', /no quorum/, () => {
-    const run = started().ask('A', X).accept('A', id(2, 'A'), X).accept('A', id(2, 'A'), X);
-    return run.sayChosen('B', id(2, 'A'), X);
+    const run = started().request('A', X).accept('A', id(2, 'A'), X).accept('A', id(2, 'A'), X);
+    return run.recordChosen('B', id(2, 'A'), X);
   });
   testViolation(2, 'a different value with the id of the chosen link', /"x".* was chosen/, () =>
-    acceptedX().sayChosen('C', id(2, 'A'), update('y', 'A', 1)),
+    acceptedX().recordChosen('C', id(2, 'A'), update('y', 'A', 1)),
   );
   testViolation(
     2,
@@ -144,8 +152,8 @@ suite('Checking accepted and chosen values:', () => {
     () => {
       const unreached = { instanceNumber: 5, ...EMPTY_CHAIN };
       const message = { type: 'catchup', ...unreached } as const;
-      const run = started().tell('C', { event: 'receive', from: 'A', seq: 1, message });
-      return run.sayAdvance('C', null, unreached);
+      const run = started().record('C', { event: 'receive', from: 'A', seq: 1, message });
+      return run.recordAdvance('C', null, unreached);
     },
   );
   testViolation(
@@ -157,12 +165,12 @@ suite('Checking accepted and chosen values:', () => {
 
   testViolation(3, 'choosing a value that was refused', /nobody asked for "x"/, () => {
     const message = { type: 'propose', value: 'x' } as const;
-    const run = started().tell('A', { event: 'receive', from: null, seq: 0, message });
-    run.sayUpdate('A', 'refused', X, 0).accept('A', id(2, 'A'), X);
+    const run = started().record('A', { event: 'receive', from: null, seq: 0, message });
+    run.recordUpdate('A', 'refused', X, 0).accept('A', id(2, 'A'), X);
     return run.vote('B', id(2, 'A'), X);
   });
   testViolation(3, 'a lease that no server wanted', /nobody asked for lease/, () =>
-    started(LEASES).accept('A', id(2, 'A'), lease('A')).vote('B', id(2, 'A'), lease('A')),
+    started(LEASE_LAYERS).accept('A', id(2, 'A'), lease('A')).vote('B', id(2, 'A'), lease('A')),
   );
 
   testViolation(4, 'an id accepted with another value', /2\.A stands for "x".*"z"/, () =>
@@ -180,7 +188,7 @@ suite('Checking accepted and chosen values:', () => {
   testViolation(4, 'an id prepared again after a restart', /begun a round with 2\.A before/, () => {
     const run = started().prepare('A', id(2, 'A')).crash('A').start('A');
     const promise = { to: 'A', instanceNumber: 1, proposalId: id(2, 'A') };
-    return run.tell('A', { event: 'promise', ...promise });
+    return run.record('A', { event: 'promise', ...promise });
   });
 });
 
@@ -193,7 +201,7 @@ suite('Checking promises and saves:', () => {
     promised().crash('A').start('A', [], { promisedId: null }),
   );
   testViolation(5, 'an accepted value forgotten in a crash', /accepted nothing.*3\.B/, () => {
-    const run = started().ask('B', Y).accept('A', id(3, 'B'), Y).crash('A');
+    const run = started().request('B', Y).accept('A', id(3, 'B'), Y).crash('A');
     return run.start('A', [], { acceptedId: null, acceptedValue: null });
   });
   testViolation(5, 'an accepted id above the promise', /accepted 3\.B, but promised 2\.A/, () =>
@@ -203,7 +211,7 @@ suite('Checking promises and saves:', () => {
   );
   testViolation(5, 'a promise below an earlier one', /promised 3\.B before/, () => {
     const promise = { to: 'C', instanceNumber: 1, proposalId: id(2, 'C') };
-    return promised().tell('A', { event: 'promise', ...promise });
+    return promised().record('A', { event: 'promise', ...promise });
   });
 
   const lost = lostState('B', UIDS);
@@ -213,10 +221,10 @@ suite('Checking promises and saves:', () => {
       .start('B', [], lost)
       .save('B', { promisedId: id(2, 'A') });
     const promise = { to: 'A', instanceNumber: 1, proposalId: id(2, 'A') };
-    return run.tell('B', { event: 'promise', ...promise });
+    return run.record('B', { event: 'promise', ...promise });
   });
   testViolation(5, 'an accept after a lost disk', /before regaining its vote/, () =>
-    started().ask('A', X).crash('B').start('B', [], lost).vote('B', id(2, 'A'), X),
+    started().request('A', X).crash('B').start('B', [], lost).vote('B', id(2, 'A'), X),
   );
   const lostAfterVote = () =>
     runWithXChosen().promise('B', id(2, 'A')).crash('B').start('B', [], lost);
@@ -224,25 +232,25 @@ suite('Checking promises and saves:', () => {
     lostAfterVote().save('B', { votesFrom: 2 }),
   );
   testNoViolation('a server that lost its disk may learn now, and vote in later instances', () =>
-    lostAfterVote().save('B', { votesFrom: 3 }).sayChosen('B', id(2, 'A'), X),
+    lostAfterVote().save('B', { votesFrom: 3 }).recordChosen('B', id(2, 'A'), X),
   );
 
   testViolation(6, 'a promise sent before it is saved', /promised nothing/, () =>
     started().sendPromise('B', id(2, 'A')),
   );
   testViolation(6, 'an "accepted" sent before it is saved', /accepted nothing/, () =>
-    started().ask('A', X).promise('B', id(2, 'A')).sendAccepted('B', id(2, 'A'), X),
+    started().request('A', X).promise('B', id(2, 'A')).sendAccepted('B', id(2, 'A'), X),
   );
   testViolation(6, 'a promise that names a value before it is saved', /accepted nothing/, () => {
-    const run = started().ask('A', X).promise('B', id(3, 'C'));
+    const run = started().request('A', X).promise('B', id(3, 'C'));
     const lastAccepted = { lastAcceptedId: id(2, 'A'), lastAcceptedValue: X };
     const promise = { instanceNumber: 1, proposalId: id(3, 'C'), ...lastAccepted };
     const message = { type: 'promise', ...promise } as const;
-    return run.tell('B', { event: 'send', to: ['C'], seq: 99, message });
+    return run.record('B', { event: 'send', to: ['C'], seq: 99, message });
   });
   testViolation(6, 'a prepare for an instance not yet saved', /still at instance 1/, () => {
     const message = { type: 'prepare', instanceNumber: 2, proposalId: id(2, 'A') } as const;
-    return started().tell('A', { event: 'send', to: ['B'], seq: 99, message });
+    return started().record('A', { event: 'send', to: ['B'], seq: 99, message });
   });
 });
 
@@ -260,22 +268,22 @@ suite('Checking instance numbers and chain states:', () => {
   });
   testViolation(7, 'a jump without a catch-up message', /without a catch-up/, () => {
     const run = runWithXChosen(['A', 'B']);
-    return run.sayAdvance('C', null, run.state('A'));
+    return run.recordAdvance('C', null, run.state('A'));
   });
   testViolation(
     7,
     'an advance over two instances by one link',
     /skips from instance 1 to 3/,
     () => {
-      const run = runWithCBehind().hearCatchUp('C', 'A');
-      return run.sayAdvance('C', Z, run.state('A'));
+      const run = runWithCBehind().deliverCatchUp('C', 'A');
+      return run.recordAdvance('C', Z, run.state('A'));
     },
   );
   testViolation(7, 'an advance to the same instance', /back from instance 2 to 2/, () =>
-    runWithXChosen().sayAdvance('A', X),
+    runWithXChosen().recordAdvance('A', X),
   );
 
-  function checkAtEnd(run: HandMadeRun, healed = true): Violation | null {
+  function checkAtEnd(run: TraceBuilder, healed = true): Violation | null {
     const invariants = new Invariants(UIDS);
     assert.deepEqual(collectViolations(run.events, invariants), []);
     return invariants.end(healed);
@@ -294,7 +302,7 @@ suite('Checking instance numbers and chain states:', () => {
   });
 
   test('invariant 10 (Healing) is violated by different chains at the same instance', () => {
-    const run = runWithXChosen().sayAdvance('C', X, {
+    const run = runWithXChosen().recordAdvance('C', X, {
       ...first,
       instanceNumber: 2,
       currentValue: 'y',
@@ -310,14 +318,14 @@ suite('Checking instance numbers and chain states:', () => {
     /has the digest .*, but the chosen links/,
     () => {
       const run = acceptedX().learn('B', id(2, 'A'), X);
-      run.sayAdvance('A', X, run.state('B'));
+      run.recordAdvance('A', X, run.state('B'));
       return run.save('A', { ...first, instanceNumber: 2, ...UNTOUCHED });
     },
   );
   testViolation(11, 'a chain in memory that differs', /digest/, () => {
     const chain = { ...EMPTY_CHAIN, currentValue: 'x', latestUpdateIds: { A: 'A-00000001-7' } };
     const run = acceptedX().learn('A', id(2, 'A'), X);
-    return run.sayAdvance('B', X, { instanceNumber: 2, ...chain });
+    return run.recordAdvance('B', X, { instanceNumber: 2, ...chain });
   });
   testViolation(11, 'a bit that has flipped on the disk while the server was down', /digest/, () =>
     runWithXChosen().crash('B').start('B', [], { currentValue: 'y' }),
@@ -327,17 +335,17 @@ suite('Checking instance numbers and chain states:', () => {
     'a catch-up with a mismatched digest',
     /reports digest .* for a chain whose/,
     () => {
-      const run = runWithXChosen(['A', 'B']).hearCatchUp('C', 'A');
+      const run = runWithXChosen(['A', 'B']).deliverCatchUp('C', 'A');
       const wrong = { ...run.state('A'), currentValue: 'y' };
-      const { digest } = run.sayAdvance('C', null, wrong).events.pop() as EventOf<'advance'>;
+      const { digest } = run.recordAdvance('C', null, wrong).events.pop() as EventOf<'advance'>;
       const chain = chainOf(run.state('A'));
-      return run.tell('C', { event: 'advance', instanceNumber: 2, link: null, chain, digest });
+      return run.record('C', { event: 'advance', instanceNumber: 2, link: null, chain, digest });
     },
   );
 
   test('invariant 11 (One state) is violated by two servers even if a trace is missing', () => {
-    const run = runWithXChosen(['A', 'C']).hearCatchUp('B', 'C');
-    run.sayAdvance('B', null, { ...run.state('C'), currentValue: 'y' });
+    const run = runWithXChosen(['A', 'C']).deliverCatchUp('B', 'C');
+    run.recordAdvance('B', null, { ...run.state('C'), currentValue: 'y' });
     const tracedEvents = run.events.filter(({ server }) => server !== 'C');
     const violations = collectViolations(tracedEvents, new Invariants(UIDS, ['A', 'B']));
     assert.deepEqual(
@@ -350,31 +358,35 @@ suite('Checking instance numbers and chain states:', () => {
 suite('Checking masters:', () => {
   /** The lease has gone from A to B, and only B and C know it. */
   const leaseMovedToB = () =>
-    runWithMasterA().ask('B', lease('B')).round(id(2, 'B'), lease('B'), ['B', 'C']);
+    runWithMasterA().request('B', lease('B')).round(id(2, 'B'), lease('B'), ['B', 'C']);
   testViolation(8, 'two servers that both act as master', /A and B both act as master/, () =>
-    leaseMovedToB().sayLease('B', 'ours', 9_000),
+    leaseMovedToB().recordLease('B', 'ours', 9_000),
   );
-  const ends: Readonly<Record<string, (run: HandMadeRun) => HandMadeRun>> = {
-    'says that it is over': (run) => run.sayLease('A', 'over', 0),
+  const ends: Readonly<Record<string, (run: TraceBuilder) => TraceBuilder>> = {
+    'says that it is over': (run) => run.recordLease('A', 'over', 0),
     crashes: (run) => run.crash('A'),
-    stops: (run) => run.tell('A', { event: 'stop' }),
-    fails: (run) => run.tell('A', { event: 'fail', why: 'the disk is full' }),
-    restarts: (run) => run.start('A', LEASES),
+    stops: (run) => run.record('A', { event: 'stop' }),
+    fails: (run) => run.record('A', { event: 'fail', why: 'the disk is full' }),
+    restarts: (run) => run.start('A', LEASE_LAYERS),
     'lets it expire': (run) => run.wait(9_000),
   };
   for (const [end, buildRun] of Object.entries(ends)) {
     testNoViolation(`a lease ends if its holder ${end}`, () =>
-      buildRun(leaseMovedToB()).sayLease('B', 'ours', 9_000),
+      buildRun(leaseMovedToB()).recordLease('B', 'ours', 9_000),
     );
   }
 
   testViolation(8, 'an update proposed long after the lease', /A proposes "x".* not master/, () =>
-    runWithMasterA().ask('A', X).wait(9_500).lead('A', id(1, 'A')).sendAccept('A', id(1, 'A'), X),
+    runWithMasterA()
+      .request('A', X)
+      .wait(9_500)
+      .lead('A', id(1, 'A'))
+      .sendAccept('A', id(1, 'A'), X),
   );
   const proposesX = () =>
-    runWithMasterA().ask('A', X).lead('A', id(1, 'A')).sendAccept('A', id(1, 'A'), X);
+    runWithMasterA().request('A', X).lead('A', id(1, 'A')).sendAccept('A', id(1, 'A'), X);
   testNoViolation('a former master may resend its proposal', () =>
-    proposesX().wait(9_500).sayLease('A', 'over', 0).sendAccept('A', id(1, 'A'), X),
+    proposesX().wait(9_500).recordLease('A', 'over', 0).sendAccept('A', id(1, 'A'), X),
   );
   testNoViolation('the update of a master may be completed by another server', () => {
     const run = proposesX().accept('C', id(1, 'A'), X).prepare('B', id(2, 'B'));
@@ -382,13 +394,14 @@ suite('Checking masters:', () => {
   });
 
   /** A runs with leases and holds the first one. B and C run without. */
-  const mixed = () => runWithMasterA(new HandMadeRun().start('A', LEASES).start('B').start('C'));
+  const mixed = () =>
+    runWithMasterA(new TraceBuilder().start('A', LEASE_LAYERS).start('B').start('C'));
   testViolation(
     8,
     'an update of a server without leases next to a master',
     /B, which runs without/,
     () => {
-      const run = mixed().ask('B', Y).prepare('B', id(2, 'B')).promise('C', id(2, 'B'));
+      const run = mixed().request('B', Y).prepare('B', id(2, 'B')).promise('C', id(2, 'B'));
       return run.lead('B', id(2, 'B')).sendAccept('B', id(2, 'B'), Y);
     },
   );
@@ -401,12 +414,15 @@ suite('Checking masters:', () => {
   });
 
   test('leases may be turned on or off by a restart, even without stop events', () => {
-    const after = [[], LEASES];
+    const after = [[], LEASE_LAYERS];
     for (const [before = [], now = []] of [after, after.toReversed()]) {
-      const run = started(before).ask('A', lease('A')).round(id(2, 'A'), lease('A')).startAll(now);
+      const run = started(before)
+        .request('A', lease('A'))
+        .round(id(2, 'A'), lease('A'))
+        .startAll(now);
       const link = now.length > 0 ? lease('B') : Y;
       const invariants = new Invariants(UIDS);
-      run.ask('B', link).round(id(2, 'B'), link);
+      run.request('B', link).round(id(2, 'B'), link);
       assert.deepEqual(collectViolations(run.events, invariants), []);
       assert.deepEqual(invariants.remarks, []);
     }
@@ -415,10 +431,13 @@ suite('Checking masters:', () => {
 
 suite('Checking answers to clients:', () => {
   testViolation(9, 'an update that is answered as chosen twice', /not that often/, () =>
-    runWithXChosen().ask('A', X).sayUpdate('A', 'chosen', X, -1).sayUpdate('A', 'chosen', X, -1),
+    runWithXChosen()
+      .request('A', X)
+      .recordUpdate('A', 'chosen', X, -1)
+      .recordUpdate('A', 'chosen', X, -1),
   );
   testViolation(9, 'an update that is answered under the wrong id', /is not in the chain/, () =>
-    runWithXChosen().sayUpdate('A', 'chosen', update('x', 'A', 2), -1),
+    runWithXChosen().recordUpdate('A', 'chosen', update('x', 'A', 2), -1),
   );
   testViolation(9, 'a value that was asked for once, and is chosen twice', /more often/, () => {
     const again = update('x', 'A', 2);
@@ -431,10 +450,10 @@ suite('Checking answers to clients:', () => {
     () => {
       const requestId = '0123456789abcdef-1-1';
       const link = { update: 'x', id: 'A-00000001-1', request: requestId };
-      const run = started().ask('A', link).round(id(2, 'A'), link);
+      const run = started().request('A', link).round(id(2, 'A'), link);
       for (const instanceNumber of [1, 2]) {
         const message = { type: 'chosen', requestId, instanceNumber } as const;
-        run.tell('B', { event: 'reply', to: 'a client', seq: 1, message });
+        run.record('B', { event: 'reply', to: 'a client', seq: 1, message });
       }
       return run;
     },
@@ -448,7 +467,7 @@ suite('Checking answers to clients:', () => {
       for (const value of ['x', null]) {
         const fields = { requestId: '0123456789abcdef-1-1', instanceNumber: 2, isCurrent: false };
         const message = { type: 'value', value, ...fields } as const;
-        run.tell('A', { event: 'reply', to: 'a client', seq: 1, message });
+        run.record('A', { event: 'reply', to: 'a client', seq: 1, message });
       }
       return run;
     },
@@ -457,13 +476,13 @@ suite('Checking answers to clients:', () => {
     9,
     'a value that left its queue unanswered',
     /0 waiting values, but 1 are unanswered/,
-    () => runWithXChosen().ask('A', Z).sayUpdate('A', 'chosen', X, -2),
+    () => runWithXChosen().request('A', Z).recordUpdate('A', 'chosen', X, -2),
   );
 });
 
 suite('Checking proposals:', () => {
   testViolation(12, 'counting a duplicate promise twice', /promises of 2 of 5/, () => {
-    const run = new HandMadeRun(['A', 'B', 'C', 'D', 'E']).startAll().ask('A', X);
+    const run = new TraceBuilder(['A', 'B', 'C', 'D', 'E']).startAll().request('A', X);
     run.prepare('A', id(2, 'A')).promise('B', id(2, 'A')).promise('B', id(2, 'A'));
     return run.sendAccept('A', id(2, 'A'), X);
   });
@@ -482,7 +501,7 @@ suite('Checking proposals:', () => {
 
   /** B has accepted x under 2.A, C has accepted z under 3.C, and A now has all promises for 4.A. */
   const twoAccepted = () => {
-    const run = started().ask('A', X).ask('C', Z);
+    const run = started().request('A', X).request('C', Z);
     run.accept('B', id(2, 'A'), X).accept('C', id(3, 'C'), Z);
     return run.prepare('A', id(4, 'A')).promise('B', id(4, 'A')).promise('C', id(4, 'A'));
   };
@@ -496,12 +515,12 @@ suite('Checking proposals:', () => {
     twoAccepted().sendAccept('A', id(4, 'A'), Z).sendAccept('A', id(4, 'A'), Z),
   );
   testViolation(12, "ignoring the proposer's own accepted value", /bound to "y"/, () => {
-    const run = started().ask('B', Y).ask('A', X).accept('A', id(2, 'B'), Y);
+    const run = started().request('B', Y).request('A', X).accept('A', id(2, 'B'), Y);
     return run.prepare('A', id(3, 'A')).promise('C', id(3, 'A')).sendAccept('A', id(3, 'A'), X);
   });
   testViolation(12, 'a single server that skips its own prepare', /present round/, () => {
-    const run = new HandMadeRun(['A']).startAll().ask('A', X).round(id(2, 'A'), X);
-    return run.ask('A', Z).vote('A', id(2, 'A'), Z);
+    const run = new TraceBuilder(['A']).startAll().request('A', X).round(id(2, 'A'), X);
+    return run.request('A', Z).vote('A', id(2, 'A'), Z);
   });
 
   for (const [title, expectedMessage, buildRun] of [
@@ -518,7 +537,7 @@ suite('Checking proposals:', () => {
     [
       'with a lease of an earlier run',
       /did not ask for in this run/,
-      () => runWithMasterA().crash('A').start('A', LEASES).lead('A', id(1, 'A')),
+      () => runWithMasterA().crash('A').start('A', LEASE_LAYERS).lead('A', id(1, 'A')),
     ],
     [
       'after a promise',
@@ -532,22 +551,25 @@ suite('Checking proposals:', () => {
 
 suite('A trace that begins in the middle', () => {
   /** Returns the violations that are found if all traces start at this event index. */
-  function violationsWhenResumed(run: HandMadeRun, fromEvent: number): Violation[] {
+  function violationsWhenResumed(run: TraceBuilder, fromEvent: number): Violation[] {
     const at = run.events[fromEvent - 1]?.at ?? 0;
     const beginnings = UIDS.map((server): TraceEvent => {
       const past = run.events.slice(0, fromEvent).filter((event) => event.server === server);
-      const beginning = new Beginning();
+      const beginning = new ResumeTracker();
       for (const event of past) beginning.follow(event);
-      return { at, turn: 0, server, ...(beginning.resume() as WorldEvent) };
+      return { at, turn: 0, server, ...(beginning.resume() as EnvironmentEvent) };
     });
     return collectViolations([...beginnings, ...run.events.slice(fromEvent)]);
   }
 
   const longRun = () => {
-    const run = runWithMasterA().ask('A', X).round(id(1, 'A'), X).sayUpdate('A', 'chosen', X, -1);
-    run.ask('B', lease('B')).wait(20_000).round(id(2, 'B'), lease('B'));
-    run.sayLease('B', 'ours', 9_000);
-    return run.ask('B', Y).round(id(1, 'B'), Y).sayUpdate('B', 'chosen', Y, -1);
+    const run = runWithMasterA()
+      .request('A', X)
+      .round(id(1, 'A'), X)
+      .recordUpdate('A', 'chosen', X, -1);
+    run.request('B', lease('B')).wait(20_000).round(id(2, 'B'), lease('B'));
+    run.recordLease('B', 'ours', 9_000);
+    return run.request('B', Y).round(id(1, 'B'), Y).recordUpdate('B', 'chosen', Y, -1);
   };
 
   test('reports no false violation, wherever it begins', () => {
@@ -560,7 +582,7 @@ suite('A trace that begins in the middle', () => {
   test('is checked from its beginning on', () => {
     const run = longRun();
     const from = run.events.length;
-    run.ask('B', X).round(id(1, 'B'), update('w', 'B', 7));
+    run.request('B', X).round(id(1, 'B'), update('w', 'B', 7));
     run.prepare('C', id(2, 'C')).sendAccept('C', id(2, 'C'), Z);
     assert.deepEqual(
       violationsWhenResumed(run, from).map(({ invariant }) => invariant),
@@ -570,10 +592,10 @@ suite('A trace that begins in the middle', () => {
 
   testViolation(9, 'a wrong answer after a resume event', /is not in the chain/, () => {
     const run = runWithXChosen();
-    const beginning = new Beginning();
+    const beginning = new ResumeTracker();
     for (const event of run.events) if (event.server === 'A') beginning.follow(event);
-    run.tell('A', beginning.resume() as WorldEvent);
-    return run.ask('A', Z).sayUpdate('A', 'chosen', Z, -1);
+    run.record('A', beginning.resume() as EnvironmentEvent);
+    return run.request('A', Z).recordUpdate('A', 'chosen', Z, -1);
   });
 });
 
@@ -586,11 +608,14 @@ suite('The memory limits of the checker', () => {
     };
     for (let n = 1; n <= 5_200; n += 1) {
       const link = update(`${n}`, 'A', n);
-      run.ask('A', link).round(id(2, 'A'), link, ['A', 'B']).sayUpdate('A', 'chosen', link, -1);
+      run
+        .request('A', link)
+        .round(id(2, 'A'), link, ['A', 'B'])
+        .recordUpdate('A', 'chosen', link, -1);
       check();
     }
     const linkOfC = update('mine', 'C', 1);
-    run.start('C').catchUp('C', 'A').ask('C', linkOfC).round(id(2, 'C'), linkOfC);
+    run.start('C').catchUp('C', 'A').request('C', linkOfC).round(id(2, 'C'), linkOfC);
     check();
     assert.equal(invariants.end(true), null);
   });
@@ -621,17 +646,17 @@ test('The checker throws on an event of a server outside the cluster', () => {
 
 suite('Checking batches:', () => {
   const batchLink = { batch: [X, Z], id: 'A-00000001-9' } as Link;
-  const requested = () => started().ask('A', X).ask('A', Z);
+  const requested = () => started().request('A', X).request('A', Z);
   const chosen = () => requested().round(id(2, 'A'), batchLink);
   /** Extends the run so that A and B, a quorum, have accepted `link`. */
-  const accepted = (run: HandMadeRun, link: Link) =>
+  const accepted = (run: TraceBuilder, link: Link) =>
     run.accept('A', id(2, 'A'), link).vote('B', id(2, 'A'), link);
 
   testNoViolation('a batch of requested commands may be chosen and answered', () =>
-    chosen().sayUpdate('A', 'chosen', X, -1).sayUpdate('A', 'chosen', Z, -1),
+    chosen().recordUpdate('A', 'chosen', X, -1).recordUpdate('A', 'chosen', Z, -1),
   );
   testViolation(3, 'a command that no client asked for', /nobody asked for "z"/, () =>
-    accepted(started().ask('A', X), batchLink),
+    accepted(started().request('A', X), batchLink),
   );
 
   for (const batch of [[X, Z, MORE], [X]] as Link[][]) {
@@ -642,7 +667,7 @@ suite('Checking batches:', () => {
       return run.sendAccept('A', id(2, 'A'), batchLink).sendAccept('A', id(2, 'A'), other);
     });
     testViolation(2, title, /a batch of 2: "x" .* was chosen/, () =>
-      requested().round(id(2, 'A'), batchLink, ['A', 'B']).sayChosen('C', id(2, 'A'), other),
+      requested().round(id(2, 'A'), batchLink, ['A', 'B']).recordChosen('C', id(2, 'A'), other),
     );
   }
 
@@ -652,7 +677,7 @@ suite('Checking batches:', () => {
     /"z".* is chosen for a second time/,
     () => {
       const again = { batch: [MORE, Z], id: 'A-00000001-8' } as Link;
-      return accepted(chosen().ask('A', MORE), again);
+      return accepted(chosen().request('A', MORE), again);
     },
   );
   const requestId = '0123456789abcdef-1-1';
@@ -665,7 +690,7 @@ suite('Checking batches:', () => {
       const run = requested().round(id(2, 'A'), link);
       for (const instanceNumber of [1, 2]) {
         const message = { type: 'answered', requestId, instanceNumber, answer: 'ok' } as const;
-        run.tell('B', { event: 'reply', to: 'a client', seq: 1, message });
+        run.record('B', { event: 'reply', to: 'a client', seq: 1, message });
       }
       return run;
     },
@@ -673,8 +698,8 @@ suite('Checking batches:', () => {
   testViolation(9, 'a request that a store applies twice', /effect for a second time/, () => {
     const applied = { event: 'apply', answers: ['ok'], requests: [requestId] } as const;
     const first = { ...applied, instanceNumber: 1, digest: '01234567' };
-    const run = chosen().tell('A', first).tell('B', first);
-    return run.tell('A', { ...applied, instanceNumber: 2, digest: '01234568' });
+    const run = chosen().record('A', first).record('B', first);
+    return run.record('A', { ...applied, instanceNumber: 2, digest: '01234568' });
   });
 
   testViolation(
@@ -686,7 +711,7 @@ suite('Checking batches:', () => {
       const applied = { event: 'apply', instanceNumber: 1, requests, digest: '01234567' } as const;
       const right = { ...applied, answers: ['ok', '1'] };
       const wrong = { ...applied, answers: ['1', 'ok'] };
-      return chosen().tell('A', right).tell('B', right).tell('C', wrong);
+      return chosen().record('A', right).record('B', right).record('C', wrong);
     },
   );
 });

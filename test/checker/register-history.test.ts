@@ -2,18 +2,22 @@
 import assert from 'node:assert/strict';
 import { performance } from 'node:perf_hooks';
 import { suite, test } from 'node:test';
-import { Undecided } from '../../src/learn/checker/linearizability.ts';
+import { UndecidedError } from '../../src/learn/checker/linearizability.ts';
 import {
   findContradiction,
   type Operation,
-  wrongInOperation,
+  validateRegisterOperation,
 } from '../../src/learn/checker/register-history.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
-import { askedIn, canBeOrdered, drawTimes } from '../support/hand-made-history.ts';
+import {
+  drawTimes,
+  isLinearizableByBruteForce,
+  parseTimedOperations,
+} from '../support/hand-made-history.ts';
 
 /** Parses a history such as `c1 1..2 write x; c2 3..4 read x`. `read -` finds no value. */
 function parseHistory(text: string): Operation[] {
-  return askedIn(text).map(({ words, ...common }) => {
+  return parseTimedOperations(text).map(({ words, ...common }) => {
     const [op, value = '-'] = words.split(' ');
     return { ...common, op: op === 'write' ? op : 'read', value: value === '-' ? null : value };
   });
@@ -229,7 +233,9 @@ suite('The linearizability checker for registers', () => {
   });
 
   test('throws Undecided promptly if the search space is too large', () => {
-    assertFast(() => assert.throws(() => findContradiction(buildHardHistory(8, 4)), Undecided));
+    assertFast(() =>
+      assert.throws(() => findContradiction(buildHardHistory(8, 4)), UndecidedError),
+    );
   });
 });
 
@@ -249,18 +255,18 @@ suite('An operation read from a file', () => {
   ];
   for (const [value, message] of invalid) {
     test(`is refused: ${message} (${JSON.stringify(value)})`, () => {
-      assert.equal(wrongInOperation(value), message);
+      assert.equal(validateRegisterOperation(value), message);
     });
   }
 
   test('is accepted if it is valid', () => {
-    assert.equal(wrongInOperation(valid), null);
-    assert.equal(wrongInOperation({ ...valid, outcome: 'unknown', return: null }), null);
+    assert.equal(validateRegisterOperation(valid), null);
+    assert.equal(validateRegisterOperation({ ...valid, outcome: 'unknown', return: null }), null);
   });
 });
 
 function bruteForceCheck(history: readonly Operation[]): boolean {
-  return canBeOrdered(history, (current, { op, value, outcome }) => {
+  return isLinearizableByBruteForce(history, (current, { op, value, outcome }) => {
     if (op === 'write') return value;
     return outcome === 'unknown' || value === current ? current : undefined;
   });

@@ -1,7 +1,7 @@
 /** Tests the store's linearizability checker on a history that would take too long. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Undecided } from '../../src/learn/checker/linearizability.ts';
+import { UndecidedError } from '../../src/learn/checker/linearizability.ts';
 import {
   findStoreContradiction,
   type StoreOperation,
@@ -14,5 +14,5 @@ test('the store history checker throws Undecided if the search space is too larg
   });
   const last = { client: 'last', line: 'add n 0', answer: '-1', call: 1, return: 2 } as const;
   const history = [...many, { ...last, outcome: 'ok' } as const];
-  assert.throws(() => findStoreContradiction(history), Undecided);
+  assert.throws(() => findStoreContradiction(history), UndecidedError);
 });

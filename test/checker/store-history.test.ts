@@ -5,14 +5,18 @@ import { KeyValue } from '../../src/beyond/store/key-value.ts';
 import {
   findStoreContradiction,
   type StoreOperation,
-  wrongInStoreOperation,
+  validateStoreOperation,
 } from '../../src/learn/checker/store-history.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
-import { askedIn, canBeOrdered, drawTimes } from '../support/hand-made-history.ts';
+import {
+  drawTimes,
+  isLinearizableByBruteForce,
+  parseTimedOperations,
+} from '../support/hand-made-history.ts';
 
 /** Parses a history such as `c 1..2 add n 3 = 3`: client, times, command, optional answer. */
 function parseHistory(text: string): StoreOperation[] {
-  return askedIn(text).map(({ words, ...common }) => {
+  return parseTimedOperations(text).map(({ words, ...common }) => {
     const [line = '', answer = null] = words.split(' = ');
     return { ...common, line, answer };
   });
@@ -156,19 +160,19 @@ suite('An operation of a store read from a file', () => {
   ];
   for (const [value, message] of invalid) {
     test(`is refused: ${message} (${JSON.stringify(value)})`, () => {
-      assert.equal(wrongInStoreOperation(value), message);
+      assert.equal(validateStoreOperation(value), message);
     });
   }
 
   test('is accepted if it is valid', () => {
-    assert.equal(wrongInStoreOperation(valid), null);
-    assert.equal(wrongInStoreOperation(parseHistory('c 1..? get "a key"')[0]), null);
+    assert.equal(validateStoreOperation(valid), null);
+    assert.equal(validateStoreOperation(parseHistory('c 1..? get "a key"')[0]), null);
   });
 });
 
 /** Checks linearizability by brute force, trying every order on a real `KeyValue`. */
 function bruteForceCheck(history: readonly StoreOperation[]): boolean {
-  return canBeOrdered(history, (state, { line, answer, outcome }) => {
+  return isLinearizableByBruteForce(history, (state, { line, answer, outcome }) => {
     const store = new KeyValue();
     for (const piece of JSON.parse(state ?? '[]')) store.restore(piece);
     const expected = execute(store, line, 1);

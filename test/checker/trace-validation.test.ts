@@ -9,8 +9,8 @@ import { digestOf } from '../../src/beyond/store/links.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
 import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
 import { run } from '../../src/learn/simulation/run.ts';
-import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
-import { type EventOf, type TraceEvent, wrongInEvent } from '../../src/trace/events.ts';
+import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
+import { type EventOf, type TraceEvent, validateTraceEvent } from '../../src/trace/events.ts';
 import { UIDS } from '../support/hand-made-run.ts';
 
 type Json = null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
@@ -18,7 +18,7 @@ type Json = null | boolean | number | string | readonly Json[] | { readonly [nam
 /** Returns the events of a deterministic run that contains every kind of event. */
 function simulateEvents(leases: boolean): readonly TraceEvent[] {
   const events: TraceEvent[] = [];
-  const { violation } = run(drawSchedule(5, UIDS.length, 30, null), { leases }, (event) =>
+  const { violation } = run(generateSchedule(5, UIDS.length, 30, null), { leases }, (event) =>
     events.push(event),
   );
   assert.equal(violation, null);
@@ -82,7 +82,8 @@ const HARMLESS = [
 
 suite('Trace event validation', () => {
   test('accepts every event of a simulated run', () => {
-    for (const event of EVENTS) assert.equal(wrongInEvent(event), null, JSON.stringify(event));
+    for (const event of EVENTS)
+      assert.equal(validateTraceEvent(event), null, JSON.stringify(event));
   });
 
   test('rejects every event with a missing, additional or mistyped field', () => {
@@ -91,7 +92,7 @@ suite('Trace event validation', () => {
       for (const [where, mutant] of mutants(event as unknown as Json)) {
         if (HARMLESS.some((pattern) => pattern.test(where))) continue;
         count += 1;
-        assert.notEqual(wrongInEvent(mutant), null, `${event.event}: ${where}`);
+        assert.notEqual(validateTraceEvent(mutant), null, `${event.event}: ${where}`);
       }
     }
     assert.ok(count > 3_000, `${count}`);
@@ -101,14 +102,17 @@ suite('Trace event validation', () => {
     const save = EVENTS.find(({ event }) => event === 'save') as EventOf<'save'>;
     const advance = EVENTS.find(({ event }) => event === 'advance');
     for (const line of [null, 1, 'x', [], {}, { ...save, event: 'constructor' }]) {
-      assert.notEqual(wrongInEvent(line), null);
+      assert.notEqual(validateTraceEvent(line), null);
     }
     const id = { number: 2, uid: 'A' };
     assert.match(
-      wrongInEvent({ ...save, acceptedId: id, acceptedValue: null }) ?? '',
+      validateTraceEvent({ ...save, acceptedId: id, acceptedValue: null }) ?? '',
       /acceptedId and acceptedValue/,
     );
-    assert.match(wrongInEvent({ ...advance, link: null, chain: null }) ?? '', /link and chain/);
+    assert.match(
+      validateTraceEvent({ ...advance, link: null, chain: null }) ?? '',
+      /link and chain/,
+    );
   });
 });
 

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import type { Link, RequestId } from '../../src/chain.ts';
 import {
-  changesOf,
+  findUndeliveredChange,
   findWatchContradiction,
   type LoggedChange,
-  missingIn,
-  type Watched,
-  type WatchNote,
+  replayChanges,
+  type WatchEntry,
+  type WatcherRecord,
 } from '../../src/learn/checker/watch-history.ts';
 
 let ids = 0;
@@ -32,20 +32,20 @@ const LINKS: readonly Link[] = [
   update('delete color'),
   update('set r1 y'),
 ];
-const CHANGES = changesOf(new Map(LINKS.map((link, index) => [index + 1, link])));
+const CHANGES = replayChanges(new Map(LINKS.map((link, index) => [index + 1, link])));
 
-function watcherRecord(notes: readonly WatchNote[], prefix = ''): Watched {
+function watcherRecord(notes: readonly WatchEntry[], prefix = ''): WatcherRecord {
   return { name: 'w', prefix, notes };
 }
 
-function toEntries(changes: readonly (LoggedChange | undefined)[]): WatchNote[] {
+function toEntries(changes: readonly (LoggedChange | undefined)[]): WatchEntry[] {
   return changes.map((change) => ({ note: 'change', change: change as LoggedChange }));
 }
 
 const ALL_ENTRIES = toEntries(CHANGES);
 
 /** Returns how these notes contradict the log, or 'nothing'. */
-function findProblem(notes: readonly WatchNote[], prefix?: string): string {
+function findProblem(notes: readonly WatchEntry[], prefix?: string): string {
   return findWatchContradiction(watcherRecord(notes, prefix), CHANGES) ?? 'nothing';
 }
 
@@ -68,7 +68,7 @@ suite('Replaying the changes of a log', () => {
   test('throws if a link of the log is missing', () => {
     const withGap = new Map(LINKS.map((link, index) => [index + 1, link]));
     withGap.delete(3);
-    assert.throws(() => changesOf(withGap), { message: /link of instance 3/ });
+    assert.throws(() => replayChanges(withGap), { message: /link of instance 3/ });
   });
 });
 
@@ -77,9 +77,12 @@ suite('The history of a watcher', () => {
     for (let count = 0; count <= ALL_ENTRIES.length; count += 1) {
       const notes = ALL_ENTRIES.slice(0, count);
       assert.equal(findProblem(notes), 'nothing');
-      assert.deepEqual(missingIn(watcherRecord(notes), CHANGES), CHANGES[count] ?? null);
+      assert.deepEqual(
+        findUndeliveredChange(watcherRecord(notes), CHANGES),
+        CHANGES[count] ?? null,
+      );
     }
-    const progress = (upTo: number): WatchNote => ({ note: 'all told', upTo });
+    const progress = (upTo: number): WatchEntry => ({ note: 'all told', upTo });
     assert.equal(
       findProblem([...ALL_ENTRIES.slice(0, 5), progress(6), ...ALL_ENTRIES.slice(5)]),
       'nothing',
@@ -101,7 +104,7 @@ suite('The history of a watcher', () => {
       const current = ALL_ENTRIES.slice(index, index + 1);
       const before = ALL_ENTRIES.slice(0, index);
       const after = ALL_ENTRIES.slice(index + 1);
-      const end: WatchNote = { note: 'all told', upTo: LINKS.length };
+      const end: WatchEntry = { note: 'all told', upTo: LINKS.length };
       assert.match(findProblem([...before, ...after, end]), /^w was (?:told .* before|never told)/);
       assert.match(
         findProblem([...before, ...current, ...current, ...after]),
@@ -126,7 +129,7 @@ suite('The history of a watcher', () => {
       { key: 'n', value: '7', version: '4' },
       { key: 'r0', value: 'x', version: '2' },
     ];
-    const read = (upTo: number, storedKeys = keys): WatchNote => ({
+    const read = (upTo: number, storedKeys = keys): WatchEntry => ({
       note: 'read',
       upTo,
       keys: storedKeys,

@@ -13,8 +13,8 @@ import { crc32 } from 'node:zlib';
 import { register } from 'tsx/esm/api';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
-import { Answers } from '../../src/beyond/store/client-table.ts';
-import { COMMANDS, releaseOf as releaseOfCommand } from '../../src/beyond/store/commands.ts';
+import { ClientTable } from '../../src/beyond/store/client-table.ts';
+import { COMMANDS, requiredRelease as releaseOfCommand } from '../../src/beyond/store/commands.ts';
 import { KeyValue } from '../../src/beyond/store/key-value.ts';
 import { membersReplica, StoreReplica } from '../../src/beyond/store/replicas.ts';
 import { SnapshotReader } from '../../src/beyond/store/snapshot.ts';
@@ -24,12 +24,12 @@ import { readClusterFile } from '../../src/shell/config/cluster-file.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import type { StateFile } from '../../src/shell/storage/state-directory.ts';
 import type { ServerState } from '../../src/state.ts';
-import { encodeDatagram, releaseOf } from '../../src/wire/datagrams.ts';
-import { NEWER } from '../../src/wire/version.ts';
+import { encodeDatagram, protocolVersionOf } from '../../src/wire/datagrams.ts';
+import { NEWER_VERSION_MESSAGE } from '../../src/wire/version.ts';
 import { writeForwarders } from '../lab/package/forwarders.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const EARLIER = join(PROJECT, 'test', 'earlier');
 
@@ -55,8 +55,8 @@ function copyFixture(t: TestContext, name: string): string {
 }
 
 /** Starts server A from this state file and stops it again, which saves its state there. */
-function startAndStop(file: StateFile, replicaClass: ReplicaClass = PlainReplica): OneReplica {
-  const server = new OneReplica(replicaClass, ['A', 'B', 'C']);
+function startAndStop(file: StateFile, replicaClass: ReplicaClass = PlainReplica): ReplicaHarness {
+  const server = new ReplicaHarness(replicaClass, ['A', 'B', 'C']);
   Object.assign(server.environment.storage, {
     load: () => file.load(),
     save: (state: never) => file.save(state),
@@ -67,7 +67,7 @@ function startAndStop(file: StateFile, replicaClass: ReplicaClass = PlainReplica
 }
 
 /** Reads these keys locally at this server, and returns their values. */
-function readKeys({ replica, replies }: OneReplica, ...keys: readonly string[]) {
+function readKeys({ replica, replies }: ReplicaHarness, ...keys: readonly string[]) {
   return keys.map((key) => {
     const requestId = '0123456789abcdef-1-1';
     const query = `get ${JSON.stringify(key)}`;
@@ -132,7 +132,7 @@ suite('From an earlier release, this version reads', () => {
 });
 
 suite('Data from a newer version', () => {
-  const newerError = { message: NEWER };
+  const newerError = { message: NEWER_VERSION_MESSAGE };
 
   test('is reported as newer if it has a higher version field', (t) => {
     const directory = temporaryDirectory(t);
@@ -144,7 +144,7 @@ suite('Data from a newer version', () => {
     assert.throws(() => reader.add('{"version":2,"instanceNumber":7}\n'), newerError);
     const cluster = join(directory, 'cluster.json');
     writeFileSync(cluster, '{"version":2,"servers":[]}');
-    assert.throws(() => readClusterFile(cluster), new RegExp(NEWER));
+    assert.throws(() => readClusterFile(cluster), new RegExp(NEWER_VERSION_MESSAGE));
     writeFileSync(cluster, '{"version":1,"A":"127.0.0.1:1234"}');
     assert.deepEqual([...readClusterFile(cluster).keys()], ['A']);
   });
@@ -159,7 +159,7 @@ suite('Data from a newer version', () => {
     const { code, stderr } = await run('server.ts', 'A', '--journal', '--state-dir', directory);
     assert.equal(code, 1);
     assert.match(stderr, /unknown field "younger"/);
-    assert.ok(stderr.endsWith(`; it is what was saved, so ${NEWER}\n`), stderr);
+    assert.ok(stderr.endsWith(`; it is what was saved, so ${NEWER_VERSION_MESSAGE}\n`), stderr);
   });
 });
 
@@ -186,7 +186,7 @@ suite('Commands of a store', () => {
         introducedIn === 0 ? release > verbsByRelease.length : release === introducedIn;
       assert.ok(isMarkedCorrectly, `${verb}: release ${release} did not introduce this command`);
     }
-    const currentRelease = releaseOf(encodeDatagram(1, { type: 'witness' } as never, 'A'));
+    const currentRelease = protocolVersionOf(encodeDatagram(1, { type: 'witness' } as never, 'A'));
     const latest = Math.max(...Object.values(COMMANDS).map(({ release }) => release));
     assert.ok(
       latest <= currentRelease,
@@ -196,7 +196,7 @@ suite('Commands of a store', () => {
   });
 
   test('are refused while a server is too old to know them', () => {
-    const server = new OneReplica(StoreReplica, ['A']);
+    const server = new ReplicaHarness(StoreReplica, ['A']);
     let older = ['B'];
     server.environment.messenger.olderThan = (release) => (release > 1 ? older : []);
     server.replica.start();
@@ -234,7 +234,7 @@ suite('Commands of a store', () => {
 
   for (const Replica of [StoreReplica, LeaderlessReplica]) {
     test(`are refused by a ${Replica.name} until it knows the release of every server`, () => {
-      const server = new OneReplica(withNewCommand(Replica), ['A']);
+      const server = new ReplicaHarness(withNewCommand(Replica), ['A']);
       let unheard = ['C'];
       server.environment.messenger.unheard = () => unheard;
       server.replica.start();
@@ -254,7 +254,7 @@ suite('Commands of a store', () => {
 
   test('produce the same state and client-table digests as in earlier releases', () => {
     const machine = new KeyValue();
-    const clientTable = new Answers(100);
+    const clientTable = new ClientTable(100);
     const lines = [
       'set a 1',
       'set a 2 if 1',

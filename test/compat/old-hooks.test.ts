@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { register } from 'tsx/esm/api';
 import { Leaderless } from '../../src/beyond/leaderless/leaderless.ts';
-import { Pursuit } from '../../src/beyond/leaderless/recovery.ts';
+import { Recovery } from '../../src/beyond/leaderless/recovery.ts';
 import { Status } from '../../src/beyond/leaderless/status.ts';
 import { Batches } from '../../src/beyond/store/batches.ts';
 import { LockExpiry } from '../../src/beyond/store/lock-expiry.ts';
@@ -31,7 +31,7 @@ import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
 import { MyLayer } from '../earlier/b0a1f58/my-layer.ts';
 import { writeForwarders } from '../lab/package/forwarders.ts';
 import { temporaryDirectory } from '../support/processes.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const BaseReplica = BackoffResolution(CatchUp(ReplicatedValue));
 
@@ -50,7 +50,7 @@ const MEMBER_NAMES = `
 
 test('every name that a layer may use still exists', () => {
   class Replica extends ClientAnswers(Rejoin(MasterLeases(UpdateQueue(BaseReplica)))) {}
-  const { replica } = new OneReplica(Replica, ['A', 'B', 'C']);
+  const { replica } = new ReplicaHarness(Replica, ['A', 'B', 'C']);
   const missing = MEMBER_NAMES.trim()
     .split(/\s+/)
     .filter((name) => !(name in replica));
@@ -70,7 +70,7 @@ test('a layer that calls a hook by its old name reaches all layers around it', (
     };
   }
   class Replica extends ClientAnswers(NoShouting(UpdateQueue(BaseReplica))) {}
-  const server = new OneReplica(Replica, ['A']);
+  const server = new ReplicaHarness(Replica, ['A']);
   server.replica.start();
   const requestId = '0123456789abcdef-1-1';
   server.replica.receiveFromClient('a client', { type: 'request', requestId, value: 'HELLO' });
@@ -92,7 +92,7 @@ test('a layer that calls a hook by its old name reaches all layers around it', (
 });
 
 /** Makes A propose, and C reply with a nack. */
-function preemptProposal(server: OneReplica): void {
+function preemptProposal(server: ReplicaHarness): void {
   server.replica.start();
   server.replica.submit('hello');
   const { instanceNumber, proposalId } = server.lastSent('prepare');
@@ -124,7 +124,7 @@ test('an override under an old hook name is called in the order of the layers', 
       }
     };
   class Replica extends Above(Old(Below(Old(UpdateQueue(BaseReplica))))) {}
-  const server = new OneReplica(Replica, ['A', 'B', 'C']);
+  const server = new ReplicaHarness(Replica, ['A', 'B', 'C']);
   preemptProposal(server);
   assert.deepEqual(calls, ['above: C', 'old', 'below: C', 'old']);
   assert.equal(server.decisions.filter(({ event }) => event === 'backoff').length, 1);
@@ -134,7 +134,7 @@ test('an override under an old hook name that skips super stops the lower layers
   class Replica extends UpdateQueue(BaseReplica) {
     protected override refused(): void {}
   }
-  const server = new OneReplica(Replica, ['A', 'B', 'C']);
+  const server = new ReplicaHarness(Replica, ['A', 'B', 'C']);
   preemptProposal(server);
   assert.ok(server.decisions.some(({ event }) => event === 'refused'));
   assert.ok(!server.decisions.some(({ event }) => event === 'backoff'));
@@ -142,14 +142,16 @@ test('an override under an old hook name that skips super stops the lower layers
 
 test('the layer template of version 1.0 still works and changes nothing', () => {
   class Replica extends MyLayer(UpdateQueue(MyLayer(BaseReplica))) {}
-  const server = new OneReplica(Replica, ['A']);
+  const server = new ReplicaHarness(Replica, ['A']);
   server.replica.start();
   server.replica.submit('hello');
   assert.equal(server.replica.chain.currentValue, 'hello');
 });
 
 test('an environment from an earlier version still works', () => {
-  const server = new OneReplica(class extends ClientAnswers(UpdateQueue(BaseReplica)) {}, ['A']);
+  const server = new ReplicaHarness(class extends ClientAnswers(UpdateQueue(BaseReplica)) {}, [
+    'A',
+  ]);
   const { canCarry: _, ...messenger } = server.environment.messenger;
   const { clock, storage, random, trace } = server.environment;
   const environment = { clock, storage, random, trace, messenger };
@@ -167,7 +169,7 @@ test('a getter that is overridden under its old name still takes effect', () => 
       return [...super.everybody, 'Z'];
     }
   }
-  const server = new OneReplica(Replica, ['A', 'B']);
+  const server = new ReplicaHarness(Replica, ['A', 'B']);
   server.replica.start();
   server.replica.submit('hello');
   assert.deepEqual(
@@ -191,7 +193,7 @@ test('a layer may define its own getter under the former name of a hook', () => 
       super.preempted(from);
     }
   }
-  const server = new OneReplica(Counting as never, ['A', 'B', 'C']);
+  const server = new ReplicaHarness(Counting as never, ['A', 'B', 'C']);
   server.replica.start();
   server.replica.submit('x');
   const { instanceNumber, proposalId } = server.lastSent('prepare');
@@ -212,7 +214,7 @@ test('a getter under an old hook name is not hidden by a layer that overrides th
       super.preempted(from);
     }
   }
-  const { replica } = new OneReplica(Replica, ['A']);
+  const { replica } = new ReplicaHarness(Replica, ['A']);
   assert.equal((replica as unknown as Counting).refused, 7);
 });
 
@@ -231,9 +233,9 @@ test('a leaderless replica still has `readAt`, `reading` and `size`', () => {
     readonly reading: number;
     readAt(requestId: string, place: string, answer: () => void): void;
   }
-  const OldComposition = Commands(Reads(Forgetting(Pursuit(Leaderless))));
+  const OldComposition = Commands(Reads(Forgetting(Recovery(Leaderless))));
   for (const Replica of [LeaderlessReplica, OldComposition]) {
-    const singleServer = new OneReplica(Replica, ['A']);
+    const singleServer = new ReplicaHarness(Replica, ['A']);
     singleServer.replica.start();
     singleServer.replica.submit('set a 1');
     assert.deepEqual(
@@ -241,7 +243,7 @@ test('a leaderless replica still has `readAt`, `reading` and `size`', () => {
       ['1 key', []],
     );
 
-    const server = new OneReplica(Replica, ['A', 'B', 'C']);
+    const server = new ReplicaHarness(Replica, ['A', 'B', 'C']);
     const replica = server.replica as unknown as RemovedHooks;
     server.replica.start();
     let answers = 0;
@@ -255,7 +257,7 @@ test('a leaderless replica still has `readAt`, `reading` and `size`', () => {
 
 test('a layer above Leaderless can answer a peer with `reply`', () => {
   const progress = { type: 'progress', instanceNumber: 3, latest: [0, 0], snapshot: 0 };
-  const server = new OneReplica(OldLeaderless, ['A', 'B']);
+  const server = new ReplicaHarness(OldLeaderless, ['A', 'B']);
   (server.replica as unknown as { reply(to: string, message: object): void }).reply('B', progress);
   assert.deepEqual([server.sentTo, server.sent], [['B'], [progress]]);
 });
@@ -268,7 +270,7 @@ test('the `close` hook is not called for a link that the server saw chosen itsel
       super.close(links);
     }
   }
-  const server = new OneReplica(Recording as never, ['A']);
+  const server = new ReplicaHarness(Recording as never, ['A']);
   server.replica.start();
   server.replica.submit('x');
   assert.equal(server.replica.chain.currentValue, 'x');
@@ -284,7 +286,7 @@ test('a layer above a store can inspect and withhold proposals through `nextLink
       return proposed;
     }
   }
-  const server = new OneReplica(Replica, ['A', 'B', 'C']);
+  const server = new ReplicaHarness(Replica, ['A', 'B', 'C']);
   server.replica.start();
   server.replica.submit('add n 1');
   server.replica.submit('add n 1');
@@ -312,7 +314,7 @@ test('old hook names work above a store, and ReplicatedValue stays the same clas
       super.refuse(value, reason);
     }
   }
-  const server = new OneReplica(Replica, ['A']);
+  const server = new ReplicaHarness(Replica, ['A']);
   server.replica.start();
   server.replica.submit('no command');
   assert.deepEqual(refused, ['no command']);
@@ -320,10 +322,10 @@ test('old hook names work above a store, and ReplicatedValue stays the same clas
 });
 
 test('the old composition of EPaxos layers still serves clients and handles progress', () => {
-  const WithStatus = Status(Commands(Reads(Forgetting(Pursuit(Leaderless)))));
+  const WithStatus = Status(Commands(Reads(Forgetting(Recovery(Leaderless)))));
   const WithBatches = Batches(WithStatus as unknown as Constructor<UpdateQueue>);
   class Replica extends LockExpiry(WithBatches as unknown as Constructor<Store>) {}
-  const server = new OneReplica(Replica, ['A']);
+  const server = new ReplicaHarness(Replica, ['A']);
   server.replica.start();
   const requestId = '0123456789abcdef-1-1';
   server.replica.receiveFromClient('c', { type: 'request', requestId, value: 'set a 1' });
@@ -337,7 +339,7 @@ test('the old composition of EPaxos layers still serves clients and handles prog
     server.replies.map((reply) => ('found' in reply ? reply.found : reply.type)),
     ['answered', '1'],
   );
-  const clusterMember = new OneReplica(Replica, ['A', 'B', 'C']);
+  const clusterMember = new ReplicaHarness(Replica, ['A', 'B', 'C']);
   clusterMember.replica.start();
   clusterMember.replica.receive('B', {
     type: 'progress',

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { prepareCluster, startProgram } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
-import { loadedWith, textOf } from '../support/sources.ts';
+import { listStaticImports, readSourceFile } from '../support/sources.ts';
 
 const LAYERS = `
 /** Uses old names for members of its own, below layers that have those hooks. */
@@ -35,24 +35,24 @@ const NoShouting = (Base) => class extends Base {
 
 test('server.ts runs layers with old hook names, and leaves their own members alone', async (t) => {
   const cluster = await prepareCluster(t, { uids: ['A'] });
-  const source = textOf('server.ts')
+  const source = readSourceFile('server.ts')
     .replace(/UpdateQueue\(.*?\(ReplicatedValue\)\)\)/, 'NoShouting(Old(Own($&)))')
     .replaceAll("'./src/", `'${pathToFileURL(PROJECT)}/src/`);
   const file = join(cluster.directory, 'server.mts');
   writeFileSync(file, LAYERS + source);
   const server = startProgram(t, file, cluster.server('A').commandLine());
-  await server.says(/ start /);
+  await server.waitForOutput(/ start /);
   await cluster.propose('A', 'HELLO');
-  await server.says(/own getter at A/);
+  await server.waitForOutput(/own getter at A/);
   await cluster.propose('A', 'HEY');
-  await server.says(/own field at A/);
+  await server.waitForOutput(/own field at A/);
   await cluster.propose('A', 'hello');
-  await server.says(/CHOSEN|taken for a hook/);
+  await server.waitForOutput(/CHOSEN|taken for a hook/);
   assert.doesNotMatch(server.stdout, /taken for a hook/);
 });
 
 test('the programs that run the simulator load the old hook names too', () => {
   for (const program of ['src/programs/simulate.ts', 'src/programs/story/story.ts']) {
-    assert.ok(loadedWith(program).includes('src/exports/hook-aliases.ts'), program);
+    assert.ok(listStaticImports(program).includes('src/exports/hook-aliases.ts'), program);
   }
 });

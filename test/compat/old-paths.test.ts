@@ -5,12 +5,12 @@ import { relative, sep } from 'node:path';
 import { test } from 'node:test';
 import { readAliases, writeForwarders } from '../lab/package/forwarders.ts';
 import { PROJECT } from '../support/project.ts';
-import { codeOf, textOf } from '../support/sources.ts';
+import { readCodeWithoutComments, readSourceFile } from '../support/sources.ts';
 
 writeForwarders();
 
 const { resolve } = createRequire(`${PROJECT}/package.json`);
-const PACKED: readonly string[] = JSON.parse(textOf('package.json')).files;
+const PACKED: readonly string[] = JSON.parse(readSourceFile('package.json')).files;
 
 /** Checks that a package path resolves to a file that `npm pack` includes. */
 function isPacked(path: string): boolean {
@@ -24,7 +24,7 @@ function isPacked(path: string): boolean {
 
 for (const release of ['627b37e', '80536e9', '3fe5297']) {
   test(`every source path of ${release} resolves to a file of the package`, () => {
-    const paths = textOf(`test/earlier/${release}/paths.txt`).trim().split('\n');
+    const paths = readSourceFile(`test/earlier/${release}/paths.txt`).trim().split('\n');
     assert.deepEqual(
       paths.filter((path) => !isPacked(path)),
       [],
@@ -39,7 +39,7 @@ test('each alias in old-names.json names an export of the right kind', () => {
       : '(?:const|(?:abstract )?class|(?:async )?function\\*?)';
     const declared = new RegExp(`^export ${kind} ${name}\\b`, 'm');
     const listed = new RegExp(`^export (?:type )?\\{[^}]*\\b${name}\\b`, 'm');
-    const code = codeOf(`src/${file}`);
+    const code = readCodeWithoutComments(`src/${file}`);
     return !declared.test(code) && !listed.test(code);
   });
   assert.deepEqual(brokenAliases, []);

@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { diagramOf } from '../../src/learn/diagram/diagram.ts';
-import { pageOf } from '../../src/learn/diagram/page.ts';
+import { buildDiagram } from '../../src/learn/diagram/diagram.ts';
+import { renderDiagramPage } from '../../src/learn/diagram/page.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { run } from '../../src/learn/simulation/run.ts';
-import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import {
-  assertHasItsPlaces,
+  assertTextLayout,
   closeBrowser,
-  load,
+  loadHtml,
   openBrowser,
   openPage,
   skip,
@@ -47,9 +47,9 @@ suite('A random diagram in a browser', { skip }, () => {
 
 async function checkLayoutAndPressKeys(t: TestContext, page: Page, seed: number): Promise<void> {
   const random = new Random(seed, 'browser');
-  const diagram = diagramOf(randomEvents(random, seed));
-  await load(t, page, pageOf(diagram));
-  await assertHasItsPlaces(page, diagram); // before scrolling moves text under the headers
+  const diagram = buildDiagram(randomEvents(random, seed));
+  await loadHtml(t, page, renderDiagramPage(diagram));
+  await assertTextLayout(page, diagram); // before scrolling moves text under the headers
   for (let count = 0; count < KEYS_IN_A_ROW; count += 1) {
     await page.keyboard.press(random.pick(KEYS));
   }
@@ -61,6 +61,6 @@ function randomEvents(random: Random, seed: number): readonly TraceEvent[] {
   const servers = 1 + random.below(9);
   const leases = random.chance(0.5);
   const maxEvents = 1 + random.below(400);
-  run(drawSchedule(seed, servers, 10, null), { leases }, (event) => events.push(event));
+  run(generateSchedule(seed, servers, 10, null), { leases }, (event) => events.push(event));
   return events.slice(0, maxEvents);
 }

@@ -1,33 +1,37 @@
 /** Tests details of the space-time diagram: labels, arrow routing, filters, size and colours. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { type Diagram, diagramOf } from '../../src/learn/diagram/diagram.ts';
-import { kindOf, without } from '../../src/learn/diagram/hiding.ts';
+import { buildDiagram, type Diagram } from '../../src/learn/diagram/diagram.ts';
+import { arrowKindOf, filterDiagram } from '../../src/learn/diagram/hiding.ts';
 import {
+  formatRunTime,
   type Lane,
   layOut,
   type PlacedLine,
   type Point,
-  styleOf,
-  timeOf,
+  textStyleOf,
 } from '../../src/learn/diagram/layout.ts';
-import { ABSENT, type Standing, standingAfter } from '../../src/learn/diagram/lives.ts';
-import { pageOf } from '../../src/learn/diagram/page.ts';
+import {
+  NOT_STARTED_VIEW,
+  type ServerView,
+  viewAfterEvent,
+} from '../../src/learn/diagram/lives.ts';
+import { renderDiagramPage } from '../../src/learn/diagram/page.ts';
 import { literalPaints, THEMES } from '../../src/learn/diagram/palette.ts';
-import { svgOf } from '../../src/learn/diagram/picture.ts';
-import { textOf, widthOf } from '../../src/learn/diagram/text.ts';
+import { renderSvg } from '../../src/learn/diagram/picture.ts';
+import { formatLabel, measureText } from '../../src/learn/diagram/text.ts';
 import { drawOverview } from '../../src/learn/diagram/top.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
-import { contrast, leastDistance } from '../support/colour-vision.ts';
+import { contrast, minColourDistance } from '../support/colour-vision.ts';
 import { eventsOfStory, simulatedEvents } from '../support/drawn-runs.ts';
-import { HandMadeRun, id, update } from '../support/hand-made-run.ts';
+import { id, TraceBuilder, update } from '../support/hand-made-run.ts';
 
 function layOutAll(diagram: Diagram) {
   return layOut(diagram, { from: 1, to: diagram.rows.length });
 }
 
 function captionsOf({ rows }: Diagram): string[] {
-  return rows.flatMap(({ phrases }) => phrases.map(({ words }) => textOf(words, 40)));
+  return rows.flatMap(({ phrases }) => phrases.map(({ words }) => formatLabel(words, 40)));
 }
 
 /**
@@ -47,7 +51,7 @@ const TWO_MASTERS = [
 
 /** Returns whether the segment from `from` to `to` crosses the x-height band of a text line. */
 function crosses(from: Point, to: Point, line: PlacedLine, { side }: Lane, sizePx: number) {
-  const width = widthOf(line.text, styleOf(line, sizePx));
+  const width = measureText(line.text, textStyleOf(line, sizePx));
   const left = side === 'left' ? line.x - width : line.x;
   return Array.from({ length: 101 }, (_, hundredths) => hundredths / 100).some((part) => {
     const x = from.x + (to.x - from.x) * part;
@@ -60,8 +64,8 @@ suite('A diagram', () => {
   test('shows the role that a replica assumes, if known, even when that is wrong', () => {
     const { events, beliefs, violations } = tellStory(TWO_MASTERS);
     assert.ok(violations.some(({ invariant }) => invariant === 8));
-    const fromTrace = diagramOf(events, { violations });
-    const withBeliefs = diagramOf(events, { violations, beliefs });
+    const fromTrace = buildDiagram(events, { violations });
+    const withBeliefs = buildDiagram(events, { violations, beliefs });
     assert.ok(captionsOf(fromTrace).includes('lease over: MASTER NO MORE'));
     assert.ok(!captionsOf(withBeliefs).includes('lease over: MASTER NO MORE'));
     assert.ok(captionsOf(withBeliefs).includes('lease over, and it goes on as MASTER'));
@@ -75,7 +79,7 @@ suite('A diagram', () => {
   test('routes no arrow through the labels at its ends, even in narrow lanes', () => {
     let bentArrows = 0;
     for (const events of [eventsOfStory('02-duel'), simulatedEvents(5, 4), simulatedEvents(9, 3)]) {
-      const { arrows, rows, sizePx } = layOutAll(diagramOf(events));
+      const { arrows, rows, sizePx } = layOutAll(buildDiagram(events));
       for (const { arrow, x1, y1, x2, y2, bends } of arrows) {
         const { from, to, fromRow, toRow } = arrow;
         if (from === null || to === null) continue;
@@ -100,7 +104,7 @@ suite('A diagram', () => {
     const events = simulatedEvents(3, 8);
     const middle = events.slice(events.length / 2);
     const past = { startMs: events[0]?.at ?? 0, standings: new Map(), chosenUpTo: 0 };
-    const piece = diagramOf(middle, { past, uids: ['A', 'B', 'C'] });
+    const piece = buildDiagram(middle, { past, uids: ['A', 'B', 'C'] });
     assert.ok(piece.endMs > piece.durationMs && piece.durationMs > 1_000);
     const layout = layOutAll(piece);
     const { svg } = drawOverview(layout, literalPaints(THEMES.light));
@@ -116,11 +120,14 @@ suite('A diagram', () => {
   });
 
   test('can hide kinds of arrows and servers, and rows keep their numbers', () => {
-    const diagram = diagramOf(eventsOfStory('02-duel'));
-    const filtered = without(diagram, { kinds: new Set(['phase 1']), servers: new Set(['C']) });
+    const diagram = buildDiagram(eventsOfStory('02-duel'));
+    const filtered = filterDiagram(diagram, {
+      kinds: new Set(['phase 1']),
+      servers: new Set(['C']),
+    });
     assert.ok(filtered.arrows.length > 0);
     for (const { type, from, to } of filtered.arrows) {
-      assert.ok(kindOf(type) !== 'phase 1' && from !== 'C' && to !== 'C');
+      assert.ok(arrowKindOf(type) !== 'phase 1' && from !== 'C' && to !== 'C');
     }
     const { rows, lanes } = layOutAll(filtered);
     assert.equal(lanes.length, 2);
@@ -128,43 +135,51 @@ suite('A diagram', () => {
   });
 
   test('keeps leaderless messages between servers when client messages are hidden', () => {
-    const diagram = diagramOf(eventsOfStory('70-one-round-trip-anywhere'));
-    const filtered = without(diagram, { kinds: new Set(['clients']), servers: new Set() });
+    const diagram = buildDiagram(eventsOfStory('70-one-round-trip-anywhere'));
+    const filtered = filterDiagram(diagram, { kinds: new Set(['clients']), servers: new Set() });
     const between = diagram.arrows.filter(({ from, to }) => from !== null && to !== null);
     assert.deepEqual(filtered.arrows, between);
-    const { arrows } = without(diagram, { kinds: new Set(['phase 1']), servers: new Set() });
+    const { arrows } = filterDiagram(diagram, { kinds: new Set(['phase 1']), servers: new Set() });
     assert.ok(arrows.every(({ type }) => type !== 'pre_accept' && type !== 'pre_accepted'));
   });
 
   test('fits nine servers into 1,400 pixels', () => {
-    assert.ok(layOutAll(diagramOf(simulatedEvents(9, 4))).width <= 1_400);
+    assert.ok(layOutAll(buildDiagram(simulatedEvents(9, 4))).width <= 1_400);
   });
 
   test('formats times beyond an hour as h:mm:ss, and widens the time column', () => {
-    const { events } = new HandMadeRun().startAll().wait(3_723_004).tell('A', { event: 'stop' });
-    const diagram = diagramOf(events);
-    const late = timeOf(diagram, diagram.durationMs);
+    const { events } = new TraceBuilder().startAll().wait(3_723_004).record('A', { event: 'stop' });
+    const diagram = buildDiagram(events);
+    const late = formatRunTime(diagram, diagram.durationMs);
     assert.match(late, /^1:02:03\.0/);
-    assert.match(svgOf(diagram, THEMES.light), new RegExp(`>${late}<`));
+    assert.match(renderSvg(diagram, THEMES.light), new RegExp(`>${late}<`));
     assert.ok(layOutAll(diagram).timesTo > 60);
-    assert.match(svgOf(diagram, THEMES.light), />62 min of silence</);
+    assert.match(renderSvg(diagram, THEMES.light), />62 min of silence</);
   });
 
   test("keeps its times monotonic if the servers' clocks differ, and warns about it", () => {
-    const run = new HandMadeRun(['A', 'B']).startAll().wait(7_200_000).tell('A', { event: 'stop' });
+    const run = new TraceBuilder(['A', 'B'])
+      .startAll()
+      .wait(7_200_000)
+      .record('A', { event: 'stop' });
     const last = { ...run.last, at: 500, server: 'B' };
-    const diagram = diagramOf([...run.events, last]);
+    const diagram = buildDiagram([...run.events, last]);
     const times = diagram.rows.map(({ atMs }) => atMs);
     assert.ok(times.every((ms, index) => ms >= (times[index - 1] ?? 0)));
     assert.ok(diagram.clocksDifferMs > 7_000_000);
-    assert.match(pageOf(diagram), /Clocks of these servers differ by 1:59:59/);
+    assert.match(renderDiagramPage(diagram), /Clocks of these servers differ by 1:59:59/);
     const late = { ...last, at: run.last.at - 500 };
-    assert.equal(diagramOf([...run.events, late]).clocksDifferMs, 0);
-    assert.doesNotMatch(pageOf(diagramOf(run.events)), /Clocks of these servers differ/);
+    assert.equal(buildDiagram([...run.events, late]).clocksDifferMs, 0);
+    assert.doesNotMatch(
+      renderDiagramPage(buildDiagram(run.events)),
+      /Clocks of these servers differ/,
+    );
   });
 
   test('shows round, promises, queue and lease on its cards', () => {
-    const page = pageOf(diagramOf(eventsOfStory('11-lease-granted-renewed-handed-back')));
+    const page = renderDiagramPage(
+      buildDiagram(eventsOfStory('11-lease-granted-renewed-handed-back')),
+    );
     for (const text of ['"round":"2.', '1 promised', '"queue":"empty"', '"leaseUntil":9']) {
       assert.ok(page.includes(text), text);
     }
@@ -173,9 +188,9 @@ suite('A diagram', () => {
   test('has light-theme colours that differ visibly from the text and grey colours', () => {
     const { hues, ink, quiet, down, paleDown, background } = THEMES.light;
     const [, , plum = '', brown = ''] = hues;
-    assert.ok(leastDistance(plum, ink) >= 29);
-    assert.ok(leastDistance(down, paleDown) >= 20 && leastDistance(down, quiet) >= 25);
-    assert.ok(leastDistance(brown, down) >= 20 && leastDistance(brown, quiet) >= 20);
+    assert.ok(minColourDistance(plum, ink) >= 29);
+    assert.ok(minColourDistance(down, paleDown) >= 20 && minColourDistance(down, quiet) >= 25);
+    assert.ok(minColourDistance(brown, down) >= 20 && minColourDistance(brown, quiet) >= 20);
     assert.ok(contrast(brown, background) >= 3);
   });
 });
@@ -187,15 +202,15 @@ test('the displayed state of a server is updated for each kind of event', () => 
   const emptyAcceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   const lease = { event: 'lease', instanceNumber: 2, lastsMs: 9_000 } as const;
   const counted = { instanceNumber: 1, proposalId: ballot, servers: 3 } as const;
-  const steps: readonly [(run: HandMadeRun) => HandMadeRun, Partial<Standing>][] = [
+  const steps: readonly [(run: TraceBuilder) => TraceBuilder, Partial<ServerView>][] = [
     [(run) => run.start('A'), { condition: 'idle', ...noRound, ...emptyAcceptor }],
-    [(run) => run.ask('A', x), { condition: 'idle', waiting: 1 }],
+    [(run) => run.request('A', x), { condition: 'idle', waiting: 1 }],
     [
       (run) => run.prepare('A', ballot),
       { condition: 'candidate', ...noRound, round: ballot, ...emptyAcceptor, promisedId: ballot },
     ],
     [
-      (run) => run.tell('A', { event: 'count', of: 'promise', count: 2, ...counted }),
+      (run) => run.record('A', { event: 'count', of: 'promise', count: 2, ...counted }),
       { promises: 2 },
     ],
     [(run) => run.lead('A', ballot), { promises: 2, leads: true }],
@@ -204,7 +219,7 @@ test('the displayed state of a server is updated for each kind of event', () => 
       { promisedId: ballot, acceptedId: ballot, acceptedValue: x },
     ],
     [
-      (run) => run.tell('A', { event: 'count', of: 'accepted', count: 1, ...counted }),
+      (run) => run.record('A', { event: 'count', of: 'accepted', count: 1, ...counted }),
       { promises: 2 },
     ],
     [
@@ -212,16 +227,16 @@ test('the displayed state of a server is updated for each kind of event', () => 
       { condition: 'idle', instanceNumber: 2, ...noRound, ...emptyAcceptor },
     ],
     [
-      (run) => run.tell('A', { ...lease, what: 'ours', holder: 'A' }),
+      (run) => run.record('A', { ...lease, what: 'ours', holder: 'A' }),
       { condition: 'master', leaseUntilMs: 9_015 },
     ],
-    [(run) => run.tell('A', { ...lease, what: 'theirs', holder: 'B' }), { leaseUntilMs: null }],
-    [(run) => run.tell('A', { event: 'stop' }), { condition: 'down', holder: null, waiting: 0 }],
+    [(run) => run.record('A', { ...lease, what: 'theirs', holder: 'B' }), { leaseUntilMs: null }],
+    [(run) => run.record('A', { event: 'stop' }), { condition: 'down', holder: null, waiting: 0 }],
   ];
-  const run = new HandMadeRun();
-  let standing = ABSENT;
+  const run = new TraceBuilder();
+  let standing = NOT_STARTED_VIEW;
   for (const [act, expected] of steps) {
-    for (const event of act(run).events.splice(0)) standing = standingAfter(standing, event);
+    for (const event of act(run).events.splice(0)) standing = viewAfterEvent(standing, event);
     assert.deepEqual({ ...standing, ...expected }, standing);
   }
 });

@@ -7,21 +7,32 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import type { Uid } from '../../src/composable-paxos.ts';
-import { type Diagram, diagramOf, type Row } from '../../src/learn/diagram/diagram.ts';
-import { pageOf } from '../../src/learn/diagram/page.ts';
-import { literalPaints, MOST_HUES, THEMES } from '../../src/learn/diagram/palette.ts';
-import { defaultWindow, MOST_ROWS, noticeOf, svgOf } from '../../src/learn/diagram/picture.ts';
-import { fitLine, fitWords, textOf, widthOf, wrap } from '../../src/learn/diagram/text.ts';
+import { buildDiagram, type Diagram, type Row } from '../../src/learn/diagram/diagram.ts';
+import { renderDiagramPage } from '../../src/learn/diagram/page.ts';
+import { literalPaints, MAX_HUES, THEMES } from '../../src/learn/diagram/palette.ts';
+import {
+  defaultWindow,
+  describeRowRange,
+  MAX_DIAGRAM_ROWS,
+  renderSvg,
+} from '../../src/learn/diagram/picture.ts';
+import {
+  fitLabel,
+  fitLine,
+  formatLabel,
+  measureText,
+  wrapToWidth,
+} from '../../src/learn/diagram/text.ts';
 import type { PeerMessage } from '../../src/messages.ts';
-import { pieceOf } from '../../src/programs/common/piece-of-traces.ts';
+import { extractTimeRange } from '../../src/programs/common/piece-of-traces.ts';
 import { TraceStream } from '../../src/programs/common/read-traces.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
-import { contrast, leastDistanceWithin } from '../support/colour-vision.ts';
+import { contrast, minPairwiseColourDistance } from '../support/colour-vision.ts';
 import { eventsOfStory, STORY_NAMES, simulatedEvents } from '../support/drawn-runs.ts';
-import { HandMadeRun, id, update } from '../support/hand-made-run.ts';
+import { id, TraceBuilder, update } from '../support/hand-made-run.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT, projectUrl } from '../support/project.ts';
-import { tracesOf, writeFiles } from '../support/trace-files.ts';
+import { splitByServer, writeFiles } from '../support/trace-files.ts';
 
 const X = update('x');
 const HOSTILE_TEXT = '</text></script><script>alert(1)</script>&"\'\u001b[2J\u202e\uffff';
@@ -31,14 +42,14 @@ function prepare(number: number): PeerMessage {
 }
 
 /** Returns a run in which A and B have started. */
-function twoServers(): HandMadeRun {
-  return new HandMadeRun(['A', 'B']).startAll();
+function twoServers(): TraceBuilder {
+  return new TraceBuilder(['A', 'B']).startAll();
 }
 
 /** Returns a run with a violation: A advances by a link that was never chosen. */
-function runWithViolation(): HandMadeRun {
+function runWithViolation(): TraceBuilder {
   const wrong = { event: 'advance', instanceNumber: 9, link: X, chain: null } as const;
-  return twoServers().tell('A', { ...wrong, digest: '00000000' });
+  return twoServers().record('A', { ...wrong, digest: '00000000' });
 }
 
 /** Formats the arrows compactly: `A2>B4 prepare arrived` goes from row 2 of A to row 4 of B. */
@@ -49,7 +60,7 @@ function formatArrows({ arrows }: Diagram): string[] {
 }
 
 function formatCaptions({ phrases }: Row): string {
-  return phrases.map(({ words }) => textOf(words, 40)).join('; ');
+  return phrases.map(({ words }) => formatLabel(words, 40)).join('; ');
 }
 
 /** Returns the stories whose diagrams the book shows. These also need a dark variant. */
@@ -72,12 +83,15 @@ suite('The SVG diagram', () => {
   });
   for (const name of drawn) {
     test(`of story ${name} matches the stored file`, () => {
-      const diagram = diagramOf(eventsOfStory(name));
-      assertIsCompleteSvg(svgOf(diagram, THEMES.light), !STORIES_WITH_VIOLATIONS.includes(name));
+      const diagram = buildDiagram(eventsOfStory(name));
+      assertIsCompleteSvg(
+        renderSvg(diagram, THEMES.light),
+        !STORIES_WITH_VIOLATIONS.includes(name),
+      );
       for (const theme of ['light', 'dark'] as const) {
         if (theme === 'dark' && !shown.includes(name)) continue;
         const file = projectUrl(`test/diagrams/${name}-${theme}.svg`);
-        const svg = svgOf(diagram, THEMES[theme]);
+        const svg = renderSvg(diagram, THEMES[theme]);
         if (isRewritten) writeFileSync(file, svg);
         else assert.equal(svg, readFileSync(file, 'utf8'));
       }
@@ -92,7 +106,7 @@ suite('The SVG diagram', () => {
 
   test('can have one to nine servers', () => {
     for (const servers of [1, 2, 9]) {
-      assertIsCompleteSvg(svgOf(diagramOf(simulatedEvents(servers, 5)), THEMES.light));
+      assertIsCompleteSvg(renderSvg(buildDiagram(simulatedEvents(servers, 5)), THEMES.light));
     }
   });
 });
@@ -119,43 +133,47 @@ suite('An arrow in a diagram', () => {
     ({ event: 'receive', from: 'A', ...message(number) }) as const;
   const syncRequest = { type: 'sync_request', instanceNumber: 1, digest: '01234567' } as const;
 
-  const cases: readonly [what: string, act: (run: HandMadeRun) => void, arrows: string[]][] = [
+  const cases: readonly [what: string, act: (run: TraceBuilder) => void, arrows: string[]][] = [
     [
       'leads from where a datagram was sent to each place where a copy arrived',
       (run) =>
         run
-          .tell('A', sent(2, 'B', 'C'))
-          .tell('C', received(2))
-          .tell('B', received(2))
-          .tell('B', received(2)),
+          .record('A', sent(2, 'B', 'C'))
+          .record('C', received(2))
+          .record('B', received(2))
+          .record('B', received(2)),
       ['A4>C5 prepare arrived', 'A4>B6 prepare arrived', 'A4>B7 prepare arrived'],
     ],
     [
       'starts at the latest matching send if its sender has restarted',
       (run) => {
-        run.tell('A', sent(2, 'B')).tell('B', received(2)).tell('A', { event: 'stop' }).start('A');
-        run.tell('A', sent(3, 'B')).tell('B', received(3)).tell('B', received(9));
+        run
+          .record('A', sent(2, 'B'))
+          .record('B', received(2))
+          .record('A', { event: 'stop' })
+          .start('A');
+        run.record('A', sent(3, 'B')).record('B', received(3)).record('B', received(9));
       },
       ['A4>B5 prepare arrived', 'A8>B9 prepare arrived', 'A10>B10 prepare cut'],
     ],
     [
       'ends at a cross if the datagram is lost, below the rows in between',
       (run) => {
-        run.tell('A', sent(2, 'B')).tell('B', { event: 'stop' });
-        run.tell('A', { event: 'lost', to: ['B'], seq: 1, why: 'nobody listens' });
+        run.record('A', sent(2, 'B')).record('B', { event: 'stop' });
+        run.record('A', { event: 'lost', to: ['B'], seq: 1, why: 'nobody listens' });
       },
       ['A4>B5 prepare lost'],
     ],
     [
       'is lost if its receiver is down, and is a stub if no trace records its fate',
-      (run) => run.tell('B', { event: 'stop' }).tell('A', sent(2, 'B', 'C')),
+      (run) => run.record('B', { event: 'stop' }).record('A', sent(2, 'B', 'C')),
       ['A5>B5 prepare lost', 'A5>C5 prepare unknown'],
     ],
     [
       'is drawn for each retransmission, even if only one recipient gets them',
       (run) => {
-        for (const seq of [1, 2, 3, 4]) run.tell('A', { ...sent(2, 'B', 'C'), seq });
-        for (const seq of [1, 2, 3, 4]) run.tell('B', { ...received(2), seq });
+        for (const seq of [1, 2, 3, 4]) run.record('A', { ...sent(2, 'B', 'C'), seq });
+        for (const seq of [1, 2, 3, 4]) run.record('B', { ...received(2), seq });
       },
       [
         ...['A4>B8', 'A5>B9', 'A6>B10', 'A7>B11'].map((places) => `${places} prepare arrived`),
@@ -165,23 +183,23 @@ suite('An arrow in a diagram', () => {
     [
       'is drawn from a client, although no trace records the send',
       (run) =>
-        run.tell('A', { ...received(2), from: null, message: { type: 'propose', value: 'x' } }),
+        run.record('A', { ...received(2), from: null, message: { type: 'propose', value: 'x' } }),
       ['client4>A4 propose arrived'],
     ],
     [
       'is omitted for sync requests between servers at the same instance',
       (run) => {
-        run.tell('A', { ...sent(2, 'B'), message: syncRequest });
-        run.tell('B', { ...received(2), message: syncRequest });
+        run.record('A', { ...sent(2, 'B'), message: syncRequest });
+        run.record('B', { ...received(2), message: syncRequest });
       },
       [],
     ],
   ];
   for (const [title, act, arrows] of cases) {
     test(title, () => {
-      const run = new HandMadeRun().startAll();
+      const run = new TraceBuilder().startAll();
       act(run);
-      assert.deepEqual(formatArrows(diagramOf(run.events)), arrows);
+      assert.deepEqual(formatArrows(buildDiagram(run.events)), arrows);
     });
   }
 });
@@ -189,7 +207,7 @@ suite('An arrow in a diagram', () => {
 suite('The diagram of part of a run', () => {
   /** Writes the events to a trace file, and returns the part between these times. */
   function partOf(t: TestContext, events: readonly TraceEvent[], fromMs: number, toMs: number) {
-    return pieceOf(new TraceStream(writeFiles(t, events)), fromMs, toMs);
+    return extractTimeRange(new TraceStream(writeFiles(t, events)), fromMs, toMs);
   }
 
   test('has the same rows as in the whole run', (t) => {
@@ -200,10 +218,10 @@ suite('The diagram of part of a run', () => {
       rows
         .filter(({ atMs }) => atMs >= fromMs && atMs <= toMs)
         .map((row) => `${row.uid} ${row.atMs.toFixed(3)} ${formatCaptions(row)}`);
-    const whole = diagramOf(events);
+    const whole = buildDiagram(events);
     const piece = partOf(t, events, fromMs, toMs);
     assert.ok(piece.events.length < events.length / 2);
-    const drawn = diagramOf(piece.events, piece.options);
+    const drawn = buildDiagram(piece.events, piece.options);
     assert.ok(formatRows(whole).length > 20);
     assert.deepEqual(formatRows(drawn), formatRows(whole));
     assert.deepEqual([drawn.uids, piece.earlier], [whole.uids, []]);
@@ -219,18 +237,18 @@ suite('The diagram of part of a run', () => {
 
 suite('A row in a diagram', () => {
   test('marks violations in the run', () => {
-    const diagram = diagramOf(runWithViolation().events);
+    const diagram = buildDiagram(runWithViolation().events);
     const [violated] = diagram.violations;
     assert.match(formatCaptions(diagram.rows[(violated?.row ?? 0) - 1] as Row), /VIOLATES \d+: /);
-    assert.match(pageOf(diagram), /An invariant is violated/);
+    assert.match(renderDiagramPage(diagram), /An invariant is violated/);
   });
 
   test('shows a server as killed from the first datagram that it misses', () => {
     const { events } = twoServers()
-      .tell('A', { event: 'send', to: ['B'], seq: 1, message: prepare(2) })
-      .tell('A', { event: 'stop' })
+      .record('A', { event: 'send', to: ['B'], seq: 1, message: prepare(2) })
+      .record('A', { event: 'stop' })
       .start('B');
-    const diagram = diagramOf(events);
+    const diagram = buildDiagram(events);
     const roles = diagram.stretches.flatMap(({ uid, condition }) => (uid === 'B' ? condition : []));
     assert.deepEqual(roles, ['idle', 'down', 'idle']);
     assert.match(formatCaptions(diagram.rows[3] as Row), /^KILLED/);
@@ -247,18 +265,18 @@ suite('Text from the network', () => {
     id: null,
     waiting: 0,
   } as const;
-  const run = twoServers().tell('A', { event: 'receive', from: null, seq: 1, message });
-  const diagram = diagramOf(run.tell('A', { ...refused, why: HOSTILE_TEXT }).events);
+  const run = twoServers().record('A', { event: 'receive', from: null, seq: 1, message });
+  const diagram = buildDiagram(run.record('A', { ...refused, why: HOSTILE_TEXT }).events);
 
   test('is escaped in the SVG', () => {
-    const svg = svgOf(diagram, THEMES.light);
+    const svg = renderSvg(diagram, THEMES.light);
     assert.doesNotMatch(svg, /<script|\p{Cc}(?<!\n)|\u202e|\uffff|<\/text><\//u);
     assert.match(svg, /&lt;\/text&gt;/);
     assert.equal(svg.match(/<text/g)?.length, svg.match(/<\/text>/g)?.length);
   });
 
   test('is escaped in the HTML page', () => {
-    const page = pageOf(diagram);
+    const page = renderDiagramPage(diagram);
     assert.equal(page.match(/<script/g)?.length, 2);
     assert.equal(page.match(/<\/script>/g)?.length, 2);
     assert.doesNotMatch(page, /alert\(1\)<\/script|\p{Cc}(?<!\n)|\u202e/u);
@@ -267,17 +285,17 @@ suite('Text from the network', () => {
   test('is wrapped or truncated to the available width', () => {
     const style = { sizePx: 12, isBold: false };
     for (const value of ['w'.repeat(32_000), '漢'.repeat(500), 'a b '.repeat(500), HOSTILE_TEXT]) {
-      const lines = fitWords({ before: 'accepts #1 ', value }, 120, style);
+      const lines = fitLabel({ before: 'accepts #1 ', value }, 120, style);
       assert.ok(lines.length <= 4);
-      for (const line of lines) assert.ok(widthOf(line, style) <= 120, line);
-      assert.ok(widthOf(fitLine({ value, after: '?' }, 76, style), style) <= 76);
+      for (const line of lines) assert.ok(measureText(line, style) <= 120, line);
+      assert.ok(measureText(fitLine({ value, after: '?' }, 76, style), style) <= 76);
     }
-    assert.deepEqual(wrap('one two', 1_000, style), ['one two']);
+    assert.deepEqual(wrapToWidth('one two', 1_000, style), ['one two']);
   });
 });
 
 suite('A diagram page', () => {
-  const page = pageOf(diagramOf(eventsOfStory('09-cut-off-master')));
+  const page = renderDiagramPage(buildDiagram(eventsOfStory('09-cut-off-master')));
 
   test('refers to no external resource', () => {
     assert.doesNotMatch(page, /https?:|\bsrc=|@import|url\((?!#)|href="(?!#|data:,")/);
@@ -288,7 +306,7 @@ suite('A diagram page', () => {
     assert.match(page, /prefers-color-scheme: dark/);
     assert.match(page, new RegExp(`--background: ${THEMES.light.background}`));
     assert.match(page, new RegExp(`--background: ${THEMES.dark.background}`));
-    const dark = pageOf(diagramOf(eventsOfStory('01-first-round')), 'dark');
+    const dark = renderDiagramPage(buildDiagram(eventsOfStory('01-first-round')), 'dark');
     assert.doesNotMatch(dark, /prefers-color-scheme|--background: #ffffff/);
   });
 });
@@ -298,21 +316,21 @@ suite('A large diagram', () => {
     const defaults = { silenceMs: 0, repeats: 0, late: null, phrases: [], asked: null };
     return { number: index + 1, uid: 'A', turn: index + 1, atMs: index, ...defaults };
   });
-  const diagram: Diagram = { ...diagramOf(twoServers().events), rows };
+  const diagram: Diagram = { ...buildDiagram(twoServers().events), rows };
 
   test('is limited to 2,000 rows, with a notice', () => {
     const window = defaultWindow(diagram);
-    assert.deepEqual(window, { from: 1, to: MOST_ROWS });
-    assert.equal(noticeOf(diagram, window), 'rows 1 to 2000 of 5000');
-    assert.equal(noticeOf(diagram, { from: 1, to: 5_000 }), null);
-    assert.match(svgOf(diagram, THEMES.light), />rows 1 to 2000 of 5000</);
+    assert.deepEqual(window, { from: 1, to: MAX_DIAGRAM_ROWS });
+    assert.equal(describeRowRange(diagram, window), 'rows 1 to 2000 of 5000');
+    assert.equal(describeRowRange(diagram, { from: 1, to: 5_000 }), null);
+    assert.match(renderSvg(diagram, THEMES.light), />rows 1 to 2000 of 5000</);
   });
 
   test('chooses a default window that includes the violation', () => {
     const violation = { invariant: 1, sentence: 's', event: null, why: 'w' };
     for (const row of [1, 1_500, 3_000, 5_000]) {
       const { from, to } = defaultWindow({ ...diagram, violations: [{ row, violation }] });
-      assert.ok(from >= 1 && to <= 5_000 && to - from === MOST_ROWS - 1);
+      assert.ok(from >= 1 && to <= 5_000 && to - from === MAX_DIAGRAM_ROWS - 1);
       assert.ok(from <= row && row <= to);
     }
   });
@@ -320,11 +338,11 @@ suite('A large diagram', () => {
 
 suite('The server colours of a diagram', () => {
   test('go to all servers or, if there are many, to the owners of the most proposals', () => {
-    assert.deepEqual(diagramOf(simulatedEvents(3, 5)).hued, ['A', 'B', 'C']);
-    const { uids, hued, arrows } = diagramOf(simulatedEvents(9, 5));
+    assert.deepEqual(buildDiagram(simulatedEvents(3, 5)).hued, ['A', 'B', 'C']);
+    const { uids, hued, arrows } = buildDiagram(simulatedEvents(9, 5));
     const owned = (uid: Uid) => arrows.filter(({ owner }) => owner === uid).length;
     const others = uids.filter((uid) => !hued.includes(uid));
-    assert.ok(hued.length > 0 && hued.length <= MOST_HUES);
+    assert.ok(hued.length > 0 && hued.length <= MAX_HUES);
     assert.ok(Math.min(...hued.map(owned)) > 0);
     assert.ok(Math.min(...hued.map(owned)) >= Math.max(...others.map(owned)));
   });
@@ -333,8 +351,8 @@ suite('The server colours of a diagram', () => {
     const { hues, background, ink, quiet, trouble } = THEMES[theme];
 
     test(`are distinguishable with every type of colour blindness: ${theme}`, () => {
-      assert.equal(hues.length, MOST_HUES);
-      assert.ok(leastDistanceWithin(hues) >= 40);
+      assert.equal(hues.length, MAX_HUES);
+      assert.ok(minPairwiseColourDistance(hues) >= 40);
     });
 
     test(`and its text have enough contrast against the background: ${theme}`, () => {
@@ -349,7 +367,7 @@ suite('The server colours of a diagram', () => {
 suite('npm run diagram', () => {
   test('writes HTML or SVG, for a whole run or a range of rows', async (t) => {
     const directory = temporaryDirectory(t);
-    const files = writeFiles(t, ...tracesOf(simulatedEvents(3, 5)));
+    const files = writeFiles(t, ...splitByServer(simulatedEvents(3, 5)));
     const draw = (...args: readonly string[]) => run('src/programs/diagram.ts', ...files, ...args);
     const page = join(directory, 'run.html');
     const picture = join(directory, 'run.svg');

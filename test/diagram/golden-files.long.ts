@@ -2,16 +2,18 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { diagramOf } from '../../src/learn/diagram/diagram.ts';
+import { buildDiagram } from '../../src/learn/diagram/diagram.ts';
 import { THEMES } from '../../src/learn/diagram/palette.ts';
-import { svgOf } from '../../src/learn/diagram/picture.ts';
+import { renderSvg } from '../../src/learn/diagram/picture.ts';
 import { eventsOfStory, STORY_NAMES } from '../support/drawn-runs.ts';
 import { projectUrl } from '../support/project.ts';
 
 test('the committed diagram of every story is up to date', () => {
   const stale = STORY_NAMES.filter((name) => {
     const file = projectUrl(`test/diagrams/${name}-light.svg`);
-    return svgOf(diagramOf(eventsOfStory(name)), THEMES.light) !== readFileSync(file, 'utf8');
+    return (
+      renderSvg(buildDiagram(eventsOfStory(name)), THEMES.light) !== readFileSync(file, 'utf8')
+    );
   });
   assert.deepEqual(stale, [], 'REWRITE=1 node --import tsx --test test/diagram/diagram.test.ts');
 });

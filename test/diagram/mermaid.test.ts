@@ -1,14 +1,14 @@
 /** Tests the export of a run as a Mermaid sequence diagram. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { diagramOf } from '../../src/learn/diagram/diagram.ts';
-import { mermaidOf } from '../../src/learn/diagram/mermaid.ts';
+import { buildDiagram } from '../../src/learn/diagram/diagram.ts';
+import { renderMermaid } from '../../src/learn/diagram/mermaid.ts';
 import { eventsOfStory } from '../support/drawn-runs.ts';
-import { HandMadeRun, id, update } from '../support/hand-made-run.ts';
+import { id, TraceBuilder, update } from '../support/hand-made-run.ts';
 
 test('the Mermaid export draws each message of a story at the point where it arrives', () => {
-  const diagram = diagramOf(eventsOfStory('01-first-round'));
-  const text = mermaidOf(diagram, { from: 1, to: diagram.rows.length });
+  const diagram = buildDiagram(eventsOfStory('01-first-round'));
+  const text = renderMermaid(diagram, { from: 1, to: diagram.rows.length });
   const expected = `
   client->>A: "hello"?
   Note over A: prepares 2.A in #35;1
@@ -30,9 +30,9 @@ test('the Mermaid export draws each message of a story at the point where it arr
 
 test('the Mermaid export escapes a value, so that it cannot end its line or the diagram', () => {
   const value = update('%%{init}%%\n```;#9829;<b>', 'A');
-  const builder = new HandMadeRun().startAll().ask('A', value).round(id(2, 'A'), value);
-  const diagram = diagramOf(builder.events);
-  const text = mermaidOf(diagram, { from: 1, to: diagram.rows.length });
+  const builder = new TraceBuilder().startAll().request('A', value).round(id(2, 'A'), value);
+  const diagram = buildDiagram(builder.events);
+  const text = renderMermaid(diagram, { from: 1, to: diagram.rows.length });
   const lines = text.trimEnd().split('\n').slice(1, -1);
   const safeLine =
     /^(?: *[\w ->]+: | *(?:actor|participant) |sequenceDiagram$)(?:<br\/>|#\d+;|[^#;<>%`{}])*$/;
@@ -43,9 +43,9 @@ test('the Mermaid export escapes a value, so that it cannot end its line or the 
 test('the Mermaid export escapes values that Mermaid would parse as CSS', () => {
   for (const word of ['style', 'classDef']) {
     const value = update(`${word}:#fff`, 'A');
-    const builder = new HandMadeRun().startAll().ask('A', value).round(id(2, 'A'), value);
-    const diagram = diagramOf(builder.events);
-    const text = mermaidOf(diagram, { from: 1, to: diagram.rows.length });
+    const builder = new TraceBuilder().startAll().request('A', value).round(id(2, 'A'), value);
+    const diagram = buildDiagram(builder.events);
+    const text = renderMermaid(diagram, { from: 1, to: diagram.rows.length });
     assert.doesNotMatch(text, /(?:style|classDef).*:\S*#.*;/);
     const drawn = text.replaceAll(/#(\d+);/g, (_, code) => String.fromCodePoint(code));
     assert.ok(drawn.includes(`"${word}:#fff"`), drawn);

@@ -2,24 +2,24 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { type Diagram, diagramOf } from '../../src/learn/diagram/diagram.ts';
+import { buildDiagram, type Diagram } from '../../src/learn/diagram/diagram.ts';
 import { layOut } from '../../src/learn/diagram/layout.ts';
-import { pageOf } from '../../src/learn/diagram/page.ts';
+import { renderDiagramPage } from '../../src/learn/diagram/page.ts';
 import { THEMES } from '../../src/learn/diagram/palette.ts';
-import { MOST_ROWS, svgOf } from '../../src/learn/diagram/picture.ts';
+import { MAX_DIAGRAM_ROWS, renderSvg } from '../../src/learn/diagram/picture.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import {
-  assertHasItsPlaces,
-  boxesOf,
+  assertTextLayout,
   closeBrowser,
-  load,
+  loadHtml,
+  measureTextBoxes,
   openBrowser,
   openPage,
   skip,
-  WIDE,
+  WIDE_VIEWPORT,
 } from '../support/browser.ts';
 import { eventsOfStory, STORY_NAMES, simulatedEvents } from '../support/drawn-runs.ts';
-import { HandMadeRun, UIDS } from '../support/hand-made-run.ts';
+import { TraceBuilder, UIDS } from '../support/hand-made-run.ts';
 
 /** The limit for a large page's load time relative to a tiny page's. Measured: less than 2. */
 const MAX_LOAD_TIME_RATIO = 10;
@@ -37,8 +37,8 @@ async function openDiagram(
   page.on('pageerror', (error) => errors.push(error.message));
   page.on('console', (message) => errors.push(message.text()));
   t.after(() => assert.deepEqual(errors, []));
-  const diagram = typeof run === 'string' ? diagramOf(eventsOfStory(run)) : run;
-  await load(t, page, pageOf(diagram), hash);
+  const diagram = typeof run === 'string' ? buildDiagram(eventsOfStory(run)) : run;
+  await loadHtml(t, page, renderDiagramPage(diagram), hash);
   return page;
 }
 
@@ -74,16 +74,16 @@ function rowPosition(diagram: Diagram, rowNumber: number, x = 300) {
   return { x, y: rows[rowNumber - 1]?.y ?? assert.fail() };
 }
 
-async function assertCursorIsVisible(page: Page, bottom = WIDE.height): Promise<void> {
+async function assertCursorIsVisible(page: Page, bottom = WIDE_VIEWPORT.height): Promise<void> {
   const box = await page.locator('#cursor').boundingBox();
   assert.ok(box !== null && box.y > 0 && box.y + box.height < bottom);
 }
 
 /** Returns a run in which A receives these values from a client, and does nothing. */
-function runWithRequests(...values: readonly string[]): HandMadeRun {
-  const run = new HandMadeRun().startAll();
+function runWithRequests(...values: readonly string[]): TraceBuilder {
+  const run = new TraceBuilder().startAll();
   for (const value of values) {
-    run.tell('A', { event: 'receive', from: null, seq: 1, message: { type: 'propose', value } });
+    run.record('A', { event: 'receive', from: null, seq: 1, message: { type: 'propose', value } });
   }
   return run;
 }
@@ -112,16 +112,16 @@ suite('A diagram in a browser', { skip }, () => {
     const page = await openPage(t);
     const clusters = [1, 2, 3, 4, 5, 6, 7, 8, 9].map((servers) => simulatedEvents(servers, 4));
     for (const events of [...STORY_NAMES.map(eventsOfStory), ...clusters, withUnusualValues()]) {
-      const diagram = diagramOf(events);
-      await load(t, page, pageOf(diagram));
-      await assertHasItsPlaces(page, diagram);
+      const diagram = buildDiagram(events);
+      await loadHtml(t, page, renderDiagramPage(diagram));
+      await assertTextLayout(page, diagram);
     }
   });
 
   test('is well-formed XML as a standalone SVG', async (t) => {
     const page = await openPage(t);
     for (const events of [eventsOfStory('02-duel'), withUnusualValues(), simulatedEvents(5, 3)]) {
-      const svg = svgOf(diagramOf(events), THEMES.light);
+      const svg = renderSvg(buildDiagram(events), THEMES.light);
       const parse = `new DOMParser().parseFromString(${JSON.stringify(svg)}, 'image/svg+xml')`;
       const hasParseError = await page.evaluate(`${parse}.querySelector('parsererror') !== null`);
       assert.equal(hasParseError, false);
@@ -148,7 +148,7 @@ suite('A diagram in a browser', { skip }, () => {
   });
 
   test('moves its cursor with the mouse, and highlights the arrows of its row', async (t) => {
-    const diagram = diagramOf(eventsOfStory('02-duel'));
+    const diagram = buildDiagram(eventsOfStory('02-duel'));
     const page = await openDiagram(t, diagram);
     const position = rowPosition(diagram, 7);
     await page.hover('#rows', { position });
@@ -161,7 +161,7 @@ suite('A diagram in a browser', { skip }, () => {
   });
 
   test('keeps a clicked row until Escape, and otherwise follows the scrolling', async (t) => {
-    const diagram = diagramOf(eventsOfStory('09-cut-off-master'));
+    const diagram = buildDiagram(eventsOfStory('09-cut-off-master'));
     const page = await openDiagram(t, diagram);
     await page.click('#rows', { position: rowPosition(diagram, 5) });
     await page.hover('#rows', { position: rowPosition(diagram, 10) });
@@ -192,8 +192,11 @@ suite('A diagram in a browser', { skip }, () => {
 
   test("shows a client's value beside its row, truncated only if it is too long", async (t) => {
     const long = 'w'.repeat(150);
-    const page = await openDiagram(t, diagramOf(runWithRequests('without a master', long).events));
-    const requestLabels = (await boxesOf(page)).filter(({ lane }) => lane === 'client');
+    const page = await openDiagram(
+      t,
+      buildDiagram(runWithRequests('without a master', long).events),
+    );
+    const requestLabels = (await measureTextBoxes(page)).filter(({ lane }) => lane === 'client');
     assert.equal(requestLabels[0]?.text, '"without a master"?');
     assert.match(requestLabels[1]?.text ?? '', /^"w+…"\?$/);
     const tips = await page.locator('[data-lane="client"] title').allTextContents();
@@ -208,7 +211,7 @@ suite('A diagram in a browser', { skip }, () => {
       const event = events[Math.floor(events.length * part)] ?? null;
       return { invariant: index + 1, sentence: 'so it must be', event, why: '<b>it is not</b>' };
     });
-    const diagram = diagramOf(events, { violations });
+    const diagram = buildDiagram(events, { violations });
     const [first = 0, second = 0] = diagram.violations.map(({ row }) => row);
     const page = await openDiagram(t, diagram);
     await assertCursorAt(page, first);
@@ -266,11 +269,11 @@ suite('A diagram in a browser', { skip }, () => {
 
     const atNoon = Date.UTC(2026, 0, 1, 12);
     const real = eventsOfStory('02-duel').map((event) => ({ ...event, at: event.at + atNoon }));
-    const diagram = diagramOf(real);
+    const diagram = buildDiagram(real);
     const page = await openDiagram(t, diagram);
     await page.selectOption('#column', 'time of day (UTC)');
     assert.equal((await times(page))[0], '12:00:00.000');
-    await assertHasItsPlaces(page, diagram);
+    await assertTextLayout(page, diagram);
   });
 
   test('shows its lanes on a phone, with its panel folded', async (t) => {
@@ -307,7 +310,7 @@ suite('A diagram in a browser', { skip }, () => {
   });
 
   test('requests no other resources', async (t) => {
-    const page = await openDiagram(t, diagramOf(withUnusualValues()));
+    const page = await openDiagram(t, buildDiagram(withUnusualValues()));
     const requests: string[] = [];
     page.on('request', (request) => requests.push(request.url()));
     await page.reload();
@@ -336,11 +339,11 @@ suite('A diagram in a browser', { skip }, () => {
   });
 
   test('renders the maximum number of rows within 10 times the time of a small page', async (t) => {
-    const large = diagramOf(simulatedEvents(9, 90));
-    const small = diagramOf(eventsOfStory('01-first-round'));
-    assert.ok(large.rows.length > MOST_ROWS, `${large.rows.length} rows`);
-    const largeMs = await measureFirstPaintMs(t, pageOf(large));
-    const smallMs = await measureFirstPaintMs(t, pageOf(small));
+    const large = buildDiagram(simulatedEvents(9, 90));
+    const small = buildDiagram(eventsOfStory('01-first-round'));
+    assert.ok(large.rows.length > MAX_DIAGRAM_ROWS, `${large.rows.length} rows`);
+    const largeMs = await measureFirstPaintMs(t, renderDiagramPage(large));
+    const smallMs = await measureFirstPaintMs(t, renderDiagramPage(small));
     t.diagnostic(`first drawn after ${Math.round(largeMs)} ms, a small one ${Math.round(smallMs)}`);
     assert.ok(largeMs < MAX_LOAD_TIME_RATIO * smallMs);
   });
@@ -351,7 +354,7 @@ async function measureFirstPaintMs(t: TestContext, html: string): Promise<number
   const times: number[] = [];
   for (let count = 0; count < 3; count += 1) {
     const page = await openPage(t);
-    await load(t, page, html);
+    await loadHtml(t, page, html);
     times.push(
       await page.evaluate(`new Promise((seen) => new PerformanceObserver((list) => {
         seen(list.getEntries()[0].startTime);

@@ -6,12 +6,12 @@ import { suite, test } from 'node:test';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
 import { simulatedEvents } from '../support/drawn-runs.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
-import { tracesOf, writeFiles } from '../support/trace-files.ts';
+import { splitByServer, writeFiles } from '../support/trace-files.ts';
 
 suite('Diagrams on the command line', { concurrency: true }, () => {
   test('npm run diagram rejects invalid arguments and unusable files', async (t) => {
     const directory = temporaryDirectory(t);
-    const files = writeFiles(t, ...tracesOf(simulatedEvents(3, 5)));
+    const files = writeFiles(t, ...splitByServer(simulatedEvents(3, 5)));
     const invalidCalls: [readonly string[], number, RegExp][] = [
       [[], 2, /missing required argument/],
       [[...files, '-o', join(directory, 'x.png')], 2, /must end in \.html or \.svg/],

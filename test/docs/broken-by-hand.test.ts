@@ -9,8 +9,13 @@ import { after, suite, test } from 'node:test';
 import { runInThisContext } from 'node:vm';
 import { context, type PluginBuild } from 'esbuild';
 import type { tellStory } from '../../src/learn/simulation/story/story.ts';
-import { verdictOf } from '../../src/learn/simulation/story/verdict.ts';
-import { CHANGED, missingIn, partsOf, textOf } from '../support/book.ts';
+import { formatVerdict } from '../../src/learn/simulation/story/verdict.ts';
+import {
+  BREAK_IT_LISTINGS,
+  findMissingParts,
+  readBookFile,
+  splitAtElisions,
+} from '../support/book.ts';
 import { PROJECT } from '../support/project.ts';
 
 const CHANGE =
@@ -81,7 +86,7 @@ class StoryRunnerBuilder {
   }
 }
 
-const BREAKS = CHANGED.map(({ title, text }) => {
+const BREAKS = BREAK_IT_LISTINGS.map(({ title, text }) => {
   const [, story = '', expected = '', path = ''] =
     /^\$ npm run story -- (\S+)\n(.*)\n\$ git checkout (\S+)$/s.exec(text) ?? [];
   return { title, story, said: expected, path };
@@ -93,14 +98,14 @@ suite('After a "Break it" change, the story prints what the book shows', () => {
 
   for (const { title, story, said: expected, path } of BREAKS) {
     test(`${path}: ${title}`, async () => {
-      const runStory = await builder.buildWith(path, applyChange(textOf(path), title));
-      const result = runStory(textOf(story));
-      const verdict = verdictOf(result);
+      const runStory = await builder.buildWith(path, applyChange(readBookFile(path), title));
+      const result = runStory(readBookFile(story));
+      const verdict = formatVerdict(result);
       assert.match(verdict[0] ?? '', /^✗ /, 'expected the story to report a violation');
       const output = [result.text, ...verdict].join('\n');
-      assert.deepEqual(missingIn(output, partsOf(expected)), [], output);
+      assert.deepEqual(findMissingParts(output, splitAtElisions(expected)), [], output);
       assert.notDeepEqual(
-        missingIn(textOf(story), partsOf(expected)),
+        findMissingParts(readBookFile(story), splitAtElisions(expected)),
         [],
         'the unmodified story prints the same output',
       );

@@ -5,8 +5,8 @@
  */
 import assert from 'node:assert/strict';
 import { suite, type TestContext, test } from 'node:test';
-import { CHANGED, CHAPTERS, LISTINGS, textOf } from '../support/book.ts';
-import { Desk } from '../support/shell-session.ts';
+import { BREAK_IT_LISTINGS, CHAPTERS, LISTINGS, readBookFile } from '../support/book.ts';
+import { ShellSession } from '../support/shell-session.ts';
 
 /** Commands that this test does not run, and why. */
 const NOT_RUN: Readonly<Record<string, string>> = {
@@ -42,7 +42,9 @@ const SELF_CONTAINED = /^npm run (?:explore|simulate|chaos|lost-master)\b|^node 
 /** The README, and the pages in its table of chapters. */
 const READING_ORDER = [
   'README.adoc',
-  ...[...textOf('README.adoc').matchAll(/^\| link:(\S+\.adoc)\[/gm)].map(([, page = '']) => page),
+  ...[...readBookFile('README.adoc').matchAll(/^\| link:(\S+\.adoc)\[/gm)].map(
+    ([, page = '']) => page,
+  ),
 ];
 
 const start = (uids: string, flags = '') => {
@@ -160,7 +162,7 @@ interface Step {
 function stepsOf(page: string): readonly Step[] {
   // `broken-by-hand.test.ts` covers the "Break it" listings.
   const listings = LISTINGS.filter(
-    (listing) => listing.chapter === page && !CHANGED.includes(listing),
+    (listing) => listing.chapter === page && !BREAK_IT_LISTINGS.includes(listing),
   );
   return listings.flatMap(({ text }) => parseSteps(text)).filter(({ line }) => !(line in NOT_RUN));
 }
@@ -168,11 +170,16 @@ function stepsOf(page: string): readonly Step[] {
 const isSelfContained = ({ line }: Step) => SELF_CONTAINED.test(line);
 
 /** Types these commands of a page, one after the other, and then stops all servers. */
-async function runSteps(t: TestContext, initialShell: Desk, page: string, steps: readonly Step[]) {
+async function runSteps(
+  t: TestContext,
+  initialShell: ShellSession,
+  page: string,
+  steps: readonly Step[],
+) {
   let shell = initialShell;
   let startOfA = '';
   const runCommand = async (line: string, output = '') => {
-    if (line.startsWith(START_OVER)) await shell.leave(); // the pages say: stop all servers first
+    if (line.startsWith(START_OVER)) await shell.stopAll(); // the pages say: stop all servers first
     await shell.type(line, output);
   };
   try {
@@ -181,8 +188,8 @@ async function runSteps(t: TestContext, initialShell: Desk, page: string, steps:
         const [, stopped] = /^stop (\w+)$/.exec(setup) ?? [];
         if (setup === NEW_DIRECTORY) {
           assert.ok(!READING_ORDER.includes(page), 'a chapter must work in the same directory');
-          await shell.leave();
-          shell = await Desk.in(t);
+          await shell.stopAll();
+          shell = await ShellSession.create(t);
         } else if (setup === START_B_C_LIKE_A) {
           await runCommand(startOfA.replace('.ts A', '.ts B').replace('8001', '8002'));
           await runCommand(startOfA.replace('.ts A', '.ts C').replace('8001', '8003'));
@@ -196,14 +203,14 @@ async function runSteps(t: TestContext, initialShell: Desk, page: string, steps:
       );
     }
   } finally {
-    await shell.leave();
+    await shell.stopAll();
   }
 }
 
 suite('The commands in the book print what their page shows', { concurrency: 3 }, () => {
   test('all chapters in order, in one directory', { concurrency: 1 }, async (t) => {
     assert.ok(READING_ORDER.length > 10, 'the README has a table of chapters');
-    const shell = await Desk.in(t);
+    const shell = await ShellSession.create(t);
     for (const page of READING_ORDER) {
       const steps = stepsOf(page).filter((step) => !isSelfContained(step));
       if (steps.length > 0) await t.test(page, (t) => runSteps(t, shell, page, steps));
@@ -214,7 +221,8 @@ suite('The commands in the book print what their page shows', { concurrency: 3 }
     const steps = stepsOf(page).filter((step) => {
       return isSelfContained(step) || !READING_ORDER.includes(page);
     });
-    if (steps.length > 0) test(page, async (t) => runSteps(t, await Desk.in(t), page, steps));
+    if (steps.length > 0)
+      test(page, async (t) => runSteps(t, await ShellSession.create(t), page, steps));
   }
 });
 

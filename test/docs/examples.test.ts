@@ -10,13 +10,13 @@ import { pathToFileURL } from 'node:url';
 import { transformSync } from 'esbuild';
 import type { Link } from '../../src/chain.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
-import { type Choice, PAXOS, PLAIN_VOTE, protocolOf } from '../../src/learn/invent/choices.ts';
+import { buildProtocol, type Choice, PAXOS, PLAIN_VOTE } from '../../src/learn/invent/choices.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { MyLayer } from '../../src/learn/simulation/my-layer.ts';
-import { FAIR_WEATHER } from '../../src/learn/simulation/network.ts';
+import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
 import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { run as simulate } from '../../src/learn/simulation/run.ts';
-import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
@@ -106,9 +106,9 @@ test('History keeps the links that a server has seen', () => {
 test('Silent is safe if a server still answers itself', async (t) => {
   const violationWith = (layer: Layer, seed: number) => {
     // The silent server already uses up the one failure that three servers tolerate.
-    const { faults } = drawSchedule(seed, 3, 30, null);
+    const { faults } = generateSchedule(seed, 3, 30, null);
     const mix = faults.filter((fault) => fault !== 'bad minority' && fault !== 'lost disks');
-    return simulate(drawSchedule(seed, 3, 30, mix), { leases: false, broken: layer }).violation;
+    return simulate(generateSchedule(seed, 3, 30, mix), { leases: false, broken: layer }).violation;
   };
   for (let seed = 1; seed <= 10; seed += 1) assert.equal(violationWith(Silent, seed), null);
   const ignoresItself = await importModifiedSilent(t, 'from === this.uid || !SILENT', '!SILENT');
@@ -147,15 +147,15 @@ test('Flexible lets the master of four servers make progress with only one peer'
   };
   assert.ok(survives(Flexible(MasterReplica)));
   assert.ok(!survives(MasterReplica));
-  const schedule = drawSchedule(1, 4, 30, ['loss']);
+  const schedule = generateSchedule(1, 4, 30, ['loss']);
   const { violation } = simulate(schedule, { leases: true, broken: Flexible });
   assert.equal(violation?.invariant, 2);
 });
 
 test('ByMyRules runs a custom protocol: Paxos is safe, and a plain vote is not', () => {
-  const layer = (choice: Choice) => (Base: ReplicaClass) => ByMyRules(Base, protocolOf(choice));
+  const layer = (choice: Choice) => (Base: ReplicaClass) => ByMyRules(Base, buildProtocol(choice));
   for (let seed = 1; seed <= 10; seed += 1) {
-    const schedule = drawSchedule(seed, 3, 30, ['loss', 'crashes']);
+    const schedule = generateSchedule(seed, 3, 30, ['loss', 'crashes']);
     assert.equal(simulate(schedule, { leases: false, broken: layer(PAXOS) }).violation, null);
   }
   const { world, events } = runningWorld(layer(PLAIN_VOTE)(PlainReplica));
@@ -189,7 +189,7 @@ test('the layer template does not change the events of a run', () => {
   for (const leases of [false, true]) {
     const runWith = (layer: Layer) => {
       const events: string[] = [];
-      const schedule = drawSchedule(1, 3, 20, null);
+      const schedule = generateSchedule(1, 3, 20, null);
       const record = ({ ...event }: TraceEvent) => {
         events.push(JSON.stringify(event.event === 'start' ? { ...event, layers: [] } : event));
       };
@@ -206,7 +206,7 @@ test('the layer template does not change the events of a run', () => {
 test('a message that arrives twice is answered twice, and counts once', () => {
   const { world, events } = runningWorld(PlainReplica);
   world.submit('A', 'hello');
-  world.network.conditions = { ...FAIR_WEATHER, duplicate: 1 };
+  world.network.conditions = { ...RELIABLE_NETWORK, duplicate: 1 };
   world.runUntil(1_000);
   const count = (name: string, uid: Uid) => {
     return events.filter(({ event, server }) => event === name && server === uid).length;

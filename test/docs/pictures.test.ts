@@ -9,11 +9,11 @@ import { THEMES } from '../../src/learn/diagram/palette.ts';
 import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
 import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS, RENEW_AFTER_MS } from '../../src/master-strategy.ts';
 import {
-  assertApart,
-  assertWithin,
-  boxesOf,
+  assertNoOverlap,
+  assertShapesInsideSvg,
   closeBrowser,
-  load,
+  loadHtml,
+  measureTextBoxes,
   openBrowser,
   openPage,
   skip,
@@ -102,11 +102,11 @@ suite('A figure in a browser', { skip }, () => {
   for (const file of FILES) {
     test(`has no overlapping or clipped text: ${file}`, async (t) => {
       const page = await openPage(t);
-      await load(t, page, `<!doctype html><meta charset="utf-8">${textOf(file)}`);
-      const boxes = await boxesOf(page);
+      await loadHtml(t, page, `<!doctype html><meta charset="utf-8">${textOf(file)}`);
+      const boxes = await measureTextBoxes(page);
       assert.equal(boxes.length, textElementsIn(textOf(file)).length);
-      assertApart(boxes);
-      await assertWithin(page);
+      assertNoOverlap(boxes);
+      await assertShapesInsideSvg(page);
     });
   }
 });

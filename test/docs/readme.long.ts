@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { run as simulate } from '../../src/learn/simulation/run.ts';
-import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import { ConsoleLines, plainPaint } from '../../src/trace/console.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import { NoShouting } from '../examples/no-shouting.ts';
 import { Tally } from '../examples/tally.ts';
-import { CHANGED, LISTINGS, textOf } from '../support/book.ts';
+import { BREAK_IT_LISTINGS, LISTINGS, readBookFile } from '../support/book.ts';
 import { STORY_NAMES } from '../support/drawn-runs.ts';
 
 const TERMINAL_LINE = /^[0-9]{2}:[0-9]{2}\.[0-9]{3} [A-Z] /;
@@ -46,18 +46,20 @@ function runOwnLayers(trace: (event: TraceEvent) => void): void {
 }
 
 test('every terminal line in the book matches one that servers print', () => {
-  const stories = STORY_NAMES.flatMap((name) => textOf(`test/stories/${name}.txt`).split('\n'));
+  const stories = STORY_NAMES.flatMap((name) =>
+    readBookFile(`test/stories/${name}.txt`).split('\n'),
+  );
   const knownLines = new Set([...stories, ...terminalLinesOf(runOwnLayers)].map(normalizeLine));
   for (let seed = 1; seed <= 20; seed += 1) {
     for (const leases of [true, false]) {
       const run = terminalLinesOf((trace) =>
-        simulate(drawSchedule(seed, 3, 60, null), { leases }, trace),
+        simulate(generateSchedule(seed, 3, 60, null), { leases }, trace),
       );
       for (const line of run) knownLines.add(normalizeLine(line));
     }
   }
   // Output after a deliberate source change is checked by `broken-by-hand.test.ts` instead.
-  const unchanged = LISTINGS.filter((listing) => !CHANGED.includes(listing));
+  const unchanged = LISTINGS.filter((listing) => !BREAK_IT_LISTINGS.includes(listing));
   const shown = unchanged.flatMap(({ text }) => text.split('\n'));
   const unknown = shown.filter((line) => {
     return TERMINAL_LINE.test(line) && !knownLines.has(normalizeLine(line));

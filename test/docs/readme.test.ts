@@ -13,19 +13,19 @@ import { test } from 'node:test';
 import { convert, LoggerManager, MemoryLogger } from '@asciidoctor/core';
 import { GOALS } from '../../src/learn/playground/goals.ts';
 import { ALL_BREAKS } from '../../src/learn/simulation/broken/all.ts';
-import { wrongInEvent } from '../../src/trace/events.ts';
+import { validateTraceEvent } from '../../src/trace/events.ts';
 import {
   CHAPTERS,
-  commandsIn,
+  CODE_SPANS,
+  findMissingParts,
   LISTINGS,
   type Listing,
-  missingIn,
   PROSE,
   parseCommand,
-  partsOf,
-  QUOTES,
-  refreshed,
-  textOf,
+  parseListingCommands,
+  readBookFile,
+  refreshListingPart,
+  splitAtElisions,
 } from '../support/book.ts';
 import { STORY_NAMES } from '../support/drawn-runs.ts';
 import { PROJECT } from '../support/project.ts';
@@ -42,7 +42,7 @@ const SOURCES = ['.', 'src', 'test'].flatMap((directory) => {
 test('a listing titled with a file name matches the contents of that file', () => {
   const named = LISTINGS.filter(({ title }) => isFile(title));
   const stale = named.flatMap((listing) => {
-    const missing = missingIn(textOf(listing.title), partsOf(listing.text));
+    const missing = findMissingParts(readBookFile(listing.title), splitAtElisions(listing.text));
     return missing.filter((part) => process.env['REWRITE'] !== '1' || !refresh(listing, part));
   });
   const advice = 'the file no longer contains these lines of the book (see the top of this test)';
@@ -51,9 +51,9 @@ test('a listing titled with a file name matches the contents of that file', () =
 
 /** Updates a listing from its source file. Returns false if its position cannot be found. */
 function refresh({ chapter, title, text }: Listing, part: string): boolean {
-  const updated = refreshed(part, textOf(title));
+  const updated = refreshListingPart(part, readBookFile(title));
   if (updated === null) return false;
-  const changed = textOf(chapter).replace(
+  const changed = readBookFile(chapter).replace(
     `\n${text}\n`,
     () => `\n${text.replace(part, () => updated)}\n`,
   );
@@ -63,10 +63,10 @@ function refresh({ chapter, title, text }: Listing, part: string): boolean {
 
 test('refreshed finds the new text of a listing after its source has changed', () => {
   const text = 'a\nb {\n  c\n  d\n}\n\nx {\n}\n';
-  assert.equal(refreshed('b {\n  c\n  old\n}', text), 'b {\n  c\n  d\n}');
-  assert.equal(refreshed('old {\n  c\n  d\n}', text), 'b {\n  c\n  d\n}');
-  assert.equal(refreshed('b {\n  c\n}', text), 'b {\n  c\n  d\n}');
-  assert.equal(refreshed('was\nhere\nonce\n}', text), null);
+  assert.equal(refreshListingPart('b {\n  c\n  old\n}', text), 'b {\n  c\n  d\n}');
+  assert.equal(refreshListingPart('old {\n  c\n  d\n}', text), 'b {\n  c\n  d\n}');
+  assert.equal(refreshListingPart('b {\n  c\n}', text), 'b {\n  c\n  d\n}');
+  assert.equal(refreshListingPart('was\nhere\nonce\n}', text), null);
 });
 
 test('a TypeScript listing titled with a path names a file that exists', () => {
@@ -78,7 +78,7 @@ test('a TypeScript listing titled with a path names a file that exists', () => {
 
 test('the trace events shown in the book are valid', () => {
   for (const line of LISTINGS.flatMap(({ text }) => text.split('\n'))) {
-    if (/^\{"at":.*\}$/.test(line)) assert.equal(wrongInEvent(JSON.parse(line)), null, line);
+    if (/^\{"at":.*\}$/.test(line)) assert.equal(validateTraceEvent(JSON.parse(line)), null, line);
   }
 });
 
@@ -100,7 +100,7 @@ for (const [host, options] of Object.entries(HOSTS)) {
     LoggerManager.logger = log;
     const pages = new Map<string, string>();
     for (const chapter of CHAPTERS) {
-      pages.set(chapter, String(await convert(textOf(chapter), options)));
+      pages.set(chapter, String(await convert(readBookFile(chapter), options)));
     }
     const warnings = log.getMessages().map((entry) => `${entry.getSeverity()} ${entry.getText()}`);
     assert.deepEqual(warnings, []);
@@ -144,7 +144,7 @@ test('no inline command in the book is altered by typographic replacements', () 
 });
 
 test('the book contains no machine-specific paths', () => {
-  const text = CHAPTERS.map(textOf).join('\n');
+  const text = CHAPTERS.map(readBookFile).join('\n');
   assert.doesNotMatch(text, /\/(?:work|root|tmp|home|Users)\//);
 });
 
@@ -158,9 +158,11 @@ test('the files and names in the book exist', () => {
     'the book mentions files that do not exist',
   );
 
-  const code = [...SOURCES, 'tsconfig.json', 'tsconfig.build.json', 'package.json'].map(textOf);
+  const code = [...SOURCES, 'tsconfig.json', 'tsconfig.build.json', 'package.json'].map(
+    readBookFile,
+  );
   const sourceWords = new Set(code.join('\n').toLowerCase().match(/#?\w+/g));
-  const names = QUOTES.filter((quote) => /^#?(?:[a-z]+[A-Z]\w*|[A-Z]+[a-z]\w*)$/.test(quote));
+  const names = CODE_SPANS.filter((quote) => /^#?(?:[a-z]+[A-Z]\w*|[A-Z]+[a-z]\w*)$/.test(quote));
   assert.deepEqual(
     names.filter((name) => !sourceWords.has(name.toLowerCase())),
     [],
@@ -171,7 +173,7 @@ test('the files and names in the book exist', () => {
 test('the pages of parts II and III name all of their files', () => {
   for (const folder of ['src/beyond/store', 'src/beyond/leaderless']) {
     const names = readdirSync(join(PROJECT, folder)).filter((name) => name.endsWith('.ts'));
-    const page = textOf(`${folder}/README.adoc`);
+    const page = readBookFile(`${folder}/README.adoc`);
     assert.deepEqual(
       names.filter((name) => !page.includes(`\`${name}\``)),
       [],
@@ -183,8 +185,8 @@ test('the pages of parts II and III name all of their files', () => {
 test('the goals, stories and broken rules in the book exist', () => {
   const breaks = ALL_BREAKS.map(({ name }) => name);
   const known = { goal: GOALS.map(({ name }) => name), at: STORY_NAMES, break: breaks };
-  const commands = LISTINGS.flatMap(({ text }) => commandsIn(text));
-  for (const text of [...QUOTES, ...commands]) {
+  const commands = LISTINGS.flatMap(({ text }) => parseListingCommands(text));
+  for (const text of [...CODE_SPANS, ...commands]) {
     const found = text.matchAll(/(?:^#|--)(goal|at|break)[= ]([a-z0-9-]+)/g);
     for (const [, kind, name = ''] of found) {
       assert.ok(known[kind as keyof typeof known].includes(name), text);
@@ -198,7 +200,7 @@ test('the goals, stories and broken rules in the book exist', () => {
 function programText(path: string, seen = new Set<string>()): string {
   if (seen.has(path) || !isFile(path)) return '';
   seen.add(path);
-  const text = textOf(path);
+  const text = readBookFile(path);
   const imports = [...text.matchAll(/\b(?:from |import\()'(\.[^']+)'/g)];
   return (
     text +
@@ -207,8 +209,8 @@ function programText(path: string, seen = new Set<string>()): string {
 }
 
 test('every command in the book exists, and so do its options', () => {
-  const shown = LISTINGS.flatMap(({ text }) => commandsIn(text));
-  const quoted = QUOTES.filter((quote) => /^(?:npm run|npx tsx|node) /.test(quote));
+  const shown = LISTINGS.flatMap(({ text }) => parseListingCommands(text));
+  const quoted = CODE_SPANS.filter((quote) => /^(?:npm run|npx tsx|node) /.test(quote));
   const texts = new Map<string, string>();
   for (const line of [...shown, ...quoted]) {
     const command = parseCommand(line);

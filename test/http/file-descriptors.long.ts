@@ -31,7 +31,7 @@ test('a burst of idle clients gets 503, and the server can still save', { skip }
   const node = ['sh', '-c', `ulimit -n ${MAX_OPEN_FILES}; exec "$@"`, 'sh', process.execPath];
   const flags = cluster.server('A').commandLine('--http', `${port}`, '--trace-limit', '1');
   const server = startProgram(t, 'server.ts', flags, { node });
-  await server.says(/ start /);
+  await server.waitForOutput(/ start /);
   const open = () => {
     // Half-open, so that a refused client holds on to its connection, too.
     const socket = connect({ port, host: LOOPBACK, allowHalfOpen: true }).on('error', () => {});

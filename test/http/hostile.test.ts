@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { suite, test } from 'node:test';
-import { type DoorInTest, openDoor } from '../support/http-server.ts';
+import { type HttpFixture, startHttpFixture } from '../support/http-server.ts';
 
 const HOST = 'host: localhost\r\n';
 const CHUNKED = 'transfer-encoding: chunked\r\n';
@@ -27,10 +27,10 @@ function parseStatuses(text: string): number[] {
 
 /** Asserts that the server still answers, and that the store contains exactly `stored`. */
 async function assertStoreContains(
-  server: DoorInTest,
+  server: HttpFixture,
   stored: Readonly<Record<string, string>> = {},
 ) {
-  const { status, json } = await server.ask('GET', '/kv');
+  const { status, json } = await server.request('GET', '/kv');
   assert.equal(status, 200);
   const keys: readonly { readonly key: string; readonly value: string }[] = json.keys;
   assert.deepEqual(Object.fromEntries(keys.map(({ key, value }) => [key, value])), stored);
@@ -94,7 +94,7 @@ suite('invalid HTTP', () => {
 
   for (const [description, [status, text]] of Object.entries(cases)) {
     test(`${description} gets ${status}, and the connection is closed`, async (t) => {
-      const server = await openDoor(t);
+      const server = await startHttpFixture(t);
       const response = await server.raw(text, put('smuggled', 'x'), CLOSING_REQUEST);
       assert.deepEqual(parseStatuses(response), [status], response);
       assert.match(response, /\r\ncontent-type: application\/problem\+json\r\n/);
@@ -115,7 +115,7 @@ suite('slow and incomplete requests', () => {
     ['a chunked body byte by byte', `${PUT_A}${CHUNKED}\r\n`, '1\r\nx\r\n'],
   ] as const) {
     test(`the server times out with 408 on ${description}`, async (t) => {
-      const server = await openDoor(t, { limits });
+      const server = await startHttpFixture(t, { limits });
       const { socket, closed } = server.connect();
       socket.write(start);
       const timer = setInterval(() => socket.write(chunk), 20);
@@ -126,7 +126,7 @@ suite('slow and incomplete requests', () => {
   }
 
   test('a truncated request has no effect', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     const request = put('a', 'value');
     for (let bytes = 1; bytes < request.length; bytes += 7) {
       const { socket, closed } = server.connect();
@@ -137,7 +137,7 @@ suite('slow and incomplete requests', () => {
   });
 
   test('a connection is closed if its client does not read the response', async (t) => {
-    const server = await openDoor(t, { limits: { idleMs: 2_000 } });
+    const server = await startHttpFixture(t, { limits: { idleMs: 2_000 } });
     for (let number = 1; number <= 40; number += 1) await server.set(['a', 'x'.repeat(32_000)]);
     const requests = `GET /log?limit=1000 HTTP/1.1\r\n${HOST}\r\n`.repeat(20);
     // Node's HTTP server stops managing a connection after a CONNECT request.
@@ -146,14 +146,14 @@ suite('slow and incomplete requests', () => {
       socket.pause().write(sent);
       return socket;
     });
-    await server.metrics(/^paxos_http_connections 1$/m);
+    await server.waitForMetrics(/^paxos_http_connections 1$/m);
     for (const socket of pausedSockets) socket.destroy();
   });
 });
 
 suite('HTTP request and connection limits', () => {
   test('too many pipelined requests get 503', async (t) => {
-    const server = await openDoor(t, { limits: { pipelined: 3 } });
+    const server = await startHttpFixture(t, { limits: { pipelined: 3 } });
     const request = `GET /health HTTP/1.1\r\n${HOST}\r\n`;
     const response = await server.raw(request.repeat(500));
     const statuses = parseStatuses(response);
@@ -162,7 +162,7 @@ suite('HTTP request and connection limits', () => {
   });
 
   test('sequential requests on one connection do not count as pipelined', async (t) => {
-    const server = await openDoor(t, { limits: { pipelined: 3 } });
+    const server = await startHttpFixture(t, { limits: { pipelined: 3 } });
     const { socket, closed } = server.connect();
     for (let time = 0; time < 6; time += 1) {
       socket.write(`${GET_A}\r\n`);
@@ -173,33 +173,33 @@ suite('HTTP request and connection limits', () => {
   });
 
   test('a connection above the limit gets 503, and a closed one frees its place', async (t) => {
-    const server = await openDoor(t, { limits: { connections: 3 } });
+    const server = await startHttpFixture(t, { limits: { connections: 3 } });
     const connections = [server.connect(), server.connect(), server.connect()];
     for (const { socket } of connections) socket.write(`${GET_A}\r\n`);
     await Promise.all(connections.map(({ socket }) => once(socket, 'data')));
-    const { status, headers, json } = await server.ask('PUT', '/kv/a', {}, 'refused');
+    const { status, headers, json } = await server.request('PUT', '/kv/a', {}, 'refused');
     assert.deepEqual([status, headers['retry-after'], json.outcome], [503, '1', 'no effect']);
     assert.match(server.rejects.join(), /HTTP: too many connections: 3 are allowed;/);
     for (const { socket } of connections) socket.write(CLOSING_REQUEST);
     await Promise.all(connections.map(({ closed }) => closed));
-    let response = await server.ask('GET', '/kv/a');
+    let response = await server.request('GET', '/kv/a');
     // The server may notice the closed connections later than their clients do.
-    while (response.status === 503) response = await server.ask('GET', '/kv/a');
+    while (response.status === 503) response = await server.request('GET', '/kv/a');
     assert.equal(response.status, 404);
   });
 
   test('watchers get at most half of the connections', async (t) => {
-    const server = await openDoor(t, { limits: { connections: 4 } });
+    const server = await startHttpFixture(t, { limits: { connections: 4 } });
     const watch = async () => (await server.open('GET', '/watch')).on('error', () => {}).statusCode;
     assert.deepEqual([await watch(), await watch(), await watch()], [200, 200, 503]);
-    await server.talk(['PUT /kv/a 1', 201]);
+    await server.assertExchanges(['PUT /kv/a 1', 201]);
   });
 
   test('a connection that pipelines requests behind a watch stream is closed', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     const request = `GET /health HTTP/1.1\r\n${HOST}\r\n`;
     await server.raw(`GET /watch HTTP/1.1\r\n${HOST}\r\n`, request.repeat(10_000));
-    await server.metrics(/^paxos_http_connections 1$/m);
+    await server.waitForMetrics(/^paxos_http_connections 1$/m);
     // The closed connection's requests no longer count, so a smaller burst still gets its 503.
     assert.equal(parseStatuses(await server.raw(request.repeat(100))).at(-1), 503);
   });
@@ -254,27 +254,27 @@ suite('pipelined HTTP requests', () => {
   };
   for (const [description, [sent, statuses, finalValue]] of Object.entries(cases)) {
     test(description, async (t) => {
-      const server = await openDoor(t);
+      const server = await startHttpFixture(t);
       assert.deepEqual(parseStatuses(await server.raw(sent)), statuses);
       await assertStoreContains(server, { a: finalValue });
     });
   }
 
   test('take effect in their order', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     const values = Array.from({ length: 20 }, (_, index) => `${index}`);
     const response = await server.raw(
       `${values.map((value) => put('a', value)).join('')}${CLOSING_REQUEST}`,
     );
     assert.deepEqual(parseStatuses(response), [201, ...Array(20).fill(200)]);
-    const { json } = await server.ask('GET', '/log');
+    const { json } = await server.request('GET', '/log');
     const updates = json.links.map(({ link }: { link: { update: string } }) => link.update);
     assert.equal(updates.join(), values.map((value) => `set a ${value}`).join());
   });
 });
 
 test('the HTTP server supports Expect: 100-continue', async (t) => {
-  const server = await openDoor(t);
+  const server = await startHttpFixture(t);
   const { socket, closed } = server.connect();
   socket.write(`${PUT_A}expect: 100-continue\r\ncontent-length: 2\r\n\r\n`);
   await once(socket, 'data');
@@ -284,8 +284,8 @@ test('the HTTP server supports Expect: 100-continue', async (t) => {
 });
 
 test('reports of rejected requests are rate-limited and printable ASCII', async (t) => {
-  const server = await openDoor(t);
-  await server.ask('GET', '/', { host: 'a\u00a0b' });
+  const server = await startHttpFixture(t);
+  await server.request('GET', '/', { host: 'a\u00a0b' });
   const startMs = performance.now();
   await Promise.all(Array.from({ length: 100 }, () => server.raw('\u001b[2J\r\n\r\n')));
   const seconds = Math.ceil((performance.now() - startMs) / 1_000);

@@ -7,42 +7,47 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { LOOPBACK } from '../../src/programs/common/free-port.ts';
-import { assertNothingIsMissed, freeTcpPort, startHttp, UIDS } from '../support/http-cluster.ts';
-import { openDoor } from '../support/http-server.ts';
+import {
+  assertWatchSurvivesFailover,
+  freeTcpPort,
+  startHttpCluster,
+  UIDS,
+} from '../support/http-cluster.ts';
+import { startHttpFixture } from '../support/http-server.ts';
 import { run, sendBytes, startCluster } from '../support/processes.ts';
 
 test('without a master, a watcher misses no change while servers are killed', (t) => {
-  return assertNothingIsMissed(t, false);
+  return assertWatchSurvivesFailover(t, false);
 });
 
 test('a paused ex-master serves no stale read and applies no stale write', async (t) => {
-  const http = await startHttp(t, true);
+  const http = await startHttpCluster(t, true);
   const oldMaster = await http.master();
   const [other = 'B'] = UIDS.filter((uid) => uid !== oldMaster);
-  const before = await http.insist(oldMaster, '/kv/k', { method: 'PUT', body: 'old' });
+  const before = await http.requestWithRetry(oldMaster, '/kv/k', { method: 'PUT', body: 'old' });
   const stale = { 'if-match': `${before.headers.get('etag')}` };
   const { program, port } = http.cluster.server(oldMaster);
   program.signal('SIGSTOP');
   // Fill the paused server's UDP buffer, so that messages about the new master are dropped.
   for (let count = 0; count < 20; count += 1) await sendBytes(port, Buffer.alloc(60_000));
 
-  const after = await http.insist(other, '/kv/k', { method: 'PUT', body: 'new' });
+  const after = await http.requestWithRetry(other, '/kv/k', { method: 'PUT', body: 'new' });
   const etag = after.headers.get('etag');
   assert.deepEqual([after.status, etag === stale['if-match']], [200, false]);
   const requestIdOf = (number: number) => `00000000000000${number}0-1-1`;
   const sendRequests = (number: number) => {
     const headers = { ...stale, 'request-id': requestIdOf(number) };
     return [
-      http.ask(oldMaster, '/kv/k'),
-      http.ask(oldMaster, '/kv?prefix=k'),
-      http.ask(oldMaster, '/kv/k', { headers: { 'if-none-match': stale['if-match'] } }),
-      http.ask(oldMaster, '/kv/k', { method: 'PUT', body: `late ${number}`, headers }),
+      http.request(oldMaster, '/kv/k'),
+      http.request(oldMaster, '/kv?prefix=k'),
+      http.request(oldMaster, '/kv/k', { headers: { 'if-none-match': stale['if-match'] } }),
+      http.request(oldMaster, '/kv/k', { method: 'PUT', body: `late ${number}`, headers }),
     ];
   };
   // These requests wait in its sockets, so they are the first that it sees when it wakes up.
   const pending = sendRequests(1);
   for (const response of pending) void response.catch(() => {});
-  assert.notEqual(await http.masterBy(other), oldMaster);
+  assert.notEqual(await http.masterKnownTo(other), oldMaster);
   program.signal('SIGCONT');
   for (const [index, response] of (await Promise.all([...pending, ...sendRequests(2)])).entries()) {
     const isPut = index % 4 === 3;
@@ -57,16 +62,16 @@ test('a paused ex-master serves no stale read and applies no stale write', async
   for (const number of [1, 2]) {
     const headers = { ...stale, 'request-id': requestIdOf(number) };
     const put = { method: 'PUT', body: `late ${number}`, headers };
-    assert.equal((await http.insist(other, '/kv/k', put)).status, 412);
+    assert.equal((await http.requestWithRetry(other, '/kv/k', put)).status, 412);
   }
   for (const uid of UIDS) {
-    const current = await http.insist(uid, '/kv/k');
+    const current = await http.requestWithRetry(uid, '/kv/k');
     assert.deepEqual([await current.text(), current.headers.get('etag')], ['new', etag]);
   }
 });
 
 test('a flood of requests on many connections takes only limited memory', async (t) => {
-  const server = await openDoor(t, { limits: { connections: 50 } });
+  const server = await startHttpFixture(t, { limits: { connections: 50 } });
   const flood = 'GET /kv HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(3_000);
   const before = process.memoryUsage().rss;
   for (let round = 0; round < 3; round += 1) {
@@ -75,11 +80,11 @@ test('a flood of requests on many connections takes only limited memory', async 
     for (const response of responses) assert.ok(response.split('HTTP/1.1 ').length <= 35);
   }
   assert.ok(process.memoryUsage().rss - before < 400_000_000);
-  assert.equal((await server.ask('GET', '/health')).status, 200);
+  assert.equal((await server.request('GET', '/health')).status, 200);
 });
 
 test('a request with a corrupt byte in its head gets 4xx and has no effect', async (t) => {
-  const server = await openDoor(t);
+  const server = await startHttpFixture(t);
   const head = 'PUT /kv/a HTTP/1.1\r\nhost: localhost\r\ncontent-length: 5\r\n\r\n';
   const before = server.replica.digest;
   for (let index = 0; index < head.length; index += 1) {

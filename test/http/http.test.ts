@@ -3,21 +3,21 @@
  */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { InnerClients } from '../../src/beyond/http/inner-clients.ts';
+import { ClientPool } from '../../src/beyond/http/inner-clients.ts';
 import { ROUTES } from '../../src/beyond/http/routes.ts';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ClientMessage } from '../../src/messages.ts';
-import { wrongInEvent } from '../../src/trace/events.ts';
+import { validateTraceEvent } from '../../src/trace/events.ts';
 import {
+  type HttpExchange,
   keeping,
-  openDoor,
-  SEEN,
+  SEEN_RESPONSES,
   SmallWatchedStore,
-  type Turn,
+  startHttpFixture,
   WatchedStore,
 } from '../support/http-server.ts';
-import { DESCRIPTION, resolved } from '../support/openapi-check.ts';
+import { OPENAPI_SPEC, resolveRef } from '../support/openapi-check.ts';
 
 /** Options for one server of three whose peers are unreachable. */
 const NO_QUORUM = { uids: ['A', 'B', 'C'], limits: { patienceMs: 600 } };
@@ -40,7 +40,7 @@ const TRANSFER = [
 /**
  * Sequences of requests by test title. Each runs on a new server, so instance numbers are known.
  */
-const SCENARIOS: Readonly<Record<string, readonly Turn[]>> = {
+const SCENARIOS: Readonly<Record<string, readonly HttpExchange[]>> = {
   'a key is set, read and deleted; its ETag is the instance of its latest change': [
     ['GET /kv/color', '404 there is no such key'],
     ['PUT /kv/color dark "blue"\n', /^201 "1" {"key":"color","instance":1,"version":"1",/],
@@ -167,12 +167,12 @@ const SCENARIOS: Readonly<Record<string, readonly Turn[]>> = {
 };
 
 for (const [title, exchanges] of Object.entries(SCENARIOS)) {
-  test(title, async (t) => (await openDoor(t)).talk(...exchanges));
+  test(title, async (t) => (await startHttpFixture(t)).assertExchanges(...exchanges));
 }
 
 const TOO_LONG_NAME = 'x'.repeat(201);
 /** Invalid requests and their expected errors. */
-const INVALID_REQUESTS: readonly Turn[] = [
+const INVALID_REQUESTS: readonly HttpExchange[] = [
   [
     'GET /',
     /^404 {"title":"Not Found","status":404,"detail":"unknown path: see \/openapi.json"}\n$/,
@@ -266,11 +266,11 @@ const INVALID_REQUESTS: readonly Turn[] = [
 ];
 
 test('an invalid HTTP request changes nothing, and its response names the error', async (t) => {
-  const server = await openDoor(t);
+  const server = await startHttpFixture(t);
   await server.set(['a', '1']);
   const before = server.replica.digest;
-  await server.talk(...INVALID_REQUESTS);
-  const invalidUtf8 = await server.ask('PUT', '/kv/a', {}, Buffer.from([0xff]));
+  await server.assertExchanges(...INVALID_REQUESTS);
+  const invalidUtf8 = await server.request('PUT', '/kv/a', {}, Buffer.from([0xff]));
   assert.deepEqual(
     [invalidUtf8.status, invalidUtf8.json.detail],
     [400, 'the request body is not valid UTF-8'],
@@ -282,9 +282,9 @@ test('an invalid HTTP request changes nothing, and its response names the error'
 
 suite('keys over HTTP', () => {
   test('are served with length, type, instance and cache headers', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     await server.set(['a', 'é'], ['b', '2']);
-    const { headers } = await server.ask('HEAD', '/kv/a');
+    const { headers } = await server.request('HEAD', '/kv/a');
     assert.equal(headers['content-length'], '2');
     assert.equal(headers['content-type'], 'text/plain; charset=utf-8');
     assert.equal(headers['paxos-instance'], '2');
@@ -292,20 +292,20 @@ suite('keys over HTTP', () => {
   });
 
   test('and their values can be any text', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     const texts = ['a b', 'a/b', '"', '\\', '__proto__', 'if', 'é☃𝒳', '…', '\0', '%', '\n', '.'];
     for (const text of [...texts, 'x'.repeat(200), '\0'.repeat(200), '😀'.repeat(200)]) {
       const key = encodeURIComponent(text);
-      await server.talk([`PUT /kv/${key} ${text}`, 201]);
-      assert.equal((await server.ask('GET', `/kv/${key}`)).text, text);
-      const { json } = await server.ask('GET', `/kv?prefix=${key}`);
+      await server.assertExchanges([`PUT /kv/${key} ${text}`, 201]);
+      assert.equal((await server.request('GET', `/kv/${key}`)).text, text);
+      const { json } = await server.request('GET', `/kv?prefix=${key}`);
       assert.deepEqual([json.keys[0].key, json.keys[0].value], [text, text]);
     }
-    await server.talk(['PUT /kv/empty ', 201], ['GET /kv/empty', /^200 "\d+"$/]);
+    await server.assertExchanges(['PUT /kv/empty ', 201], ['GET /kv/empty', /^200 "\d+"$/]);
   });
 
   test('can be set in the character set that the client names', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     const latin = Buffer.from('caf\u00e9', 'latin1');
     const greek = Buffer.from([0xe1, 0xe2]);
     for (const [charset, body, value] of [
@@ -317,13 +317,13 @@ suite('keys over HTTP', () => {
       ['utf-8', '\ufeffx', '\ufeffx'],
     ] as const) {
       const headers = { 'content-type': `text/plain; charset=${charset}` };
-      assert.ok((await server.ask('PUT', '/kv/a', headers, body)).status < 300, charset);
-      assert.equal((await server.ask('GET', '/kv/a')).text, value);
+      assert.ok((await server.request('PUT', '/kv/a', headers, body)).status < 300, charset);
+      assert.equal((await server.request('GET', '/kv/a')).text, value);
     }
   });
 
   test('are listed page by page', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     await server.set(['b', '1'], ['a b', '2'], ['ba', ''], ['c', '4'], ['…', '…'], ['b!', '6']);
     for (const [query, instance, keys, next] of [
       ['', 6, ['a b', 'b', 'b!', 'ba', 'c', '…'], null],
@@ -341,30 +341,30 @@ suite('keys over HTTP', () => {
       // The cursor format of earlier releases.
       ['?limit=1&after=b%01since=5', 5, ['b!'], 'b!!since=5'],
     ] as const) {
-      const { json } = await server.ask('GET', `/kv${query}`);
+      const { json } = await server.request('GET', `/kv${query}`);
       const names = json.keys.map(({ key }: { key: string }) => key);
       assert.deepEqual([json.instance, names, json.next], [instance, keys, next], query);
     }
   });
 
   test('can have the longest value that fits', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     for (const value of ['x'.repeat(32_768 - 8), ' '.repeat(32_768 - 12)]) {
-      assert.ok((await server.ask('PUT', '/kv/a', {}, value)).status < 300);
-      await server.talk([`PUT /kv/a ${value}x`, 413]);
-      assert.equal((await server.ask('GET', '/kv/a')).text, value);
-      assert.equal((await server.ask('GET', '/kv')).json.keys[0].value, value);
+      assert.ok((await server.request('PUT', '/kv/a', {}, value)).status < 300);
+      await server.assertExchanges([`PUT /kv/a ${value}x`, 413]);
+      assert.equal((await server.request('GET', '/kv/a')).text, value);
+      assert.equal((await server.request('GET', '/kv')).json.keys[0].value, value);
     }
   });
 
   test('are refused with 507 by a full store, which still accepts deletes', async (t) => {
-    const server = await openDoor(t, { memoryBytes: 1_000_000 });
+    const server = await startHttpFixture(t, { memoryBytes: 1_000_000 });
     const statuses = new Set<number>();
     for (let key = 0; key < 8; key += 1) {
-      statuses.add((await server.ask('PUT', `/kv/k${key}`, {}, 'x'.repeat(30_000))).status);
+      statuses.add((await server.request('PUT', `/kv/k${key}`, {}, 'x'.repeat(30_000))).status);
     }
     assert.deepEqual([...statuses], [201, 507]);
-    await server.talk(
+    await server.assertExchanges(
       ['POST /kv [{"key": "a", "value": "1"}]', /^507 .*"A says: the store is full/],
       ['GET /kv/k0', 200],
       ['DELETE /kv/k0', 200],
@@ -375,17 +375,18 @@ suite('keys over HTTP', () => {
 });
 
 test('of two concurrent requests for a new lock with one owner, one succeeds', async (t) => {
-  const server = await openDoor(t, { replicaClass: RacingStore });
-  const ask = () => server.ask('POST', '/locks/job?owner=alice&ms=30000', { 'if-none-match': '*' });
+  const server = await startHttpFixture(t, { replicaClass: RacingStore });
+  const ask = () =>
+    server.request('POST', '/locks/job?owner=alice&ms=30000', { 'if-none-match': '*' });
   const responses = await Promise.all([ask(), ask()]);
   assert.deepEqual(responses.map(({ status }) => status).sort(), [201, 412]);
 });
 
 test('reusing a Request-Id gets 409 even after the log has been compacted', async (t) => {
-  const server = await openDoor(t, { replicaClass: SmallWatchedStore });
-  await server.talk([acquireLock('alice'), REQUEST_ID, 201]);
+  const server = await startHttpFixture(t, { replicaClass: SmallWatchedStore });
+  await server.assertExchanges([acquireLock('alice'), REQUEST_ID, 201]);
   for (let number = 1; number <= 10; number += 1) await server.set(['a', `${number}`]);
-  await server.talk(
+  await server.assertExchanges(
     [
       'PUT /kv/a x',
       REQUEST_ID,
@@ -403,14 +404,23 @@ test('reusing a Request-Id gets 409 even after the log has been compacted', asyn
 
 suite('when the HTTP server cannot complete a request,', () => {
   test('the status is 503, and a write reports an unknown outcome and its id', async (t) => {
-    const server = await openDoor(t, NO_QUORUM);
+    const server = await startHttpFixture(t, NO_QUORUM);
     const [put] = await Promise.all([
-      server.ask('PUT', '/kv/a', {}, 'x'),
-      server.talk(['GET /kv/a', /^503 .*"no server could answer the read within 600 ms \(/]),
-      server.talk(['GET /kv', /^503 .*"no server could answer the read within 600 ms \(/]),
-      server.talk(['GET /health', /^503 .*"1 of 3 servers answer, which is not a quorum"/]),
+      server.request('PUT', '/kv/a', {}, 'x'),
+      server.assertExchanges([
+        'GET /kv/a',
+        /^503 .*"no server could answer the read within 600 ms \(/,
+      ]),
+      server.assertExchanges([
+        'GET /kv',
+        /^503 .*"no server could answer the read within 600 ms \(/,
+      ]),
+      server.assertExchanges([
+        'GET /health',
+        /^503 .*"1 of 3 servers answer, which is not a quorum"/,
+      ]),
     ]);
-    const deletion = await server.ask('DELETE', '/kv/a');
+    const deletion = await server.request('DELETE', '/kv/a');
     for (const { status, headers, json } of [put, deletion]) {
       assert.deepEqual([status, headers['retry-after'], json.outcome], [503, '1', 'unknown']);
       assert.match(json.detail, /^after 600 ms the outcome is unknown \(.*\): retry with the same/);
@@ -420,27 +430,30 @@ suite('when the HTTP server cannot complete a request,', () => {
     assert.notEqual(deletion.json.requestId.slice(0, 16), put.json.requestId.slice(0, 16));
     // The server still answers local reads, without asking the master.
     Object.defineProperty(server.replica, 'master', { value: 'B' });
-    await server.talk(['GET /kv/a?local', 404], ['GET /status', /"waiting":[1-9]/]);
+    await server.assertExchanges(['GET /kv/a?local', 404], ['GET /status', /"waiting":[1-9]/]);
   });
 
   test('a change that cannot be submitted reports the outcome "no effect"', async (t) => {
-    const server = await openDoor(t, { ...NO_QUORUM, limits: { patienceMs: 200 } });
-    const changes = Array.from({ length: 60 }, () => server.ask('PUT', '/kv/a', {}, 'x'));
+    const server = await startHttpFixture(t, { ...NO_QUORUM, limits: { patienceMs: 200 } });
+    const changes = Array.from({ length: 60 }, () => server.request('PUT', '/kv/a', {}, 'x'));
     const outcomes = (await Promise.all(changes)).map(({ json }) => json.outcome);
     assert.ok(outcomes.includes('no effect'));
   });
 
   test('a request that may come from an evicted client is not applied', async (t) => {
-    const server = await openDoor(t, { replicaClass: TwoClientStore, limits: { patienceMs: 500 } });
+    const server = await startHttpFixture(t, {
+      replicaClass: TwoClientStore,
+      limits: { patienceMs: 500 },
+    });
     const requestIdOf = (client: string) => ({ 'request-id': `00000000000000${client}-1-1` });
-    await server.talk(
+    await server.assertExchanges(
       ['PUT /kv/a aa', requestIdOf('aa'), 201],
       ['PUT /kv/a bb', requestIdOf('bb'), 200],
       ['PUT /kv/a cc', requestIdOf('cc'), 200],
     );
     const before = server.replica.digest;
     // The request of aa was applied earlier, and that of dd never was. Neither is applied now.
-    await server.talk(
+    await server.assertExchanges(
       [
         'PUT /kv/a aa',
         requestIdOf('aa'),
@@ -453,20 +466,20 @@ suite('when the HTTP server cannot complete a request,', () => {
       ],
     );
     assert.equal(server.replica.digest, before);
-    await server.talk(['PUT /kv/a cc', requestIdOf('cc'), 200]);
+    await server.assertExchanges(['PUT /kv/a cc', requestIdOf('cc'), 200]);
   });
 
   test('a duplicate of a request in flight gets 409', async (t) => {
-    const server = await openDoor(t, NO_QUORUM);
-    const ask = () => server.ask('PUT', '/kv/a', REQUEST_ID, '1');
+    const server = await startHttpFixture(t, NO_QUORUM);
+    const ask = () => server.request('PUT', '/kv/a', REQUEST_ID, '1');
     const [first, second] = await Promise.all([ask(), ask()]);
     assert.deepEqual([first.status, second.status].sort(), [409, 503]);
     assert.equal((await ask()).status, 503);
   });
 
   test('a server that has not started yet answers 503', async (t) => {
-    const server = await openDoor(t, { isClosed: true });
-    await server.talk(['GET /kv/a', '503 this server has not started yet']);
+    const server = await startHttpFixture(t, { isClosed: true });
+    await server.assertExchanges(['GET /kv/a', '503 this server has not started yet']);
   });
 });
 
@@ -483,7 +496,7 @@ suite('the client pool of the HTTP server', () => {
       clientIds.add(requestId.slice(0, 16));
       queueMicrotask(() => clients.receive(to, { ...answer, requestId }));
     };
-    const clients = new InnerClients(() => uids, pickServer, getOpenInstance, send);
+    const clients = new ClientPool(() => uids, pickServer, getOpenInstance, send);
     const ask = () => clients.ask({ type: 'request', value: 'set a 1' }, 1_000);
     await ask();
     await ask();
@@ -497,7 +510,7 @@ suite('the client pool of the HTTP server', () => {
     const sent: ClientMessage[] = [];
     const uids = Array(5_000).fill('A');
     const send = (_to: Uid, message: ClientMessage) => sent.push(message);
-    const clients = new InnerClients(() => uids, pickServer, getOpenInstance, send);
+    const clients = new ClientPool(() => uids, pickServer, getOpenInstance, send);
     const ask = () => clients.ask({ type: 'request', value: 'set a 1' }, 100);
     const [first, second] = await Promise.all([ask(), ask()]);
     assert.deepEqual([first.outcome, second.outcome], ['unknown', 'not asked']);
@@ -507,8 +520,8 @@ suite('the client pool of the HTTP server', () => {
 
 test('a leaderless store serves keys and locks, but 501 for /watch and /log', async (t) => {
   const replicaClass = LeaderlessReplica as unknown as typeof WatchedStore;
-  const server = await openDoor(t, { replicaClass });
-  await server.talk(
+  const server = await startHttpFixture(t, { replicaClass });
+  await server.assertExchanges(
     ['PUT /kv/a 1', REQUEST_ID, 201],
     ['PUT /kv/a 1', 200],
     ['DELETE /kv/a', REQUEST_ID, 409],
@@ -523,8 +536,8 @@ test('a leaderless store serves keys and locks, but 501 for /watch and /log', as
 });
 
 test('every GET route answers HEAD with the same headers and no body', async (t) => {
-  const server = await openDoor(t);
-  await server.talk(['PUT /kv/a 1', 201], ['POST /locks/a?owner=b&ms=60000', 201]);
+  const server = await startHttpFixture(t);
+  await server.assertExchanges(['PUT /kv/a 1', 201], ['POST /locks/a?owner=b&ms=60000', 201]);
   const varyingHeaders = /^(?:date|connection|keep-alive|content-length|transfer-encoding)$/;
   const stableHeaders = (headers: object) =>
     Object.entries(headers).filter(([name]) => !varyingHeaders.test(name));
@@ -532,7 +545,7 @@ test('every GET route answers HEAD with the same headers and no body', async (t)
     const url = path.replace(/\{\w+\}/, 'a');
     const get = await server.open('GET', url);
     get.destroy();
-    const head = await server.ask('HEAD', url);
+    const head = await server.request('HEAD', url);
     assert.deepEqual([head.status, head.text], [200, ''], path);
     assert.deepEqual(stableHeaders(head.headers), stableHeaders(get.headers), path);
   }
@@ -540,46 +553,46 @@ test('every GET route answers HEAD with the same headers and no body', async (t)
 
 suite('the HTTP server', () => {
   test('serves the retained log at /log, and 410 for compacted links', async (t) => {
-    const server = await openDoor(t, { replicaClass: SmallWatchedStore });
+    const server = await startHttpFixture(t, { replicaClass: SmallWatchedStore });
     for (let number = 1; number <= 10; number += 1) await server.set(['a', `${number}`]);
     const { instanceNumber: open, firstKept } = server.replica;
     assert.ok(firstKept > 1);
-    const { json } = await server.ask('GET', '/log?limit=1000');
+    const { json } = await server.request('GET', '/log?limit=1000');
     assert.deepEqual([json.server, json.firstKept, json.open], ['A', firstKept, open]);
     assert.equal(json.links.length, open - firstKept);
     assert.deepEqual(json.links.at(-1).link.update, 'set a 10');
-    const part = await server.ask('GET', `/log?from=${firstKept + 1}&limit=1`);
+    const part = await server.request('GET', `/log?from=${firstKept + 1}&limit=1`);
     assert.deepEqual(part.json.links, json.links.slice(1, 2));
-    await server.talk(
+    await server.assertExchanges(
       [`GET /log?from=${firstKept - 1}`, new RegExp(`^410 .*"firstKept":${firstKept}}`)],
       [`GET /log?from=${open + 5}`, /"links":\[\]/],
     );
     Object.defineProperty(server.replica, 'linksFrom', { value: null });
-    await server.talk(['GET /log', /^500 .*"internal error: /], ['GET /health', 200]);
+    await server.assertExchanges(['GET /log', /^500 .*"internal error: /], ['GET /health', 200]);
   });
 
   test('limits a /log response to about 1 MB', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     const value = 'x'.repeat(32_000);
     for (let number = 1; number <= 40; number += 1) await server.set(['a', value]);
-    const { text, json } = await server.ask('GET', '/log?limit=1000');
+    const { text, json } = await server.request('GET', '/log?limit=1000');
     assert.ok(text.length < 1_100_000 && json.links.length < 35);
   });
 
   test('serves /status, /metrics and /health', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     await server.set(['a', '1']);
-    const { json } = await server.ask('GET', '/status');
+    const { json } = await server.request('GET', '/status');
     const { instanceNumber, digest } = server.replica;
     assert.deepEqual(
       [json.server, json.cluster, json.instanceNumber, json.log.digest, json.log.size],
       ['A', 'A with a store', instanceNumber, digest, '1 key'],
     );
-    await server.talk(
+    await server.assertExchanges(
       ['GET /health', '200 {"server":"A","reached":["A"]}\n'],
       ['GET /health', { host: 'a.example' }, 421],
     );
-    const { text, headers } = await server.ask('GET', '/metrics');
+    const { text, headers } = await server.request('GET', '/metrics');
     assert.equal(headers['content-type'], 'text/plain; version=0.0.4');
     const samples = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
     for (const sample of samples) assert.match(sample, /^[a-z_]+(\{[^ ]*\})? [0-9.]+$/);
@@ -597,17 +610,17 @@ suite('the HTTP server', () => {
   });
 
   test('is healthy only if a quorum of the current voters answers', async (t) => {
-    const server = await openDoor(t, NO_QUORUM);
+    const server = await startHttpFixture(t, NO_QUORUM);
     const setVoters = (...uids: Uid[]) =>
       Object.defineProperty(server.replica, 'uids', { value: uids, configurable: true });
     setVoters('A');
-    await server.talk(['GET /health', 200]);
+    await server.assertExchanges(['GET /health', 200]);
     setVoters('D');
-    await server.talk(['GET /health', /^503 .*"0 of 1 servers answer/]);
+    await server.assertExchanges(['GET /health', /^503 .*"0 of 1 servers answer/]);
   });
 
   test('traces requests over HTTP like those of clients', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     await server.set(['a', '1']);
     const traced = server.events.flatMap((event) => {
       if (event.event !== 'receive' && event.event !== 'reply') return [];
@@ -619,7 +632,7 @@ suite('the HTTP server', () => {
       'receive request',
       'reply answered',
     ]);
-    for (const event of server.events) assert.equal(wrongInEvent(event), null);
+    for (const event of server.events) assert.equal(validateTraceEvent(event), null);
   });
 });
 
@@ -635,14 +648,14 @@ suite('HTTP access control', () => {
   };
 
   test('with a token, requires it on every route and accepts any Host', async (t) => {
-    const server = await openDoor(t, { token });
+    const server = await startHttpFixture(t, { token });
     for (const authorization of ['', `Bearer ${token}x`, 'Bearer', `Basic ${token}`]) {
-      const { status, headers } = await server.ask('GET', '/health', { authorization });
+      const { status, headers } = await server.request('GET', '/health', { authorization });
       const error = authorization === '' ? '' : ', error="invalid_token"';
       assert.equal(headers['www-authenticate'], `Bearer realm="paxos"${error}`);
       assert.equal(status, 401);
     }
-    await server.talk(
+    await server.assertExchanges(
       ['GET /nowhere', 401],
       ['GET /watch', 401],
       ['GET /metrics', 401],
@@ -655,13 +668,13 @@ suite('HTTP access control', () => {
   });
 
   test('without a token, accepts only a loopback Host', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     const { port } = server;
     for (const host of ['localhost', `127.0.0.1:${port}`, `[::1]:${port}`, 'LOCALHOST:1']) {
-      await server.talk(['GET /health', { host }, 200]);
+      await server.assertExchanges(['GET /health', { host }, 200]);
     }
     for (const host of ['a.example', '10.0.0.1', 'localhost.a.example:8001', 'localhost@a']) {
-      await server.talk([
+      await server.assertExchanges([
         'GET /health',
         { host },
         /^421 .*must be localhost or a loopback address"/,
@@ -672,16 +685,17 @@ suite('HTTP access control', () => {
   });
 
   test('without a token, rejects cross-site requests with 403', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     const others = ['http://a.example', 'null', 'http://localhost.a.example', 'a:localhost'];
-    for (const other of others) await server.talk([acquireLock('page'), { origin: other }, 403]);
-    await server.talk(
+    for (const other of others)
+      await server.assertExchanges([acquireLock('page'), { origin: other }, 403]);
+    await server.assertExchanges(
       [acquireLock('page'), { 'sec-fetch-site': 'cross-site' }, /^403 {"title":"Forbidden"/],
       ['GET /watch', { origin: 'null' }, 403],
     );
     const reason = 'HTTP: without a token, cross-site requests are not allowed';
     assert.deepEqual(server.rejects, Array(6).fill(reason));
-    await server.talk(
+    await server.assertExchanges(
       ['GET /locks/job', 404],
       ['GET /health', { origin: 'http://[::1]:8001' }, 200],
       ['GET /health', { origin: 'https://127.0.0.1' }, 200],
@@ -695,9 +709,12 @@ suite('HTTP access control', () => {
 
   test('answers preflights and sends CORS headers for an allowed origin', async (t) => {
     for (const auth of [{}, validAuth]) {
-      const server = await openDoor(t, { origins, token: auth === validAuth ? token : null });
+      const server = await startHttpFixture(t, {
+        origins,
+        token: auth === validAuth ? token : null,
+      });
       // Browsers send no token with a preflight.
-      const preflight = await server.ask('OPTIONS', '/kv/a', preflightHeaders);
+      const preflight = await server.request('OPTIONS', '/kv/a', preflightHeaders);
       assert.equal(preflight.status, 204);
       assert.equal(preflight.headers['access-control-allow-origin'], origin);
       assert.match(`${preflight.headers['access-control-allow-methods']}`, /\bPUT\b/);
@@ -706,9 +723,9 @@ suite('HTTP access control', () => {
         /Authorization.*If-Match/,
       );
       const pageHeaders = { ...auth, origin, 'sec-fetch-site': 'cross-site' };
-      const put = await server.ask('PUT', '/kv/a', pageHeaders, '1');
+      const put = await server.request('PUT', '/kv/a', pageHeaders, '1');
       assert.equal(put.status, 201);
-      const get = await server.ask('GET', '/kv/b', pageHeaders);
+      const get = await server.request('GET', '/kv/b', pageHeaders);
       const watchResponse = await server.open('GET', '/watch', pageHeaders);
       watchResponse.destroy();
       for (const { headers } of [put, get, watchResponse]) {
@@ -717,26 +734,32 @@ suite('HTTP access control', () => {
         assert.equal(headers['vary'], 'Origin');
       }
       // Only the OPTIONS preflight is exempt from the token.
-      await server.talk(['DELETE /kv/a', preflightHeaders, auth === validAuth ? 401 : 200]);
+      await server.assertExchanges([
+        'DELETE /kv/a',
+        preflightHeaders,
+        auth === validAuth ? 401 : 200,
+      ]);
     }
   });
 
   test('rejects other origins, and sends no CORS headers by default', async (t) => {
-    const server = await openDoor(t, { origins });
+    const server = await startHttpFixture(t, { origins });
     for (const other of ['https://app.example.org', 'http://app.example', 'null']) {
-      await server.talk(['OPTIONS /kv/a', { ...preflightHeaders, origin: other }, 403]);
-      const { status, headers } = await server.ask('PUT', '/kv/a', { origin: other }, '1');
+      await server.assertExchanges(['OPTIONS /kv/a', { ...preflightHeaders, origin: other }, 403]);
+      const { status, headers } = await server.request('PUT', '/kv/a', { origin: other }, '1');
       const allowed = headers['access-control-allow-origin'];
       assert.deepEqual([status, allowed, headers['vary']], [403, undefined, 'Origin']);
     }
-    const withoutCors = await openDoor(t);
-    const { headers } = await withoutCors.ask('GET', '/kv', { origin: 'http://localhost:5173' });
+    const withoutCors = await startHttpFixture(t);
+    const { headers } = await withoutCors.request('GET', '/kv', {
+      origin: 'http://localhost:5173',
+    });
     assert.equal(headers['access-control-allow-origin'] ?? headers['vary'], undefined);
   });
 });
 
 suite('openapi.json', () => {
-  const operations = Object.entries(DESCRIPTION.paths).flatMap(
+  const operations = Object.entries(OPENAPI_SPEC.paths).flatMap(
     ([path, { parameters, ...methods }]) =>
       Object.entries(methods).map(([method, operation]) => {
         return { method: method.toUpperCase(), path, ...operation };
@@ -744,8 +767,8 @@ suite('openapi.json', () => {
   );
 
   test('names all routes and their query parameters', async (t) => {
-    const server = await openDoor(t);
-    assert.deepEqual((await server.ask('GET', '/openapi.json')).json, DESCRIPTION);
+    const server = await startHttpFixture(t);
+    assert.deepEqual((await server.request('GET', '/openapi.json')).json, OPENAPI_SPEC);
     const described = operations.map(({ method, path, parameters = [] }) => {
       const query = parameters
         .filter((parameter) => parameter.in === 'query')
@@ -757,8 +780,8 @@ suite('openapi.json', () => {
   });
 
   test('describes exactly the fields of /status', async (t) => {
-    const { json } = await (await openDoor(t)).ask('GET', '/status');
-    const { Status } = DESCRIPTION.components.schemas;
+    const { json } = await (await startHttpFixture(t)).request('GET', '/status');
+    const { Status } = OPENAPI_SPEC.components.schemas;
     for (const [report, schema] of [
       [json, Status],
       [json.log, Status?.properties?.['log']],
@@ -771,24 +794,25 @@ suite('openapi.json', () => {
   });
 
   test('contains no broken reference', () => {
-    const references = JSON.stringify(DESCRIPTION).match(/(?<="\$ref":")[^"]+/g) ?? [];
+    const references = JSON.stringify(OPENAPI_SPEC).match(/(?<="\$ref":")[^"]+/g) ?? [];
     assert.ok(references.length > 20);
-    for (const $ref of references) assert.ok(resolved({ $ref }), $ref);
+    for (const $ref of references) assert.ok(resolveRef({ $ref }), $ref);
   });
 
   test('names exactly the statuses that the tests have seen', async (t) => {
-    const server = await openDoor(t, { replicaClass: keeping(1) });
+    const server = await startHttpFixture(t, { replicaClass: keeping(1) });
     await server.set(['a', '1'], ['a', '2']);
-    await server.talk(['GET /watch?from=0', 410]);
+    await server.assertExchanges(['GET /watch?from=0', 410]);
     (await server.open('GET', '/watch')).destroy();
     const described = operations.flatMap(({ method, path, responses }) =>
       Object.keys(responses).map((status) => `${method} ${path} ${status}`),
     );
     const isFromRoute = (seen: string) => !/ none | 405$|^(?:OPTIONS|PATCH|PROPFIND) /.test(seen);
-    for (const seen of [...SEEN].filter(isFromRoute)) assert.ok(described.includes(seen), seen);
+    for (const seen of [...SEEN_RESPONSES].filter(isFromRoute))
+      assert.ok(described.includes(seen), seen);
     // Every route may answer with these, so it is enough that some did.
     const unseen = described.filter(
-      (entry) => !SEEN.has(entry) && !/ (40[0138]|41[357]|421|431|50[0135])$/.test(entry),
+      (entry) => !SEEN_RESPONSES.has(entry) && !/ (40[0138]|41[357]|421|431|50[0135])$/.test(entry),
     );
     assert.deepEqual(unseen, []);
   });

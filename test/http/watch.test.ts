@@ -8,8 +8,8 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { endianness } from 'node:os';
 import { suite, test } from 'node:test';
-import { Vanished } from '../../src/beyond/http/dead-connections.ts';
-import { Logged } from '../../src/beyond/store/replicas.ts';
+import { DeadConnectionDetector } from '../../src/beyond/http/dead-connections.ts';
+import { LogReplica } from '../../src/beyond/store/replicas.ts';
 import { Store } from '../../src/beyond/store/store.ts';
 import { Watch } from '../../src/beyond/store/watch.ts';
 import type { Link } from '../../src/chain.ts';
@@ -20,10 +20,10 @@ import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
 import { watch as watchByFetch } from '../examples/watch.ts';
 import {
-  type DoorInTest,
+  type HttpFixture,
   keeping,
-  openDoor,
   SmallWatchedStore,
+  startHttpFixture,
   WatchedStore,
 } from '../support/http-server.ts';
 
@@ -92,7 +92,7 @@ class Watcher {
   }
 }
 
-async function watch(server: DoorInTest, path: string, lastId?: string): Promise<Watcher> {
+async function watch(server: HttpFixture, path: string, lastId?: string): Promise<Watcher> {
   const accept = 'text/event-stream';
   const headers = lastId === undefined ? { accept } : { accept, 'last-event-id': lastId };
   const response = await server.open('GET', path, headers);
@@ -109,11 +109,11 @@ function positionOf(id: string): string {
 
 suite('a watcher', () => {
   test('receives every change after its start instance, including future ones', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     await server.set(['a', '1'], ['b', '2']);
     const all = await watch(server, '/watch?from=0');
     const later = [await watch(server, '/watch?from=2'), await watch(server, '/watch')];
-    await server.talk(
+    await server.assertExchanges(
       ['PUT /kv/a 3', 200],
       ['DELETE /kv/b', 200],
       ['PUT /kv/a x', { 'if-match': '"1000"' }, 412],
@@ -126,7 +126,7 @@ suite('a watcher', () => {
   });
 
   test('resumes after its Last-Event-ID, even in the middle of an instance', async (t) => {
-    const server = await openDoor(t, { replicaClass: BatchingStore });
+    const server = await startHttpFixture(t, { replicaClass: BatchingStore });
     server.turns.run(() => server.replica.submit('add n 1;add n 1;set m 1;delete m'));
     server.turns.run(() => server.replica.submit('add n 1;set m 2'));
     const expected = ['set n 1', 'set n 2', 'set m 1', 'delete m', 'set n 3', 'set m 2'];
@@ -143,26 +143,29 @@ suite('a watcher', () => {
   });
 
   test('waits if its server has not yet reached its Last-Event-ID', async (t) => {
-    const server = await openDoor(t, { replicaClass: ClusterAheadStore });
+    const server = await startHttpFixture(t, { replicaClass: ClusterAheadStore });
     const watcher = await watch(server, '/watch', '3');
     await server.set(['a', '1'], ['a', '2'], ['a', '3'], ['a', '4']);
     await watcher.expectEvents('set a 4');
   });
 
   test('that disconnects while it waits does not occupy a watcher slot', async (t) => {
-    const server = await openDoor(t, { uids: ['A', 'B', 'C'], limits: { patienceMs: 100 } });
+    const server = await startHttpFixture(t, {
+      uids: ['A', 'B', 'C'],
+      limits: { patienceMs: 100 },
+    });
     const client = new AbortController();
-    const pending = fetch(`${server.door.url}watch?from=1000`, { signal: client.signal });
+    const pending = fetch(`${server.server.url}watch?from=1000`, { signal: client.signal });
     // The server asks a quorum whether the cluster has reached that instance, and gets no answer.
-    await server.received('quorum_query');
+    await server.waitForMessage('quorum_query');
     client.abort();
     await assert.rejects(pending, /abort/);
-    await server.metrics(/route="\/watch"/);
-    await server.talk(['GET /metrics', /^paxos_http_watchers 0$/m]);
+    await server.waitForMetrics(/route="\/watch"/);
+    await server.assertExchanges(['GET /metrics', /^paxos_http_watchers 0$/m]);
   });
 
   test('immediately gets a progress event with an id to resume from', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     await server.set(['a', '1']);
     const watcher = await watch(server, '/watch');
     await watcher.waitUntil(() => watcher.progress.length > 0);
@@ -173,7 +176,7 @@ suite('a watcher', () => {
   });
 
   test('that uses plain fetch misses no change if it reconnects before the first', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     await server.set(['a', '1']);
     const response = await server.open('GET', '/watch');
     const [first] = await once(response.setEncoding('utf8'), 'data');
@@ -185,7 +188,7 @@ suite('a watcher', () => {
   });
 
   test('without Accept: text/event-stream gets ids only on changes', async (t) => {
-    const server = await openDoor(t, { limits: { heartbeatMs: 20 } });
+    const server = await startHttpFixture(t, { limits: { heartbeatMs: 20 } });
     await server.set(['a', '1']);
     const readFirstEvents = async (headers: Record<string, string>) => {
       const response = await server.open('GET', '/watch?from=0', headers);
@@ -202,16 +205,16 @@ suite('a watcher', () => {
   });
 
   test('gets 410 if its event id comes from another cluster history', async (t) => {
-    const oldCluster = await openDoor(t);
+    const oldCluster = await startHttpFixture(t);
     await oldCluster.set(['a', '1'], ['a', '2'], ['a', '3']);
     const watcher = await watch(oldCluster, '/watch?from=0');
     await watcher.expectEvents('set a 1', 'set a 2', 'set a 3');
-    const newCluster = await openDoor(t);
+    const newCluster = await startHttpFixture(t);
     for (const value of ['0', '1', '2', '3', '4']) {
       for (const { id } of watcher.events) {
         const expected =
           /^410 .*"that event id is from a different history .*: read the keys again"/;
-        await newCluster.talk(['GET /watch', { 'last-event-id': id }, expected]);
+        await newCluster.assertExchanges(['GET /watch', { 'last-event-id': id }, expected]);
       }
       await newCluster.set(['a', value]);
     }
@@ -224,29 +227,29 @@ suite('a watcher', () => {
   });
 
   test('with a prefix gets 410 from another history with the same positions', async (t) => {
-    const oldCluster = await openDoor(t, { replicaClass: BatchingStore });
+    const oldCluster = await startHttpFixture(t, { replicaClass: BatchingStore });
     oldCluster.turns.run(() => oldCluster.replica.submit('set n 1;set m 1'));
     const watcher = await watch(oldCluster, '/watch?from=0&prefix=n');
     await watcher.expectEvents('set n 1');
-    const newCluster = await openDoor(t, { replicaClass: BatchingStore });
+    const newCluster = await startHttpFixture(t, { replicaClass: BatchingStore });
     newCluster.turns.run(() => newCluster.replica.submit('set n 2;set m 2'));
-    await newCluster.talk(['GET /watch', { 'last-event-id': watcher.lastId }, 410]);
+    await newCluster.assertExchanges(['GET /watch', { 'last-event-id': watcher.lastId }, 410]);
   });
 
   test('using examples/watch.ts sends its token, and reconnects by itself', async (t) => {
     const token = 'x'.repeat(20);
     const limits = { idleMs: 300, heartbeatMs: 60_000 }; // a silent watcher is cut off
-    const server = await openDoor(t, { token, limits, replicaClass: keeping(3) });
+    const server = await startHttpFixture(t, { token, limits, replicaClass: keeping(3) });
     const auth = { authorization: `Bearer ${token}` };
-    const put = (value: string) => server.ask('PUT', '/kv/a', auth, value);
+    const put = (value: string) => server.request('PUT', '/kv/a', auth, value);
     const values: string[] = [];
-    const watching = watchByFetch([server.door.url.slice(0, -1)], token, '0', (event) => {
+    const watching = watchByFetch([server.server.url.slice(0, -1)], token, '0', (event) => {
       values.push(...(event.match(/(?<="value":")[^"]+/g) ?? []));
     });
     for (const value of ['1', '2']) {
       await put(value);
-      await server.metrics(/^paxos_http_watchers 1$/m, auth);
-      await server.metrics(/^paxos_http_watchers 0$/m, auth);
+      await server.waitForMetrics(/^paxos_http_watchers 1$/m, auth);
+      await server.waitForMetrics(/^paxos_http_watchers 0$/m, auth);
     }
     for (const value of ['3', '4', '5', '6']) await put(value); // more than the server keeps
     await watching;
@@ -254,11 +257,11 @@ suite('a watcher', () => {
   });
 
   test('receives only the keys and locks that match its prefixes', async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     const locks = await watch(server, '/watch?from=0&locks=job');
     const both = await watch(server, '/watch?from=0&locks=&prefix=a');
     const keys = await watch(server, '/watch?from=0&prefix=a');
-    await server.talk(
+    await server.assertExchanges(
       ['POST /locks/job1?owner=alice&ms=60000', 201],
       ['PUT /kv/a 1', 201],
       ['PUT /kv/b 2', 201],
@@ -275,18 +278,18 @@ suite('a watcher', () => {
   });
 
   test('gets heartbeats, which also advance its event id', async (t) => {
-    const server = await openDoor(t, { limits: { heartbeatMs: 20 } });
+    const server = await startHttpFixture(t, { limits: { heartbeatMs: 20 } });
     const watcher = await watch(server, '/watch?prefix=x');
-    await server.talk(['PUT /kv/a 1', 201], ['DELETE /kv/b', 404]); // this one changes nothing
+    await server.assertExchanges(['PUT /kv/a 1', 201], ['DELETE /kv/b', 404]); // this one changes nothing
     await watcher.waitUntil(() => watcher.progress.at(-1) === 2);
     assert.deepEqual([positionOf(watcher.lastId), watcher.events], ['2', []]);
-    await server.talk(['GET /watch?from=1000', 410]);
+    await server.assertExchanges(['GET /watch?from=1000', 410]);
   });
 
   test('gets 410 if the changes that it asks for have been discarded', async (t) => {
-    const server = await openDoor(t, { replicaClass: keeping(3) });
+    const server = await startHttpFixture(t, { replicaClass: keeping(3) });
     for (let number = 1; number <= 10; number += 1) await server.set(['a', `${number}`]);
-    await server.talk(
+    await server.assertExchanges(
       ['GET /watch?from=0', /^410 .*"watchableFrom":8}/],
       ['GET /watch?from=6', 410],
       ['GET /watch', { 'last-event-id': '7:1' }, 410],
@@ -296,7 +299,7 @@ suite('a watcher', () => {
 
   test('can find every retained change while the oldest ones are discarded', async (t) => {
     const retained = 40; // large enough that discarded changes stay in the list for a while
-    const server = await openDoor(t, { replicaClass: keeping(retained) });
+    const server = await startHttpFixture(t, { replicaClass: keeping(retained) });
     for (let number = 1; number <= 2 * retained; number += 1) {
       await server.set(['a', `${number}`]);
       const oldest = Math.max(1, number - retained + 1);
@@ -307,7 +310,7 @@ suite('a watcher', () => {
 
   test('gets a gone event and is disconnected if its server skips instances', async (t) => {
     const limits = { idleMs: 2_000 };
-    const server = await openDoor(t, {
+    const server = await startHttpFixture(t, {
       uids: ['A', 'B', 'C'],
       replicaClass: SkippingStore,
       limits,
@@ -316,11 +319,14 @@ suite('a watcher', () => {
     server.turns.run(() => (server.replica as SkippingStore).jumpTo(100));
     await watcher.ended;
     assert.deepEqual(watcher.summaries, ['gone']);
-    await server.talk(['GET /watch', { 'last-event-id': '98' }, 410]);
+    await server.assertExchanges(['GET /watch', { 'last-event-id': '98' }, 410]);
   });
 
   test('that falls too far behind is disconnected, without a gap in its events', async (t) => {
-    const server = await openDoor(t, { replicaClass: keeping(3), limits: { idleMs: 1_000 } });
+    const server = await startHttpFixture(t, {
+      replicaClass: keeping(3),
+      limits: { idleMs: 1_000 },
+    });
     const slow = await server.open('GET', '/watch?from=0');
     const value = 'x'.repeat(30_000);
     const quick = await watch(server, '/watch?from=0');
@@ -340,20 +346,20 @@ suite('a watcher', () => {
   });
 
   test('gets 503 above the watcher limit, and frees its slot when it disconnects', async (t) => {
-    const server = await openDoor(t, { limits: { watchers: 2 } });
+    const server = await startHttpFixture(t, { limits: { watchers: 2 } });
     const watcher = await watch(server, '/watch');
     await watch(server, '/watch');
-    assert.equal((await server.ask('GET', '/watch')).status, 503);
+    assert.equal((await server.request('GET', '/watch')).status, 503);
     watcher.response.destroy();
     await watcher.ended;
-    await server.metrics(/^paxos_http_watchers 1$/m);
+    await server.waitForMetrics(/^paxos_http_watchers 1$/m);
     await watch(server, '/watch');
   });
 
   test('sees a clean end of stream on a graceful shutdown', { timeout: 10_000 }, async (t) => {
-    const server = await openDoor(t);
+    const server = await startHttpFixture(t);
     const watcher = await watch(server, '/watch');
-    server.door.retire();
+    server.server.retire();
     await watcher.ended;
     assert.ok(watcher.response.complete, 'the stream was aborted instead of ended');
   });
@@ -381,7 +387,10 @@ suite('a dead watcher connection', () => {
   test('is closed, while live connections stay open', async (t) => {
     let text = '';
     const limits = { idleMs: 1_000, heartbeatMs: 50 };
-    const server = await openDoor(t, { limits: { ...limits, watchers: 2 }, table: () => text });
+    const server = await startHttpFixture(t, {
+      limits: { ...limits, watchers: 2 },
+      table: () => text,
+    });
     const dead = await watch(server, '/watch');
     const alive = await watch(server, '/watch');
     const portOf = ({ response }: Watcher) => response.socket.localPort ?? 0;
@@ -390,13 +399,13 @@ suite('a dead watcher connection', () => {
       formatRow(server.port, '7f000001', portOf(alive), 0),
     ].join('');
     await dead.ended;
-    await server.metrics(/^paxos_http_watchers 1$/m);
+    await server.waitForMetrics(/^paxos_http_watchers 1$/m);
     assert.equal(alive.response.destroyed, false);
   });
 
   test('is detected only if its peer has been silent for the whole timeout', () => {
     let text = '';
-    const detector = new Vanished(() => text);
+    const detector = new DeadConnectionDetector(() => text);
     const hosts = [
       ['192.0.2.7', 'c0000207'],
       ['2001:db8::7', '20010db8000000000000000000000007'],
@@ -448,7 +457,9 @@ class SkippingStore extends SmallWatchedStore {
 }
 
 /** A store that splits a value at `;`, to simulate a batch of commands in one link. */
-class SplittingStore extends Store(ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(Logged))))) {
+class SplittingStore extends Store(
+  ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(LogReplica)))),
+) {
   override submit(value: string): void {
     this.enqueue({ update: value, id: this.newLinkId() });
     this.pursue();

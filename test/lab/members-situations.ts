@@ -2,7 +2,7 @@
  * Coverage counters for simulated runs with reconfiguration: which situations a run has reached.
  */
 
-import { isMembers, type Roster } from '../../src/beyond/store/members-link.ts';
+import { isMembersLink, type Roster } from '../../src/beyond/store/members-link.ts';
 import type { RefusedReply } from '../../src/client/messages.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { EventOf, TraceEvent } from '../../src/trace/events.ts';
@@ -39,7 +39,7 @@ export type MembersSituation =
   | (typeof MEMBERS_PLAIN_SITUATIONS)[number]
   | (typeof MEMBERS_LEASE_SITUATIONS)[number];
 
-export class MembersSituations {
+export class MembershipCoverage {
   readonly counts = new Map<MembersSituation, number>();
   /** The highest instance seen, so that each change is counted only for the first server. */
   #highestInstance = 0;
@@ -72,7 +72,7 @@ export class MembersSituations {
     if (instanceNumber <= this.#highestInstance || link === null) return;
     this.#highestInstance = instanceNumber;
     if ('lease' in link) this.#leaseHolder = link.lease;
-    if (isMembers(link)) this.#onMembershipChange(link.members);
+    if (isMembersLink(link)) this.#onMembershipChange(link.members);
   }
 
   #onMembershipChange(roster: Roster): void {

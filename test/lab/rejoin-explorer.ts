@@ -14,11 +14,11 @@
  * it yet.
  */
 import { quorumOf } from '../../src/composable-paxos.ts';
-import { Reached } from '../../src/learn/simulation/explorer/reached.ts';
+import { BreadthFirstSearch } from '../../src/learn/simulation/explorer/reached.ts';
 import { safeInstance } from '../../src/trouble/rejoin-strategy.ts';
 
 /** The bounds of the model, and the variant of the protocol to check. */
-export interface RejoinWorld {
+export interface RejoinModelOptions {
   readonly servers: number;
   /** No server votes beyond this instance. */
   readonly instances: number;
@@ -66,8 +66,12 @@ export interface RejoinExploration {
 }
 
 /** Explores all reachable states, breadth first. */
-export function exploreRejoin(world: RejoinWorld): RejoinExploration {
-  const reached = new Reached(initialState(world), encodeState, Number.POSITIVE_INFINITY);
+export function exploreRejoin(world: RejoinModelOptions): RejoinExploration {
+  const reached = new BreadthFirstSearch(
+    initialState(world),
+    encodeState,
+    Number.POSITIVE_INFINITY,
+  );
   const nextSteps = (state: State) => possibleSteps(state, world);
   let returns = 0;
   for (const state of reached) {
@@ -82,7 +86,7 @@ export function exploreRejoin(world: RejoinWorld): RejoinExploration {
   return { states: reached.progress.states, returns, violation: null };
 }
 
-function initialState({ servers, instances, losses }: RejoinWorld): State {
+function initialState({ servers, instances, losses }: RejoinModelOptions): State {
   const answers = Array(servers).fill(0);
   const server = { openInstance: 1, votesFrom: 1, answers, staleAnswers: answers };
   return { servers: Array(servers).fill(server), votes: Array(instances).fill(0), losses };
@@ -105,7 +109,7 @@ function encodeState({ servers, votes, losses }: State): string {
   return String.fromCharCode(losses, ...votes, ...parts.flat());
 }
 
-function possibleSteps(state: State, world: RejoinWorld): Step[] {
+function possibleSteps(state: State, world: RejoinModelOptions): Step[] {
   const steps: Step[] = [];
   for (const [index, server] of state.servers.entries()) {
     const name = String.fromCharCode(65 + index);
@@ -145,7 +149,7 @@ function possibleSteps(state: State, world: RejoinWorld): Step[] {
 function addAnswerSteps(
   { servers }: State,
   index: number,
-  { safe = safeInstance, asksItself = false, allAnswer = false }: RejoinWorld,
+  { safe = safeInstance, asksItself = false, allAnswer = false }: RejoinModelOptions,
   addStep: (description: string, serverChanges: Partial<Server>) => void,
 ): void {
   const { answers: previousAnswers, staleAnswers } = servers[index] as Server;

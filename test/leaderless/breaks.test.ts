@@ -1,8 +1,8 @@
 /** Checks that simulated EPaxos runs exercise compaction and detect broken compaction rules. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FORGETTING_BREAKS } from '../../src/learn/simulation/broken/forgetting.ts';
-import { drawLeaderlessSchedule } from '../../src/learn/simulation/leaderless-schedule.ts';
+import { COMPACTION_BREAKS } from '../../src/learn/simulation/broken/forgetting.ts';
+import { generateLeaderlessSchedule } from '../../src/learn/simulation/leaderless-schedule.ts';
 import {
   LEADERLESS_SITUATIONS,
   LeaderlessSituations,
@@ -14,10 +14,10 @@ const SECONDS = 20;
 const FIRST_SEED = 3;
 const LAST_SEED = 40;
 
-for (const brokenRule of FORGETTING_BREAKS) {
+for (const brokenRule of COMPACTION_BREAKS) {
   test(`a few simulated EPaxos runs detect a broken compaction rule: ${brokenRule.name}`, () => {
     for (let seed = FIRST_SEED; seed <= LAST_SEED; seed += 1) {
-      const { violation } = run(drawLeaderlessSchedule(seed, 3, SECONDS), brokenRule);
+      const { violation } = run(generateLeaderlessSchedule(seed, 3, SECONDS), brokenRule);
       if (violation === null) continue;
       assert.ok(brokenRule.invariants.includes(violation.invariant), violation.why);
       return;
@@ -30,7 +30,7 @@ test('a few simulated EPaxos runs reach every compaction situation', () => {
   const reached = new Set<string>();
   for (let seed = FIRST_SEED; reached.size < LEADERLESS_SITUATIONS.length; seed += 1) {
     assert.ok(seed <= LAST_SEED, `the runs reached only: ${[...reached]}`);
-    const schedule = drawLeaderlessSchedule(seed, 3, SECONDS);
+    const schedule = generateLeaderlessSchedule(seed, 3, SECONDS);
     const situations = new LeaderlessSituations(schedule.uids);
     const { violation } = run(schedule, { leases: false, leaderless: true }, (event) =>
       situations.observe(event),

@@ -1,7 +1,7 @@
 /** Tests EPaxos servers with extreme client requests and implausible peer messages. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Cluster, forged } from '../support/leaderless-cluster.ts';
+import { Cluster, forgedPreAccept } from '../support/leaderless-cluster.ts';
 
 test('an EPaxos command with too many dependencies to list still executes', () => {
   const keys = Array.from({ length: 500 }, (_, index) => `k${index}`);
@@ -32,7 +32,7 @@ test('EPaxos commands that arrive together are batched into few instances', () =
 test('EPaxos fills instances invented by a peer with no-ops and keeps serving', () => {
   const cluster = new Cluster();
   cluster.run(100);
-  cluster.forge('C', 'A', forged([1_500]));
+  cluster.forge('C', 'A', forgedPreAccept([1_500]));
   cluster.ask('A', 'request', 'set a 2');
   cluster.ask('B', 'request', 'set b 2');
   cluster.run(8_000);
@@ -44,7 +44,7 @@ test('EPaxos fills instances invented by a peer with no-ops and keeps serving', 
 test('an EPaxos server ignores a dependency on an implausibly high instance', () => {
   const cluster = new Cluster();
   cluster.run(100);
-  cluster.forge('C', 'A', forged([9_000_000]));
+  cluster.forge('C', 'A', forgedPreAccept([9_000_000]));
   assert.match(cluster.ignored.at(-1) ?? '', /too far$/);
   cluster.ask('A', 'request', 'set a 2');
   cluster.run(100);

@@ -4,7 +4,7 @@ import { suite, test } from 'node:test';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { FAIR_WEATHER } from '../../src/learn/simulation/network.ts';
+import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 
 /** An upper bound on the instances that a server keeps when no peer lags behind. */
@@ -60,7 +60,7 @@ class Cluster {
     });
     for (const uid of ['A', 'B']) this.world.machine(uid).start();
     this.runLoad(1, (number) => `set key${number} ${'x'.repeat(400)}`);
-    this.world.network.conditions = { ...FAIR_WEATHER, minDelayMs: 50, maxDelayMs: 51 };
+    this.world.network.conditions = { ...RELIABLE_NETWORK, minDelayMs: 50, maxDelayMs: 51 };
     this.world.addClient('c', (_, { type }) => {
       if (type === 'found') this.#readsAnswered += 1;
     });

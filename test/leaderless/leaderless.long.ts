@@ -1,14 +1,14 @@
 /** Slow EPaxos tests: exhaustive exploration of two commands, and very many open instances. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MAX_AFTER } from '../../src/beyond/leaderless/messages.ts';
+import { MAX_DEPENDENCIES } from '../../src/beyond/leaderless/messages.ts';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import { LEADERLESS_RULES } from '../../src/learn/simulation/broken/leaderless.ts';
 import { exploreLeaderless } from '../../src/learn/simulation/explorer/leaderless.ts';
-import { worldsOf } from '../../src/programs/explore/leaderless.ts';
-import { Cluster, forged } from '../support/leaderless-cluster.ts';
+import { leaderlessScenarios } from '../../src/programs/explore/leaderless.ts';
+import { Cluster, forgedPreAccept } from '../support/leaderless-cluster.ts';
 
-for (const [name, scenario] of worldsOf(1)) {
+for (const [name, scenario] of leaderlessScenarios(1)) {
   test(`exhaustive EPaxos exploration finds no violation: ${name}`, () => {
     const { isComplete, violation } = exploreLeaderless(scenario);
     assert.deepEqual([isComplete, violation], [true, null]);
@@ -33,7 +33,7 @@ for (const name of ['owner-goes-on', 'unsaved-choice', 'unsaved-answers']) {
 test('EPaxos recovers ten thousand open instances while it answers clients', () => {
   const cluster = new Cluster();
   cluster.run(100);
-  cluster.forge('C', 'A', forged([29_997]));
+  cluster.forge('C', 'A', forgedPreAccept([29_997]));
   cluster.ask('A', 'request', 'set a 2');
   cluster.ask('B', 'request', 'set b 2');
   cluster.run(5_000);
@@ -45,10 +45,13 @@ test('EPaxos recovers ten thousand open instances while it answers clients', () 
 
 test('three of five EPaxos servers finish a command with too many merged dependencies', () => {
   const cluster = new Cluster(LeaderlessReplica, ['A', 'B', 'C', 'D', 'E']);
-  const keys = Array.from({ length: Math.ceil((MAX_AFTER + 1) / 3) }, (_, index) => `k${index}`);
-  // Each of the three reports a different dependency per key, so the union exceeds MAX_AFTER.
+  const keys = Array.from(
+    { length: Math.ceil((MAX_DEPENDENCIES + 1) / 3) },
+    (_, index) => `k${index}`,
+  );
+  // Each of the three reports a different dependency per key, so the union exceeds MAX_DEPENDENCIES.
   for (const [turn, uid] of ['A', 'B', 'C'].entries()) {
-    cluster.cutOff(['A', 'B'].slice(0, turn));
+    cluster.isolate(['A', 'B'].slice(0, turn));
     for (const key of keys) {
       cluster.ask(uid, 'request', `set ${key} ${uid}`);
       cluster.run(30);
@@ -56,7 +59,7 @@ test('three of five EPaxos servers finish a command with too many merged depende
   }
   assert.equal(cluster.answers.length, 3 * keys.length);
   for (const uid of ['D', 'E']) cluster.world.machine(uid).crash('now', false);
-  cluster.cutOff([]);
+  cluster.isolate([]);
   cluster.answers.length = 0;
   cluster.ask('A', 'request', `all ${keys.map((key) => `"set ${key} all"`).join(' ')}`);
   cluster.run(10_000);

@@ -2,25 +2,25 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
-import { Places } from '../../src/beyond/leaderless/interference.ts';
-import { Done, Order } from '../../src/beyond/leaderless/order.ts';
+import { ConflictIndex } from '../../src/beyond/leaderless/interference.ts';
+import { ExecutedSet, ExecutionOrder } from '../../src/beyond/leaderless/order.ts';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
 import type { StatusReply } from '../../src/beyond/store/messages.ts';
 import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
-import { drawLeaderlessSchedule } from '../../src/learn/simulation/leaderless-schedule.ts';
+import { generateLeaderlessSchedule } from '../../src/learn/simulation/leaderless-schedule.ts';
 import { run } from '../../src/learn/simulation/run.ts';
-import { sayStatus } from '../../src/programs/client/words.ts';
+import { formatStatusReport } from '../../src/programs/client/words.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import { skipOnWindows } from '../support/platform.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const SECONDS = 20;
 const REQUEST_ID = '0123456789abcdef-1-1';
 
 test('the checker reports no EPaxos violation if one server is missing from the trace', () => {
   const events: TraceEvent[] = [];
-  const schedule = drawLeaderlessSchedule(1, 3, SECONDS);
+  const schedule = generateLeaderlessSchedule(1, 3, SECONDS);
   run(schedule, { leases: false, leaderless: true }, (event) => events.push(event));
   const { uids } = schedule;
   const invariants = new Invariants(uids, ['A', 'B']);
@@ -34,7 +34,7 @@ suite('The EPaxos execution order', () => {
   const dependsOn = (...numbers: number[]) => ({ after: numbers, isMoment: false });
 
   test('holds a command until its dependencies are chosen', () => {
-    const order = new Order(() => false);
+    const order = new ExecutionOrder(() => false);
     assert.deepEqual(order.add(4, dependsOn(2)), []);
     assert.deepEqual(order.add(7, dependsOn(4)), []);
     assert.deepEqual(order.add(2, dependsOn()), [[2], [4], [7]]);
@@ -47,7 +47,7 @@ suite('The EPaxos execution order', () => {
       [3, dependsOn(2)],
     ] as const;
     for (const first of [0, 1, 2]) {
-      const order = new Order(() => false);
+      const order = new ExecutionOrder(() => false);
       const rotated = [...links.slice(first), ...links.slice(0, first)];
       const components = rotated.map(([number, node]) => order.add(number, node));
       assert.deepEqual(components, [[], [], [[2, 3, 1]]]);
@@ -61,7 +61,7 @@ suite('The EPaxos execution order', () => {
     const options = skipOnWindows('Windows counts CPU time in steps of about 16 ms');
     test(`takes linear time if commands wait ${description}`, options, () => {
       const measureCpuTime = (commands: number) => {
-        const order = new Order(() => false);
+        const order = new ExecutionOrder(() => false);
         const startUsage = process.cpuUsage(); // CPU time, so that other processes do not matter
         for (let number = 2; number <= commands; number += 1) {
           assert.deepEqual(order.add(number, dependsOn(dependencyOf(number))), []);
@@ -82,12 +82,12 @@ suite('The EPaxos execution order', () => {
   }
 
   test('does not wait for a dependency that was executed before a restart', () => {
-    const order = new Order((number) => number === 1);
+    const order = new ExecutionOrder((number) => number === 1);
     assert.deepEqual(order.add(2, dependsOn(1)), [[2]]);
   });
 
   test('stores executed instances as a prefix per server plus exceptions', () => {
-    const executed = new Done(3);
+    const executed = new ExecutedSet(3);
     for (const number of [1, 4, 10, 3]) executed.add(number);
     assert.deepEqual(executed.piece, [[4, -1, 3], [10]]);
     assert.deepEqual(
@@ -104,7 +104,7 @@ suite('The EPaxos conflict index', () => {
   const barrier = { read: null, id: 'A-00000000-2' };
 
   test('makes a command depend on the open and the last executed ones on its key', () => {
-    const index = new Places();
+    const index = new ConflictIndex();
     assert.equal(index.carryOut(1, set('a')), 1);
     assert.equal(index.carryOut(2, set('a')), 2);
     assert.equal(index.carryOut(3, set('b')), 1);
@@ -115,7 +115,7 @@ suite('The EPaxos conflict index', () => {
   });
 
   test('makes later commands depend on a barrier, and keeps versions increasing', () => {
-    const index = new Places();
+    const index = new ConflictIndex();
     index.carryOut(1, set('a'));
     index.open(2, barrier);
     assert.deepEqual(index.before(['key b']), [2]);
@@ -127,7 +127,7 @@ suite('The EPaxos conflict index', () => {
 });
 
 test('an EPaxos server reports its status even before its first snapshot', () => {
-  const server = new OneReplica(LeaderlessReplica, ['A']);
+  const server = new ReplicaHarness(LeaderlessReplica, ['A']);
   server.replica.start();
   server.replica.submit('set color blue');
   server.wait(5);
@@ -136,7 +136,7 @@ test('an EPaxos server reports its status even before its first snapshot', () =>
   assert.ok(reply);
   const decoded = decodeDatagram(encodeDatagram(0, reply), ['A']);
   assert.ok('message' in decoded, 'rejected' in decoded ? decoded.rejected : '');
-  const statusText = sayStatus('A', decoded.message as StatusReply);
+  const statusText = formatStatusReport('A', decoded.message as StatusReply);
   assert.match(statusText, /instance {2}1 is the latest\n {2}state {5}1 key, digest/);
   assert.doesNotMatch(statusText, /nothing yet|log/);
 });

@@ -1,24 +1,24 @@
 /** Tests EPaxos at two limits: the number of locks, and the dependencies of one command. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MAX_AFTER } from '../../src/beyond/leaderless/messages.ts';
-import { MOST_LOCKS } from '../../src/beyond/store/locks.ts';
+import { MAX_DEPENDENCIES } from '../../src/beyond/leaderless/messages.ts';
+import { MAX_LOCKS } from '../../src/beyond/store/locks.ts';
 import { Cluster } from '../support/leaderless-cluster.ts';
 
 test('two EPaxos servers cannot both grant the last lock below the limit', () => {
   const cluster = new Cluster();
-  for (let lock = 1; lock < MOST_LOCKS; lock += 1) {
+  for (let lock = 1; lock < MAX_LOCKS; lock += 1) {
     cluster.ask('A', 'request', `lock l${lock} me 86000000`);
   }
   cluster.run(1_000);
-  assert.equal(cluster.answers.length, MOST_LOCKS - 1);
+  assert.equal(cluster.answers.length, MAX_LOCKS - 1);
   cluster.answers.length = 0;
   cluster.ask('A', 'request', 'lock x one 86000000');
   cluster.ask('B', 'request', 'lock y two 86000000');
   cluster.run(100);
   const refused = cluster.answers.filter((answer) => !answer.startsWith('token '));
   assert.equal(cluster.answers.length, 2);
-  assert.deepEqual(refused, [`${MOST_LOCKS} locks are held already`]);
+  assert.deepEqual(refused, [`${MAX_LOCKS} locks are held already`]);
   assert.equal(cluster.digests.size, 1);
 });
 
@@ -28,7 +28,7 @@ test('an EPaxos command with too many dependencies is retried after a barrier', 
   cluster.ask('A', 'request', 'set a 1');
   for (const [index, from] of ['A', 'B', 'C'].entries()) {
     if (from === 'A') continue;
-    const after = Array.from({ length: MAX_AFTER }, (_, round) => 1 + index + 3 * round);
+    const after = Array.from({ length: MAX_DEPENDENCIES }, (_, round) => 1 + index + 3 * round);
     cluster.forge(from, 'A', { type: 'pre_accepted', instanceNumber: 1, after });
   }
   cluster.run(100);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Environment } from '../../src/environment.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const MEMORY_BYTES = 16_000_000;
 const VALUE = 'x'.repeat(30_000);
@@ -16,7 +16,7 @@ class SmallMemoryReplica extends LeaderlessReplica {
 }
 
 test('an EPaxos server keeps its state below the memory limit with large commands', () => {
-  const server = new OneReplica(SmallMemoryReplica, ['A']);
+  const server = new ReplicaHarness(SmallMemoryReplica, ['A']);
   server.replica.start();
   let maxStateLength = 0;
   for (let number = 0; number < 400; number += 1) {

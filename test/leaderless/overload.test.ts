@@ -1,17 +1,17 @@
 /** EPaxos under overload: admission control, and the limits on recoveries. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { Recoveries } from '../../src/beyond/leaderless/recoveries.ts';
+import { RecoveryWindow } from '../../src/beyond/leaderless/recoveries.ts';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
-import { WANTED_FOR_MS } from '../../src/client/answers.ts';
+import { REQUEST_EXPIRY_MS } from '../../src/client/answers.ts';
 import type { PeerMessage } from '../../src/messages.ts';
 import { MAX_WAITING } from '../../src/update-queue.ts';
 import { Cluster } from '../support/leaderless-cluster.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 /** Returns server A of three. The others are silent unless the test injects their messages. */
-function startServer(): OneReplica {
-  const server = new OneReplica(LeaderlessReplica, ['A', 'B', 'C']);
+function startServer(): ReplicaHarness {
+  const server = new ReplicaHarness(LeaderlessReplica, ['A', 'B', 'C']);
   server.replica.start();
   return server;
 }
@@ -25,7 +25,7 @@ function instancesIn(sent: readonly PeerMessage[], type: PeerMessage['type']): n
   ];
 }
 
-function sendQuery(server: OneReplica, client: number, queryText: string): void {
+function sendQuery(server: ReplicaHarness, client: number, queryText: string): void {
   const requestId = `${client.toString(16).padStart(16, '0')}-1-1`;
   server.replica.receiveFromClient('c', {
     type: 'query',
@@ -38,12 +38,12 @@ function sendQuery(server: OneReplica, client: number, queryText: string): void 
 suite('An EPaxos server that cannot reach a quorum', () => {
   test('begins no instance while one is overdue, and then sends its queue as one batch', () => {
     const cluster = new Cluster();
-    cluster.cutOff(['A']);
+    cluster.isolate(['A']);
     for (let count = 0; count < 10; count += 1) {
       cluster.ask('A', 'request', 'add n 1');
       cluster.run(count === 0 ? 1_100 : 500);
     }
-    cluster.cutOff([]);
+    cluster.isolate([]);
     cluster.run(1_100);
     assert.equal(cluster.answers.at(-1), '10');
     assert.deepEqual([...cluster.chosen], [1, 4]);
@@ -65,12 +65,12 @@ suite('An EPaxos server that cannot reach a quorum', () => {
     const cluster = new Cluster();
     cluster.ask('A', 'request', 'lock door me 1000');
     cluster.run(100);
-    cluster.cutOff(cluster.uids);
+    cluster.isolate(cluster.uids);
     cluster.run(20_000);
     for (const uid of cluster.uids) {
       assert.ok((cluster.world.machine(uid).replica?.waiting ?? 0) <= 3, uid);
     }
-    cluster.cutOff([]);
+    cluster.isolate([]);
     cluster.run(2_000);
     cluster.ask('B', 'request', 'lock door you 1000');
     cluster.run(100);
@@ -79,9 +79,9 @@ suite('An EPaxos server that cannot reach a quorum', () => {
 
   test('answers all waiting queries of all keys with two instances once a quorum is back', () => {
     const cluster = new Cluster();
-    cluster.cutOff(['A']);
+    cluster.isolate(['A']);
     for (let count = 0; count < 100; count += 1) cluster.ask('A', 'query', 'size');
-    cluster.cutOff([]);
+    cluster.isolate([]);
     cluster.run(1_000);
     assert.deepEqual(cluster.answers, Array(100).fill('0'));
     assert.deepEqual([...cluster.chosen], [1, 4]);
@@ -103,14 +103,14 @@ suite('An EPaxos server that cannot reach a quorum', () => {
         refusal?.type === 'refused' && refusal.why,
         `${MAX_WAITING} requests are already waiting`,
       );
-      server.wait(WANTED_FOR_MS + 3_000);
+      server.wait(REQUEST_EXPIRY_MS + 3_000);
       assert.ok(server.replica.waiting <= 2, 'at most the open barrier and its query are left');
     });
   }
 });
 
 suite('An EPaxos server that has missed 100 instances', () => {
-  function startLaggingServer(): OneReplica {
+  function startLaggingServer(): ReplicaHarness {
     const server = startServer();
     const latest = [0, 299, 0];
     server.replica.receive('B', { type: 'progress', instanceNumber: 299, latest, snapshot: 0 });
@@ -160,7 +160,7 @@ test('an EPaxos server waits twice as long after each refused recovery, up to 8 
 });
 
 test('the window of recoveries grows with success, halves once per late round, and resets', () => {
-  const recoveries = new Recoveries();
+  const recoveries = new RecoveryWindow();
   for (let number = 1; number <= 14; number += 1) {
     recoveries.begin(number);
     recoveries.end(number);
@@ -182,13 +182,13 @@ test('a query of all keys sees a confirmed write even if an older barrier is sti
   // B and C answer A's barrier, but A hears nothing. Then B confirms a write after that barrier.
   cluster.ask('A', 'query', 'size');
   cluster.run(0.5);
-  cluster.cutOff(['A']);
+  cluster.isolate(['A']);
   cluster.run(10);
   cluster.ask('B', 'request', 'set a 1');
   cluster.run(5_000);
   assert.deepEqual(cluster.answers, ['ok']);
   cluster.ask('A', 'query', 'size');
-  cluster.cutOff([]);
+  cluster.isolate([]);
   cluster.run(4_000);
   assert.deepEqual(cluster.answers, ['ok', '0', '1']);
 });

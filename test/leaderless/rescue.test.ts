@@ -1,11 +1,11 @@
 /** Tests recovering the keys of an EPaxos cluster from its surviving disks. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { keysWithoutLeader } from '../../src/beyond/leaderless/remains.ts';
+import { rescueLeaderlessKeys } from '../../src/beyond/leaderless/remains.ts';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { FAIR_WEATHER } from '../../src/learn/simulation/network.ts';
+import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { SmallLeaderlessReplica } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
@@ -56,7 +56,7 @@ class Cluster {
 
   /** Returns the keys rescued from these servers' disks, and the note on what may be missing. */
   rescueFrom(...uids: readonly Uid[]) {
-    const { commands, doubt: warning } = keysWithoutLeader(
+    const { commands, doubt: warning } = rescueLeaderlessKeys(
       uids.map((uid) => this.world.machine(uid).disk.synced),
     );
     return { keys: [...commands].sort(), warning };
@@ -122,7 +122,7 @@ suite('Rescue from EPaxos disks', () => {
 function checkQuorums(seed: string, servers: number): void {
   const uids = ['A', 'B', 'C', 'D', 'E'].slice(0, servers);
   const cluster = new Cluster(uids, seed, SmallLeaderlessReplica as ReplicaClass);
-  cluster.world.network.conditions = { ...FAIR_WEATHER, drop: 0.2, maxDelayMs: 20 };
+  cluster.world.network.conditions = { ...RELIABLE_NETWORK, drop: 0.2, maxDelayMs: 20 };
   const random = new Random(`rescue/${seed}`);
   const pairs = uids.flatMap((first, index) =>
     uids.slice(index + 1).map((second) => [first, second]),

@@ -8,7 +8,7 @@ import type { Uid } from '../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import type { PeerMessage } from '../../src/messages.ts';
 import { lostState, type ServerState } from '../../src/state.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const id = 'C-00000000-1';
 
@@ -21,13 +21,13 @@ class SnapshotAtEveryBarrier extends LeaderlessReplica {
 
 /** Starts a replica as the first server of `uids`. */
 function startServer(uids: readonly Uid[], replicaClass: ReplicaClass = SnapshotAtEveryBarrier) {
-  const server = new OneReplica(replicaClass, uids);
+  const server = new ReplicaHarness(replicaClass, uids);
   server.replica.start();
   return server;
 }
 
 function restartServer(saved: ServerState | null, uids: readonly Uid[] = ['A', 'B', 'C']) {
-  const server = new OneReplica(SnapshotAtEveryBarrier, uids, saved);
+  const server = new ReplicaHarness(SnapshotAtEveryBarrier, uids, saved);
   server.replica.start();
   return server;
 }

@@ -9,13 +9,13 @@ import type { Page } from 'playwright-core';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
 import {
+  copyStoryFromPage,
   count,
-  fill,
+  fillStoryDialog,
+  findAccessibilityViolations,
   key,
   openPlayground,
-  storyIn,
-  tell,
-  violationsOfAxe,
+  pasteAndPlayStory,
 } from '../support/playground-page.ts';
 import { projectUrl } from '../support/project.ts';
 
@@ -82,7 +82,7 @@ suite('The playground in a browser', { skip }, () => {
       values.map((value) => value.replaceAll(/\s+/g, ' ')),
       Array(3).fill('#1 chosen ★ hello'),
     );
-    assert.match(await storyIn(page), /deliver A->B prepare 1st[\s\S]*CHOSEN/);
+    assert.match(await copyStoryFromPage(page), /deliver A->B prepare 1st[\s\S]*CHOSEN/);
   });
 
   test('lets Tab reach every control', async (t) => {
@@ -158,7 +158,7 @@ suite('The playground in a browser', { skip }, () => {
     await page.keyboard.press('u');
     assert.equal(await count(page, '.link.cut'), 1, 'both directions were one command');
     await page.keyboard.press('y');
-    const story = await storyIn(page);
+    const story = await copyStoryFromPage(page);
     for (const command of ['repeat A->B', 'hold back A->B', 'drop A->B', 'crash C', 'pause B']) {
       assert.ok(story.includes(`\n${command}`), command);
     }
@@ -258,7 +258,7 @@ suite('The playground in a browser', { skip }, () => {
       );
       if (hasActed) await page.keyboard.press('u');
       else await page.keyboard.press('Backspace');
-      assert.equal(await storyIn(page), before, `u on ${name}`);
+      assert.equal(await copyStoryFromPage(page), before, `u on ${name}`);
     }
   });
 
@@ -269,10 +269,10 @@ suite('The playground in a browser', { skip }, () => {
     await page.keyboard.press('ArrowLeft');
     await page.keyboard.press('ArrowRight');
     assert.equal(await page.innerText('output'), position);
-    const story = await storyIn(page);
+    const story = await copyStoryFromPage(page);
     await page.focus(key('speed'));
     await page.keyboard.press('ArrowRight');
-    assert.equal(await storyIn(page), story);
+    assert.equal(await copyStoryFromPage(page), story);
   });
 
   test('never overlaps servers or messages, at any screen size', async (t) => {
@@ -310,12 +310,15 @@ suite('The playground in a browser', { skip }, () => {
     await page.click('.menu button >> text=Deliver');
     await page.click(key('more'));
     assert.ok(entries > 10);
-    assert.match(await storyIn(page), /\ndeliver [A-I]->[A-I] prepare 1st\n/);
+    assert.match(await copyStoryFromPage(page), /\ndeliver [A-I]->[A-I] prepare 1st\n/);
   });
 
   test('shows which servers vote, and can change the membership', async (t) => {
     const { page } = await openPlayground(t);
-    await tell(page, 'cluster A B C D with members A B C\n\nstart A B C D\n\ndeliver all\n');
+    await pasteAndPlayStory(
+      page,
+      'cluster A B C D with members A B C\n\nstart A B C D\n\ndeliver all\n',
+    );
     await page.waitForSelector(key('server D'));
     assert.match(await page.innerText(key('server D')), /no member/);
     const choose = async (entry: string) => {
@@ -331,7 +334,7 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(await count(page, '.server.voting'), 4);
     await choose('Remove it');
     assert.match(await page.innerText(key('server D')), /removed/);
-    assert.deepEqual(await violationsOfAxe(page), []);
+    assert.deepEqual(await findAccessibilityViolations(page), []);
   });
 
   test('seeks with the timeline slider, and filters the diagram', async (t) => {
@@ -360,20 +363,20 @@ suite('The playground in a browser', { skip }, () => {
     assert.equal(await count(page, '.branch'), 1);
     while (await page.isEnabled(key('next-paragraph'))) await page.keyboard.press('n');
     const words = (text: string) => text.split(/[\s#]+/);
-    assert.deepEqual(words(await storyIn(page)), words(story));
+    assert.deepEqual(words(await copyStoryFromPage(page)), words(story));
   });
 
   test('keeps the current run as a branch when another scenario is selected', async (t) => {
     const { page } = await openPlayground(t);
     await page.click(key('ask B'));
     await page.click(key('deliver-all'));
-    const story = await storyIn(page);
+    const story = await copyStoryFromPage(page);
     await page.selectOption(key('stories'), '02-duel');
     await page.selectOption(key('servers'), '5');
     await page.selectOption(key('goals'), 'two-values');
     assert.equal(await count(page, '.branch'), 1);
     await page.click('.branch');
-    assert.equal(await storyIn(page), story);
+    assert.equal(await copyStoryFromPage(page), story);
     assert.equal(await page.inputValue(key('servers')), '3');
     assert.equal(await page.inputValue(key('goals')), '');
   });
@@ -382,13 +385,13 @@ suite('The playground in a browser', { skip }, () => {
     const { page } = await openPlayground(t);
     await page.click(key('ask B'));
     await page.click(key('deliver-all'));
-    const story = await storyIn(page);
+    const story = await copyStoryFromPage(page);
     await page.click(key('share'));
     const url = await page.inputValue('dialog textarea');
     const { page: other } = await openPlayground(t, { hash: url.slice(url.indexOf('#')) });
     await other.waitForSelector('#log .line >> nth=10');
-    assert.equal(await storyIn(other), story);
-    await tell(other, '# Two.\n\ncluster A B\n\nstart A B\n');
+    assert.equal(await copyStoryFromPage(other), story);
+    await pasteAndPlayStory(other, '# Two.\n\ncluster A B\n\nstart A B\n');
     assert.equal(await count(other, '.server'), 2);
   });
 
@@ -398,16 +401,16 @@ suite('The playground in a browser', { skip }, () => {
     await page.evaluate("location.hash = '#at=99-nothing'");
     await page.waitForSelector('#notice >> text=/99-nothing/');
     await page.click(key('ask A'));
-    const story = await storyIn(page);
+    const story = await copyStoryFromPage(page);
     const invalidStories = ['', 'no story', 'cluster A B C\n\ndance', 'wait 1\n\n'.repeat(10_001)];
     for (const text of invalidStories) {
       await page.click(key('paste'));
-      await fill(page, text);
+      await fillStoryDialog(page, text);
       await page.click(key('play-it'));
       await page.waitForSelector('dialog .notice >> text=/./');
       await page.click(key('close'));
     }
-    assert.equal(await storyIn(page), story);
+    assert.equal(await copyStoryFromPage(page), story);
   });
 
   test('plays a very long story incrementally, and shows its progress', async (t) => {
@@ -420,7 +423,7 @@ suite('The playground in a browser', { skip }, () => {
         notices.push(document.querySelector('dialog .notice')?.textContent ?? '');
       }).observe(document.body, { subtree: true, childList: true, characterData: true });
     });
-    await tell(
+    await pasteAndPlayStory(
       page,
       `cluster A B C\n\nstart A B C\n\n${'submit A v\n\ndrop all\n\n'.repeat(1_500)}`,
     );
@@ -475,7 +478,7 @@ suite('The playground in a browser', { skip }, () => {
     await page.click(key('find'));
     await page.waitForSelector('.violation');
     assert.match(await page.innerText('#notice'), /^seed [0-9]+ violates it: here as a story/);
-    const story = await storyIn(page);
+    const story = await copyStoryFromPage(page);
     assert.match(story, /^break forgotten-promise$/m);
     assert.equal(tellStory(story).violations[0]?.invariant, 5);
 
@@ -493,16 +496,16 @@ suite('The playground in a browser', { skip }, () => {
       const { page } = await openPlayground(t, { colorScheme, hash: '#break=quorum-of-one' });
       await page.click(key('ask A'));
       await page.click(key('ask B'));
-      assert.deepEqual(await violationsOfAxe(page), [], colorScheme);
+      assert.deepEqual(await findAccessibilityViolations(page), [], colorScheme);
       await page.click(key('server C'));
-      assert.deepEqual(await violationsOfAxe(page), [], `${colorScheme}, menu`);
+      assert.deepEqual(await findAccessibilityViolations(page), [], `${colorScheme}, menu`);
       await page.keyboard.press('Escape');
       await page.click(key('keys'));
-      assert.deepEqual(await violationsOfAxe(page), [], `${colorScheme}, dialog`);
+      assert.deepEqual(await findAccessibilityViolations(page), [], `${colorScheme}, dialog`);
       const hash = '#at=12-paused-master:15';
       const { page: story } = await openPlayground(t, { colorScheme, hash });
       assert.ok((await count(story, '.server.master')) > 0);
-      assert.deepEqual(await violationsOfAxe(story), [], `${colorScheme}, master`);
+      assert.deepEqual(await findAccessibilityViolations(story), [], `${colorScheme}, master`);
     }
   });
 
@@ -527,7 +530,7 @@ suite('The playground in a browser', { skip }, () => {
   test('replays recorded messages one at a time, and stops exactly at the event', async (t) => {
     const { page } = await openPlayground(t);
     const commands = ['cluster A B C', 'start A B C', 'submit A v', 'deliver all', 'submit B w'];
-    await tell(page, commands.join('\n\n'));
+    await pasteAndPlayStory(page, commands.join('\n\n'));
     await page.waitForSelector('dialog', { state: 'detached' });
     await page.locator(key('tape')).fill('3');
     await page.selectOption(key('speed'), '5');
@@ -540,13 +543,13 @@ suite('The playground in a browser', { skip }, () => {
   test('refuses to copy a story in the middle of a command, and says why', async (t) => {
     const { page } = await openPlayground(t);
     const setup = 'cluster A B C\n\nstart A B C\n\npause A\n\nsubmit B v\n\nsubmit C w\n\n';
-    await tell(page, `${setup}deliver all\n\nwait 3000\n\nresume A\n`);
+    await pasteAndPlayStory(page, `${setup}deliver all\n\nwait 3000\n\nresume A\n`);
     await page.waitForSelector('dialog', { state: 'detached' });
     await page.keyboard.press('ArrowLeft');
     await page.click(key('copy'));
     await page.waitForSelector('#notice >> text=/^a story cannot stop in the middle/');
     assert.equal(await count(page, 'dialog'), 0);
-    assert.match(await storyIn(page), /^resume A$/m);
+    assert.match(await copyStoryFromPage(page), /^resume A$/m);
   });
 
   test('shows the rule that a command broke, and rejects a non-numeric seed', async (t) => {
@@ -555,11 +558,11 @@ suite('The playground in a browser', { skip }, () => {
     await page.click(key('command'));
     assert.equal(await page.inputValue(key('rules')), 'quorum-of-one');
     assert.equal(await page.inputValue('#value'), 'hello');
-    const story = await storyIn(page);
+    const story = await copyStoryFromPage(page);
     await page.fill(key('seed'), 'seven');
     await page.keyboard.press('Enter');
     await page.waitForSelector('#notice >> text=/not "seven"$/');
     assert.equal(await page.inputValue(key('seed')), '');
-    assert.equal(await storyIn(page), story);
+    assert.equal(await copyStoryFromPage(page), story);
   });
 });

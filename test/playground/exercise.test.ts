@@ -4,12 +4,15 @@
  */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { AFTERWARDS, NEXT_RULES } from '../../src/learn/playground/after-lessons.ts';
+import {
+  LESSON_FOLLOW_UPS,
+  NEXT_BROKEN_RULE_GOALS,
+} from '../../src/learn/playground/after-lessons.ts';
 import { Exercise } from '../../src/learn/playground/exercise.ts';
 import { GOALS, THREE_SERVERS } from '../../src/learn/playground/goals.ts';
 import { checkLesson, Lesson } from '../../src/learn/playground/lesson.ts';
 import { readScript } from '../../src/learn/playground/script.ts';
-import { taleOf } from '../../src/learn/playground/tale.ts';
+import { runToLesson } from '../../src/learn/playground/tale.ts';
 
 function startExercise(name: string): Exercise {
   const goal = GOALS.find((candidate) => candidate.name === name);
@@ -72,8 +75,8 @@ suite('An exercise', () => {
 
   test('exists for each goal that a lesson or a broken rule names', () => {
     const goalNames = [
-      ...Object.values(AFTERWARDS).map(({ goal }) => goal),
-      ...Object.values(NEXT_RULES),
+      ...Object.values(LESSON_FOLLOW_UPS).map(({ goal }) => goal),
+      ...Object.values(NEXT_BROKEN_RULE_GOALS),
     ];
     for (const name of goalNames) startExercise(name);
   });
@@ -116,7 +119,7 @@ suite('An exercise', () => {
 test('an exercise that ends in a violation replays as a lesson, one move per press', () => {
   const exercise = startExercise('broken-word');
   play(exercise, SOLUTIONS['broken-word'] ?? '');
-  const story = taleOf(exercise.session, exercise.given);
+  const story = runToLesson(exercise.session, exercise.given);
   checkLesson(story);
   const lesson = new Lesson(story);
   assert.equal(lesson.page.heading, `I made Paxos lie in ${exercise.moves} moves`);

@@ -5,7 +5,13 @@ import type { Page } from 'playwright-core';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
-import { count, key, openPlayground, storyIn, tell } from '../support/playground-page.ts';
+import {
+  copyStoryFromPage,
+  count,
+  key,
+  openPlayground,
+  pasteAndPlayStory,
+} from '../support/playground-page.ts';
 
 const CLICKS = 150;
 /** Controls that are not clicked, because they restart the run, cover the page or autoplay. */
@@ -36,13 +42,13 @@ async function fuzzAndReplay(t: TestContext, servers: string, kind: string, seed
   for (let click = 0; click < CLICKS; click += 1) await clickRandomControl(page, random);
   assert.equal(await count(page, '.violation'), 0);
 
-  const story = await storyIn(page);
+  const story = await copyStoryFromPage(page);
   const replay = tellStory(story);
   assert.equal(replay.text, story);
   assert.deepEqual(replay.violations, []);
   await page.click(key('lines all servers'));
   const lines = await readLogLines(page);
-  await tell(page, story);
+  await pasteAndPlayStory(page, story);
   await page.waitForSelector('dialog', { state: 'detached' });
   assert.deepEqual(await readLogLines(page), lines);
 }

@@ -6,7 +6,12 @@ import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
-import { count, key, openPlayground, violationsOfAxe } from '../support/playground-page.ts';
+import {
+  count,
+  findAccessibilityViolations,
+  key,
+  openPlayground,
+} from '../support/playground-page.ts';
 
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
 const REDUCED_MOTION = { reducedMotion: 'reduce' } as const;
@@ -138,7 +143,7 @@ suite('Invent it in a browser', { skip }, () => {
         const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash, colorScheme });
         await page.waitForSelector(readySelector);
         if (readySelector !== '.paxos' && hash !== '#invent') await playToEnd(page);
-        assert.deepEqual(await violationsOfAxe(page), [], `${hash} ${colorScheme}`);
+        assert.deepEqual(await findAccessibilityViolations(page), [], `${hash} ${colorScheme}`);
       }
     }
   });

@@ -4,7 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { TEMPLATE } from '../../src/programs/invent/template.ts';
-import { changed, PAXOS } from '../support/own-protocol.ts';
+import { editedTemplate, PAXOS } from '../support/own-protocol.ts';
 import { Program, run, temporaryDirectory } from '../support/processes.ts';
 
 const INVENT = 'src/programs/invent/invent.ts';
@@ -20,7 +20,7 @@ test('npm run invent creates its file once, and checks it on every save', async 
     });
   await waitForOutput('★ "pear" is CHOSEN: A accepted it');
   assert.equal(readFileSync(file, 'utf8'), TEMPLATE);
-  writeFileSync(file, changed({ 'return own;': 'for (;;);' }));
+  writeFileSync(file, editedTemplate({ 'return own;': 'for (;;);' }));
   await waitForOutput('propose does not terminate');
   rmSync(file);
   await waitForOutput('\nmy-paxos.ts is gone: I wait until it is back\n');

@@ -4,11 +4,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import 'tsx'; // a reader writes TypeScript
-import { judge } from '../../src/programs/invent/judge.ts';
-import { type News, PROGRESS } from '../../src/programs/invent/news.ts';
+import { checkProtocolInWorker } from '../../src/programs/invent/judge.ts';
+import { PROGRESS, type ProtocolCheckResult } from '../../src/programs/invent/news.ts';
 import { TEMPLATE } from '../../src/programs/invent/template.ts';
 import { checkFile } from '../../src/programs/invent/worker.ts';
-import { changed } from '../support/own-protocol.ts';
+import { editedTemplate } from '../support/own-protocol.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 
 const INVENT = 'src/programs/invent/invent.ts';
@@ -25,10 +25,10 @@ function writeTempFile(t: TestContext, text: string, name = 'mine.ts'): string {
 const NEEDS_THREAD = /for|exit|\.\./;
 
 /** Checks a file with this text in a worker thread, and returns the reports. */
-async function checkInWorker(t: TestContext, text: string): Promise<News[]> {
+async function checkInWorker(t: TestContext, text: string): Promise<ProtocolCheckResult[]> {
   const path = writeTempFile(t, text);
-  const reports: News[] = [];
-  await judge(
+  const reports: ProtocolCheckResult[] = [];
+  await checkProtocolInWorker(
     path,
     (report) => reports.push(report),
     new AbortController().signal,
@@ -38,8 +38,8 @@ async function checkInWorker(t: TestContext, text: string): Promise<News[]> {
 }
 
 /** Like `checkInWorker`, but in the current thread. */
-async function checkInThread(t: TestContext, text: string): Promise<News[]> {
-  const reports: News[] = [];
+async function checkInThread(t: TestContext, text: string): Promise<ProtocolCheckResult[]> {
+  const reports: ProtocolCheckResult[] = [];
   const path = writeTempFile(t, text, 'mine.mts');
   await checkFile(path, new Int32Array(PROGRESS.length), (report) => reports.push(report));
   return reports;
@@ -62,7 +62,7 @@ const MISTAKES: readonly (readonly [string, string, number | null, RegExp])[] = 
 suite('npm run invent reports the mistake in', () => {
   for (const [original, replacement, line, expectedMessage] of MISTAKES) {
     test(replacement, async (t: TestContext) => {
-      const text = changed({ [original]: replacement });
+      const text = editedTemplate({ [original]: replacement });
       const [report, ...others] = await (NEEDS_THREAD.test(replacement)
         ? checkInWorker
         : checkInThread)(t, text);
@@ -76,7 +76,7 @@ suite('npm run invent reports the mistake in', () => {
 test('an endless loop in a file that has been removed is reported without a line', async (t) => {
   const selfDeletingLoop =
     "process.getBuiltinModule('fs').rmSync(new URL(import.meta.url)); for (;;);";
-  const [report] = await checkInWorker(t, changed({ 'return own;': selfDeletingLoop }));
+  const [report] = await checkInWorker(t, editedTemplate({ 'return own;': selfDeletingLoop }));
   const why = 'propose does not terminate';
   assert.deepEqual(report, { kind: 'error', line: null, why });
 });

@@ -10,34 +10,44 @@ import {
   type Uid,
   UNTOUCHED,
 } from '../../src/composable-paxos.ts';
-import { blameFor, objectionTo } from '../../src/learn/invent/blame.ts';
-import { type Accepted, type Protocol, SERVERS, WISHES } from '../../src/learn/invent/checker.ts';
+import { explainWrongAnswer, findBlame } from '../../src/learn/invent/blame.ts';
+import {
+  type Accepted,
+  OWN_VALUES,
+  type Protocol,
+  SERVERS,
+} from '../../src/learn/invent/checker.ts';
 import {
   ALL_CHOICES,
+  buildProtocol,
   type Choice,
   type Decision,
   formatChoice,
   PAXOS,
   PLAIN_VOTE,
   parseChoice,
-  protocolOf,
   QUESTIONS,
 } from '../../src/learn/invent/choices.ts';
-import { momentsOf } from '../../src/learn/invent/moments.ts';
+import { buildMoments } from '../../src/learn/invent/moments.ts';
 import { ownProtocol } from '../../src/learn/invent/own-protocol.ts';
 import { rolesOf } from '../../src/learn/invent/roles.ts';
 import {
-  attempt,
-  attemptAll,
   type Fault,
   type Outcome,
+  runAllTrials,
+  runTrial,
   TRIALS,
 } from '../../src/learn/invent/trials.ts';
-import { faultText, formatSaid, formatSchedule, linesOf } from '../../src/learn/invent/words.ts';
-import { LISTINGS, missingIn, partsOf } from '../support/book.ts';
+import {
+  describeFault,
+  faultTranscript,
+  formatSchedule,
+  formatTranscriptLine,
+} from '../../src/learn/invent/words.ts';
+import { findMissingParts, LISTINGS, splitAtElisions } from '../support/book.ts';
 
 const OUTCOMES = ALL_CHOICES.map((choice) => {
-  return { choice, outcome: [...attemptAll(protocolOf(choice))].at(-1) as Outcome };
+  return { choice, outcome: [...runAllTrials(buildProtocol(choice))].at(-1) as Outcome };
 });
 const FAULTS = OUTCOMES.flatMap(({ choice, outcome: { fault } }) =>
   fault === null ? [] : [{ choice, fault }],
@@ -115,7 +125,7 @@ test('a custom protocol may mutate the memory object that it is given', () => {
       accepted.sort((a, b) => a.id - b.id).pop()?.value ?? own,
   });
   for (const trial of TRIALS.slice(0, -1)) {
-    assert.deepEqual(attempt(mutatingProtocol, trial), attempt(protocolOf(PAXOS), trial));
+    assert.deepEqual(runTrial(mutatingProtocol, trial), runTrial(buildProtocol(PAXOS), trial));
   }
 });
 
@@ -123,9 +133,9 @@ test('an id that belongs to no proposal is shown as a plain number', () => {
   const accept: Protocol['accept'] = (memory, _id, value) => {
     return { ...memory, accepted: { id: memory.promised, value } };
   };
-  const outcome = [...attemptAll({ ...protocolOf(PLAIN_VOTE), accept })].at(-1);
+  const outcome = [...runAllTrials({ ...buildProtocol(PLAIN_VOTE), accept })].at(-1);
   assert.ok(outcome?.fault);
-  const texts = linesOf(outcome.fault).flatMap((lines) => lines.map((line) => line.words));
+  const texts = faultTranscript(outcome.fault).flatMap((lines) => lines.map((line) => line.words));
   assert.ok(texts.includes('yes: I have accepted "plum" under 0'));
 });
 
@@ -167,7 +177,7 @@ function playWithRoles(create: CreateInstance, { world, schedule }: Fault) {
         const answer = serverOf(server).receivePrepare(prepare);
         if (answer.type === 'promise') proposer.receivePromise(server, answer);
       }
-      const accept = proposer.state.leading ? proposer.accept(WISHES[uid] as string) : null;
+      const accept = proposer.state.leading ? proposer.accept(OWN_VALUES[uid] as string) : null;
       const value = state.rounds[step.round]?.value;
       if (accept === null || accept.proposalValue !== value) return { steps: index, announced };
       proposals.set(step.round, accept);
@@ -184,7 +194,7 @@ function playWithRoles(create: CreateInstance, { world, schedule }: Fault) {
 
 test('every counterexample replays on the real roles, and chooses the same values', () => {
   for (const { choice, fault } of FAULTS) {
-    const protocol = protocolOf(choice);
+    const protocol = buildProtocol(choice);
     const create: CreateInstance = (uid) => rolesOf(protocol, uid, SERVERS, UNTOUCHED);
     const { steps, announced } = playWithRoles(create, fault);
     assert.equal(steps, fault.schedule.length, formatChoice(choice));
@@ -203,10 +213,10 @@ test('unmodified Paxos rejects a step of each counterexample with two chosen val
 
 test('every counterexample can be shown on the stage, one message at a time', () => {
   for (const { choice, fault } of FAULTS) {
-    const moments = momentsOf(fault);
+    const moments = buildMoments(fault);
     const last = moments.at(-1);
     assert.equal(last?.next, null);
-    assert.equal(last.steps, linesOf(fault).length, formatChoice(choice));
+    assert.equal(last.steps, faultTranscript(fault).length, formatChoice(choice));
     for (const [index, { scene, told, next }] of moments.entries()) {
       assert.equal(told === '', index === 0);
       assert.equal(next === null, index === moments.length - 1);
@@ -229,17 +239,17 @@ test('the chapter shows the shortest schedule of each protocol on the way to Pax
     const [, protocolName = '', description = ''] = /^`#invent=(.*)`: (.*)$/.exec(title) ?? [];
     const fault = faultOf(parseChoice(protocolName) ?? PAXOS);
     assert.ok(fault !== null);
-    assert.equal(description, faultText(fault));
-    const lines = linesOf(fault).map((step) => step.map(formatSaid));
-    assert.deepEqual(missingIn(formatSchedule(lines).join('\n'), partsOf(text)), []);
+    assert.equal(description, describeFault(fault));
+    const lines = faultTranscript(fault).map((step) => step.map(formatTranscriptLine));
+    assert.deepEqual(findMissingParts(formatSchedule(lines).join('\n'), splitAtElisions(text)), []);
   }
 });
 
 test('each failure is blamed on at most two answers, each with an explanation', () => {
   for (const { choice, fault } of FAULTS) {
-    const { decisions, step } = blameFor(choice, fault);
-    assert.ok(decisions.length <= 2 && step < linesOf(fault).length, formatChoice(choice));
-    for (const decision of decisions) assert.notEqual(objectionTo(choice, decision), '');
+    const { decisions, step } = findBlame(choice, fault);
+    assert.ok(decisions.length <= 2 && step < faultTranscript(fault).length, formatChoice(choice));
+    for (const decision of decisions) assert.notEqual(explainWrongAnswer(choice, decision), '');
   }
 });
 
@@ -248,7 +258,7 @@ function changesFrom(start: Choice, replace: (choice: Choice, decision: Decision
   let choice = start;
   let changes = 0;
   for (let fault = faultOf(choice); fault !== null; fault = faultOf(choice)) {
-    const [decision] = blameFor(choice, fault).decisions;
+    const [decision] = findBlame(choice, fault).decisions;
     assert.ok(decision !== undefined && changes < 10, formatChoice(start));
     choice = replace(choice, decision);
     changes += 1;
@@ -260,7 +270,7 @@ function changesFrom(start: Choice, replace: (choice: Choice, decision: Decision
 test('an answer is blamed at the step where Paxos would have acted differently', () => {
   const choice = parseChoice('promise,unless,majority,highest') as Choice;
   // C has accepted under 3.B, and now accepts the older 2.A.
-  const blame = blameFor(choice, faultOf(choice) as Fault);
+  const blame = findBlame(choice, faultOf(choice) as Fault);
   assert.deepEqual(blame, { decisions: ['accept'], step: 4 });
 });
 

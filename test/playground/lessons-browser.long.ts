@@ -2,11 +2,16 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { AFTERWARDS } from '../../src/learn/playground/after-lessons.ts';
+import { LESSON_FOLLOW_UPS } from '../../src/learn/playground/after-lessons.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
-import { key, openPlayground, storyIn, violationsOfAxe } from '../support/playground-page.ts';
+import {
+  copyStoryFromPage,
+  findAccessibilityViolations,
+  key,
+  openPlayground,
+} from '../support/playground-page.ts';
 
-const LESSON_COUNT = Object.keys(AFTERWARDS).length;
+const LESSON_COUNT = Object.keys(LESSON_FOLLOW_UPS).length;
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
 const LAPTOP = { viewport: { width: 1280, height: 720 } };
 /** The time limit for animating one message and showing the next. */
@@ -153,7 +158,7 @@ suite('The lessons in a browser', { skip }, () => {
     for (const colorScheme of ['light', 'dark'] as const) {
       for (const hash of ['#lesson=orphan:4', '#lesson=a-forgotten-promise:6']) {
         const { page } = await openPlayground(t, { hash, colorScheme, reducedMotion: 'reduce' });
-        assert.deepEqual(await violationsOfAxe(page), [], `${hash} ${colorScheme}`);
+        assert.deepEqual(await findAccessibilityViolations(page), [], `${hash} ${colorScheme}`);
       }
     }
   });
@@ -165,7 +170,7 @@ suite('The lessons in a browser', { skip }, () => {
     await page.click(key('free'));
     await page.waitForSelector('#stage .chip.promise');
     assert.match(
-      await storyIn(page),
+      await copyStoryFromPage(page),
       /^# story format 2\n[\s\S]*crash A[\s\S]*deliver C->B prepare/,
     );
     await page.click(key('lessons'));
@@ -247,7 +252,7 @@ suite('The exercises in a browser', { skip }, () => {
     await deliver('C->B promise');
     await deliver('B->C accept');
     assert.match(await page.innerText('.verdict.right'), /You made Paxos lie in 10 moves/);
-    assert.deepEqual(await violationsOfAxe(page), []);
+    assert.deepEqual(await findAccessibilityViolations(page), []);
 
     await page.click(key('share-lie'));
     const url = await page.inputValue(key('address'));
@@ -261,10 +266,10 @@ suite('The exercises in a browser', { skip }, () => {
   test('keep the run of the expert view across a reload', async (t) => {
     const { page } = await openPlayground(t, { hash: '#goal=refused' });
     await page.click(key('ask A'));
-    const story = await storyIn(page);
+    const story = await copyStoryFromPage(page);
     await page.reload();
     await page.waitForSelector('#stage .chip.prepare');
-    assert.equal(await storyIn(page), story);
+    assert.equal(await copyStoryFromPage(page), story);
     assert.equal(await page.inputValue(key('goals')), 'refused');
   });
 

@@ -5,20 +5,20 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
-import { AFTERWARDS, addressOf } from '../../src/learn/playground/after-lessons.ts';
+import { LESSON_FOLLOW_UPS, lessonSlug } from '../../src/learn/playground/after-lessons.ts';
 import { GOALS } from '../../src/learn/playground/goals.ts';
 import { checkLesson, Lesson } from '../../src/learn/playground/lesson.ts';
-import { labelOfStep, nextFlight } from '../../src/learn/playground/lesson-words.ts';
+import { firstDeliveredFlight, formatStepLabel } from '../../src/learn/playground/lesson-words.ts';
 import {
-  quorumsIn,
+  possibleQuorums,
   type Scene,
   type ServerOnStage,
   sharedServers,
 } from '../../src/learn/playground/scene.ts';
-import { sceneOf } from '../../src/learn/playground/scene-of-run.ts';
+import { buildScene } from '../../src/learn/playground/scene-of-run.ts';
 import { readScript, writeScript } from '../../src/learn/playground/script.ts';
-import { wantedIn } from '../../src/learn/playground/share.ts';
-import { sketchOf } from '../../src/learn/playground/sketch.ts';
+import { parseFragment } from '../../src/learn/playground/share.ts';
+import { buildSketch } from '../../src/learn/playground/sketch.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
 import { projectUrl } from '../support/project.ts';
 
@@ -36,12 +36,12 @@ const EXPECTED_VIOLATIONS: Readonly<Record<string, readonly number[]>> = {
 };
 
 function loadLesson(name: string): Lesson {
-  const found = LESSONS.find((lesson) => addressOf(lesson.name) === name);
+  const found = LESSONS.find((lesson) => lessonSlug(lesson.name) === name);
   return new Lesson(found?.story ?? '');
 }
 
 function currentScene({ session, nextCommands }: Lesson): Scene {
-  const scene = sceneOf(session, nextFlight(nextCommands, session.stage));
+  const scene = buildScene(session, firstDeliveredFlight(nextCommands, session.stage));
   assert.ok(scene !== null);
   return scene;
 }
@@ -60,7 +60,7 @@ suite('Each lesson', () => {
       const { text, violations } = tellStory(story);
       if (process.env['REWRITE'] === '1') writeFileSync(new URL(`${name}.txt`, DIRECTORY), text);
       else assert.equal(text, story);
-      const expected = EXPECTED_VIOLATIONS[addressOf(name)] ?? [];
+      const expected = EXPECTED_VIOLATIONS[lessonSlug(name)] ?? [];
       assert.deepEqual(
         violations.map(({ invariant }) => invariant),
         expected,
@@ -78,16 +78,18 @@ suite('Each lesson', () => {
         assert.ok(lesson.page.paragraphs.length > 0, lesson.page.heading);
         if (lesson.isOver) continue;
         const message = `STEP_LABELS has no label for ${lesson.nextCommands.join(', ')}`;
-        assert.notEqual(labelOfStep(lesson.nextCommands), 'Go on', message);
+        assert.notEqual(formatStepLabel(lesson.nextCommands), 'Go on', message);
       }
       assert.equal(headings.size, lesson.presses + 1);
     });
 
     test(`${name} links to its own goal and to a section of the book`, () => {
-      const followUp = AFTERWARDS[addressOf(name)];
-      assert.ok(followUp !== undefined, `the lesson ${addressOf(name)} has no follow-up entry`);
+      const followUp = LESSON_FOLLOW_UPS[lessonSlug(name)];
+      assert.ok(followUp !== undefined, `the lesson ${lessonSlug(name)} has no follow-up entry`);
       assert.ok(GOALS.some(({ name: goalName }) => goalName === followUp.goal));
-      const withSameGoal = Object.values(AFTERWARDS).filter(({ goal }) => goal === followUp.goal);
+      const withSameGoal = Object.values(LESSON_FOLLOW_UPS).filter(
+        ({ goal }) => goal === followUp.goal,
+      );
       assert.equal(withSameGoal.length, 1, `another lesson has the goal ${followUp.goal}`);
       const [page = '', id] = followUp.section.split('#');
       const text = readFileSync(projectUrl(`${page}`), 'utf8');
@@ -99,13 +101,13 @@ suite('Each lesson', () => {
   test('is listed in the book with its URL', () => {
     const chapter = readFileSync(projectUrl('src/learn/playground/README.adoc'), 'utf8');
     const listed = [...chapter.matchAll(/`#lesson=([\w-]+)`/g)].map(([, name]) => name);
-    assert.deepEqual(listed, Object.keys(AFTERWARDS));
+    assert.deepEqual(listed, Object.keys(LESSON_FOLLOW_UPS));
   });
 
   test('has a follow-up entry, in the same order as the lesson files', () => {
     assert.deepEqual(
-      LESSONS.map(({ name }) => addressOf(name)),
-      Object.keys(AFTERWARDS),
+      LESSONS.map(({ name }) => lessonSlug(name)),
+      Object.keys(LESSON_FOLLOW_UPS),
     );
   });
 });
@@ -133,7 +135,7 @@ suite('The lesson "orphan"', () => {
     lesson.goTo(4);
     const { stage, events } = lesson.session;
     assert.ok(stage !== null);
-    const next = nextFlight(lesson.nextCommands, stage);
+    const next = firstDeliveredFlight(lesson.nextCommands, stage);
     assert.equal(next?.name, 'B->C promise 1st');
     const scene = currentScene(lesson);
     const [a, b, c] = scene.servers;
@@ -141,7 +143,7 @@ suite('The lesson "orphan"', () => {
     assert.deepEqual([a?.headline, a?.notes], ['crashed', ['this is on its disk']]);
     assert.deepEqual([b?.headline, b?.notes], ['has promised', ['promised 2.C']]);
     assert.deepEqual([c?.votes?.by, c?.votes?.missing], [['C'], 1]);
-    const { rows, lines } = sketchOf(events, next);
+    const { rows, lines } = buildSketch(events, next);
     assert.deepEqual(
       rows.flatMap(({ uid, words }) => (words === '' ? [] : [`${uid} ${words}`])),
       ['B accepts “orphan”', 'A ✗ crashes'],
@@ -242,7 +244,7 @@ suite('The groups of servers on a lesson stage', () => {
   test('show that every quorum has a server that knows the chosen value', () => {
     const lesson = loadLesson('why-it-stays-chosen');
     lesson.goTo(4);
-    const quorums = quorumsIn(currentScene(lesson)).map(({ uids, know, isNow }) => [
+    const quorums = possibleQuorums(currentScene(lesson)).map(({ uids, know, isNow }) => [
       uids.join(''),
       know.join(''),
       isNow,
@@ -348,7 +350,7 @@ suite('Playground data written by version 1.0', () => {
 
   test('a shared URL opens as the same story', async () => {
     const url = readFileSync(new URL('playground-address.txt', VERSION_1_DIRECTORY), 'utf8').trim();
-    const route = await wantedIn(url.slice(1));
+    const route = await parseFragment(url.slice(1));
     assert.ok(route?.kind === 'story');
     assert.deepEqual(readScript(route.text), readScript(story));
   });

@@ -7,7 +7,7 @@ import { text as textOf } from 'node:stream/consumers';
 import { suite, type TestContext, test } from 'node:test';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
 import { promptForCommands } from '../../src/programs/story/prompt.ts';
-import { tellAndAsk } from '../../src/programs/story/quiz.ts';
+import { runQuiz } from '../../src/programs/story/quiz.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 
 const STORY = 'src/programs/story/story.ts';
@@ -54,7 +54,7 @@ suite('a lesson in a terminal', () => {
   const runLesson = async (typed: string) => {
     const output = new PassThrough();
     const printed = textOf(output);
-    await tellAndAsk(orphan, Readable.from(typed === '' ? [] : [typed]), output);
+    await runQuiz(orphan, Readable.from(typed === '' ? [] : [typed]), output);
     output.end();
     return printed;
   };

@@ -3,20 +3,20 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
 import { deflateRawSync } from 'node:zlib';
-import { Autopilot, STOPS, stopIn } from '../../src/learn/playground/autopilot.ts';
-import { choiceIn, commandsOf } from '../../src/learn/playground/choice.ts';
-import { commandsNow } from '../../src/learn/playground/completion.ts';
+import { Autopilot, findStopEvent, STOP_CONDITIONS } from '../../src/learn/playground/autopilot.ts';
+import { clusterSetupCommands, parseClusterSettings } from '../../src/learn/playground/choice.ts';
+import { availableCommands } from '../../src/learn/playground/completion.ts';
 import { trySeed } from '../../src/learn/playground/find.ts';
 import { GOALS } from '../../src/learn/playground/goals.ts';
 import { readScript, writeScript } from '../../src/learn/playground/script.ts';
-import { fragmentOf, wantedIn } from '../../src/learn/playground/share.ts';
+import { encodeStoryFragment, parseFragment } from '../../src/learn/playground/share.ts';
 import { StorySession } from '../../src/learn/playground/story-session.ts';
-import { breakNamed } from '../../src/learn/simulation/broken/all.ts';
+import { findBreak } from '../../src/learn/simulation/broken/all.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { COMMANDS } from '../../src/learn/simulation/story/story.ts';
 import { projectUrl } from '../support/project.ts';
-import { begun, doAll, playAll } from '../support/replayed-story.ts';
-import { SOLUTIONS, TOO_CHEAP } from '../support/solutions.ts';
+import { doAll, playAll, sessionAfterCommands } from '../support/replayed-story.ts';
+import { NEAR_MISSES, SOLUTIONS } from '../support/solutions.ts';
 
 /** A seed whose violation needs a permanent fault, so it cannot be turned into a story. */
 const SEED_WITHOUT_STORY = 33;
@@ -30,7 +30,11 @@ function runAutopilot(autopilot: Autopilot, session: StorySession, steps: number
 }
 
 test('the card of an EPaxos server lists the instances that it knows to be open', () => {
-  const session = begun('cluster A B C without a leader', 'start A B C', 'request A c1 set a 1');
+  const session = sessionAfterCommands(
+    'cluster A B C without a leader',
+    'start A B C',
+    'request A c1 set a 1',
+  );
   const open = () => session.stage?.cards.map(({ unfinished }) => unfinished);
   assert.deepEqual(open(), [[1], [], []]);
   session.do('deliver all');
@@ -40,7 +44,11 @@ test('the card of an EPaxos server lists the instances that it knows to be open'
 suite('Playground autoplay', () => {
   test('is deterministic for a seed, and its commands replay as a story', () => {
     const play = (seed: number) => {
-      const session = begun('cluster A B C with leases', 'start A B C', 'submit A hello');
+      const session = sessionAfterCommands(
+        'cluster A B C with leases',
+        'start A B C',
+        'submit A hello',
+      );
       runAutopilot(new Autopilot(seed), session, 120);
       return session;
     };
@@ -54,7 +62,7 @@ suite('Playground autoplay', () => {
   });
 
   test('delivers every message within the maximum delay', () => {
-    const session = begun('cluster A B C', 'start A B C');
+    const session = sessionAfterCommands('cluster A B C', 'start A B C');
     const autopilot = new Autopilot('delays');
     const sentMs = new Map<string, number>();
     for (let step = 0; step < 60; step += 1) {
@@ -69,7 +77,12 @@ suite('Playground autoplay', () => {
   });
 
   test('repeats the same run for a seed after an undo', () => {
-    const session = begun('cluster A B C seed 7', 'start A B C', 'deliver all', 'submit A hello');
+    const session = sessionAfterCommands(
+      'cluster A B C seed 7',
+      'start A B C',
+      'deliver all',
+      'submit A hello',
+    );
     const place = session.place;
     const play = () => {
       runAutopilot(new Autopilot('7'), session, 30);
@@ -91,7 +104,7 @@ suite('Playground autoplay', () => {
       { ...plain, store: true, members: true, seed: '12', broken: null },
       ...['quorum-of-one', 'said-before-sync', 'lease-ends-with-member', 'applies-twice'].map(
         (name) => {
-          const broken = breakNamed(name);
+          const broken = findBreak(name);
           assert.ok(broken !== null);
           const { servers, store = false, leases, members = false } = broken;
           return { servers, store, leases, members, seed: null, broken };
@@ -99,24 +112,27 @@ suite('Playground autoplay', () => {
       ),
     ];
     for (const choice of choices) {
-      const session = begun(...commandsOf(choice));
-      assert.deepEqual(choiceIn(session.script), choice);
+      const session = sessionAfterCommands(...clusterSetupCommands(choice));
+      assert.deepEqual(parseClusterSettings(session.script), choice);
       assert.ok(session.stage?.cards.every(({ condition }) => condition === 'running'));
       assert.equal(session.stage?.hasMembers, choice.members);
     }
-    assert.match(commandsOf(choices[1] as (typeof choices)[0])[0] ?? '', / seed 7$/);
+    assert.match(clusterSetupCommands(choices[1] as (typeof choices)[0])[0] ?? '', / seed 7$/);
   });
 
   test('issues no command if there is nothing to do', () => {
-    assert.deepEqual(new Autopilot(1).next(begun('cluster A B C').stage as never), []);
+    assert.deepEqual(
+      new Autopilot(1).next(sessionAfterCommands('cluster A B C').stage as never),
+      [],
+    );
   });
 
   test('can stop at a selected kind of event', () => {
-    const session = begun('cluster A B C with leases', 'start A B C');
+    const session = sessionAfterCommands('cluster A B C with leases', 'start A B C');
     runAutopilot(new Autopilot(3), session, 100);
-    assert.equal(stopIn(session.events, new Set(['master']))?.stop, 'master');
-    assert.equal(stopIn(session.events, new Set()), null);
-    assert.ok(STOPS.length === 4);
+    assert.equal(findStopEvent(session.events, new Set(['master']))?.stop, 'master');
+    assert.equal(findStopEvent(session.events, new Set()), null);
+    assert.ok(STOP_CONDITIONS.length === 4);
   });
 });
 
@@ -126,7 +142,7 @@ suite('Command completion', () => {
   // The commands for a server's condition do not depend on the kind of cluster.
   const sessions = KINDS.flatMap((kind, index) =>
     STATES.slice(0, index === 0 ? STATES.length : 1).map((commands) =>
-      begun(`cluster A B C ${kind}`, 'start A B C', 'cut A->B', ...commands),
+      sessionAfterCommands(`cluster A B C ${kind}`, 'start A B C', 'cut A->B', ...commands),
     ),
   );
 
@@ -137,7 +153,9 @@ suite('Command completion', () => {
       const conditionOf = (uid: string) =>
         stage?.cards.find((card) => card.uid === uid)?.condition ?? uid;
       const normalize = (command: string) => command.replace(/\b[A-C]\b/g, conditionOf);
-      const commands = new Map(commandsNow(stage).map((command) => [normalize(command), command]));
+      const commands = new Map(
+        availableCommands(stage).map((command) => [normalize(command), command]),
+      );
       for (const command of commands.values()) {
         session.do(command.replace('…', 'hello'));
         session.goTo(place);
@@ -146,7 +164,7 @@ suite('Command completion', () => {
   });
 
   test('covers every story command', () => {
-    const offered = [null, ...sessions.map(({ stage }) => stage)].flatMap(commandsNow);
+    const offered = [null, ...sessions.map(({ stage }) => stage)].flatMap(availableCommands);
     const usages = COMMANDS.flatMap(([usage]) => usage.replace(' / plain', '').split(' / '));
     const verbs = usages
       .map((usage) => /^[a-z-]+(?: [a-z]+)*/.exec(usage)?.[0] ?? '')
@@ -161,8 +179,8 @@ suite('A playground URL', () => {
   for (const name of STORIES) {
     test(`round-trips the story ${name}`, async () => {
       const text = writeScript(readScript(readFileSync(new URL(name, DIRECTORY), 'utf8')));
-      const fragment = await fragmentOf(text);
-      assert.deepEqual(await wantedIn(fragment), { kind: 'story', text });
+      const fragment = await encodeStoryFragment(text);
+      assert.deepEqual(await parseFragment(fragment), { kind: 'story', text });
       assert.ok(fragment.length < 2_500);
     });
   }
@@ -176,21 +194,35 @@ suite('A playground URL', () => {
       const verb = random.pick(['deliver', 'drop', 'hold back', 'repeat']);
       return `${verb} ${from}->${to} ${random.pick(types)} ${1 + random.below(9)}th`;
     });
-    assert.ok((await fragmentOf(commands.join('\n\n'))).length < 8_000);
+    assert.ok((await encodeStoryFragment(commands.join('\n\n'))).length < 8_000);
   });
 
   test('can name an exercise, a goal, a lesson or a position in a story', async () => {
-    assert.deepEqual(await wantedIn('break=quorum-of-one'), {
+    assert.deepEqual(await parseFragment('break=quorum-of-one'), {
       kind: 'break',
       name: 'quorum-of-one',
     });
-    assert.deepEqual(await wantedIn('goal=first-value'), { kind: 'goal', name: 'first-value' });
-    assert.deepEqual(await wantedIn('at=02-duel'), { kind: 'at', name: '02-duel', item: null });
-    assert.deepEqual(await wantedIn('at=02-duel:12'), { kind: 'at', name: '02-duel', item: 12 });
-    assert.deepEqual(await wantedIn('exercise=refused'), { kind: 'exercise', name: 'refused' });
-    assert.deepEqual(await wantedIn('play'), { kind: 'play' });
-    assert.deepEqual(await wantedIn('free'), { kind: 'free' });
-    assert.equal(await wantedIn(''), null);
+    assert.deepEqual(await parseFragment('goal=first-value'), {
+      kind: 'goal',
+      name: 'first-value',
+    });
+    assert.deepEqual(await parseFragment('at=02-duel'), {
+      kind: 'at',
+      name: '02-duel',
+      item: null,
+    });
+    assert.deepEqual(await parseFragment('at=02-duel:12'), {
+      kind: 'at',
+      name: '02-duel',
+      item: 12,
+    });
+    assert.deepEqual(await parseFragment('exercise=refused'), {
+      kind: 'exercise',
+      name: 'refused',
+    });
+    assert.deepEqual(await parseFragment('play'), { kind: 'play' });
+    assert.deepEqual(await parseFragment('free'), { kind: 'free' });
+    assert.equal(await parseFragment(''), null);
     // Chat programs and mail filters percent-encode URLs, sometimes repeatedly.
     const lesson = { kind: 'lesson', name: 'orphan', pressed: 3 };
     for (const fragment of [
@@ -198,21 +230,21 @@ suite('A playground URL', () => {
       'lesson%3Dorphan%3a3',
       'lesson%253Dorphan%25253A3',
     ]) {
-      assert.deepEqual(await wantedIn(fragment), lesson);
+      assert.deepEqual(await parseFragment(fragment), lesson);
     }
   });
 
   test('is rejected with a message if it is truncated, corrupt, hostile or huge', async () => {
-    const valid = await fragmentOf('cluster A B C\n\nstart A B C\n');
+    const valid = await encodeStoryFragment('cluster A B C\n\nstart A B C\n');
     for (let length = 7; length < valid.length; length += 1) {
-      await assert.rejects(wantedIn(valid.slice(0, length)), /cut off or damaged/);
+      await assert.rejects(parseFragment(valid.slice(0, length)), /cut off or damaged/);
     }
     const random = new Random('hostile');
     for (let i = 0; i < 200; i += 1) {
       const index = 6 + random.below(valid.length - 6);
       const character = random.pick([...'AZaz09-_']);
       const invalid = `${valid.slice(0, index)}${character}${valid.slice(index + 1)}`;
-      await wantedIn(invalid).catch((error: Error) =>
+      await parseFragment(invalid).catch((error: Error) =>
         assert.match(error.message, /cut off or damaged/),
       );
     }
@@ -226,24 +258,24 @@ suite('A playground URL', () => {
       '%00',
       'break=',
     ]) {
-      await assert.rejects(wantedIn(invalid), /^Error: the (?:URL|story) in the address bar/);
+      await assert.rejects(parseFragment(invalid), /^Error: the (?:URL|story) in the address bar/);
     }
-    await assert.rejects(wantedIn('lie=AZ'), /cut off or damaged/);
+    await assert.rejects(parseFragment('lie=AZ'), /cut off or damaged/);
     const bomb = deflateRawSync(Buffer.alloc(50_000_000, 'a')).toString('base64url');
-    await assert.rejects(wantedIn(`story=${bomb}`), /too long to be played/);
+    await assert.rejects(parseFragment(`story=${bomb}`), /too long to be played/);
   });
 });
 
 suite('The search for a violation', () => {
   test('also reports a violation that cannot be turned into a story', () => {
-    const rule = breakNamed('repetition-is-news');
+    const rule = findBreak('repetition-is-news');
     assert.ok(rule !== null);
     const found = trySeed(rule, SEED_WITHOUT_STORY);
     assert.deepEqual([found?.invariant, found?.story], [10, null]);
   });
 
   test('returns nothing for a seed that violates no invariant', () => {
-    const rule = breakNamed('promises-to-anybody');
+    const rule = findBreak('promises-to-anybody');
     assert.ok(rule !== null);
     assert.ok([1, 2, 3, 4, 5].some((seed) => trySeed(rule, seed) === null));
   });
@@ -253,7 +285,7 @@ suite('The cluster of a story', () => {
   test('may have clocks that run at wrong rates, without causing a violation', () => {
     const clocks = 'clocks A 0.25 C 2';
     const commands = ['start A B C', 'deliver all', 'wait 1500', 'deliver all'];
-    const session = begun(`cluster A B C with leases ${clocks}`, ...commands);
+    const session = sessionAfterCommands(`cluster A B C with leases ${clocks}`, ...commands);
     const timers = session.events.filter(({ event }) => event === 'timer');
     assert.equal(timers[0]?.server, 'C'); // the fastest clock fires first
     assert.deepEqual(session.violations, []);
@@ -269,7 +301,7 @@ suite('The cluster of a story', () => {
       [['cluster A B of stores', 'break first-value'], /of servers without leases only$/],
     ];
     for (const [commands, expectedError] of invalidCases)
-      assert.throws(() => begun(...commands), { message: expectedError });
+      assert.throws(() => sessionAfterCommands(...commands), { message: expectedError });
   });
 });
 
@@ -303,7 +335,7 @@ suite('Goals', () => {
     });
   }
 
-  for (const { goal: name, why, commands } of TOO_CHEAP) {
+  for (const { goal: name, why, commands } of NEAR_MISSES) {
     test(`${name} is not reached if ${why}`, () => {
       const { goal, session } = startGoal(name);
       assert.equal(goal.isReached(doAll(session, ...commands)), false, session.story());

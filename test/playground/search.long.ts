@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { trySeed } from '../../src/learn/playground/find.ts';
-import { breakNamed } from '../../src/learn/simulation/broken/all.ts';
+import { findBreak } from '../../src/learn/simulation/broken/all.ts';
 import type { Break } from '../../src/learn/simulation/broken/layers.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
 
@@ -35,7 +35,7 @@ const CASES = [
 ] as const;
 for (const [name, seed, expectedPattern] of CASES) {
   test(`the search turns a violation of ${name} into a story that reproduces it`, () => {
-    const rule = breakNamed(name);
+    const rule = findBreak(name);
     assert.ok(rule !== null);
     const story = findFirstStory(rule, seed);
     assert.match(story, expectedPattern);

@@ -8,7 +8,7 @@ import type { Page } from 'playwright-core';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { StoryTeller } from '../../src/learn/simulation/story/story.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
-import { key, openPlayground, tell } from '../support/playground-page.ts';
+import { key, openPlayground, pasteAndPlayStory } from '../support/playground-page.ts';
 
 const MAX_START_MS = 500;
 
@@ -64,7 +64,7 @@ suite('Playground performance', { skip }, () => {
   test('one step back costs little compared with playing the run', async (t) => {
     const { page } = await openPlayground(t);
     const playMs = await measureCpuMs(page, async () => {
-      await tell(page, longStory(500));
+      await pasteAndPlayStory(page, longStory(500));
       await page.waitForSelector('dialog[open]', { state: 'detached' });
     });
     const stepCostsMs: number[] = [];
@@ -96,7 +96,7 @@ suite('Playground performance', { skip }, () => {
   test('the page stays responsive after an undo in a story of 4,000 commands', async (t) => {
     const { page } = await openPlayground(t);
     const start = performance.now();
-    await tell(page, longStory(4_000));
+    await pasteAndPlayStory(page, longStory(4_000));
     await page.waitForSelector('dialog[open]', { state: 'detached' });
     const playMs = performance.now() - start;
     await page.keyboard.press('u');
@@ -110,7 +110,10 @@ suite('Playground performance', { skip }, () => {
       await page.locator('output', { hasNotText: before }).waitFor();
     });
     const waitMs = await measureBlockedMs(page, async () => {
-      await tell(page, 'cluster A B C with leases\n\nstart A B C\n\ndeliver all\n\nwait 3600000');
+      await pasteAndPlayStory(
+        page,
+        'cluster A B C with leases\n\nstart A B C\n\ndeliver all\n\nwait 3600000',
+      );
       await page.waitForSelector('dialog[open]', { state: 'detached' });
     });
     assert.match(await page.innerText('.line >> nth=-1'), /datagrams are in flight/);

@@ -3,11 +3,15 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
-import { beliefOf, membersChanges, severalChanges } from '../../src/learn/playground/labels.ts';
+import {
+  exampleMembershipChange,
+  formatServerStatus,
+  possibleMembershipChanges,
+} from '../../src/learn/playground/labels.ts';
 import { Lesson } from '../../src/learn/playground/lesson.ts';
-import { nextFlight } from '../../src/learn/playground/lesson-words.ts';
-import { messageOf } from '../../src/learn/playground/message-words.ts';
-import { type Piles, pilesOn } from '../../src/learn/playground/piles.ts';
+import { firstDeliveredFlight } from '../../src/learn/playground/lesson-words.ts';
+import { flightToStageMessage } from '../../src/learn/playground/message-words.ts';
+import { layOutPiles, type Piles } from '../../src/learn/playground/piles.ts';
 import {
   type Box,
   cardSize,
@@ -15,15 +19,15 @@ import {
   placeMenu,
   type Size,
 } from '../../src/learn/playground/places.ts';
-import { type MessageOnStage, wordsOn } from '../../src/learn/playground/scene.ts';
-import { sceneOf } from '../../src/learn/playground/scene-of-run.ts';
-import { placesOf, roomOf } from '../../src/learn/playground/scene-places.ts';
+import { formatStageMessage, type MessageOnStage } from '../../src/learn/playground/scene.ts';
+import { buildScene } from '../../src/learn/playground/scene-of-run.ts';
+import { layOutScene, sceneArea } from '../../src/learn/playground/scene-places.ts';
 import type { Card, Membership } from '../../src/learn/playground/stage.ts';
 import type { StorySession } from '../../src/learn/playground/story-session.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import type { Message } from '../../src/messages.ts';
 import { projectUrl } from '../support/project.ts';
-import { begun, doAll } from '../support/replayed-story.ts';
+import { doAll, sessionAfterCommands } from '../support/replayed-story.ts';
 
 /** Stage sizes for windows of 1280×720 and 1440×900, a phone of 360×640, and a smaller one. */
 const STAGES: readonly Size[] = [
@@ -58,7 +62,7 @@ function randomTraffic(servers: number, flights: number, seed: number) {
     (_, seq): MessageOnStage => {
       const [from, to] = random.pick(connections);
       const type = random.pick(['prepare', 'nack', 'accept'] as const);
-      return messageOf({
+      return flightToStageMessage({
         from,
         to,
         seq,
@@ -75,7 +79,7 @@ function layOutRandomStage(stage: Size, servers: number, flights: number, seed: 
   const { uids, flights: messages, cuts } = randomTraffic(servers, flights, seed);
   const { width, height } = cardSize(servers, stage);
   const centres = placeCards(uids, stage, { width, height });
-  const piles = pilesOn(messages, cuts, centres, { width, height }, stage);
+  const piles = layOutPiles(messages, cuts, centres, { width, height }, stage);
   const cards = [...centres].map(([uid, at]) => ({ name: uid, ...at, width, height }));
   return { cards, piles, labels: labelBoxes(piles), flights: messages };
 }
@@ -186,9 +190,9 @@ suite('The stage layout', () => {
 
   test('labels a message with its sender and its receiver', () => {
     const flight = { from: 'A', to: 'B', seq: 1, message: buildMessage('accept', 'A'), name: '' };
-    const message = messageOf(flight);
-    assert.equal(wordsOn(message), 'A → B accept 12.A #12 "a rather long…"');
-    assert.equal(wordsOn(message, true), 'A → B accept 12.A');
+    const message = flightToStageMessage(flight);
+    assert.equal(formatStageMessage(message), 'A → B accept 12.A #12 "a rather long…"');
+    assert.equal(formatStageMessage(message, true), 'A → B accept 12.A');
   });
 });
 
@@ -211,7 +215,7 @@ suite('The stage of each lesson', () => {
     return Array.from({ length: lesson.presses + 1 }, (_, pressed) => {
       lesson.goTo(pressed);
       const { session, nextCommands } = lesson;
-      const scene = sceneOf(session, nextFlight(nextCommands, session.stage));
+      const scene = buildScene(session, firstDeliveredFlight(nextCommands, session.stage));
       assert.ok(scene !== null);
       return { where: `${file}:${pressed}`, scene };
     });
@@ -220,8 +224,8 @@ suite('The stage of each lesson', () => {
   for (const [screen, stage] of Object.entries(LESSON_STAGES)) {
     test(`fits without overlaps on ${screen}`, () => {
       for (const { where, scene } of scenes) {
-        const area = roomOf(scene, stage, 'calm');
-        const { cards, letter } = placesOf(scene, area, 'calm');
+        const area = sceneArea(scene, stage, 'calm');
+        const { cards, letter } = layOutScene(scene, area, 'calm');
         assert.equal(letter?.message.name ?? null, scene.next, where);
         const boxes = [...cards].map(([name, card]) => ({ name, ...card }));
         const next = letter === null ? [] : [{ ...letter, name: 'the next message' }];
@@ -233,7 +237,11 @@ suite('The stage of each lesson', () => {
 
 suite('Membership on the stage', () => {
   function startCluster(): StorySession {
-    return begun('cluster A B C D with members A B C', 'start A B C D', 'deliver all');
+    return sessionAfterCommands(
+      'cluster A B C D with members A B C',
+      'start A B C D',
+      'deliver all',
+    );
   }
 
   function findCard({ stage }: StorySession, uid: string): Card {
@@ -245,7 +253,7 @@ suite('Membership on the stage', () => {
   test('a server without a vote is marked', () => {
     const card = findCard(startCluster(), 'A');
     const status = (membership: Membership, condition: Card['condition']) =>
-      beliefOf({ ...card, membership, condition }, 3);
+      formatServerStatus({ ...card, membership, condition }, 3);
     assert.equal(status('voting', 'running'), 'idle');
     assert.equal(status('passive', 'running'), 'no vote');
     assert.equal(status('unknown', 'running'), 'no member');
@@ -254,22 +262,25 @@ suite('Membership on the stage', () => {
   });
 
   test('membership changes are sent to the master, if there is one', () => {
-    const session = begun('cluster A B C D with leases with members A B C', 'start A B C D');
+    const session = sessionAfterCommands(
+      'cluster A B C D with leases with members A B C',
+      'start A B C D',
+    );
     doAll(session, 'deliver all', 'wait 600', 'deliver all');
     assert.ok(session.stage !== null);
     const master = session.stage.cards.find(({ isMaster }) => isMaster)?.uid ?? '';
     assert.ok(/^[BC]$/.test(master), `A would be asked anyway, not ${master}`);
-    const changes = membersChanges(session.stage, findCard(session, 'D'));
+    const changes = possibleMembershipChanges(session.stage, findCard(session, 'D'));
     for (const { command } of changes) assert.match(command, new RegExp(`^change ${master} c4 `));
-    assert.match(severalChanges(session.stage), new RegExp(`^change ${master} c4 `));
+    assert.match(exampleMembershipChange(session.stage), new RegExp(`^change ${master} c4 `));
   });
 
   test('the suggested multi-server change fits the servers of the cluster', () => {
     const runExampleChange = (cluster: string) => {
       const uids = cluster.split(' with')[0] ?? '';
-      const session = begun(`cluster ${cluster}`, `start ${uids}`);
+      const session = sessionAfterCommands(`cluster ${cluster}`, `start ${uids}`);
       assert.ok(session.stage !== null);
-      const command = severalChanges(session.stage);
+      const command = exampleMembershipChange(session.stage);
       session.do(command);
       return command;
     };
@@ -288,7 +299,7 @@ suite('Membership on the stage', () => {
     const session = startCluster();
     const change = (label: RegExp) => {
       assert.ok(session.stage !== null);
-      const changes = membersChanges(session.stage, findCard(session, 'D'));
+      const changes = possibleMembershipChanges(session.stage, findCard(session, 'D'));
       const found = changes.find((candidate) => label.test(candidate.label));
       assert.ok(
         found !== undefined,
@@ -303,9 +314,9 @@ suite('Membership on the stage', () => {
     change(/^Remove it/);
     assert.equal(findCard(session, 'D').membership, 'removed');
     assert.ok(session.stage !== null);
-    assert.deepEqual(membersChanges(session.stage, findCard(session, 'D')), []);
+    assert.deepEqual(possibleMembershipChanges(session.stage, findCard(session, 'D')), []);
     assert.deepEqual(
-      membersChanges({ ...session.stage, hasMembers: false }, findCard(session, 'A')),
+      possibleMembershipChanges({ ...session.stage, hasMembers: false }, findCard(session, 'A')),
       [],
     );
   });

@@ -3,31 +3,31 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { landmarkAfter } from '../../src/learn/playground/landmarks.ts';
 import {
-  commentOf,
-  MOST_COMMANDS,
+  formatStoryComment,
+  MAX_STORY_COMMANDS,
   readScript,
   writeScript,
 } from '../../src/learn/playground/script.ts';
 import { ordinal } from '../../src/learn/playground/stage.ts';
-import { StorySession, UNCUT } from '../../src/learn/playground/story-session.ts';
+import { CANNOT_SPLIT_MESSAGE, StorySession } from '../../src/learn/playground/story-session.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
-import { writtenValue } from '../../src/learn/simulation/story/text.ts';
+import { escapeStoryValue } from '../../src/learn/simulation/story/text.ts';
 import { printable } from '../../src/trace/printable.ts';
 import {
   assertReplayed,
-  begun,
   doAll,
   END,
   playAll,
+  readStoryFile,
   STORIES,
-  seen,
-  storyOf,
+  sessionAfterCommands,
+  visibleSessionState,
 } from '../support/replayed-story.ts';
 
 /** Returns a session with a running cluster and no messages in flight. */
 function quietCluster(uids = 'A B C', leases = ''): StorySession {
-  return begun(`cluster ${uids}${leases}`, `start ${uids}`, 'deliver all');
+  return sessionAfterCommands(`cluster ${uids}${leases}`, `start ${uids}`, 'deliver all');
 }
 
 /** Characters that a value may contain, and texts that could be mistaken for something else. */
@@ -60,7 +60,7 @@ suite('A value in a story', () => {
       const value = Array.from({ length: 1 + random.below(6) }, () =>
         random.pick(SPECIAL_TEXTS),
       ).join('');
-      const story = `cluster A B\n\nstart A\n\nsubmit A ${writtenValue(value)}\n`;
+      const story = `cluster A B\n\nstart A\n\nsubmit A ${escapeStoryValue(value)}\n`;
       const replay = tellStory(story);
       assert.deepEqual(proposedValues(replay), [value]);
       assert.equal(printable(replay.text.replaceAll('\n', '')), replay.text.replaceAll('\n', ''));
@@ -91,14 +91,14 @@ suite('A value in a story', () => {
 suite('A story script', () => {
   test('round-trips through writeScript and readScript, for every story', () => {
     for (const name of STORIES) {
-      const script = readScript(storyOf(name));
+      const script = readScript(readStoryFile(name));
       assert.deepEqual(readScript(writeScript(script)), script, name);
     }
   });
 
   test('wraps long paragraphs into comment lines', () => {
     const long = Array.from({ length: 60 }, (_, index) => `word${index}`).join(' ');
-    const lines = commentOf(long).split('\n');
+    const lines = formatStoryComment(long).split('\n');
     assert.ok(lines.length > 1 && lines.every((line) => /^# .{1,97}$/.test(line)));
     assert.equal(lines.map((line) => line.slice(2)).join(' '), long);
   });
@@ -109,7 +109,7 @@ suite('A story script', () => {
       /^Error: this text contains no story commands$/,
     );
     assert.throws(() => readScript(''), /no story commands/);
-    const long = 'wait 1\n\n'.repeat(MOST_COMMANDS + 1);
+    const long = 'wait 1\n\n'.repeat(MAX_STORY_COMMANDS + 1);
     assert.throws(() => readScript(long), /10001 commands, and at most 10000 are played/);
   });
 });
@@ -129,23 +129,23 @@ suite('StorySession', () => {
       session.stage?.flights.map(({ name }) => name),
       ['A->B prepare 1st', 'A->C prepare 1st'],
     );
-    const before = seen(session);
+    const before = visibleSessionState(session);
     session.do('deliver A->B prepare 1st');
-    const after = seen(session);
+    const after = visibleSessionState(session);
     assert.ok(session.undo());
-    assert.deepEqual({ ...seen(session), script: [] }, { ...before, script: [] });
+    assert.deepEqual({ ...visibleSessionState(session), script: [] }, { ...before, script: [] });
     assert.ok(session.hasNext && session.known.length === session.steps.length + 1);
     session.next();
-    assert.deepEqual(seen(session), after);
+    assert.deepEqual(visibleSessionState(session), after);
     assert.match(session.story(), /deliver A->B prepare 1st\n----\n.*B ←A {2}prepare/);
   });
 
   test('is left unchanged by a command that fails', () => {
     const session = quietCluster();
-    const before = seen(session);
+    const before = visibleSessionState(session);
     for (const command of ['start B Z', 'dance', 'deliver !', 'crash A at noon', 'break nothing']) {
       assert.throws(() => session.do(command), Error);
-      assert.deepEqual(seen(session), before);
+      assert.deepEqual(visibleSessionState(session), before);
     }
     assert.throws(
       () => new StorySession().do('start A'),
@@ -154,29 +154,29 @@ suite('StorySession', () => {
   });
 
   test('keeps the old script as a branch if a command is given in the middle', () => {
-    const session = playAll(StorySession.ofStory(storyOf('02-duel.txt')));
+    const session = playAll(StorySession.ofStory(readStoryFile('02-duel.txt')));
     const { script } = session;
-    const end = seen(session);
+    const end = visibleSessionState(session);
     session.goTo({ item: 8, moment: END });
     session.do('submit C mine');
     assert.equal(session.script.length, 9);
-    const ownRun = seen(session);
+    const ownRun = visibleSessionState(session);
     const [branch] = session.branches;
     assert.ok(branch !== undefined);
     assert.deepEqual(branch.script, script);
     session.switchTo(branch);
-    assert.deepEqual(seen(session), end);
+    assert.deepEqual(visibleSessionState(session), end);
     assert.deepEqual(session.script, script);
     const [other] = session.branches;
     assert.ok(other !== undefined && session.branches.length === 1);
     session.switchTo(other);
-    assert.deepEqual(seen(session), ownRun);
+    assert.deepEqual(visibleSessionState(session), ownRun);
   });
 
   test('keeps all branches when the script is forked again at an earlier point', () => {
-    const story = readScript(storyOf('03-orphan.txt'));
+    const story = readScript(readStoryFile('03-orphan.txt'));
     const session = playAll(new StorySession(story));
-    const end = seen(session);
+    const end = visibleSessionState(session);
     const ownScripts = [12, 5].map((item) => {
       session.goTo({ item, moment: END });
       doAll(session, `submit C after ${item}`, 'drop all');
@@ -185,7 +185,7 @@ suite('StorySession', () => {
     const [first] = session.branches;
     assert.ok(first !== undefined);
     session.switchTo(first);
-    assert.deepEqual(seen(session), end);
+    assert.deepEqual(visibleSessionState(session), end);
 
     const scripts = () => session.branches.map(({ script }) => script);
     for (let round = 0; round < 2; round += 1) {
@@ -196,11 +196,11 @@ suite('StorySession', () => {
       assert.deepEqual([session.script, session.place.item], [story, 3]);
       assert.deepEqual(scripts(), ownScripts);
     }
-    assert.deepEqual(seen(playAll(session)), end);
+    assert.deepEqual(visibleSessionState(playAll(session)), end);
   });
 
   test('passes branches made by the reader to the next session, but not given stories', () => {
-    const given = readScript(storyOf('02-duel.txt'));
+    const given = readScript(readStoryFile('02-duel.txt'));
     const first = new StorySession(given, true);
     first.goTo({ item: 8, moment: END });
     assert.deepEqual(first.own, []);
@@ -233,10 +233,10 @@ suite('StorySession', () => {
 
   test('is left unchanged if the branch to switch to cannot be executed', () => {
     const session = quietCluster();
-    const before = seen(session);
+    const before = visibleSessionState(session);
     const script = readScript('cluster A B\n\ndance\n');
     assert.throws(() => session.switchTo({ script, place: { item: 2, moment: 0 } }), /"dance"/);
-    assert.deepEqual(seen(session), before);
+    assert.deepEqual(visibleSessionState(session), before);
     assert.deepEqual(session.branches, []);
   });
 
@@ -281,15 +281,18 @@ suite('StorySession', () => {
     for (const between of [[], ['wait 5', 'submit B later']]) {
       const session = doAll(quietCluster(), 'submit A hello', 'deliver all');
       session.goTo({ item: session.place.item, moment: 2 });
-      const before = seen(session);
+      const before = visibleSessionState(session);
       const knownSteps = session.known.length;
       doAll(session, 'drop all', ...between);
-      const after = seen(session);
+      const after = visibleSessionState(session);
       for (let round = 0; round < 2; round += 1) {
         for (const _ of ['', ...between]) assert.ok(session.undo());
-        assert.deepEqual([seen(session), session.known.length], [before, knownSteps]);
+        assert.deepEqual(
+          [visibleSessionState(session), session.known.length],
+          [before, knownSteps],
+        );
         for (const _ of ['', ...between]) session.redo();
-        assert.deepEqual(seen(session), after);
+        assert.deepEqual(visibleSessionState(session), after);
       }
     }
   });
@@ -303,10 +306,10 @@ suite('StorySession', () => {
     session.undo();
     session.goTo({ ...place, item: place.item - 1 });
     doAll(session, 'deliver all', 'submit A hello');
-    const after = seen(session);
+    const after = visibleSessionState(session);
     session.undo();
     session.redo();
-    assert.deepEqual(seen(session), after);
+    assert.deepEqual(visibleSessionState(session), after);
   });
 
   test('has no story before the first command', () => {
@@ -318,7 +321,7 @@ suite('StorySession', () => {
   test('finishes a command that cannot be split before it runs the next one', () => {
     const commands = ['submit A hello', 'pause B', 'deliver all', 'submit B mine'];
     const session = doAll(quietCluster(), ...commands, 'resume B');
-    const end = seen(session);
+    const end = visibleSessionState(session);
     const { item } = session.place;
     assert.ok((session.steps.at(-1)?.moments.length ?? 0) > 2);
     for (const action of [
@@ -328,13 +331,13 @@ suite('StorySession', () => {
     ]) {
       session.goTo({ item, moment: 0 });
       assert.ok(session.events.length < end.events.length);
-      assert.throws(action, { message: UNCUT });
-      assert.deepEqual(seen(session), end);
+      assert.throws(action, { message: CANNOT_SPLIT_MESSAGE });
+      assert.deepEqual(visibleSessionState(session), end);
     }
     session.do('crash B');
     assert.equal(tellStory(session.story()).text, session.story());
     session.undo();
-    assert.deepEqual({ ...seen(session), script: [] }, { ...end, script: [] });
+    assert.deepEqual({ ...visibleSessionState(session), script: [] }, { ...end, script: [] });
   });
 
   test('waits until a timer has an effect, and records that as a wait command', () => {
@@ -361,7 +364,7 @@ suite('StorySession', () => {
       ({ stage }, index) => stage?.nowMs === moments[index + 1]?.stage?.nowMs,
     );
     session.goTo({ item, moment: first });
-    assert.throws(() => session.do('drop all'), { message: UNCUT });
+    assert.throws(() => session.do('drop all'), { message: CANNOT_SPLIT_MESSAGE });
     const { moment } = session.place;
     assert.ok(moment > first && moment < first + 5);
     const { events } = session.moment;
@@ -372,7 +375,7 @@ suite('StorySession', () => {
   });
 
   test('can replay up to the current place incrementally before an action', () => {
-    const session = playAll(StorySession.ofStory(storyOf('02-duel.txt')));
+    const session = playAll(StorySession.ofStory(readStoryFile('02-duel.txt')));
     assert.deepEqual([...session.prepare()], []);
     session.goTo({ item: 8, moment: END });
     assert.deepEqual([...session.prepare()], [1, 2, 3, 4, 5, 6, 7, 8]);
@@ -386,7 +389,7 @@ suite('StorySession', () => {
   });
 
   test('jumps to the next chosen value or instance, wrapping around at the end', () => {
-    const session = playAll(StorySession.ofStory(storyOf('14-retransmission.txt')));
+    const session = playAll(StorySession.ofStory(readStoryFile('14-retransmission.txt')));
     session.goTo({ item: 0, moment: 0 });
     const visited = ['chosen', 'chosen', 'chosen', 'instance', 'instance'] as const;
     const chosenCounts = visited.map((landmark) => {
@@ -413,7 +416,12 @@ suite('StorySession', () => {
   });
 
   test('shows a broken rule and its violation, and so does its story when played again', () => {
-    const session = begun('cluster A B C', 'break quorum-of-one', 'start A B C', 'deliver all');
+    const session = sessionAfterCommands(
+      'cluster A B C',
+      'break quorum-of-one',
+      'start A B C',
+      'deliver all',
+    );
     doAll(session, 'submit A x', 'submit B y', 'deliver all');
     assert.ok(session.violations.some(({ invariant }) => invariant === 1));
     assert.match(session.story(), /^✗ violates 1\. Agreement: .+$/m);
@@ -421,7 +429,12 @@ suite('StorySession', () => {
   });
 
   test('shows when the state of a server is not yet durable', () => {
-    const session = begun('cluster A B C', 'break no-directory-sync', 'start A B C', 'deliver all');
+    const session = sessionAfterCommands(
+      'cluster A B C',
+      'break no-directory-sync',
+      'start A B C',
+      'deliver all',
+    );
     session.do('submit A x');
     const card = session.stage?.cards[0];
     assert.deepEqual(card?.promisedId, { number: 2, uid: 'A' });

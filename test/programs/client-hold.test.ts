@@ -7,13 +7,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { KeyValue } from '../../src/beyond/store/key-value.ts';
-import type { Inquiry, Outcome } from '../../src/client/session.ts';
-import { masterlessMs } from '../../src/learn/simulation/lost-master.ts';
+import type { Outcome, SessionRequest } from '../../src/client/session.ts';
+import { measureFailoverMs } from '../../src/learn/simulation/lost-master.ts';
 import {
-  type Ask,
-  hold,
-  LOST_EXIT_CODE,
-  SURVIVES_MASTER_MS,
+  FAILOVER_SAFE_LOCK_MS,
+  LOCK_LOST_EXIT_CODE,
+  runWithLock,
+  type SendRequest,
 } from '../../src/programs/client/hold.ts';
 import { readClientOptions } from '../../src/programs/client/options.ts';
 import { NEEDS_SH } from '../support/platform.ts';
@@ -32,7 +32,10 @@ class FakeStore {
   /** Whether the store reports that it uses a master. */
   hasLeases = false;
 
-  readonly ask: Ask = async (request: Inquiry, timeoutMs: number): Promise<Outcome> => {
+  readonly ask: SendRequest = async (
+    request: SessionRequest,
+    timeoutMs: number,
+  ): Promise<Outcome> => {
     if (request.type === 'status') return this.#status;
     const line = request.type === 'request' ? request.value : 'query' in request && request.query;
     if (line === false) throw new Error(`unexpected request type: ${request.type}`);
@@ -94,7 +97,7 @@ test('hold passes the fencing token, renews, and returns the exit code', NEEDS_S
   const store = new FakeStore();
   const file = join(directory, 'out');
   const command = sh(`echo "$LOCK_NAME $LOCK_TOKEN" > ${file}; sleep 1.5; exit 7`);
-  assert.equal(await hold(store.ask, { name: 'job', forMs: 3_000, command }, 5_000), 7);
+  assert.equal(await runWithLock(store.ask, { name: 'job', forMs: 3_000, command }, 5_000), 7);
   assert.equal(readFileSync(file, 'utf8'), 'job 1\n');
   assert.ok(store.count('renew') >= 1);
   assert.equal(store.machine.query('lock job'), null);
@@ -109,7 +112,7 @@ test('hold ends the command and its children if the lock is lost', NEEDS_SH, asy
     return false;
   };
   const task = { name: 'job', forMs: 3_000, command: sh('sleep 60 & wait') };
-  assert.equal(await hold(store.ask, task, 5_000), LOST_EXIT_CODE);
+  assert.equal(await runWithLock(store.ask, task, 5_000), LOCK_LOST_EXIT_CODE);
   assert.equal(stderrLines.at(-1), 'error: job is lost: the lock is not held');
   assert.equal(store.count('unlock'), 0);
 });
@@ -124,7 +127,7 @@ test('hold kills a command that ignores SIGTERM if no server answers', NEEDS_SH,
     forMs: 1_000,
     command: sh('trap "" TERM; sleep 60 & wait; sleep 60'),
   };
-  assert.equal(await hold(store.ask, task, 5_000), LOST_EXIT_CODE);
+  assert.equal(await runWithLock(store.ask, task, 5_000), LOCK_LOST_EXIT_CODE);
   const tookMs = performance.now() - startedMs;
   assert.ok(tookMs > 700, `${tookMs}`);
   assert.match(`${stderrLines.at(-1)}`, /it was not renewed in time$/);
@@ -139,7 +142,7 @@ test('hold acquires its lock although the first reply is lost', NEEDS_SH, async 
     return isFirst;
   };
   const task = { name: 'job', forMs: 3_000, command: sh('exit 0') };
-  assert.equal(await hold(store.ask, task, 5_000), 0);
+  assert.equal(await runWithLock(store.ask, task, 5_000), 0);
   assert.equal(store.count('lock'), 2);
   assert.equal(store.machine.query('lock job'), null);
 });
@@ -154,7 +157,7 @@ test('hold requests the lock again if the reply comes too late', NEEDS_SH, async
     return false;
   };
   const task = { name: 'job', forMs: 3_000, command: sh('exit 0') };
-  assert.equal(await hold(store.ask, task, 5_000), 0);
+  assert.equal(await runWithLock(store.ask, task, 5_000), 0);
   assert.equal(store.count('lock'), 2);
 });
 
@@ -164,7 +167,10 @@ test('hold ends the processes that a command leaves behind', NEEDS_SH, async (t)
   t.after(() => rmSync(directory, { recursive: true }));
   const file = join(directory, 'left behind');
   const command = sh(`(sleep 1; touch '${file}') &`);
-  assert.equal(await hold(new FakeStore().ask, { name: 'job', forMs: 1_000, command }, 1_000), 0);
+  assert.equal(
+    await runWithLock(new FakeStore().ask, { name: 'job', forMs: 1_000, command }, 1_000),
+    0,
+  );
   await new Promise((resolve) => setTimeout(resolve, 1_200));
   assert.equal(existsSync(file), false);
 });
@@ -174,21 +180,21 @@ test('hold waits for a taken lock, and fails if it stays taken', NEEDS_SH, async
   const store = new FakeStore();
   store.machine.apply('lock job bob 5000', 1);
   const command = sh('exit 0');
-  const attempt = hold(store.ask, { name: 'job', forMs: 1_000, command }, 400);
+  const attempt = runWithLock(store.ask, { name: 'job', forMs: 1_000, command }, 400);
   await assert.rejects(attempt, {
     exitCode: 125,
     message: /did not get job in time: held by bob, token 1/,
   });
   assert.equal(stderrLines[0], 'waiting for job: held by bob, token 1');
   setTimeout(() => store.machine.apply('unlock job 1', 1_000), 300);
-  assert.equal(await hold(store.ask, { name: 'job', forMs: 1_000, command }, 5_000), 0);
+  assert.equal(await runWithLock(store.ask, { name: 'job', forMs: 1_000, command }, 5_000), 0);
 });
 
 test('hold releases its lock if the command cannot be started', NEEDS_SH, async (t) => {
   captureStderr(t);
   const store = new FakeStore();
   const task = { name: 'job', forMs: 1_000, command: ['/there/is/no/such/command'] };
-  assert.equal(await hold(store.ask, task, 5_000), 127);
+  assert.equal(await runWithLock(store.ask, task, 5_000), 127);
   assert.equal(store.machine.query('lock job'), null);
 });
 
@@ -214,11 +220,11 @@ test('hold warns if --for is too short to survive a master failover', NEEDS_SH, 
   const warning = /^warning: with --for 10000, .*master is lost.*--for 30000 outlasts that$/;
   for (const [hasLeases, forMs, isWarned] of [
     [true, 10_000, true],
-    [true, SURVIVES_MASTER_MS, false],
+    [true, FAILOVER_SAFE_LOCK_MS, false],
     [false, 10_000, false],
   ] as const) {
     store.hasLeases = hasLeases;
-    assert.equal(await hold(store.ask, { name: 'job', forMs, command }, 1_000), 0);
+    assert.equal(await runWithLock(store.ask, { name: 'job', forMs, command }, 1_000), 0);
     assert.equal(
       stderrLines.splice(0).some((line) => warning.test(line)),
       isWarned,
@@ -227,24 +233,24 @@ test('hold warns if --for is too short to survive a master failover', NEEDS_SH, 
 });
 
 test('the recommended --for outlasts a worst-case master failover', () => {
-  const renewedAfterMs = SURVIVES_MASTER_MS / 3;
+  const renewedAfterMs = FAILOVER_SAFE_LOCK_MS / 3;
   const graceMs = 2_000;
-  const remainingMs = SURVIVES_MASTER_MS - renewedAfterMs - graceMs;
+  const remainingMs = FAILOVER_SAFE_LOCK_MS - renewedAfterMs - graceMs;
   for (let seed = 1; seed <= 10; seed += 1) {
-    const failoverMs = masterlessMs('it is killed when half of its renewal is sent', 3, seed);
+    const failoverMs = measureFailoverMs('it is killed when half of its renewal is sent', 3, seed);
     assert.ok(failoverMs < remainingMs, `${failoverMs}`);
   }
 });
 
 test('hold sends no lock command to a server without a store', async () => {
-  const requests: Inquiry[] = [];
-  const ask: Ask = async (request) => {
+  const requests: SessionRequest[] = [];
+  const ask: SendRequest = async (request) => {
     requests.push(request);
     return { outcome: 'refused', lastWord: 'A says: this server is not a store' };
   };
   const task = { name: 'job', forMs: 30_000, command: sh('exit 0') };
   const pattern = /^refused permanently: A says: this server is not a store$/;
-  await assert.rejects(hold(ask, task, 5_000), { exitCode: 125, message: pattern });
+  await assert.rejects(runWithLock(ask, task, 5_000), { exitCode: 125, message: pattern });
   assert.ok(requests.every(({ type }) => type !== 'request'));
 });
 

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { KeyValue } from '../../src/beyond/store/key-value.ts';
 import type { Outcome } from '../../src/client/session.ts';
-import type { Ask } from '../../src/programs/client/hold.ts';
-import { onChange } from '../../src/programs/client/on-change.ts';
+import type { SendRequest } from '../../src/programs/client/hold.ts';
+import { watchKey } from '../../src/programs/client/on-change.ts';
 import { readClientOptions } from '../../src/programs/client/options.ts';
-import type { Held } from '../../src/programs/client/words.ts';
+import type { KeyState } from '../../src/programs/client/words.ts';
 import { NEEDS_SH } from '../support/platform.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
@@ -23,7 +23,7 @@ function createFakeStore(lines: readonly (string | null)[], queryType: 'quorum_q
   const controller = new AbortController();
   const remaining = [...lines];
   let instanceNumber = 0;
-  const ask: Ask = async (request) => {
+  const ask: SendRequest = async (request) => {
     if (request.type !== queryType || !('query' in request)) return refusal;
     if (remaining.length === 0) controller.abort();
     const line = remaining.shift();
@@ -43,9 +43,9 @@ suite('A key watched with --on-change', () => {
 
   for (const queryType of ['quorum_query', 'query'] as const) {
     test(`is printed at the start and after each change, using ${queryType}`, async () => {
-      const reported: Held[] = [];
+      const reported: KeyState[] = [];
       const { ask, signal } = createFakeStore(lines, queryType);
-      await onChange(
+      await watchKey(
         ask,
         { key: 'a b', command: [] },
         (keyState) => reported.push(keyState),
@@ -69,7 +69,7 @@ suite('A key watched with --on-change', () => {
       'echo "$KEY_NAME=$(printenv KEY_VALUE || echo none) $KEY_VERSION" >> "$0"; exit 3';
     const { ask, signal } = createFakeStore(['set k 1', null, 'set k "2 3"', 'delete k'], 'query');
     const command = ['sh', '-c', script, file];
-    await onChange(
+    await watchKey(
       ask,
       { key: 'k', command },
       () => assert.fail('the value must not be printed'),
@@ -86,8 +86,8 @@ suite('A key watched with --on-change', () => {
   });
 
   test('is refused by servers without a store', async () => {
-    const ask: Ask = async () => refusal;
-    const watching = onChange(
+    const ask: SendRequest = async () => refusal;
+    const watching = watchKey(
       ask,
       { key: 'k', command: [] },
       () => {},

@@ -176,7 +176,7 @@ suite("At the client's prompt,", () => {
 
   test('Ctrl-C exits immediately, and reports unknown outcomes and unsent values', async (t) => {
     const client = await typeAtPrompt(t, await prepareCluster(t), 'two\rthree\r');
-    await client.says(/two\r?\nthree\r?\n/);
+    await client.waitForOutput(/two\r?\nthree\r?\n/);
     client.type('\u0003');
     const { code, stderr } = await client.end();
     const unsent = 'values that were typed but not sent: 1';
@@ -185,7 +185,7 @@ suite("At the client's prompt,", () => {
 
   test('Ctrl-C exits immediately even after Ctrl-D', async (t) => {
     const client = await typeAtPrompt(t, await prepareCluster(t), 'two\r\u0004');
-    await client.says(/two\r?\n\n/);
+    await client.waitForOutput(/two\r?\n\n/);
     client.signal('SIGINT'); // stdin is no longer read, so Ctrl-C arrives as a signal
     const { code, stderr } = await client.end();
     assert.deepEqual([code, stderr], [1, `error: given up: ${unknown}\n`]);
@@ -227,7 +227,7 @@ async function typeAtPrompt(
   const terminal = `data:text/javascript,${encodeURIComponent(TERMINAL)}`;
   const options = { node: [process.execPath, '--import', terminal], hasInput: true };
   const client = startProgram(t, 'client.ts', ['A', '--cluster', clusterFile, ...flags], options);
-  await client.says(/value> /);
+  await client.waitForOutput(/value> /);
   client.type(keys);
   return client;
 }

@@ -11,9 +11,13 @@ import type { Uid } from '../../src/composable-paxos.ts';
 import type { Reply } from '../../src/messages.ts';
 import { readClientOptions } from '../../src/programs/client/options.ts';
 import { promptForValues } from '../../src/programs/client/prompt.ts';
-import { WaitingLine } from '../../src/programs/client/waiting-line.ts';
-import { watch } from '../../src/programs/client/watch.ts';
-import { answerJson, type Report, sayAnswer } from '../../src/programs/client/words.ts';
+import { WaitIndicator } from '../../src/programs/client/waiting-line.ts';
+import { watchStatus } from '../../src/programs/client/watch.ts';
+import {
+  formatClientReply,
+  formatReplyJson,
+  type ServerStatus,
+} from '../../src/programs/client/words.ts';
 import { LOOPBACK } from '../../src/programs/common/free-port.ts';
 import { openSocket } from '../../src/shell/net/udp-socket.ts';
 import { UsageError } from '../../src/shell/runtime/failure.ts';
@@ -27,7 +31,7 @@ import {
   client as runClient,
   startCluster,
 } from '../support/processes.ts';
-import { writtenTo } from '../support/read-stream.ts';
+import { readBufferedText } from '../support/read-stream.ts';
 
 const UIDS = ['A', 'B', 'C'];
 const requestId = '0123456789abcdef-1-1';
@@ -134,16 +138,16 @@ test('The client escapes special characters of a value in both text and JSON out
   const value = 'say "hi" \\ to\u2028all';
   const reply: Reply = { type: 'value', requestId, instanceNumber: 3, value, isCurrent: true };
   const escaped = 'say \\"hi\\" \\\\ to\\u2028all';
-  assert.equal(sayAnswer('A', reply), `"${escaped}" is the value, answered by A`);
+  assert.equal(formatClientReply('A', reply), `"${escaped}" is the value, answered by A`);
   assert.equal(
-    answerJson('A', reply),
+    formatReplyJson('A', reply),
     `{"server":"A","instanceNumber":3,"value":"${escaped}","isCurrent":true}`,
   );
 });
 
 test('On a terminal the client shows which server it waits for, and then removes that line', () => {
   const screen = Object.assign(new PassThrough({ encoding: 'utf8' }), { isTTY: true });
-  const line = new WaitingLine(screen);
+  const line = new WaitIndicator(screen);
   line.clear();
   line.show('A', { type: 'reach', requestId });
   line.show('B', { type: 'request', requestId, value: 'x' });
@@ -151,13 +155,13 @@ test('On a terminal the client shows which server it waits for, and then removes
   line.clear();
   const eraseLine = '\u001b[1G\u001b[2K';
   const shown = `asking for the latest instance …${eraseLine}waiting for B …${eraseLine}`;
-  assert.equal(writtenTo(screen), shown);
+  assert.equal(readBufferedText(screen), shown);
 });
 
 test('Without a terminal, the client prints one notice that it is still waiting', () => {
   const file = new PassThrough({ encoding: 'utf8' });
   let nowMs = 0;
-  const line = new WaitingLine(file, () => nowMs);
+  const line = new WaitIndicator(file, () => nowMs);
   const showRequest = () => line.show('B', { type: 'reach', requestId });
   showRequest();
   nowMs = 2_900;
@@ -169,7 +173,7 @@ test('Without a terminal, the client prints one notice that it is still waiting'
   nowMs = 8_000;
   showRequest();
   showRequest();
-  assert.equal(writtenTo(file), 'still waiting for an answer, now from B …\n');
+  assert.equal(readBufferedText(file), 'still waiting for an answer, now from B …\n');
 });
 
 suite('The command line of the client', () => {
@@ -259,7 +263,7 @@ test("At the client's prompt, help prints help, and exit and quit end the sessio
       return 'chosen';
     });
     assert.deepEqual(values, ['one']);
-    assert.match(writtenTo(output), /chosen\n[^\n]*Each line is a value\. Ctrl-D, exit/);
+    assert.match(readBufferedText(output), /chosen\n[^\n]*Each line is a value\. Ctrl-D, exit/);
   }
 });
 
@@ -273,13 +277,13 @@ test('The prompt shows the outcome of each value until its input ends', async ()
     return `chosen in instance ${values.length}`;
   });
   assert.deepEqual(values, ['hello', 'two words']);
-  const shown = writtenTo(output).replaceAll('value> ', '').trim().split('\n');
+  const shown = readBufferedText(output).replaceAll('value> ', '').trim().split('\n');
   assert.match(shown[1] ?? '', /the limit is 32768 bytes/);
   assert.deepEqual([shown[0], shown[2]], ['chosen in instance 1', 'chosen in instance 2']);
 });
 
 test('On a terminal, --watch updates the list of servers in place', async () => {
-  const noReplies: readonly Report[] = UIDS.map((uid) => [uid, null]);
+  const noReplies: readonly ServerStatus[] = UIDS.map((uid) => [uid, null]);
   const frame = `Ctrl-C ends\n${UIDS.map((uid) => `${uid}  does not answer\n`).join('')}`;
   const shown = await runWatch({ columns: 60 }, noReplies, 2);
   assert.equal(shown, `${frame}\u001b[4A\u001b[1G\u001b[0J${frame}`);
@@ -312,7 +316,7 @@ const STATUS: StatusReply = {
 /** Runs `watch` for `rounds` refreshes on a fake terminal of this size, and returns its output. */
 async function runWatch(
   size: { readonly columns?: number },
-  reports: readonly Report[],
+  reports: readonly ServerStatus[],
   rounds: number,
 ): Promise<string> {
   const screen = Object.assign(new PassThrough(), { isTTY: true, ...size });
@@ -324,8 +328,8 @@ async function runWatch(
     if (round === rounds) setImmediate(() => controller.abort());
     return reports;
   };
-  await watch(fetchReports, screen, false, controller.signal);
-  return writtenTo(screen);
+  await watchStatus(fetchReports, screen, false, controller.signal);
+  return readBufferedText(screen);
 }
 
 /** Watches until the output matches, and then presses Ctrl-C. */

@@ -4,16 +4,16 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
-import { diagramOf } from '../../src/learn/diagram/diagram.ts';
+import { buildDiagram } from '../../src/learn/diagram/diagram.ts';
 import { checkTraces } from '../../src/programs/check/traces.ts';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
-import { Bell, TraceReader } from '../../src/programs/common/trace-reader.ts';
+import { ConditionWaiter, TraceReader } from '../../src/programs/common/trace-reader.ts';
 import {
   assertNoFilesLeft,
-  PATIENCE_MS,
   type Program,
   run,
   startProgram,
+  TEST_TIMEOUT_MS,
   temporaryDirectory,
 } from '../support/processes.ts';
 
@@ -93,7 +93,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     const directory = join(temporaryDirectory(t), 'run');
     const first = startCluster(t, '--directory', directory, '--servers', '3');
     first.type('set A hello\n');
-    await first.says(/^-- hello: chosen/m);
+    await first.waitForOutput(/^-- hello: chosen/m);
     const concurrent = await run(CLUSTER, '--directory', directory);
     assert.equal(concurrent.code, 1);
     assert.match(concurrent.stderr, /^error: .* is in use: is this cluster already running\?\n$/);
@@ -115,14 +115,14 @@ suite('npm run cluster', { concurrency: true }, () => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory);
     cluster.type('status\n');
-    await cluster.says(/^-- C /m);
+    await cluster.waitForOutput(/^-- C /m);
     cluster.signal('SIGKILL');
-    const waiter = new Bell();
+    const waiter = new ConditionWaiter();
     t.after(() => waiter.close());
     waiter.watch(directory);
     for (const uid of UIDS) {
       const hasStopped = () => readLastEvent(uid, directory)?.event === 'stop';
-      await waiter.waitFor(`${uid} to stop`, hasStopped, () => '', PATIENCE_MS);
+      await waiter.waitFor(`${uid} to stop`, hasStopped, () => '', TEST_TIMEOUT_MS);
     }
     await cluster.exited; // surviving servers would keep its output pipes open
   });
@@ -131,7 +131,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory);
     cluster.type('set A hello\nkill B\nstatus A\n');
-    await cluster.says(/^-- server A$/m);
+    await cluster.waitForOutput(/^-- server A$/m);
     const last = readLastEvent('B', directory);
     assert.deepEqual([last?.event, last?.server], ['crash', 'B']);
     cluster.type('start B\nset B there\nquit\n');
@@ -141,7 +141,9 @@ suite('npm run cluster', { concurrency: true }, () => {
       events.filter(({ event }) => event === 'crash'),
       [last],
     );
-    const downPeriods = diagramOf(events).stretches.filter(({ condition }) => condition === 'down');
+    const downPeriods = buildDiagram(events).stretches.filter(
+      ({ condition }) => condition === 'down',
+    );
     // B was killed once and stopped once.
     assert.equal(downPeriods.filter(({ uid }) => uid === 'B').length, 2);
   });
@@ -150,7 +152,7 @@ suite('npm run cluster', { concurrency: true }, () => {
     const directory = temporaryDirectory(t);
     const cluster = startCluster(t, '--directory', directory, '-n', '3');
     cluster.type('cut A\nset A hello\n');
-    await cluster.says(/A ←cl +request/);
+    await cluster.waitForOutput(/A ←cl +request/);
     cluster.signal('SIGINT');
     await waitForOutput(cluster);
     assert.equal(readLastEvent('A', directory)?.event, 'stop');
@@ -206,16 +208,16 @@ function startOnTerminal(t: TestContext, ...args: readonly string[]): Program {
 suite('A cluster on a terminal', { skip, concurrency: true }, () => {
   test('has a prompt with completion while a client waits, and ends with Ctrl-C', async (t) => {
     const cluster = startOnTerminal(t);
-    await cluster.says(/cluster> /);
+    await cluster.waitForOutput(/cluster> /);
     cluster.type('cut A\nset A hello\n');
-    await cluster.says(/A .*←cl .*request/);
+    await cluster.waitForOutput(/A .*←cl .*request/);
     cluster.type('hea\t');
-    await cluster.says(/cluster> heal/); // shown again below the lines of A
+    await cluster.waitForOutput(/cluster> heal/); // shown again below the lines of A
     cluster.type('\n');
-    await cluster.says(/-- all connections are restored/);
-    await cluster.says(/-- hello: chosen in instance 1/);
+    await cluster.waitForOutput(/-- all connections are restored/);
+    await cluster.waitForOutput(/-- hello: chosen in instance 1/);
     cluster.type('\u0003');
-    await cluster.says(/ended with 0\r?\n/);
+    await cluster.waitForOutput(/ended with 0\r?\n/);
     assert.ok(cluster.stdout.includes('\u001b'), 'it is coloured');
     assertNoFilesLeft(cluster);
   });
@@ -223,11 +225,11 @@ suite('A cluster on a terminal', { skip, concurrency: true }, () => {
   test('ends with all its servers when the terminal is closed', async (t) => {
     const directory = temporaryDirectory(t);
     const cluster = startOnTerminal(t, '--directory', directory);
-    await cluster.says(/cluster> /);
+    await cluster.waitForOutput(/cluster> /);
     cluster.type('status\n');
-    await cluster.says(/-- C /);
+    await cluster.waitForOutput(/-- C /);
     cluster.endInput();
-    await cluster.says(/ended with -1\r?\n/); // SIGHUP, but after a clean shutdown
+    await cluster.waitForOutput(/ended with -1\r?\n/); // SIGHUP, but after a clean shutdown
     for (const uid of UIDS) assert.equal(readLastEvent(uid, directory)?.event, 'stop');
   });
 });

@@ -2,10 +2,14 @@
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { suite, test } from 'node:test';
-import { COMMANDS, completionsOf, readCommand } from '../../src/programs/cluster/commands.ts';
+import {
+  COMMANDS,
+  completeClusterCommand,
+  parseClusterCommand,
+} from '../../src/programs/cluster/commands.ts';
 import { ClusterPrompt } from '../../src/programs/cluster/prompt.ts';
 import { assertNoFilesLeft, startProgram } from '../support/processes.ts';
-import { writtenTo } from '../support/read-stream.ts';
+import { readBufferedText } from '../support/read-stream.ts';
 
 const UIDS = ['A', 'B', 'C'];
 
@@ -43,7 +47,7 @@ suite('The cluster prompt', () => {
       ['mend all', { kind: 'mend' }],
       ['quit', { kind: 'quit' }],
     ] as const) {
-      const parsed = readCommand(line, UIDS);
+      const parsed = parseClusterCommand(line, UIDS);
       assert.ok(typeof parsed !== 'string', `${line}: ${parsed}`);
       const directions =
         'directions' in parsed
@@ -73,7 +77,7 @@ suite('The cluster prompt', () => {
       ['wait 1e9', '"wait" must be followed by milliseconds, 3600000 at most'],
       ['help me', '"help" takes no arguments'],
     ] as const) {
-      const parsed = String(readCommand(line, UIDS));
+      const parsed = String(parseClusterCommand(line, UIDS));
       if (typeof expected === 'string') assert.equal(parsed, expected);
       else assert.match(parsed, expected);
     }
@@ -81,26 +85,35 @@ suite('The cluster prompt', () => {
 
   test('accepts every command that its help lists', () => {
     for (const [usage] of COMMANDS) {
-      const parsed = readCommand(usage.replaceAll(/[[\]]/g, ''), UIDS);
+      const parsed = parseClusterCommand(usage.replaceAll(/[[\]]/g, ''), UIDS);
       assert.equal(typeof parsed, 'object', usage);
     }
   });
 
   test('completes a line to a valid command on Tab', () => {
-    assert.deepEqual(completionsOf('re', UIDS), ['request ', 'read ', 'restart ', 'resume ']);
-    assert.deepEqual(completionsOf('kill ', UIDS), ['kill A', 'kill B', 'kill C']);
-    assert.deepEqual(completionsOf('set B', UIDS), ['set B ']);
-    assert.deepEqual(completionsOf('cut B', UIDS), ['cut B|AC', 'cut B->AC']);
-    assert.deepEqual(completionsOf('read A ', UIDS), ['read A local']);
-    assert.deepEqual(completionsOf('hello ', UIDS), []);
-    assert.deepEqual(completionsOf('hea', UIDS), ['heal ']);
-    assert.deepEqual(completionsOf('men', UIDS), []);
-    const words = completionsOf('', UIDS);
+    assert.deepEqual(completeClusterCommand('re', UIDS), [
+      'request ',
+      'read ',
+      'restart ',
+      'resume ',
+    ]);
+    assert.deepEqual(completeClusterCommand('kill ', UIDS), ['kill A', 'kill B', 'kill C']);
+    assert.deepEqual(completeClusterCommand('set B', UIDS), ['set B ']);
+    assert.deepEqual(completeClusterCommand('cut B', UIDS), ['cut B|AC', 'cut B->AC']);
+    assert.deepEqual(completeClusterCommand('read A ', UIDS), ['read A local']);
+    assert.deepEqual(completeClusterCommand('hello ', UIDS), []);
+    assert.deepEqual(completeClusterCommand('hea', UIDS), ['heal ']);
+    assert.deepEqual(completeClusterCommand('men', UIDS), []);
+    const words = completeClusterCommand('', UIDS);
     assert.equal(words.length, new Set(words).size);
     for (const word of words) {
-      for (const line of word.endsWith(' ') ? completionsOf(word, UIDS) : [word]) {
+      for (const line of word.endsWith(' ') ? completeClusterCommand(word, UIDS) : [word]) {
         const isComplete = !/^(?:fire|submit|set|request) /.test(line);
-        assert.equal(typeof readCommand(isComplete ? line : `${line}x`, UIDS), 'object', line);
+        assert.equal(
+          typeof parseClusterCommand(isComplete ? line : `${line}x`, UIDS),
+          'object',
+          line,
+        );
       }
     }
   });
@@ -123,7 +136,7 @@ suite('The cluster prompt', () => {
     input.end('one\n\ntwo\nnever\nthree\n');
     await running;
     assert.deepEqual(executed, ['one', 'two']);
-    assert.equal(writtenTo(output), 'did one\ndid two\n');
+    assert.equal(readBufferedText(output), 'did one\ndid two\n');
   });
 });
 

@@ -3,12 +3,19 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { assertNoFilesLeft, LONG_PATIENCE_MS, run, startProgram } from '../support/processes.ts';
+import {
+  assertNoFilesLeft,
+  LONG_TEST_TIMEOUT_MS,
+  run,
+  startProgram,
+} from '../support/processes.ts';
 
 const DEMO = 'src/programs/demo/demo.ts';
 
 test('the store demo ends with the same log and state on all three disks', async (t) => {
-  const { code, stdout, stderr } = await startProgram(t, DEMO, ['--store']).end(LONG_PATIENCE_MS);
+  const { code, stdout, stderr } = await startProgram(t, DEMO, ['--store']).end(
+    LONG_TEST_TIMEOUT_MS,
+  );
   assert.deepEqual([code, stderr], [0, ''], stdout);
   const last = stdout.trimEnd().split('\n').at(-1) ?? '';
   assert.match(last, /^A, B, C have the same log and the same state: .*, digest [0-9a-f]{8}\.$/);
@@ -26,7 +33,7 @@ test('the store demo ends with the same log and state on all three disks', async
 
 test('the leaderless demo reports the round trips of each server', async (t) => {
   const { code, stdout, stderr } = await startProgram(t, DEMO, ['--leaderless']).end(
-    LONG_PATIENCE_MS,
+    LONG_TEST_TIMEOUT_MS,
   );
   assert.deepEqual([code, stderr], [0, ''], stdout);
   const last = stdout.trimEnd().split('\n').at(-1) ?? '';
@@ -46,7 +53,7 @@ test('the store and leaderless demos reject --diagram', async () => {
 
 test('the demo exits on SIGINT and removes its files', async (t) => {
   const demo = startProgram(t, DEMO, []);
-  await demo.says(/"hello" is CHOSEN/);
+  await demo.waitForOutput(/"hello" is CHOSEN/);
   demo.signal('SIGINT');
   const { code, stderr } = await demo.end();
   assert.deepEqual([code, stderr], [130, 'error: the demo ends early, by SIGINT\n']);

@@ -4,8 +4,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { MOVED_CHAPTERS } from '../../src/exports/moved-chapters.ts';
-import { chapterOf } from '../../src/programs/exercises/chapter.ts';
-import { plainText, plainWords } from '../../src/programs/exercises/plain-text.ts';
+import { parseChapter } from '../../src/programs/exercises/chapter.ts';
+import { asciiDocToText, stripInlineMarkup } from '../../src/programs/exercises/plain-text.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
 
@@ -19,10 +19,10 @@ const CHAPTERS = [
   ),
 ].map((path) => join(PROJECT, path));
 const readText = (path: string) => readFileSync(path, 'utf8');
-const EXERCISES = CHAPTERS.flatMap((path) => chapterOf(readText(path), path).exercises);
+const EXERCISES = CHAPTERS.flatMap((path) => parseChapter(readText(path), path).exercises);
 
 const toPlainLine = (lines: readonly string[]) =>
-  collapseWhitespace(plainText(lines, 1_000).join(' '));
+  collapseWhitespace(asciiDocToText(lines, 1_000).join(' '));
 const collapseWhitespace = (text: string) => text.replaceAll(/\s+/g, ' ').trim();
 
 /** A chapter with two exercises, one of each form. */
@@ -67,7 +67,7 @@ function writeChapter(t: TestContext, text: string): string {
 
 suite('The exercises of a chapter', () => {
   test('are all found, with their questions and answers', () => {
-    const { title, exercises } = chapterOf(CHAPTER, 'x');
+    const { title, exercises } = parseChapter(CHAPTER, 'x');
     assert.equal(title, 'A chapter');
     assert.deepEqual(
       exercises.map(({ section }) => section),
@@ -81,14 +81,14 @@ suite('The exercises of a chapter', () => {
 
   test('are rejected with a line number if a question or an answer is malformed', () => {
     const oneExercise = '= X\n\n*Exercise:* One?\n\n.Answer\n[%collapsible]\n====\nYes.\n====\n\n';
-    assert.equal(chapterOf(oneExercise, 'x').exercises.length, 1);
+    assert.equal(parseChapter(oneExercise, 'x').exercises.length, 1);
     const extraAnswer = `${oneExercise}.Answer\n[%collapsible]\n====\nNo.\n====\n`;
-    assert.throws(() => chapterOf(extraAnswer, 'x'), /x:12: this answer has no question/);
+    assert.throws(() => parseChapter(extraAnswer, 'x'), /x:12: this answer has no question/);
     const unclosed = '.Question: Why?\n[%collapsible]\n====\nBecause.\n';
-    assert.throws(() => chapterOf(unclosed, 'x'), /x:3: this block has no end/);
-    assert.throws(() => chapterOf(`${unclosed}\n----\n`, 'x'), /x:3: this block has no end/);
+    assert.throws(() => parseChapter(unclosed, 'x'), /x:3: this block has no end/);
+    assert.throws(() => parseChapter(`${unclosed}\n----\n`, 'x'), /x:3: this block has no end/);
     const unfenced = '.Question: Why?\n[%collapsible]\nBecause.\n';
-    assert.throws(() => chapterOf(unfenced, 'x'), /x:2: there is no answer between/);
+    assert.throws(() => parseChapter(unfenced, 'x'), /x:2: there is no answer between/);
   });
 
   test('match the collapsible answers in number, across the whole book', () => {
@@ -105,16 +105,19 @@ suite('The exercises of a chapter', () => {
 suite('AsciiDoc converted to plain text', () => {
   test('has no markup, and quotes code that consists of several words', () => {
     const marked = 'A *bold* _word_, `code`, `+#49+`, `I LEAD`, <<x,a link>>, P1^a^, 2 * 3 * 4';
-    assert.equal(plainWords(marked), 'A bold word, code, #49, "I LEAD", a link, P1a, 2 * 3 * 4');
-    assert.equal(plainWords('link:src/README.adoc#x[there], `say "x"`'), `there, 'say "x"'`);
-    assert.equal(plainWords('https://x.org["A page"]'), '"A page" (https://x.org)');
-    assert.equal(plainWords('`snake_case` and `a_b`'), 'snake_case and a_b');
+    assert.equal(
+      stripInlineMarkup(marked),
+      'A bold word, code, #49, "I LEAD", a link, P1a, 2 * 3 * 4',
+    );
+    assert.equal(stripInlineMarkup('link:src/README.adoc#x[there], `say "x"`'), `there, 'say "x"'`);
+    assert.equal(stripInlineMarkup('https://x.org["A page"]'), '"A page" (https://x.org)');
+    assert.equal(stripInlineMarkup('`snake_case` and `a_b`'), 'snake_case and a_b');
   });
 
   test('is wrapped, except for listings', () => {
     const listing = `const long = ${'x'.repeat(50)};`;
     const lines = ['one two', 'three', '', '[source,ts]', '----', listing, '----', '* four', '* 5'];
-    assert.deepEqual(plainText(lines, 8), [
+    assert.deepEqual(asciiDocToText(lines, 8), [
       'one two',
       'three',
       '',
@@ -180,7 +183,7 @@ suite('npm run exercises', { concurrency: true }, () => {
     // Teachers' scripts print these chapters alone, which fails if one has no exercise.
     for (const name of ['leaderless', 'log', 'simulation', 'store']) {
       const path = join(PROJECT, `${MOVED_CHAPTERS[`src/${name}/README.adoc`]}`);
-      assert.notDeepEqual(chapterOf(readText(path), path).exercises, [], path);
+      assert.notDeepEqual(parseChapter(readText(path), path).exercises, [], path);
     }
   });
 

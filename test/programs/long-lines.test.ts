@@ -8,11 +8,11 @@ import { test } from 'node:test';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
 import { promptForValues } from '../../src/programs/client/prompt.ts';
 import { ClusterPrompt } from '../../src/programs/cluster/prompt.ts';
-import { openLines, whyTooLong } from '../../src/programs/common/line-input.ts';
+import { checkLineLength, createLineReader } from '../../src/programs/common/line-input.ts';
 import { readHistory } from '../../src/programs/common/read-history.ts';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
 import { promptForCommands } from '../../src/programs/story/prompt.ts';
-import { linesOf } from '../../src/shell/runtime/text-file.ts';
+import { readStreamLines } from '../../src/shell/runtime/text-file.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 
 const LONG_LINE = 'x'.repeat(2_000_000);
@@ -41,35 +41,38 @@ test('linesOf stops reading an endless line at the limit', async () => {
     yield Buffer.from('first\n');
     for (; chunks < 1_000; chunks += 1) yield Buffer.from('xxxx');
   }
-  await assert.rejects(collectLines(linesOf(endless(), 10)), /^Error: line 2 .* limit of 10 bytes/);
+  await assert.rejects(
+    collectLines(readStreamLines(endless(), 10)),
+    /^Error: line 2 .* limit of 10 bytes/,
+  );
   assert.equal(chunks, 2);
 });
 
 test('linesOf counts bytes of UTF-8 without the line end, in any encoding', async () => {
   for (const encoding of ['utf8', 'utf16le'] as const) {
     const read = (text: string) =>
-      collectLines(linesOf(Readable.from([Buffer.from(`\ufeff${text}`, encoding)]), 6));
+      collectLines(readStreamLines(Readable.from([Buffer.from(`\ufeff${text}`, encoding)]), 6));
     assert.deepEqual(await read('€€\r\nsix666'), ['€€', 'six666']);
     await assert.rejects(read('€€x\n'), /line 1 is longer/);
   }
 });
 
-test('openLines truncates a long line and continues, however the input is split', async () => {
+test('createLineReader truncates a long line and continues, however the input is split', async () => {
   const bytes = Buffer.from(`€€\r\nseven77\n${'€'.repeat(99)}\nlast`);
   for (const chunks of [[bytes], [...bytes].map((byte) => Buffer.of(byte))]) {
-    const lines = await collectLines(openLines({ input: Readable.from(chunks) }, 6));
-    const accepted = lines.map((line) => (whyTooLong(line, 6) === null ? line : null));
+    const lines = await collectLines(createLineReader({ input: Readable.from(chunks) }, 6));
+    const accepted = lines.map((line) => (checkLineLength(line, 6) === null ? line : null));
     assert.deepEqual(accepted, ['€€', null, null, 'last']);
     assert.ok(lines.every((line) => line.length < 50));
   }
 });
 
-test('openLines in a terminal obeys Ctrl-U after a long paste, and restores the mode', async () => {
+test('createLineReader in a terminal obeys Ctrl-U after a long paste, and restores the mode', async () => {
   const modes: boolean[] = [];
   const input = Object.assign(Readable.from([`${LONG_LINE}\x15short\r`]), {
     setRawMode: (isRaw: boolean) => modes.push(isRaw),
   });
-  const lines = openLines({ input, output: new PassThrough().resume(), terminal: true }, 6);
+  const lines = createLineReader({ input, output: new PassThrough().resume(), terminal: true }, 6);
   assert.deepEqual(await collectLines(lines), ['short']);
   assert.deepEqual(modes, [true, false]);
 });

@@ -6,7 +6,7 @@ import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freePorts } from '../../src/programs/common/free-port.ts';
-import { scriptOf } from '../../src/programs/common/own-program.ts';
+import { scriptPath } from '../../src/programs/common/own-program.ts';
 import { SCRIPTS } from '../support/book.ts';
 import { prepareCluster, run, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
@@ -23,7 +23,7 @@ async function copyProject(t: TestContext): Promise<string> {
   const directory = temporaryDirectory(t);
   const ports = await freePorts(3);
   const scripts = ['start', 'server', 'client'].map((name) => {
-    const bundle = readFileSync(scriptOf(scriptFile(name) ?? ''), 'utf8');
+    const bundle = readFileSync(scriptPath(scriptFile(name) ?? ''), 'utf8');
     const patched = bundle.replaceAll(
       /(?<="127\.0\.0\.1:)123([4-6])"/g,
       (_, n) => `${ports[n - 4]}"`,

@@ -243,7 +243,7 @@ suite('Server shutdown', () => {
     );
     await transpileText(source, file);
     const program = new Program(file, cluster.server('A').commandLine());
-    await program.says(/no longer a member/);
+    await program.waitForOutput(/no longer a member/);
     program.signal('SIGINT');
     assert.equal((await program.end()).code, 0);
   });

@@ -39,7 +39,7 @@ suite('A server', () => {
   test('prints where it listens and which layers it has', async (t) => {
     const cluster = await startCluster(t, { uids: ['A'], master: true });
     const server = cluster.server('A');
-    await server.program.says(/ReplicatedValue\)/);
+    await server.program.waitForOutput(/ReplicatedValue\)/);
     const { stdout } = server.program;
     assert.match(stdout, new RegExp(`server A listens on 127.0.0.1:${server.port} `));
     assert.match(stdout, /LeaderTracking\(ClientAnswers\(Rejoin\(MasterLeases\(UpdateQueue\(\n/);

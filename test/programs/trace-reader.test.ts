@@ -4,14 +4,14 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { sep } from 'node:path';
 import { test } from 'node:test';
-import { Bell } from '../../src/programs/common/trace-reader.ts';
+import { ConditionWaiter } from '../../src/programs/common/trace-reader.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
 test('Bell.watch passes the canonical path of a directory to fs.watch', (t) => {
   const directory = temporaryDirectory(t);
   const watch = t.mock.method(fs, 'watch');
   syncBuiltinESMExports();
-  const waiter = new Bell();
+  const waiter = new ConditionWaiter();
   t.after(() => waiter.close());
 
   waiter.watch(`${directory}${sep}.`);

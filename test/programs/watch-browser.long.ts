@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { livePageOf, NO_RUN } from '../../src/learn/diagram/page.ts';
+import { NO_RUN, renderLivePage } from '../../src/learn/diagram/page.ts';
 import { LiveServer } from '../../src/programs/watch/live-server.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
 import { simulatedEvents } from '../support/drawn-runs.ts';
-import { HandMadeRun, id, runWithTwoValues, update } from '../support/hand-made-run.ts';
-import { Show } from '../support/live-show.ts';
+import { id, runWithTwoValues, TraceBuilder, update } from '../support/hand-made-run.ts';
+import { LivePageFixture } from '../support/live-show.ts';
 
 const MARKUP = '<img src=x onerror="document.title=1"><b>&amp;</b>';
 
@@ -17,13 +17,13 @@ suite('The live page in a browser', { skip }, () => {
 
   test('keeps its overview, filters and row numbers while rows are added', async (t) => {
     const events = simulatedEvents(3, 30);
-    const live = await Show.open(t);
-    await live.take(events.slice(0, 200));
+    const live = await LivePageFixture.open(t);
+    await live.addEvents(events.slice(0, 200));
     assert.ok((await live.page.locator('#top rect[fill]').count()) > 3);
     assert.ok((await live.page.locator('#legend text').count()) > 3);
     await live.page.uncheck('#shown input[value="phase 1"]');
     await live.page.selectOption('#column', 'number');
-    await live.take(events.slice(200, 300));
+    await live.addEvents(events.slice(200, 300));
     assert.equal(await live.page.locator('#rows .arrow[data-kind="phase 1"]:visible').count(), 0);
     assert.ok((await live.page.locator('#rows .arrow[data-kind="phase 2"]:visible').count()) > 3);
     const numbers = await live.page.locator('#rows .time').allTextContents();
@@ -34,41 +34,41 @@ suite('The live page in a browser', { skip }, () => {
   });
 
   test('shows what it is waiting for, and contacts only its own server', async (t) => {
-    const live = await Show.open(t);
+    const live = await LivePageFixture.open(t);
     assert.equal(await live.page.title(), 'Waiting for the first event');
-    live.server.show(livePageOf(NO_RUN, 'waiting for b.ndjson'));
-    await live.has('#news:not(:empty)');
+    live.server.show(renderLivePage(NO_RUN, 'waiting for b.ndjson'));
+    await live.waitForSelector('#news:not(:empty)');
     assert.equal(await live.text('#news'), 'waiting for b.ndjson');
     await live.page.keyboard.press('j');
-    await live.take(new HandMadeRun().startAll().events);
+    await live.addEvents(new TraceBuilder().startAll().events);
     assert.equal(await live.page.title(), 'Space-time diagram of A, B, C');
-    assert.ok(live.asked.every((url) => url.startsWith(live.server.address)));
+    assert.ok(live.requestedUrls.every((url) => url.startsWith(live.server.address)));
   });
 
   test('scrolls to new rows, unless the reader has scrolled up', async (t) => {
     const events = simulatedEvents(3, 60);
-    const live = await Show.open(t);
-    await live.take(events.slice(0, 300));
+    const live = await LivePageFixture.open(t);
+    await live.addEvents(events.slice(0, 300));
     assert.ok(await live.isAtEnd());
-    await live.take(events.slice(300, 400));
+    await live.addEvents(events.slice(300, 400));
     assert.ok(await live.isAtEnd());
     assert.match(await live.text('#where'), new RegExp(`^row ${live.rows} `));
     assert.ok(await live.page.locator('#newest').isHidden());
 
     await live.page.evaluate('window.scrollTo(0, 200)');
     await live.page.locator('#newest').waitFor();
-    await live.take(events.slice(400, 500));
+    await live.addEvents(events.slice(400, 500));
     assert.equal(await live.page.evaluate('scrollY'), 200);
     await live.page.locator('#newest').press('Enter');
     assert.ok(await live.isAtEnd());
-    await live.take(events.slice(500, 600));
+    await live.addEvents(events.slice(500, 600));
     assert.ok(await live.isAtEnd());
   });
 
   test('keeps the scroll position when earlier rows are removed', async (t) => {
     const events = simulatedEvents(3, 60);
-    const live = await Show.open(t, 600);
-    await live.take(events.slice(0, 590));
+    const live = await LivePageFixture.open(t, 600);
+    await live.addEvents(events.slice(0, 590));
     const visibleRowsScript = `[...document.querySelectorAll('#rows text:not(:empty)')]
       .map((it) => [it.lastChild.textContent, Math.round(it.getBoundingClientRect().top)])
       .filter(([text, top]) => top > 100 && top < 500 && text.length > 5)`;
@@ -76,7 +76,7 @@ suite('The live page in a browser', { skip }, () => {
     await live.page.locator('#newest').waitFor();
     const rowsBefore = await live.page.evaluate<[string, number][]>(visibleRowsScript);
     assert.ok(rowsBefore.length > 3);
-    await live.take(events.slice(590, 640));
+    await live.addEvents(events.slice(590, 640));
     const rowsAfter = await live.page.evaluate<[string, number][]>(visibleRowsScript);
     assert.ok(
       rowsAfter.filter((row) => rowsBefore.some((earlier) => `${earlier}` === `${row}`)).length > 3,
@@ -86,10 +86,10 @@ suite('The live page in a browser', { skip }, () => {
 
   test('shows violations, and jumps to them with a key', async (t) => {
     const { events } = runWithTwoValues();
-    const live = await Show.open(t);
-    await live.take(events.slice(0, -1));
+    const live = await LivePageFixture.open(t);
+    await live.addEvents(events.slice(0, -1));
     assert.ok(await live.page.locator('#violations').isHidden());
-    await live.take(events.slice(-1));
+    await live.addEvents(events.slice(-1));
     assert.equal(await live.text('#wrong'), 'An invariant is violated');
     await live.page.keyboard.press('n');
     assert.match(await live.text('#violation'), /^2\. Stability: /);
@@ -98,28 +98,28 @@ suite('The live page in a browser', { skip }, () => {
 
   test('selects the row in the URL fragment, and keeps the selection', async (t) => {
     const events = simulatedEvents(3, 60);
-    const live = await Show.open(t, undefined, '#5');
-    await live.take(events.slice(0, 300));
+    const live = await LivePageFixture.open(t, undefined, '#5');
+    await live.addEvents(events.slice(0, 300));
     assert.match(await live.text('#where'), /^row 5 /);
     await live.page.keyboard.press('j');
-    await live.take(events.slice(300, 400));
+    await live.addEvents(events.slice(300, 400));
     assert.match(await live.text('#where'), /^row 6 /);
     assert.equal(await live.page.evaluate('location.hash'), '#6');
   });
 
   test('renders HTML in a value as plain text', async (t) => {
-    const run = new HandMadeRun().startAll();
-    run.ask('A', update(MARKUP)).round(id(2, 'A'), update(MARKUP));
-    const live = await Show.open(t);
-    await live.take(run.events, MARKUP);
+    const run = new TraceBuilder().startAll();
+    run.request('A', update(MARKUP)).round(id(2, 'A'), update(MARKUP));
+    const live = await LivePageFixture.open(t);
+    await live.addEvents(run.events, MARKUP);
     assert.equal(await live.page.locator('img, b').count(), 0);
     assert.equal(await live.text('#news'), MARKUP);
     assert.ok((await live.page.locator('#rows').textContent())?.includes(MARKUP.slice(0, 20)));
   });
 
   test('works in more tabs than the browser limit of six connections', async (t) => {
-    const live = await Show.open(t);
-    await live.take(new HandMadeRun().startAll().events, 'one');
+    const live = await LivePageFixture.open(t);
+    await live.addEvents(new TraceBuilder().startAll().events, 'one');
     const pages = [live.page];
     for (let count = 1; count < 8; count += 1) {
       await setVisibility(pages.at(-1) as Page, 'hidden');
@@ -129,28 +129,28 @@ suite('The live page in a browser', { skip }, () => {
       pages.push(page);
       await page.locator('#news:text-is("one")').waitFor({ state: 'attached' });
     }
-    await live.take([], 'two');
+    await live.addEvents([], 'two');
     await setVisibility(live.page, 'visible');
-    await live.has('#news:text-is("two")');
+    await live.waitForSelector('#news:text-is("two")');
   });
 
   test('reports that its server is gone, and reconnects when it is back', async (t) => {
-    const live = await Show.open(t);
-    await live.take(new HandMadeRun().startAll().events, 'one');
+    const live = await LivePageFixture.open(t);
+    await live.addEvents(new TraceBuilder().startAll().events, 'one');
     const port = Number(new URL(live.server.address).port);
     await live.server.close();
-    await live.has('#connection:not(:empty)');
+    await live.waitForSelector('#connection:not(:empty)');
     assert.match(await live.text('#connection'), /^The server does not answer: trying again/);
     const restarted = await LiveServer.open(port);
     t.after(() => restarted.close());
-    restarted.show(livePageOf(NO_RUN, 'two'));
-    await live.has('#news:text-is("two")');
+    restarted.show(renderLivePage(NO_RUN, 'two'));
+    await live.waitForSelector('#news:text-is("two")');
     assert.equal(await live.text('#connection'), '');
     assert.equal(await live.text('#bad'), '');
-    restarted.show(livePageOf(NO_RUN, 'two', 'c.ndjson:7 is not JSON: …'));
-    await live.has('#bad:text-is("c.ndjson:7 is not JSON: …")');
+    restarted.show(renderLivePage(NO_RUN, 'two', 'c.ndjson:7 is not JSON: …'));
+    await live.waitForSelector('#bad:text-is("c.ndjson:7 is not JSON: …")');
     await restarted.end('It ended: a.ndjson:1 is not JSON.');
-    await live.has('#connection:not(:empty)');
+    await live.waitForSelector('#connection:not(:empty)');
     assert.equal(await live.text('#connection'), 'It ended: a.ndjson:1 is not JSON.');
     live.errors.splice(0); // the browser logs the failed connections
   });

@@ -2,18 +2,18 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { diagramOf } from '../../src/learn/diagram/diagram.ts';
-import { pageOf } from '../../src/learn/diagram/page.ts';
+import { buildDiagram } from '../../src/learn/diagram/diagram.ts';
+import { renderDiagramPage } from '../../src/learn/diagram/page.ts';
 import {
-  assertHasItsPlaces,
+  assertTextLayout,
   closeBrowser,
-  load,
+  loadHtml,
   openBrowser,
   openPage,
   skip,
 } from '../support/browser.ts';
 import { eventsOfStory } from '../support/drawn-runs.ts';
-import { Show } from '../support/live-show.ts';
+import { LivePageFixture } from '../support/live-show.ts';
 
 suite('The live page in a browser', { skip }, () => {
   before(openBrowser);
@@ -21,16 +21,16 @@ suite('The live page in a browser', { skip }, () => {
 
   test('shows the same as the static diagram of the run', async (t) => {
     const events = eventsOfStory('02-duel');
-    const live = await Show.open(t);
+    const live = await LivePageFixture.open(t);
     for (let from = 0; from < events.length; from += 20) {
-      await live.take(events.slice(from, from + 20));
+      await live.addEvents(events.slice(from, from + 20));
     }
-    const diagram = diagramOf(events);
+    const diagram = buildDiagram(events);
     await live.page.evaluate('window.scrollTo(0, 0)');
-    await assertHasItsPlaces(live.page, diagram);
+    await assertTextLayout(live.page, diagram);
 
     const staticPage = await openPage(t);
-    await load(t, staticPage, pageOf(diagram));
+    await loadHtml(t, staticPage, renderDiagramPage(diagram));
     const textsOf = (page: Page) => page.locator('#rows text, #heads text').allInnerTexts();
     assert.deepEqual(await textsOf(live.page), await textsOf(staticPage));
   });

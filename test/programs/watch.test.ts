@@ -8,26 +8,26 @@ import { text } from 'node:stream/consumers';
 import { suite, type TestContext, test } from 'node:test';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { mergeTraces } from '../../src/learn/checker/merge.ts';
-import { diagramOf } from '../../src/learn/diagram/diagram.ts';
+import { buildDiagram } from '../../src/learn/diagram/diagram.ts';
 import { LiveRun } from '../../src/learn/diagram/live-run.ts';
-import { livePageOf, NO_RUN, pageOf } from '../../src/learn/diagram/page.ts';
+import { NO_RUN, renderDiagramPage, renderLivePage } from '../../src/learn/diagram/page.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { isOwnHost } from '../../src/programs/common/served-page.ts';
-import { FollowedTraces, type Follower } from '../../src/programs/watch/followed-traces.ts';
+import { FollowedTraces, type TraceFollower } from '../../src/programs/watch/followed-traces.ts';
 import { LiveDiagram } from '../../src/programs/watch/live-diagram.ts';
 import { LiveServer } from '../../src/programs/watch/live-server.ts';
 import { TraceFile } from '../../src/shell/output/trace-file.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import { eventsOfStory, simulatedEvents } from '../support/drawn-runs.ts';
-import { HandMadeRun, runWithTwoValues, UIDS, update } from '../support/hand-made-run.ts';
+import { runWithTwoValues, TraceBuilder, UIDS, update } from '../support/hand-made-run.ts';
 import { NEEDS_SIGNALS, NEEDS_UNLINK } from '../support/platform.ts';
 import { Program, run, temporaryDirectory } from '../support/processes.ts';
-import { asLines, tracesOf, writeFiles } from '../support/trace-files.ts';
+import { splitByServer, toNdjson, writeFiles } from '../support/trace-files.ts';
 
 const WATCH = 'src/programs/watch/watch.ts';
 
 /** A follower of trace files that records all notes, and the events since the last `begin`. */
-class RecordingFollower implements Follower {
+class RecordingFollower implements TraceFollower {
   events: TraceEvent[] = [];
   /** All servers, and those with a trace. */
   servers: readonly (readonly Uid[])[] = [];
@@ -41,7 +41,7 @@ class RecordingFollower implements Follower {
     t.after(() => this.traces.close());
   }
 
-  begin(...[uids, traced]: Parameters<Follower['begin']>): void {
+  begin(...[uids, traced]: Parameters<TraceFollower['begin']>): void {
     this.beginCount += 1;
     this.events = [];
     this.servers = [uids, traced];
@@ -72,7 +72,7 @@ function tracePaths(t: TestContext): readonly [string, string, string] {
 }
 
 /** The events of a run in which A starts, and a client asks it to set the value x. */
-const EVENTS_OF_A = new HandMadeRun(['A']).startAll().ask('A', update('x')).events;
+const EVENTS_OF_A = new TraceBuilder(['A']).startAll().request('A', update('x')).events;
 
 suite('Followed trace files', () => {
   test('are merged in event order, whenever their lines are written', (t) => {
@@ -83,7 +83,7 @@ suite('Followed trace files', () => {
     const random = new Random(1, 'watch');
     for (const event of events) {
       const path = paths[UIDS.indexOf(event.server)] ?? '';
-      const line = asLines([event]);
+      const line = toNdjson([event]);
       const half = random.below(line.length);
       nowMs = event.at;
       appendFileSync(path, line.slice(0, half));
@@ -91,18 +91,18 @@ suite('Followed trace files', () => {
       appendFileSync(path, line.slice(half));
     }
     nowMs += 1_000;
-    assert.deepEqual(reader.readOn().events, mergeTraces(tracesOf(events)));
+    assert.deepEqual(reader.readOn().events, mergeTraces(splitByServer(events)));
     assert.deepEqual(reader.servers, [UIDS, UIDS]);
   });
 
   test('hold an event back briefly, in case another trace has an earlier one', (t) => {
-    const [first, second] = new HandMadeRun(['A', 'B']).startAll().events;
+    const [first, second] = new TraceBuilder(['A', 'B']).startAll().events;
     const [a, b] = tracePaths(t);
     let nowMs = 10_000;
     const reader = new RecordingFollower(t, [a, b], () => nowMs);
-    writeFileSync(b, asLines([{ ...second, at: nowMs }]));
+    writeFileSync(b, toNdjson([{ ...second, at: nowMs }]));
     assert.deepEqual(reader.readOn().events, []);
-    writeFileSync(a, asLines([{ ...first, at: nowMs - 1 }]));
+    writeFileSync(a, toNdjson([{ ...first, at: nowMs - 1 }]));
     nowMs += 500;
     const servers = reader.readOn().events.map(({ server }) => server);
     assert.deepEqual(servers, ['A', 'B']);
@@ -111,7 +111,7 @@ suite('Followed trace files', () => {
   test('may be missing at first, or end with a partial line', (t) => {
     const [path] = tracePaths(t);
     const reader = new RecordingFollower(t, [path]).readOn();
-    const trace = asLines(EVENTS_OF_A);
+    const trace = toNdjson(EVENTS_OF_A);
     writeFileSync(path, trace.slice(0, 20));
     assert.equal(reader.readOn().beginCount, 0);
     appendFileSync(path, trace.slice(20, -10));
@@ -125,7 +125,7 @@ suite('Followed trace files', () => {
     const [a, b] = tracePaths(t);
     let nowMs = 0;
     const reader = new RecordingFollower(t, [a, b], () => nowMs);
-    writeFileSync(a, asLines(EVENTS_OF_A));
+    writeFileSync(a, toNdjson(EVENTS_OF_A));
     for (const [ms, notes] of [
       [0, []],
       [1_000, []],
@@ -139,9 +139,9 @@ suite('Followed trace files', () => {
 
   test('are read again if a file is truncated, and a note says so', (t) => {
     const [path] = tracePaths(t);
-    writeFileSync(path, asLines(EVENTS_OF_A));
+    writeFileSync(path, toNdjson(EVENTS_OF_A));
     const reader = new RecordingFollower(t, [path]).readOn();
-    writeFileSync(path, asLines(EVENTS_OF_A.slice(0, 2)));
+    writeFileSync(path, toNdjson(EVENTS_OF_A.slice(0, 2)));
     assert.deepEqual(reader.readOn().events, EVENTS_OF_A.slice(0, 2));
     assert.match(
       reader.notes[0] ?? '',
@@ -152,18 +152,18 @@ suite('Followed trace files', () => {
 
   test('are read again if a file is replaced, and a note says so', NEEDS_UNLINK, (t) => {
     const [path] = tracePaths(t);
-    writeFileSync(path, asLines(EVENTS_OF_A.slice(0, 2)));
+    writeFileSync(path, toNdjson(EVENTS_OF_A.slice(0, 2)));
     const reader = new RecordingFollower(t, [path]).readOn();
     rmSync(path);
     assert.deepEqual(reader.readOn().events, EVENTS_OF_A.slice(0, 2));
-    writeFileSync(path, asLines(EVENTS_OF_A));
+    writeFileSync(path, toNdjson(EVENTS_OF_A));
     assert.deepEqual(reader.readOn().events, EVENTS_OF_A);
     assert.match(reader.notes[0] ?? '', /A\.ndjson was replaced/);
     assert.equal(reader.notes.length, 1);
   });
 
   test('continue in the new file after a rotation', (t) => {
-    const [events = []] = tracesOf(simulatedEvents(3, 20));
+    const [events = []] = splitByServer(simulatedEvents(3, 20));
     const [path] = tracePaths(t);
     const reader = new RecordingFollower(t, [path]);
     const file = new TraceFile(path, 8_000);
@@ -180,17 +180,17 @@ suite('Followed trace files', () => {
   });
 
   test('include a server that appears later, from its beginning', (t) => {
-    const { events } = new HandMadeRun().startAll();
+    const { events } = new TraceBuilder().startAll();
     const paths = tracePaths(t);
     const reader = new RecordingFollower(t, paths);
     for (const [index, path] of paths.entries()) {
-      writeFileSync(path, asLines(events.slice(index, index + 1)));
+      writeFileSync(path, toNdjson(events.slice(index, index + 1)));
       assert.deepEqual(reader.readOn().events, events.slice(0, index + 1));
       assert.deepEqual(reader.servers, [UIDS, UIDS.slice(0, index + 1)]);
     }
   });
 
-  const { events: allStarts } = new HandMadeRun().startAll();
+  const { events: allStarts } = new TraceBuilder().startAll();
   for (const [title, traceOfA, traceOfB, reason] of [
     [
       'is not a trace',
@@ -233,9 +233,9 @@ suite('Followed trace files', () => {
 
   test('are skipped entirely after a bad line, and the others are still checked', (t) => {
     const events = simulatedEvents(3, 30);
-    const [a = [], b = [], c = []] = tracesOf(events);
+    const [a = [], b = [], c = []] = splitByServer(events);
     const half = Math.floor(c.length / 2);
-    const badTrace = `${asLines(c.slice(0, half))}oops\n${asLines(c.slice(half))}`;
+    const badTrace = `${toNdjson(c.slice(0, half))}oops\n${toNdjson(c.slice(half))}`;
     const paths = writeFiles(t, a, b, badTrace);
     const [, , path = ''] = paths;
     const reader = new RecordingFollower(t, paths).readOn();
@@ -249,10 +249,10 @@ suite('Followed trace files', () => {
       [],
     );
 
-    appendFileSync(path, asLines(c.slice(0, 1)));
+    appendFileSync(path, toNdjson(c.slice(0, 1)));
     assert.deepEqual(reader.readOn().traces.leftOut, reader.leftOut);
     rmSync(path);
-    writeFileSync(path, asLines(c));
+    writeFileSync(path, toNdjson(c));
     assert.deepEqual(reader.readOn().traces.leftOut, []);
     assert.match(reader.notes.at(-1) ?? '', /c\.ndjson was replaced: reading it again$/);
     assert.equal(reader.events.length, events.length);
@@ -275,11 +275,11 @@ suite('LiveRun', () => {
     for (const name of ['02-duel', '11-lease-granted-renewed-handed-back']) {
       const events = eventsOfStory(name);
       const { diagram } = buildLiveRun(events).latest();
-      assert.deepEqual(diagram, diagramOf(events), name);
+      assert.deepEqual(diagram, buildDiagram(events), name);
       const extractPicture = (page: string) => /<div id="picture">.*<aside>/s.exec(page)?.[0];
-      const staticPicture = extractPicture(pageOf(diagram));
+      const staticPicture = extractPicture(renderDiagramPage(diagram));
       assert.equal(
-        extractPicture(livePageOf(buildLiveRun(events).latest())),
+        extractPicture(renderLivePage(buildLiveRun(events).latest())),
         staticPicture ?? 'a picture',
       );
     }
@@ -299,7 +299,7 @@ suite('LiveRun', () => {
     assert.ok(diagram.rows.length <= 100 && rowsBefore > 0);
     assert.deepEqual([diagram.violations.length, earlier.length], [0, 1]);
     assert.equal(diagram.standings.find(({ uid }) => uid === 'A')?.standing.condition, 'idle');
-    const statusLine = extractStatusLine(livePageOf(live.latest(), 'hello'));
+    const statusLine = extractStatusLine(renderLivePage(live.latest(), 'hello'));
     assert.match(
       statusLine,
       /^hello\nBefore this part, invariant 2 is violated\. Stability: .*server B/,
@@ -308,7 +308,7 @@ suite('LiveRun', () => {
 
   test('keeps the numbers of its rows when earlier rows are removed', () => {
     const events = simulatedEvents(3, 60);
-    const { rows } = diagramOf(events, { uids: UIDS, traced: UIDS, violations: [] });
+    const { rows } = buildDiagram(events, { uids: UIDS, traced: UIDS, violations: [] });
     const { diagram, rowsBefore } = buildLiveRun(events, 400).latest();
     assert.ok(rowsBefore > 100);
     assert.equal(diagram.rows.at(-1)?.atMs, rows.at(-1)?.atMs);
@@ -363,12 +363,12 @@ suite('The HTTP server of the live page', () => {
 
   test('pushes the page at first, and again whenever it changes', async (t) => {
     const server = await startServer(t);
-    server.show(livePageOf(NO_RUN, 'one'));
+    server.show(renderLivePage(NO_RUN, 'one'));
     const events = readSentEvents(server.address);
     const nextStatusLine = async () => extractStatusLine((await nextEvent(events)).data);
     assert.equal(await nextStatusLine(), 'one');
     assert.ok(server.hasReaders);
-    for (const note of ['one', 'two', 'two', 'three']) server.show(livePageOf(NO_RUN, note));
+    for (const note of ['one', 'two', 'two', 'three']) server.show(renderLivePage(NO_RUN, note));
     assert.deepEqual([await nextStatusLine(), await nextStatusLine()], ['two', 'three']);
   });
 
@@ -376,7 +376,7 @@ suite('The HTTP server of the live page', () => {
     const server = await startServer(t);
     const events = readSentEvents(server.address);
     await nextEvent(events);
-    for (let n = 1; n <= 50; n += 1) server.show(livePageOf(NO_RUN, `${n}`.repeat(1_000_000)));
+    for (let n = 1; n <= 50; n += 1) server.show(renderLivePage(NO_RUN, `${n}`.repeat(1_000_000)));
     let count = 1;
     while (!extractStatusLine((await nextEvent(events)).data).startsWith('5050')) count += 1;
     assert.ok(count < 10, `${count}`);
@@ -465,8 +465,8 @@ suite('A live diagram', { concurrency: true }, () => {
     return { paths, said: outputLines, end: following, events: readSentEvents(diagram.address) };
   }
 
-  const threeServers = new HandMadeRun().startAll().tell('A', { event: 'stop' });
-  const oneServer = new HandMadeRun(['A']).startAll();
+  const threeServers = new TraceBuilder().startAll().record('A', { event: 'stop' });
+  const oneServer = new TraceBuilder(['A']).startAll();
   const silenceNote = 'nothing heard of B, C for 25 s: killed, paused, or without its trace.';
   for (const [title, { events: tracedEvents }, agoMs, statusLine] of [
     ['names servers that have been silent for long', threeServers, 60_000, silenceNote],
@@ -475,7 +475,7 @@ suite('A live diagram', { concurrency: true }, () => {
   ] as const) {
     test(title, async (t) => {
       const startMs = Date.now() - agoMs;
-      const trace = asLines(tracedEvents.map((event) => ({ ...event, at: startMs + event.at })));
+      const trace = toNdjson(tracedEvents.map((event) => ({ ...event, at: startMs + event.at })));
       const { events } = await follow(t, trace);
       const { data } = await nextEvent(events, (event) => event.data.includes('data-of="A"'));
       assert.equal(extractStatusLine(data), statusLine);
@@ -483,7 +483,7 @@ suite('A live diagram', { concurrency: true }, () => {
   }
 
   test('says why a trace is skipped, and when it is read again', async (t) => {
-    const { paths, said, events } = await follow(t, asLines(EVENTS_OF_A), 'hello\n');
+    const { paths, said, events } = await follow(t, toNdjson(EVENTS_OF_A), 'hello\n');
     const [, badPath = ''] = paths;
     const { data } = await nextEvent(events, (event) => event.data.includes('data-of="A"'));
     const [, reason] = /<p id="bad" role="status">(.+)\.<\/p>/.exec(data) ?? [];
@@ -514,14 +514,14 @@ suite('npm run watch', { concurrency: true }, () => {
     const run = runWithTwoValues();
     for (const count of [3, run.events.length - 1]) {
       const tracedEvents = run.events.slice(0, count);
-      writeFileSync(path, asLines(tracedEvents));
-      const { length } = diagramOf(tracedEvents).rows;
+      writeFileSync(path, toNdjson(tracedEvents));
+      const { length } = buildDiagram(tracedEvents).rows;
       await nextEvent(
         events,
         ({ data }) => data.match(/<circle [^>]*data-of=/g)?.length === length,
       );
     }
-    writeFileSync(path, asLines(run.events));
+    writeFileSync(path, toNdjson(run.events));
     await waitForOutput(
       program,
       /^invariant 2 is violated\. Stability.*\n {2}server B, instance 1, /m,

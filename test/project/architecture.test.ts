@@ -19,7 +19,7 @@ import { CatchUp } from '../../src/sync-strategy.ts';
 import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
 import { PROJECT } from '../support/project.ts';
-import { codeOf, loadedWith, textOf } from '../support/sources.ts';
+import { listStaticImports, readCodeWithoutComments, readSourceFile } from '../support/sources.ts';
 
 /** The layers, each with the other layers that must be below it. */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
@@ -87,13 +87,15 @@ function folderOf(path: string): string {
 
 /** Returns whether a file only re-exports other files. */
 function isForwarder(path: string): boolean {
-  const hasOnlyReExports = /^\s*(?:export \* from '[^']+';\s*)+$/.test(codeOf(path));
+  const hasOnlyReExports = /^\s*(?:export \* from '[^']+';\s*)+$/.test(
+    readCodeWithoutComments(path),
+  );
   return hasOnlyReExports && !path.startsWith('src/exports/');
 }
 
 /** All that a source imports or re-exports, including types: packages by name, files by path. */
 function importsOf(path: string): string[] {
-  const matches = codeOf(path).matchAll(/\b(?:from|import)\s*\(?\s*'([^'\n]+)'/g);
+  const matches = readCodeWithoutComments(path).matchAll(/\b(?:from|import)\s*\(?\s*'([^'\n]+)'/g);
   return [...matches].map(([, name = '']) => {
     return name.startsWith('.') ? posix.join(posix.dirname(path), name) : name;
   });
@@ -106,7 +108,7 @@ function assertNoLine(
   message: string,
 ) {
   const offenders = paths.flatMap((path) =>
-    textOf(path)
+    readSourceFile(path)
       .split('\n')
       .flatMap((line, index) => (isWrong(line) ? [`${path}:${index + 1}: ${line.trim()}`] : [])),
   );
@@ -161,7 +163,8 @@ test('part I imports only part I, including types and dynamic imports', () => {
 });
 
 test('server.ts and client.ts each have one dynamic import, and their modules have none', () => {
-  const countDynamicImports = (path: string) => codeOf(path).match(/\bimport\(/g)?.length ?? 0;
+  const countDynamicImports = (path: string) =>
+    readCodeWithoutComments(path).match(/\bimport\(/g)?.length ?? 0;
   for (const path of PROGRAMS) assert.equal(countDynamicImports(path), 1, path);
   for (const path of [...PART_ONE, ...sourcesBelow('src/beyond')]) {
     assert.equal(countDynamicImports(path), 0, path);
@@ -205,7 +208,9 @@ test('the core imports nothing, and the protocol only itself, trouble/, wire/ an
 });
 
 test('a layer imports the base and the layers below it, and nothing else imports a layer', () => {
-  const layers = PROTOCOL.filter((path) => textOf(path).includes('<TBase extends Constructor<'));
+  const layers = PROTOCOL.filter((path) =>
+    readSourceFile(path).includes('<TBase extends Constructor<'),
+  );
   assert.deepEqual(layers.toSorted(), Object.keys(LAYERS).toSorted());
   for (const path of PROTOCOL) {
     const imported = importsOf(path).filter((name) => name in LAYERS);
@@ -266,12 +271,12 @@ for (const [program, list] of Object.entries(READING_LISTS)) {
   test(`the imports of ${program} are the reading list`, () => {
     const lines = list.trim().split(/\n(?! {6})/);
     const listed = lines.map((line) => line.trim().replaceAll(/\s+/g, ' '));
-    const loaded = loadedWith(program);
+    const loaded = listStaticImports(program);
     assert.deepEqual(byFolder(loaded), listed);
     // Not even types are imported from these folders. The only entry point is `import('…')`.
     for (const path of loaded) {
       const isElsewhere = /\bfrom '[./]+\/(?:beyond|learn|programs|exports)\//;
-      assert.doesNotMatch(codeOf(path), isElsewhere, path);
+      assert.doesNotMatch(readCodeWithoutComments(path), isElsewhere, path);
     }
   });
 }
@@ -294,7 +299,7 @@ test('portable code uses no clock, randomness, timer or process API', () => {
   /** Formatting a given time is arithmetic, and reads no clock. */
   const withoutArithmetic = (line: string) => line.replaceAll(/\bnew Date\((?=\w)/g, '(');
   for (const path of PORTABLE.filter((path) => !BROWSER.test(path))) {
-    const offenders = codeOf(path)
+    const offenders = readCodeWithoutComments(path)
       .split('\n')
       .filter((line) => forbidden.test(withoutArithmetic(line)));
     assert.deepEqual(offenders, [], path);
@@ -302,7 +307,8 @@ test('portable code uses no clock, randomness, timer or process API', () => {
 });
 
 test('the protocol uses neither async nor await', () => {
-  for (const path of PROTOCOL) assert.doesNotMatch(codeOf(path), /\b(?:async|await)\b/, path);
+  for (const path of PROTOCOL)
+    assert.doesNotMatch(readCodeWithoutComments(path), /\b(?:async|await)\b/, path);
 });
 
 test('lines have at most 100 columns', () => {
@@ -321,7 +327,7 @@ test('no work is left for later, and no test is skipped', () => {
 
 test('functions have less than 70 lines', () => {
   const long = ALL.flatMap((path) => {
-    const lines = textOf(path).split('\n');
+    const lines = readSourceFile(path).split('\n');
     return lines.flatMap((line, index) => {
       const length = functionLength(lines, index);
       return length < 70 ? [] : [`${path}:${index + 1}: ${length} lines: ${line.trim()}`];

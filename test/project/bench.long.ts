@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { CROWDS, type Report, SUBJECTS } from '../lab/bench/report.ts';
-import { STORE_CROWDS, type StoreReport } from '../lab/bench/store-report.ts';
+import { CONCURRENCY_LEVELS, type Report, SUBJECTS } from '../lab/bench/report.ts';
+import { STORE_CONCURRENCY_LEVELS, type StoreReport } from '../lab/bench/store-report.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 
 const BENCH = 'test/lab/bench/bench.ts';
@@ -90,7 +90,7 @@ test('the benchmark reports latency and throughput for every subject', async (t)
   for (const subject of SUBJECTS) {
     const { p50Ms, p99Ms, perSecond } = subjects[subject];
     assert.ok(p50Ms > 0 && p99Ms >= p50Ms, subject);
-    const clientCounts = subject === 'echo' || subject === 'read' ? [1] : CROWDS;
+    const clientCounts = subject === 'echo' || subject === 'read' ? [1] : CONCURRENCY_LEVELS;
     for (const clients of clientCounts) assert.ok((perSecond[clients] ?? 0) > 0, subject);
   }
   assert.ok(ratios.every(({ ratio }) => ratio > 0));
@@ -110,7 +110,7 @@ test('the store benchmark reports latency, throughput, memory and restart time',
   for (const subject of ['floor', 'store', 'store http', 'read', 'read http'] as const) {
     const figures = subjects[subject] ?? [];
     const clientCounts = figures.map(({ crowd }) => crowd);
-    assert.deepEqual(clientCounts, STORE_CROWDS);
+    assert.deepEqual(clientCounts, STORE_CONCURRENCY_LEVELS);
     for (const { p50Ms, p99Ms, perSecond } of figures) {
       assert.ok(p50Ms > 0 && p99Ms >= p50Ms && perSecond > 0, subject);
     }

@@ -8,13 +8,13 @@ import { suite, test } from 'node:test';
 import { findContradiction } from '../../src/learn/checker/register-history.ts';
 import { readHistory } from '../../src/programs/common/read-history.ts';
 import {
-  assertEndsBy,
+  assertStopsOnSignal,
   CHAOS,
-  directoryOf,
   startChaos,
-  untilKilled,
+  startChaosUntilKill,
+  waitForChaosDirectory,
 } from '../support/chaos-program.ts';
-import { LONG_PATIENCE_MS, run, startProgram } from '../support/processes.ts';
+import { LONG_TEST_TIMEOUT_MS, run, startProgram } from '../support/processes.ts';
 
 const SECONDS = '30';
 
@@ -32,7 +32,7 @@ suite('A chaos run of 30 seconds', () => {
   ]) {
     test(`finds no violation ${flags.join(' ')}`, async (t) => {
       const chaos = startProgram(t, CHAOS, ['--seconds', SECONDS, ...flags]);
-      const { code, stdout, stderr } = await chaos.end(LONG_PATIENCE_MS);
+      const { code, stdout, stderr } = await chaos.end(LONG_TEST_TIMEOUT_MS);
       t.diagnostic(stdout.split('\n')[0] ?? '');
       assert.deepEqual([code, stderr], [0, ''], stdout);
       assert.match(stdout, /\nno violation\n$/);
@@ -51,7 +51,7 @@ suite('A chaos run of 30 seconds', () => {
 suite('A chaos run that fails or is interrupted', () => {
   test('reports a store answer that is not linearizable', async (t) => {
     const chaos = startChaos(t, '--servers', '1', '--seconds', '1', '--store');
-    const directory = await directoryOf(t, chaos);
+    const directory = await waitForChaosDirectory(t, chaos);
     const impossibleEntry = {
       client: 'liar',
       line: 'add n0 1',
@@ -71,7 +71,7 @@ suite('A chaos run that fails or is interrupted', () => {
   });
 
   test('fails when a server refuses to restart', async (t) => {
-    const { chaos, directory } = await untilKilled(t);
+    const { chaos, directory } = await startChaosUntilKill(t);
     writeFileSync(join(directory, 'state', 'A.json'), 'not a state');
     const { code, stdout, stderr } = await chaos.end();
     assert.equal(code, 1);
@@ -81,11 +81,11 @@ suite('A chaos run that fails or is interrupted', () => {
   });
 
   test('leaves nothing behind after SIGTERM', async (t) => {
-    await assertEndsBy(t, 'SIGTERM', 143);
+    await assertStopsOnSignal(t, 'SIGTERM', 143);
   });
 
   test('reports the invariant, event, seed and files after a server loses its state', async (t) => {
-    const { chaos, directory, seed } = await untilKilled(t);
+    const { chaos, directory, seed } = await startChaosUntilKill(t);
     for (const name of ['A.json', 'A.mark']) {
       rmSync(join(directory, 'state', name)); // the server loses its promises without noticing
     }
@@ -102,7 +102,7 @@ suite('A chaos run that fails or is interrupted', () => {
 
   test('reports a read that is not linearizable, and keeps the history', async (t) => {
     const chaos = startChaos(t, '--servers', '1', '--seconds', '1');
-    const directory = await directoryOf(t, chaos);
+    const directory = await waitForChaosDirectory(t, chaos);
     const history = join(directory, 'history.ndjson');
     const lateMs = 1e9; // later than everything else in the history
     const impossibleEntry = {
@@ -126,7 +126,7 @@ suite('A chaos run that fails or is interrupted', () => {
   });
 
   test('leaves nothing behind after SIGINT', async (t) => {
-    await assertEndsBy(t, 'SIGINT', 130);
+    await assertStopsOnSignal(t, 'SIGINT', 130);
   });
 
   test('rejects invalid options', async () => {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { freePorts, LOOPBACK } from '../../src/programs/common/free-port.ts';
-import { FAIR_WEATHER, UdpRelay } from '../../src/programs/common/udp-relay.ts';
+import { NO_NETWORK_FAULTS, UdpRelay } from '../../src/programs/common/udp-relay.ts';
 import { lostState } from '../../src/state.ts';
 import { ChaosCluster } from '../lab/chaos/cluster.ts';
 import { MembersChaos } from '../lab/chaos/members.ts';
@@ -116,7 +116,7 @@ suite('UdpRelay', () => {
     assert.equal(request, 'asked');
     b.send('answered', replyPort, LOOPBACK);
     assert.deepEqual(await nextDatagram(clientOfA), ['answered', relayPortToB]);
-    relay.weather = { ...FAIR_WEATHER, duplicate: 1, maxDelayMs: 1 };
+    relay.weather = { ...NO_NETWORK_FAULTS, duplicate: 1, maxDelayMs: 1 };
     const copies = [nextDatagram(b), nextDatagram(b, 2)];
     a.send('three', relayPortToB, LOOPBACK);
     assert.deepEqual(await Promise.all(copies), [

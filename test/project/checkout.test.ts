@@ -5,7 +5,7 @@ import { copyFileSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { buildSync } from 'esbuild';
-import { argumentsFor, temporaryDirectory } from '../support/processes.ts';
+import { nodeArgumentsFor, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
 
 const manifest = JSON.parse(readProjectFile('package.json'));
@@ -17,7 +17,7 @@ function readProjectFile(path: string): string {
 test('the server, client and journal programs print the package version with --version', () => {
   const lock = JSON.parse(readProjectFile('package-lock.json'));
   assert.deepEqual([lock.version, lock.packages[''].version], [manifest.version, manifest.version]);
-  const programs = ['client.ts', 'src/programs/journal.ts'].map(argumentsFor);
+  const programs = ['client.ts', 'src/programs/journal.ts'].map(nodeArgumentsFor);
   // Recent releases of Node run TypeScript without tsx.
   const direct = Reflect.get(process.features, 'typescript') ? [['server.ts'], ['client.ts']] : [];
   for (const program of [['--import', 'tsx', 'server.ts'], ...direct, ...programs]) {

@@ -4,14 +4,14 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LONG_PATIENCE_MS, Program } from '../support/processes.ts';
+import { LONG_TEST_TIMEOUT_MS, Program } from '../support/processes.ts';
 
 const SAMPLE = ['--sample', '12', '--seed', '1'];
 
 test('every sampled mutant is killed, or listed with a reason', async (t) => {
   const mutate = 'test/lab/mutate/mutate.ts';
   const program = new Program(mutate, SAMPLE);
-  const { code, stdout, stderr } = await program.end(LONG_PATIENCE_MS);
+  const { code, stdout, stderr } = await program.end(LONG_TEST_TIMEOUT_MS);
   t.diagnostic(stdout.split('\n')[0] ?? '');
   assert.deepEqual([code, stderr], [0, ''], stdout);
 });

@@ -3,9 +3,14 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { SLOW } from '../lab/mutate/checks.ts';
-import { applied, formatSurvivors, parseSurvivors, placed } from '../lab/mutate/mutants.ts';
-import { mutantsOf } from '../lab/mutate/operators.ts';
+import { SLOW_CHECKS } from '../lab/mutate/checks.ts';
+import {
+  applyMutant,
+  formatSurvivors,
+  locateMutants,
+  parseSurvivors,
+} from '../lab/mutate/mutants.ts';
+import { generateMutants } from '../lab/mutate/operators.ts';
 import { PROJECT } from '../support/project.ts';
 
 const SURVIVORS_TEXT = readFileSync(join(PROJECT, 'test/lab/mutate/survivors.txt'), 'utf8');
@@ -22,13 +27,13 @@ test('survivors.txt has the format that `npm run mutate -- --write` writes', () 
 });
 
 test('every file in the list of slow mutation checks exists', () => {
-  const missing = SLOW.filter((name) => !existsSync(join(PROJECT, name)));
+  const missing = SLOW_CHECKS.filter((name) => !existsSync(join(PROJECT, name)));
   assert.deepEqual(missing, []);
 });
 
 /** Returns the changed lines of each mutant of this source text. */
 function changedLinesOf(text: string): readonly string[] {
-  return mutantsOf('a.ts', text).map(({ before, after }) => {
+  return generateMutants('a.ts', text).map(({ before, after }) => {
     const isNew = (line: string, index: number) => line !== before[index];
     return after.filter(isNew).join(' ').trim();
   });
@@ -41,7 +46,7 @@ test('a listed mutant is found if its lines have moved, and reported if they are
     ['a.ts', 'f();\n'],
     ['c.ts', '  f();\n  g();\n'],
   ]);
-  const { found, lost } = placed(mutants, sources);
+  const { found, lost } = locateMutants(mutants, sources);
   assert.deepEqual(found, [mutants[0], { ...mutants[1], file: 'c.ts' }]);
   assert.deepEqual(lost, [mutants[2]]);
 });
@@ -87,20 +92,26 @@ test('mutantsOf leaves comments, strings and types alone', () => {
     "const d = 'a === b';",
     '',
   ];
-  assert.deepEqual(mutantsOf('a.ts', text.join('\n')), []);
+  assert.deepEqual(generateMutants('a.ts', text.join('\n')), []);
 });
 
 test('a mutant of a repeated line is identified by its neighbouring lines', () => {
   const text = 'function f() {\n  g();\n  h();\n  g();\n}\n';
-  const mutants = mutantsOf('a.ts', text);
+  const mutants = generateMutants('a.ts', text);
   assert.deepEqual(
     mutants.map((mutant) =>
-      applied(mutant, text)
+      applyMutant(mutant, text)
         .match(/[gh](?=\(\))/g)
         ?.join(''),
     ),
     ['hgg', 'hg', 'ggh', 'gg', 'gh'],
   );
-  assert.throws(() => applied({ file: 'a.ts', before: ['g();'], after: [''] }, text), /2 times/);
-  assert.throws(() => applied({ file: 'a.ts', before: ['i();'], after: [''] }, text), /nowhere/);
+  assert.throws(
+    () => applyMutant({ file: 'a.ts', before: ['g();'], after: [''] }, text),
+    /2 times/,
+  );
+  assert.throws(
+    () => applyMutant({ file: 'a.ts', before: ['i();'], after: [''] }, text),
+    /nowhere/,
+  );
 });

@@ -14,24 +14,28 @@ import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
 import { Journal } from '../../src/beyond/store/journal.ts';
 import { KeyValue } from '../../src/beyond/store/key-value.ts';
 import { digestOf } from '../../src/beyond/store/links.ts';
-import { mixedDigest, SnapshotReader, SnapshotWriter } from '../../src/beyond/store/snapshot.ts';
-import { MAX_ANSWER_LENGTH, spelled, wordsOf } from '../../src/beyond/store/state-machine.ts';
+import { combineDigests, SnapshotReader, SnapshotWriter } from '../../src/beyond/store/snapshot.ts';
+import { MAX_ANSWER_LENGTH, quoteWord, splitWords } from '../../src/beyond/store/state-machine.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
-import { diagramOf, violationsIn } from '../../src/learn/diagram/diagram.ts';
-import { mermaidOf } from '../../src/learn/diagram/mermaid.ts';
+import { buildDiagram, findFirstViolations } from '../../src/learn/diagram/diagram.ts';
+import { renderMermaid } from '../../src/learn/diagram/mermaid.ts';
 import { readScript } from '../../src/learn/playground/script.ts';
-import { fragmentOf, wantedIn } from '../../src/learn/playground/share.ts';
+import { encodeStoryFragment, parseFragment } from '../../src/learn/playground/share.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
-import { valueIn, writtenLine, writtenValue } from '../../src/learn/simulation/story/text.ts';
-import { verdictOf } from '../../src/learn/simulation/story/verdict.ts';
+import {
+  escapeStoryLine,
+  escapeStoryValue,
+  unescapeStoryValue,
+} from '../../src/learn/simulation/story/text.ts';
+import { formatVerdict } from '../../src/learn/simulation/story/verdict.ts';
 import type { Message } from '../../src/messages.ts';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
 import { formatAddress, parseCluster } from '../../src/shell/config/cluster.ts';
 import { Failure } from '../../src/shell/runtime/failure.ts';
 import { parseJson } from '../../src/shell/runtime/text-file.ts';
-import { JsonStateFile, storedIn } from '../../src/shell/storage/json-state-file.ts';
+import { JsonStateFile, parseStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { lostState, readServerState, type ServerState } from '../../src/state.ts';
-import { lineOf } from '../../src/trace/format.ts';
+import { encodeTraceLine } from '../../src/trace/format.ts';
 import { printable } from '../../src/trace/printable.ts';
 import { ANY_UID } from '../../src/wire/shapes.ts';
 import { eventsOfStory } from '../support/drawn-runs.ts';
@@ -144,7 +148,7 @@ suite('State files', () => {
       withTypo([JSON.stringify(stored)]),
     );
     return assertFailsCleanly(500, files, (file) => {
-      readServerState(storedIn(Buffer.from(file)).state, 'A', UIDS);
+      readServerState(parseStateFile(Buffer.from(file)).state, 'A', UIDS);
     });
   });
 });
@@ -205,7 +209,7 @@ function storeAfter(lines: readonly string[]): KeyValue {
 suite('Store commands', () => {
   test('quoted words are parsed back to the originals', () =>
     forAll(200, fc.array(text), (words) => {
-      assert.deepEqual(wordsOf(words.map(spelled).join(' ')), words);
+      assert.deepEqual(splitWords(words.map(quoteWord).join(' ')), words);
     }));
 
   test('any command gets a short answer, and an invalid one changes nothing', () =>
@@ -229,7 +233,7 @@ suite('Store commands', () => {
 
 suite('Snapshots', () => {
   function snapshotOf(store: KeyValue, partLength: number): readonly string[] {
-    const digest = mixedDigest(digestOf(EMPTY_CHAIN), store.digest);
+    const digest = combineDigests(digestOf(EMPTY_CHAIN), store.digest);
     const head = { instanceNumber: 20, chain: EMPTY_CHAIN, digest };
     const writer = new SnapshotWriter({ head, pieces: store.snapshot() }, partLength);
     return writer.write(Number.POSITIVE_INFINITY)?.parts ?? [];
@@ -320,7 +324,9 @@ function scripts(): string[] {
 
 suite('Stories', () => {
   test('a value written into a story command is parsed back unchanged', () =>
-    forAll(300, text, (value) => assert.equal(valueIn(writtenLine(writtenValue(value))), value)));
+    forAll(300, text, (value) =>
+      assert.equal(unescapeStoryValue(escapeStoryLine(escapeStoryValue(value))), value),
+    ));
 
   test('a damaged story is refused, or its transcript replays without a difference', () => {
     const typo = fc.oneof(text, fc.constantFrom('', 'Z', ' B', ' 0', '->', '\n', '\nshow\n'));
@@ -328,7 +334,7 @@ suite('Stories', () => {
       const transcript = tellStory(story);
       const replay = tellStory(transcript.text);
       assert.equal(replay.text, transcript.text);
-      if (transcript.violations.length === 0) assert.deepEqual(verdictOf(replay), []);
+      if (transcript.violations.length === 0) assert.deepEqual(formatVerdict(replay), []);
     });
   });
 });
@@ -337,19 +343,26 @@ suite('Playground URLs', () => {
   test('a shared story is parsed back from its URL fragment', () =>
     forAll(20, text, async (comment) => {
       const story = `# ${comment}\ncluster A`;
-      assert.deepEqual(await wantedIn(await fragmentOf(story)), { kind: 'story', text: story });
+      assert.deepEqual(await parseFragment(await encodeStoryFragment(story)), {
+        kind: 'story',
+        text: story,
+      });
     }));
 
   test('a damaged URL is parsed, or rejected with a clean error', async () => {
-    const fragments = [await fragmentOf('cluster A B\nstart A B'), 'lesson=orphan', 'goal=duel'];
+    const fragments = [
+      await encodeStoryFragment('cluster A B\nstart A B'),
+      'lesson=orphan',
+      'goal=duel',
+    ];
     const typo = fc.oneof(text, fc.constantFrom('', 'A', '_', '=', '%3D', '%'));
-    await assertFailsCleanly(60, withTypo(fragments, typo), wantedIn);
+    await assertFailsCleanly(60, withTypo(fragments, typo), parseFragment);
   });
 });
 
 suite('Traces', () => {
   const eventsFor = (value: string) => {
-    const story = `cluster A B\nstart A B\nrequest A c1 x${writtenValue(value)}\ndeliver all`;
+    const story = `cluster A B\nstart A B\nrequest A c1 x${escapeStoryValue(value)}\ndeliver all`;
     return throughJson(tellStory(story).events);
   };
 
@@ -357,7 +370,7 @@ suite('Traces', () => {
     const path = join(temporaryDirectory(t), 'run.ndjson');
     return forAll(15, text, (value) => {
       const events = eventsFor(value);
-      writeFileSync(path, events.map(lineOf).join(''));
+      writeFileSync(path, events.map(encodeTraceLine).join(''));
       assert.deepEqual(readTraces([path]).events, events);
     });
   });
@@ -372,8 +385,8 @@ suite('Traces', () => {
       writeFileSync(path, file);
       try {
         const { events, uids, traced } = readTraces([path]);
-        const violations = violationsIn(events, uids, traced);
-        mermaidOf(diagramOf(events, { uids, traced, violations }), { from: 1, to: 99 });
+        const violations = findFirstViolations(events, uids, traced);
+        renderMermaid(buildDiagram(events, { uids, traced, violations }), { from: 1, to: 99 });
       } catch (error) {
         assert.ok(error instanceof Failure && error.message.includes(path), `${error}`);
         throw error;

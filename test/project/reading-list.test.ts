@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { freePort, Program, sendBytes, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
-import { loadedWith } from '../support/sources.ts';
+import { listStaticImports } from '../support/sources.ts';
 
 suite('A server with only the files that server.ts loads at startup', () => {
   /** Copies those files, and configures a cluster of the single server A. */
   async function copy(t: TestContext) {
     const directory = temporaryDirectory(t);
-    for (const path of ['package.json', ...loadedWith('server.ts')]) {
+    for (const path of ['package.json', ...listStaticImports('server.ts')]) {
       cpSync(join(PROJECT, path), join(directory, path));
     }
     symlinkSync(join(PROJECT, 'node_modules'), join(directory, 'node_modules'), 'junction');
@@ -27,11 +27,11 @@ suite('A server with only the files that server.ts loads at startup', () => {
   test('keeps running after a message that only parts II and III understand', async (t) => {
     const { port, start } = await copy(t);
     const server = start();
-    await server.says(/with a new state/);
+    await server.waitForOutput(/with a new state/);
     for (const strange of ['no JSON', '{"type":"query","seq":1}']) await sendBytes(port, strange);
-    await server.says(/reject /);
+    await server.waitForOutput(/reject /);
     await sendBytes(port, '{"type":"propose","seq":1,"value":"hello"}');
-    await server.says(/"hello"/);
+    await server.waitForOutput(/"hello"/);
     server.signal('SIGKILL');
     await server.exited;
   });
@@ -43,7 +43,7 @@ suite('A server with only the files that server.ts loads at startup', () => {
       server.signal('SIGKILL');
       await server.exited;
     });
-    await server.says(/with a new state/);
+    await server.waitForOutput(/with a new state/);
     const client = createSocket('udp4');
     t.after(() => client.close());
     const query = {

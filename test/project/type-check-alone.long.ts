@@ -9,7 +9,7 @@ import { join, posix, sep } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
-import { codeOf, textOf } from '../support/sources.ts';
+import { readCodeWithoutComments, readSourceFile } from '../support/sources.ts';
 
 const TSC = join(PROJECT, 'node_modules', 'typescript', 'bin', 'tsc');
 const SOURCES = readdirSync(join(PROJECT, 'src'), { recursive: true, encoding: 'utf8' })
@@ -19,11 +19,11 @@ const SOURCES = readdirSync(join(PROJECT, 'src'), { recursive: true, encoding: '
 const IMPORTS = new Map(SOURCES.map((path) => [path, importsOf(path)]));
 
 /** The files that change the types of other files. */
-const AUGMENTING = SOURCES.filter((path) => /^declare module/m.test(textOf(path)));
-const USING_DOM = SOURCES.filter((path) => textOf(path).includes('<reference lib="dom"'));
+const AUGMENTING = SOURCES.filter((path) => /^declare module/m.test(readSourceFile(path)));
+const USING_DOM = SOURCES.filter((path) => readSourceFile(path).includes('<reference lib="dom"'));
 
 function importsOf(path: string): string[] {
-  const found = codeOf(path).matchAll(/\b(?:from|import)\s*\(?\s*'(\.[^'\n]+)'/g);
+  const found = readCodeWithoutComments(path).matchAll(/\b(?:from|import)\s*\(?\s*'(\.[^'\n]+)'/g);
   return [...found].map(([, name = '']) => posix.join(posix.dirname(path), name));
 }
 

@@ -15,7 +15,7 @@ import type { Environment } from '../../src/environment.ts';
 import { BREAKS, NumberOneForAll } from '../../src/learn/simulation/broken/layers.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
-import { type Told, tellStory } from '../../src/learn/simulation/story/story.ts';
+import { type StoryResult, tellStory } from '../../src/learn/simulation/story/story.ts';
 import type { PeerMessage, Promised, Question } from '../../src/messages.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { projectUrl } from '../support/project.ts';
@@ -29,17 +29,17 @@ function findBreak(name: string): InjectBug {
   return () => found.replicaClass;
 }
 
-function violates(...invariants: number[]): (result: Told) => boolean {
+function violates(...invariants: number[]): (result: StoryResult) => boolean {
   return ({ violations }) =>
     invariants.every((number) => violations.some(({ invariant }) => invariant === number));
 }
 
 /** The last `show` of a story: the final state of every server. */
-function lastShow({ text }: Told): string {
+function lastShow({ text }: StoryResult): string {
   return text.slice(text.lastIndexOf('show\n----\n'));
 }
 
-function endsDifferently(broken: Told, correct: Told): boolean {
+function endsDifferently(broken: StoryResult, correct: StoryResult): boolean {
   return lastShow(broken) !== lastShow(correct);
 }
 
@@ -108,7 +108,7 @@ const BUGS: readonly {
   readonly description: string;
   readonly story: string;
   readonly broken: InjectBug;
-  readonly isDetected: (broken: Told, correct: Told) => boolean;
+  readonly isDetected: (broken: StoryResult, correct: StoryResult) => boolean;
 }[] = [
   {
     number: 1,

@@ -7,7 +7,7 @@ import {
   EMPTY_CHAIN,
   MAX_REMEMBERED_CLIENTS,
   type RequestId,
-  standingOf,
+  requestStatusOf,
 } from '../../src/chain.ts';
 
 function requestId(client: number, since: number, number = 1): RequestId {
@@ -25,7 +25,7 @@ function applyRequest(chain: ChainState, instance: number, request: RequestId): 
 
 test('a request does not take effect if a later one of its client is already chosen', () => {
   const chain = applyRequest(EMPTY_CHAIN, 1, requestId(1, 1, 2));
-  assert.equal(standingOf(chain, requestId(1, 1, 1)), 'overtaken');
+  assert.equal(requestStatusOf(chain, requestId(1, 1, 1)), 'overtaken');
   assert.equal(applyRequest(chain, 2, requestId(1, 1, 1)).currentValue, 'value 1');
   assert.equal(applyRequest(chain, 2, requestId(1, 2, 3)).currentValue, 'value 2');
 });
@@ -35,9 +35,9 @@ test('a request does not take effect a second time after its client is forgotten
   for (let instance = 1; instance <= MAX_REMEMBERED_CLIENTS + 1; instance += 1) {
     chain = applyRequest(chain, instance, requestId(instance, instance));
   }
-  assert.equal(standingOf(chain, requestId(1, 1)), 'forgotten');
+  assert.equal(requestStatusOf(chain, requestId(1, 1)), 'forgotten');
   assert.equal(applyRequest(chain, 200, requestId(1, 1)).currentValue, chain.currentValue);
-  assert.equal(standingOf(chain, requestId(2, 2)), 2);
+  assert.equal(requestStatusOf(chain, requestId(2, 2)), 2);
 });
 
 test('equal chain states have the same digest, and different states have different ones', () => {

@@ -5,22 +5,22 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { type ChainState, EMPTY_CHAIN } from '../../src/chain.ts';
-import { WANTED_FOR_MS } from '../../src/client/answers.ts';
-import { LONGEST_ASK_AGAIN_MS } from '../../src/client/session.ts';
+import { REQUEST_EXPIRY_MS } from '../../src/client/answers.ts';
+import { MAX_RETRY_DELAY_MS } from '../../src/client/session.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import type { ClientMessage, PeerMessage, Reply } from '../../src/messages.ts';
 import { lostState } from '../../src/state.ts';
 import { MAX_WAITING } from '../../src/update-queue.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const CLIENT = 'ffffffffffffffff';
 const OTHER_CLIENT = '0123456789abcdef';
 const UIDS = ['C', 'A', 'B'];
 
 /** A test harness around server C. The test plays the other servers and the clients. */
-class Harness extends OneReplica {
+class Harness extends ReplicaHarness {
   constructor(replicaClass: ReplicaClass = PlainReplica, chain: Partial<ChainState> | null = null) {
     const saved = { ...lostState('C', UIDS), instanceNumber: 3, votesFrom: 1, ...chain };
     super(replicaClass, UIDS, chain === null ? null : saved);
@@ -133,8 +133,8 @@ suite('A waiting request', () => {
   });
 
   test('leaves the queue if its client stops retrying', () => {
-    const server = new Harness().ask('c1', newRequest).advance(WANTED_FOR_MS);
-    server.ask('c1', newRequest).advance(WANTED_FOR_MS).choose(1);
+    const server = new Harness().ask('c1', newRequest).advance(REQUEST_EXPIRY_MS);
+    server.ask('c1', newRequest).advance(REQUEST_EXPIRY_MS).choose(1);
     assert.deepEqual(
       [server.repliesByClient, server.waiting],
       [[], 1],
@@ -151,7 +151,7 @@ suite('A waiting request', () => {
   });
 
   test('is kept for more than two retry intervals, so it survives one lost datagram', () => {
-    assert.ok(WANTED_FOR_MS > 2 * LONGEST_ASK_AGAIN_MS);
+    assert.ok(REQUEST_EXPIRY_MS > 2 * MAX_RETRY_DELAY_MS);
   });
 });
 
@@ -184,12 +184,12 @@ suite('A read', () => {
     const server = new Harness()
       .read('1')
       .read('2')
-      .advance(WANTED_FOR_MS)
+      .advance(REQUEST_EXPIRY_MS)
       .read('2')
       .advance(1)
       .choose(1);
     assert.deepEqual([server.repliesByClient, server.waiting], [[], 1]);
-    server.advance(WANTED_FOR_MS).choose(2);
+    server.advance(REQUEST_EXPIRY_MS).choose(2);
     assert.deepEqual([server.repliesByClient.length, server.waiting], [2, 0]);
     server.read('3').promise().accept();
     assert.deepEqual(
@@ -327,7 +327,7 @@ test('A read can still be shared while the value before it in the queue is propo
 });
 
 test('A single-server cluster answers each read immediately', () => {
-  const harness = new OneReplica(PlainReplica, ['A']);
+  const harness = new ReplicaHarness(PlainReplica, ['A']);
   harness.replica.start();
   for (const [number, isLocal] of [true, false, false].entries()) {
     const requestId = `${OTHER_CLIENT}-1-${number + 1}`;
@@ -340,15 +340,15 @@ test('A single-server cluster answers each read immediately', () => {
 });
 
 test('A status report includes the uptime and the time since each peer was last heard', () => {
-  const harness = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  const harness = new ReplicaHarness(PlainReplica, ['A', 'B', 'C']);
   harness.nowMs = 1_000;
   harness.replica.start();
   harness.wait(200);
-  harness.saveTakesMs = 7; // B was heard before the save
+  harness.saveDurationMs = 7; // B was heard before the save
   const proposalId = { number: 3, uid: 'B' };
   const proposalValue = { update: 'x', id: 'B-00000001-1' };
   harness.replica.receive('B', { type: 'accept', instanceNumber: 1, proposalId, proposalValue });
-  harness.saveTakesMs = 0;
+  harness.saveDurationMs = 0;
   harness.wait(50);
   harness.replica.submit('y');
   harness.replica.receiveFromClient('a client', { type: 'status', requestId });

@@ -2,21 +2,21 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import {
-  ASK_AGAIN_MS,
   ClientSession,
-  type Inquiry,
+  FIRST_RETRY_DELAY_MS,
   type Options,
   type Outcome,
+  type SessionRequest,
 } from '../../src/client/session.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ClientMessage, Reply } from '../../src/messages.ts';
-import { Agenda } from '../../src/time/timer-queue.ts';
+import { TimerQueue } from '../../src/time/timer-queue.ts';
 
 const CLIENT = '0123456789abcdef';
 const UIDS = ['A', 'B', 'C'];
-const SET: Inquiry = { type: 'request', value: 'x' };
-const READ: Inquiry = { type: 'read', isLocal: false };
-const LOCAL_READ: Inquiry = { type: 'read', isLocal: true };
+const SET: SessionRequest = { type: 'request', value: 'x' };
+const READ: SessionRequest = { type: 'read', isLocal: false };
+const LOCAL_READ: SessionRequest = { type: 'read', isLocal: true };
 const FROM_A: Options = { server: 'A', timeoutMs: 10_000, mayMove: true };
 
 /** A session under test. Records each server it asks and when, and the outcome of each request. */
@@ -26,7 +26,7 @@ class Harness {
   readonly outcomes: Outcome[] = [];
   nowMs = 0;
   readonly session: ClientSession;
-  readonly #timers = new Agenda();
+  readonly #timers = new TimerQueue();
 
   constructor() {
     this.session = new ClientSession(CLIENT, UIDS, {
@@ -45,7 +45,7 @@ class Harness {
     });
   }
 
-  ask(request: Inquiry, options: Partial<Options> = {}): this {
+  ask(request: SessionRequest, options: Partial<Options> = {}): this {
     this.session.inquire(request, { ...FROM_A, ...options }, (outcome) => {
       this.outcomes.push(outcome);
     });
@@ -136,7 +136,7 @@ suite('ClientSession', () => {
   });
 
   test('falls back to a local read if a server ignores the reach query', () => {
-    const client = new Harness().ask(SET, { mayMove: false }).wait(ASK_AGAIN_MS);
+    const client = new Harness().ask(SET, { mayMove: false }).wait(FIRST_RETRY_DELAY_MS);
     const read = { type: 'read', isLocal: true, requestId: FIRST_ID };
     assert.deepEqual(client.messages, [{ type: 'reach', requestId: FIRST_ID }, read]);
     assert.equal(client.session.receive('A', valueReply(false)), true);
@@ -146,7 +146,7 @@ suite('ClientSession', () => {
   test('uses the reach replies that it has if no quorum replies in time', () => {
     const client = new Harness().ask(SET);
     client.session.receive('B', reachedReply(FIRST_ID, REACHED));
-    client.wait(ASK_AGAIN_MS);
+    client.wait(FIRST_RETRY_DELAY_MS);
     assert.deepEqual([client.serverOrder, client.latestId], ['ABCA', writeId(1)]);
   });
 
@@ -155,7 +155,7 @@ suite('ClientSession', () => {
     assert.equal(client.session.receive('B', reachedReply(FIRST_ID, 99)), false);
     assert.equal(client.session.receive('A', reachedReply(writeId(1), 99)), false);
     assert.equal(client.session.receive('A', { ...chosen(), requestId: FIRST_ID }), false);
-    client.wait(ASK_AGAIN_MS);
+    client.wait(FIRST_RETRY_DELAY_MS);
     assert.equal(client.serverOrder, 'AA', 'the reach query is repeated');
     assert.equal(client.latestId, FIRST_ID);
     assert.equal(client.session.receive('A', reachedReply(FIRST_ID, REACHED)), true);
@@ -237,7 +237,7 @@ suite('After a refusal, ClientSession', () => {
       const client = new Harness().set();
       client.session.receive('A', refused(master));
       assert.equal(client.serverOrder, 'A');
-      client.wait(ASK_AGAIN_MS);
+      client.wait(FIRST_RETRY_DELAY_MS);
       assert.equal(client.serverOrder, 'AA');
     }
   });
@@ -248,7 +248,7 @@ suite('After a refusal, ClientSession', () => {
       const before: string = client.serverOrder;
       const currentServer = client.sends.at(-1)?.[1] ?? '';
       client.session.receive(currentServer, { ...refused(null), requestId: FIRST_ID });
-      client.wait(ASK_AGAIN_MS - 1);
+      client.wait(FIRST_RETRY_DELAY_MS - 1);
       assert.equal(client.serverOrder, before);
       client.wait(1);
       assert.equal(client.serverOrder.length, before.length + 1);
@@ -302,7 +302,7 @@ suite('After a refusal, ClientSession', () => {
     client.set();
     answerLater();
     assert.equal(client.serverOrder, 'ABAB', 'at most one redirect per server is followed');
-    client.wait(ASK_AGAIN_MS);
+    client.wait(FIRST_RETRY_DELAY_MS);
     assert.equal(client.serverOrder, 'ABABC');
     answerLater();
     assert.equal(client.serverOrder, 'ABABCABA', 'the redirect limit is reset after a retry');
@@ -310,7 +310,7 @@ suite('After a refusal, ClientSession', () => {
 });
 
 suite('ClientSession ignores', () => {
-  const cases: readonly (readonly [string, Inquiry, Uid, Reply])[] = [
+  const cases: readonly (readonly [string, SessionRequest, Uid, Reply])[] = [
     ['an answer from a server that was never asked', SET, 'B', chosen()],
     ['a refusal from a server that was never asked', SET, 'B', refused('C')],
     ['an answer to another request of this client', SET, 'A', chosen(2)],

@@ -2,12 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MasterStoreReplica } from '../../src/beyond/store/replicas.ts';
-import { isUpdate, type Standing } from '../../src/chain.ts';
-import {
-  FORWARD_AGAIN_AFTER_MS,
-  Forwarder,
-  MAX_FORWARD_ATTEMPTS,
-} from '../../src/client/forwarding.ts';
+import { isUpdate, type RequestStatus } from '../../src/chain.ts';
+import { FORWARD_RETRY_MS, Forwarder, MAX_FORWARD_ATTEMPTS } from '../../src/client/forwarding.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Environment } from '../../src/environment.ts';
 import type { Machine, ReplicaClass } from '../../src/learn/simulation/machine.ts';
@@ -17,7 +13,7 @@ import type { PeerMessage } from '../../src/messages.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import { MAX_WAITING } from '../../src/update-queue.ts';
 import { NoShouting } from '../examples/no-shouting.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const UIDS = ['A', 'B', 'C'];
 /** Long enough for a dead master's lease to end, and for an election. */
@@ -96,7 +92,7 @@ test('a server that has missed the choice of its value catches up at its next at
   submitAtFollower('y');
   wait(100);
   world.network.cut([]);
-  wait(FORWARD_AGAIN_AFTER_MS);
+  wait(FORWARD_RETRY_MS);
   assert.deepEqual(chosen(), ['x', 'y']);
 });
 
@@ -133,7 +129,7 @@ test('a server gives up on a master that does not know the message, and says so'
   const { fire: submitAtFollower, wait, forwards, outcomes, master } = startCluster(OlderReplica);
   submitAtFollower('x');
   submitAtFollower('y');
-  wait(2 * MAX_FORWARD_ATTEMPTS * FORWARD_AGAIN_AFTER_MS);
+  wait(2 * MAX_FORWARD_ATTEMPTS * FORWARD_RETRY_MS);
   assert.equal(forwards().length, MAX_FORWARD_ATTEMPTS);
   const [, first, second] = outcomes();
   assert.deepEqual([first?.what, second?.what], ['abandoned', 'lost']);
@@ -141,7 +137,7 @@ test('a server gives up on a master that does not know the message, and says so'
 });
 
 test('without a master, a server holds a limited number of values until it stops', () => {
-  const { replica, decisions, timers } = new OneReplica(MasterReplica, UIDS);
+  const { replica, decisions, timers } = new ReplicaHarness(MasterReplica, UIDS);
   replica.start();
   for (let n = 0; n <= MAX_WAITING; n += 1) replica.submit('x');
   assert.equal(replica.waiting, MAX_WAITING);
@@ -174,7 +170,7 @@ test('a server that has had no master for 30 seconds drops its values, and says 
   );
   wait(FAILOVER_MS);
   submitAtFollower('stale');
-  wait(MAX_FORWARD_ATTEMPTS * FORWARD_AGAIN_AFTER_MS + 1);
+  wait(MAX_FORWARD_ATTEMPTS * FORWARD_RETRY_MS + 1);
   assert.equal(outcomes().at(-1)?.what, 'lost');
   world.network.cut([]);
   wait(FAILOVER_MS);
@@ -289,9 +285,9 @@ test('a stopping server that wins the lease while it forwards hands the lease ba
 
 test('the remaining values expire if the first one is chosen while there is no master', () => {
   const outcomes: string[] = [];
-  const harness = new OneReplica(MasterReplica, UIDS);
+  const harness = new ReplicaHarness(MasterReplica, UIDS);
   let master: Uid | null = 'B';
-  let standing: Standing = 'new';
+  let standing: RequestStatus = 'new';
   const forwarder = new Forwarder({
     environment: {
       ...harness.environment,
@@ -309,6 +305,6 @@ test('the remaining values expire if the first one is chosen while there is no m
   master = null;
   standing = 1;
   forwarder.advanced();
-  harness.wait((MAX_FORWARD_ATTEMPTS + 1) * FORWARD_AGAIN_AFTER_MS);
+  harness.wait((MAX_FORWARD_ATTEMPTS + 1) * FORWARD_RETRY_MS);
   assert.deepEqual(outcomes, ['sent', 'held', 'chosen', 'lost']);
 });

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import type { ReignReport } from '../../src/client/messages.ts';
+import type { MasterTermReport } from '../../src/client/messages.ts';
 import { LeaderTracking } from '../../src/client/tracking.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { MasterReplica, SmallMasterStoreReplica } from '../../src/learn/simulation/replicas.ts';
@@ -30,7 +30,7 @@ function startCluster(seed: number, replicaClass: typeof TrackingReplica | typeo
     wrong: (_invariant, why) => assert.fail(why),
   });
   for (const uid of UIDS) world.machine(uid).start();
-  const termAt = (uid: Uid): ReignReport | null => {
+  const termAt = (uid: Uid): MasterTermReport | null => {
     const { replica } = world.machine(uid);
     assert.ok(replica instanceof TrackingReplica || replica instanceof TrackingStore);
     return replica.reign;

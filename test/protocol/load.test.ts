@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Operation } from '../../src/learn/checker/register-history.ts';
 import { Clients } from '../../src/learn/simulation/clients.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { FAIR_WEATHER } from '../../src/learn/simulation/network.ts';
+import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
 import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
@@ -40,7 +40,7 @@ function simulateLoad(load: Load): { instances: number; history: readonly Operat
     { peaceMs: Number.POSITIVE_INFINITY, patienceMs: 0 },
     onViolation,
   );
-  world.network.conditions = { ...FAIR_WEATHER, maxDelayMs: load.maxDelayMs };
+  world.network.conditions = { ...RELIABLE_NETWORK, maxDelayMs: load.maxDelayMs };
   for (const machine of world.machines.values()) {
     machine.saveMs = load.saveMs;
     machine.start();

@@ -1,14 +1,18 @@
 /** Tests that failover to a new master always takes less time than a client's timeout. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LOSSES, type Loss, masterlessMs } from '../../src/learn/simulation/lost-master.ts';
+import {
+  MASTER_LOSSES,
+  type MasterLoss,
+  measureFailoverMs,
+} from '../../src/learn/simulation/lost-master.ts';
 import { LEASE_WINDOW_MS } from '../../src/master-strategy.ts';
 import { TIMEOUT_MS } from '../../src/programs/client/options.ts';
 
 const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
 
 /** The number of consecutive lease windows that the other servers may have to wait. */
-const WINDOWS: Readonly<Record<Loss, number>> = {
+const WINDOWS: Readonly<Record<MasterLoss, number>> = {
   'it is stopped in good order': 0,
   'it is killed': 1,
   'it is killed when half of its renewal is sent': 2,
@@ -16,10 +20,10 @@ const WINDOWS: Readonly<Record<Loss, number>> = {
   'it is connected to one server only': 3,
 };
 
-for (const loss of LOSSES) {
+for (const loss of MASTER_LOSSES) {
   test(`another server takes over in time as master if ${loss}`, () => {
     for (const servers of loss.includes('only') ? [4, 5] : [3, 4, 5]) {
-      const longestMs = Math.max(...SEEDS.map((seed) => masterlessMs(loss, servers, seed)));
+      const longestMs = Math.max(...SEEDS.map((seed) => measureFailoverMs(loss, servers, seed)));
       const limitMs = WINDOWS[loss] * LEASE_WINDOW_MS + 2_000;
       assert.ok(longestMs < limitMs, `${servers} servers: ${longestMs}`);
       assert.ok(longestMs < TIMEOUT_MS);
@@ -28,5 +32,8 @@ for (const loss of LOSSES) {
 }
 
 test('a master of three servers that reaches only one peer stays master', () => {
-  assert.equal(masterlessMs('it is connected to one server only', 3, 1), Number.POSITIVE_INFINITY);
+  assert.equal(
+    measureFailoverMs('it is connected to one server only', 3, 1),
+    Number.POSITIVE_INFINITY,
+  );
 });

@@ -6,13 +6,13 @@ import { BREAKS } from '../../src/learn/simulation/broken/layers.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
-import { SleeplessClock } from '../../src/time/suspend-aware-clock.ts';
+import { SuspendAwareClock } from '../../src/time/suspend-aware-clock.ts';
 
-suite('SleeplessClock', () => {
-  /** Builds a `SleeplessClock` on a monotonic and a wall clock that the test controls. */
+suite('SuspendAwareClock', () => {
+  /** Builds a `SuspendAwareClock` on a monotonic and a wall clock that the test controls. */
   function twoClocks() {
     const times = { nowMs: 1_000, wallMs: 1_700_000_000_000 };
-    const clock = new SleeplessClock({
+    const clock = new SuspendAwareClock({
       now: () => times.nowMs,
       wallNow: () => times.wallMs,
     });

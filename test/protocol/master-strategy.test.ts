@@ -4,30 +4,30 @@ import { test } from 'node:test';
 import { EMPTY_CHAIN, type Link } from '../../src/chain.ts';
 import { UNTOUCHED } from '../../src/composable-paxos.ts';
 import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
-import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS, LOOK_EVERY_MS } from '../../src/master-strategy.ts';
+import { CLOCK_POLL_MS, HOLDER_WINDOW_MS, LEASE_WINDOW_MS } from '../../src/master-strategy.ts';
 import type { Accept, PeerMessage } from '../../src/messages.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const UIDS = ['A', 'B', 'C'];
 const requestId = '0123456789abcdef-1-1';
 const transfer = (to: string) => ({ type: 'transfer', requestId, to }) as const;
 
 /** Makes B accept A's latest proposal, so that it is chosen. */
-function acceptAtB(server: OneReplica): void {
+function acceptAtB(server: ReplicaHarness): void {
   const { instanceNumber, proposalId, proposalValue } = server.lastSent('accept');
   server.replica.receive('B', { type: 'accepted', instanceNumber, proposalId, proposalValue });
 }
 
 /** Makes B answer A's latest `prepare` with a promise. */
-function promiseAtB(server: OneReplica): void {
+function promiseAtB(server: ReplicaHarness): void {
   const { instanceNumber, proposalId } = server.lastSent('prepare');
   const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
   server.replica.receive('B', { type: 'promise', instanceNumber, proposalId, ...nothingAccepted });
 }
 
 /** Returns server A just after it became master, in instance 2. */
-function startAsMaster(): OneReplica {
-  const server = new OneReplica(MasterReplica, UIDS);
+function startAsMaster(): ReplicaHarness {
+  const server = new ReplicaHarness(MasterReplica, UIDS);
   server.replica.start();
   server.wait(0);
   promiseAtB(server);
@@ -37,16 +37,16 @@ function startAsMaster(): OneReplica {
 }
 
 /** Returns a restarted server A, which knows that B has a lease but not how old it is. */
-function startUnderLeaseOfB(randomValue = 0): OneReplica {
+function startUnderLeaseOfB(randomValue = 0): ReplicaHarness {
   const lease = { holder: 'B', id: 'B-00000001-1' };
   const state = { uid: 'A', members: UIDS, instanceNumber: 2, votesFrom: 1 };
-  const server = new OneReplica(MasterReplica, UIDS, {
+  const server = new ReplicaHarness(MasterReplica, UIDS, {
     ...state,
     ...EMPTY_CHAIN,
     ...UNTOUCHED,
     lease,
   });
-  server.luck = randomValue;
+  server.randomValue = randomValue;
   server.replica.start();
   return server;
 }
@@ -121,8 +121,8 @@ test('a server asked to become master waits until the current lease has expired'
 });
 
 test('a single server becomes master at once when asked to, and stays master', () => {
-  const server = new OneReplica(MasterReplica, ['A']);
-  server.luck = 0.9;
+  const server = new ReplicaHarness(MasterReplica, ['A']);
+  server.randomValue = 0.9;
   server.replica.start();
   server.replica.receiveFromClient('a client', transfer('A'));
   assert.equal(server.replica.isMaster, true);
@@ -140,7 +140,7 @@ class Resigning extends MasterReplica {
 }
 
 test('a server that gave up its lease accepts values when it is master again', () => {
-  const server = new OneReplica(Resigning, ['A']);
+  const server = new ReplicaHarness(Resigning, ['A']);
   server.replica.start();
   server.wait(0);
   server.replica.receiveFromClient('a client', transfer('B'));
@@ -154,7 +154,7 @@ test('a server that gave up its lease accepts values when it is master again', (
 });
 
 test('a lease that is chosen after its window has passed makes no master', () => {
-  const server = new OneReplica(MasterReplica, UIDS);
+  const server = new ReplicaHarness(MasterReplica, UIDS);
   server.replica.start();
   server.wait(0);
   promiseAtB(server);
@@ -166,7 +166,7 @@ test('a lease that is chosen after its window has passed makes no master', () =>
 });
 
 test('a lease that is chosen just before its window ends makes a master', () => {
-  const server = new OneReplica(MasterReplica, UIDS);
+  const server = new ReplicaHarness(MasterReplica, UIDS);
   server.replica.start();
   server.wait(0);
   promiseAtB(server);
@@ -185,7 +185,7 @@ test('a lease that is chosen just before its window ends makes a master', () => 
 });
 
 test('a candidate that has only sent a prepare can retire at once', () => {
-  const server = new OneReplica(MasterReplica, UIDS);
+  const server = new ReplicaHarness(MasterReplica, UIDS);
   server.replica.start();
   server.wait(0);
   let isDone = false;
@@ -198,7 +198,7 @@ test('a candidate that has only sent a prepare can retire at once', () => {
 test('a master stops polling the clock once none of its leases can be valid', () => {
   const server = startAsMaster();
   const isPollingClock = () =>
-    [...server.timers].some(({ atMs }) => atMs <= server.nowMs + LOOK_EVERY_MS);
+    [...server.timers].some(({ atMs }) => atMs <= server.nowMs + CLOCK_POLL_MS);
   server.wait(LEASE_WINDOW_MS / 2);
   assert.equal(isPollingClock(), true);
   server.wait(HOLDER_WINDOW_MS - 1); // the end of the renewal that it has just proposed
@@ -220,8 +220,8 @@ test('a master that stops leaves no timer, even if its disk is full', () => {
 });
 
 test('a server asked several times to become master requests only one lease', () => {
-  const server = new OneReplica(MasterReplica, UIDS);
-  server.luck = 0.9; // delays its own candidacy until 450 ms
+  const server = new ReplicaHarness(MasterReplica, UIDS);
+  server.randomValue = 0.9; // delays its own candidacy until 450 ms
   server.replica.start();
   for (let n = 0; n < 2; n += 1) server.replica.receiveFromClient('a client', transfer('A'));
   server.wait(450);

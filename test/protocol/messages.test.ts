@@ -9,14 +9,18 @@ import {
   isPeerMessage,
   isReply,
   MAX_DATAGRAM_BYTES,
-  releaseOf,
-  showsState,
-  wrongMessage,
+  protocolVersionOf,
+  senderHasState,
+  validateMessage,
 } from '../../src/beyond/datagrams.ts';
-import type { PlacedLink } from '../../src/beyond/leaderless/links.ts';
-import { MAX_AFTER } from '../../src/beyond/leaderless/messages.ts';
+import type { EpaxosLink } from '../../src/beyond/leaderless/links.ts';
+import { MAX_DEPENDENCIES } from '../../src/beyond/leaderless/messages.ts';
 import type { BatchLink } from '../../src/beyond/store/links.ts';
-import { MAX_BATCH_BYTES, MAX_IN_BATCH, MAX_PART } from '../../src/beyond/store/messages.ts';
+import {
+  MAX_BATCH_BYTES,
+  MAX_BATCH_LINKS,
+  MAX_PART_BYTES,
+} from '../../src/beyond/store/messages.ts';
 import { type Link, MAX_REMEMBERED_CLIENTS, type RequestedLink } from '../../src/chain.ts';
 import type { ProposalId, Uid } from '../../src/composable-paxos.ts';
 import { clusterName, type Message } from '../../src/messages.ts';
@@ -24,7 +28,7 @@ import { MAX_ENVELOPE_BYTES } from '../../src/shell/net/hmac-envelope.ts';
 import { printable } from '../../src/trace/printable.ts';
 import { highestNumberIn } from '../../src/trouble/plausibility.ts';
 import { encodedBytes, MAX_NUMBER, MAX_VALUE_BYTES } from '../../src/wire/fields.ts';
-import { firstForm } from '../../src/wire/legacy-replies.ts';
+import { toLegacyReply } from '../../src/wire/legacy-replies.ts';
 import { projectUrl } from '../support/project.ts';
 
 const UIDS = ['A', 'B', 'C'];
@@ -35,7 +39,7 @@ const requestId = '0123456789abcdef-1-7';
 const read: Link = { read: null, id: 'A-0123abcd-4' };
 const remembered = { client: '0123456789abcdef', number: 7, instanceNumber: 2 };
 const batch: BatchLink = { batch: [update, { ...read, id: 'A-0123abcd-5' }], id: 'A-0123abcd-6' };
-const placed: PlacedLink = { placed: update, after: [1, 2, 5], id: update.id };
+const placed: EpaxosLink = { placed: update, after: [1, 2, 5], id: update.id };
 const round = { instanceNumber: 3, proposalId: id(2, 'A') };
 
 /** One message of each type, with no field null that can have a value. */
@@ -210,15 +214,15 @@ test('every message between servers says whether its sender has a state on its d
     'chosen_id',
   ];
   for (const message of PEER_SAMPLES) {
-    const release = releaseOf(encodeDatagram(7, message, OWN_CLUSTER));
+    const release = protocolVersionOf(encodeDatagram(7, message, OWN_CLUSTER));
     assert.ok(release > 1, 'only the first release ends in no newline');
     for (const hasState of [false, true]) {
       const bytes = encodeDatagram(7, message, OWN_CLUSTER, hasState);
       assert.deepEqual(decodeDatagram(bytes, UIDS, OWN_CLUSTER), { seq: 7, message });
-      assert.equal(releaseOf(bytes), release);
+      assert.equal(protocolVersionOf(bytes), release);
       // An earlier release shows it only by its votes.
       const isShown = hasState || voteTypes.includes(message.type);
-      assert.equal(showsState(bytes, message), isShown, message.type);
+      assert.equal(senderHasState(bytes, message), isShown, message.type);
     }
   }
 });
@@ -281,17 +285,17 @@ test('highestNumberIn returns the highest proposal number in any field of a mess
 
 test('message validation accepts only the given message types', () => {
   const types = ['prepare', 'toString'];
-  assert.equal(wrongMessage(SAMPLES.prepare, types, UIDS), null);
+  assert.equal(validateMessage(SAMPLES.prepare, types, UIDS), null);
   const { instanceNumber: _, ...short } = SAMPLES.prepare;
-  assert.match(wrongMessage(short, types, UIDS) ?? '', /^message: instanceNumber is missing: /);
+  assert.match(validateMessage(short, types, UIDS) ?? '', /^message: instanceNumber is missing: /);
   for (const other of [null, 'prepare', [SAMPLES.prepare]]) {
     assert.match(
-      wrongMessage(other, types, UIDS) ?? '',
+      validateMessage(other, types, UIDS) ?? '',
       /^invalid message: expected an object, got /,
     );
   }
   for (const other of [SAMPLES.accept, { ...SAMPLES.prepare, type: 'toString' }]) {
-    assert.match(wrongMessage(other, types, UIDS) ?? '', /^invalid message\.type: /);
+    assert.match(validateMessage(other, types, UIDS) ?? '', /^invalid message\.type: /);
   }
 });
 
@@ -354,18 +358,18 @@ test('replies of the first release are accepted, and its clients can read curren
     seq: 1,
     message: refused,
   });
-  assert.deepEqual(firstForm(refused), legacyRefusal);
+  assert.deepEqual(toLegacyReply(refused), legacyRefusal);
   const { reign: __, log: ___, ...legacyStatus } = status_report;
   assert.deepEqual(decodeText(JSON.stringify({ seq: 1, ...legacyStatus })), {
     seq: 1,
     message: { ...legacyStatus, log: null },
   });
-  assert.deepEqual(firstForm({ ...status_report, log: null }), legacyStatus);
+  assert.deepEqual(toLegacyReply({ ...status_report, log: null }), legacyStatus);
   assert.ok(status_report.log !== null);
   const log = { ...status_report.log, usedBytes: 1, allowedBytes: 2 };
-  assert.deepEqual(firstForm({ ...status_report, log }), status_report);
-  assert.equal(firstForm(chosen), null, 'this reply needs no conversion');
-  assert.deepEqual(firstForm({ ...answered, isVersion: true }), answered);
+  assert.deepEqual(toLegacyReply({ ...status_report, log }), status_report);
+  assert.equal(toLegacyReply(chosen), null, 'this reply needs no conversion');
+  assert.deepEqual(toLegacyReply({ ...answered, isVersion: true }), answered);
 });
 
 test('a batch may be as long as a value, and not a byte longer', () => {
@@ -382,7 +386,7 @@ test('a batch may be as long as a value, and not a byte longer', () => {
 /** The largest batch: as many requests as allowed, the longest ids, and then this character. */
 function largestBatch(character: string): BatchLink {
   const linkId = (n: number) => `A-ffffffff-${9_000_000_000_000_000 + n}`;
-  const links = Array.from({ length: MAX_IN_BATCH }, (_, n): RequestedLink => {
+  const links = Array.from({ length: MAX_BATCH_LINKS }, (_, n): RequestedLink => {
     const client = n.toString(16).padStart(16, 'f');
     return { request: `${client}-${MAX_NUMBER}-${MAX_NUMBER}`, update: '', id: linkId(n) };
   });
@@ -465,7 +469,7 @@ test('the number of requests in a chain and of links in a batch is limited', () 
       return { ...remembered, client: index.toString(16).padStart(16, '0') };
     });
     assert.equal(isAccepted({ ...catchup, requests }), !isTooLong);
-    const links = Array.from({ length: MAX_IN_BATCH + excess }, (_, n) => {
+    const links = Array.from({ length: MAX_BATCH_LINKS + excess }, (_, n) => {
       return { ...update, id: `A-0123abcd-${n + 1}` };
     });
     const proposalValue = { ...batch, batch: links } as Link;
@@ -580,8 +584,8 @@ test('every message of maximum size fits into an authenticated datagram, and rou
 });
 
 const LONG_MS = 123_456_789_012_345.67;
-const LARGEST_AFTER = Array.from({ length: MAX_AFTER }, (_, index) => {
-  return MAX_NUMBER - MAX_AFTER + index;
+const LARGEST_AFTER = Array.from({ length: MAX_DEPENDENCIES }, (_, index) => {
+  return MAX_NUMBER - MAX_DEPENDENCIES + index;
 });
 
 /** The longest message of each type, with this value or this batch. */
@@ -592,7 +596,7 @@ function largestMessages(value: string, batch: BatchLink | null = null): readonl
   const client = (index: number) => index.toString(16).padStart(16, 'f');
   const requestId = `${client(0)}-${MAX_NUMBER}-${MAX_NUMBER}`;
   const link = batch ?? { update: value, id: linkId('I'), request: requestId };
-  const placed: PlacedLink = { placed: link, after: LARGEST_AFTER, id: linkId('I') };
+  const placed: EpaxosLink = { placed: link, after: LARGEST_AFTER, id: linkId('I') };
   const addresses = forAll(() => `${'h'.repeat(255)}:12345`);
   const requests = Array.from({ length: MAX_REMEMBERED_CLIENTS }, (_, index) => {
     return { client: client(index), number: MAX_NUMBER, instanceNumber: MAX_NUMBER };
@@ -603,7 +607,7 @@ function largestMessages(value: string, batch: BatchLink | null = null): readonl
     requests,
     link: placed,
     links: [link],
-    text: '"'.repeat(MAX_PART),
+    text: '"'.repeat(MAX_PART_BYTES),
     question: linkId('I'),
     id: linkId('I'),
     latestUpdateIds: forAll(linkId),

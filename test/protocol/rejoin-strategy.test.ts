@@ -5,24 +5,24 @@ import { EMPTY_CHAIN } from '../../src/chain.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import type { PeerMessage } from '../../src/messages.ts';
 import { lostState } from '../../src/state.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const UIDS = ['A', 'B', 'C'];
 
 suite('A server that has lost its votes', () => {
-  function startWithLostState(): OneReplica {
-    const server = new OneReplica(PlainReplica, UIDS, lostState('A', UIDS));
+  function startWithLostState(): ReplicaHarness {
+    const server = new ReplicaHarness(PlainReplica, UIDS, lostState('A', UIDS));
     server.replica.start();
     return server;
   }
 
-  function nonceOf(server: OneReplica): string {
+  function nonceOf(server: ReplicaHarness): string {
     return server.lastSent('rejoin_request').question;
   }
 
   /** Makes B and C report these open instances. Returns the instance from which A may vote. */
   function deliverAnswers(
-    server: OneReplica,
+    server: ReplicaHarness,
     question: string,
     instanceAtB: number,
     instanceAtC: number,
@@ -76,7 +76,7 @@ suite('A server that has lost its votes', () => {
     assert.ok(!server.sent.some(({ type }) => type === 'rejoin_answer'));
   });
 
-  const rejoinSteps = (server: OneReplica) =>
+  const rejoinSteps = (server: ReplicaHarness) =>
     server.decisions.flatMap((decision) => (decision.event === 'rejoin' ? [decision.what] : []));
 
   test('can vote at once if it is already past the safe instance', () => {

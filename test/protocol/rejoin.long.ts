@@ -1,7 +1,7 @@
 /** Model-checks rejoining after disk loss, with more losses or more servers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { exploreRejoin, type RejoinWorld } from '../lab/rejoin-explorer.ts';
+import { exploreRejoin, type RejoinModelOptions } from '../lab/rejoin-explorer.ts';
 
 for (const world of [
   { servers: 3, instances: 3, losses: 1 },
@@ -16,7 +16,7 @@ for (const world of [
   });
 }
 
-const broken: readonly [string, Partial<RejoinWorld>, number][] = [
+const broken: readonly [string, Partial<RejoinModelOptions>, number][] = [
   ['counts answers from before its disk loss', { oldAnswersCount: true }, 15],
   ['also accepts answers from a server without a vote', { allAnswer: true }, 12],
 ];

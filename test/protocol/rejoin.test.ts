@@ -5,10 +5,10 @@ import { suite, test } from 'node:test';
 import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
 import { safeInstance } from '../../src/trouble/rejoin-strategy.ts';
-import { exploreRejoin, type RejoinWorld } from '../lab/rejoin-explorer.ts';
+import { exploreRejoin, type RejoinModelOptions } from '../lab/rejoin-explorer.ts';
 import { projectUrl } from '../support/project.ts';
 
-const SMALL: RejoinWorld = { servers: 3, instances: 3, losses: 1 };
+const SMALL: RejoinModelOptions = { servers: 3, instances: 3, losses: 1 };
 const earlierRule =
   (instances: number) =>
   (openInstances: readonly number[], quorum: number): number | null => {
@@ -23,7 +23,7 @@ suite('Exhaustive exploration of rejoining', () => {
     assert.ok(returns > 1_000);
   });
 
-  const broken: readonly [string, Partial<RejoinWorld>, number][] = [
+  const broken: readonly [string, Partial<RejoinModelOptions>, number][] = [
     ['votes in the highest instance that others have open', { safe: earlierRule(2) }, 4],
     ['votes one instance after the highest open one', { safe: earlierRule(1) }, 7],
     [

@@ -12,7 +12,7 @@ import { CatchUp } from '../../src/sync-strategy.ts';
 import { MAX_NUMBER_LEAP } from '../../src/trouble/plausibility.ts';
 import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 test('jump throws unless it moves the chain forward', () => {
   class Jumping extends PlainReplica {
@@ -20,7 +20,7 @@ test('jump throws unless it moves the chain forward', () => {
       this.jump(instanceNumber, chain);
     }
   }
-  const { replica } = new OneReplica(Jumping, ['A', 'B', 'C']);
+  const { replica } = new ReplicaHarness(Jumping, ['A', 'B', 'C']);
   const jumping = replica as Jumping;
   jumping.start();
   jumping.jumpTo(7, EMPTY_CHAIN);
@@ -30,7 +30,7 @@ test('jump throws unless it moves the chain forward', () => {
 });
 
 test('a server without layers reports no lease, no master and no waiting values', () => {
-  const { replica } = new OneReplica(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
+  const { replica } = new ReplicaHarness(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
   replica.start();
   const { hasLeases, master, leaseLeftMs, isMaster, waiting, votes } = replica;
   assert.deepEqual(
@@ -40,24 +40,24 @@ test('a server without layers reports no lease, no master and no waiting values'
 });
 
 test('an unchanged state is not saved again at shutdown', () => {
-  const server = new OneReplica(PlainReplica, ['A']);
+  const server = new ReplicaHarness(PlainReplica, ['A']);
   server.replica.start();
   server.replica.stop();
   assert.equal(server.saved, null);
 
-  const firstRun = new OneReplica(PlainReplica, ['A']);
+  const firstRun = new ReplicaHarness(PlainReplica, ['A']);
   firstRun.replica.start();
   firstRun.replica.submit('hello');
   firstRun.replica.stop();
   const { saved } = firstRun;
-  const secondRun = new OneReplica(PlainReplica, ['A'], saved);
+  const secondRun = new ReplicaHarness(PlainReplica, ['A'], saved);
   secondRun.replica.start();
   secondRun.replica.stop();
   assert.equal(secondRun.saved, saved);
 });
 
 test('an unchanged state is not saved again after a duplicate prepare', () => {
-  const server = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  const server = new ReplicaHarness(PlainReplica, ['A', 'B', 'C']);
   server.replica.start();
   const proposalId = { number: 2, uid: 'B' };
   server.replica.receive('B', { type: 'prepare', instanceNumber: 1, proposalId });
@@ -68,7 +68,7 @@ test('an unchanged state is not saved again after a duplicate prepare', () => {
 });
 
 test('after a failed save, the server does not retry it at shutdown', () => {
-  const server = new OneReplica(PlainReplica, ['A']);
+  const server = new ReplicaHarness(PlainReplica, ['A']);
   server.replica.start();
   server.replica.submit('hello');
   server.isDiskFull = true;
@@ -77,7 +77,7 @@ test('after a failed save, the server does not retry it at shutdown', () => {
 });
 
 test('a message that no layer handles is ignored, and the reason is traced', () => {
-  const server = new OneReplica(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
+  const server = new ReplicaHarness(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
   server.replica.start();
   const requestId = '0123456789abcdef-1-1';
   server.replica.receiveFromClient('a client', { type: 'read', requestId, isLocal: false });
@@ -90,7 +90,7 @@ test('a message that no layer handles is ignored, and the reason is traced', () 
 });
 
 test('a message for another instance is ignored, and the reason is traced', () => {
-  const server = new OneReplica(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
+  const server = new ReplicaHarness(ReplicatedValue as typeof PlainReplica, ['A', 'B', 'C']);
   server.replica.start();
   const proposalId = { number: 2, uid: 'B' };
   const proposalValue = { update: 'x', id: 'B-00000001-1' };
@@ -105,7 +105,7 @@ test('a message for another instance is ignored, and the reason is traced', () =
 });
 
 test('a high proposal number in a later instance still triggers catch-up', () => {
-  const server = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  const server = new ReplicaHarness(PlainReplica, ['A', 'B', 'C']);
   server.replica.start();
   const proposalId = { number: 2 ** 21, uid: 'B' };
   const before = server.sent.length;
@@ -117,7 +117,7 @@ test('a high proposal number in a later instance still triggers catch-up', () =>
 });
 
 test('an implausible proposal number is not confirmed by a repeat in the next instance', () => {
-  const server = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  const server = new ReplicaHarness(PlainReplica, ['A', 'B', 'C']);
   server.replica.start();
   const prepareWith = (number: number) => {
     const { instanceNumber } = server.replica;
@@ -174,7 +174,7 @@ test('every layer passes its calls on to the layers below', () => {
   const calledHooks = new Set<string>();
   const Base = recordingBase(calledHooks);
   class Composed extends ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(CatchUp(Base))))) {}
-  const server = new OneReplica(Composed, ['A', 'B', 'C']);
+  const server = new ReplicaHarness(Composed, ['A', 'B', 'C']);
   const assertCallsHooks = (action: () => void, ...names: string[]) => {
     calledHooks.clear();
     action();
@@ -214,7 +214,7 @@ test('every layer passes its calls on to the layers below', () => {
 });
 
 test('a buffered prepare for a far instance is replaced by one for a nearer instance', () => {
-  const server = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  const server = new ReplicaHarness(PlainReplica, ['A', 'B', 'C']);
   server.replica.start();
   for (const [uid, instanceNumber] of [
     ['B', 2 ** 36],

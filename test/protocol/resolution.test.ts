@@ -3,28 +3,28 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Link } from '../../src/chain.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { FAIR_WEATHER } from '../../src/learn/simulation/network.ts';
+import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
 import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { BackoffResolution } from '../../src/resolution-strategy.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const UIDS = ['A', 'B', 'C'];
 /** The silence after which a server takes over, if its random number is 0. */
 const SILENCE_MS = 3_000;
 const LINK: Link = { update: 'x', id: 'B-00000001-1' };
 
-function startServer(replicaClass: ReplicaClass = PlainReplica): OneReplica {
-  const server = new OneReplica(replicaClass, UIDS);
+function startServer(replicaClass: ReplicaClass = PlainReplica): ReplicaHarness {
+  const server = new ReplicaHarness(replicaClass, UIDS);
   server.replica.start();
   return server;
 }
 
 /** Makes C refuse A's latest prepare. Returns how long A then waits. */
-function refuse(server: OneReplica): number {
+function refuse(server: ReplicaHarness): number {
   const { proposalId, instanceNumber } = server.lastSent('prepare');
   const promisedProposalId = { number: proposalId.number + 1, uid: 'C' };
   server.replica.receive('C', { type: 'nack', instanceNumber, proposalId, promisedProposalId });
@@ -32,7 +32,7 @@ function refuse(server: OneReplica): number {
 }
 
 /** Makes A learn that a link is chosen in its open instance. */
-function advance(server: OneReplica, proposalValue = LINK): void {
+function advance(server: ReplicaHarness, proposalValue = LINK): void {
   const { instanceNumber } = server.replica;
   const proposalId = { number: 1_000, uid: 'B' };
   for (const from of ['B', 'C']) {
@@ -43,7 +43,7 @@ function advance(server: OneReplica, proposalValue = LINK): void {
 
 test('the backoff limit doubles with each refusal, up to two seconds', () => {
   const server = startServer();
-  server.luck = 0.999_999;
+  server.randomValue = 0.999_999;
   server.replica.submit('hello');
   const waits: number[] = [];
   for (let n = 0; n < 11; n += 1) {
@@ -67,7 +67,7 @@ test('the round-trip estimate is capped, however long no answer arrives', () => 
 
 test('long round trips raise the maximum backoff', () => {
   const server = startServer();
-  server.luck = 0.999_999;
+  server.randomValue = 0.999_999;
   server.replica.submit('hello');
   const waits: number[] = [];
   for (let n = 0; n < 5; n += 1) {
@@ -135,7 +135,7 @@ test('a server whose retry is held back by another layer can still propose later
 });
 
 /** B asks A for a promise and falls silent. Returns the round with which A takes over. */
-function takeOver(server: OneReplica, number = 2) {
+function takeOver(server: ReplicaHarness, number = 2) {
   const { instanceNumber } = server.replica;
   server.replica.receive('B', {
     type: 'prepare',
@@ -146,7 +146,7 @@ function takeOver(server: OneReplica, number = 2) {
 }
 
 /** C completes the quorum of A's latest round, and has accepted nothing. */
-function promiseNothing(server: OneReplica): void {
+function promiseNothing(server: ReplicaHarness): void {
   const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
   server.replica.receive('C', {
     ...server.lastSent('prepare'),
@@ -173,7 +173,7 @@ test('after an empty round, a prepare causes no takeover until the next instance
 
 for (const when of ['during', 'after']) {
   test(`a server that accepts a value ${when} its empty round takes over again`, () => {
-    const server = new OneReplica(PlainReplica, [...UIDS, 'D']); // two acceptances are no quorum
+    const server = new ReplicaHarness(PlainReplica, [...UIDS, 'D']); // two acceptances are no quorum
     server.replica.start();
     const prepare = takeOver(server);
     assert.ok(prepare);
@@ -209,7 +209,7 @@ function slowCluster(servers: number, oneWayMs: number, seed: number, replicaCla
   const onViolation = (_: number, why: string) => assert.fail(why);
   const world = new World({ uids, seed, replicaClass, trace, wrong: onViolation });
   const delays = { minDelayMs: oneWayMs, maxDelayMs: 1.05 * oneWayMs };
-  world.network.conditions = { ...FAIR_WEATHER, ...delays };
+  world.network.conditions = { ...RELIABLE_NETWORK, ...delays };
   for (const uid of uids) world.machine(uid).start();
   return { world, uids, events };
 }

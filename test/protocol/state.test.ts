@@ -10,7 +10,7 @@ import {
 import { type ProposalId, type Uid, UNTOUCHED } from '../../src/composable-paxos.ts';
 import { acceptorOf, lostState, readServerState, type ServerState } from '../../src/state.ts';
 import { printable } from '../../src/trace/printable.ts';
-import { MAX_NUMBER, MAX_VALUE_BYTES, wrongStateField } from '../../src/wire/fields.ts';
+import { MAX_NUMBER, MAX_VALUE_BYTES, validateStateFields } from '../../src/wire/fields.ts';
 
 const UIDS = ['A', 'B', 'C'];
 const id = (number: number, uid: Uid): ProposalId => ({ number, uid });
@@ -172,7 +172,10 @@ test('the state of another cluster is refused, whether that is larger or smaller
     );
   }
   for (const badValue of [null, 'ABC', { 0: 'A' }, ['A', 'D'], ['A', 1]]) {
-    assert.match(wrongStateField({ ...FULL, members: badValue }, UIDS) ?? '', /^invalid members/);
+    assert.match(
+      validateStateFields({ ...FULL, members: badValue }, UIDS) ?? '',
+      /^invalid members/,
+    );
   }
   const reversed = { ...FULL, members: UIDS.toReversed() };
   assert.deepEqual(readServerState(reversed, 'A', UIDS), reversed);

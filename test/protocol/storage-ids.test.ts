@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import fc from 'fast-check';
 import { quorumOf, type Uid } from '../../src/composable-paxos.ts';
-import { drawFor } from '../../src/learn/simulation/draw.ts';
+import { generateScheduleFor } from '../../src/learn/simulation/draw.ts';
 import { run } from '../../src/learn/simulation/run.ts';
 import { StorageIdExchange } from '../../src/shell/net/storage-id-exchange.ts';
 import {
@@ -13,7 +13,12 @@ import {
   WrongStorageError,
 } from '../../src/trouble/storage-ids.ts';
 import { claimBytesOf, decodeClaim, encodeClaim } from '../../src/wire/claims.ts';
-import { decodeDatagram, encodeDatagram, releaseOf, showsState } from '../../src/wire/datagrams.ts';
+import {
+  decodeDatagram,
+  encodeDatagram,
+  protocolVersionOf,
+  senderHasState,
+} from '../../src/wire/datagrams.ts';
 
 let idsDrawn = 0;
 
@@ -268,8 +273,11 @@ suite('A claim in a datagram', () => {
         const bytes = encodeDatagram(7, message, 'A B C', encodeClaim(claim));
         assert.deepEqual(decodeClaim(claimBytesOf(bytes)), claim);
         assert.deepEqual(decodeDatagram(bytes, ['A'], 'A B C'), { seq: 7, message });
-        assert.equal(showsState(bytes, { type: 'propose', value: 'no vote' }), hasState);
-        assert.equal(releaseOf(bytes), releaseOf(encodeDatagram(7, message, 'A B C')));
+        assert.equal(senderHasState(bytes, { type: 'propose', value: 'no vote' }), hasState);
+        assert.equal(
+          protocolVersionOf(bytes),
+          protocolVersionOf(encodeDatagram(7, message, 'A B C')),
+        );
       }
     }
   });
@@ -329,7 +337,7 @@ suite('The simulator with wiped disks', () => {
       let refusals = 0;
       for (let seed = 1; refusals === 0; seed += 1) {
         assert.ok(seed < 50, 'no wiped server was refused');
-        const schedule = drawFor(variant, seed, 3, 40, ['wiped disks']);
+        const schedule = generateScheduleFor(variant, seed, 3, 40, ['wiped disks']);
         if (!schedule.faults.includes('wiped disks')) continue;
         const { violation } = run(schedule, variant, (event) => {
           if (event.event === 'reject' && event.why.includes('another state')) refusals += 1;

@@ -1,10 +1,10 @@
 /** Tests what no story shows of `UpdateQueue`: its limits, and its shutdown order. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { WANTED_FOR_MS } from '../../src/client/answers.ts';
+import { REQUEST_EXPIRY_MS } from '../../src/client/answers.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { MAX_WAITING, MAX_WAITING_BYTES } from '../../src/update-queue.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 /** Gives the tests access to what only layers may call. */
 class TestReplica extends PlainReplica {
@@ -13,7 +13,7 @@ class TestReplica extends PlainReplica {
   }
 }
 
-class Harness extends OneReplica {
+class Harness extends ReplicaHarness {
   constructor(uids: readonly string[] = ['A', 'B', 'C']) {
     super(TestReplica, uids);
     this.replica.start();
@@ -122,7 +122,7 @@ suite('UpdateQueue retires', () => {
       // This prepare is for a later instance, so it is buffered.
       server.replica.receive('B', { ...laterRound, type: 'prepare' });
       server.replica.retire(() => server.replica.stop());
-      if (!isChosen) server.nowMs += 1 + WANTED_FOR_MS; // so that it is dropped
+      if (!isChosen) server.nowMs += 1 + REQUEST_EXPIRY_MS; // so that it is dropped
       server.replica.receive('B', { type: 'promise', ...round, ...nothingAccepted });
       if (isChosen) server.replica.receive('B', { ...server.lastSent('accept'), type: 'accepted' });
       assert.equal(server.decisions.at(-1)?.event, 'stop');

@@ -8,12 +8,12 @@ import { LOOPBACK } from '../../src/programs/common/free-port.ts';
 import { formatAddress, parseCluster } from '../../src/shell/config/cluster-file.ts';
 import {
   AddressBook,
-  DOUBT_AGAIN_AFTER_MS,
-  LONGEST_WAIT_MS,
   type Lookup,
+  MAX_LOOKUP_BACKOFF_MS,
+  MIN_REFRESH_INTERVAL_MS,
   SILENT_AFTER_MS,
 } from '../../src/shell/net/address-book.ts';
-import { Agenda } from '../../src/time/timer-queue.ts';
+import { TimerQueue } from '../../src/time/timer-queue.ts';
 import { hasIpv6, prepareCluster, run } from '../support/processes.ts';
 
 const NAMED_CLUSTER = parseCluster({ B: 'b.example:1', C: 'c.example:2' });
@@ -33,7 +33,7 @@ function openBook(
     'b.example': bAddresses,
     'c.example': cAddresses,
   };
-  const timers = new Agenda();
+  const timers = new TimerQueue();
   let nowMs = 0;
   const lookups: [number, string][] = [];
   const reports: string[] = [];
@@ -114,7 +114,7 @@ suite('AddressBook', () => {
     const cluster = parseCluster({ B: '10.0.0.2:1', C: '[fd00::3]:2' });
     const { book, lookups, addresses, advance } = openBook(cluster);
     await book.open();
-    await advance(10 * LONGEST_WAIT_MS);
+    await advance(10 * MAX_LOOKUP_BACKOFF_MS);
     assert.deepEqual(
       [addresses('B'), addresses('C'), lookups],
       [['10.0.0.2:1'], ['[fd00::3]:2'], []],
@@ -151,7 +151,7 @@ suite('AddressBook', () => {
     ]);
 
     hosts['c.example'] = ['10.0.0.3'];
-    await advance(LONGEST_WAIT_MS);
+    await advance(MAX_LOOKUP_BACKOFF_MS);
     assert.deepEqual(addresses('C'), ['10.0.0.3:2']);
     assert.equal(reports.at(-1), 'server C is at 10.0.0.3:2');
   });
@@ -183,7 +183,7 @@ suite('AddressBook', () => {
       [100, 'b.example'],
       [100, 'c.example'],
     ]);
-    await advance(DOUBT_AGAIN_AFTER_MS);
+    await advance(MIN_REFRESH_INTERVAL_MS);
     const lookupCount = lookups.length;
     book.doubt();
     assert.equal(lookups.length, lookupCount + 2);
@@ -223,7 +223,7 @@ suite('AddressBook', () => {
       /server C cannot be resolved: .*10\.0\.0\.2:1, another server's/,
     );
     hosts['b.example'] = ['10.0.0.7'];
-    await advance(2 * LONGEST_WAIT_MS);
+    await advance(2 * MAX_LOOKUP_BACKOFF_MS);
     assert.deepEqual([addresses('B'), addresses('C')], [['10.0.0.7:1'], ['10.0.0.2:1']]);
   });
 
@@ -246,7 +246,7 @@ suite('AddressBook', () => {
     const opened = book.open();
     book.close();
     await opened;
-    await advance(10 * LONGEST_WAIT_MS);
+    await advance(10 * MAX_LOOKUP_BACKOFF_MS);
     assert.deepEqual([lookups.length, reports], [2, []]);
   });
 });

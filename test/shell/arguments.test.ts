@@ -4,10 +4,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { Command } from 'commander';
-import { wholeCommand } from '../../src/beyond/shell/server-options.ts';
+import { fullServerCommand } from '../../src/beyond/shell/server-options.ts';
 import { readClientOptions } from '../../src/programs/client/options.ts';
 import { OTHER_FLAGS } from '../../src/shell/config/other-parts.ts';
-import { FLAGS, readPlainOptions } from '../../src/shell/plain-options.ts';
+import { PLAIN_FLAGS, readPlainOptions } from '../../src/shell/plain-options.ts';
 import { onSignal, parseArguments } from '../../src/shell/program.ts';
 import { UsageError } from '../../src/shell/runtime/failure.ts';
 import { temporaryDirectory } from '../support/processes.ts';
@@ -107,8 +107,8 @@ suite('A mistyped flag', () => {
 
   test('of another part is recognised by a server of part I', async () => {
     await assert.rejects(readPlainOptions(['A', 'store']), /try: .* A --store$/);
-    const known = [...Object.values(FLAGS).flat(), ...OTHER_FLAGS].map(([flags]) => flags);
-    const entries = wholeCommand().options.map(({ flags }) => flags);
+    const known = [...Object.values(PLAIN_FLAGS).flat(), ...OTHER_FLAGS].map(([flags]) => flags);
+    const entries = fullServerCommand().options.map(({ flags }) => flags);
     assert.deepEqual(known.toSorted(), entries.toSorted());
   });
 });

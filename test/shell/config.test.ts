@@ -5,11 +5,11 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { DEFAULT_CLUSTER } from '../../config.ts';
-import { describeKind, type Kind, TRAITS, whyNoKind } from '../../src/beyond/kinds.ts';
+import { describeKind, findTraitConflict, type Kind, TRAITS } from '../../src/beyond/kinds.ts';
 import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
-import { named } from '../../src/programs/common/named.ts';
+import { findByName } from '../../src/programs/common/named.ts';
 import { addressOf, parseCluster, readClusterFile } from '../../src/shell/config/cluster-file.ts';
-import { whyNotBound } from '../../src/shell/net/udp-socket.ts';
+import { describeBindError } from '../../src/shell/net/udp-socket.ts';
 import { wantsColour } from '../../src/shell/output/terminal.ts';
 import { UsageError } from '../../src/shell/runtime/failure.ts';
 import { temporaryDirectory } from '../support/processes.ts';
@@ -215,7 +215,7 @@ test('an error about a server names the place where the cluster is defined', (t)
   const inUse = Object.assign(new Error(), { code: 'EADDRINUSE' });
   const advice = (...args: string[]) => {
     const { listen, cluster } = readServerOptions(['A', ...args]);
-    return whyNotBound(inUse, listen ?? addressOf(cluster, 'A'));
+    return describeBindError(inUse, listen ?? addressOf(cluster, 'A'));
   };
   assert.match(advice(), /change it in config\.ts$/);
   assert.match(advice('--cluster', file), /change it in the cluster file .*five\.json$/);
@@ -224,7 +224,7 @@ test('an error about a server names the place where the cluster is defined', (t)
 
 test('EACCES is blamed on a privileged port only if the port is below 1024', () => {
   const denied = Object.assign(new Error(), { code: 'EACCES' });
-  const advice = (port: number) => whyNotBound(denied, { host: '127.0.0.1', port });
+  const advice = (port: number) => describeBindError(denied, { host: '127.0.0.1', port });
   assert.match(advice(1_023), /choose a port above 1023/);
   assert.match(advice(1_024), /reserves or blocks 127\.0\.0\.1:1024 .*: choose another port$/);
 });
@@ -247,7 +247,7 @@ test('a store keeps a journal, and with --journal every server does', () => {
 
 test('an unknown name in an option is rejected, with similar names as suggestions', () => {
   const rows = ['lost disks', 'slow disks', 'loss'].map((name) => ({ name }));
-  assert.equal(named('--faults', 'loss', rows), rows[2]);
+  assert.equal(findByName('--faults', 'loss', rows), rows[2]);
   for (const [name, expected] of [
     ['nothing', /^unknown --faults name "nothing"; see --help$/],
     [
@@ -255,23 +255,23 @@ test('an unknown name in an option is rejected, with similar names as suggestion
       /^unknown --faults name "lost-disk" \(did you mean lost disks or slow disks\?\); see --help$/,
     ],
   ] as const) {
-    assert.throws(() => named('--faults', name, rows), isUsageError(expected));
+    assert.throws(() => findByName('--faults', name, rows), isUsageError(expected));
   }
 });
 
-test('whyNoKind rejects incompatible cluster traits, and describeKind names valid ones', () => {
+test('findTraitConflict rejects incompatible cluster traits, and describeKind names valid ones', () => {
   const kinds: readonly (readonly [Kind, says: string])[] = [
     [{}, 'servers without leases'],
     [{ leases: true, store: true, members: true }, 'stores with leases, whose members change'],
     [{ leaderless: true, thrifty: true }, 'servers without a leader, thrifty'],
   ];
   for (const [kind, expected] of kinds) {
-    assert.equal(whyNoKind(kind), null);
+    assert.equal(findTraitConflict(kind), null);
     assert.equal(describeKind(kind), expected);
   }
   const conflictMessage =
     '--leaderless cannot be used with --master: a leaderless cluster has no master';
-  assert.equal(whyNoKind({ leases: true, leaderless: true }), conflictMessage);
+  assert.equal(findTraitConflict({ leases: true, leaderless: true }), conflictMessage);
   const traits = TRAITS.map(({ name }) => name);
   for (const { needs, excludes = {} } of TRAITS) {
     const others = [...Object.keys(excludes), ...(needs === undefined ? [] : [needs])];

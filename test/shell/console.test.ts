@@ -20,14 +20,14 @@ import { lostState, type ServerState } from '../../src/state.ts';
 import { ConsoleLines, type Paint, plainPaint, type TimeStyle } from '../../src/trace/console.ts';
 import {
   type Decision,
+  type EnvironmentEvent,
   savedEvent,
   type TraceEvent,
-  type WorldEvent,
 } from '../../src/trace/events.ts';
 import { columnsOf, printable, shorten } from '../../src/trace/printable.ts';
 import { MAX_NUMBER } from '../../src/wire/fields.ts';
 
-type EventBody = Decision | WorldEvent;
+type EventBody = Decision | EnvironmentEvent;
 
 interface Options {
   readonly uids?: readonly Uid[];

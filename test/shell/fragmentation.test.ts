@@ -1,7 +1,7 @@
 /** Tests fragmentation of long messages, on networks with and without a small MTU. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Parts, SHORT_BYTES } from '../../src/shell/net/fragmentation.ts';
+import { Fragmenter, SAFE_DATAGRAM_BYTES } from '../../src/shell/net/fragmentation.ts';
 
 const message = (length: number, byte = 120) => new Uint8Array(length).fill(byte);
 
@@ -9,8 +9,8 @@ const message = (length: number, byte = 120) => new Uint8Array(length).fill(byte
 class Pair {
   nowMs = 0;
   mtuBytes = 65_507;
-  readonly a = new Parts(() => this.nowMs);
-  b: Parts | null = new Parts(() => this.nowMs);
+  readonly a = new Fragmenter(() => this.nowMs);
+  b: Fragmenter | null = new Fragmenter(() => this.nowMs);
   /** The number of datagrams that the last message took, not counting a probe. */
   datagramCount = 0;
 
@@ -42,7 +42,7 @@ test('Fragmenter fragments long messages from the second one on if the MTU is sm
   const pair = new Pair();
   pair.mtuBytes = 1_232;
   assert.equal(pair.send(message(40_000)), null);
-  for (const length of [40_000, SHORT_BYTES + 1, 65_000, 1_500]) {
+  for (const length of [40_000, SAFE_DATAGRAM_BYTES + 1, 65_000, 1_500]) {
     pair.nowMs += 1_000;
     assert.deepEqual(pair.send(message(length)), message(length));
   }
@@ -76,7 +76,7 @@ test('Fragmenter sends whole messages to a peer that does not support fragments'
 });
 
 test('Fragmenter discards old incomplete messages and malformed fragments', () => {
-  const fragmenter = new Parts(() => 0);
+  const fragmenter = new Fragmenter(() => 0);
   const nothing = { whole: null, answer: null };
   const fragment = (number: number, index: number, count: number) =>
     Uint8Array.from([1, 0, 0, 0, number, 0, index, 0, count, 120]);
@@ -90,8 +90,8 @@ test('Fragmenter discards old incomplete messages and malformed fragments', () =
 });
 
 test('Fragmenter tracks a limited number of senders, and rejects oversized fragments', () => {
-  const fragmenter = new Parts(() => 0, 3);
-  const [first = message(0), second = message(0)] = new Parts(() => 0).partsOf(message(2_000));
+  const fragmenter = new Fragmenter(() => 0, 3);
+  const [first = message(0), second = message(0)] = new Fragmenter(() => 0).partsOf(message(2_000));
   for (const client of ['a', 'b', 'c', 'd']) fragmenter.join(client, first);
   assert.deepEqual(
     ['a', 'b', 'c', 'd'].map((client) => fragmenter.knows(client)),
@@ -104,9 +104,11 @@ test('Fragmenter tracks a limited number of senders, and rejects oversized fragm
 });
 
 test('Fragmenter never combines fragments from before and after a restart of the sender', () => {
-  const receiver = new Parts(() => 0);
+  const receiver = new Fragmenter(() => 0);
   const messages = [new Uint8Array(2_500).fill(1), new Uint8Array(2_500).fill(2)];
-  const [before = [], after = []] = messages.map((message) => new Parts(() => 0).partsOf(message));
+  const [before = [], after = []] = messages.map((message) =>
+    new Fragmenter(() => 0).partsOf(message),
+  );
   assert.equal(receiver.join('A', before[0] as Uint8Array).whole, null);
   for (const fragment of after.slice(1)) assert.equal(receiver.join('A', fragment).whole, null);
 });

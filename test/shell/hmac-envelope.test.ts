@@ -9,17 +9,17 @@ import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { LOOPBACK } from '../../src/programs/common/free-port.ts';
 import {
+  createEnvelope,
+  createSharedKey,
   type Envelope,
+  HmacEnvelope,
   isClientName,
-  KEPT_BODIES,
-  keyOf,
   MAX_ENVELOPE_BYTES,
-  type Opened,
-  SealedDatagrams,
-  sealer,
-  UNSEALED,
+  MAX_PENDING_BODIES,
+  NO_AUTHENTICATION,
+  type OpenedDatagram,
 } from '../../src/shell/net/hmac-envelope.ts';
-import { chosenKey, isLoopback } from '../../src/shell/net/shared-key.ts';
+import { isLoopback, loadSharedKey } from '../../src/shell/net/shared-key.ts';
 import { NEEDS_FILE_MODES, NEEDS_SPECIAL_FILES, skipOnWindows } from '../support/platform.ts';
 import {
   assertPrints,
@@ -32,43 +32,43 @@ import {
 } from '../support/processes.ts';
 
 const KEY_TEXT = 'correct horse battery staple';
-const KEY = keyOf(Buffer.from(KEY_TEXT));
-const OTHER_KEY = keyOf(Buffer.from('0123456789abcdef'));
+const KEY = createSharedKey(Buffer.from(KEY_TEXT));
+const OTHER_KEY = createSharedKey(Buffer.from('0123456789abcdef'));
 const BODY = Buffer.from('{"hello":1}');
 const allowAnySender = () => true;
 
-function bodyOf(opened: Opened): string {
+function bodyOf(opened: OpenedDatagram): string {
   assert.ok('body' in opened, JSON.stringify(opened));
   return Buffer.from(opened.body).toString();
 }
 
-function answersOf(opened: Opened): readonly Uint8Array[] {
+function answersOf(opened: OpenedDatagram): readonly Uint8Array[] {
   assert.ok('answers' in opened, JSON.stringify(opened));
   return opened.answers;
 }
 
-function answerOf(opened: Opened): Uint8Array {
+function answerOf(opened: OpenedDatagram): Uint8Array {
   const [answer, ...others] = answersOf(opened);
   assert.ok(answer !== undefined && others.length === 0);
   return answer;
 }
 
-function rejectionOf(opened: Opened): string {
+function rejectionOf(opened: OpenedDatagram): string {
   assert.ok('rejected' in opened, JSON.stringify(opened));
   return opened.rejected;
 }
 
 /** Returns the envelopes of A and B after they have completed the handshake. */
 function afterHandshake(): { a: Envelope; b: Envelope } {
-  const a = sealer(KEY, 'A');
-  const b = sealer(KEY, 'B');
+  const a = createEnvelope(KEY, 'A');
+  const b = createEnvelope(KEY, 'B');
   assert.equal(bodyOf(deliver(a, b, 'A', 'B')), BODY.toString());
   assert.equal(bodyOf(b.open(a.seal('B', BODY), allowAnySender)), BODY.toString());
   return { a, b };
 }
 
 /** Sends a body on first contact: the datagram, the receiver's handshake, then the resend. */
-function deliver(from: Envelope, to: Envelope, fromName: string, toName: string): Opened {
+function deliver(from: Envelope, to: Envelope, fromName: string, toName: string): OpenedDatagram {
   const handshake = answerOf(to.open(from.seal(toName, BODY), (name) => name === fromName));
   const resent = answerOf(from.open(handshake, (name) => name === toName));
   return to.open(resent, (name) => name === fromName);
@@ -105,7 +105,7 @@ suite('An authenticated datagram', () => {
     const { a, b } = afterHandshake();
     const recorded = a.seal('B', BODY);
     bodyOf(b.open(recorded, allowAnySender));
-    const restarted = sealer(KEY, 'B');
+    const restarted = createEnvelope(KEY, 'B');
     const handshake = answerOf(restarted.open(recorded, allowAnySender));
     // A learns the new session, but does not resend what may already have been accepted.
     assert.deepEqual(answersOf(a.open(handshake, allowAnySender)), []);
@@ -121,7 +121,7 @@ suite('An authenticated datagram', () => {
     const { a, b } = afterHandshake();
     const recorded = a.seal('B', BODY);
     bodyOf(b.open(recorded, allowAnySender));
-    const restarted = sealer(KEY, 'A');
+    const restarted = createEnvelope(KEY, 'A');
     bodyOf(deliver(restarted, b, 'A', 'B'));
     assert.equal(
       rejectionOf(b.open(recorded, allowAnySender)),
@@ -134,7 +134,7 @@ suite('An authenticated datagram', () => {
   test('that was delayed while its sender restarted is accepted once', () => {
     const { a, b } = afterHandshake();
     const late = a.seal('B', BODY);
-    bodyOf(deliver(sealer(KEY, 'A'), b, 'A', 'B'));
+    bodyOf(deliver(createEnvelope(KEY, 'A'), b, 'A', 'B'));
     bodyOf(b.open(late, allowAnySender));
     assert.equal(
       rejectionOf(b.open(late, allowAnySender)),
@@ -143,8 +143,8 @@ suite('An authenticated datagram', () => {
   });
 
   test('sent before the handshake is resent only once, even after two handshake replies', () => {
-    const a = sealer(KEY, 'A');
-    const b = sealer(KEY, 'B');
+    const a = createEnvelope(KEY, 'A');
+    const b = createEnvelope(KEY, 'B');
     const first = a.seal('B', BODY);
     const handshake = answerOf(b.open(first, allowAnySender));
     const other = answerOf(b.open(first, allowAnySender));
@@ -153,20 +153,23 @@ suite('An authenticated datagram', () => {
   });
 
   test('sent before the handshake is not resent if too many others are pending', () => {
-    const a = sealer(KEY, 'A');
-    const b = sealer(KEY, 'B');
-    const sealed = Array.from({ length: KEPT_BODIES + 1 }, () => a.seal('B', BODY));
+    const a = createEnvelope(KEY, 'A');
+    const b = createEnvelope(KEY, 'B');
+    const sealed = Array.from({ length: MAX_PENDING_BODIES + 1 }, () => a.seal('B', BODY));
     const handshakes = sealed.map((bytes) => answerOf(b.open(bytes, allowAnySender)));
     const resent = handshakes.map(
       (handshake) => answersOf(a.open(handshake, allowAnySender)).length,
     );
-    assert.deepEqual(resent, [0, ...Array.from({ length: KEPT_BODIES }, () => 1)]);
+    assert.deepEqual(resent, [0, ...Array.from({ length: MAX_PENDING_BODIES }, () => 1)]);
   });
 
   test('is rejected if it is altered, truncated, or made with another key', () => {
     const { a, b } = afterHandshake();
     const sealed = a.seal('B', BODY);
-    for (const other of [sealer(OTHER_KEY, 'A').seal('B', BODY), UNSEALED.seal('B', BODY)]) {
+    for (const other of [
+      createEnvelope(OTHER_KEY, 'A').seal('B', BODY),
+      NO_AUTHENTICATION.seal('B', BODY),
+    ]) {
       assert.equal(rejectionOf(b.open(other, allowAnySender)), 'it is not sealed with our key');
     }
     for (let index = 0; index < sealed.length; index += 1) {
@@ -182,7 +185,7 @@ suite('An authenticated datagram', () => {
   test('cannot be reflected, redirected, or sent from another address', () => {
     const { a, b } = afterHandshake();
     const sealed = a.seal('B', BODY);
-    const c = sealer(KEY, 'C');
+    const c = createEnvelope(KEY, 'C');
     for (const other of [a, c]) {
       assert.equal(
         rejectionOf(other.open(sealed, allowAnySender)),
@@ -198,10 +201,10 @@ suite('An authenticated datagram', () => {
   });
 
   test('triggers a new handshake if the server has evicted the session of its client', () => {
-    const server = new SealedDatagrams(KEY, 'A', 3);
+    const server = new HmacEnvelope(KEY, 'A', 3);
     const clients = [...'123456'].map((digit) => {
       const name = digit.repeat(16);
-      return { name, envelope: sealer(KEY, name) };
+      return { name, envelope: createEnvelope(KEY, name) };
     });
     const [first, , , fourth, fifth, sixth] = clients;
     assert.ok(first && fourth && fifth && sixth);
@@ -230,7 +233,7 @@ suite('An authenticated datagram', () => {
   });
 
   test('has at most MAX_ENVELOPE_BYTES of overhead, even with the longest names', () => {
-    const sealed = sealer(KEY, '0'.repeat(16)).seal('1'.repeat(16), BODY);
+    const sealed = createEnvelope(KEY, '0'.repeat(16)).seal('1'.repeat(16), BODY);
     assert.ok(sealed.length - BODY.length <= MAX_ENVELOPE_BYTES);
   });
 });
@@ -238,13 +241,13 @@ suite('An authenticated datagram', () => {
 suite('A shared key', () => {
   test('is read from a file, else from PAXOS_KEY, and is optional', (t) => {
     const file = join(temporaryDirectory(t), 'key');
-    assert.equal(chosenKey(undefined, {}), null);
+    assert.equal(loadSharedKey(undefined, {}), null);
     for (const end of ['', '\n', '\r\n']) {
       writeFileSync(file, `${KEY_TEXT}${end}`, { mode: 0o600 });
-      assert.ok(chosenKey(file, {})?.equals(KEY));
+      assert.ok(loadSharedKey(file, {})?.equals(KEY));
     }
-    assert.ok(chosenKey(undefined, { PAXOS_KEY: KEY_TEXT })?.equals(KEY));
-    assert.ok(chosenKey(file, { PAXOS_KEY: 'another one, and long' })?.equals(KEY));
+    assert.ok(loadSharedKey(undefined, { PAXOS_KEY: KEY_TEXT })?.equals(KEY));
+    assert.ok(loadSharedKey(file, { PAXOS_KEY: 'another one, and long' })?.equals(KEY));
   });
 
   test('must have at least 16 bytes, and never appears in an error', (t) => {
@@ -253,32 +256,36 @@ suite('A shared key', () => {
     const isShortKeyError = ({ message }: Error) =>
       /cannot be used: it has [0-9]+ bytes, but the minimum is 16/.test(message) &&
       !message.includes('short');
-    assert.throws(() => chosenKey(file, {}), isShortKeyError);
-    assert.throws(() => chosenKey(undefined, { PAXOS_KEY: 'short' }), isShortKeyError);
-    assert.throws(() => chosenKey(undefined, { PAXOS_KEY: '' }), isShortKeyError);
-    assert.throws(() => chosenKey(`${file}.not`, {}), /no such file/);
+    assert.throws(() => loadSharedKey(file, {}), isShortKeyError);
+    assert.throws(() => loadSharedKey(undefined, { PAXOS_KEY: 'short' }), isShortKeyError);
+    assert.throws(() => loadSharedKey(undefined, { PAXOS_KEY: '' }), isShortKeyError);
+    assert.throws(() => loadSharedKey(`${file}.not`, {}), /no such file/);
     assert.equal(JSON.stringify({ KEY }).includes('horse'), false);
   });
 
   test('must not consist of white space only', (t) => {
     const blank = ' \t\n\u00a0'.repeat(16);
-    assert.throws(() => chosenKey(keyFile(t, blank), {}), /cannot be used: .* white space$/);
-    assert.throws(() => chosenKey(undefined, { PAXOS_KEY: blank }), /nothing but white space/);
+    assert.throws(() => loadSharedKey(keyFile(t, blank), {}), /cannot be used: .* white space$/);
+    assert.throws(() => loadSharedKey(undefined, { PAXOS_KEY: blank }), /nothing but white space/);
   });
 
   test('is not read from a device or a FIFO', NEEDS_SPECIAL_FILES, (t) => {
     const fifo = join(temporaryDirectory(t), 'fifo');
     execFileSync('mkfifo', ['-m', '600', fifo]);
     for (const file of ['/dev/zero', fifo]) {
-      assert.throws(() => chosenKey(file, {}), /cannot be used: it is not a regular file$/, file);
+      assert.throws(
+        () => loadSharedKey(file, {}),
+        /cannot be used: it is not a regular file$/,
+        file,
+      );
     }
   });
 
   test('is not read from a directory or a large file', (t) => {
     const directory = temporaryDirectory(t);
-    assert.throws(() => chosenKey(directory, {}), /cannot be used: it is not a regular file$/);
+    assert.throws(() => loadSharedKey(directory, {}), /cannot be used: it is not a regular file$/);
     const large = keyFile(t, KEY_TEXT.repeat(1_000));
-    assert.throws(() => chosenKey(large, {}), /it has 28001 bytes, but the maximum is 4096$/);
+    assert.throws(() => loadSharedKey(large, {}), /it has 28001 bytes, but the maximum is 4096$/);
   });
 
   test('file must be private, or group-readable like a mounted secret', NEEDS_FILE_MODES, (t) => {
@@ -286,11 +293,11 @@ suite('A shared key', () => {
     for (const mode of [0o640, 0o604, 0o620, 0o601, 0o444, 0o460]) {
       chmodSync(file, mode);
       const hasAdvice = ({ message }: Error) => message.endsWith(`: chmod 600 ${file}`);
-      assert.throws(() => chosenKey(file, {}), hasAdvice, mode.toString(8));
+      assert.throws(() => loadSharedKey(file, {}), hasAdvice, mode.toString(8));
     }
     for (const mode of [0o600, 0o400, 0o440]) {
       chmodSync(file, mode);
-      assert.ok(chosenKey(file, {})?.equals(KEY));
+      assert.ok(loadSharedKey(file, {})?.equals(KEY));
     }
   });
 
@@ -328,7 +335,7 @@ suite('A shared key', () => {
 
   test('lets a client send a value without --wait, even if the handshake is slow', async (t) => {
     const { server, clientFlags } = await openServer(t);
-    const envelope = sealer(KEY, 'A');
+    const envelope = createEnvelope(KEY, 'A');
     const bodies: string[] = [];
     const end = new Promise<void>((ended) => {
       server.on('message', (bytes, { port }) => {

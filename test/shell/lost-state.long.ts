@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { type Cluster, client, prepareCluster, run, startProgram } from '../support/processes.ts';
-import { serverOf } from '../support/rolling-upgrade.ts';
+import { releaseServerPath } from '../support/rolling-upgrade.ts';
 
 const KINDS: readonly (readonly string[])[] = [
   [],
@@ -56,7 +56,7 @@ for (const [index, flags] of KINDS.entries()) {
     await useOnce(cluster, ...key);
 
     const first = startEmpty(t, cluster, 'B', ...key);
-    await first.says(/listens/);
+    await first.waitForOutput(/listens/);
     await cluster.server('C').start(...key);
     const refusedFirst = await first.end();
     assert.equal(refusedFirst.code, 1, refusedFirst.stdout);
@@ -68,7 +68,7 @@ for (const [index, flags] of KINDS.entries()) {
   });
 }
 
-const OLD = serverOf('3fe5297');
+const OLD = releaseServerPath('3fe5297');
 const NEW = 'server.ts';
 const MIXED = [
   { what: 'an older peer', before: [OLD, OLD, OLD], peer: OLD },

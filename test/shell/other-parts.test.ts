@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TRAITS } from '../../src/beyond/kinds.ts';
 import '../../src/beyond/register-all.ts';
-import { UNANSWERED } from '../../src/client/messages.ts';
+import { UNSUPPORTED_REQUEST_MESSAGES } from '../../src/client/messages.ts';
 import { OTHER_REQUEST_REFUSALS, SHORT_HELP } from '../../src/shell/config/other-parts.ts';
 
 test('the short help describes each kind of server as the full help does', () => {
@@ -14,5 +14,5 @@ test('the short help describes each kind of server as the full help does', () =>
 });
 
 test('a part I server refuses requests of part II with the reasons that part II gives', () => {
-  assert.deepEqual(Object.fromEntries(OTHER_REQUEST_REFUSALS), UNANSWERED);
+  assert.deepEqual(Object.fromEntries(OTHER_REQUEST_REFUSALS), UNSUPPORTED_REQUEST_MESSAGES);
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Kind } from '../../src/beyond/kinds.ts';
 import { describeKind } from '../../src/beyond/kinds.ts';
-import { replicaOfKind } from '../../src/learn/simulation/replicas.ts';
+import { replicaClassForKind } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import { plainPaint } from '../../src/trace/console.ts';
 import { QuietLines } from '../../src/trace/retransmissions.ts';
@@ -17,7 +17,7 @@ function simulateCluster(kind: Kind, names: string, running: string, verbose = f
   const world = new World({
     uids,
     seed: 1,
-    replicaClass: replicaOfKind(kind),
+    replicaClass: replicaClassForKind(kind),
     hasJournals: kind.leaderless === true,
     trace: (event) => {
       // A real server does not learn that nothing listens at a port.

@@ -39,7 +39,7 @@ async function runCommands(t: TestContext, commands: readonly string[][]) {
       assert.equal(exit.code, 0, exit.stderr);
     } else {
       const server = startProgram(t, file, args);
-      await server.says(/ start /);
+      await server.waitForOutput(/ start /);
       started.push(server);
     }
   }
@@ -77,10 +77,10 @@ test('a server that has lost its files rejoins by following the advice', async (
     t,
     commandsAfter(await startAndExpectRefusal(cluster, 'B'), /^If it is lost/),
   );
-  await b.says(/I shall vote from/);
+  await b.waitForOutput(/I shall vote from/);
   assert.match((await client(cluster, 'B', '--status')).stdout, /rejoining, and votes from/);
   for (const value of ['one', 'two']) await set(cluster, 'A', value);
-  await b.says(/VOTE again/);
+  await b.waitForOutput(/VOTE again/);
   await cluster.server('A').kill();
   assert.match(await set(cluster, 'B', 'three'), /instance 6/);
 });
@@ -100,7 +100,7 @@ test('servers that all wait to rejoin say so, and tell how to start over', async
   for (const uid of cluster.uids) removeState(cluster, uid, 'json');
   await cluster.start('--rejoin');
   const { program } = cluster.server('A');
-  await program.says(/To start over.*\n.*\n.*\n/);
+  await program.waitForOutput(/To start over.*\n.*\n.*\n/);
   assert.match((await client(cluster, 'A', '--status')).stdout, /cannot rejoin/);
   await cluster.kill();
   await runCommands(t, commandsAfter(program.stdout, /^To start over/));
@@ -112,7 +112,9 @@ test('a server tells what to do about a peer that was started with other flags',
   const cluster = await prepareCluster(t);
   await cluster.server('B').start();
   await cluster.server('A').start('--master');
-  await cluster.server('B').program.says(/Server A was started with other flags.*\nRestart all/);
+  await cluster
+    .server('B')
+    .program.waitForOutput(/Server A was started with other flags.*\nRestart all/);
 });
 
 test('a server whose directory is removed while it runs tells how to start over', async (t) => {

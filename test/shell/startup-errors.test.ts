@@ -4,15 +4,15 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
-import { leaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import { leaderlessReplicaFor } from '../../src/beyond/leaderless/replicas.ts';
 import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
 import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
 import { databaseReplica } from '../../src/beyond/store/replicas.ts';
-import { silentWorld } from '../../src/beyond/store/rescue.ts';
+import { offlineEnvironment } from '../../src/beyond/store/rescue.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { adviceOf } from '../../src/shell/runtime/failure.ts';
-import { whyNoStart, whyNowhere } from '../../src/shell/startup-errors.ts';
+import { explainMissingAddress, explainUnusableState } from '../../src/shell/startup-errors.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { lostState } from '../../src/state.ts';
 import { NEEDS_SPECIAL_FILES, NEEDS_SYMLINKS } from '../support/platform.ts';
@@ -34,13 +34,13 @@ function failureOf(directory: string, flags: readonly string[], uids: readonly U
   const fileFlags = ['--cluster', clusterFile, '--state-dir', directory];
   const options = readServerOptions(['A', ...fileFlags, ...flags]);
   const file = new (options.hasJournal ? JournalFile : JsonStateFile)(directory, 'A');
-  const Replica = leaderlessReplica(options) ?? databaseReplica(options) ?? PlainReplica;
-  const replica = new Replica('A', uids, { ...silentWorld(null), storage: file });
+  const Replica = leaderlessReplicaFor(options) ?? databaseReplica(options) ?? PlainReplica;
+  const replica = new Replica('A', uids, { ...offlineEnvironment(null), storage: file });
   try {
     replica.start();
     return null;
   } catch (error) {
-    return whyNoStart(error, file, options);
+    return explainUnusableState(error, file, options);
   }
 }
 
@@ -158,8 +158,8 @@ suite('A server that cannot start from its state', () => {
 
   test('is told why if neither the cluster file nor its state has its address', () => {
     const options = readServerOptions(['A', '--members', '--state-dir', 'there']);
-    const why = (savedState: Parameters<typeof whyNowhere>[0], uid = 'D') =>
-      whyNowhere(savedState, { ...options, uid }).message;
+    const why = (savedState: Parameters<typeof explainMissingAddress>[0], uid = 'D') =>
+      explainMissingAddress(savedState, { ...options, uid }).message;
     assert.match(
       why(null),
       /^server D is not in the cluster file, and it has no state in .*there: /,

@@ -10,7 +10,7 @@ import { suite, test } from 'node:test';
 import { getSystemErrorMap } from 'node:util';
 import { Failure } from '../../src/shell/runtime/failure.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
-import { type FileSystem, whatMayBeLost } from '../../src/shell/storage/state-directory.ts';
+import { durabilityWarning, type FileSystem } from '../../src/shell/storage/state-directory.ts';
 import { lostState, STATE_IS_MISSING } from '../../src/state.ts';
 import { NEEDS_FILE_MODES, NEEDS_SYMLINKS, skipOnWindows } from '../support/platform.ts';
 import { temporaryDirectory } from '../support/processes.ts';
@@ -201,8 +201,8 @@ suite('A state file', () => {
     assert.throws(() => open('linux', isDirectory, 'EPERM').save(STATE), Failure);
     assert.throws(() => open('linux', isDirectory, 'EPERM').load(), /EPERM/);
 
-    assert.match(whatMayBeLost('win32') ?? '', /power cut/);
-    assert.equal(whatMayBeLost('linux'), null);
+    assert.match(durabilityWarning('win32') ?? '', /power cut/);
+    assert.equal(durabilityWarning('linux'), null);
   });
 
   const NEEDS_DIRECTORY_SYNC = skipOnWindows('Windows cannot fsync a directory');

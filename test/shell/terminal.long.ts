@@ -48,7 +48,7 @@ async function startOn(
   const node = ['python3', '-c', TERMINAL_SCRIPT, outputKind, ...command, process.execPath];
   const options = { node, cwd: cluster.directory, hasInput: true };
   const program = startProgram(t, 'server.ts', server.commandLine('--verbose'), options);
-  const [, pid] = await program.says(/^runs as (\d+)$/m);
+  const [, pid] = await program.waitForOutput(/^runs as (\d+)$/m);
   t.after(() => program.hasEnded || process.kill(Number(pid), 'SIGKILL'));
   await server.waitForEvent('its start', ({ event }) => event === 'start');
   return { cluster, server, program, pid: Number(pid) };
@@ -77,12 +77,12 @@ suite('A server whose output is not read', { skip }, () => {
       const { server, program, pid } = await startOn(t, outputKind);
       await askStatus(server, OVERFLOW_REQUESTS);
       program.type('READ\n');
-      const dropNotice = program.says(
+      const dropNotice = program.waitForOutput(
         /^-- [0-9]{3,} lines were not shown: nobody read them --\r?$/m,
       );
       while ((await Promise.race([dropNotice, askStatus(server, 1)])) === undefined);
       process.kill(pid, 'SIGTERM');
-      await program.says(/^ended with 0$/m);
+      await program.waitForOutput(/^ended with 0$/m);
       assert.equal(server.events.at(-1)?.event, 'stop');
     });
   }
@@ -92,7 +92,7 @@ suite('Closing the terminal', { skip }, () => {
   test('shuts its server down cleanly', async (t) => {
     const { server, program } = await startOn(t, 'terminal');
     program.type('HANGUP\n');
-    await program.says(/^ended with -1$/m); // exits by SIGHUP, after a clean shutdown
+    await program.waitForOutput(/^ended with -1$/m); // exits by SIGHUP, after a clean shutdown
     assert.equal(server.events.at(-1)?.event, 'stop');
   });
 
@@ -102,9 +102,9 @@ suite('Closing the terminal', { skip }, () => {
     await server.waitForEvent('the value to be queued', ({ event }) => event === 'update');
     program.type('READ\n');
     process.kill(pid, 'SIGHUP');
-    await program.says(/stopping in good order/);
+    await program.waitForOutput(/stopping in good order/);
     process.kill(pid, 'SIGHUP');
-    await program.says(/^ended with 0$/m);
+    await program.waitForOutput(/^ended with 0$/m);
     assert.equal(server.events.at(-1)?.event, 'stop');
   });
 
@@ -114,7 +114,7 @@ suite('Closing the terminal', { skip }, () => {
     process.kill(pid, 'SIGHUP'); // as a shell does when it exits
     await askStatus(server, 1);
     process.kill(pid, 'SIGTERM');
-    await program.says(/^ended with 0$/m);
+    await program.waitForOutput(/^ended with 0$/m);
   });
 });
 

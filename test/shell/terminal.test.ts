@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { type LineStream, Lines } from '../../src/shell/output/terminal.ts';
+import { type LineStream, LineWriter } from '../../src/shell/output/terminal.ts';
 
 /** A stream that reports backpressure on every write, until the test drains it. */
 class BlockedStream implements LineStream {
@@ -34,7 +34,7 @@ suite('Terminal output lines', () => {
 
   test('are buffered for a slow stream, up to a limit', () => {
     const stream = new BlockedStream();
-    const lines = new Lines(stream);
+    const lines = new LineWriter(stream);
     for (let n = 0; n < 1_024; n += 1) lines.write(line);
     assert.equal(stream.text.length, 65_536);
     lines.write(line);
@@ -43,7 +43,7 @@ suite('Terminal output lines', () => {
 
   test('that were dropped are counted, and the count is printed in their place', () => {
     const stream = new BlockedStream();
-    const lines = new Lines(stream);
+    const lines = new LineWriter(stream);
     for (let n = 0; n < 1_024 + 212; n += 1) lines.write(line);
     stream.drain();
     lines.write('the next one');
@@ -58,7 +58,7 @@ suite('Terminal output lines', () => {
 
   test('get a short time to be flushed at shutdown', async () => {
     const stream = new BlockedStream();
-    const lines = new Lines(stream);
+    const lines = new LineWriter(stream);
     lines.write('the last one');
     let ends = 0;
     const ended = new Promise<void>((end) => {
@@ -72,7 +72,7 @@ suite('Terminal output lines', () => {
     stream.drain();
     assert.equal(ends, 1, 'the callback runs only once');
 
-    const other = new Lines(stream);
+    const other = new LineWriter(stream);
     const atOnce = new Promise<void>((end) => other.end(end));
     stream.drain();
     await atOnce;

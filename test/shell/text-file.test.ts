@@ -4,12 +4,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { Command } from 'commander';
-import { httpOptionsOf } from '../../src/beyond/http/options.ts';
+import { parseHttpOptions } from '../../src/beyond/http/options.ts';
 import { readHistory } from '../../src/programs/common/read-history.ts';
 import { readClusterFile } from '../../src/shell/config/cluster-file.ts';
-import { chosenKey, unseenIn } from '../../src/shell/net/shared-key.ts';
+import { describeInvisibleCharacters, loadSharedKey } from '../../src/shell/net/shared-key.ts';
 import { parseArguments } from '../../src/shell/program.ts';
-import { linesOf, parseJson, textIn } from '../../src/shell/runtime/text-file.ts';
+import { decodeTextFile, parseJson, readStreamLines } from '../../src/shell/runtime/text-file.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
 const bigEndian = (text: string) => Buffer.from(text, 'utf16le').swap16();
@@ -55,28 +55,34 @@ suite('A text file', () => {
 
       const token = '0123456789abcdef';
       writeFileSync(`${file}-token`, save(`${token}\n`), { mode: 0o600 });
-      assert.equal(httpOptionsOf('8001', `${file}-token`, true)?.token, token);
+      assert.equal(parseHttpOptions('8001', `${file}-token`, true)?.token, token);
     });
   }
 
   test('is read line by line, however it is split into chunks', async () => {
     for (const save of Object.values(ENCODINGS)) {
       for (const length of [1, 2, 3, 5, 100]) {
-        const lines = await collect(linesOf(inChunks(save('größer\n\nb 𝒳\nc'), length)));
+        const lines = await collect(readStreamLines(inChunks(save('größer\n\nb 𝒳\nc'), length)));
         assert.deepEqual(lines.slice(0, 4), ['größer', '', 'b 𝒳', 'c']);
         assert.deepEqual(lines.slice(4).join('').trim(), '');
       }
     }
     const crOnly = Buffer.from('a\rb\r');
-    assert.deepEqual(await collect(linesOf(inChunks(crOnly, 2))), ['a', 'b']);
+    assert.deepEqual(await collect(readStreamLines(inChunks(crOnly, 2))), ['a', 'b']);
   });
 
   test('with an invalid encoding is rejected with the line number', async () => {
-    assert.throws(() => textIn(Buffer.from('a\nbä', 'latin1')), /^Error: line 2 is not UTF-8/);
-    assert.throws(() => textIn(Buffer.from('a\nb', 'utf16le')), /^Error: line 1 has a zero byte/);
+    assert.throws(
+      () => decodeTextFile(Buffer.from('a\nbä', 'latin1')),
+      /^Error: line 2 is not UTF-8/,
+    );
+    assert.throws(
+      () => decodeTextFile(Buffer.from('a\nb', 'utf16le')),
+      /^Error: line 1 has a zero byte/,
+    );
     for (const length of [4, 100]) {
       const read: string[] = [];
-      const lines = linesOf(inChunks(Buffer.from('a\nb\nä\nc', 'latin1'), length));
+      const lines = readStreamLines(inChunks(Buffer.from('a\nb\nä\nc', 'latin1'), length));
       const reading = (async () => {
         for await (const line of lines) read.push(line);
       })();
@@ -164,26 +170,33 @@ test('invisible characters are part of a shared key, and cause a warning', (t) =
   const warnings: string[] = [];
   t.mock.method(console, 'error', (line: string) => warnings.push(line));
   const key = '0123456789abcdef';
-  assert.equal(unseenIn(Buffer.from(key)), null);
-  assert.equal(unseenIn(Buffer.from(`\ufeff${key}`)), 'a byte order mark');
-  assert.equal(unseenIn(Buffer.from(`\ufeff${key}`, 'utf16le')), 'a byte order mark');
+  assert.equal(describeInvisibleCharacters(Buffer.from(key)), null);
+  assert.equal(describeInvisibleCharacters(Buffer.from(`\ufeff${key}`)), 'a byte order mark');
+  assert.equal(
+    describeInvisibleCharacters(Buffer.from(`\ufeff${key}`, 'utf16le')),
+    'a byte order mark',
+  );
   for (const text of [`${key} `, ` ${key}`, `${key}\n`]) {
-    assert.equal(unseenIn(Buffer.from(text)), 'leading or trailing white space');
+    assert.equal(describeInvisibleCharacters(Buffer.from(text)), 'leading or trailing white space');
   }
-  assert.equal(unseenIn(Buffer.from([0xff, 0xfe, 1, 2, 3])), null, 'random bytes');
-  assert.equal(unseenIn(Buffer.from([1, 2, 3, 0x20])), null, 'random bytes');
+  assert.equal(
+    describeInvisibleCharacters(Buffer.from([0xff, 0xfe, 1, 2, 3])),
+    null,
+    'random bytes',
+  );
+  assert.equal(describeInvisibleCharacters(Buffer.from([1, 2, 3, 0x20])), null, 'random bytes');
 
   const file = join(temporaryDirectory(t), 'key');
   writeFileSync(file, `${key}\r\n`, { mode: 0o600 });
-  assert.equal(chosenKey(file)?.export().toString(), key);
+  assert.equal(loadSharedKey(file)?.export().toString(), key);
   assert.deepEqual(warnings, []);
   writeFileSync(file, `${key} \n`);
-  assert.equal(chosenKey(file)?.export().toString(), `${key} `);
+  assert.equal(loadSharedKey(file)?.export().toString(), `${key} `);
   assert.match(
     warnings.join('\n'),
     /^warning: the key file .* has leading .*, which is part of the key: /,
   );
 
-  assert.equal(chosenKey(undefined, { PAXOS_KEY: file })?.export().toString(), file);
+  assert.equal(loadSharedKey(undefined, { PAXOS_KEY: file })?.export().toString(), file);
   assert.match(warnings.at(-1) ?? '', /^warning: PAXOS_KEY looks like a path.* --key-file$/);
 });

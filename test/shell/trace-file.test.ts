@@ -14,11 +14,11 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
 import { run } from '../../src/learn/simulation/run.ts';
-import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { checkTraces } from '../../src/programs/check/traces.ts';
 import { readTraces, TraceStream } from '../../src/programs/common/read-traces.ts';
 import { TraceReader } from '../../src/programs/common/trace-reader.ts';
-import { noteKill, TraceFile } from '../../src/shell/output/trace-file.ts';
+import { appendCrashEvent, TraceFile } from '../../src/shell/output/trace-file.ts';
 import { lostState } from '../../src/state.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import { eventsOfStory } from '../support/drawn-runs.ts';
@@ -45,9 +45,9 @@ test('TraceFile appends events, and starts a new line after a truncated one', (t
   }
 });
 
-test('noteKill appends one crash event to the trace of a killed server', (t) => {
+test('appendCrashEvent appends one crash event to the trace of a killed server', (t) => {
   const path = temporaryTracePath(t);
-  noteKill(path, 'A', 5);
+  appendCrashEvent(path, 'A', 5);
   assert.ok(!existsSync(path));
   const rejectEvent = { at: 9, server: 'A', turn: 7, event: 'reject', from: 'ü', why: '' };
   const line = `${JSON.stringify(rejectEvent)}\n`;
@@ -61,7 +61,7 @@ test('noteKill appends one crash event to the trace of a killed server', (t) => 
     [line + crash, line + crash],
   ] as const) {
     writeFileSync(path, before);
-    noteKill(path, 'A', 5);
+    appendCrashEvent(path, 'A', 5);
     assert.equal(readFileSync(path, 'utf8'), after);
     const { length } = new TraceReader(path).read();
     assert.equal(length, after.split('\n').filter((text) => text.endsWith('}')).length);
@@ -124,7 +124,7 @@ test('a trace is rotated at its size limit, and the result can still be checked'
   const maxBytes = 20_000;
   const files = paths.map((path) => new TraceFile(path, maxBytes));
   const allEvents: TraceEvent[] = [];
-  const schedule = drawSchedule(7, UIDS.length, 120, ['loss', 'delay', 'crashes']);
+  const schedule = generateSchedule(7, UIDS.length, 120, ['loss', 'delay', 'crashes']);
   run(schedule, { leases: true }, (event) => {
     const file = files[UIDS.indexOf(event.server)];
     const last = allEvents.findLast(({ server }) => server === event.server);

@@ -9,9 +9,9 @@ import { encodeDatagram } from '../../src/beyond/datagrams.ts';
 import { LocalMessenger } from '../../src/exports/shell/messengers.ts';
 import type { PeerMessage, Reply } from '../../src/messages.ts';
 import { type Cluster, parseCluster } from '../../src/shell/config/cluster-file.ts';
-import { UNSEALED } from '../../src/shell/net/envelope.ts';
-import { Parts, SHORT_BYTES } from '../../src/shell/net/fragmentation.ts';
-import { keyOf, sealer } from '../../src/shell/net/hmac-envelope.ts';
+import { NO_AUTHENTICATION } from '../../src/shell/net/envelope.ts';
+import { Fragmenter, SAFE_DATAGRAM_BYTES } from '../../src/shell/net/fragmentation.ts';
+import { createEnvelope, createSharedKey } from '../../src/shell/net/hmac-envelope.ts';
 import {
   isShortEnough,
   type MessengerOptions,
@@ -19,7 +19,7 @@ import {
   UdpMessenger,
 } from '../../src/shell/net/udp-messenger.ts';
 import { openSocket, SEND_BUFFER_BYTES } from '../../src/shell/net/udp-socket.ts';
-import { Post } from '../../src/shell/net/udp-transport.ts';
+import { UdpTransport } from '../../src/shell/net/udp-transport.ts';
 import { Throttle } from '../../src/shell/runtime/throttle.ts';
 import { Turns } from '../../src/shell/runtime/turns.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
@@ -30,7 +30,7 @@ const UNUSED_ADDRESS = `${HOST}:9`;
 const NO_FAULTS: NetworkFaults = { drop: 0, duplicate: 0, minDelayMs: 0, maxDelayMs: 0 };
 const DIGEST = '01234567';
 const HELLO: PeerMessage = { type: 'sync_request', instanceNumber: 3, digest: DIGEST };
-const KEY = keyOf(Buffer.from('correct horse battery staple'));
+const KEY = createSharedKey(Buffer.from('correct horse battery staple'));
 const NO_KEY = { key: null, trustsNetwork: false };
 const REQUEST_ID = '0123456789abcdef-1-1';
 const CHOSEN: Reply = { type: 'chosen', requestId: REQUEST_ID, instanceNumber: 3 };
@@ -284,7 +284,7 @@ suite('A UdpMessenger', () => {
     const { port, received, waitForEvents, events } = await openA(t, `${HOST}:${peer.port}`, {
       protection,
     });
-    const envelope = sealer(KEY, 'B');
+    const envelope = createEnvelope(KEY, 'B');
     stranger.send(port, envelope.seal('A', encodeDatagram(1, HELLO, 'A B')));
     const [handshake] = await stranger.datagrams(1);
     assert.ok(handshake);
@@ -295,7 +295,7 @@ suite('A UdpMessenger', () => {
     assert.deepEqual(received, ['B: sync_request']);
 
     stranger.send(port, encodeDatagram(2, HELLO, 'A B'));
-    stranger.send(port, sealer(KEY, 'A').seal('A', encodeDatagram(3, HELLO, 'A B')));
+    stranger.send(port, createEnvelope(KEY, 'A').seal('A', encodeDatagram(3, HELLO, 'A B')));
     await waitForEvents('reject', 2);
     const reasons = events.flatMap((event) => (event.event === 'reject' ? [event.why] : []));
     assert.deepEqual(reasons, [
@@ -480,7 +480,7 @@ test('a LocalMessenger reassembles a fragmented message', async (t) => {
   const { port, waitForEvents, received } = await openA(t, `${HOST}:${peer.port}`, {
     Messenger: LocalMessenger,
   });
-  const peerFragmenter = new Parts(() => 0);
+  const peerFragmenter = new Fragmenter(() => 0);
   const id = 'A-0123abcd-1';
   const proposal = { instanceNumber: 3, proposalId: { number: 2, uid: 'B' } };
   const proposalValue = { update: 'x'.repeat(30_000), id };
@@ -511,12 +511,17 @@ test('a server fragments replies only for the last 32 clients that sent fragment
   const own = [{ host: HOST, port: 0 }];
   const after = () => assert.fail('unexpected timer');
   const listener = { receive: assert.fail, failed: assert.fail, tell: () => {} };
-  const transport = new Post(new Map(), { ...listener, own, envelope: UNSEALED, after });
+  const transport = new UdpTransport(new Map(), {
+    ...listener,
+    own,
+    envelope: NO_AUTHENTICATION,
+    after,
+  });
   t.after(() => [transport, ...clients].forEach((closable) => void closable.close()));
   await transport.openSockets();
 
   const [stranger = 0, first = 0, second = 0] = clients.map((client) => client.address().port);
-  const [part = new Uint8Array()] = new Parts(() => 0).partsOf(new Uint8Array(2_000));
+  const [part = new Uint8Array()] = new Fragmenter(() => 0).partsOf(new Uint8Array(2_000));
   const others = Array.from({ length: 31 }, (_, index) => 1 + index);
   for (const port of [first, second, ...others]) transport.open(part, { host: HOST, port });
 
@@ -524,5 +529,5 @@ test('a server fragments replies only for the last 32 clients that sent fragment
   for (const port of [stranger, first, second])
     transport.answer(`${HOST}:${port}`, new Uint8Array(3_000));
   const lengths = (await Promise.all(answers)).map(([datagram]) => datagram.length);
-  assert.deepEqual(lengths, [3_000, 3_000, SHORT_BYTES]);
+  assert.deepEqual(lengths, [3_000, 3_000, SAFE_DATAGRAM_BYTES]);
 });

@@ -8,14 +8,14 @@ import { suite, test } from 'node:test';
 import { MembersReplica } from '../../src/beyond/store/replicas.ts';
 import { MEMBERS_BREAKS } from '../../src/learn/simulation/broken/members.ts';
 import { type Scenario, search } from '../../src/learn/simulation/explorer/deviations.ts';
-import { placesOf } from '../../src/learn/simulation/machine.ts';
-import { scenarioOf } from '../../src/programs/explore/deviations.ts';
+import { placeholderAddresses } from '../../src/learn/simulation/machine.ts';
+import { buildDeviationScenario } from '../../src/programs/explore/deviations.ts';
 
 /** A reconfiguration: C becomes a voting member while A and B are proposing values. */
 const FROM_TWO_TO_THREE: Scenario = {
   uids: ['A', 'B', 'C'],
   founders: ['A', 'B'],
-  change: { remove: [], vote: placesOf(['C']), join: {}, follow: {}, isForced: true },
+  change: { remove: [], vote: placeholderAddresses(['C']), join: {}, follow: {}, isForced: true },
   replicaClass: MembersReplica,
   calmMs: 1,
   askedFirst: [
@@ -45,7 +45,7 @@ suite('The schedule search', () => {
   for (const leases of [false, true]) {
     test(`finds no violation with up to two deviations (leases: ${leases})`, () => {
       const options = { leases, isStore: false, breakName: null, deviations: 2, maxRuns: 3_000 };
-      const result = search(scenarioOf(options), options.deviations, options.maxRuns);
+      const result = search(buildDeviationScenario(options), options.deviations, options.maxRuns);
       assert.equal(result.violation, null);
       assert.equal(result.completeUpTo, 1);
       assert.ok(result.chosen > result.runs.reduce((sum, runs) => sum + runs, 0));
@@ -55,7 +55,7 @@ suite('The schedule search', () => {
   for (const leases of [false, true]) {
     test(`finds no violation in stores with one deviation (leases: ${leases})`, () => {
       const options = { leases, isStore: true, breakName: null, deviations: 1, maxRuns: 3_000 };
-      const result = search(scenarioOf(options), options.deviations, options.maxRuns);
+      const result = search(buildDeviationScenario(options), options.deviations, options.maxRuns);
       assert.equal(result.violation, null);
       assert.equal(result.completeUpTo, 1);
       const [, schedules = 0] = result.runs;

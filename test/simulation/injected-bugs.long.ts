@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ALL_BREAKS } from '../../src/learn/simulation/broken/all.ts';
-import { FORGETTING_BREAKS } from '../../src/learn/simulation/broken/forgetting.ts';
-import { MOST_SEEDS_FOR_A_BREAK } from '../../src/learn/simulation/broken/layers.ts';
-import { drawFor } from '../../src/learn/simulation/draw.ts';
+import { COMPACTION_BREAKS } from '../../src/learn/simulation/broken/forgetting.ts';
+import { MAX_SEEDS_PER_BREAK } from '../../src/learn/simulation/broken/layers.ts';
+import { generateScheduleFor } from '../../src/learn/simulation/draw.ts';
 import { minimise } from '../../src/learn/simulation/minimise.ts';
 import { run } from '../../src/learn/simulation/run.ts';
 
@@ -12,11 +12,11 @@ const SECONDS = 60;
 /** Enough runs to try omitting each action once. Shrinking a schedule fully takes minutes. */
 const MAX_SHRINK_RUNS = 500;
 
-for (const bug of ALL_BREAKS.filter((rule) => !FORGETTING_BREAKS.includes(rule))) {
+for (const bug of ALL_BREAKS.filter((rule) => !COMPACTION_BREAKS.includes(rule))) {
   const { name, breaks: description, invariants, servers, faults, leaderless, firstSeed = 1 } = bug;
   test(`the simulator finds a broken rule: ${description} (${name})`, (t) => {
-    for (let seed = firstSeed; seed <= MOST_SEEDS_FOR_A_BREAK; seed += 1) {
-      const schedule = drawFor(bug, seed, servers, SECONDS, faults);
+    for (let seed = firstSeed; seed <= MAX_SEEDS_PER_BREAK; seed += 1) {
+      const schedule = generateScheduleFor(bug, seed, servers, SECONDS, faults);
       const { violation } = run(schedule, bug);
       if (violation === null) continue;
       t.diagnostic(`seed ${seed}: ${violation.why}`);
@@ -28,6 +28,6 @@ for (const bug of ALL_BREAKS.filter((rule) => !FORGETTING_BREAKS.includes(rule))
       assert.equal(run(minimised, bug).violation?.invariant, violation.invariant);
       return;
     }
-    assert.fail(`not found in ${MOST_SEEDS_FOR_A_BREAK} seeds`);
+    assert.fail(`not found in ${MAX_SEEDS_PER_BREAK} seeds`);
   });
 }

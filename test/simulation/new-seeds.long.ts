@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { performance } from 'node:perf_hooks';
 import { test } from 'node:test';
 import { describeKind } from '../../src/beyond/kinds.ts';
-import { flagsOf } from '../../src/beyond/shell/kind-flags.ts';
-import { drawFor } from '../../src/learn/simulation/draw.ts';
+import { flagsForKind } from '../../src/beyond/shell/kind-flags.ts';
+import { generateScheduleFor } from '../../src/learn/simulation/draw.ts';
 import { run } from '../../src/learn/simulation/run.ts';
 
 const SECONDS = 60;
@@ -24,8 +24,8 @@ for (const leases of [false, true]) {
       let seed = firstSeed;
       do {
         const servers = sizes[seed % sizes.length] ?? 3;
-        const { violation } = run(drawFor(variant, seed, servers, SECONDS), variant);
-        const flags = [`--seed ${seed} --servers ${servers}`, ...flagsOf(variant)];
+        const { violation } = run(generateScheduleFor(variant, seed, servers, SECONDS), variant);
+        const flags = [`--seed ${seed} --servers ${servers}`, ...flagsForKind(variant)];
         assert.equal(violation, null, `npm run simulate -- ${flags.join(' ')}`);
         seed += 1;
       } while (performance.now() - startedMs < sliceMs);

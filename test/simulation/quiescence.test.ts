@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import { describeKind } from '../../src/beyond/kinds.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Environment } from '../../src/environment.ts';
-import { breakNamed } from '../../src/learn/simulation/broken/all.ts';
-import { drawFor } from '../../src/learn/simulation/draw.ts';
+import { findBreak } from '../../src/learn/simulation/broken/all.ts';
+import { generateScheduleFor } from '../../src/learn/simulation/draw.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { run, type Variant } from '../../src/learn/simulation/run.ts';
-import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 
 const NOT_QUIET = /still runs rounds or writes to disk/;
 
@@ -39,20 +39,20 @@ const VARIANTS: readonly Variant[] = [
 
 for (const variant of VARIANTS) {
   test(`run reports needless disk writes in an idle cluster: ${describeKind(variant)}`, () => {
-    const schedule = { ...drawFor(variant, 1, 3, 20, []), actions: [] };
+    const schedule = { ...generateScheduleFor(variant, 1, 3, 20, []), actions: [] };
     const { violation } = run(schedule, { ...variant, broken: withPeriodicSaves });
     assert.match(violation?.why ?? '', NOT_QUIET);
   });
 }
 
 test('run reports endless empty rounds after a proposer dies between prepare and accept', () => {
-  const generated = drawSchedule(1, 3, 60, []);
+  const generated = generateSchedule(1, 3, 60, []);
   const actions = [
     { atMs: 1_000, do: 'spoil', uid: 'A', asItLeads: true, how: 'cut off' },
     { atMs: 2_000, do: 'submit', to: 'A', value: 'v' },
   ] as const;
   const schedule = { ...generated, actions };
-  const broken = breakNamed('empty-rounds');
+  const broken = findBreak('empty-rounds');
   assert.ok(broken);
   assert.match(run(schedule, broken).violation?.why ?? '', NOT_QUIET);
   assert.equal(run(schedule, { leases: false }).violation, null);

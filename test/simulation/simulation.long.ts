@@ -16,9 +16,9 @@ import {
   MEMBERS_LEASE_SITUATIONS,
   MEMBERS_PLAIN_SITUATIONS,
   MEMBERS_SITUATIONS,
-  MembersSituations,
+  MembershipCoverage,
 } from '../lab/members-situations.ts';
-import { assertReached, situationsIn } from '../support/run-seeds.ts';
+import { assertReached, collectSituations } from '../support/run-seeds.ts';
 
 /** Situations that are too rare to require, with or without leases. */
 const RARE: readonly Situation[] = [
@@ -60,7 +60,7 @@ const reachedByStores = new Set<string>();
 for (const leases of [false, true]) {
   for (const servers of [3, 5]) {
     test(`simulations reach every coverage point: ${servers} servers, leases: ${leases}`, () => {
-      const reached = situationsIn(
+      const reached = collectSituations(
         { leases },
         servers,
         { seeds: 200 },
@@ -75,7 +75,7 @@ for (const leases of [false, true]) {
     test(`store runs reach every coverage point: ${servers} servers, leases: ${leases}`, () => {
       const reached = new Set<string>([RARE_IN_STORES]);
       for (const seeds of [{ seeds: 40 }, { seeds: 15, faults: CROWDED }]) {
-        const situations = situationsIn(
+        const situations = collectSituations(
           { leases, store: true },
           servers,
           seeds,
@@ -95,7 +95,12 @@ for (const leases of [false, true]) {
     test(`simulations cover every membership change: stores: ${store}, leases: ${leases}`, () => {
       const variant = { leases, store, members: true };
       const servers = (seed: number) => 1 + (seed % 4);
-      const reached = situationsIn(variant, servers, { seeds: 60 }, () => new MembersSituations());
+      const reached = collectSituations(
+        variant,
+        servers,
+        { seeds: 60 },
+        () => new MembershipCoverage(),
+      );
       const modeSpecific = leases ? MEMBERS_LEASE_SITUATIONS : MEMBERS_PLAIN_SITUATIONS;
       assertReached([...MEMBERS_SITUATIONS, ...modeSpecific], reached);
     });

@@ -5,24 +5,24 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { describeKind, type Kind } from '../../src/beyond/kinds.ts';
 import { type ChainState, EMPTY_CHAIN, isUpdate } from '../../src/chain.ts';
-import { overstayersOf } from '../../src/learn/simulation/clock-promises.ts';
-import { drawFor } from '../../src/learn/simulation/draw.ts';
+import { serversThatMayOutlastLease } from '../../src/learn/simulation/clock-promises.ts';
+import { generateScheduleFor } from '../../src/learn/simulation/draw.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { describeAction, sayAction } from '../../src/learn/simulation/nemesis.ts';
+import { describeAction, formatAction } from '../../src/learn/simulation/nemesis.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { run, type Variant } from '../../src/learn/simulation/run.ts';
-import { type Action, drawSchedule, FAULTS } from '../../src/learn/simulation/schedule.ts';
+import { type Action, FAULTS, generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { GRAMMAR } from '../../src/learn/simulation/story/grammar.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import { chainAfter } from '../../src/trace/fold.ts';
 import { projectUrl } from '../support/project.ts';
-import { passGuards, runSeeds } from '../support/run-seeds.ts';
+import { assertMessagesRoundTrip, runSeeds } from '../support/run-seeds.ts';
 
 const SECONDS = 60;
 
 function eventsOf(seed: number, variant: Variant): TraceEvent[] {
   const events: TraceEvent[] = [];
-  run(drawSchedule(seed, 3, SECONDS, null), variant, (event) => events.push(event));
+  run(generateSchedule(seed, 3, SECONDS, null), variant, (event) => events.push(event));
   return events;
 }
 
@@ -75,7 +75,7 @@ for (const [variant, sizes, seeds, seconds, types] of RUNS) {
       const outcomes = runSeeds(variant, servers, { seeds, seconds }, (seed) => (event) => {
         if (seed === 1) firstSeedEvents.push(event);
       });
-      for (const type of passGuards(firstSeedEvents)) seen.add(type);
+      for (const type of assertMessagesRoundTrip(firstSeedEvents)) seen.add(type);
       for (const { history } of outcomes) operationCount += history.length;
     }
     for (const type of types) assert.ok(seen.has(type), type);
@@ -92,7 +92,7 @@ test('proposing a request that is already in the chain violates no invariant', (
     };
   let linksWithoutEffect = 0;
   for (let seed = 1; seed <= 4; seed += 1) {
-    const schedule = drawSchedule(seed, 3, SECONDS, ['loss', 'lateness', 'crowds']);
+    const schedule = generateSchedule(seed, 3, SECONDS, ['loss', 'lateness', 'crowds']);
     const chains = new Map<string, ChainState>();
     const { violation } = run(schedule, { leases: false, broken: neverDropsRequests }, (event) => {
       const chain = chainAfter(chains.get(event.server) ?? EMPTY_CHAIN, event);
@@ -142,7 +142,7 @@ const REGRESSIONS: readonly (readonly [Kind, number, number, string])[] = [
 
 for (const [kind, servers, seed, description] of REGRESSIONS) {
   test(`a simulation finds no violation if ${description}`, () => {
-    const schedule = drawFor(kind, seed, servers, SECONDS);
+    const schedule = generateScheduleFor(kind, seed, servers, SECONDS);
     assert.equal(run(schedule, { leases: false, ...kind }).violation, null);
   });
 }
@@ -154,8 +154,8 @@ test('without leases, a stale read is a violation even if clocks are wrong', () 
     }
   }
   const faults = ['wild clocks', 'delay', 'loss', 'cuts', 'lateness', 'crowds'] as const;
-  const schedule = drawSchedule(1, 3, SECONDS, [...faults]);
-  assert.notEqual(overstayersOf(schedule).size, 0);
+  const schedule = generateSchedule(1, 3, SECONDS, [...faults]);
+  assert.notEqual(serversThatMayOutlastLease(schedule).size, 0);
   const { violation } = run(schedule, { leases: false, broken: () => BrokenReplica });
   assert.equal(violation?.invariant, 9);
 });
@@ -171,10 +171,10 @@ test('the actions of a schedule are described as valid story commands', () => {
   ];
   // Crowds and rushes use client names that stories do not accept.
   const faults = FAULTS.filter((fault) => fault !== 'crowds' && fault !== 'rushes');
-  const actions = drawSchedule(1, 3, SECONDS, faults).actions.filter(
+  const actions = generateSchedule(1, 3, SECONDS, faults).actions.filter(
     (action) => !withoutCommand.includes(action.do),
   );
-  for (const command of actions.map(sayAction)) {
+  for (const command of actions.map(formatAction)) {
     assert.ok(
       GRAMMAR.some(({ pattern }) => pattern.test(command)),
       command,
@@ -196,7 +196,7 @@ test('the actions of a schedule are described as valid story commands', () => {
 });
 
 test('the simulator stops all misconfigured servers before it corrects their options', () => {
-  const schedule = drawSchedule(1, 3, SECONDS, ['mixed flags']);
+  const schedule = generateSchedule(1, 3, SECONDS, ['mixed flags']);
   const { healMs } = schedule;
   const master = 'A';
   const actions: Action[] = [

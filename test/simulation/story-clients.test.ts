@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { contradictedEvents } from '../../src/learn/playground/contradiction.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
-import { assertTold } from '../support/found-story.ts';
+import { assertBreakYieldsStory } from '../support/found-story.ts';
 
 /** "hello" is chosen, but C has not heard of it. */
 const CHOSEN = `
@@ -62,5 +62,5 @@ suite('The clients of a story', () => {
 });
 
 test('a violation found by the simulator can be turned into a story', () => {
-  assertTold('forgotten-promise');
+  assertBreakYieldsStory('forgotten-promise');
 });

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
-import { verdictOf } from '../../src/learn/simulation/story/verdict.ts';
+import { formatVerdict } from '../../src/learn/simulation/story/verdict.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 
 const HEALTHY = 'cluster A B C\nstart A B C\nsubmit A x\ndeliver all\nshow';
@@ -12,14 +12,14 @@ const BROKEN = 'cluster A B C\nbreak quorum-of-one\nstart A B C\n\nsubmit A x\ns
 
 test('the verdict on a story is empty for a correct run, with or without recorded output', () => {
   const result = tellStory(HEALTHY);
-  assert.deepEqual(verdictOf(result), []);
-  assert.deepEqual(verdictOf(tellStory(result.text.replaceAll('\n', ' \r\n'))), []);
+  assert.deepEqual(formatVerdict(result), []);
+  assert.deepEqual(formatVerdict(tellStory(result.text.replaceAll('\n', ' \r\n'))), []);
 });
 
 test('the verdict on a story shows output that differs from the recorded one', () => {
   const edited = tellStory(HEALTHY).text.replace('B #2 "x"', 'B #2 "y"');
   const line = edited.split('\n').indexOf('show') + 1;
-  assert.deepEqual(verdictOf(tellStory(edited)), [
+  assert.deepEqual(formatVerdict(tellStory(edited)), [
     '✗ the output differs from the story (- recorded, + now) in 1 of 5 steps',
     `  first at step 5 (line ${line}): show`,
     '    - B #2 "y"',

@@ -3,35 +3,41 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
-import { applyLink, isBatch, singlesOf } from '../../src/beyond/store/links.ts';
-import { MAX_BATCH_BYTES, MAX_IN_BATCH, MAX_PART } from '../../src/beyond/store/messages.ts';
-import { Logged, MasterStoreReplica, StoreReplica } from '../../src/beyond/store/replicas.ts';
+import { applyLink, isBatch, unbatchLink } from '../../src/beyond/store/links.ts';
+import {
+  MAX_BATCH_BYTES,
+  MAX_BATCH_LINKS,
+  MAX_PART_BYTES,
+} from '../../src/beyond/store/messages.ts';
+import { LogReplica, MasterStoreReplica, StoreReplica } from '../../src/beyond/store/replicas.ts';
 import { Store } from '../../src/beyond/store/store.ts';
 import { type ClientLink, EMPTY_CHAIN, type Link, type RequestId } from '../../src/chain.ts';
-import { ClientAnswers, WANTED_FOR_MS } from '../../src/client/answers.ts';
+import { ClientAnswers, REQUEST_EXPIRY_MS } from '../../src/client/answers.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { PlainReplica, type SmallStoreReplica } from '../../src/learn/simulation/replicas.ts';
 import { run } from '../../src/learn/simulation/run.ts';
-import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import type { PeerMessage, Reply } from '../../src/messages.ts';
 import { BackoffResolution } from '../../src/resolution-strategy.ts';
 import { isShortEnough } from '../../src/shell/net/udp-messenger.ts';
 import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
 import { encodedBytes } from '../../src/wire/fields.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const UIDS = ['C', 'A', 'B'];
 
-class WithoutBatches extends Store(ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(Logged))))) {}
+class WithoutBatches extends Store(
+  ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(LogReplica)))),
+) {}
 
 function clientId(n: number): string {
   return n.toString(16).padStart(16, '0');
 }
 
 /** Server C. It sends prepare as soon as the first command arrives. */
-class TestServer extends OneReplica {
+class TestServer extends ReplicaHarness {
   constructor(replicaClass: ReplicaClass = StoreReplica) {
     super(replicaClass, UIDS);
     this.replica.start();
@@ -89,7 +95,7 @@ function formatReply(reply: Reply): string {
 }
 
 function commandsIn(link: Link): readonly string[] {
-  return singlesOf(link).map((single) => ('update' in single ? single.update : 'a read'));
+  return unbatchLink(link).map((single) => ('update' in single ? single.update : 'a read'));
 }
 
 /** Returns a store class whose batches are limited to this many bytes. */
@@ -146,14 +152,14 @@ suite('A batch contains', () => {
 
   test('no more requests than the chain remembers', () => {
     const server = new TestServer();
-    for (let n = 0; n < MAX_IN_BATCH + 5; n += 1) server.request(n, 1, 'add n 1');
-    assert.equal(singlesOf(server.deliverPromise()).length, MAX_IN_BATCH);
+    for (let n = 0; n < MAX_BATCH_LINKS + 5; n += 1) server.request(n, 1, 'add n 1');
+    assert.equal(unbatchLink(server.deliverPromise()).length, MAX_BATCH_LINKS);
     server.deliverAccepted();
     assert.deepEqual(
       server.answers,
-      Array.from({ length: MAX_IN_BATCH }, (_, n) => `${n + 1}`),
+      Array.from({ length: MAX_BATCH_LINKS }, (_, n) => `${n + 1}`),
     );
-    assert.equal(singlesOf(server.deliverPromise()).length, 5);
+    assert.equal(unbatchLink(server.deliverPromise()).length, 5);
   });
 
   test('only one request of each client, and every request is answered', () => {
@@ -162,9 +168,9 @@ suite('A batch contains', () => {
     server.request(2, 1, 'add n 1');
     server.request(1, 2, 'add n 1');
     server.request(3, 1, 'add n 1');
-    assert.equal(singlesOf(server.deliverPromise()).length, 2);
+    assert.equal(unbatchLink(server.deliverPromise()).length, 2);
     server.deliverAccepted();
-    assert.equal(singlesOf(server.deliverPromise()).length, 2);
+    assert.equal(unbatchLink(server.deliverPromise()).length, 2);
     server.deliverAccepted();
     assert.deepEqual(server.answers, ['1', '2', '3', '4']);
   });
@@ -187,7 +193,7 @@ suite('A batch contains', () => {
     const server = new TestServer().submit('add n 1');
     server.request(7, 1, 'add n 10');
     const first = server.deliverPromise();
-    server.wait(WANTED_FOR_MS + 1);
+    server.wait(REQUEST_EXPIRY_MS + 1);
     const { instanceNumber, proposalId } = server.lastSent('accept');
     const promisedProposalId = { number: 5, uid: 'B' };
     for (const from of ['A', 'B']) {
@@ -253,7 +259,7 @@ suite('A waiting client or value', () => {
     server.query(2, 'get color');
     server.request(3, 1, 'swap color blue green');
     server.request(4, 1, 'delete color');
-    assert.equal(singlesOf(server.deliverPromise()).length, 5);
+    assert.equal(unbatchLink(server.deliverPromise()).length, 5);
     server.deliverAccepted();
     assert.equal(server.replica.waiting, 0);
     assert.deepEqual([...server.answers].sort(), [
@@ -328,7 +334,7 @@ suite('A batch in the chain', () => {
     const links = [batch, secondBatch];
     jumped.replica.receive('A', { type: 'links', instanceNumber: 3, first: 1, links });
     stores[0]?.replica.stop();
-    const restored = new OneReplica(StoreReplica, UIDS, stores[0]?.saved ?? null);
+    const restored = new ReplicaHarness(StoreReplica, UIDS, stores[0]?.saved ?? null);
     restored.replica.start();
     const digests = [...stores, jumped, restored].map(({ replica }) => replica.digest);
     assert.equal(new Set(digests).size, 1);
@@ -350,13 +356,13 @@ suite('A batch in the chain', () => {
       server.replica.receive('A', { type: 'sync_request', instanceNumber, digest });
       return server.sent.slice(before).map((message) => message.type === 'links' && message.links);
     };
-    assert.ok(isBatch(long) && encodedBytes(long.batch) > MAX_PART);
+    assert.ok(isBatch(long) && encodedBytes(long.batch) > MAX_PART_BYTES);
     assert.deepEqual(requestLinksFrom(1), [[long], [batch, secondBatch]]);
     assert.deepEqual(requestLinksFrom(2), [[batch, secondBatch]]);
   });
 
   test('means the same to a replica without a store, which rejects messages from stores', () => {
-    const server = new OneReplica(PlainReplica, UIDS);
+    const server = new ReplicaHarness(PlainReplica, UIDS);
     server.replica.start();
     for (const from of ['A', 'B']) {
       const round = { instanceNumber: 1, proposalId: { number: 2, uid: 'A' } };
@@ -387,7 +393,7 @@ test('proposing a request that is already in the chain does no harm, even in a b
     };
   let batchesWithDuplicates = 0;
   for (let seed = 1; seed <= 3; seed += 1) {
-    const schedule = drawSchedule(seed, 3, 60, ['loss', 'lateness', 'rushes']);
+    const schedule = generateSchedule(seed, 3, 60, ['loss', 'lateness', 'rushes']);
     const updates = new Map<string, number>();
     const variant = { leases: false, store: true, broken: withoutDeduplication };
     const { violation } = run(schedule, variant, (event) => {

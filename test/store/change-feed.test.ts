@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SmallWatchedStore } from '../support/http-server.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 class ShortHistoryStore extends SmallWatchedStore {
   protected override get keepChanges(): number {
@@ -10,8 +10,8 @@ class ShortHistoryStore extends SmallWatchedStore {
   }
 }
 
-function startStore(uids: readonly string[], previous: OneReplica | null = null) {
-  const server = new OneReplica(ShortHistoryStore, uids, previous?.saved);
+function startStore(uids: readonly string[], previous: ReplicaHarness | null = null) {
+  const server = new ReplicaHarness(ShortHistoryStore, uids, previous?.saved);
   server.replica.start();
   return { server, store: server.replica as ShortHistoryStore };
 }

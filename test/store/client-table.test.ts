@@ -1,15 +1,15 @@
 /**
- * Tests the store's client table (`Answers`), which deduplicates requests: each request is applied
+ * Tests the store's client table (`ClientTable`), which deduplicates requests: each request is applied
  * once, and a retry gets the same answer.
  */
 
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { Answers, MAX_ANSWERED_CLIENTS } from '../../src/beyond/store/client-table.ts';
+import { ClientTable, MAX_CLIENT_TABLE_SIZE } from '../../src/beyond/store/client-table.ts';
 import { StoreReplica } from '../../src/beyond/store/replicas.ts';
 import { MAX_ANSWER_LENGTH } from '../../src/beyond/store/state-machine.ts';
 import type { Link, RequestId } from '../../src/chain.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 /** Returns the id of request `number` of a client that started in instance `since`. */
 function makeRequestId(client: number, since = 1, number = 1): RequestId {
@@ -18,7 +18,7 @@ function makeRequestId(client: number, since = 1, number = 1): RequestId {
 
 suite('The client table', () => {
   test('records the latest request of each client, with its instance and its answer', () => {
-    const table = new Answers(2);
+    const table = new ClientTable(2);
     table.remember(makeRequestId(1, 1, 3), 5, 'five');
     assert.equal(table.standingOf(makeRequestId(1, 1, 3)), 5);
     assert.equal(table.standingOf(makeRequestId(1, 1, 2)), 'overtaken');
@@ -29,7 +29,7 @@ suite('The client table', () => {
   });
 
   test('evicts the least recently active client, and does not treat its retry as new', () => {
-    const table = new Answers(2);
+    const table = new ClientTable(2);
     table.remember(makeRequestId(1), 5, '');
     table.remember(makeRequestId(2), 6, '');
     table.remember(makeRequestId(1, 1, 2), 7, '');
@@ -45,12 +45,12 @@ suite('The client table', () => {
   });
 
   test('has the same digest after a restore from its snapshot', () => {
-    const table = new Answers(3);
+    const table = new ClientTable(3);
     const digests = new Set([table.digest]);
     for (let client = 1; client <= 5; client += 1) {
       table.remember(makeRequestId(client), client + 10, `answer ${client}`);
       digests.add(table.digest);
-      const restored = new Answers(3);
+      const restored = new ClientTable(3);
       for (const piece of JSON.parse(JSON.stringify([...table.snapshot()])))
         restored.restore(piece);
       assert.equal(restored.digest, table.digest);
@@ -64,13 +64,13 @@ suite('The client table', () => {
   });
 
   test('holds at most 4 MB of answers for its 10,000 clients', () => {
-    assert.equal(MAX_ANSWERED_CLIENTS, 10_000);
-    assert.ok(2 * MAX_ANSWERED_CLIENTS * MAX_ANSWER_LENGTH <= 4_000_000);
+    assert.equal(MAX_CLIENT_TABLE_SIZE, 10_000);
+    assert.ok(2 * MAX_CLIENT_TABLE_SIZE * MAX_ANSWER_LENGTH <= 4_000_000);
   });
 });
 
 test('a store remembers 10,000 clients, and evicts the oldest when one more arrives', () => {
-  const server = new OneReplica(StoreReplica, ['C', 'A', 'B']);
+  const server = new ReplicaHarness(StoreReplica, ['C', 'A', 'B']);
   server.replica.start();
   /** Returns the link for this instance, which holds the first request of a new client. */
   const makeLink = (number: number): Link => {
@@ -92,9 +92,9 @@ test('a store remembers 10,000 clients, and evicts the oldest when one more arri
     if (reply?.type === 'refused') return reply.why;
     return reply?.type === 'answered' && reply.answer;
   };
-  close(1, MAX_ANSWERED_CLIENTS);
+  close(1, MAX_CLIENT_TABLE_SIZE);
   assert.equal(retry(1), '1');
-  close(MAX_ANSWERED_CLIENTS + 1, MAX_ANSWERED_CLIENTS + 1);
+  close(MAX_CLIENT_TABLE_SIZE + 1, MAX_CLIENT_TABLE_SIZE + 1);
   assert.match(`${retry(1)}`, /^too many later requests were chosen: .* no longer known/);
   assert.equal(retry(2), '2');
 });

@@ -13,7 +13,7 @@ import { Failure } from '../../src/shell/runtime/failure.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import type { StateFile } from '../../src/shell/storage/state-directory.ts';
 import { type ServerState, STATE_IS_MISSING } from '../../src/state.ts';
-import { CachedDisk, Killed, type Trouble } from '../support/cached-disk.ts';
+import { CachedDisk, type DiskFault, KilledError } from '../support/cached-disk.ts';
 
 const SCENARIOS = 60;
 const RUNS_PER_SCENARIO = 12;
@@ -24,7 +24,7 @@ const LIMITS = [2_000, 700] as const;
 const PATH = join('/disk', 'A.journal');
 /** Matches a line with a hole: zeros between its start and its end. */
 const HOLE = /[^\0\n]\0+[^\0]/;
-const FAULT_KINDS: readonly Trouble[] = ['the power is cut', 'it is killed', 'it fails'];
+const FAULT_KINDS: readonly DiskFault[] = ['the power is cut', 'it is killed', 'it fails'];
 const ALL_FAULTS = [
   'open',
   'write',
@@ -62,11 +62,11 @@ class CrashScenario {
     const { random, disk } = this;
     // Loading makes few system calls, but about half of the faults should hit it.
     const fault = random.pick(FAULT_KINDS);
-    disk.disturb(fault, random.below(random.chance(0.5) ? 4 : 4 * MAX_SAVES));
+    disk.injectFault(fault, random.below(random.chance(0.5) ? 4 : 4 * MAX_SAVES));
     try {
       this.save(this.restart(), random.below(MAX_SAVES));
     } catch (error) {
-      if (!(error instanceof Killed) && !(error instanceof Failure)) throw error;
+      if (!(error instanceof KilledError) && !(error instanceof Failure)) throw error;
     }
     if (fault === 'the power is cut') disk.cutPower();
     else disk.kill();
@@ -104,7 +104,7 @@ test('a saved state survives an I/O error, kill or power cut in any system call'
     } catch (error) {
       throw new Error(`scenario ${seed}: ${(error as Error).stack}`);
     }
-    for (const call of scenario.disk.disturbed) injected.add(call);
+    for (const call of scenario.disk.injectedFaults) injected.add(call);
   }
   assert.deepEqual(
     ALL_FAULTS.filter((call) => !injected.has(call)),
@@ -120,7 +120,7 @@ test('a torn or unsynced journal line never causes the loss of a revealed state'
       const { disk } = scenario;
       scenario.save(scenario.restart(), 1);
       const file = scenario.restart();
-      disk.disturb(fault, seed % 4, 'fdatasync');
+      disk.injectFault(fault, seed % 4, 'fdatasync');
       assert.throws(() => scenario.save(file, 100));
       if (fault === 'it fails') disk.kill();
       else disk.cutPower();
@@ -139,11 +139,11 @@ test('a journal line whose fsync failed at one start is not trusted by the next'
     const { disk } = scenario;
     const file = scenario.restart();
     scenario.save(file, 3);
-    disk.disturb('it is killed', 0, 'fdatasync');
-    assert.throws(() => scenario.save(file, 1), Killed);
+    disk.injectFault('it is killed', 0, 'fdatasync');
+    assert.throws(() => scenario.save(file, 1), KilledError);
     disk.kill();
     // This line is in the cache only, but the next start will read it.
-    disk.disturb('it fails', 0, 'fdatasync');
+    disk.injectFault('it fails', 0, 'fdatasync');
     assert.throws(() => scenario.restart(), /A\.journal cannot be kept: i\/o error/);
     disk.kill();
     scenario.restart();
@@ -161,7 +161,7 @@ test('a JSON state file is never loaded again once a journal has replaced it', (
     let revealedInstance = 1;
     // Inject two faults at random calls, then delete the journal.
     for (const fault of [random.pick(FAULT_KINDS), random.pick(FAULT_KINDS)]) {
-      disk.disturb(fault, random.below(24));
+      disk.injectFault(fault, random.below(24));
       try {
         const file = new JournalFile('/disk', 'A', disk.system, 'linux', LIMITS);
         const { instanceNumber } = file.load() as ServerState;
@@ -175,7 +175,7 @@ test('a JSON state file is never loaded again once a journal has replaced it', (
           revealedInstance = number;
         }
       } catch (error) {
-        if (!(error instanceof Killed) && !(error instanceof Failure)) throw error;
+        if (!(error instanceof KilledError) && !(error instanceof Failure)) throw error;
       }
       if (fault === 'the power is cut') disk.cutPower();
       else disk.kill();

@@ -7,8 +7,8 @@ import { JOURNAL_SITUATIONS, JournalDisk } from '../../src/learn/simulation/jour
 import { run } from '../../src/learn/simulation/run.ts';
 import {
   type Action,
-  drawSchedule,
   type Fault,
+  generateSchedule,
   type Schedule,
 } from '../../src/learn/simulation/schedule.ts';
 import type { World } from '../../src/learn/simulation/world.ts';
@@ -40,7 +40,7 @@ test('simulated clusters with journals keep all invariants under every disk faul
   for (const variant of VARIANTS) {
     for (let seed = 1; seed <= SEEDS; seed += 1) {
       let world: World | null = null;
-      const schedule = withPowerCuts(drawSchedule(seed, 3, SECONDS, DISK_FAULTS));
+      const schedule = withPowerCuts(generateSchedule(seed, 3, SECONDS, DISK_FAULTS));
       const { violation } = run(schedule, variant, (_, currentWorld) => {
         world = currentWorld;
       });

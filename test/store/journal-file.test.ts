@@ -13,7 +13,7 @@ import { Journal } from '../../src/beyond/store/journal.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import type { FileSystem } from '../../src/shell/storage/state-directory.ts';
 import { lostState, readServerState, type ServerState, STATE_IS_MISSING } from '../../src/state.ts';
-import { MustStop } from '../../src/trouble/cluster-check.ts';
+import { FatalStateError } from '../../src/trouble/cluster-check.ts';
 import { NEEDS_FILE_MODES, NEEDS_UNLINK } from '../support/platform.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
@@ -256,7 +256,7 @@ suite('A state directory of the other format', () => {
     const expected = /A\.journal has replaced it: start it with --journal, or with --store/;
     assert.throws(
       () => new JsonStateFile(directory, 'A').load(),
-      (error) => error instanceof MustStop && expected.test(error.message),
+      (error) => error instanceof FatalStateError && expected.test(error.message),
     );
   });
 });

@@ -12,7 +12,7 @@ import {
   startCluster,
   temporaryDirectory,
 } from '../support/processes.ts';
-import { statesOfAStore } from '../support/states-of-a-store.ts';
+import { generateStoreStates } from '../support/states-of-a-store.ts';
 
 const PRINTER = 'src/programs/journal.ts';
 
@@ -106,7 +106,7 @@ suite('npm run journal', () => {
     bytes: Buffer;
   } {
     const file = new JournalFile(temporaryDirectory(t), 'A');
-    for (const state of statesOfAStore(5)) file.save(state);
+    for (const state of generateStoreStates(5)) file.save(state);
     const bytes = readFileSync(file.path);
     return { path: file.path, bytes: bytes.subarray(0, bytes.indexOf(0)) };
   }

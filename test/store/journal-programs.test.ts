@@ -7,7 +7,7 @@ import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
 import { mergeTraces } from '../../src/learn/checker/merge.ts';
 import { checkTraces } from '../../src/programs/check/traces.ts';
 import { type Cluster, run, startCluster, temporaryDirectory } from '../support/processes.ts';
-import { statesOfAStore } from '../support/states-of-a-store.ts';
+import { generateStoreStates } from '../support/states-of-a-store.ts';
 
 const PRINTER = 'src/programs/journal.ts';
 
@@ -55,7 +55,7 @@ suite('npm run journal', () => {
     bytes: Buffer;
   } {
     const file = new JournalFile(temporaryDirectory(t), 'A');
-    for (const state of statesOfAStore(5)) file.save(state);
+    for (const state of generateStoreStates(5)) file.save(state);
     const bytes = readFileSync(file.path);
     return { path: file.path, bytes: bytes.subarray(0, bytes.indexOf(0)) };
   }

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { suite, test } from 'node:test';
 import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
-import { stateOnDisk } from '../../src/beyond/shell/state-on-disk.ts';
-import { entriesOf, Journal, readUpToGap } from '../../src/beyond/store/journal.ts';
-import { JournalGap } from '../../src/beyond/store/journal-lines.ts';
+import { readStateOnDisk } from '../../src/beyond/shell/state-on-disk.ts';
+import { Journal, readJournalEntries, readUpToGap } from '../../src/beyond/store/journal.ts';
+import { JournalGapError } from '../../src/beyond/store/journal-lines.ts';
 import type { FileSystem } from '../../src/shell/storage/state-directory.ts';
 import { lostState, type ServerState } from '../../src/state.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
-import { statesOfAStore } from '../support/states-of-a-store.ts';
+import { generateStoreStates } from '../support/states-of-a-store.ts';
 
 function stateAt(instanceNumber: number, overrides: Partial<ServerState> = {}): ServerState {
   return { ...lostState('A', ['A']), votesFrom: 1, instanceNumber, ...overrides };
@@ -76,7 +76,7 @@ suite('A journal copy that was made while the server appended', () => {
       for (let to = from + 2; to < endOfLine(4) - 1; to += 1) {
         const { state, gap } = readUpToGap(zeroed(from, to));
         assert.deepEqual([state, gap?.entry], [stateAt(2, { currentValue: '€2' }), 3]);
-        assert.throws(() => new Journal().load(zeroed(from, to)), JournalGap);
+        assert.throws(() => new Journal().load(zeroed(from, to)), JournalGapError);
       }
     }
   });
@@ -92,11 +92,11 @@ suite('A journal copy that was made while the server appended', () => {
   test('is used by rescue with a warning, and by no other reader', async (t) => {
     const directory = temporaryDirectory(t);
     const file = new JournalFile(directory, 'A');
-    for (const state of statesOfAStore(9)) file.save(state);
+    for (const state of generateStoreStates(9)) file.save(state);
     const bytes = fs.readFileSync(file.path);
-    const [from, to] = [...entriesOf(bytes)].slice(3).map(({ endsAt }) => endsAt);
+    const [from, to] = [...readJournalEntries(bytes)].slice(3).map(({ endsAt }) => endsAt);
     fs.writeFileSync(file.path, bytes.fill(0, from, to));
-    assert.throws(() => stateOnDisk(directory, 'A'), JournalGap);
+    assert.throws(() => readStateOnDisk(directory, 'A'), JournalGapError);
     const { code, stdout, stderr } = await run('src/programs/rescue.ts', directory, '--export');
     assert.equal(code, 0);
     assert.match(stdout, /^set key/);
@@ -107,7 +107,7 @@ suite('A journal copy that was made while the server appended', () => {
 suite('The lines of a journal stay short', () => {
   const TEXT = 'x'.repeat(8_000);
   const longestLineIn = (bytes: Uint8Array = new Uint8Array()): number =>
-    Math.max(...[...entriesOf(bytes)].map((entry) => entry.bytes.length));
+    Math.max(...[...readJournalEntries(bytes)].map((entry) => entry.bytes.length));
 
   test('for a state with large records, as in leaderless mode, or a few long entries', () => {
     const record = (count: number, value: unknown) =>

@@ -6,17 +6,17 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import {
-  entriesOf,
   JOURNAL_LIMIT_BYTES,
   Journal,
-  type Write,
+  type JournalWrite,
+  readJournalEntries,
 } from '../../src/beyond/store/journal.ts';
 import { LinkList } from '../../src/beyond/store/link-list.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
 import { UNTOUCHED } from '../../src/composable-paxos.ts';
 import type { ServerState } from '../../src/state.ts';
-import { NEWER } from '../../src/wire/version.ts';
-import { statesOfAStore } from '../support/states-of-a-store.ts';
+import { NEWER_VERSION_MESSAGE } from '../../src/wire/version.ts';
+import { generateStoreStates } from '../support/states-of-a-store.ts';
 
 const STATE: ServerState = {
   uid: 'A',
@@ -28,12 +28,12 @@ const STATE: ServerState = {
 };
 
 /** Returns the appended line or, if there is none, the piece of a new journal. */
-function bytesIn({ line, piece }: Write): Uint8Array {
+function bytesIn({ line, piece }: JournalWrite): Uint8Array {
   return line ?? piece?.bytes ?? assert.fail();
 }
 
 /** Concatenates writes into a journal. Asserts that only the first write starts a new journal. */
-function concatWrites(writes: readonly Write[]): Buffer {
+function concatWrites(writes: readonly JournalWrite[]): Buffer {
   assert.deepEqual(
     writes.map(({ line, piece }) => [line === null, piece !== null]),
     writes.map((_, index) => [index === 0, index === 0]),
@@ -49,7 +49,7 @@ class JournalInMemory {
   #next = Buffer.alloc(0);
   #pieces = 0;
 
-  write({ line, piece }: Write): void {
+  write({ line, piece }: JournalWrite): void {
     if (line !== null) this.bytes = Buffer.concat([this.bytes, line]);
     if (piece === null) return;
     if (piece.isFirst) this.#next = Buffer.alloc(0);
@@ -62,7 +62,7 @@ class JournalInMemory {
   }
 }
 
-function saveAll(states: readonly ServerState[], ...limits: number[]): Write[] {
+function saveAll(states: readonly ServerState[], ...limits: number[]): JournalWrite[] {
   const journal = new Journal(...limits);
   return states.map((state) => journal.save(state));
 }
@@ -76,7 +76,7 @@ function jsonRoundTrip(state: unknown): unknown {
   return JSON.parse(JSON.stringify(state));
 }
 
-function parseLine(write: Write): object {
+function parseLine(write: JournalWrite): object {
   const { checksum, ...line } = JSON.parse(Buffer.from(bytesIn(write)).toString());
   assert.match(checksum, /^[0-9a-f]{8}$/);
   return line;
@@ -97,8 +97,8 @@ suite('A journal line', () => {
   test('contains the whole state at first, and then the fields that have changed', () => {
     const promisedId = { number: 2, uid: 'B' };
     const [first, second] = saveAll([STATE, { ...STATE, promisedId, instanceNumber: 7 }]);
-    assert.deepEqual(parseLine(first as Write), { entry: 1, state: STATE });
-    assert.deepEqual(parseLine(second as Write), {
+    assert.deepEqual(parseLine(first as JournalWrite), { entry: 1, state: STATE });
+    assert.deepEqual(parseLine(second as JournalWrite), {
       entry: 2,
       set: { promisedId, instanceNumber: 7 },
     });
@@ -150,13 +150,13 @@ suite('A journal line', () => {
   test('is empty if nothing has changed', () => {
     assert.deepEqual(lineForChange({ list: [one] }, { list: [one] }), { entry: 2 });
     assert.deepEqual(lineForChange({ list: [] }, { list: [] }), { entry: 2 });
-    assert.deepEqual(parseLine(saveAll([STATE, STATE])[1] as Write), { entry: 2 });
+    assert.deepEqual(parseLine(saveAll([STATE, STATE])[1] as JournalWrite), { entry: 2 });
   });
 });
 
 suite('A journal', () => {
   test('of a store restores every state, in few bytes, and continues after each restart', () => {
-    const states = statesOfAStore(90);
+    const states = generateStoreStates(90);
     assert.ok(states.length >= 90);
     for (const limits of [[0, 400], [0, 1_000], [500, 2_000], [JOURNAL_LIMIT_BYTES]]) {
       const file = new JournalInMemory();
@@ -198,9 +198,9 @@ suite('A journal', () => {
   test('splits a large first state into short lines, and needs all of them to load', () => {
     const list = Array.from({ length: 40_000 }, (_, n) => ({ n, word: `the number ${n}` }));
     const kept = { short: [1], long: list, deep: { empty: [], list: list.slice(0, 33) } };
-    const [first] = saveAll([{ ...STATE, kept }]) as [Write];
+    const [first] = saveAll([{ ...STATE, kept }]) as [JournalWrite];
     const bytes = bytesIn(first);
-    const entries = [...entriesOf(bytes)];
+    const entries = [...readJournalEntries(bytes)];
     assert.ok(entries.length > 20, `${entries.length}`);
     assert.deepEqual(loadJournal(bytes).state, { ...STATE, kept });
     for (const [index, { endsAt, isPart }] of entries.entries()) {
@@ -231,7 +231,7 @@ suite('A journal', () => {
   });
 
   test('appends only the changes after it has been loaded', () => {
-    const [state] = statesOfAStore(20).slice(-1) as [ServerState];
+    const [state] = generateStoreStates(20).slice(-1) as [ServerState];
     const bytes = bytesIn(new Journal().save(state));
     const journal = new Journal();
     const loaded = journal.load(bytes).state as ServerState;
@@ -256,12 +256,12 @@ suite('The journal of a long log', () => {
     kept,
   });
   const lineLengths = (bytes: Uint8Array): number[] => {
-    const ends = [...entriesOf(bytes)].map(({ endsAt }) => endsAt);
+    const ends = [...readJournalEntries(bytes)].map(({ endsAt }) => endsAt);
     return ends.map((end, index) => end - (ends[index - 1] ?? 0));
   };
 
   test('has only short lines, and is compacted in pieces', () => {
-    const [first] = saveAll([stateWithLog(log)]) as [Write];
+    const [first] = saveAll([stateWithLog(log)]) as [JournalWrite];
     assert.deepEqual(loadJournal(bytesIn(first)).state, jsonRoundTrip(stateWithLog(log)));
     const blockBytes = JSON.stringify(log.kept.blocks[0]).length;
     const longest = Math.max(...lineLengths(bytesIn(first)));
@@ -292,7 +292,7 @@ suite('The journal of a long log', () => {
 
   test('grows little after a restart, and only by the new block when one is full', () => {
     const journal = new Journal();
-    const [first] = saveAll([stateWithLog(log)]) as [Write];
+    const [first] = saveAll([stateWithLog(log)]) as [JournalWrite];
     const loaded = journal.load(bytesIn(first)).state as ServerState;
     const restored = new LinkList(BLOCK_LENGTH, loaded.kept as LinkList['kept']);
     const second = journal.save({ ...loaded, instanceNumber: 2, kept: restored.kept });
@@ -325,14 +325,14 @@ suite('The journal of a long log', () => {
 });
 
 const invalidContentError = (line: number) => ({
-  message: `line ${line} has a valid checksum but invalid content; perhaps ${NEWER}`,
+  message: `line ${line} has a valid checksum but invalid content; perhaps ${NEWER_VERSION_MESSAGE}`,
 });
 
 suite('A loaded journal', () => {
-  const states = statesOfAStore(9).slice(-4);
+  const states = generateStoreStates(9).slice(-4);
   const writes = saveAll(states);
   const bytes = concatWrites(writes);
-  const ends = [...entriesOf(bytes)].map(({ endsAt }) => endsAt);
+  const ends = [...readJournalEntries(bytes)].map(({ endsAt }) => endsAt);
   const flipped = (bit: number) => {
     const damaged = Buffer.from(bytes);
     damaged.writeUInt8((bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7)), bit >> 3);
@@ -441,7 +441,7 @@ suite('A loaded journal', () => {
     }
     const invalidJournals = [
       [first, third],
-      [first, bytesIn(saveAll(states.slice(1))[1] as Write)],
+      [first, bytesIn(saveAll(states.slice(1))[1] as JournalWrite)],
       [first, Buffer.from('\n'), second],
     ];
     for (const invalidLines of invalidJournals)

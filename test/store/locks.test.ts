@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { KeyValue } from '../../src/beyond/store/key-value.ts';
-import { MOST_LOCKS } from '../../src/beyond/store/locks.ts';
+import { MAX_LOCKS } from '../../src/beyond/store/locks.ts';
 import {
   findStoreContradiction,
   type StoreOperation,
 } from '../../src/learn/checker/store-history.ts';
 import { run } from '../../src/learn/simulation/run.ts';
-import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 
 /** Applies each command in the given instance, and checks the answer. */
 function assertAnswers(machine: KeyValue, steps: readonly (readonly [number, string, string])[]) {
@@ -146,7 +146,7 @@ suite('Locks in KeyValue', () => {
 
   test('are limited in number', () => {
     const machine = new KeyValue();
-    for (let index = 1; index <= MOST_LOCKS; index += 1)
+    for (let index = 1; index <= MAX_LOCKS; index += 1)
       machine.apply(`lock l${index} alice 5000`, index);
     assert.equal(machine.apply('lock more alice 5000', 2_000), '1000 locks are held already');
     assert.equal(machine.apply('lock l1 alice 5000', 2_001), 'token 1');
@@ -246,7 +246,7 @@ test('the history checker accepts linearizable lock histories and rejects others
 test('the history checker rejects a simulated lock history with one altered token', () => {
   let mutants = 0;
   for (let seed = 1; seed <= 5; seed += 1) {
-    const { violation, storeHistory } = run(drawSchedule(seed, 3, 60, null), {
+    const { violation, storeHistory } = run(generateSchedule(seed, 3, 60, null), {
       leases: seed % 2 === 0,
       store: true,
     });

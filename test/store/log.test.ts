@@ -5,7 +5,7 @@ import { suite, test } from 'node:test';
 import { Journal } from '../../src/beyond/store/journal.ts';
 import {
   type LinksMessage,
-  MAX_PART,
+  MAX_PART_BYTES,
   type SnapshotChunk,
 } from '../../src/beyond/store/messages.ts';
 import { keeping, StoreReplica } from '../../src/beyond/store/replicas.ts';
@@ -21,8 +21,8 @@ import {
 } from '../../src/learn/simulation/replicas.ts';
 import type { PeerMessage } from '../../src/messages.ts';
 import { lostState, type ServerState } from '../../src/state.ts';
-import { MustStop } from '../../src/trouble/cluster-check.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { FatalStateError } from '../../src/trouble/cluster-check.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const UIDS = ['C', 'A', 'B'];
 
@@ -32,7 +32,7 @@ function link(number: number, update = `add visits ${number}`): Link {
 
 /** Starts server C, and discards the messages that it sent at startup. */
 function startC(replicaClass: ReplicaClass = SmallStoreReplica, saved: ServerState | null = null) {
-  const server = new OneReplica(replicaClass, UIDS, saved);
+  const server = new ReplicaHarness(replicaClass, UIDS, saved);
   server.replica.start();
   server.sent.length = 0;
   return server;
@@ -61,7 +61,7 @@ function withLaterSnapshot() {
   return server;
 }
 
-function lastIgnoreReason(server: OneReplica): string {
+function lastIgnoreReason(server: ReplicaHarness): string {
   const last = server.decisions.at(-1);
   return last?.event === 'ignore' ? last.why : `not ignored: ${last?.event}`;
 }
@@ -95,7 +95,7 @@ suite('A lagging store server', () => {
   });
 
   test('starts no round during a snapshot download, until the sender falls silent', () => {
-    const chunk = (server: OneReplica, offset: number) => {
+    const chunk = (server: ReplicaHarness, offset: number) => {
       const part = { type: 'snapshot_chunk', instanceNumber: 20, offset, total: 1_000 } as const;
       server.replica.receive('A', { ...part, text: '['.padEnd(100) });
     };
@@ -187,7 +187,7 @@ suite('A lagging store server', () => {
 suite('A store server that is asked for links', () => {
   test('fills each datagram with links, and sends an oversized link alone', () => {
     const server = startC(StoreReplica);
-    const long = link(2, `set a ${'x'.repeat(2 * MAX_PART)}`);
+    const long = link(2, `set a ${'x'.repeat(2 * MAX_PART_BYTES)}`);
     const allLinks = [link(1), long, ...Array.from({ length: 500 }, (_, index) => link(3 + index))];
     server.replica.receive('A', { type: 'links', instanceNumber: 503, first: 1, links: allLinks });
     const messages = linksSentBy(server, () => server.replica.receive('A', syncRequest(1)));
@@ -279,14 +279,14 @@ test('a log of a few large links is compacted, unless --keep-links asks for them
 });
 
 /** Returns the `links` messages that the server sends during `act`. */
-function linksSentBy(server: OneReplica, act: () => void): LinksMessage[] {
+function linksSentBy(server: ReplicaHarness, act: () => void): LinksMessage[] {
   server.sent.length = 0;
   act();
   return server.sent.filter((message): message is LinksMessage => message.type === 'links');
 }
 
 /** Downloads this server's whole snapshot, as a new server would. */
-function downloadSnapshot(server: OneReplica): string {
+function downloadSnapshot(server: ReplicaHarness): string {
   server.replica.receive('A', syncRequest(1));
   let text = server.lastSent('snapshot_chunk').text;
   for (;;) {
@@ -424,7 +424,7 @@ suite('A received snapshot', () => {
 });
 
 /** Returns the instance number and digest of each snapshot that this server has taken. */
-function snapshotsTaken(server: OneReplica): (string | number | null)[][] {
+function snapshotsTaken(server: ReplicaHarness): (string | number | null)[][] {
   return server.decisions.flatMap((event) =>
     event.event === 'snapshot' && event.what === 'taken'
       ? [[event.instanceNumber, event.digest]]
@@ -630,7 +630,7 @@ suite('The saved state of a store', () => {
   test('is rejected by a plain server, and vice versa', () => {
     const store = atInstance(3);
     store.replica.stop();
-    assert.throws(() => startC(PlainReplica, store.saved), MustStop);
+    assert.throws(() => startC(PlainReplica, store.saved), FatalStateError);
     const { kept: _, ...plain } = store.saved as ServerState;
     assert.throws(() => startC(SmallStoreReplica, plain), /without --store/);
     assert.equal(startC(SmallStoreReplica, lostState('C', UIDS)).replica.instanceNumber, 1);

@@ -12,9 +12,9 @@ import {
   client,
   type Exit,
   freePort,
-  newcomer,
   Program,
   startCluster,
+  startJoiningServer,
 } from '../support/processes.ts';
 
 function waitUntilJoined(cluster: Cluster, { program }: { program: Program }): Promise<unknown> {
@@ -27,7 +27,7 @@ test('--replace swaps a lost server C for a new server C2 in one step', async (t
   const cluster = await startCluster(t, { flags: ['--members', '--store'] });
   assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"1", chosen/);
   await cluster.server('C').kill();
-  const replacement = await newcomer(t, cluster, 'C2', '--store');
+  const replacement = await startJoiningServer(t, cluster, 'C2', '--store');
   await waitUntilJoined(cluster, replacement);
   assertPrints(await client(cluster, 'A', '--replace', 'C=C2'), DONE);
   assertPrints(
@@ -66,7 +66,7 @@ test('--replace swaps a lost server C for a new server C2 in one step', async (t
 
 test('a passive server follows the chain, and cannot be given a vote', async (t) => {
   const cluster = await startCluster(t, { uids: ['A'], flags: ['--members'] });
-  const passive = await newcomer(t, cluster, 'P', '--passive');
+  const passive = await startJoiningServer(t, cluster, 'P', '--passive');
   await waitUntilJoined(cluster, passive);
   assertPrints(await client(cluster, 'A', 'hello', '--wait'), /^chosen in instance [0-9]+/);
   assertPrints(await client(cluster, 'A', '--members'), /\n {2}P {5}passive/);
@@ -109,7 +109,10 @@ test('a server with different options cannot join, and says why', async (t) => {
     ['E', ['--master', '--store'], /this server's flags give A B C with leases with a store with/],
   ];
   for (const [uid, flags, expected] of mismatches) {
-    assertRefused(await (await newcomer(t, cluster, uid, ...flags)).program.end(), expected);
+    assertRefused(
+      await (await startJoiningServer(t, cluster, uid, ...flags)).program.end(),
+      expected,
+    );
   }
   const taken = new Program('server.ts', [
     ...['F', '--join', `A=127.0.0.1:${cluster.server('A').port}`, '--master'],
@@ -132,13 +135,16 @@ test('a server with a wrong key or no key cannot join', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members', ...key] });
   const expected = /server A did not send the member list within 5000 ms: .* and with the same key/;
   for (const flags of [keyFile('wrong'), []]) {
-    assertRefused(await (await newcomer(t, cluster, 'D', ...flags)).program.end(), expected);
+    assertRefused(
+      await (await startJoiningServer(t, cluster, 'D', ...flags)).program.end(),
+      expected,
+    );
   }
   assertPrints(
     await client(cluster, 'A', '--members', ...key),
     /members\n {2}A .*\n {2}B .*\n {2}C .*\n$/,
   );
-  const last = await newcomer(t, cluster, 'D', ...key);
+  const last = await startJoiningServer(t, cluster, 'D', ...key);
   await waitUntilJoined(cluster, last);
   last.program.signal('SIGKILL'); // before its directory is removed
   await last.program.exited;

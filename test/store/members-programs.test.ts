@@ -4,13 +4,19 @@ import { test } from 'node:test';
 import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
-import { assertPrints, client, newcomer, Program, startCluster } from '../support/processes.ts';
+import {
+  assertPrints,
+  client,
+  Program,
+  startCluster,
+  startJoiningServer,
+} from '../support/processes.ts';
 
 test('a cluster keeps working after a join, the removal of its master, and a crash', async (t) => {
   const flags = ['--store', '--members'];
   const cluster = await startCluster(t, { master: true, flags });
   assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"1", chosen/);
-  const joiner = await newcomer(t, cluster, 'D', '--master', '--store');
+  const joiner = await startJoiningServer(t, cluster, 'D', '--master', '--store');
   await cluster.waitFor('D to be a member', () => joiner.program.stdout.includes('listens on'));
   assertPrints(await client(cluster, 'B', '--add', 'D'), /^done in instance [0-9]+, and a quorum/);
   assertPrints(await client(cluster, 'B', '--add', 'D'), /^done in instance [0-9]+, and a quorum/);

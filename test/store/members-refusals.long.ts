@@ -3,7 +3,13 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { assertPrints, client, newcomer, run, startCluster } from '../support/processes.ts';
+import {
+  assertPrints,
+  client,
+  run,
+  startCluster,
+  startJoiningServer,
+} from '../support/processes.ts';
 
 test('invalid membership changes are refused with a reason, and change nothing', async (t) => {
   const cluster = await startCluster(t, { uids: ['A', 'B'], flags: ['--members'] });
@@ -22,11 +28,11 @@ test('invalid membership changes are refused with a reason, and change nothing',
     assert.equal(exit.code, 1, args.join(' '));
     assert.match(exit.stderr, expected);
   }
-  const store = await (await newcomer(t, cluster, 'D', '--store')).program.end();
+  const store = await (await startJoiningServer(t, cluster, 'D', '--store')).program.end();
   assert.equal(store.code, 1);
   assert.match(store.stderr, /that cluster is A B with members, but this server's flags give /);
   const elsewhere = ['--state-dir', join(cluster.directory, 'elsewhere')];
-  const reusedName = await (await newcomer(t, cluster, 'B', ...elsewhere)).program.end();
+  const reusedName = await (await startJoiningServer(t, cluster, 'B', ...elsewhere)).program.end();
   assert.match(reusedName.stderr, /the name B is already taken/);
   assert.equal(readFileSync(cluster.clusterFile, 'utf8').includes('D'), false);
   assertPrints(
@@ -37,14 +43,14 @@ test('invalid membership changes are refused with a reason, and change nothing',
 
 test('a server that lost its disk may join again only if it never had a vote', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
-  const first = await newcomer(t, cluster, 'D');
+  const first = await startJoiningServer(t, cluster, 'D');
   const listens = ({ program }: typeof first) => program.stdout.includes('listens on');
   await cluster.waitFor('D to join', () => listens(first));
   const joinWithEmptyDisk = async () => {
     for (const extension of ['json', 'mark']) {
       rmSync(join(cluster.stateDirectory, `D.${extension}`), { force: true });
     }
-    return newcomer(t, cluster, 'D', '--listen', `127.0.0.1:${first.port}`);
+    return startJoiningServer(t, cluster, 'D', '--listen', `127.0.0.1:${first.port}`);
   };
   first.program.signal('SIGKILL');
   await first.program.exited;

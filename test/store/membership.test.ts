@@ -8,11 +8,11 @@ import {
   membersByVote,
   type Roster,
 } from '../../src/beyond/store/members-link.ts';
-import { changed, isAlreadySo } from '../../src/beyond/store/membership.ts';
+import { applyMembershipChange, isChangeInEffect } from '../../src/beyond/store/membership.ts';
 import type { ChangeMessage } from '../../src/beyond/store/messages.ts';
 import { MembersReplica } from '../../src/beyond/store/replicas.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const ROSTER: Roster = {
   A: { address: 'a:1', role: 'voting' },
@@ -25,7 +25,7 @@ const BEFORE = { members: ROSTER, used: ['A', 'B', 'C', 'D', 'E'] };
 function change(fields: Partial<ChangeMessage>) {
   const emptyChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
   const requestId = '0123456789abcdef-1-1';
-  return changed(BEFORE, { type: 'change', requestId, ...emptyChange, ...fields });
+  return applyMembershipChange(BEFORE, { type: 'change', requestId, ...emptyChange, ...fields });
 }
 
 test('a member moves from unknown to joining to voting to removed', () => {
@@ -111,7 +111,7 @@ test('an applied membership change is recognized as in effect, even after later 
   ];
   for (const [fields, isApplied] of cases) {
     const message = { type: 'change', requestId, ...emptyChange, ...fields } as const;
-    assert.equal(isAlreadySo(BEFORE, message), isApplied, JSON.stringify(fields));
+    assert.equal(isChangeInEffect(BEFORE, message), isApplied, JSON.stringify(fields));
   }
 });
 
@@ -137,7 +137,7 @@ test('only the first of two changes based on the same membership takes effect', 
 });
 
 /** Makes `from` answer the latest `level_request`, reporting this open instance. */
-function answerPoll(server: OneReplica, from: string, instanceNumber = 1): void {
+function answerPoll(server: ReplicaHarness, from: string, instanceNumber = 1): void {
   const { question } = server.lastSent('level_request');
   server.replica.receive(from, { type: 'level', instanceNumber, question });
 }
@@ -145,18 +145,22 @@ function answerPoll(server: OneReplica, from: string, instanceNumber = 1): void 
 suite('A requested membership change', () => {
   const emptyChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
   const requestId = '0123456789abcdef-1-1';
-  const requestChange = (server: OneReplica, fields: Partial<ChangeMessage>) =>
+  const requestChange = (server: ReplicaHarness, fields: Partial<ChangeMessage>) =>
     server.replica.receiveFromClient('c', { type: 'change', requestId, ...emptyChange, ...fields });
-  function startWithRequest(fields: Partial<ChangeMessage>, uids = ['A', 'B', 'C']): OneReplica {
-    const server = new OneReplica(MembersReplica, uids);
+  function startWithRequest(
+    fields: Partial<ChangeMessage>,
+    uids = ['A', 'B', 'C'],
+  ): ReplicaHarness {
+    const server = new ReplicaHarness(MembersReplica, uids);
     server.replica.start();
     server.sent.length = 0;
     requestChange(server, fields);
     return server;
   }
-  const hasProposed = (server: OneReplica) => server.sent.some(({ type }) => type === 'prepare');
+  const hasProposed = (server: ReplicaHarness) =>
+    server.sent.some(({ type }) => type === 'prepare');
   /** Makes `from` promise. Before refusing a change, a server reads the chain through a round. */
-  function promise(server: OneReplica, from: string): void {
+  function promise(server: ReplicaHarness, from: string): void {
     const { instanceNumber, proposalId } = server.lastSent('prepare');
     const nothingAccepted = { lastAcceptedId: null, lastAcceptedValue: null };
     server.replica.receive(from, {
@@ -167,7 +171,7 @@ suite('A requested membership change', () => {
     });
   }
   /** Makes `from` accept the link of that read. */
-  function accept(server: OneReplica, from: string): void {
+  function accept(server: ReplicaHarness, from: string): void {
     const { instanceNumber, proposalId, proposalValue } = server.lastSent('accept');
     assert.ok('read' in proposalValue);
     server.replica.receive(from, { type: 'accepted', instanceNumber, proposalId, proposalValue });
@@ -196,7 +200,7 @@ suite('A requested membership change', () => {
   });
 
   test('waits longer for answers if round trips are slow', () => {
-    const server = new OneReplica(MembersReplica, ['A', 'B', 'C']);
+    const server = new ReplicaHarness(MembersReplica, ['A', 'B', 'C']);
     server.replica.start();
     server.replica.submit('x');
     server.wait(1_500);
@@ -270,7 +274,7 @@ test('a removed server polls voters before leaving, unless a later instance was 
     [since + 1, false],
     [since + 2, true],
   ] as const) {
-    const server = new OneReplica(MembersReplica, ['C', 'A', 'B']);
+    const server = new ReplicaHarness(MembersReplica, ['C', 'A', 'B']);
     server.replica.start();
     server.replica.receive('A', { type: 'catchup', instanceNumber, ...EMPTY_CHAIN, membership });
     const steps = server.decisions.flatMap((decision) =>
@@ -286,7 +290,7 @@ test('a removed server polls voters before leaving, unless a later instance was 
 
 test('a server that skipped the outcome of a change gives no final refusal', () => {
   const member = (port: number) => ({ address: `127.0.0.1:${port}`, role: 'voting' }) as const;
-  const server = new OneReplica(MembersReplica, ['A', 'B', 'C', 'D']);
+  const server = new ReplicaHarness(MembersReplica, ['A', 'B', 'C', 'D']);
   server.replica.start();
   const used = ['A', 'B', 'C', 'D'];
   const [a, b, c, d] = [1, 2, 3, 4].map(member);

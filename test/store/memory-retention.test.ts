@@ -3,11 +3,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { Answers } from '../../src/beyond/store/client-table.ts';
+import { ClientTable } from '../../src/beyond/store/client-table.ts';
 import { KeyValue } from '../../src/beyond/store/key-value.ts';
 import { LinkList } from '../../src/beyond/store/link-list.ts';
 import { compactCopy } from '../../src/beyond/store/memory.ts';
-import { lengthOf, type Snapshot, SnapshotWriter } from '../../src/beyond/store/snapshot.ts';
+import {
+  type Snapshot,
+  SnapshotWriter,
+  snapshotTextLength,
+} from '../../src/beyond/store/snapshot.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
 
 setFlagsFromString('--expose-gc');
@@ -57,7 +61,7 @@ for (const [name, makeCommand] of Object.entries(COMMANDS)) {
 
 test('an entry of the client table does not keep its command in memory', () => {
   const build = () => {
-    const table = new Answers(COUNT);
+    const table = new ClientTable(COUNT);
     for (let n = 1; n <= COUNT; n += 1) {
       table.remember(`${`${n}`.padStart(16, '0')}-1-1`, n, `${n}${TEXT}`.slice(0, 50));
     }
@@ -86,8 +90,8 @@ test('a snapshot takes one byte per character, and no more than KeyValue.bytes',
       return writer.write(Number.POSITIVE_INFINITY) as Snapshot;
     };
     assertEstimated(write, (snapshot) => {
-      assert.ok(lengthOf(snapshot) <= machine.bytes);
-      return lengthOf(snapshot);
+      assert.ok(snapshotTextLength(snapshot) <= machine.bytes);
+      return snapshotTextLength(snapshot);
     });
   }
 });

@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
-import { bytesFor, entryBytes, SHARES } from '../../src/beyond/store/memory.ts';
+import { budgetBytes, entryBytes, MEMORY_BUDGETS } from '../../src/beyond/store/memory.ts';
 import type { FoundReply, StatusReply } from '../../src/beyond/store/messages.ts';
 import { keeping, StoreReplica } from '../../src/beyond/store/replicas.ts';
 import { Watch } from '../../src/beyond/store/watch.ts';
 import type { RefusedReply } from '../../src/client/messages.ts';
 import type { Environment } from '../../src/environment.ts';
-import { sayStatus } from '../../src/programs/client/words.ts';
-import { firstForm } from '../../src/wire/legacy-replies.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { formatStatusReport } from '../../src/programs/client/words.ts';
+import { toLegacyReply } from '../../src/wire/legacy-replies.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const MEMORY_BYTES = 8_000_000;
 const VALUE = 'x'.repeat(30_000);
@@ -18,10 +18,10 @@ const VALUE = 'x'.repeat(30_000);
 let requestCount = 0;
 
 /** A started server with a memory limit, optionally restored from a saved state. */
-class LimitedServer extends OneReplica {
+class LimitedServer extends ReplicaHarness {
   constructor(
     memoryBytes: number,
-    saved: OneReplica['saved'] = null,
+    saved: ReplicaHarness['saved'] = null,
     uids = ['A'],
     Replica: typeof StoreReplica | typeof LeaderlessReplica = StoreReplica,
   ) {
@@ -104,8 +104,8 @@ suite('A store at its memory limit', () => {
     const report = server.replies.at(-1) as StatusReply;
     const { usedBytes, allowedBytes } = report.log ?? {};
     assert.deepEqual([usedBytes, allowedBytes], [entryBytes('k', `${VALUE}€`), MEMORY_BYTES / 8]);
-    assert.match(sayStatus('A', report), /\n {2}memory +0\.1 of 1\.0 MB used\n/);
-    const { log } = firstForm(report) as StatusReply;
+    assert.match(formatStatusReport('A', report), /\n {2}memory +0\.1 of 1\.0 MB used\n/);
+    const { log } = toLegacyReply(report) as StatusReply;
     assert.deepEqual(Object.keys(log ?? {}), ['firstKept', 'snapshotAt', 'digest', 'size']);
   });
 
@@ -271,8 +271,8 @@ test('an EPaxos server counts each copy of a two-byte string towards its next sn
 
 test('a memory budget scales with the heap limit, up to a maximum that is the default', () => {
   const environment = (memoryBytes?: number) => ({ memoryBytes }) as Environment;
-  assert.equal(bytesFor(SHARES.links, environment()), 4_000_000);
-  assert.equal(bytesFor(SHARES.links, environment(16_000_000)), 1_000_000);
-  assert.equal(bytesFor(SHARES.links, environment(4_000_000_000)), 4_000_000);
+  assert.equal(budgetBytes(MEMORY_BUDGETS.links, environment()), 4_000_000);
+  assert.equal(budgetBytes(MEMORY_BUDGETS.links, environment(16_000_000)), 1_000_000);
+  assert.equal(budgetBytes(MEMORY_BUDGETS.links, environment(4_000_000_000)), 4_000_000);
   assert.equal(entryBytes('é') - entryBytes('e'), 5);
 });

@@ -5,7 +5,7 @@ import { MasterStoreReplica } from '../../src/beyond/store/replicas.ts';
 import type { Link } from '../../src/chain.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { PeerMessage } from '../../src/messages.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const LEASE_OF_A: Link = { lease: 'A', id: 'A-00000000-1' };
 const PROPOSAL_OF_A = { number: 1, uid: 'A' };
@@ -15,7 +15,7 @@ function update(number: number): Link {
 }
 
 /** Server C of three. */
-class TestServer extends OneReplica {
+class TestServer extends ReplicaHarness {
   constructor() {
     super(MasterStoreReplica, ['C', 'A', 'B']);
     this.replica.start();

@@ -1,12 +1,12 @@
 /** Tests quorum reads: which replies count, and what a server replies to another one's read. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { WANTED_FOR_MS } from '../../src/client/answers.ts';
+import { REQUEST_EXPIRY_MS } from '../../src/client/answers.ts';
 import { SmallMasterStoreReplica, SmallStoreReplica } from '../../src/learn/simulation/replicas.ts';
 import type { Reply } from '../../src/messages.ts';
 import { lostState } from '../../src/state.ts';
 import { MAX_WAITING } from '../../src/update-queue.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const FIVE_UIDS = ['A', 'B', 'C', 'D', 'E'];
 
@@ -15,13 +15,13 @@ function requestId(number: number) {
 }
 
 function startServer(uids = FIVE_UIDS, replicaClass: typeof SmallStoreReplica = SmallStoreReplica) {
-  const server = new OneReplica(replicaClass, uids);
+  const server = new ReplicaHarness(replicaClass, uids);
   server.replica.start();
   server.sent.length = 0;
   return server;
 }
 
-function read(server: OneReplica, number = 1, query = 'get color') {
+function read(server: ReplicaHarness, number = 1, query = 'get color') {
   server.replica.receiveFromClient('c1', {
     type: 'quorum_query',
     requestId: requestId(number),
@@ -30,13 +30,13 @@ function read(server: OneReplica, number = 1, query = 'get color') {
 }
 
 /** Makes `from` answer the latest `extent_request` with this instance number. */
-function reportExtent(server: OneReplica, from: string, instanceNumber: number) {
+function reportExtent(server: ReplicaHarness, from: string, instanceNumber: number) {
   const { question } = server.lastSent('extent_request');
   server.replica.receive(from, { type: 'extent', instanceNumber, question });
 }
 
 /** Returns the latest reply to a client. */
-function lastReply(server: OneReplica): Reply | undefined {
+function lastReply(server: ReplicaHarness): Reply | undefined {
   return server.replies.at(-1);
 }
 
@@ -118,7 +118,7 @@ suite('A quorum read', () => {
     assert.deepEqual(server.replies, []);
     read(server, MAX_WAITING + 1);
     assert.equal(lastReply(server)?.type, 'refused');
-    server.wait(WANTED_FOR_MS + 1);
+    server.wait(REQUEST_EXPIRY_MS + 1);
     read(server, MAX_WAITING + 2);
     assert.equal(server.replies.length, 1);
     const decisionCount = server.decisions.length;
@@ -144,7 +144,7 @@ suite('A quorum read', () => {
 
 suite('A server that receives an extent_request', () => {
   const question = 'B-0123abcd-9';
-  const requestExtent = (server: OneReplica) =>
+  const requestExtent = (server: ReplicaHarness) =>
     server.replica.receive('B', { type: 'extent_request', instanceNumber: 1, question });
 
   test('reports its open instance, or the next one if it has accepted a value there', () => {
@@ -162,7 +162,7 @@ suite('A server that receives an extent_request', () => {
   });
 
   test('does not answer if it has lost its saved state', () => {
-    const server = new OneReplica(SmallStoreReplica, FIVE_UIDS, lostState('A', FIVE_UIDS));
+    const server = new ReplicaHarness(SmallStoreReplica, FIVE_UIDS, lostState('A', FIVE_UIDS));
     server.replica.start();
     server.sent.length = 0;
     requestExtent(server);
@@ -171,7 +171,7 @@ suite('A server that receives an extent_request', () => {
 });
 
 test('a server with master leases refuses quorum reads', () => {
-  const server = new OneReplica(SmallMasterStoreReplica, FIVE_UIDS);
+  const server = new ReplicaHarness(SmallMasterStoreReplica, FIVE_UIDS);
   server.replica.start();
   read(server);
   const [reply] = server.replies;

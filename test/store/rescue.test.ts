@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
-import type { States } from '../../src/beyond/leaderless/instance.ts';
-import { keysWithoutLeader } from '../../src/beyond/leaderless/remains.ts';
+import type { InstancePages } from '../../src/beyond/leaderless/instance.ts';
+import { rescueLeaderlessKeys } from '../../src/beyond/leaderless/remains.ts';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
-import { stateOnDisk } from '../../src/beyond/shell/state-on-disk.ts';
+import { readStateOnDisk } from '../../src/beyond/shell/state-on-disk.ts';
 import { StoreReplica } from '../../src/beyond/store/replicas.ts';
-import { Remains } from '../../src/beyond/store/rescue.ts';
+import { RecoveredCluster } from '../../src/beyond/store/rescue.ts';
 import { EMPTY_CHAIN, type Link } from '../../src/chain.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
@@ -18,7 +18,7 @@ import { World } from '../../src/learn/simulation/world.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { lostState, type ServerState } from '../../src/state.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
-import { OneReplica } from '../support/replica-harness.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const UIDS = ['A', 'B', 'C'];
 
@@ -28,7 +28,7 @@ function link(number: number, update: string): Link {
 
 /** Returns the saved state of a store that chose `commands`, and perhaps accepted one more. */
 function savedStateOf(uid: Uid, commands: readonly string[], accepted?: readonly [string, number]) {
-  const server = new OneReplica(StoreReplica, [uid, ...UIDS.filter((other) => other !== uid)]);
+  const server = new ReplicaHarness(StoreReplica, [uid, ...UIDS.filter((other) => other !== uid)]);
   server.replica.start();
   const links = commands.map((command, index) => link(1 + index, command));
   const instanceNumber = 1 + links.length;
@@ -43,15 +43,18 @@ function savedStateOf(uid: Uid, commands: readonly string[], accepted?: readonly
 }
 
 /** Starts a server of the new cluster from its rescued state. */
-function startServer(state: ServerState, replicaClass: ReplicaClass = StoreReplica): OneReplica {
+function startServer(
+  state: ServerState,
+  replicaClass: ReplicaClass = StoreReplica,
+): ReplicaHarness {
   const others = state.members.filter((uid) => uid !== state.uid);
-  const server = new OneReplica(replicaClass, [state.uid, ...others], state);
+  const server = new ReplicaHarness(replicaClass, [state.uid, ...others], state);
   server.replica.start();
   return server;
 }
 
 /** Returns a store's local answer to a query. */
-function read(server: OneReplica, query: string): string | null {
+function read(server: ReplicaHarness, query: string): string | null {
   const requestId = '0123456789abcdef-1-1';
   server.replica.receiveFromClient('c', { type: 'query', requestId, query, isLocal: true });
   const reply = server.replies.at(-1);
@@ -64,10 +67,10 @@ suite('Rescue from surviving disks', () => {
 
   test('uses the newest state, and reports what may be missing without a quorum', () => {
     const old = savedStateOf('A', ['set a 1']);
-    const recovered = new Remains([old, savedStateOf('C', ['set a 1', 'set a 2'])]);
+    const recovered = new RecoveredCluster([old, savedStateOf('C', ['set a 1', 'set a 2'])]);
     assert.deepEqual([recovered.newest, recovered.instanceNumber], ['C', 3]);
     assert.match(recovered.doubts.join(), /^nothing is missing/, 'two of three are a quorum');
-    const alone = new Remains([old]);
+    const alone = new RecoveredCluster([old]);
     assert.match(alone.doubts.join(), /^anything B and C chose from instance 2 on is missing/);
     const server = startServer(recovered.stateFor('D', NEW_UIDS));
     assert.equal(read(server, 'get a'), '2');
@@ -82,7 +85,7 @@ suite('Rescue from surviving disks', () => {
       savedStateOf('B', ['set a 1'], ['set a 3', 7]),
     ];
     for (const states of [disks, [...disks].reverse()]) {
-      const recovered = new Remains(states);
+      const recovered = new RecoveredCluster(states);
       assert.match(recovered.doubts.at(-1) ?? '', /the last accepted value is kept, but may never/);
       assert.equal(read(startServer(recovered.stateFor('D', NEW_UIDS)), 'get a'), '3');
     }
@@ -98,7 +101,7 @@ suite('Rescue from surviving disks', () => {
       [a, lostState('B', UIDS)],
     ]) {
       assert.match(
-        new Remains(states).doubts.join(),
+        new RecoveredCluster(states).doubts.join(),
         /^anything B and C chose from instance 3 on /,
       );
     }
@@ -107,19 +110,25 @@ suite('Rescue from surviving disks', () => {
   test('warns about conflicting states, and rejects states of different clusters', () => {
     const a = savedStateOf('A', ['set a 1']);
     const other = savedStateOf('B', ['set a 2']);
-    assert.match(new Remains([a, other]).doubts.join(), /states of the same instance differ/);
+    assert.match(
+      new RecoveredCluster([a, other]).doubts.join(),
+      /states of the same instance differ/,
+    );
     const otherClusterState = { ...lostState('D', ['D']), votesFrom: 1 };
-    assert.throws(() => new Remains([a, otherClusterState]), /of different clusters, A B C and D$/);
+    assert.throws(
+      () => new RecoveredCluster([a, otherClusterState]),
+      /of different clusters, A B C and D$/,
+    );
   });
 
   test('rejects a new server that has the name of an old one', () => {
-    const recovered = new Remains([savedStateOf('A', ['set a 1'])]);
+    const recovered = new RecoveredCluster([savedStateOf('A', ['set a 1'])]);
     const buildState = () => recovered.stateFor('D', ['B', 'D']);
     assert.throws(buildState, /^Error: the old cluster had a server B, .* a new name, like B2$/);
   });
 
   test('keeps the value of a plain server, and rejects a server that lost its state', () => {
-    const server = new OneReplica(PlainReplica, UIDS);
+    const server = new ReplicaHarness(PlainReplica, UIDS);
     server.replica.start();
     server.replica.receive('B', {
       type: 'accept',
@@ -127,11 +136,11 @@ suite('Rescue from surviving disks', () => {
       proposalId: { number: 2, uid: 'B' },
       proposalValue: link(1, 'hello'),
     });
-    const recovered = new Remains([server.saved]);
+    const recovered = new RecoveredCluster([server.saved]);
     const next = startServer(recovered.stateFor('D', NEW_UIDS), PlainReplica);
     assert.equal(next.replica.chain.currentValue, 'hello');
     assert.throws(() => recovered.commands, /this cluster is not a store/);
-    assert.throws(() => new Remains([lostState('A', UIDS)]), /had lost its state/);
+    assert.throws(() => new RecoveredCluster([lostState('A', UIDS)]), /had lost its state/);
   });
 });
 
@@ -153,10 +162,10 @@ test('rescue merges the keys from several EPaxos disks', () => {
   set('A', 'a');
   const early = stateOf('C');
   set('B', 'b');
-  const keys = (...states: unknown[]) => [...keysWithoutLeader(states).commands].sort();
+  const keys = (...states: unknown[]) => [...rescueLeaderlessKeys(states).commands].sort();
   assert.deepEqual(keys(early), ['set a 1']);
   assert.deepEqual(keys(early, stateOf('B')), ['set a 1', 'set b 1']);
-  const { kept, ...rest } = stateOf('B') as ServerState & { kept: { instances: States } };
+  const { kept, ...rest } = stateOf('B') as ServerState & { kept: { instances: InstancePages } };
   const [page] = Object.values(kept.instances);
   const halves = Object.entries(page ?? {}).map(([number, instance]) => {
     return { ...rest, kept: { ...kept, instances: { 0: { [number]: instance } } } };
@@ -184,7 +193,7 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
     [result.code, result.stderr.split('\n')[0]],
     [0, 'the state of A is the newest'],
   );
-  const state = stateOnDisk(join(directory, 'new'), 'D') as ServerState;
+  const state = readStateOnDisk(join(directory, 'new'), 'D') as ServerState;
   assert.equal(read(startServer(state), 'get color'), 'dark blue');
   const secondRun = await rescue(...targetArgs);
   assert.match(secondRun.stderr, /A2\.journal already exists: choose another --state-dir\n$/);
@@ -194,7 +203,7 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
 test('npm run rescue restores a backup of JSON files, and refuses a damaged one', async (t) => {
   const directory = temporaryDirectory(t);
   const backup = join(directory, 'backup');
-  const server = new OneReplica(PlainReplica, ['A', 'B', 'C']);
+  const server = new ReplicaHarness(PlainReplica, ['A', 'B', 'C']);
   server.replica.start();
   server.replica.receive('B', {
     type: 'catchup',
@@ -212,7 +221,7 @@ test('npm run rescue restores a backup of JSON files, and refuses a damaged one'
     [result.code, result.stderr.split('\n')[0]],
     [0, 'the state of A is the newest'],
   );
-  assert.equal(stateOnDisk(join(directory, 'new'), 'D')?.currentValue, 'v');
+  assert.equal(readStateOnDisk(join(directory, 'new'), 'D')?.currentValue, 'v');
 
   const file = join(backup, 'A.json');
   writeFileSync(file, readFileSync(file, 'utf8').replace('"v"', '"w"'));

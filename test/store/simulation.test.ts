@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { wholeNumberOf } from '../../src/beyond/store/state-machine.ts';
+import { parseSafeInteger } from '../../src/beyond/store/state-machine.ts';
 import {
   findStoreContradiction,
   type StoreOperation,
@@ -34,5 +34,5 @@ function assertNoAnswerCanChange(history: readonly StoreOperation[]): number {
 }
 
 function isSum({ line, outcome, answer }: StoreOperation): boolean {
-  return outcome === 'ok' && line.startsWith('add') && wholeNumberOf(answer ?? '') !== null;
+  return outcome === 'ok' && line.startsWith('add') && parseSafeInteger(answer ?? '') !== null;
 }

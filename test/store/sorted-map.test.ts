@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  countOf,
+  countWithPrefix,
   entriesFrom,
+  getValue,
   sizeOf,
   type Tree,
-  valueIn,
   withKey,
   withoutKey,
 } from '../../src/beyond/store/sorted-map.ts';
@@ -38,7 +38,7 @@ test('the sorted map matches a Map under random inserts and deletes', () => {
       tree = withoutKey(tree, key);
       model.delete(key);
     }
-    assert.equal(valueIn(tree, key), model.get(key));
+    assert.equal(getValue(tree, key), model.get(key));
     assert.equal(sizeOf(tree), model.size);
     if (step % 500 > 0) continue;
     const sorted = [...model].sort(([a], [b]) => (a < b ? -1 : 1));
@@ -48,7 +48,7 @@ test('the sorted map matches a Map under random inserts and deletes', () => {
       sorted.filter(([other]) => other >= key),
     );
     const withPrefix = sorted.filter(([other]) => other.startsWith('12')).length;
-    assert.equal(countOf(tree, '12'), withPrefix);
+    assert.equal(countWithPrefix(tree, '12'), withPrefix);
     assert.ok(depthOf(tree) <= 2.5 * Math.log2(model.size + 1) + 1);
   }
 });
@@ -75,6 +75,6 @@ test('an old version of the sorted map is unaffected by later updates', () => {
   assert.deepEqual([...entriesFrom(before)], entries);
   assert.deepEqual([first, ...iterator], entries);
   assert.equal(sizeOf(after), entries.length);
-  assert.equal(countOf(after, ''), entries.length);
+  assert.equal(countWithPrefix(after, ''), entries.length);
   assert.equal(withoutKey(null, 'a'), null);
 });

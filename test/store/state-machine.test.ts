@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { Bank } from '../../src/beyond/store/bank.ts';
-import { COMMANDS, placesOf } from '../../src/beyond/store/commands.ts';
+import { COMMANDS, commandConflictKeys } from '../../src/beyond/store/commands.ts';
 import { KeyValue, MAX_KEY_LENGTH, versionAfter } from '../../src/beyond/store/key-value.ts';
 import { Keys } from '../../src/beyond/store/keys.ts';
 import { Locks } from '../../src/beyond/store/locks.ts';
 import {
   MAX_ANSWER_LENGTH,
   PairsDigest,
+  quoteWord,
   type StateMachine,
-  spelled,
-  wordsOf,
+  splitWords,
 } from '../../src/beyond/store/state-machine.ts';
 import { isValue, MAX_VALUE_BYTES } from '../../src/wire/fields.ts';
 
@@ -32,12 +32,12 @@ test('a command line is split into words, and quoted words are read as JSON stri
     ['set color "a\nb"', null],
     ['set color "\\ud800"', null],
   ];
-  for (const [line, words] of lines) assert.deepEqual(wordsOf(line), words, line);
+  for (const [line, words] of lines) assert.deepEqual(splitWords(line), words, line);
 });
 
 test('a word that was quoted for a command is parsed back unchanged', () => {
   for (const word of ['blue', 'dark blue', '', '"', 'a"b', '\\', '\n', 'é☃', '"x"', '\u2028']) {
-    assert.deepEqual(wordsOf(`get ${spelled(word)}`), ['get', word]);
+    assert.deepEqual(splitWords(`get ${quoteWord(word)}`), ['get', word]);
   }
 });
 
@@ -102,7 +102,7 @@ test('the conflict keys of a command cover every key and lock that it touches', 
     };
     whyNot?.(words, state, 1);
     carryOut(words, state, 1);
-    const declared = placesOf(words.join(' '));
+    const declared = commandConflictKeys(words.join(' '));
     assert.deepEqual(
       [...touched].filter((conflictKey) => !declared.includes(conflictKey)),
       [],
@@ -259,7 +259,7 @@ suite('KeyValue', () => {
     const machine = new KeyValue();
     const keys = ['b', 'a b', 'c', 'ba', '…', 'bb'];
     for (const [index, key] of keys.entries()) {
-      machine.apply(`set ${spelled(key)} ${index}`, index + 1);
+      machine.apply(`set ${quoteWord(key)} ${index}`, index + 1);
     }
     assertQueryResults(machine, {
       'entry "a b"': '2 1',

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { PROJECT } from './project.ts';
 
-export const textOf = (path: string) => readFileSync(join(PROJECT, path), 'utf8');
+export const readBookFile = (path: string) => readFileSync(join(PROJECT, path), 'utf8');
 
 /** Marks omitted lines in a listing. */
 const ELISION = '…';
@@ -23,10 +23,12 @@ export interface Listing {
 export const CHAPTERS = ['README.adoc', ...findChapters('src'), ...findChapters('test')];
 export const LISTINGS = CHAPTERS.flatMap(parseListings);
 /** The "Break it" listings, which show a story's output after the reader has changed the source. */
-export const CHANGED = LISTINGS.filter(({ title }) => title.startsWith('Break it: '));
-export const PROSE = CHAPTERS.map((chapter) => proseOf(textOf(chapter))).join('\n');
+export const BREAK_IT_LISTINGS = LISTINGS.filter(({ title }) => title.startsWith('Break it: '));
+export const PROSE = CHAPTERS.map((chapter) => stripListings(readBookFile(chapter))).join('\n');
 /** Every text that the prose sets in code font, without the AsciiDoc markup. */
-export const QUOTES = [...PROSE.matchAll(/`\+(.+?)\+`|`([^`]+)`/g)].map(([, a, b]) => a ?? b ?? '');
+export const CODE_SPANS = [...PROSE.matchAll(/`\+(.+?)\+`|`([^`]+)`/g)].map(
+  ([, a, b]) => a ?? b ?? '',
+);
 
 function findChapters(directory: string): string[] {
   const paths = readdirSync(join(PROJECT, directory), { recursive: true, encoding: 'utf8' });
@@ -36,7 +38,7 @@ function findChapters(directory: string): string[] {
 
 function parseListings(chapter: string): Listing[] {
   const listings: Listing[] = [];
-  const lines = textOf(chapter).split('\n');
+  const lines = readBookFile(chapter).split('\n');
   let title = '';
   let language = '';
   for (let index = 0; index < lines.length; index += 1) {
@@ -53,7 +55,7 @@ function parseListings(chapter: string): Listing[] {
 }
 
 /** Returns the text of a chapter without its listings. */
-export function proseOf(text: string): string {
+export function stripListings(text: string): string {
   let fence = '';
   const prose = text.split('\n').filter((line) => {
     const isFence = /^-{4,}$/.test(line) && (fence === '' || fence === line);
@@ -64,13 +66,13 @@ export function proseOf(text: string): string {
 }
 
 /** Splits a listing at its elision marks. Each part keeps its indentation. */
-export function partsOf(text: string): string[] {
+export function splitAtElisions(text: string): string[] {
   const parts = text.split(new RegExp(`^ *${ELISION}$`, 'm'));
   return parts.map((part) => part.replace(/^\n+/, '').trimEnd()).filter((part) => part !== '');
 }
 
 /** Returns the parts that `text` does not contain as whole lines and in the given order. */
-export function missingIn(text: string, parts: readonly string[]): readonly string[] {
+export function findMissingParts(text: string, parts: readonly string[]): readonly string[] {
   let from = 0;
   return parts.filter((part) => {
     const position = `\n${text}\n`.indexOf(`\n${part}\n`, from);
@@ -84,7 +86,7 @@ export function missingIn(text: string, parts: readonly string[]): readonly stri
  * part's first line to its last. If one of those has changed, returns the surviving lines with as
  * many lines before and after them as the part had. Returns null if most lines are gone.
  */
-export function refreshed(part: string, text: string): string | null {
+export function refreshListingPart(part: string, text: string): string | null {
   const old = part.split('\n');
   const lines = text.split('\n');
   const from = lines.indexOf(old[0] ?? '');
@@ -120,12 +122,14 @@ function matchLines(old: readonly string[], lines: readonly string[], start: num
 }
 
 /** Returns the commands of a listing: the lines that start with `$`, split at `&&`. */
-export function commandsIn(text: string): string[] {
+export function parseListingCommands(text: string): string[] {
   const lines = text.split('\n').filter((line) => line.startsWith('$ '));
   return lines.flatMap((line) => line.slice(2).split(' && '));
 }
 
-export const SCRIPTS: Readonly<Record<string, string>> = JSON.parse(textOf('package.json')).scripts;
+export const SCRIPTS: Readonly<Record<string, string>> = JSON.parse(
+  readBookFile('package.json'),
+).scripts;
 
 export interface Command {
   /** A file of this project. */

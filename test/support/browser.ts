@@ -7,12 +7,12 @@ import { pathToFileURL } from 'node:url';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import type { Diagram } from '../../src/learn/diagram/diagram.ts';
 import { layOut } from '../../src/learn/diagram/layout.ts';
-import { PATIENCE_MS, temporaryDirectory } from './processes.ts';
+import { TEST_TIMEOUT_MS, temporaryDirectory } from './processes.ts';
 
 const CHROMIUM = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 /** The reason to skip browser tests, or false if Chromium is installed. */
 export const skip = existsSync(CHROMIUM) ? false : `there is no Chromium at ${CHROMIUM}`;
-export const WIDE = { width: 1_500, height: 900 };
+export const WIDE_VIEWPORT = { width: 1_500, height: 900 };
 /** Two boxes may overlap by this many pixels: boxes of text are larger than the visible text. */
 const TOLERANCE_PX = 1;
 
@@ -40,20 +40,20 @@ export async function openPage(
   t: TestContext,
   options: Parameters<Browser['newPage']>[0] = {},
 ): Promise<Page> {
-  const page = await browser.newPage({ viewport: WIDE, ...options });
-  page.setDefaultTimeout(PATIENCE_MS);
+  const page = await browser.newPage({ viewport: WIDE_VIEWPORT, ...options });
+  page.setDefaultTimeout(TEST_TIMEOUT_MS);
   t.after(() => page.close());
   return page;
 }
 
-export async function load(t: TestContext, page: Page, html: string, hash = ''): Promise<void> {
+export async function loadHtml(t: TestContext, page: Page, html: string, hash = ''): Promise<void> {
   const file = join(temporaryDirectory(t), 'diagram.html');
   writeFileSync(file, html);
   await page.goto(`${pathToFileURL(file)}${hash}`);
 }
 
 /** Returns the boxes of all SVG texts except the legend, with x relative to the SVG's left edge. */
-export function boxesOf(page: Page): Promise<Box[]> {
+export function measureTextBoxes(page: Page): Promise<Box[]> {
   // This code runs in the browser. It is a string because the tests compile without DOM types.
   const texts = 'svg:not(#legend) text:not(:empty)';
   return page.evaluate(`[...document.querySelectorAll('${texts}')].map((element) => {
@@ -66,11 +66,11 @@ export function boxesOf(page: Page): Promise<Box[]> {
 }
 
 /** Asserts that every text is in its lane, and none on top of another. */
-export async function assertHasItsPlaces(page: Page, diagram: Diagram): Promise<void> {
-  const boxes = await boxesOf(page);
+export async function assertTextLayout(page: Page, diagram: Diagram): Promise<void> {
+  const boxes = await measureTextBoxes(page);
   assert.ok(boxes.length > 0);
   assertInLanes(boxes, diagram);
-  assertApart(boxes);
+  assertNoOverlap(boxes);
 }
 
 function assertInLanes(boxes: readonly Box[], diagram: Diagram): void {
@@ -89,7 +89,7 @@ function assertInLanes(boxes: readonly Box[], diagram: Diagram): void {
   }
 }
 
-export function assertApart(boxes: readonly Box[]): void {
+export function assertNoOverlap(boxes: readonly Box[]): void {
   const ordered = boxes.toSorted((a, b) => a.top - b.top);
   for (const [index, a] of ordered.entries()) {
     for (const b of ordered.slice(index + 1)) {
@@ -101,7 +101,7 @@ export function assertApart(boxes: readonly Box[]): void {
 }
 
 /** Asserts that no shape, not even a line or an arrowhead, extends beyond its SVG. */
-export async function assertWithin(page: Page): Promise<void> {
+export async function assertShapesInsideSvg(page: Page): Promise<void> {
   const outside = await page.evaluate(`[...document.querySelectorAll('svg')].flatMap((picture) => {
     const room = picture.getBoundingClientRect();
     const shapes = [...picture.querySelectorAll('text, path, rect, circle')];

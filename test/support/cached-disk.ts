@@ -23,9 +23,9 @@ interface Inode {
 type Directory = ReadonlyMap<string, Inode>;
 
 /** Thrown to simulate that the process dies during a system call. */
-export class Killed extends Error {}
+export class KilledError extends Error {}
 
-export type Trouble = 'the power is cut' | 'it is killed' | 'it fails';
+export type DiskFault = 'the power is cut' | 'it is killed' | 'it fails';
 
 export class CachedDisk {
   /** Every version of the directory since its last fsync, oldest first. */
@@ -38,11 +38,11 @@ export class CachedDisk {
    */
   #callsUntilFault = Number.POSITIVE_INFINITY;
   #faultyCall: string | null = null;
-  #fault: Trouble = 'it fails';
-  /** Whether the process has been killed. Further writes and syncs then throw `Killed`. */
+  #fault: DiskFault = 'it fails';
+  /** Whether the process has been killed. Further writes and syncs then throw `KilledError`. */
   #isKilled = false;
   /** The faults injected so far, each as "call: fault". */
-  readonly disturbed = new Set<string>();
+  readonly injectedFaults = new Set<string>();
   readonly #random: Random;
 
   constructor(random: Random) {
@@ -50,7 +50,7 @@ export class CachedDisk {
   }
 
   /** Injects a fault after `after` successful calls. With `call`, only calls of that kind count. */
-  disturb(fault: Trouble, after: number, call: string | null = null): void {
+  injectFault(fault: DiskFault, after: number, call: string | null = null): void {
     this.#callsUntilFault = after;
     this.#faultyCall = call;
     this.#fault = fault;
@@ -188,14 +188,14 @@ export class CachedDisk {
   }
 
   #injectFaultIfDue(call: string, actPartially: () => void): void {
-    if (this.#isKilled) throw new Killed();
+    if (this.#isKilled) throw new KilledError();
     if (this.#faultyCall !== null && this.#faultyCall !== call) return;
     this.#callsUntilFault -= 1;
     if (this.#callsUntilFault !== -1) return;
-    this.disturbed.add(`${call}: ${this.#fault}`);
+    this.injectedFaults.add(`${call}: ${this.#fault}`);
     this.#isKilled = this.#fault !== 'it fails';
     if (call === 'write' || !this.#isKilled) actPartially();
-    if (this.#isKilled) throw new Killed();
+    if (this.#isKilled) throw new KilledError();
     throw systemError(call === 'write' ? 'ENOSPC' : 'EIO');
   }
 }

@@ -7,7 +7,7 @@ import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LOOPBACK } from '../../src/programs/common/free-port.ts';
 import { drawPlan, type PlannedFault } from '../lab/chaos/plan.ts';
-import { type Exit, PATIENCE_MS, type Program, startProgram } from './processes.ts';
+import { type Exit, type Program, startProgram, TEST_TIMEOUT_MS } from './processes.ts';
 
 export const CHAOS = 'test/lab/chaos/chaos.ts';
 export const UIDS = ['A', 'B', 'C'];
@@ -17,18 +17,18 @@ export function startChaos(t: TestContext, ...args: readonly string[]): Program 
 }
 
 /** Starts a chaos run, and waits until its server is down for long enough to damage its files. */
-export async function untilKilled(t: TestContext) {
+export async function startChaosUntilKill(t: TestContext) {
   const isLongKill = ({ action, forMs }: PlannedFault) => action.do === 'crash' && forMs > 2_000;
   const seed = findSeed(['A'], 12, isLongKill);
   const chaos = startChaos(t, '--servers', '1', '--seconds', '12', '--seed', `${seed}`);
-  const directory = await directoryOf(t, chaos);
-  await chaos.says(/ A is down/);
+  const directory = await waitForChaosDirectory(t, chaos);
+  await chaos.waitForOutput(/ A is down/);
   return { chaos, directory, seed };
 }
 
 /** Returns the working directory of a chaos run, and removes it when the test ends. */
-export async function directoryOf(t: TestContext, chaos: Program): Promise<string> {
-  const [, directory = ''] = await chaos.says(/all files are in (.*)\n/);
+export async function waitForChaosDirectory(t: TestContext, chaos: Program): Promise<string> {
+  const [, directory = ''] = await chaos.waitForOutput(/all files are in (.*)\n/);
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   return directory;
 }
@@ -47,19 +47,19 @@ function findSeed(
 }
 
 /** Parses the count with this name from a chaos run's summary. */
-export function countIn({ stdout }: Exit, name: string): number {
+export function parseChaosCount({ stdout }: Exit, name: string): number {
   return Number(new RegExp(`^ *([0-9]+) {2}${name}$`, 'm').exec(stdout)?.[1]);
 }
 
 /** Asserts that `signal`, sent while a server is paused, ends the run with `code` and cleans up. */
-export async function assertEndsBy(
+export async function assertStopsOnSignal(
   t: TestContext,
   signal: NodeJS.Signals,
   code: number,
 ): Promise<void> {
   const seed = findSeed(UIDS, 20, ({ action, forMs }) => action.do === 'pause' && forMs > 3_000);
   const chaos = startChaos(t, '--seconds', '20', '--seed', `${seed}`);
-  await chaos.says(/ pause [ABC]/);
+  await chaos.waitForOutput(/ pause [ABC]/);
   chaos.signal(signal);
   const exit = await chaos.end();
   assert.deepEqual([exit.code, exit.stderr], [code, '']);
@@ -80,7 +80,7 @@ export async function assertNothingIsLeft(stdout: string): Promise<void> {
 
 /** Waits until `port` can be bound. The OS needs a moment to clean up a killed process. */
 async function waitUntilPortIsFree(port: number): Promise<void> {
-  const deadlineMs = performance.now() + PATIENCE_MS;
+  const deadlineMs = performance.now() + TEST_TIMEOUT_MS;
   for (;;) {
     const socket = createSocket('udp4');
     try {

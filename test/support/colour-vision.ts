@@ -39,7 +39,7 @@ const TO_XYZ: Matrix = [
 ];
 
 /** Returns the smallest CIELAB distance between two colours over all types of colour vision. */
-export function leastDistance(a: string, b: string): number {
+export function minColourDistance(a: string, b: string): number {
   const distances = Object.values(VISION_TYPES).map((matrix) => {
     const labA = toLab(multiply(matrix, toLinear(a)));
     const labB = toLab(multiply(matrix, toLinear(b)));
@@ -49,9 +49,9 @@ export function leastDistance(a: string, b: string): number {
 }
 
 /** The smallest distance between any two of these colours. */
-export function leastDistanceWithin(colours: readonly string[]): number {
+export function minPairwiseColourDistance(colours: readonly string[]): number {
   const pairs = colours.flatMap((a, index) =>
-    colours.slice(index + 1).map((b) => leastDistance(a, b)),
+    colours.slice(index + 1).map((b) => minColourDistance(a, b)),
   );
   return Math.min(...pairs);
 }

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../../src/learn/simulation/run.ts';
-import { drawSchedule, type Fault } from '../../src/learn/simulation/schedule.ts';
+import { type Fault, generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import { PROJECT } from './project.ts';
@@ -24,7 +24,7 @@ const FAULTS: readonly Fault[] = ['loss', 'delay', 'duplication', 'crashes', 'st
 /** Returns the events of a deterministic simulated run with several kinds of faults. */
 export function simulatedEvents(servers: number, seconds: number): TraceEvent[] {
   const events: TraceEvent[] = [];
-  const schedule = drawSchedule(3, servers, seconds, FAULTS);
+  const schedule = generateSchedule(3, servers, seconds, FAULTS);
   run(schedule, { leases: servers !== 2 }, (event) => events.push(event));
   return events;
 }

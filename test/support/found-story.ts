@@ -6,7 +6,7 @@ import { BREAKS } from '../../src/learn/simulation/broken/layers.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
 
 /** Asserts that some seed exposes this broken rule, and that its story reproduces the violation. */
-export function assertTold(name: string): void {
+export function assertBreakYieldsStory(name: string): void {
   const broken = BREAKS.find((candidate) => candidate.name === name);
   assert.ok(broken);
   let story: string | null = null;

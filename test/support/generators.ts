@@ -3,7 +3,7 @@
  * valid input.
  */
 import fc, { type Arbitrary } from 'fast-check';
-import { spelled } from '../../src/beyond/store/state-machine.ts';
+import { quoteWord } from '../../src/beyond/store/state-machine.ts';
 
 /** Strings that mean something in JSON, in a story, in a terminal or on a JavaScript object. */
 const SPECIAL = [
@@ -78,7 +78,7 @@ const number = fc.constantFrom('0', '1', '2', '5000', '-1', '1e3', `${2 ** 53}`,
 const commandLine = (...words: readonly (string | Arbitrary<string>)[]) =>
   fc
     .tuple(...words.map((word) => (typeof word === 'string' ? fc.constant(word) : word)))
-    .map((parts) => parts.map(spelled).join(' '));
+    .map((parts) => parts.map(quoteWord).join(' '));
 
 const keyCommand = fc.oneof(
   commandLine('set', key, text),

@@ -2,20 +2,22 @@
  * Helpers for linearizability tests: a parser for histories such as `c1 1..2 write x; c2 3..? read
  * x`, a random generator, and a brute-force reference checker.
  */
-import type { Timed } from '../../src/learn/checker/linearizability.ts';
+import type { TimedOperation } from '../../src/learn/checker/linearizability.ts';
 import type { Random } from '../../src/learn/simulation/random.ts';
 
 /**
  * Parses the client, times and outcome of each operation, and leaves the rest in `words`. An end
  * time of `?` means that the outcome is unknown.
  */
-export function askedIn(text: string): readonly (Timed & { readonly words: string })[] {
+export function parseTimedOperations(
+  text: string,
+): readonly (TimedOperation & { readonly words: string })[] {
   return text.split('; ').flatMap((entry) => {
     const pattern = /^(\w+) ([0-9.]+?)\.\.([0-9.]+|\?) (refused )?(.+)$/;
     const [, client, call, end, refused, words] = pattern.exec(entry) ?? [];
     if (client === undefined || words === undefined) return [];
     const isKnown = end !== '?';
-    let outcome: Timed['outcome'] = isKnown ? 'ok' : 'unknown';
+    let outcome: TimedOperation['outcome'] = isKnown ? 'ok' : 'unknown';
     if (refused !== undefined) outcome = 'refused';
     return { client, call: Number(call), return: isKnown ? Number(end) : null, outcome, words };
   });
@@ -27,7 +29,7 @@ export function askedIn(text: string): readonly (Timed & { readonly words: strin
  */
 export function drawTimes(random: Random, count: number, clients: number, unknownRate: number) {
   const freeFrom = Array.from({ length: clients }, () => -1);
-  return Array.from({ length: count }, (_, timeMs): Timed => {
+  return Array.from({ length: count }, (_, timeMs): TimedOperation => {
     const free = [...freeFrom.keys()].filter((client) => (freeFrom[client] ?? 0) <= timeMs);
     const client = free.length > 0 ? random.pick(free) : freeFrom.length;
     const call = random.between(Math.max(freeFrom[client] ?? -1, timeMs - clients), timeMs);
@@ -43,7 +45,7 @@ export function drawTimes(random: Random, count: number, clients: number, unknow
  * Checks linearizability by trying all orders. `after` returns the state after an operation, or
  * undefined if the operation's result is impossible in the given state.
  */
-export function canBeOrdered<T extends Timed>(
+export function isLinearizableByBruteForce<T extends TimedOperation>(
   history: readonly T[],
   after: (state: string | null, operation: T) => string | null | undefined,
 ): boolean {

@@ -18,14 +18,14 @@ import type { PeerMessage } from '../../src/messages.ts';
 import type { ServerState } from '../../src/state.ts';
 import {
   type Decision,
+  type EnvironmentEvent,
   type EventOf,
   savedEvent,
   type TraceEvent,
-  type WorldEvent,
 } from '../../src/trace/events.ts';
 
 export const UIDS: readonly Uid[] = ['A', 'B', 'C'];
-export const LEASES = ['MasterLeases', 'UpdateQueue', 'BackoffResolution', 'CatchUp'];
+export const LEASE_LAYERS = ['MasterLeases', 'UpdateQueue', 'BackoffResolution', 'CatchUp'];
 
 export function id(number: number, uid: Uid): ProposalId {
   return { number, uid };
@@ -46,7 +46,7 @@ interface ChainPosition extends ChainState {
   readonly instanceNumber: number;
 }
 
-export class HandMadeRun {
+export class TraceBuilder {
   readonly events: TraceEvent[] = [];
   readonly uids: readonly Uid[];
   readonly #states: Map<Uid, ServerState>;
@@ -74,7 +74,7 @@ export class HandMadeRun {
     return state;
   }
 
-  tell(server: Uid, event: Decision | WorldEvent): this {
+  record(server: Uid, event: Decision | EnvironmentEvent): this {
     this.#atMs += 1;
     this.events.push({ at: this.#atMs, server, turn: this.#atMs, ...event });
     return this;
@@ -90,7 +90,7 @@ export class HandMadeRun {
   start(server: Uid, layers: readonly string[] = [], changes: Partial<ServerState> = {}): this {
     const state = { ...this.state(server), ...changes };
     this.#states.set(server, state);
-    return this.tell(server, { event: 'start', uids: this.uids, layers, restored: true, state });
+    return this.record(server, { event: 'start', uids: this.uids, layers, restored: true, state });
   }
 
   startAll(layers: readonly string[] = []): this {
@@ -99,26 +99,26 @@ export class HandMadeRun {
   }
 
   crash(server: Uid): this {
-    return this.tell(server, { event: 'crash', where: 'now', lost: null });
+    return this.record(server, { event: 'crash', where: 'now', lost: null });
   }
 
   save(server: Uid, changes: Partial<ServerState>): this {
     const state = { ...this.state(server), ...changes };
     this.#states.set(server, state);
-    return this.tell(server, savedEvent(state));
+    return this.record(server, savedEvent(state));
   }
 
   // Requests and answers.
 
   /** Records that the server queues a client's update or, for a lease link, wants a lease. */
-  ask(server: Uid, link: Link): this {
-    if (!isUpdate(link)) return this.sayLease(server, 'wanted', 0);
+  request(server: Uid, link: Link): this {
+    if (!isUpdate(link)) return this.recordLease(server, 'wanted', 0);
     const message = { type: 'propose', value: link.update } as const;
-    this.tell(server, { event: 'receive', from: null, seq: 0, message });
-    return this.sayUpdate(server, 'queued', link, 1);
+    this.record(server, { event: 'receive', from: null, seq: 0, message });
+    return this.recordUpdate(server, 'queued', link, 1);
   }
 
-  sayUpdate(
+  recordUpdate(
     server: Uid,
     what: 'queued' | 'chosen' | 'refused' | 'lost',
     link: Link,
@@ -128,13 +128,13 @@ export class HandMadeRun {
     const waiting = (this.#waiting.get(server) ?? 0) + change;
     this.#waiting.set(server, waiting);
     const { update: value, id: linkId } = link;
-    return this.tell(server, { event: 'update', what, value, id: linkId, waiting, why: '' });
+    return this.record(server, { event: 'update', what, value, id: linkId, waiting, why: '' });
   }
 
-  sayLease(server: Uid, what: 'wanted' | 'ours' | 'theirs' | 'over', lastsMs: number): this {
+  recordLease(server: Uid, what: 'wanted' | 'ours' | 'theirs' | 'over', lastsMs: number): this {
     const { instanceNumber, lease } = this.state(server);
     const holder = lease?.holder ?? null;
-    return this.tell(server, { event: 'lease', what, holder, instanceNumber, lastsMs });
+    return this.record(server, { event: 'lease', what, holder, instanceNumber, lastsMs });
   }
 
   // A round.
@@ -153,8 +153,8 @@ export class HandMadeRun {
     const to = proposalId.uid;
     const { instanceNumber } = this.state(server);
     this.save(server, { promisedId: proposalId });
-    this.tell(server, { event: 'promise', to, instanceNumber, proposalId });
-    return to === server ? this : this.sendPromise(server, proposalId).hear(to);
+    this.record(server, { event: 'promise', to, instanceNumber, proposalId });
+    return to === server ? this : this.sendPromise(server, proposalId).deliverLast(to);
   }
 
   sendPromise(server: Uid, proposalId: ProposalId): this {
@@ -165,15 +165,15 @@ export class HandMadeRun {
   }
 
   /** Delivers the message that was sent last to this server. */
-  hear(server: Uid): this {
+  deliverLast(server: Uid): this {
     const { server: from, seq, message } = this.last as EventOf<'send'>;
-    return this.tell(server, { event: 'receive', from, seq, message });
+    return this.record(server, { event: 'receive', from, seq, message });
   }
 
   lead(server: Uid, proposalId: ProposalId, bound: Link | null = null): this {
     const { instanceNumber } = this.state(server);
     const servers = this.uids.length;
-    return this.tell(server, {
+    return this.record(server, {
       event: 'lead',
       instanceNumber,
       proposalId,
@@ -197,13 +197,13 @@ export class HandMadeRun {
   /** Records that the server accepts and saves the link, without sending `accepted`. */
   vote(server: Uid, proposalId: ProposalId, link: Link): this {
     const saved = { promisedId: proposalId, acceptedId: proposalId, acceptedValue: link };
-    return this.save(server, saved).sayAccept(server, proposalId, link);
+    return this.save(server, saved).recordAccept(server, proposalId, link);
   }
 
-  sayAccept(server: Uid, proposalId: ProposalId, link: Link): this {
+  recordAccept(server: Uid, proposalId: ProposalId, link: Link): this {
     const { instanceNumber } = this.state(server);
     const accepted = { from: proposalId.uid, instanceNumber, proposalId, value: link };
-    return this.tell(server, { event: 'accept', ...accepted });
+    return this.record(server, { event: 'accept', ...accepted });
   }
 
   sendAccepted(server: Uid, proposalId: ProposalId, link: Link): this {
@@ -215,10 +215,10 @@ export class HandMadeRun {
 
   // The chain.
 
-  sayChosen(server: Uid, proposalId: ProposalId, value: Link): this {
+  recordChosen(server: Uid, proposalId: ProposalId, value: Link): this {
     const { instanceNumber } = this.state(server);
     const servers = this.uids.length;
-    return this.tell(server, {
+    return this.record(server, {
       event: 'chosen',
       instanceNumber,
       proposalId,
@@ -230,40 +230,40 @@ export class HandMadeRun {
 
   /** Records that the server learns that the link is chosen, and advances. */
   learn(server: Uid, proposalId: ProposalId, link: Link): this {
-    return this.sayChosen(server, proposalId, link).moveBy(server, link);
+    return this.recordChosen(server, proposalId, link).advanceBy(server, link);
   }
 
-  moveBy(server: Uid, link: Link): this {
+  advanceBy(server: Uid, link: Link): this {
     const { instanceNumber, ...state } = this.state(server);
     const chain = applyLink(chainOf(state), link, instanceNumber);
     const next = { instanceNumber: instanceNumber + 1, ...chain };
-    return this.sayAdvance(server, link, next).save(server, { ...next, ...UNTOUCHED });
+    return this.recordAdvance(server, link, next).save(server, { ...next, ...UNTOUCHED });
   }
 
   /** Records an `advance` event to `to`, which defaults to the server's saved state. */
-  sayAdvance(server: Uid, link: Link | null, to: ChainPosition = this.state(server)): this {
+  recordAdvance(server: Uid, link: Link | null, to: ChainPosition = this.state(server)): this {
     const { instanceNumber } = to;
     const chain = link === null ? chainOf(to) : null;
     const digest = digestOf(to);
-    return this.tell(server, { event: 'advance', instanceNumber, link, chain, digest });
+    return this.record(server, { event: 'advance', instanceNumber, link, chain, digest });
   }
 
   /** Server `server` catches up with the state on the disk of `peer`. */
   catchUp(server: Uid, peer: Uid): this {
-    return this.hearCatchUp(server, peer).jump(server, peer);
+    return this.deliverCatchUp(server, peer).jump(server, peer);
   }
 
-  hearCatchUp(server: Uid, peer: Uid): this {
+  deliverCatchUp(server: Uid, peer: Uid): this {
     const state = this.state(peer);
     const { instanceNumber } = state;
     const message = { type: 'catchup', instanceNumber, ...chainOf(state) } as const;
-    return this.#send(peer, message, [server]).hear(server);
+    return this.#send(peer, message, [server]).deliverLast(server);
   }
 
   jump(server: Uid, peer: Uid): this {
     const { instanceNumber, ...state } = this.state(peer);
     const next = { instanceNumber, ...chainOf(state) };
-    return this.sayAdvance(server, null, next).save(server, { ...next, ...UNTOUCHED });
+    return this.recordAdvance(server, null, next).save(server, { ...next, ...UNTOUCHED });
   }
 
   /**
@@ -287,13 +287,16 @@ export class HandMadeRun {
   #send(server: Uid, message: PeerMessage, recipients?: readonly Uid[]): this {
     this.#seq += 1;
     const to = recipients ?? this.uids.filter((uid) => uid !== server);
-    return this.tell(server, { event: 'send', to, seq: this.#seq, message });
+    return this.record(server, { event: 'send', to, seq: this.#seq, message });
   }
 }
 
 /** Returns a run whose last event is a violation: x is chosen, but B reports y. */
-export function runWithTwoValues(): HandMadeRun {
-  const run = new HandMadeRun().startAll().ask('A', update('x')).round(id(2, 'A'), update('x'));
+export function runWithTwoValues(): TraceBuilder {
+  const run = new TraceBuilder()
+    .startAll()
+    .request('A', update('x'))
+    .round(id(2, 'A'), update('x'));
   const chosen = { event: 'chosen', instanceNumber: 1, proposalId: id(2, 'A') } as const;
-  return run.tell('B', { ...chosen, value: update('y'), count: 2, servers: 3 });
+  return run.record('B', { ...chosen, value: update('y'), count: 2, servers: 3 });
 }

@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import type { TestContext } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { singlesOf } from '../../src/beyond/store/links.ts';
-import { spelled } from '../../src/beyond/store/state-machine.ts';
+import { unbatchLink } from '../../src/beyond/store/links.ts';
+import { quoteWord } from '../../src/beyond/store/state-machine.ts';
 import type { Link } from '../../src/chain.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { freePort, LOOPBACK } from '../../src/programs/common/free-port.ts';
@@ -50,30 +50,32 @@ export class HttpCluster {
     return `http://${LOOPBACK}:${this.#ports.get(uid)}`;
   }
 
-  ask(uid: Uid, path: string, options: RequestInit = {}): Promise<Response> {
+  request(uid: Uid, path: string, options: RequestInit = {}): Promise<Response> {
     return fetch(`${this.urlOf(uid)}${path}`, options);
   }
 
   /**
    * Retries a request while the status is 503. Use it only for requests that are safe to repeat.
    */
-  async insist(uid: Uid, path: string, options: RequestInit = {}): Promise<Response> {
+  async requestWithRetry(uid: Uid, path: string, options: RequestInit = {}): Promise<Response> {
     for (;;) {
-      const response = await this.ask(uid, path, options);
+      const response = await this.request(uid, path, options);
       if (response.status !== 503) return response;
       await response.text();
     }
   }
 
   /** The server that `uid` believes is master; null if it knows of none. */
-  async masterBy(uid: Uid): Promise<Uid | null> {
-    return ((await (await this.ask(uid, '/status')).json()) as { master: Uid | null }).master;
+  async masterKnownTo(uid: Uid): Promise<Uid | null> {
+    return ((await (await this.request(uid, '/status')).json()) as { master: Uid | null }).master;
   }
 
   /** Waits until all servers name the same master. */
   async master(): Promise<Uid> {
     for (;;) {
-      const [first = null, ...others] = await Promise.all(UIDS.map((uid) => this.masterBy(uid)));
+      const [first = null, ...others] = await Promise.all(
+        UIDS.map((uid) => this.masterKnownTo(uid)),
+      );
       if (first !== null && others.every((other) => other === first)) return first;
       await setTimeout(POLL_INTERVAL_MS);
     }
@@ -81,13 +83,13 @@ export class HttpCluster {
 
   /** Fetches the first 1,000 links that this server keeps. */
   async log(uid: Uid): Promise<readonly Link[]> {
-    const response = await this.ask(uid, '/log?limit=1000');
+    const response = await this.request(uid, '/log?limit=1000');
     const { links } = (await response.json()) as { links: readonly { link: Link }[] };
     return links.map(({ link }) => link);
   }
 }
 
-export async function startHttp(t: TestContext, master: boolean): Promise<HttpCluster> {
+export async function startHttpCluster(t: TestContext, master: boolean): Promise<HttpCluster> {
   const cluster = await prepareCluster(t, { master, flags: ['--store'] });
   const ports = new Map<Uid, number>();
   for (const uid of UIDS) ports.set(uid, await freeTcpPort());
@@ -99,7 +101,7 @@ export async function startHttp(t: TestContext, master: boolean): Promise<HttpCl
 /** Returns the commands in a log, without the duplicates that retries have caused. */
 function distinctCommands(log: readonly Link[]): string[] {
   const changes = new Map<string, string>();
-  for (const single of log.flatMap(singlesOf)) {
+  for (const single of log.flatMap(unbatchLink)) {
     if (!('update' in single && 'request' in single) || changes.has(single.request)) continue;
     changes.set(single.request, single.update.replace(/ if .*/, ''));
   }
@@ -116,7 +118,7 @@ async function writeCounter(http: HttpCluster, uids: readonly Uid[], count: numb
     for (;;) {
       const uid = uids[failovers % uids.length] ?? 'A';
       const options = { method: 'PUT', body: `${number}`, headers: { 'request-id': id } };
-      const status = await http.ask(uid, '/kv/n', options).then(
+      const status = await http.request(uid, '/kv/n', options).then(
         (response) => response.status,
         () => null,
       );
@@ -132,25 +134,29 @@ async function writeCounter(http: HttpCluster, uids: readonly Uid[], count: numb
  * in turn, the master first, while one client writes and another watches. Asserts that the watcher
  * receives every change exactly once and in order.
  */
-export async function assertNothingIsMissed(t: TestContext, master: boolean): Promise<void> {
-  const http = await startHttp(t, master);
+export async function assertWatchSurvivesFailover(t: TestContext, master: boolean): Promise<void> {
+  const http = await startHttpCluster(t, master);
   const client = (...args: string[]) => {
     return run('client.ts', '--cluster', http.cluster.clusterFile, ...args);
   };
   for (const uid of UIDS) {
-    const put = await http.insist(uid, `/kv/from${uid}`, { method: 'PUT', body: uid });
+    const put = await http.requestWithRetry(uid, `/kv/from${uid}`, { method: 'PUT', body: uid });
     assert.equal(put.status, 201);
   }
   for (const uid of UIDS) {
-    const text = await (await http.insist(uid, '/kv?prefix=from')).text();
+    const text = await (await http.requestWithRetry(uid, '/kv?prefix=from')).text();
     assert.match(text, /"fromA",.*"value":"A".*"fromB",.*"value":"B".*"fromC",.*"value":"C"/);
   }
   const set = await client('A', 'set color "dark blue"', '--wait');
   const [, instance] = /chosen in instance ([0-9]+)/.exec(set.stdout) ?? [];
-  const color = await http.insist('B', '/kv/color');
+  const color = await http.requestWithRetry('B', '/kv/color');
   assert.deepEqual([color.headers.get('etag'), await color.text()], [`"${instance}"`, 'dark blue']);
   const headers = { 'if-match': `"${instance}"` };
-  const swap = await http.insist('C', '/kv/color', { method: 'PUT', body: 'red', headers });
+  const swap = await http.requestWithRetry('C', '/kv/color', {
+    method: 'PUT',
+    body: 'red',
+    headers,
+  });
   assert.equal(swap.status, 200);
   const read = await client('A', '--read', 'get color');
   assert.match(read.stdout, /^"red", answered by [ABC]\n$/);
@@ -169,7 +175,7 @@ export async function assertNothingIsMissed(t: TestContext, master: boolean): Pr
     const [, data] = /^event: set\ndata: (.*)$/m.exec(event) ?? [];
     if (data === undefined) return;
     const { key, value } = JSON.parse(data);
-    received.push(`set ${key} ${spelled(value)}`);
+    received.push(`set ${key} ${quoteWord(value)}`);
     checkReceived();
     if (key === 'end') throw new Error('last event received');
   });
@@ -181,7 +187,7 @@ export async function assertNothingIsMissed(t: TestContext, master: boolean): Pr
   await waitForChange('set n 60');
   await http.cluster.server(other).kill();
   await http.start(victim);
-  await http.insist(last, '/kv/end', { method: 'PUT', body: 'end' });
+  await http.requestWithRetry(last, '/kv/end', { method: 'PUT', body: 'end' });
   await watchEnded;
   await http.start(other);
 

@@ -14,10 +14,10 @@ import { connect, type Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { TestContext } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import type { Served } from '../../src/beyond/http/context.ts';
-import type { TcpTable } from '../../src/beyond/http/dead-connections.ts';
+import type { ServedReplica } from '../../src/beyond/http/context.ts';
+import type { TcpTableReader } from '../../src/beyond/http/dead-connections.ts';
 import { ROUTES } from '../../src/beyond/http/routes.ts';
-import { HttpDoor, LIMITS, type Limits } from '../../src/beyond/http/server.ts';
+import { DEFAULT_HTTP_LIMITS, type HttpLimits, HttpServer } from '../../src/beyond/http/server.ts';
 import { StoreReplica } from '../../src/beyond/store/replicas.ts';
 import { Watch } from '../../src/beyond/store/watch.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
@@ -28,7 +28,7 @@ import type { ReplicatedValue } from '../../src/replicated-value.ts';
 import { Turns } from '../../src/shell/runtime/turns.ts';
 import type { ServerState } from '../../src/state.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
-import { whatIsNotDescribed } from './openapi-check.ts';
+import { findOpenApiMismatches } from './openapi-check.ts';
 
 /** The replica class that `--http` uses. */
 export class WatchedStore extends Watch(StoreReplica) {}
@@ -48,24 +48,24 @@ export function keeping(changes: number): StoreClass {
 /** The interval for polling `/metrics`, for conditions that no trace event reports. */
 const POLL_INTERVAL_MS = 20;
 
-type Replica = ReplicatedValue & Served;
+type Replica = ReplicatedValue & ServedReplica;
 type StoreClass = new (uid: Uid, uids: readonly Uid[], environment: Environment) => Replica;
 
-export interface DoorOptions {
+export interface HttpFixtureOptions {
   readonly uids?: readonly Uid[];
   readonly token?: string | null;
   readonly origins?: readonly string[];
-  readonly limits?: Partial<Limits>;
+  readonly limits?: Partial<HttpLimits>;
   readonly replicaClass?: StoreClass;
   /** The amount of memory that the server may use. */
   readonly memoryBytes?: number;
   /** A replacement for the operating system's table of TCP connections. */
-  readonly table?: TcpTable;
+  readonly table?: TcpTableReader;
   /** If true, the port is open but no replica is attached yet. */
   readonly isClosed?: boolean;
 }
 
-export interface Answered {
+export interface HttpTestResponse {
   readonly status: number;
   readonly headers: IncomingMessage['headers'];
   readonly text: string;
@@ -79,22 +79,22 @@ export interface Answered {
  * status, a pattern, or a string such as `200 "17" value`: the status, the `ETag` or `Allow`
  * header, and the body or the error's `detail`.
  */
-export type Turn =
+export type HttpExchange =
   | readonly [request: string, answer: number | string | RegExp]
   | readonly [request: string, headers: OutgoingHttpHeaders, answer: number | string | RegExp];
 
 /** Every combination of route and status seen in this process, such as `GET /kv 200`. */
-export const SEEN = new Set<string>();
+export const SEEN_RESPONSES = new Set<string>();
 
-export class DoorInTest {
+export class HttpFixture {
   readonly events: readonly TraceEvent[];
-  readonly door: HttpDoor;
+  readonly server: HttpServer;
   readonly replica: Replica;
   readonly turns: Turns;
   readonly #emitter: EventEmitter;
 
-  constructor(server: HttpDoor, replica: Replica, turns: Turns, emitter: EventEmitter) {
-    this.door = server;
+  constructor(server: HttpServer, replica: Replica, turns: Turns, emitter: EventEmitter) {
+    this.server = server;
     this.replica = replica;
     this.turns = turns;
     this.#emitter = emitter;
@@ -104,26 +104,26 @@ export class DoorInTest {
   }
 
   get port(): number {
-    return Number(new URL(this.door.url).port);
+    return Number(new URL(this.server.url).port);
   }
 
   /**
    * Sends a request on a new connection, reads the response, and validates it against
    * `openapi.json`.
    */
-  async ask(
+  async request(
     method: string,
     path: string,
     headers: OutgoingHttpHeaders = {},
     body?: string | Buffer,
-  ): Promise<Answered> {
+  ): Promise<HttpTestResponse> {
     const response = await this.open(method, path, headers, body);
     let text = '';
     for await (const chunk of response.setEncoding('utf8')) text += chunk;
     const { statusCode: status = 0, headers: responseHeaders } = response;
     const isJson = /json$/.test(responseHeaders['content-type'] ?? '') && text !== '';
     const json = isJson ? JSON.parse(text) : null;
-    const missing = whatIsNotDescribed(method, routeTemplate(path), response, json);
+    const missing = findOpenApiMismatches(method, routeTemplate(path), response, json);
     if (missing.length > 0) throw new Error(`${method} ${path}: openapi.json lacks ${missing}`);
     assert.equal(
       responseHeaders['request-id'],
@@ -134,12 +134,12 @@ export class DoorInTest {
   }
 
   /** Sends these requests in order, and asserts that each gets the expected response. */
-  async talk(...exchanges: readonly Turn[]): Promise<void> {
+  async assertExchanges(...exchanges: readonly HttpExchange[]): Promise<void> {
     for (const exchange of exchanges) {
       const [request, headers, expected] =
         exchange.length === 3 ? exchange : [exchange[0], {}, exchange[1]];
       const [, method = '', path = '', body] = /^(\S+) (\S+)(?: (.*))?$/s.exec(request) ?? [];
-      const answer = await this.ask(method, path, headers, body);
+      const answer = await this.request(method, path, headers, body);
       const { status, text, json } = answer;
       const { etag, allow } = answer.headers;
       const summarize = (content: string) =>
@@ -163,7 +163,7 @@ export class DoorInTest {
       const options = { host: LOOPBACK, port: this.port, method, path, headers, agent };
       const request = httpRequest(options, (response) => {
         const route = `${method === 'HEAD' ? 'GET' : method} ${routeTemplate(path)}`;
-        SEEN.add(`${route} ${response.statusCode}`);
+        SEEN_RESPONSES.add(`${route} ${response.statusCode}`);
         resolve(response);
       });
       request.once('error', reject);
@@ -172,13 +172,13 @@ export class DoorInTest {
   }
 
   /** Waits until the server receives a message of this type. */
-  async received(type: string): Promise<void> {
+  async waitForMessage(type: string): Promise<void> {
     const isMatch = (event: TraceEvent) => event.event === 'receive' && event.message.type === type;
     while (!this.events.some(isMatch)) await once(this.#emitter, 'event');
   }
 
   /** Polls `/metrics` until it matches. Reuses one connection, so as not to run out of ports. */
-  async metrics(pattern: RegExp, headers: OutgoingHttpHeaders = {}): Promise<void> {
+  async waitForMetrics(pattern: RegExp, headers: OutgoingHttpHeaders = {}): Promise<void> {
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     try {
       for (let text = ''; !pattern.test(text); ) {
@@ -213,7 +213,7 @@ export class DoorInTest {
   /** Sets these keys one after another, each in its own instance. */
   async set(...pairs: readonly (readonly [key: string, value: string])[]): Promise<void> {
     for (const [key, value] of pairs) {
-      const { status } = await this.ask('PUT', `/kv/${encodeURIComponent(key)}`, {}, value);
+      const { status } = await this.request('PUT', `/kv/${encodeURIComponent(key)}`, {}, value);
       if (status !== 200 && status !== 201)
         throw new Error(`PUT of key ${key} failed with status ${status}`);
     }
@@ -226,10 +226,10 @@ export class DoorInTest {
 }
 
 /** Starts an in-memory store with an HTTP server, and stops both when the test ends. */
-export async function openDoor(
+export async function startHttpFixture(
   t: TestContext,
-  { uids = ['A'], token = null, origins = [], limits = {}, ...rest }: DoorOptions = {},
-): Promise<DoorInTest> {
+  { uids = ['A'], token = null, origins = [], limits = {}, ...rest }: HttpFixtureOptions = {},
+): Promise<HttpFixture> {
   // Tests check for dead connections many times a second, too often to read the real TCP table.
   const { replicaClass = WatchedStore, isClosed = false, table = () => '', ...memory } = rest;
   const ports = await Promise.all(uids.map(() => freePort()));
@@ -250,9 +250,14 @@ export async function openDoor(
   };
   const address = { host: LOOPBACK, port: 0 };
   const settings = { address, token, origins };
-  const server = await HttpDoor.open(settings, serverContext, { ...LIMITS, ...limits }, table);
+  const server = await HttpServer.open(
+    settings,
+    serverContext,
+    { ...DEFAULT_HTTP_LIMITS, ...limits },
+    table,
+  );
   const replica = new replicaClass('A', uids, { ...createEnvironment(server, turns), ...memory });
-  const fixture = new DoorInTest(server, replica, turns, emitter);
+  const fixture = new HttpFixture(server, replica, turns, emitter);
   turns.run(() => replica.start());
   if (!isClosed) server.serve(replica);
   t.after(() => {
@@ -265,7 +270,7 @@ export async function openDoor(
 }
 
 /** Returns an environment with in-memory storage and no connection to other servers. */
-function createEnvironment(server: HttpDoor, turns: Turns): Environment {
+function createEnvironment(server: HttpServer, turns: Turns): Environment {
   let saved: ServerState | null = null;
   return {
     clock: {

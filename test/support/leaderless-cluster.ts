@@ -4,7 +4,7 @@ import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { FAIR_WEATHER } from '../../src/learn/simulation/network.ts';
+import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import type { ClientMessage, PeerMessage } from '../../src/messages.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
@@ -33,7 +33,7 @@ export class Cluster {
       trace: (event) => this.#record(event),
       wrong: (_, why) => assert.fail(why),
     });
-    this.world.network.conditions = { ...FAIR_WEATHER, minDelayMs: 1, maxDelayMs: 1 };
+    this.world.network.conditions = { ...RELIABLE_NETWORK, minDelayMs: 1, maxDelayMs: 1 };
     this.#dropInvalidMessages();
     for (const uid of uids) this.world.machine(uid).start();
   }
@@ -90,7 +90,7 @@ export class Cluster {
   }
 
   /** Isolates these servers in both directions, and restores all other connections. */
-  cutOff(isolated: readonly Uid[]): void {
+  isolate(isolated: readonly Uid[]): void {
     const others = (uid: Uid) => this.uids.filter((other) => other !== uid);
     this.world.network.cut(
       isolated.flatMap((uid) =>
@@ -105,7 +105,7 @@ export class Cluster {
 }
 
 /** Builds a `pre_accept` for C's first instance, with `after` as its dependencies. */
-export const forged = (after: readonly number[]): PeerMessage => {
+export const forgedPreAccept = (after: readonly number[]): PeerMessage => {
   const link = { placed: { update: 'set a 1', id: 'C-00000000-1' }, after, id: 'C-00000000-1' };
   return { type: 'pre_accept', instanceNumber: 3, link };
 };

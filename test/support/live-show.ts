@@ -3,18 +3,18 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Page } from 'playwright-core';
 import { LiveRun } from '../../src/learn/diagram/live-run.ts';
-import { livePageOf } from '../../src/learn/diagram/page.ts';
+import { renderLivePage } from '../../src/learn/diagram/page.ts';
 import { LiveServer } from '../../src/programs/watch/live-server.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import { openPage } from './browser.ts';
 import { UIDS } from './hand-made-run.ts';
 
 /** A live run, the HTTP server that serves it, and a browser page connected to that server. */
-export class Show {
+export class LivePageFixture {
   readonly server: LiveServer;
   readonly page: Page;
   readonly errors: string[] = [];
-  readonly asked: string[] = [];
+  readonly requestedUrls: string[] = [];
   #live: LiveRun;
 
   private constructor(server: LiveServer, page: Page, maxEvents?: number) {
@@ -23,13 +23,13 @@ export class Show {
     this.#live = new LiveRun(UIDS, UIDS, [], maxEvents);
     page.on('pageerror', (error) => this.errors.push(error.message));
     page.on('console', (line) => line.type() === 'error' && this.errors.push(line.text()));
-    page.on('request', (request) => this.asked.push(request.url()));
+    page.on('request', (request) => this.requestedUrls.push(request.url()));
   }
 
-  static async open(t: TestContext, maxEvents?: number, hash = ''): Promise<Show> {
+  static async open(t: TestContext, maxEvents?: number, hash = ''): Promise<LivePageFixture> {
     const server = await LiveServer.open(0);
     t.after(() => server.close());
-    const fixture = new Show(server, await openPage(t), maxEvents);
+    const fixture = new LivePageFixture(server, await openPage(t), maxEvents);
     t.after(() => assert.deepEqual(fixture.errors, []));
     await fixture.page.goto(server.address + hash);
     return fixture;
@@ -40,16 +40,16 @@ export class Show {
   }
 
   /** Adds these events to the run, and waits until the page shows them. */
-  async take(events: readonly TraceEvent[], notes = ''): Promise<void> {
+  async addEvents(events: readonly TraceEvent[], notes = ''): Promise<void> {
     for (const event of events) this.#live.observe(event);
-    const page = livePageOf(this.#live.latest(), notes);
+    const page = renderLivePage(this.#live.latest(), notes);
     this.server.show(page);
     const [, height] = /<svg id="rows" width="[0-9.]+" height="([0-9.]+)"/.exec(page) ?? [];
-    await this.has(`#rows[height="${height}"]`);
+    await this.waitForSelector(`#rows[height="${height}"]`);
   }
 
   /** Waits until an element matches `selector`. */
-  has(selector: string): Promise<void> {
+  waitForSelector(selector: string): Promise<void> {
     return this.page.locator(selector).waitFor({ state: 'attached' });
   }
 

@@ -27,7 +27,7 @@ interface Operation {
 }
 
 /** The contents of `openapi.json`. */
-export const DESCRIPTION = JSON.parse(readFileSync(FILE, 'utf8')) as {
+export const OPENAPI_SPEC = JSON.parse(readFileSync(FILE, 'utf8')) as {
   readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
 };
@@ -38,16 +38,16 @@ const BROWSER_HEADERS = 'cache-control|vary|allow|x-.*|access-control-.*';
 const GENERIC_HEADER = new RegExp(`^(?:${HTTP_HEADERS}|${BROWSER_HEADERS})$`);
 
 /** Returns a short description of each way in which a response differs from `openapi.json`. */
-export function whatIsNotDescribed(
+export function findOpenApiMismatches(
   method: string,
   path: string,
   { statusCode, headers }: IncomingMessage,
   body: unknown,
 ): readonly string[] {
   if (statusCode === 204 && 'content-length' in headers) return ['a length without a body'];
-  const operation = DESCRIPTION.paths[path]?.[method === 'HEAD' ? 'get' : method.toLowerCase()];
+  const operation = OPENAPI_SPEC.paths[path]?.[method === 'HEAD' ? 'get' : method.toLowerCase()];
   if (operation === undefined) return [];
-  const spec = resolved(operation.responses[`${statusCode}`]);
+  const spec = resolveRef(operation.responses[`${statusCode}`]);
   if (spec === undefined) return [`status ${statusCode}`];
   const documented = Object.keys(spec.headers ?? {}).map((name) => name.toLowerCase());
   const undocumented = Object.keys(headers).filter(
@@ -64,17 +64,19 @@ export function whatIsNotDescribed(
 }
 
 /** Resolves a `$ref` within `openapi.json`. Returns any other object unchanged. */
-export function resolved<T extends { readonly $ref?: string }>(node: T | undefined): T | undefined {
+export function resolveRef<T extends { readonly $ref?: string }>(
+  node: T | undefined,
+): T | undefined {
   if (node?.$ref === undefined) return node;
   const steps = node.$ref.split('/').slice(1);
   return steps.reduce<unknown>(
     (parent, step) => (parent as Record<string, unknown>)[step],
-    DESCRIPTION,
+    OPENAPI_SPEC,
   ) as T;
 }
 
 function validateSchema(value: unknown, schemaOrRef: Schema, path: string): readonly string[] {
-  const schema = resolved(schemaOrRef) as Schema;
+  const schema = resolveRef(schemaOrRef) as Schema;
   const types = [schema.type ?? []].flat();
   if (types.length > 0 && !types.some((type) => hasType(value, type)))
     return [`${path} is not of type ${types}`];

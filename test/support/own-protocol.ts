@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { TEMPLATE } from '../../src/programs/invent/template.ts';
 
 /** Returns the template with each key of `changes` replaced by its value. */
-export function changed(changes: Readonly<Record<string, string>>): string {
+export function editedTemplate(changes: Readonly<Record<string, string>>): string {
   return Object.entries(changes).reduce((text, [before, after]) => {
     assert.ok(text.includes(before), before);
     return text.replace(before, after);
   }, TEMPLATE);
 }
 
-export const PAXOS = changed({
+export const PAXOS = editedTemplate({
   'return memory;': 'return id < memory.promised ? null : { ...memory, promised: id };',
   'return { ...memory, accepted: { id, value } };':
     'return id < memory.promised ? null : { promised: id, accepted: { id, value } };',

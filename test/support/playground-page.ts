@@ -50,7 +50,7 @@ export function count(page: Page, selector: string): Promise<number> {
 }
 
 /** Returns the current run as story text, from the page's copy dialog. */
-export async function storyIn(page: Page): Promise<string> {
+export async function copyStoryFromPage(page: Page): Promise<string> {
   await page.click(key('copy'));
   const story = await page.inputValue('dialog textarea');
   await page.click(key('close'));
@@ -58,7 +58,7 @@ export async function storyIn(page: Page): Promise<string> {
 }
 
 /** Sets the dialog's text at once, like a paste. Typing a long text would be slow. */
-export async function fill(page: Page, story: string): Promise<void> {
+export async function fillStoryDialog(page: Page, story: string): Promise<void> {
   const text = page.locator('dialog textarea');
   await text.evaluate((element, value) => {
     (element as unknown as { value: string }).value = value;
@@ -67,14 +67,14 @@ export async function fill(page: Page, story: string): Promise<void> {
 }
 
 /** Pastes a story, and plays it. */
-export async function tell(page: Page, story: string): Promise<void> {
+export async function pasteAndPlayStory(page: Page, story: string): Promise<void> {
   await page.click(key('paste'));
-  await fill(page, story);
+  await fillStoryDialog(page, story);
   await page.click(key('play-it'));
 }
 
 /** Returns the accessibility violations that axe-core finds on the page. */
-export async function violationsOfAxe(page: Page): Promise<readonly string[]> {
+export async function findAccessibilityViolations(page: Page): Promise<readonly string[]> {
   await page.evaluate(axe.source);
   const script = `axe.run().then(({ violations }) => violations.flatMap(({ id, nodes }) =>
     nodes.map(({ html }) => id + ': ' + html.slice(0, 120))))`;

@@ -1,9 +1,12 @@
 /** Simulator runs with all faults enabled, in which every server prefers B as master. */
 import assert from 'node:assert/strict';
-import { preferring } from '../../src/beyond/store/preference.ts';
-import { type MasterReplica, replicaOf } from '../../src/learn/simulation/replicas.ts';
+import { withPreferredMaster } from '../../src/beyond/store/preference.ts';
+import {
+  fixedMembersReplicaClass,
+  type MasterReplica,
+} from '../../src/learn/simulation/replicas.ts';
 import { run } from '../../src/learn/simulation/run.ts';
-import { drawSchedule } from '../../src/learn/simulation/schedule.ts';
+import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 
 export const PREFERRED = 'B';
 
@@ -13,9 +16,13 @@ export function assertPreferenceIsSafe(isStore: boolean, seeds: number): void {
     const variant = {
       leases: true,
       store: isStore,
-      broken: () => preferring(replicaOf(isStore, true) as typeof MasterReplica, PREFERRED),
+      broken: () =>
+        withPreferredMaster(
+          fixedMembersReplicaClass(isStore, true) as typeof MasterReplica,
+          PREFERRED,
+        ),
     };
-    const { violation } = run(drawSchedule(seed, 3, 60, null), variant);
+    const { violation } = run(generateSchedule(seed, 3, 60, null), variant);
     assert.equal(violation, null, `seed ${seed}`);
   }
 }

@@ -33,8 +33,8 @@ import { chainOf } from '../../src/beyond/store/links.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Message } from '../../src/messages.ts';
 import { freePort, freePorts, LOOPBACK } from '../../src/programs/common/free-port.ts';
-import { argumentsOf, scriptOf } from '../../src/programs/common/own-program.ts';
-import { Bell, TraceReader } from '../../src/programs/common/trace-reader.ts';
+import { nodeArguments, scriptPath } from '../../src/programs/common/own-program.ts';
+import { ConditionWaiter, TraceReader } from '../../src/programs/common/trace-reader.ts';
 import { openSocket } from '../../src/shell/net/udp-socket.ts';
 import type { ServerState } from '../../src/state.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
@@ -45,15 +45,15 @@ import { PROJECT } from './project.ts';
 export { freePort };
 
 /** The timeout for waits. It is generous, because some machines are many times slower. */
-export const PATIENCE_MS = 300_000;
+export const TEST_TIMEOUT_MS = 300_000;
 /** The timeout for tests that take minutes even on an idle machine. */
-export const LONG_PATIENCE_MS = 6 * PATIENCE_MS;
+export const LONG_TEST_TIMEOUT_MS = 6 * TEST_TIMEOUT_MS;
 
 process.env['PAXOS_BUNDLES'] ??= await transpile();
 
 /** Returns the `node` arguments that run `file`, using its prebuilt bundle if there is one. */
-export function argumentsFor(file: string): readonly string[] {
-  if (existsSync(scriptOf(file))) return argumentsOf(file);
+export function nodeArgumentsFor(file: string): readonly string[] {
+  if (existsSync(scriptPath(file))) return nodeArguments(file);
   return file.endsWith('.mjs') ? [file] : ['--import', 'tsx', file];
 }
 
@@ -91,7 +91,7 @@ export class Program {
   /** Runs `file`, for example `server.ts`. */
   constructor(file: string, args: readonly string[], options: ProgramOptions = {}) {
     const { node = [process.execPath], cwd = PROJECT, hasInput = false } = options;
-    const [command = '', ...nodeArgs] = [...node, ...argumentsFor(file)];
+    const [command = '', ...nodeArgs] = [...node, ...nodeArgumentsFor(file)];
     const { NO_COLOR: _no, FORCE_COLOR: _force, ...env } = process.env;
     this.#child = spawn(command, [...nodeArgs, ...args], {
       cwd,
@@ -121,7 +121,7 @@ export class Program {
   }
 
   /** Waits until stdout matches `pattern`. Rejects with the output on exit or on timeout. */
-  says(pattern: RegExp): Promise<RegExpExecArray> {
+  waitForOutput(pattern: RegExp): Promise<RegExpExecArray> {
     return new Promise((resolve, reject) => {
       const check = () => {
         const match = pattern.exec(this.stdout);
@@ -131,7 +131,7 @@ export class Program {
         reject(new Error(`no output matches ${pattern}: ${this.stdout}${this.stderr}`));
       this.onText(check);
       void this.exited.then(fail);
-      setTimeout(fail, PATIENCE_MS).unref();
+      setTimeout(fail, TEST_TIMEOUT_MS).unref();
       check();
     });
   }
@@ -152,7 +152,7 @@ export class Program {
    * Waits until the process has exited and all its children have closed their pipes. Kills the
    * process group after `timeoutMs`, so that no test hangs.
    */
-  async end(timeoutMs = PATIENCE_MS): Promise<Exit> {
+  async end(timeoutMs = TEST_TIMEOUT_MS): Promise<Exit> {
     const timeout = setTimeout(() => killGroup(this.#child), timeoutMs);
     const exit = await this.exited;
     clearTimeout(timeout);
@@ -221,7 +221,12 @@ export function assertRefused({ code, stdout, stderr }: Exit, pattern: RegExp): 
 }
 
 /** Starts a server that is not in the cluster file, and asks the first server to let it join. */
-export async function newcomer(t: TestContext, cluster: Cluster, uid: Uid, ...flags: string[]) {
+export async function startJoiningServer(
+  t: TestContext,
+  cluster: Cluster,
+  uid: Uid,
+  ...flags: string[]
+) {
   const port = await freePort();
   const [contact] = cluster.servers;
   const traceFile = join(cluster.directory, 'traces', `${uid}.ndjson`);
@@ -312,7 +317,7 @@ export class Cluster {
   readonly stateDirectory: string;
   readonly clusterFile: string;
   readonly servers: readonly Server[];
-  readonly #notifier = new Bell();
+  readonly #notifier = new ConditionWaiter();
 
   constructor(directory: string, ports: ReadonlyMap<Uid, number>, flags: readonly string[]) {
     this.directory = directory;
@@ -372,7 +377,7 @@ export class Cluster {
   waitFor<T>(
     description: string,
     condition: () => T | false | null | undefined,
-    timeoutMs = PATIENCE_MS,
+    timeoutMs = TEST_TIMEOUT_MS,
   ): Promise<T> {
     const hint = () => this.servers.map(recentOutput).join('');
     return this.#notifier.waitFor(description, condition, hint, timeoutMs);
@@ -402,11 +407,17 @@ export class Server {
   file = 'server.ts';
   readonly #cluster: Cluster;
   readonly #flags: readonly string[];
-  readonly #notifier: Bell;
+  readonly #notifier: ConditionWaiter;
   readonly #trace: TraceReader;
   #program: Program | null = null;
 
-  constructor(cluster: Cluster, uid: Uid, port: number, flags: readonly string[], notifier: Bell) {
+  constructor(
+    cluster: Cluster,
+    uid: Uid,
+    port: number,
+    flags: readonly string[],
+    notifier: ConditionWaiter,
+  ) {
     this.uid = uid;
     this.port = port;
     this.stateFile = join(cluster.stateDirectory, `${uid}.json`);
@@ -475,7 +486,7 @@ export class Server {
   waitFor<T>(
     description: string,
     condition: () => T | false | null | undefined,
-    timeoutMs = PATIENCE_MS,
+    timeoutMs = TEST_TIMEOUT_MS,
   ): Promise<T> {
     const hint = () => recentOutput(this);
     return this.#notifier.waitFor(`${this.uid}: ${description}`, condition, hint, timeoutMs);

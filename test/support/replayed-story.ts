@@ -8,7 +8,7 @@ const DIRECTORY = projectUrl('test/stories/');
 export const STORIES = readdirSync(DIRECTORY).filter((name) => name.endsWith('.txt'));
 export const END = Number.POSITIVE_INFINITY;
 
-export function storyOf(name: string): string {
+export function readStoryFile(name: string): string {
   return readFileSync(new URL(name, DIRECTORY), 'utf8');
 }
 
@@ -23,24 +23,31 @@ export function doAll(session: StorySession, ...commands: readonly string[]): St
 }
 
 /** Returns a new session that has executed these commands. */
-export function begun(...commands: readonly string[]): StorySession {
+export function sessionAfterCommands(...commands: readonly string[]): StorySession {
   return doAll(new StorySession(), ...commands);
 }
 
 /** Returns a deep copy of a session's visible state. */
-export function seen({ place, moment, script, steps, events, violations }: StorySession) {
+export function visibleSessionState({
+  place,
+  moment,
+  script,
+  steps,
+  events,
+  violations,
+}: StorySession) {
   return structuredClone({ place, moment, script, steps, events, violations });
 }
 
 /** Asserts that a story is written back unchanged, and ends the same after seeking around. */
 export function assertReplayed(name: string): void {
-  const story = storyOf(name);
+  const story = readStoryFile(name);
   const session = playAll(StorySession.ofStory(story));
   // Its comments may be wrapped differently.
   const words = (text: string) => text.split(/[\s#]+/);
   assert.deepEqual(words(session.story()), words(story));
-  const atEnd = seen(session);
+  const atEnd = visibleSessionState(session);
   for (let item = session.script.length; item >= 0; item -= 7) session.goTo({ item, moment: END });
   session.goTo({ item: session.script.length, moment: END });
-  assert.deepEqual(seen(session), atEnd);
+  assert.deepEqual(visibleSessionState(session), atEnd);
 }

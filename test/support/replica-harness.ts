@@ -5,10 +5,10 @@ import type { ClientAddress, Environment } from '../../src/environment.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import type { PeerMessage, Reply } from '../../src/messages.ts';
 import type { ServerState } from '../../src/state.ts';
-import { Agenda, type Entry } from '../../src/time/timer-queue.ts';
+import { type TimerEntry, TimerQueue } from '../../src/time/timer-queue.ts';
 import type { Decision } from '../../src/trace/events.ts';
 
-export class OneReplica {
+export class ReplicaHarness {
   readonly sent: PeerMessage[] = [];
   /** The recipients of the latest message in `sent`. */
   sentTo: readonly Uid[] = [];
@@ -17,19 +17,19 @@ export class OneReplica {
   readonly repliedTo: ClientAddress[] = [];
   readonly decisions: Decision[] = [];
   /** The replica's pending timers. */
-  readonly timers = new Set<Entry>();
+  readonly timers = new Set<TimerEntry>();
   readonly replica: InstanceType<ReplicaClass>;
   saved: ServerState | null;
   nowMs = 0;
   isDiskFull = false;
   /** Called with every saved state. */
   onSave = (_state: ServerState): void => {};
-  saveTakesMs = 0;
+  saveDurationMs = 0;
   /** The value that `environment.random()` returns. */
-  luck = 0;
+  randomValue = 0;
   canCarry = (_link: Link): boolean => true;
   readonly environment: Environment;
-  readonly #timerQueue = new Agenda();
+  readonly #timerQueue = new TimerQueue();
 
   constructor(replicaClass: ReplicaClass, uids: readonly Uid[], saved: ServerState | null = null) {
     this.saved = saved;
@@ -39,7 +39,7 @@ export class OneReplica {
         wallNow: () => this.nowMs,
         after: (delayMs, callback) => this.#after(delayMs, callback),
       },
-      random: () => this.luck,
+      random: () => this.randomValue,
       messenger: {
         send: (to, message) => {
           this.sent.push(message);
@@ -57,7 +57,7 @@ export class OneReplica {
           if (this.isDiskFull) throw new Error('no space left');
           this.saved = state;
           this.onSave(state);
-          this.nowMs += this.saveTakesMs;
+          this.nowMs += this.saveDurationMs;
         },
       },
       places: Object.fromEntries(uids.map((uid) => [uid, `${uid}:1`])),
@@ -71,7 +71,7 @@ export class OneReplica {
     const before = this.sent.length;
     const untilMs = this.nowMs + ms;
     while (this.#timerQueue.nextAtMs <= untilMs) {
-      const entry = this.#timerQueue.take() as Entry;
+      const entry = this.#timerQueue.take() as TimerEntry;
       this.nowMs = entry.atMs;
       this.timers.delete(entry);
       entry.act?.();

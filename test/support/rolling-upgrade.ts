@@ -1,17 +1,17 @@
 /** Runs a rolling upgrade: each server in turn is stopped, and restarted with the new version. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { Asker } from '../../src/beyond/shell/client/async-client.ts';
+import { AsyncClient } from '../../src/beyond/shell/client/async-client.ts';
 import { ClientNetwork } from '../../src/beyond/shell/client/client-network.ts';
 import type { Outcome } from '../../src/client/session.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { readClusterFile } from '../../src/shell/config/cluster-file.ts';
-import { sealer } from '../../src/shell/net/hmac-envelope.ts';
-import { PATIENCE_MS, prepareCluster } from './processes.ts';
+import { createEnvelope } from '../../src/shell/net/hmac-envelope.ts';
+import { prepareCluster, TEST_TIMEOUT_MS } from './processes.ts';
 
 /** Returns the path of `server.ts` of an earlier release, bundled into one file. */
-export const serverOf = (release: string) => `test/earlier/${release}/server.mjs`;
-export const EARLIER_SERVER = serverOf('b0a1f58');
+export const releaseServerPath = (release: string) => `test/earlier/${release}/server.mjs`;
+export const EARLIER_SERVER = releaseServerPath('b0a1f58');
 const VALUES_PER_SERVER = 3;
 
 /**
@@ -25,14 +25,14 @@ export async function upgradeUnderLoad(
   flags: readonly string[],
   release = 'b0a1f58',
 ): Promise<void> {
-  const earlier = serverOf(release);
+  const earlier = releaseServerPath(release);
   const cluster = await prepareCluster(t, { uids, flags });
   for (const server of cluster.servers) server.file = earlier;
   await cluster.start();
   const addresses = readClusterFile(cluster.clusterFile);
-  const network = await ClientNetwork.open(addresses, sealer(null), () => {});
+  const network = await ClientNetwork.open(addresses, createEnvelope(null), () => {});
   t.after(() => network.close());
-  const client = new Asker(network);
+  const client = new AsyncClient(network);
   const isStore = flags.includes('--store') || flags.includes('--leaderless');
   let round = 0;
   const writeValues = async () => {
@@ -41,7 +41,7 @@ export async function upgradeUnderLoad(
       for (let n = 1; n <= VALUES_PER_SERVER; n += 1) {
         // Some values are long, because new servers fragment long messages and old ones do not.
         const value = `${isStore ? 'set key ' : ''}${round}-${server}-${'x'.repeat(n * 1_000)}`;
-        const options = { server, timeoutMs: PATIENCE_MS, mayMove: true };
+        const options = { server, timeoutMs: TEST_TIMEOUT_MS, mayMove: true };
         const result: Outcome = await client.ask({ type: 'request', value }, options);
         assert.equal(result.outcome, 'answered', `${value}: ${JSON.stringify(result)}`);
       }
@@ -49,7 +49,7 @@ export async function upgradeUnderLoad(
   };
   /** Asserts that a command unknown to old servers is refused: the states would diverge. */
   const assertNewCommandIsRefused = async (server: Uid) => {
-    const options = { server, timeoutMs: PATIENCE_MS, mayMove: false };
+    const options = { server, timeoutMs: TEST_TIMEOUT_MS, mayMove: false };
     const request = { type: 'request', value: 'all "set a 1" "set b 2"' } as const;
     const result: Outcome = await client.ask(request, options);
     assert.equal(result.outcome, 'refused', JSON.stringify(result));

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
-import { drawFor } from '../../src/learn/simulation/draw.ts';
+import { generateScheduleFor } from '../../src/learn/simulation/draw.ts';
 import { type Outcome, run, type Variant } from '../../src/learn/simulation/run.ts';
 import type { Fault } from '../../src/learn/simulation/schedule.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
@@ -29,7 +29,7 @@ export function runSeeds(
   return Array.from({ length: seeds }, (_, index) => {
     const seed = index + 1;
     const count = typeof servers === 'number' ? servers : servers(seed);
-    const schedule = drawFor(variant, seed, count, seconds, faults);
+    const schedule = generateScheduleFor(variant, seed, count, seconds, faults);
     const outcome = run(schedule, variant, begin(seed, schedule.uids));
     assert.equal(outcome.violation, null, `seed ${seed}, ${faults}`);
     return outcome;
@@ -37,7 +37,7 @@ export function runSeeds(
 }
 
 /** Asserts that each sent message survives encoding and validation. Returns the types seen. */
-export function passGuards(events: readonly TraceEvent[]): Set<string> {
+export function assertMessagesRoundTrip(events: readonly TraceEvent[]): Set<string> {
   const types = new Set<string>();
   for (const event of events) {
     if (event.event !== 'send' && event.event !== 'reply') continue;
@@ -55,7 +55,7 @@ interface Counter {
 }
 
 /** Returns the situations that these runs reach. `end` passes each outcome to its counter. */
-export function situationsIn<TCounter extends Counter>(
+export function collectSituations<TCounter extends Counter>(
   variant: Variant,
   servers: ServerCount,
   seeds: SeedOptions,

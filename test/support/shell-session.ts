@@ -9,10 +9,10 @@ import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { freePorts } from '../../src/programs/common/free-port.ts';
-import { scriptOf } from '../../src/programs/common/own-program.ts';
-import { textOf } from './book.ts';
+import { scriptPath } from '../../src/programs/common/own-program.ts';
+import { readBookFile } from './book.ts';
 import { freeTcpPort } from './http-cluster.ts';
-import { LONG_PATIENCE_MS, temporaryDirectory } from './processes.ts';
+import { LONG_TEST_TIMEOUT_MS, temporaryDirectory } from './processes.ts';
 import { PROJECT } from './project.ts';
 
 /** Matches commands that run until they are stopped with Ctrl-C. */
@@ -26,7 +26,7 @@ const SERVER_COMMAND = /server\.ts (\w+)/;
 /** The number of UDP ports that stand in for the book's addresses: ten on each of two networks. */
 const UDP_PORTS = 20;
 
-export class Desk {
+export class ShellSession {
   readonly #directory: string;
   readonly #udpPorts: readonly number[];
   readonly #tcpPorts: readonly number[];
@@ -38,29 +38,32 @@ export class Desk {
     this.#tcpPorts = tcp;
   }
 
-  /** Creates a `Desk` in a new temporary directory that contains the programs. */
-  static async in(t: TestContext): Promise<Desk> {
+  /** Creates a `ShellSession` in a new temporary directory that contains the programs. */
+  static async create(t: TestContext): Promise<ShellSession> {
     const directory = temporaryDirectory(t);
     const tcp = [await freeTcpPort(), await freeTcpPort(), await freeTcpPort()];
-    const session = new Desk(directory, await freePorts(UDP_PORTS), tcp);
-    t.after(() => session.leave());
+    const session = new ShellSession(directory, await freePorts(UDP_PORTS), tcp);
+    t.after(() => session.stopAll());
     for (const name of ['node_modules', 'src', 'test']) {
       symlinkSync(join(PROJECT, name), join(directory, name));
     }
     for (const program of ['server.ts', 'client.ts']) {
-      const text = readFileSync(scriptOf(program), 'utf8');
+      const text = readFileSync(scriptPath(program), 'utf8');
       writeFileSync(join(directory, program), session.#localize(text));
     }
     // Point the npm scripts at the prebuilt JavaScript, which starts faster.
-    const scripts = textOf('package.json').replaceAll(/--import tsx (src\/\S+\.ts)/g, (_, file) => {
-      return scriptOf(file);
-    });
+    const scripts = readBookFile('package.json').replaceAll(
+      /--import tsx (src\/\S+\.ts)/g,
+      (_, file) => {
+        return scriptPath(file);
+      },
+    );
     writeFileSync(join(directory, 'package.json'), scripts);
     return session;
   }
 
   /** Stops all servers, as Ctrl-C does. */
-  async leave(): Promise<void> {
+  async stopAll(): Promise<void> {
     await Promise.all([...this.#servers.keys()].map((uid) => this.stop(uid, 'SIGINT')));
   }
 
@@ -182,7 +185,7 @@ class ShellCommand {
         this.#onChange();
       });
     }
-    const timeout = setTimeout(() => this.signal('SIGKILL'), LONG_PATIENCE_MS);
+    const timeout = setTimeout(() => this.signal('SIGKILL'), LONG_TEST_TIMEOUT_MS);
     this.exitCode = new Promise((resolve) => {
       child.once('close', (code) => {
         clearTimeout(timeout);

@@ -91,7 +91,7 @@ master-leaves
 `);
 
 /** Runs that come close to a goal, and must not reach it. */
-export const TOO_CHEAP = parseRuns(`
+export const NEAR_MISSES = parseRuns(`
 orphan: the server that dies has nothing to do with the value
   submit A alive; deliver A->B prepare; deliver B->A promise; deliver A->B accept; crash C
   drop all; wait 6000; start C; deliver all

@@ -3,24 +3,24 @@ import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { PROJECT } from './project.ts';
 
-export function textOf(path: string): string {
+export function readSourceFile(path: string): string {
   return readFileSync(join(PROJECT, path), 'utf8');
 }
 
 /** Returns a file's source without its comments. */
-export function codeOf(path: string): string {
-  return textOf(path)
+export function readCodeWithoutComments(path: string): string {
+  return readSourceFile(path)
     .replaceAll(/\/\*[\s\S]*?\*\//g, '')
     .replaceAll(/(^|\s)\/\/.*$/gm, '');
 }
 
 /** Returns the files that a program imports statically, directly or indirectly. */
-export function loadedWith(program: string): readonly string[] {
+export function listStaticImports(program: string): readonly string[] {
   const seen = new Set<string>();
   const visit = (path: string): void => {
     if (seen.has(path)) return;
     seen.add(path);
-    const imports = codeOf(path).matchAll(
+    const imports = readCodeWithoutComments(path).matchAll(
       /^(?:import|export)\b(?! type\b)[^;'()]*?'(\.[./][^']+)'/gm,
     );
     for (const [, name = ''] of imports) visit(posix.join(posix.dirname(path), name));

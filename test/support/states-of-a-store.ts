@@ -1,11 +1,11 @@
 /** Generates the sequence of states that a small store saves while it applies commands. */
 import { SmallStoreReplica } from '../../src/learn/simulation/replicas.ts';
 import type { ServerState } from '../../src/state.ts';
-import { OneReplica } from './replica-harness.ts';
+import { ReplicaHarness } from './replica-harness.ts';
 
 /** Returns the state after each command. Each shares its unchanged parts with the previous one. */
-export function statesOfAStore(commands: number): ServerState[] {
-  const harness = new OneReplica(SmallStoreReplica, ['A']);
+export function generateStoreStates(commands: number): ServerState[] {
+  const harness = new ReplicaHarness(SmallStoreReplica, ['A']);
   harness.replica.start();
   const states: ServerState[] = [];
   for (let number = 1; number <= commands; number += 1) {

@@ -7,12 +7,12 @@ import { UIDS } from './hand-made-run.ts';
 import { temporaryDirectory } from './processes.ts';
 
 /** Formats values as NDJSON: one JSON value per line. */
-export function asLines(values: readonly unknown[]): string {
+export function toNdjson(values: readonly unknown[]): string {
   return values.map((value) => `${JSON.stringify(value)}\n`).join('');
 }
 
 /** Splits events into the traces of A, B and C. */
-export function tracesOf(events: readonly TraceEvent[]): TraceEvent[][] {
+export function splitByServer(events: readonly TraceEvent[]): TraceEvent[][] {
   return UIDS.map((uid) => events.filter(({ server }) => server === uid));
 }
 
@@ -24,7 +24,7 @@ export function writeFiles(
   const directory = temporaryDirectory(t);
   return contents.map((content, index) => {
     const path = join(directory, `${'abc'[index]}.ndjson`);
-    writeFileSync(path, typeof content === 'string' ? content : asLines(content));
+    writeFileSync(path, typeof content === 'string' ? content : toNdjson(content));
     return path;
   });
 }

@@ -7,7 +7,7 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { countFreeDescriptors } from './file-descriptors.ts';
-import { Problem } from './problem.ts';
+import { HttpError } from './problem.ts';
 
 /**
  * Closing a socket with unread data resets the connection, and the client may lose the answer. So a
@@ -75,7 +75,7 @@ export class ConnectionLimit {
       this.#lingering.delete(socket);
     });
     const errorOptions = { headers: { 'retry-after': '1' }, more: { outcome: 'no effect' } };
-    socket.end(new Problem(503, reason, errorOptions).bytes);
+    socket.end(new HttpError(503, reason, errorOptions).bytes);
     socket.resume(); // discards the request
 
     // `destroy` frees the descriptor at once, so the limit also holds within a burst.

@@ -2,10 +2,10 @@
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
 import type { RequestId } from '../../chain.ts';
 import type { Watch } from '../store/watch.ts';
-import type { InnerClients } from './inner-clients.ts';
+import type { ClientPool } from './inner-clients.ts';
 
 /** The HTTP server's counters, for `/metrics`. */
-export interface Counts {
+export interface HttpCounters {
   /** The number of responses, keyed by their Prometheus labels: method, route and status. */
   readonly answered: ReadonlyMap<string, number>;
   readonly connections: number;
@@ -15,7 +15,7 @@ export interface Counts {
 }
 
 /** The members of a replica that the routes use. */
-export type Served = Pick<
+export type ServedReplica = Pick<
   Watch,
   | 'uid'
   | 'uids'
@@ -34,13 +34,13 @@ export type Served = Pick<
   /** False in leaderless mode, where commands that do not conflict are not ordered. */
   readonly hasOneOrder?: boolean;
   /** Returns what a request did, in leaderless mode (no log); undefined if no longer known. */
-  effectOf?(requestId: RequestId): Effect | undefined;
+  effectOf?(requestId: RequestId): RequestEffect | undefined;
   /** In leaderless mode, the first version at which a new request can take effect. */
   readonly reached?: number;
 };
 
 /** What a request did, as recorded in leaderless mode. */
-export interface Effect {
+export interface RequestEffect {
   /** The hash of the command, computed with `mixText`. */
   readonly command: number;
   /** Whether the command created a key. */
@@ -48,10 +48,10 @@ export interface Effect {
 }
 
 /** The request context: one HTTP request, and everything that a route needs to answer it. */
-export interface Asking {
-  readonly replica: Served;
-  readonly clients: InnerClients;
-  readonly counts: Counts;
+export interface RequestContext {
+  readonly replica: ServedReplica;
+  readonly clients: ClientPool;
+  readonly counts: HttpCounters;
   /** How long to wait for the cluster before responding with 503. */
   readonly patienceMs: number;
   readonly heartbeatMs: number;
@@ -63,7 +63,7 @@ export interface Asking {
   body(): Promise<string>;
 }
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string;

@@ -16,24 +16,27 @@ const ALLOWED_HEADERS =
 const PREFLIGHT_MAX_AGE_S = '600';
 
 /** Returns whether the request's `Origin` is one of `origins`. */
-export function isAllowed({ origin }: IncomingHttpHeaders, origins: readonly string[]): boolean {
+export function isAllowedOrigin(
+  { origin }: IncomingHttpHeaders,
+  origins: readonly string[],
+): boolean {
   return origin !== undefined && origins.includes(origin);
 }
 
 /** Returns whether the headers are those of a preflight from an allowed origin. */
 export function isPreflight(headers: IncomingHttpHeaders, origins: readonly string[]): boolean {
-  return 'access-control-request-method' in headers && isAllowed(headers, origins);
+  return 'access-control-request-method' in headers && isAllowedOrigin(headers, origins);
 }
 
 /** Returns the CORS headers for the response; none if no origins are configured. */
-export function pageHeaders(
+export function corsHeaders(
   headers: IncomingHttpHeaders,
   origins: readonly string[],
   allowedMethods: string | undefined,
 ): Readonly<Record<string, string>> {
   if (origins.length === 0) return {};
   const vary = { vary: 'Origin' };
-  if (!isAllowed(headers, origins)) return vary;
+  if (!isAllowedOrigin(headers, origins)) return vary;
   const allowed = { ...vary, 'access-control-allow-origin': `${headers.origin}` };
   if (!isPreflight(headers, origins)) {
     return { ...allowed, 'access-control-expose-headers': EXPOSED_HEADERS };

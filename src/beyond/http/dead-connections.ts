@@ -12,9 +12,9 @@ import { endianness } from 'node:os';
 import { canonicalHost } from '../../shell/config/cluster-file.ts';
 
 /** A function that returns this machine's TCP connections in the format of `/proc/net/tcp`. */
-export type TcpTable = () => string;
+export type TcpTableReader = () => string;
 
-export const systemTcpTable: TcpTable = () => {
+export const readSystemTcpTable: TcpTableReader = () => {
   return ['/proc/net/tcp', '/proc/net/tcp6'].map(readOrEmpty).join('\n');
 };
 
@@ -33,12 +33,12 @@ function readOrEmpty(file: string): string {
 const ROW_PATTERN =
   /^ *\d+: [0-9A-F]+:([0-9A-F]{4}) ([0-9A-F]+):([0-9A-F]{4}) .. \S+ \S+ ([0-9A-F]+) +\d+ +(\d+) /gm;
 
-export class Vanished {
-  readonly #readTable: TcpTable;
+export class DeadConnectionDetector {
+  readonly #readTable: TcpTableReader;
   /** When each connection was first seen unresponsive. */
   #silentSinceMs = new Map<string, number>();
 
-  constructor(readTable: TcpTable = systemTcpTable) {
+  constructor(readTable: TcpTableReader = readSystemTcpTable) {
     this.#readTable = readTable;
   }
 

@@ -1,7 +1,7 @@
 /** Finds out how many more files and sockets this process may open. */
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
-import { codeOf } from '../../shell/runtime/failure.ts';
+import { errorCodeOf } from '../../shell/runtime/failure.ts';
 
 /**
  * Counts the free file descriptors, up to `wanted`. Node has no `getrlimit`, so this opens the null
@@ -13,7 +13,7 @@ export function countFreeDescriptors(wanted: number): number {
     while (opened.length < wanted) opened.push(openSync(devNull, 'r'));
     return wanted;
   } catch (error) {
-    const isAtLimit = codeOf(error) === 'EMFILE' || codeOf(error) === 'ENFILE';
+    const isAtLimit = errorCodeOf(error) === 'EMFILE' || errorCodeOf(error) === 'ENFILE';
     // Any other error, such as a sandbox without the device, says nothing about the limit.
     return isAtLimit ? opened.length : wanted;
   } finally {

@@ -6,14 +6,14 @@
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { RequestId } from '../../chain.ts';
-import { ClientSession, type Inquiry, type Outcome } from '../../client/session.ts';
+import { ClientSession, type Outcome, type SessionRequest } from '../../client/session.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
 import { Alarm } from '../../shell/runtime/alarm.ts';
-import { MAX_ANSWERED_CLIENTS } from '../store/client-table.ts';
+import { MAX_CLIENT_TABLE_SIZE } from '../store/client-table.ts';
 
 /** The outcome of a read or write, with its request id if it was a write. */
-export type Ended = Outcome & { readonly requestId: RequestId | null };
+export type PoolResult = Outcome & { readonly requestId: RequestId | null };
 
 type ReplyHandler = (from: Uid, reply: Reply) => boolean;
 
@@ -26,7 +26,7 @@ interface PooledSession {
   requestId: RequestId | null;
 }
 
-export class InnerClients {
+export class ClientPool {
   readonly #getVoters: () => readonly Uid[];
   readonly #pickServer: (mayMove: boolean) => Uid;
   readonly #getOpenInstance: () => number | null;
@@ -72,7 +72,7 @@ export class InnerClients {
    * Sends a request and retries until the timeout. Tries other servers only if `mayMove`. If the
    * request fails, `lastWord` of the outcome gives the reason.
    */
-  async ask(request: Inquiry, timeoutMs: number, mayMove = true): Promise<Ended> {
+  async ask(request: SessionRequest, timeoutMs: number, mayMove = true): Promise<PoolResult> {
     if (request.type !== 'request') return this.#run(request, timeoutMs, mayMove);
     const { requestId = null } = request;
     if (requestId !== null && this.#replyHandlers.has(requestId)) {
@@ -130,7 +130,7 @@ export class InnerClients {
   async #acquireWriteSlot(): Promise<void> {
     const maxWrites = Math.max(
       1,
-      Math.floor(MAX_ANSWERED_CLIENTS / (this.#getVoters().length + 1)),
+      Math.floor(MAX_CLIENT_TABLE_SIZE / (this.#getVoters().length + 1)),
     );
     if (this.#activeWrites >= maxWrites) {
       await new Promise<void>((resolve) => this.#queuedWrites.push(resolve));
@@ -138,7 +138,7 @@ export class InnerClients {
     this.#activeWrites += 1;
   }
 
-  #run(request: Inquiry, timeoutMs: number, mayMove: boolean): Promise<Ended> {
+  #run(request: SessionRequest, timeoutMs: number, mayMove: boolean): Promise<PoolResult> {
     const pooled = this.#takeSession(this.#getVoters());
     pooled.requestId = null;
     return new Promise((resolve) => {

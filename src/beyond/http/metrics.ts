@@ -2,7 +2,7 @@
 
 import { memoryUsage } from 'node:process';
 import type { StatusReply } from '../store/messages.ts';
-import type { Counts, Served } from './context.ts';
+import type { HttpCounters, ServedReplica } from './context.ts';
 
 type Sample = readonly [labels: string, value: number];
 
@@ -10,8 +10,8 @@ const REJECTED_HELP =
   'Malformed requests, responses with status 401, 403, 421 or 500, connections refused at the ' +
   'limit, and listener errors.';
 
-export function metricsOf(
-  { firstKept, watchableFrom }: Served,
+export function formatMetrics(
+  { firstKept, watchableFrom }: ServedReplica,
   {
     instanceNumber,
     master,
@@ -22,7 +22,7 @@ export function metricsOf(
     hasLeases,
     log,
   }: StatusReply,
-  { answered, connections, watchers, rejected }: Counts,
+  { answered, connections, watchers, rejected }: HttpCounters,
   requestsInFlight: number,
 ): string {
   const isMaster = hasLeases && leaseLeftMs > 0 ? 1 : 0;

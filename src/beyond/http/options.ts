@@ -1,8 +1,8 @@
 /** Parses and validates the `--http` flags: address, token and allowed origins. */
 import { type Address, formatAddress, parseAddress } from '../../shell/config/cluster-file.ts';
 import { MIN_KEY_BYTES } from '../../shell/net/hmac-envelope.ts';
-import { isLoopback, secretTextIn } from '../../shell/net/shared-key.ts';
-import { describe, UsageError } from '../../shell/runtime/failure.ts';
+import { isLoopback, readSecretText } from '../../shell/net/shared-key.ts';
+import { describeError, UsageError } from '../../shell/runtime/failure.ts';
 import type { HttpOptions } from './server.ts';
 
 export const TOKEN_FILE_HELP = `the bearer token for HTTP clients, ${MIN_KEY_BYTES} characters or \
@@ -17,7 +17,7 @@ export const ALLOW_ORIGIN_HELP =
  * Returns the HTTP options, or null without `--http`. Throws a `UsageError` for invalid flags,
  * including a non-loopback address without a token. Reads the token file.
  */
-export function httpOptionsOf(
+export function parseHttpOptions(
   addressText: string | undefined,
   tokenFile: string | undefined,
   isStore: boolean,
@@ -47,7 +47,7 @@ function parseHttpAddress(addressText: string): Address {
     );
     return { host: host === 'localhost' ? LOOPBACK : host, port };
   } catch (error) {
-    throw new UsageError(describe(error));
+    throw new UsageError(describeError(error));
   }
 }
 
@@ -62,13 +62,13 @@ function parseOrigin(text: string): string {
 
 function readTokenFile(file: string): string {
   try {
-    const token = secretTextIn(file);
+    const token = readSecretText(file);
     if (!/^[!-~]*$/.test(token)) throw new Error('the token must be visible ASCII, without spaces');
     if (token.length >= MIN_KEY_BYTES) return token;
     throw new Error(
       `the token has ${token.length} characters, and needs at least ${MIN_KEY_BYTES}`,
     );
   } catch (error) {
-    throw new UsageError(`the token file ${file} cannot be used: ${describe(error)}`);
+    throw new UsageError(`the token file ${file} cannot be used: ${describeError(error)}`);
   }
 }

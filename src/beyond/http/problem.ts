@@ -2,7 +2,7 @@
 import { STATUS_CODES } from 'node:http';
 import { printable } from '../../trace/printable.ts';
 
-export interface ProblemParts {
+export interface HttpErrorOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** Extra fields of the JSON body, for programs. */
   readonly more?: Readonly<Record<string, unknown>>;
@@ -11,24 +11,30 @@ export interface ProblemParts {
 }
 
 /** Returns a `Request-Id` header if the response body has a `requestId`. */
-export function idIn({ requestId }: Readonly<Record<string, unknown>>): Record<string, string> {
+export function requestIdHeader({
+  requestId,
+}: Readonly<Record<string, unknown>>): Record<string, string> {
   return typeof requestId === 'string' ? { 'request-id': requestId } : {};
 }
 
 /**
  * An error that is thrown to produce an HTTP error response. `detail` becomes its `detail` field.
  */
-export class Problem extends Error {
+export class HttpError extends Error {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly closes: boolean;
   readonly #extraFields: Readonly<Record<string, unknown>>;
 
-  constructor(status: number, detail: string, options: ProblemParts = {}) {
+  constructor(status: number, detail: string, options: HttpErrorOptions = {}) {
     super(detail);
     const { headers = {}, more = {}, closes = false } = options;
     this.status = status;
-    this.headers = { 'content-type': 'application/problem+json', ...idIn(more), ...headers };
+    this.headers = {
+      'content-type': 'application/problem+json',
+      ...requestIdHeader(more),
+      ...headers,
+    };
     this.closes = closes;
     this.#extraFields = more;
   }

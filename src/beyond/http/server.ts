@@ -19,22 +19,28 @@ import type { Messenger } from '../../environment.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
 import { type Address, type Cluster, formatAddress } from '../../shell/config/cluster-file.ts';
-import { sealer } from '../../shell/net/hmac-envelope.ts';
+import { createEnvelope } from '../../shell/net/hmac-envelope.ts';
 import type { Protection } from '../../shell/net/udp-messenger.ts';
-import { whyPortIsDenied } from '../../shell/net/udp-socket.ts';
-import { codeOf, describe, Failure } from '../../shell/runtime/failure.ts';
+import { describeDeniedPort } from '../../shell/net/udp-socket.ts';
+import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure.ts';
 import type { Turns } from '../../shell/runtime/turns.ts';
 import { ClientNetwork } from '../shell/client/client-network.ts';
-import { allowedAt, checkAsker, checkRequest, METHODS, routeOf } from './admission.ts';
-import { Body } from './body.ts';
+import {
+  authenticateRequest,
+  checkRequest,
+  findRoute,
+  formatAllowHeader,
+  METHODS,
+} from './admission.ts';
+import { RequestBody } from './body.ts';
 import { ConnectionLimit } from './connection-limit.ts';
-import type { Answer, Asking, Served } from './context.ts';
-import { isPreflight, pageHeaders } from './cors.ts';
-import { type TcpTable, Vanished } from './dead-connections.ts';
-import { InnerClients } from './inner-clients.ts';
-import { Problem } from './problem.ts';
-import { unavailable } from './store-requests.ts';
-import { parseTarget, type Target } from './target.ts';
+import type { HttpResponse, RequestContext, ServedReplica } from './context.ts';
+import { corsHeaders, isPreflight } from './cors.ts';
+import { DeadConnectionDetector, type TcpTableReader } from './dead-connections.ts';
+import { ClientPool } from './inner-clients.ts';
+import { HttpError } from './problem.ts';
+import { unavailableError } from './store-requests.ts';
+import { parseTarget, type RequestTarget } from './target.ts';
 
 export interface HttpOptions {
   readonly address: Address;
@@ -44,7 +50,7 @@ export interface HttpOptions {
   readonly origins?: readonly string[];
 }
 
-export interface Limits {
+export interface HttpLimits {
   readonly bodyBytes: number;
   /** The size limit for the headers, including the request line. */
   readonly headerBytes: number;
@@ -67,7 +73,7 @@ export interface Limits {
   readonly heartbeatMs: number;
 }
 
-export const LIMITS: Limits = {
+export const DEFAULT_HTTP_LIMITS: HttpLimits = {
   bodyBytes: 32_768,
   headerBytes: 8_192,
   connections: 500,
@@ -83,7 +89,7 @@ export const LIMITS: Limits = {
 };
 
 /** What the HTTP server needs from the Paxos server that hosts it. */
-export interface Inside {
+export interface HttpHost {
   readonly uid: Uid;
   readonly cluster: Cluster;
   readonly protection: Protection;
@@ -130,33 +136,33 @@ interface Connection {
   /** Whether a response has closed the connection, so that queued requests are dropped. */
   isClosed: boolean;
   /** The body of the latest request. */
-  body: Body | null;
+  body: RequestBody | null;
 }
 
-export class HttpDoor {
+export class HttpServer {
   readonly #options: HttpOptions;
-  readonly #limits: Limits;
+  readonly #limits: HttpLimits;
   readonly #turns: Turns;
   readonly #network: ClientNetwork;
-  readonly #clients: InnerClients;
+  readonly #clients: ClientPool;
   readonly #http: NodeServer;
   readonly #connectionStates = new WeakMap<Socket, Connection>();
   readonly #connections: ConnectionLimit;
   readonly #watchers = new Set<ServerResponse>();
-  readonly #deadConnections: Vanished;
+  readonly #deadConnections: DeadConnectionDetector;
   readonly #deadConnectionTimer: NodeJS.Timeout;
   readonly #responseCounts = new Map<string, number>();
   #rejectedCount = 0;
   #ignoredRequests = 0;
-  #replica: Served | null = null;
+  #replica: ServedReplica | null = null;
   #seq = 0;
 
   private constructor(
     options: HttpOptions,
-    { uid, cluster, turns }: Inside,
+    { uid, cluster, turns }: HttpHost,
     network: ClientNetwork,
-    limits: Limits,
-    tcpTable: TcpTable | undefined,
+    limits: HttpLimits,
+    tcpTable: TcpTableReader | undefined,
   ) {
     this.#options = options;
     this.#limits = limits;
@@ -169,7 +175,7 @@ export class HttpDoor {
       const replica = this.#replica;
       return replica?.reached ?? (replica?.master === uid ? replica.instanceNumber : null);
     };
-    this.#clients = new InnerClients(getVoters, pickServer, getOpenInstance, (to, message) => {
+    this.#clients = new ClientPool(getVoters, pickServer, getOpenInstance, (to, message) => {
       if (to === uid) this.#sendToReplica(message);
       else network.send(to, message);
     });
@@ -180,7 +186,7 @@ export class HttpDoor {
       reservedDescriptors: RESERVED_DESCRIPTORS,
       onRefused: (socket, why) => this.#reportRejection(formatPeerAddress(socket), why),
     });
-    this.#deadConnections = new Vanished(tcpTable);
+    this.#deadConnections = new DeadConnectionDetector(tcpTable);
     const intervalMs = limits.idleMs / CHECKS_PER_IDLE_TIMEOUT;
     this.#deadConnectionTimer = setInterval(() => this.#closeDeadWatchers(), intervalMs).unref();
   }
@@ -191,14 +197,14 @@ export class HttpDoor {
    */
   static async open(
     options: HttpOptions,
-    host: Inside,
-    limits = LIMITS,
-    tcpTable?: TcpTable,
-  ): Promise<HttpDoor> {
+    host: HttpHost,
+    limits = DEFAULT_HTTP_LIMITS,
+    tcpTable?: TcpTableReader,
+  ): Promise<HttpServer> {
     const { cluster, protection } = host;
     // Even a single-server cluster needs the client network, since members may be added later.
-    const network = await ClientNetwork.open(cluster, sealer(protection.key), () => {});
-    const server = new HttpDoor(options, host, network, limits, tcpTable);
+    const network = await ClientNetwork.open(cluster, createEnvelope(protection.key), () => {});
+    const server = new HttpServer(options, host, network, limits, tcpTable);
     try {
       await server.#listen();
     } catch (error) {
@@ -278,7 +284,7 @@ export class HttpDoor {
     } catch (error) {
       throw new Failure(describeBindError(error, address));
     }
-    this.#http.on('error', (error) => this.#reportRejection('http', describe(error)));
+    this.#http.on('error', (error) => this.#reportRejection('http', describeError(error)));
   }
 
   // In-process messages between the client sessions and the replica.
@@ -295,7 +301,7 @@ export class HttpDoor {
   #deliverReply(message: Reply): void {
     this.#seq += 1;
     this.#turns.trace({ event: 'reply', to: HTTP_CLIENT, seq: this.#seq, message });
-    const { uid } = this.#replica as Served;
+    const { uid } = this.#replica as ServedReplica;
     queueMicrotask(() => this.#clients.receive(uid, message));
   }
 
@@ -329,7 +335,7 @@ export class HttpDoor {
       request.socket.pause();
     }
     const sendContinue = () => wantsContinue && response.writeContinue();
-    const body = new Body(request, bodyBytes, sendContinue);
+    const body = new RequestBody(request, bodyBytes, sendContinue);
     connection.body = body;
     connection.queuedRequests += 1;
     connection.queueTail = connection.queueTail.then(async () => {
@@ -349,19 +355,21 @@ export class HttpDoor {
     request: IncomingMessage,
     response: ServerResponse,
     connection: Connection,
-    body: Body,
+    body: RequestBody,
     isQueueFull: boolean,
   ): Promise<void> {
     const label = { route: 'none' };
-    let result: Answer | Problem;
+    let result: HttpResponse | HttpError;
     try {
       if (isQueueFull) {
-        throw new Problem(503, 'too many pending requests on this connection', { closes: true });
+        throw new HttpError(503, 'too many pending requests on this connection', { closes: true });
       }
       result = await this.#dispatch(request, body, label);
     } catch (error) {
       const httpError =
-        error instanceof Problem ? error : new Problem(500, `internal error: ${describe(error)}`);
+        error instanceof HttpError
+          ? error
+          : new HttpError(500, `internal error: ${describeError(error)}`);
       result = httpError;
       if (REPORTED_STATUSES.has(httpError.status)) {
         this.#reportRejection(formatPeerAddress(request.socket), httpError.message);
@@ -369,7 +377,7 @@ export class HttpDoor {
     }
     // Node discards the data that it has read after a request with `Upgrade`.
     const isLast = body.isUnread || request.headers.upgrade !== undefined;
-    const closes = isLast || (result instanceof Problem && result.closes);
+    const closes = isLast || (result instanceof HttpError && result.closes);
     if (closes) {
       connection.isClosing = true;
       connection.isClosed = true;
@@ -379,24 +387,32 @@ export class HttpDoor {
   }
 
   /** Checks a request and runs its route. Sets `label.route`, for the metrics. */
-  async #dispatch(request: IncomingMessage, body: Body, label: { route: string }): Promise<Answer> {
+  async #dispatch(
+    request: IncomingMessage,
+    body: RequestBody,
+    label: { route: string },
+  ): Promise<HttpResponse> {
     const { method = '', headers } = request;
     const { token, origins = [] } = this.#options;
     const target = parseTarget(request.url ?? '');
     const isCorsPreflight = method === 'OPTIONS' && isPreflight(headers, origins);
-    if (!isCorsPreflight) checkAsker(request, target, token, origins);
+    if (!isCorsPreflight) authenticateRequest(request, target, token, origins);
     if (method === 'OPTIONS') {
-      return { status: 204, headers: { allow: allowedAt(target) }, body: '' };
+      return { status: 204, headers: { allow: formatAllowHeader(target) }, body: '' };
     }
-    const route = routeOf(method, target);
+    const route = findRoute(method, target);
     label.route = route.path;
     checkRequest(request, target, route);
     return route.answer(this.#createContext(request, target, body));
   }
 
-  #createContext({ headers }: IncomingMessage, { path, query }: Target, body: Body): Asking {
+  #createContext(
+    { headers }: IncomingMessage,
+    { path, query }: RequestTarget,
+    body: RequestBody,
+  ): RequestContext {
     const replica = this.#replica;
-    if (replica === null) throw unavailable('this server has not started yet');
+    if (replica === null) throw unavailableError('this server has not started yet');
     const { patienceMs, heartbeatMs } = this.#limits;
     const counts = {
       answered: this.#responseCounts,
@@ -418,15 +434,19 @@ export class HttpDoor {
   }
 
   /** Writes a response. Resolves when it has been sent, or the client has disconnected. */
-  async #send(response: ServerResponse, result: Answer | Problem, closes: boolean): Promise<void> {
+  async #send(
+    response: ServerResponse,
+    result: HttpResponse | HttpError,
+    closes: boolean,
+  ): Promise<void> {
     const { status, headers, body } = result;
-    const stream = result instanceof Problem ? undefined : result.stream;
+    const stream = result instanceof HttpError ? undefined : result.stream;
     // A watcher never becomes idle, so watchers must leave connections for other clients.
     const maxWatchers = Math.min(this.#limits.watchers, Math.ceil(this.#connections.max / 2));
     if (stream !== undefined && this.#watchers.size >= maxWatchers) {
       return this.#send(
         response,
-        unavailable(`too many watchers: ${this.#watchers.size} are already connected`),
+        unavailableError(`too many watchers: ${this.#watchers.size} are already connected`),
         closes,
       );
     }
@@ -438,7 +458,7 @@ export class HttpDoor {
       'x-content-type-options': 'nosniff',
       'cache-control': 'no-store',
       ...headers,
-      ...pageHeaders(request.headers, this.#options.origins ?? [], headers['allow']),
+      ...corsHeaders(request.headers, this.#options.origins ?? [], headers['allow']),
     };
     if (hasLength) allHeaders['content-length'] = `${Buffer.byteLength(body)}`;
     if (closes) allHeaders['connection'] = 'close';
@@ -465,12 +485,12 @@ export class HttpDoor {
 
   /** Handles a malformed or incomplete request. Earlier requests are answered first. */
   #handleParseError(error: Error, socket: Socket): void {
-    if (codeOf(error) === 'ECONNRESET' || !socket.writable) return void socket.destroy();
+    if (errorCodeOf(error) === 'ECONNRESET' || !socket.writable) return void socket.destroy();
     const [status, why] = describeParseError(error);
-    const httpError = new Problem(status, why, { closes: true });
+    const httpError = new HttpError(status, why, { closes: true });
     this.#reportRejection(
       formatPeerAddress(socket),
-      `${why} (${codeOf(error) ?? describe(error)})`,
+      `${why} (${errorCodeOf(error) ?? describeError(error)})`,
     );
     const connection = this.#connectionOf(socket);
     connection.isClosing = true;
@@ -486,13 +506,13 @@ export class HttpDoor {
     connection.isClosing = true;
     const errorOptions = { closes: true, headers: { allow: METHODS.join(', ') } };
     this.#closeWithError(
-      new Problem(405, 'CONNECT is not supported', errorOptions),
+      new HttpError(405, 'CONNECT is not supported', errorOptions),
       socket,
       connection,
     );
   }
 
-  #closeWithError(httpError: Problem, socket: Socket, connection: Connection): void {
+  #closeWithError(httpError: HttpError, socket: Socket, connection: Connection): void {
     connection.queueTail = connection.queueTail.then(() => {
       if (!connection.isClosed && socket.writable) socket.write(httpError.bytes);
       connection.isClosed = true;
@@ -511,7 +531,7 @@ export class HttpDoor {
   }
 }
 
-function isServable(replica: ReplicatedValue): replica is ReplicatedValue & Served {
+function isServable(replica: ReplicatedValue): replica is ReplicatedValue & ServedReplica {
   return 'changesFrom' in replica;
 }
 
@@ -520,10 +540,10 @@ function describeParseError(error: Error): readonly [status: number, why: string
   const { rawPacket, bytesParsed = 0 } = error as { rawPacket?: Buffer; bytesParsed?: number };
   const unparsed = `${rawPacket?.subarray(bytesParsed)}`;
   const isUnknownMethod = /^[\w!#$%&'*+.^`|~-]* \S+ HTTP\/1\.[01]\r?\n/.test(unparsed);
-  if (codeOf(error) === 'HPE_INVALID_METHOD' && isUnknownMethod) {
+  if (errorCodeOf(error) === 'HPE_INVALID_METHOD' && isUnknownMethod) {
     return [501, `unsupported method: use one of ${METHODS.join(', ')}`];
   }
-  return PARSE_ERROR_RESPONSES.get(codeOf(error)) ?? [400, 'the request is not valid HTTP'];
+  return PARSE_ERROR_RESPONSES.get(errorCodeOf(error)) ?? [400, 'the request is not valid HTTP'];
 }
 
 function formatPeerAddress({ remoteAddress, remotePort }: Socket): string {
@@ -533,12 +553,12 @@ function formatPeerAddress({ remoteAddress, remotePort }: Socket): string {
 
 function describeBindError(error: unknown, address: Address): string {
   const addressText = formatAddress(address);
-  switch (codeOf(error)) {
+  switch (errorCodeOf(error)) {
     case 'EADDRINUSE':
       return `the address ${addressText} is in use: choose another one with --http`;
     case 'EACCES':
-      return `${whyPortIsDenied(addressText, address.port)} with --http`;
+      return `${describeDeniedPort(addressText, address.port)} with --http`;
     default:
-      return `cannot listen on ${addressText}: ${describe(error)}; choose another --http`;
+      return `cannot listen on ${addressText}: ${describeError(error)}; choose another --http`;
   }
 }

@@ -10,12 +10,12 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { PeerMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { NOT_BELIEVED } from '../../trouble/plausibility.ts';
+import { IMPLAUSIBLE_PREFIX } from '../../trouble/plausibility.ts';
 import type { IncomingSnapshot } from '../store/incoming-snapshot.ts';
 import type { SnapshotChunk, SnapshotRequest } from '../store/messages.ts';
 import { chunkAt } from '../store/snapshot.ts';
-import { SnapshotReading } from '../store/snapshot-reading.ts';
-import type { Forgetting, KeptInstances, MadeState } from './compaction.ts';
+import { SnapshotDownload } from '../store/snapshot-reading.ts';
+import type { Compaction, LeaderlessStateBuilder, SavedInstances } from './compaction.ts';
 import type { Progress } from './messages.ts';
 
 /** Maximum number of snapshot chunks in flight to one server. */
@@ -43,10 +43,10 @@ interface PeerState {
   lastRequestAtMs: number;
 }
 
-export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
+export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
   return class Laggards extends Base {
     readonly #peers = new Map<Uid, PeerState>();
-    readonly #download = new SnapshotReading<MadeState>();
+    readonly #download = new SnapshotDownload<LeaderlessStateBuilder>();
     /** The number of retries since the last chunk arrived. */
     #retries = 0;
     #retryTimer: Timer | null = null;
@@ -61,7 +61,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
     }
 
     /** Adds the partly received snapshot to the saved state. */
-    protected override get kept(): KeptInstances {
+    protected override get kept(): SavedInstances {
       const { onDisk: next } = this.#download;
       return next === null ? super.kept : { ...super.kept, next };
     }
@@ -171,7 +171,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       }
       this.#retries = 0;
       if (result.wrong !== undefined) {
-        return this.ignoreIn(instanceNumber, `${NOT_BELIEVED}: ${result.wrong}`);
+        return this.ignoreIn(instanceNumber, `${IMPLAUSIBLE_PREFIX}: ${result.wrong}`);
       }
       this.ignoreIn(instanceNumber, `I have ${incoming.read} of ${incoming.total} characters`);
       if (result.head !== undefined) return this.#install(incoming);
@@ -215,7 +215,7 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       this.environment.messenger.send(sources, request);
     }
 
-    #scheduleRetry(incoming: IncomingSnapshot<MadeState>): void {
+    #scheduleRetry(incoming: IncomingSnapshot<LeaderlessStateBuilder>): void {
       this.#retryTimer = this.environment.clock.after(RETRY_AFTER_MS, () => {
         if (this.#download.incoming !== incoming) return;
         this.#retries += 1;
@@ -230,7 +230,12 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
       });
     }
 
-    #install({ from, instanceNumber, soFar, state }: IncomingSnapshot<MadeState>): void {
+    #install({
+      from,
+      instanceNumber,
+      soFar,
+      state,
+    }: IncomingSnapshot<LeaderlessStateBuilder>): void {
       this.#download.end();
       this.use(state, soFar);
       const { digest } = state;
@@ -247,4 +252,4 @@ export function Laggards<TBase extends Constructor<Forgetting>>(Base: TBase) {
   };
 }
 
-export type Laggards = InstanceType<ReturnType<typeof Laggards<Constructor<Forgetting>>>>;
+export type Laggards = InstanceType<ReturnType<typeof Laggards<Constructor<Compaction>>>>;

@@ -1,5 +1,5 @@
 /**
- * `Forgetting`: compaction for EPaxos. Snapshots replace old instances.
+ * `Compaction`: compaction for EPaxos. Snapshots replace old instances.
  *
  * Instances cannot be kept until every server has executed them, because a server may never come
  * back. So from time to time a server proposes a *barrier*, a command that depends
@@ -18,27 +18,27 @@
 import { EMPTY_CHAIN } from '../../chain.ts';
 import type { Timer } from '../../environment.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { MustStop } from '../../trouble/cluster-check.ts';
+import { FatalStateError } from '../../trouble/cluster-check.ts';
 import { isCount, MAX_NUMBER } from '../../wire/fields.ts';
-import { isListOf, isObjectOf, isRecord, isWhole } from '../../wire/shapes.ts';
+import { isIntegerBetween, isListOf, isObjectOf, isRecord } from '../../wire/shapes.ts';
 import type {} from '../store/events.ts'; // declares the events that it traces
 import { digestOf } from '../store/links.ts';
-import { bytesFor, linkBytes, SHARES } from '../store/memory.ts';
-import { MAX_PART, MAX_VOTERS } from '../store/messages.ts';
+import { budgetBytes, linkBytes, MEMORY_BUDGETS } from '../store/memory.ts';
+import { MAX_PART_BYTES, MAX_VOTERS } from '../store/messages.ts';
 import {
+  combineDigests,
   isSnapshot,
-  lengthOf,
-  mixedDigest,
   type NewState,
   type Snapshot,
   SnapshotReader,
   SnapshotWriter,
+  snapshotTextLength,
 } from '../store/snapshot.ts';
-import { isStates, type States } from './instance.ts';
-import { type Floor, isMoment } from './interference.ts';
+import { type InstancePages, isInstancePages } from './instance.ts';
+import { isBarrier, type LastBarrier } from './interference.ts';
 import type { Leaderless } from './leaderless.ts';
 import type { Command } from './links.ts';
-import { Done } from './order.ts';
+import { ExecutedSet } from './order.ts';
 
 /** The number of executed instances between two barriers, unless the byte limit comes first. */
 const INSTANCES_PER_BARRIER = 2_000;
@@ -54,22 +54,22 @@ const MAX_BYTES_FACTOR = 4;
 const COPIES_PER_COMMAND = 3;
 
 /** The saved state, apart from the chain, which stays empty. */
-export interface KeptInstances {
+export interface SavedInstances {
   readonly snapshot: Snapshot | null;
   /** The incomplete snapshot that is being written or received. */
   readonly next: Snapshot | null;
-  readonly instances: States;
+  readonly instances: InstancePages;
 }
 
 /** A state that is being built, and the instances that it includes. */
-export interface MadeState extends NewState {
+export interface LeaderlessStateBuilder extends NewState {
   /** The executed instances. */
-  done: Done['piece'];
+  done: ExecutedSet['piece'];
   /** The barrier at which the snapshot was taken. */
-  floor: Floor;
+  floor: LastBarrier;
 }
 
-export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
+export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return class Compaction extends Base {
     #snapshot: Snapshot | null = null;
     /** The incomplete snapshot that is being written. */
@@ -79,9 +79,9 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
      * This can be fewer than `finished`: a no-op is not ordered, so peers may not know of it unless
      * the barrier depends on it.
      */
-    readonly #shared = new Done(this.uids.length);
+    readonly #shared = new ExecutedSet(this.uids.length);
     /** The instances that the current snapshot replaces: `#shared` at the time of its barrier. */
-    readonly #replaced = new Done(this.uids.length);
+    readonly #replaced = new ExecutedSet(this.uids.length);
     #instancesSinceBarrier = 0;
     #bytesSinceBarrier = 0;
     /** The memory used by the commands executed since the snapshot, in bytes. */
@@ -101,8 +101,8 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
      * large state is not rewritten after only a few large values.
      */
     get #maxBytesPerBarrier(): number {
-      const snapshotLength = this.#snapshot === null ? 0 : lengthOf(this.#snapshot);
-      return Math.max(bytesFor(SHARES.links, this.environment), snapshotLength / 2);
+      const snapshotLength = this.#snapshot === null ? 0 : snapshotTextLength(this.#snapshot);
+      return Math.max(budgetBytes(MEMORY_BUDGETS.links, this.environment), snapshotLength / 2);
     }
 
     /** The progress towards the next barrier, which is due at 1. */
@@ -118,7 +118,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     /** The length of the parts of a snapshot, in characters. */
     protected get partLength(): number {
-      return MAX_PART;
+      return MAX_PART_BYTES;
     }
 
     /** The latest complete snapshot, or null if there is none yet. */
@@ -132,12 +132,12 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** The instances that a snapshot taken now would replace: see `#shared`. */
-    protected get shared(): Done['piece'] {
+    protected get shared(): ExecutedSet['piece'] {
       return this.#shared.piece;
     }
 
     /** The instances that the current snapshot replaces. */
-    protected get replaced(): Done['piece'] {
+    protected get replaced(): ExecutedSet['piece'] {
       return this.#replaced.piece;
     }
 
@@ -173,15 +173,15 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     // Persistence.
 
     /** The state that this layer saves to disk. */
-    protected override get kept(): KeptInstances {
+    protected override get kept(): SavedInstances {
       return { snapshot: this.#snapshot, next: this.#partialSnapshot, instances: this.states };
     }
 
     protected override restore(saved: unknown): void {
       if (saved === undefined) return;
-      if (!isSavedInstances(saved)) throw new MustStop(NOT_LEADERLESS_MESSAGE);
+      if (!isSavedInstances(saved)) throw new FatalStateError(NOT_LEADERLESS_MESSAGE);
       const { snapshot, instances } = saved;
-      if (!isStates(instances, this.knownServers)) {
+      if (!isInstancePages(instances, this.knownServers)) {
         throw new Error('its stored instances are invalid');
       }
       if (snapshot !== null) {
@@ -197,7 +197,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     override start(): void {
       super.start();
       const hasChain = this.instanceNumber > 1 || this.acceptorState.promisedId !== null;
-      if (hasChain || !this.votes) throw new MustStop(NOT_LEADERLESS_MESSAGE);
+      if (hasChain || !this.votes) throw new FatalStateError(NOT_LEADERLESS_MESSAGE);
     }
 
     override stop(): void {
@@ -215,7 +215,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.#bytesSinceBarrier += bytes;
       this.#bytesSinceSnapshot += bytes;
       this.#shared.add(number);
-      if (!isMoment(command)) return;
+      if (!isBarrier(command)) return;
       for (const last of this.known(number)?.chosen?.after ?? []) this.#shared.addUpTo(last);
       this.#executedBarrier = number;
     }
@@ -251,7 +251,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
       const head = {
         instanceNumber,
         chain: EMPTY_CHAIN,
-        digest: mixedDigest(digestOf(EMPTY_CHAIN), digest),
+        digest: combineDigests(digestOf(EMPTY_CHAIN), digest),
       };
       const executed = this.shared;
       const pieces = snapshotPieces(executed, this.places.floor, this.takeState());
@@ -261,7 +261,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** Writes the snapshot in steps. `bytes` is the memory of the commands that it replaces. */
-    #writeSnapshot(writer: SnapshotWriter, executed: Done['piece'], bytes: number): void {
+    #writeSnapshot(writer: SnapshotWriter, executed: ExecutedSet['piece'], bytes: number): void {
       const bytesBefore = this.#bytesSinceSnapshot;
       this.#writeTimer = this.environment.clock.after(STEP_PAUSE_MS, () => {
         if (this.#mustKeepSnapshot) {
@@ -309,7 +309,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** Makes this the current snapshot, and discards the instances that the previous one covers. */
-    #adoptSnapshot(snapshot: Snapshot, executed: Done['piece']): void {
+    #adoptSnapshot(snapshot: Snapshot, executed: ExecutedSet['piece']): void {
       this.#snapshot = snapshot;
       this.#partialSnapshot = null;
       this.forget((number) => this.isReplaced(number));
@@ -326,7 +326,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** Installs a snapshot: replaces the state, and marks the instances it covers as executed. */
-    protected use(builder: MadeState, snapshot: Snapshot): void {
+    protected use(builder: LeaderlessStateBuilder, snapshot: Snapshot): void {
       this.finish(builder.done);
       this.places.restore(builder.floor);
       this.#snapshot = snapshot;
@@ -340,7 +340,7 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
     }
 
     /** Returns a builder for a snapshot's state. The first two pieces describe the barrier. */
-    protected newMadeState(): MadeState {
+    protected newMadeState(): LeaderlessStateBuilder {
       const state = this.newState();
       return {
         done: this.finished.piece,
@@ -360,32 +360,32 @@ export function Forgetting<TBase extends Constructor<Leaderless>>(Base: TBase) {
   };
 }
 
-export type Forgetting = InstanceType<ReturnType<typeof Forgetting<Constructor<Leaderless>>>>;
+export type Compaction = InstanceType<ReturnType<typeof Compaction<Constructor<Leaderless>>>>;
 
 const NOT_LEADERLESS_MESSAGE =
   'it was written without --leaderless: omit that flag, or choose another --state-dir';
 
-function isSavedInstances(saved: unknown): saved is KeptInstances {
+function isSavedInstances(saved: unknown): saved is SavedInstances {
   if (!isRecord(saved)) return false;
   const { snapshot, instances } = saved;
   return (snapshot === null || isSnapshot(snapshot)) && isRecord(instances);
 }
 
-const isNumberList = isListOf(isWhole(-MAX_VOTERS, MAX_NUMBER));
+const isNumberList = isListOf(isIntegerBetween(-MAX_VOTERS, MAX_NUMBER));
 
-function isExecutedSetData(value: unknown): value is Done['piece'] {
+function isExecutedSetData(value: unknown): value is ExecutedSet['piece'] {
   return (
     Array.isArray(value) && value.length === 2 && value.every((list) => isNumberList(list, []))
   );
 }
 
-function isLastBarrier(value: unknown): value is Floor {
+function isLastBarrier(value: unknown): value is LastBarrier {
   return isObjectOf({ number: isCount, version: isCount })(value, []);
 }
 
 function* snapshotPieces(
-  executed: Done['piece'],
-  barrier: Floor,
+  executed: ExecutedSet['piece'],
+  barrier: LastBarrier,
   state: Iterable<unknown>,
 ): Generator<unknown> {
   yield ['done', executed];

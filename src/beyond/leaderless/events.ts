@@ -2,14 +2,14 @@
 import { type EventsOf, isText } from '../../wire/decisions.ts';
 import { isCount, isLink, isRequestId, isStoredNumber } from '../../wire/fields.ts';
 import { isListOf, isUid, orNull, type Shape } from '../../wire/shapes.ts';
-import type { Command, PlacedLink } from './links.ts';
+import type { Command, EpaxosLink } from './links.ts';
 import './messages.ts';
 
 const instanceFields = { instanceNumber: isStoredNumber };
-const isEpaxosLinkField = isLink as Shape<never> as Shape<PlacedLink>;
+const isEpaxosLinkField = isLink as Shape<never> as Shape<EpaxosLink>;
 const isCommand = isLink as Shape<never> as Shape<Command>;
 
-export const DECISIONS = {
+export const LEADERLESS_EVENT_SCHEMAS = {
   /** The server has answered a pre-accept with the dependencies `after`. */
   seen: {
     ...instanceFields,
@@ -34,7 +34,7 @@ export const DECISIONS = {
   },
 };
 
-type EventsByName = EventsOf<typeof DECISIONS>;
+type EventsByName = EventsOf<typeof LEADERLESS_EVENT_SCHEMAS>;
 declare module '../../wire/decisions.ts' {
   interface Decisions extends EventsByName {}
 }

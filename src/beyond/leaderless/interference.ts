@@ -14,18 +14,18 @@
  * known so far comes before it, and every new one comes after it. So all servers have the same
  * state there. That is why snapshots and reads of all keys happen at barriers.
  *
- * For each place, `Places` tracks the dependencies of the next command there. Of the executed
+ * For each place, `ConflictIndex` tracks the dependencies of the next command there. Of the executed
  * instances, the last one is enough: it comes after all earlier ones.
  */
 
-import { partsOf } from '../../chain.ts';
-import { placesOf as placesOfLine } from '../store/commands.ts';
-import { singlesOf } from '../store/links.ts';
-import { placeOf as placeOfQuery } from '../store/queries.ts';
+import { parseRequestId } from '../../chain.ts';
+import { commandConflictKeys as placesOfLine } from '../store/commands.ts';
+import { unbatchLink } from '../store/links.ts';
+import { queryConflictKey as placeOfQuery } from '../store/queries.ts';
 import type { Command } from './links.ts';
 
 /** Whether a command is a barrier, which is encoded as a link that only reads. */
-export function isMoment(command: Command | null): boolean {
+export function isBarrier(command: Command | null): boolean {
   return command !== null && 'read' in command;
 }
 
@@ -37,10 +37,10 @@ export function placeOf(line: string): string {
 /** Returns all places that a command touches. Not for barriers, which have no list of places. */
 export function placesOf(command: Command): ReadonlySet<string> {
   const places = new Set<string>();
-  for (const link of singlesOf(command)) {
+  for (const link of unbatchLink(command)) {
     if (!('update' in link)) continue;
     for (const place of placesOfLine(link.update)) places.add(place);
-    if ('request' in link) places.add(`client ${partsOf(link.request).client}`);
+    if ('request' in link) places.add(`client ${parseRequestId(link.request).client}`);
   }
   return places;
 }
@@ -53,10 +53,10 @@ interface LastExecuted {
 }
 
 /** The last executed barrier and the highest version before it. Both are 0 before the first. */
-export type Floor = LastExecuted;
+export type LastBarrier = LastExecuted;
 
-export class Places {
-  #lastBarrier: Floor = { number: 0, version: 0 };
+export class ConflictIndex {
+  #lastBarrier: LastBarrier = { number: 0, version: 0 };
   #highestVersion = 0;
   /** The last executed instance at each place that was touched since the last barrier. */
   readonly #lastExecuted = new Map<string, LastExecuted>();
@@ -67,12 +67,12 @@ export class Places {
   readonly #placesByInstance = new Map<number, readonly string[]>();
 
   /** The last executed barrier. It is the dependency at places not touched since. */
-  get floor(): Floor {
+  get floor(): LastBarrier {
     return this.#lastBarrier;
   }
 
   /** Resets the executed history to this barrier, after executing it or installing its snapshot. */
-  restore(barrier: Floor): void {
+  restore(barrier: LastBarrier): void {
     this.#lastBarrier = barrier;
     this.#highestVersion = barrier.version;
     this.#lastExecuted.clear();
@@ -80,7 +80,7 @@ export class Places {
 
   /** Registers a command that may commit in this instance, so that new commands depend on it. */
   open(number: number, command: Command): void {
-    if (isMoment(command)) {
+    if (isBarrier(command)) {
       this.#openBarriers.add(number);
       return;
     }
@@ -110,7 +110,7 @@ export class Places {
    * versions, because a later command may have a lower one.
    */
   carryOut(number: number, command: Command): number {
-    if (isMoment(command)) {
+    if (isBarrier(command)) {
       this.restore({ number, version: this.#highestVersion });
       return this.#highestVersion + 1;
     }

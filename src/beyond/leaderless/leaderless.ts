@@ -6,7 +6,7 @@
  *
  * This class is a `ReplicatedValue` whose chain stays empty. The base class handles one open
  * instance; this class does the same for each of many: it answers messages, counts votes and saves
- * its state before it sends. Timeouts and retries are left to `Pursuit`. A committed command is
+ * its state before it sends. Timeouts and retries are left to `Recovery`. A committed command is
  * executed as soon as all its direct and indirect dependencies are committed.
  *
  * Four rules are added to those of `replicated-value.ts`:
@@ -30,24 +30,24 @@ import type {
   Promised,
   Question,
 } from '../../messages.ts';
-import { NOT_BELIEVED } from '../../trouble/plausibility.ts';
+import { IMPLAUSIBLE_PREFIX } from '../../trouble/plausibility.ts';
 import type { Decision } from '../../wire/decisions.ts';
 import type {} from './events.ts'; // declares the events that it traces
-import type { LeaderlessInstance, Verdict } from './instance.ts';
+import type { LeaderlessInstance, PreAcceptVerdict } from './instance.ts';
 import { Instances } from './instances.ts';
-import { isMoment, Places, placesOf } from './interference.ts';
-import { type Command, inOrder, type PlacedLink } from './links.ts';
-import { MAX_AFTER, type PreAccept, type PreAccepted } from './messages.ts';
-import { type Circle, Order } from './order.ts';
+import { ConflictIndex, isBarrier, placesOf } from './interference.ts';
+import { type Command, type EpaxosLink, sortedUnique } from './links.ts';
+import { MAX_DEPENDENCIES, type PreAccept, type PreAccepted } from './messages.ts';
+import { ExecutionOrder, type GraphComponent } from './order.ts';
 
 export class Leaderless extends Instances {
   /** The instances that this server knows of and has not executed. */
   readonly #unexecuted = new Set<number>();
   /** Tracks which instances touch each key or lock, to find a command's dependencies. */
-  protected readonly places = new Places();
-  #order = new Order((number) => this.#isScheduled(number));
+  protected readonly places = new ConflictIndex();
+  #order = new ExecutionOrder((number) => this.#isScheduled(number));
   /** The strongly connected components that are ready to execute, in execution order. */
-  #readyComponents: Circle[] = [];
+  #readyComponents: GraphComponent[] = [];
   #isExecuting = false;
 
   /** The known instances that are not committed, as far as this server knows. */
@@ -67,7 +67,7 @@ export class Leaderless extends Instances {
    * executes those that are ready. Called after a start and after installing a snapshot.
    */
   protected carryOutAgain(): void {
-    this.#order = new Order((number) => this.#isScheduled(number));
+    this.#order = new ExecutionOrder((number) => this.#isScheduled(number));
     for (const [number, { chosen }] of [...this.all]) {
       const isExecuted = this.finished.has(number);
       if (!isExecuted && chosen !== null) this.#executeWhenReady(number, chosen);
@@ -90,7 +90,8 @@ export class Leaderless extends Instances {
 
   override receive(from: Uid, message: PeerMessage): void {
     const { type, instanceNumber } = message;
-    if (this.isTooFar(message)) return this.ignoreIn(instanceNumber, `${NOT_BELIEVED}: too far`);
+    if (this.isTooFar(message))
+      return this.ignoreIn(instanceNumber, `${IMPLAUSIBLE_PREFIX}: too far`);
     const isRequest = type === 'pre_accept' || type === 'prepare' || type === 'accept';
     if (this.isForgotten(instanceNumber)) {
       if (isRequest) return this.askedForForgotten(from, instanceNumber);
@@ -133,10 +134,10 @@ export class Leaderless extends Instances {
     const instance = this.instance(instanceNumber);
     if (instance.hasPromised) return this.ignoreIn(instanceNumber, 'another server finishes it');
     if (command === null || from !== instance.owner) {
-      return this.ignoreIn(instanceNumber, `${NOT_BELIEVED}: only its owner asks so`);
+      return this.ignoreIn(instanceNumber, `${IMPLAUSIBLE_PREFIX}: only its owner asks so`);
     }
     const knownDependencies = instance.seen === null ? this.before(instanceNumber, command) : [];
-    if (inOrder([...link.after, ...knownDependencies]).length > MAX_AFTER) {
+    if (sortedUnique([...link.after, ...knownDependencies]).length > MAX_DEPENDENCIES) {
       return this.ignoreIn(instanceNumber, 'it comes after too many that are open');
     }
     const { after } = this.#durably(instanceNumber, () => instance.see(link, knownDependencies));
@@ -197,7 +198,7 @@ export class Leaderless extends Instances {
     const count = learner.acceptorsOf(proposalId).length;
     const tally = { instanceNumber, proposalId, count, servers: this.uids.length };
     if (!isChosen) return this.environment.trace({ event: 'count', of: 'accepted', ...tally });
-    this.#commit(value as PlacedLink, { event: 'chosen', ...tally, value });
+    this.#commit(value as EpaxosLink, { event: 'chosen', ...tally, value });
   }
 
   // Operations and hooks for the layers above.
@@ -209,7 +210,7 @@ export class Leaderless extends Instances {
   protected begin(command: Command): number | null {
     const instanceNumber = this.latestOwn + this.uids.length;
     const after = this.before(instanceNumber, command);
-    if (after.length > MAX_AFTER / 2) return null;
+    if (after.length > MAX_DEPENDENCIES / 2) return null;
     const link = { placed: command, after, id: command.id };
     this.instance(instanceNumber).open();
     this.ask({ type: 'pre_accept', instanceNumber, link });
@@ -240,17 +241,17 @@ export class Leaderless extends Instances {
 
   /** Returns the command's dependencies, as far as this server knows them. */
   protected before(instanceNumber: number, command: Command): readonly number[] {
-    if (!isMoment(command)) return inOrder(this.places.before(placesOf(command)));
+    if (!isBarrier(command)) return sortedUnique(this.places.before(placesOf(command)));
     // Each owner's latest instance implies all its earlier ones: see `#dependenciesOf`.
     const latest = this.latest.map((number) =>
       number === instanceNumber ? number - this.uids.length : number,
     );
-    return inOrder(latest.filter((number) => number > 0));
+    return sortedUnique(latest.filter((number) => number > 0));
   }
 
   /** Returns the instances that a read of this place (a key or a lock) must wait for. */
   protected writersAt(place: string): readonly number[] {
-    return inOrder(this.places.before([place]));
+    return sortedUnique(this.places.before([place]));
   }
 
   /** Called periodically, to tell the peers the latest instances that this server knows. */
@@ -271,7 +272,7 @@ export class Leaderless extends Instances {
   protected gatherBefore(): void {}
 
   /** Called when this server learns that an instance is committed. */
-  protected closed(_instanceNumber: number, _link: PlacedLink): void {}
+  protected closed(_instanceNumber: number, _link: EpaxosLink): void {}
 
   /** Executes a command. Called in execution order, once all its dependencies are committed. */
   protected carryOut(_instanceNumber: number, _command: Command, _version: number): void {}
@@ -289,7 +290,7 @@ export class Leaderless extends Instances {
     return { number: RESERVED_NUMBER, uid: this.uid };
   }
 
-  #decide(instanceNumber: number, verdict: Verdict): void {
+  #decide(instanceNumber: number, verdict: PreAcceptVerdict): void {
     const instance = this.instance(instanceNumber);
     const { count, same } = instance.tally;
     const servers = this.uids.length;
@@ -305,18 +306,18 @@ export class Leaderless extends Instances {
     this.environment.trace({ event: 'lead', ...round, count, bound: null });
     instance.proposer.assumeLeadership();
     const proposal = instance.union();
-    if (proposal.after.length <= MAX_AFTER) return this.#propose(instanceNumber, proposal);
+    if (proposal.after.length <= MAX_DEPENDENCIES) return this.#propose(instanceNumber, proposal);
     // Peers reject such a long dependency list. Only this server could have committed the command,
     // and it has not, so it may propose a no-op instead.
     this.gatherBefore();
     this.#propose(instanceNumber, this.#newNoOp());
   }
 
-  #newNoOp(): PlacedLink {
+  #newNoOp(): EpaxosLink {
     return { placed: null, after: [], id: this.newLinkId() };
   }
 
-  #propose(instanceNumber: number, proposal: PlacedLink): void {
+  #propose(instanceNumber: number, proposal: EpaxosLink): void {
     const accept = this.instance(instanceNumber).proposer.accept(proposal);
     if (accept !== null) this.ask({ ...accept, instanceNumber });
   }
@@ -325,7 +326,7 @@ export class Leaderless extends Instances {
    * Records that an instance is committed, and executes the commands that are now ready. Rule 2: a
    * fast-path commit is saved at once. Any other commit is already durable and is saved later.
    */
-  #commit(link: PlacedLink, decision: Decision & { event: 'chosen' | 'told' }): void {
+  #commit(link: EpaxosLink, decision: Decision & { event: 'chosen' | 'told' }): void {
     const { instanceNumber: number } = decision;
     const instance = this.instance(number);
     instance.chosen = link;
@@ -339,10 +340,10 @@ export class Leaderless extends Instances {
     this.#executeWhenReady(number, link);
   }
 
-  #executeWhenReady(instanceNumber: number, link: PlacedLink): void {
+  #executeWhenReady(instanceNumber: number, link: EpaxosLink): void {
     const after = [...this.#dependenciesOf(instanceNumber, link)];
     for (const number of after) if (!this.finished.has(number)) this.instance(number);
-    const node = { after, isMoment: isMoment(link.placed) };
+    const node = { after, isMoment: isBarrier(link.placed) };
     this.#readyComponents.push(...this.#order.add(instanceNumber, node));
     if (this.#isExecuting) return; // re-entered from a layer: the running loop executes it
     this.#isExecuting = true;
@@ -363,8 +364,8 @@ export class Leaderless extends Instances {
    * Yields an instance's dependencies. For a barrier, each listed instance stands for all instances
    * of its owner up to that number.
    */
-  *#dependenciesOf(number: number, { placed: command, after }: PlacedLink): Generator<number> {
-    if (!isMoment(command)) return yield* after;
+  *#dependenciesOf(number: number, { placed: command, after }: EpaxosLink): Generator<number> {
+    if (!isBarrier(command)) return yield* after;
     for (const last of after) {
       const step = this.uids.length;
       for (let next = this.finished.upTo(last) + step; next <= last; next += step) {
@@ -399,7 +400,7 @@ export class Leaderless extends Instances {
     this.places.close(number);
   }
 
-  #sendCommit(to: readonly Uid[], instanceNumber: number, link: PlacedLink): void {
+  #sendCommit(to: readonly Uid[], instanceNumber: number, link: EpaxosLink): void {
     const others = to.filter((uid) => uid !== this.uid);
     if (others.length === 0) return;
     this.environment.messenger.send(others, { type: 'commit', instanceNumber, link });

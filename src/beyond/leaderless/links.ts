@@ -1,13 +1,13 @@
 /** The value of an EPaxos instance: a command and its dependencies. */
 
-import { type ClientLink, KINDS, type Link, type LinkId, singlesOf } from '../../chain.ts';
+import { type ClientLink, LINK_KINDS, type Link, type LinkId, unbatchLink } from '../../chain.ts';
 import type { BatchLink } from '../store/links.ts';
 
 /** A client's command, a batch of them, or a barrier (see `interference.ts`). */
 export type Command = ClientLink | BatchLink;
 
 /** A command (`placed`, or null for a no-op) and its dependencies (`after`). */
-export type PlacedLink = {
+export type EpaxosLink = {
   readonly placed: Command | null;
   readonly after: readonly number[];
   readonly id: LinkId;
@@ -15,20 +15,20 @@ export type PlacedLink = {
 
 declare module '../../chain.ts' {
   interface Links {
-    placed: PlacedLink;
+    placed: EpaxosLink;
   }
 }
 
-KINDS.placed = {
+LINK_KINDS.placed = {
   apply: (chain) => chain, // there is no chain: see `leaderless.ts`
-  carried: ({ placed }) => (placed === null ? [] : singlesOf(placed)),
+  carried: ({ placed }) => (placed === null ? [] : unbatchLink(placed)),
 };
 
-export function isPlaced(link: Link): link is PlacedLink {
+export function isEpaxosLink(link: Link): link is EpaxosLink {
   return 'placed' in link;
 }
 
 /** Returns the numbers in ascending order, without duplicates. */
-export function inOrder(numbers: Iterable<number>): readonly number[] {
+export function sortedUnique(numbers: Iterable<number>): readonly number[] {
   return [...new Set(numbers)].sort((a, b) => a - b);
 }

@@ -1,5 +1,5 @@
 /**
- * `Order`: the execution algorithm of EPaxos. It orders commands by their dependency graph.
+ * `ExecutionOrder`: the execution algorithm of EPaxos. It orders commands by their dependency graph.
  *
  * Each committed command lists its dependencies (`after`), and all servers see the same lists. A
  * command waits until its dependencies are committed, and their dependencies, and so on.
@@ -16,10 +16,10 @@
  */
 
 /** A strongly connected component, in execution order. Usually a single instance. */
-export type Circle = readonly number[];
+export type GraphComponent = readonly number[];
 
 /** A set of executed instances: for each owner, all up to some number, plus some above it. */
-export class Done {
+export class ExecutedSet {
   /** For each owner, the number up to which all its instances are executed. */
   #upTo: number[];
   #beyond = new Set<number>();
@@ -54,7 +54,7 @@ export class Done {
   }
 
   /** Adds all instances of another set, given as its `piece`. */
-  include([upTo, beyond]: Done['piece']): void {
+  include([upTo, beyond]: ExecutedSet['piece']): void {
     this.#upTo = this.#upTo.map((limit, index) => Math.max(limit, upTo[index] ?? limit));
     const merged = [...this.#beyond, ...beyond];
     this.#beyond = new Set(merged.filter((number) => number > this.upTo(number)));
@@ -87,7 +87,7 @@ interface Frame {
   readonly remainingDependencies: Iterator<number>;
 }
 
-export class Order {
+export class ExecutionOrder {
   /** The committed instances that `add` has not returned yet, with their dependencies. */
   readonly #pending = new Map<number, GraphNode>();
   /** For each blocked instance, the uncommitted instance that it waits for. */
@@ -102,12 +102,12 @@ export class Order {
   }
 
   /** Adds a committed instance. Returns the components that can now be executed, in order. */
-  add(number: number, node: GraphNode): readonly Circle[] {
+  add(number: number, node: GraphNode): readonly GraphComponent[] {
     this.#pending.set(number, node);
     const waiting = this.#waiters.get(number) ?? [];
     this.#waiters.delete(number);
     for (const waiter of waiting) this.#blockedBy.delete(waiter);
-    const components: Circle[] = [];
+    const components: GraphComponent[] = [];
     const collected = new Set<number>();
     for (const candidate of [number, ...waiting]) {
       if (this.#pending.has(candidate)) this.#collectComponents(candidate, components, collected);
@@ -119,7 +119,7 @@ export class Order {
    * Runs Tarjan's algorithm from `first`, and appends each complete component to `components` and
    * its instances to `collected`. Stops at the first dependency that is not committed.
    */
-  #collectComponents(first: number, components: Circle[], collected: Set<number>): void {
+  #collectComponents(first: number, components: GraphComponent[], collected: Set<number>): void {
     const visited = new Map<number, Frame>();
     const path: Frame[] = [];
     const stack: number[] = [];

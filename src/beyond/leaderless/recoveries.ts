@@ -1,5 +1,5 @@
 /**
- * `Recoveries`: congestion control for EPaxos recovery. It limits how many instances a server
+ * `RecoveryWindow`: congestion control for EPaxos recovery. It limits how many instances a server
  * recovers at a time, and how soon it retries.
  *
  * A recovery costs every server two saves. When disks are slow, answers are late, and a late answer
@@ -17,8 +17,8 @@ const MIN_WINDOW = 2;
 const MAX_WINDOW = 1_000;
 const MAX_BACKOFF = 8;
 
-/** The recoveries of one server. It only keeps count: `Pursuit` has the timers. */
-export class Recoveries {
+/** The recoveries of one server. It only keeps count: `Recovery` has the timers. */
+export class RecoveryWindow {
   #window = MIN_WINDOW;
   /** The instances in which a round of this server is in flight, and whether it is late. */
   readonly #inFlight = new Map<number, boolean>();

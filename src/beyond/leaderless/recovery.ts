@@ -1,5 +1,5 @@
 /**
- * `Pursuit`: timeouts, retransmission and recovery for EPaxos. It makes every instance commit, even
+ * `Recovery`: timeouts, retransmission and recovery for EPaxos. It makes every instance commit, even
  * if messages are lost or the instance's owner (its command leader) crashes.
  *
  * The owner retransmits until enough servers have answered. Another server that knows of the
@@ -15,9 +15,9 @@ import type { Timer } from '../../environment.ts';
 import type { PeerMessage, Prepare, Question } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import type { Leaderless } from './leaderless.ts';
-import type { PlacedLink } from './links.ts';
+import type { EpaxosLink } from './links.ts';
 import type { PreAccept } from './messages.ts';
-import { Recoveries } from './recoveries.ts';
+import { RecoveryWindow } from './recoveries.ts';
 
 /** How often a server checks the instances that are open. */
 const CHECK_INTERVAL_MS = 10;
@@ -42,10 +42,10 @@ interface Timeout {
   readonly deadlineMs: number;
 }
 
-export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
+export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return class Recovery extends Base {
     readonly #timeouts = new Map<number, Timeout>();
-    readonly #window = new Recoveries();
+    readonly #window = new RecoveryWindow();
     /** The prepare messages that `#recoverAll` is collecting; null at any other time. */
     #batchedPrepares: Prepare[] | null = null;
     /** When this server first sent pre-accept in each of its uncommitted instances. */
@@ -105,7 +105,7 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.#setRecoveryTimeout(instanceNumber);
     }
 
-    protected override closed(instanceNumber: number, link: PlacedLink): void {
+    protected override closed(instanceNumber: number, link: EpaxosLink): void {
       super.closed(instanceNumber, link);
       this.#stopTracking(instanceNumber);
     }
@@ -213,4 +213,4 @@ export function Pursuit<TBase extends Constructor<Leaderless>>(Base: TBase) {
   };
 }
 
-export type Pursuit = InstanceType<ReturnType<typeof Pursuit<Constructor<Leaderless>>>>;
+export type Recovery = InstanceType<ReturnType<typeof Recovery<Constructor<Leaderless>>>>;

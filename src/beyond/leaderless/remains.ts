@@ -14,10 +14,10 @@
 
 import { compareProposalIds, quorumOf, type Uid, UNTOUCHED } from '../../composable-paxos.ts';
 import { isRecord } from '../../wire/shapes.ts';
-import { commandsIn, silentWorld } from '../store/rescue.ts';
-import { type InstanceState, LeaderlessInstance, type States } from './instance.ts';
-import type { PlacedLink } from './links.ts';
-import type { Seen } from './messages.ts';
+import { offlineEnvironment, toSetCommands } from '../store/rescue.ts';
+import { type InstancePages, type InstanceState, LeaderlessInstance } from './instance.ts';
+import type { EpaxosLink } from './links.ts';
+import type { PreAcceptRecord } from './messages.ts';
 import { LeaderlessReplica } from './replicas.ts';
 
 const INITIAL_STATE: InstanceState = { ...UNTOUCHED, seen: null, chosen: null };
@@ -32,7 +32,7 @@ class RescuedServer extends LeaderlessReplica {
 
   override start(): void {
     super.start();
-    for (const page of Object.values(this.states satisfies States)) {
+    for (const page of Object.values(this.states satisfies InstancePages)) {
       for (const [number, state] of Object.entries(page)) {
         this.savedInstances.set(Number(number), state);
       }
@@ -40,7 +40,7 @@ class RescuedServer extends LeaderlessReplica {
   }
 
   get commands(): Iterable<string> {
-    return commandsIn(this.takeState());
+    return toSetCommands(this.takeState());
   }
 
   /** A measure of how many instances this server has executed, for comparing servers. */
@@ -75,10 +75,10 @@ class RescuedServer extends LeaderlessReplica {
   }
 
   /** Returns the value that recovery would propose if these disks' servers had promised. */
-  #recoverValue(instanceNumber: number, disks: readonly RescuedServer[]): PlacedLink {
+  #recoverValue(instanceNumber: number, disks: readonly RescuedServer[]): EpaxosLink {
     const states = disks.flatMap(({ savedInstances }) => savedInstances.get(instanceNumber) ?? []);
     const [highest] = states.sort((a, b) => compareProposalIds(b.acceptedId, a.acceptedId));
-    if (highest?.acceptedValue) return highest.acceptedValue as PlacedLink;
+    if (highest?.acceptedValue) return highest.acceptedValue as EpaxosLink;
     const preAccept = states.find((state) => state.seen !== null)?.seen;
     const noOp = { placed: null, after: [], id: this.newLinkId() };
     if (!preAccept) return noOp;
@@ -90,7 +90,7 @@ class RescuedServer extends LeaderlessReplica {
       INITIAL_STATE,
     );
     const promise = { ...recovery.prepare(), type: 'promise', instanceNumber } as const;
-    const answers = new Map<Uid, Seen | null>();
+    const answers = new Map<Uid, PreAcceptRecord | null>();
     for (const { uid, savedInstances } of disks) {
       answers.set(uid, savedInstances.get(instanceNumber)?.seen ?? answers.get(uid) ?? null);
     }
@@ -106,7 +106,7 @@ class RescuedServer extends LeaderlessReplica {
  * Returns commands that recreate the keys, the uid of the most advanced server, and a warning
  * (`doubt`) about what may be missing. Throws if `states` is empty.
  */
-export function keysWithoutLeader(states: readonly unknown[]) {
+export function rescueLeaderlessKeys(states: readonly unknown[]) {
   const disks = states.map(loadServer).sort((a, b) => b.progress - a.progress);
   const [newest] = disks;
   if (newest === undefined) throw new Error('there is no state');
@@ -129,7 +129,7 @@ function formatLossWarning(lostUids: readonly Uid[]): string {
 
 function loadServer(state: unknown): RescuedServer {
   const { uid, members } = isRecord(state) ? state : {};
-  const replica = new RescuedServer(uid as Uid, members as Uid[], silentWorld(state));
+  const replica = new RescuedServer(uid as Uid, members as Uid[], offlineEnvironment(state));
   replica.start();
   return replica;
 }

@@ -8,7 +8,7 @@ import type { ClientAddress } from '../../environment.ts';
 import { type ClientMessage, clusterName, type Reply } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import { FNV_OFFSET, mixText } from '../../wire/digest.ts';
-import { MAX_ANSWERED_CLIENTS } from '../store/client-table.ts';
+import { MAX_CLIENT_TABLE_SIZE } from '../store/client-table.ts';
 import type { Change } from '../store/state-machine.ts';
 import type { Reads } from './reads.ts';
 
@@ -84,7 +84,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       const command = mixText(FNV_OFFSET, link.update);
       this.#effects.set(link.request as RequestId, { command, isNew });
       const [oldest] = this.#effects.keys();
-      if (this.#effects.size > MAX_ANSWERED_CLIENTS && oldest) this.#effects.delete(oldest);
+      if (this.#effects.size > MAX_CLIENT_TABLE_SIZE && oldest) this.#effects.delete(oldest);
     }
 
     /** Returns a digest of a request's command and whether it created a key, if still known. */

@@ -12,11 +12,11 @@
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { PeerMessage, Question } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { sparedBy } from './instance.ts';
+import { fastQuorumSlack } from './instance.ts';
 import type { Leaderless } from './leaderless.ts';
-import type { PlacedLink } from './links.ts';
+import type { EpaxosLink } from './links.ts';
 import type { PreAccept } from './messages.ts';
-import type { Pursuit } from './recovery.ts';
+import type { Recovery } from './recovery.ts';
 
 /** A server that timed out is ranked last for at least this long, even if it responds again. */
 const AVOIDED_FOR_MS = 10_000;
@@ -27,7 +27,7 @@ interface SentRequest {
   readonly missing: Set<Uid>;
 }
 
-export function Thrifty<TBase extends Constructor<Leaderless & Pursuit>>(Base: TBase) {
+export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: TBase) {
   return class Thrifty extends Base {
     /** This server's latest pre-accept or accept in each open instance. */
     readonly #sentRequests = new Map<number, SentRequest>();
@@ -96,7 +96,7 @@ export function Thrifty<TBase extends Constructor<Leaderless & Pursuit>>(Base: T
       if (request === undefined || request.missing.has(from)) super.measure(from, instanceNumber);
     }
 
-    protected override closed(instanceNumber: number, link: PlacedLink): void {
+    protected override closed(instanceNumber: number, link: EpaxosLink): void {
       super.closed(instanceNumber, link);
       this.#sentRequests.delete(instanceNumber);
     }
@@ -110,7 +110,7 @@ export function Thrifty<TBase extends Constructor<Leaderless & Pursuit>>(Base: T
 
 /** Returns how many servers besides the owner this message must reach. */
 function countPeersNeeded({ type }: PeerMessage, servers: number): number {
-  if (type === 'pre_accept') return servers - sparedBy(servers) - 1;
+  if (type === 'pre_accept') return servers - fastQuorumSlack(servers) - 1;
   if (type === 'accept') return quorumOf(servers) - 1;
   return servers - 1;
 }

@@ -4,19 +4,19 @@
  */
 import type { Link } from '../../chain.ts';
 import type { Message } from '../../messages.ts';
-import { SPEAKERS, type Words } from '../../wire/words.ts';
-import { DECISIONS, type LeaderlessEvent } from './events.ts';
-import { isPlaced, type PlacedLink } from './links.ts';
+import { type LineText, TEXT_PROVIDERS } from '../../wire/words.ts';
+import { LEADERLESS_EVENT_SCHEMAS, type LeaderlessEvent } from './events.ts';
+import { type EpaxosLink, isEpaxosLink } from './links.ts';
 
 /** The display names of messages, where they differ from the message type. */
-export const VERBS: Partial<Record<Message['type'], string>> = {
+export const LEADERLESS_MESSAGE_NAMES: Partial<Record<Message['type'], string>> = {
   pre_accept: 'pre-accept',
   pre_accepted: 'after',
   writers_request: 'writers?',
 };
 
 /** Returns the text for an EPaxos message, or null for any other message. */
-export function wordsOfMessage(message: Message): Words | null {
+export function describeLeaderlessMessage(message: Message): LineText | null {
   switch (message.type) {
     case 'pre_accept':
       return { before: 'do you know of more before this: ', value: message.link };
@@ -35,12 +35,12 @@ export function wordsOfMessage(message: Message): Words | null {
   }
 }
 
-export function isOurs(event: { readonly event: string }): event is LeaderlessEvent {
-  return Object.hasOwn(DECISIONS, event.event);
+export function isLeaderlessEvent(event: { readonly event: string }): event is LeaderlessEvent {
+  return Object.hasOwn(LEADERLESS_EVENT_SCHEMAS, event.event);
 }
 
 /** Returns the text for a trace event of EPaxos: see `events.ts`. */
-export function wordsOfEvent(event: LeaderlessEvent): Words {
+export function describeLeaderlessEvent(event: LeaderlessEvent): LineText {
   switch (event.event) {
     case 'seen':
       return { before: formatDependencies(event.after) };
@@ -57,8 +57,8 @@ export function wordsOfEvent(event: LeaderlessEvent): Words {
 }
 
 /** Formats an instance's value: its command and its dependencies. */
-export function formatPlaced(
-  { placed, after }: PlacedLink,
+export function formatEpaxosLink(
+  { placed, after }: EpaxosLink,
   format: (link: Link) => string,
 ): string {
   let command = 'nothing';
@@ -78,8 +78,8 @@ function formatDependencies(
 }
 
 // Registers these texts with the terminal output.
-SPEAKERS.push({
-  verbs: VERBS,
+TEXT_PROVIDERS.push({
+  verbs: LEADERLESS_MESSAGE_NAMES,
   polls: ['progress'],
   consequences: {
     pre_accept: ['seen'],
@@ -90,7 +90,7 @@ SPEAKERS.push({
     layers.includes('Leaderless')
       ? { before: 'from disk: I know what I have promised and done' }
       : null,
-  whenSent: wordsOfMessage,
-  ofEvent: (event) => (isOurs(event) ? { words: wordsOfEvent(event) } : null),
-  ofLink: (link, format) => (isPlaced(link) ? formatPlaced(link, format) : null),
+  whenSent: describeLeaderlessMessage,
+  ofEvent: (event) => (isLeaderlessEvent(event) ? { words: describeLeaderlessEvent(event) } : null),
+  ofLink: (link, format) => (isEpaxosLink(link) ? formatEpaxosLink(link, format) : null),
 });

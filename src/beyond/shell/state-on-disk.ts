@@ -7,27 +7,27 @@ import { readJsonState } from '../../shell/storage/json-state-file.ts';
 import { withOpenFile } from '../../shell/storage/state-directory.ts';
 import type { ServerState } from '../../state.ts';
 import { readUpToGap } from '../store/journal.ts';
-import type { JournalGap } from '../store/journal-lines.ts';
+import type { JournalGapError } from '../store/journal-lines.ts';
 
 /**
  * Reads the state of server `uid` from its journal or JSON file, or returns null if it has none.
  * The server may be running. Throws an `Error` if the file is corrupt. The state's fields are not
  * validated.
  */
-export function stateOnDisk(directory: string, uid: Uid): ServerState | null {
-  const { state, gap } = stateInBackup(directory, uid);
+export function readStateOnDisk(directory: string, uid: Uid): ServerState | null {
+  const { state, gap } = readStateInBackup(directory, uid);
   if (gap !== null) throw gap;
   return state;
 }
 
 /**
- * Reads a state like `stateOnDisk`, but accepts a journal with a gap, as in a copy that was made
+ * Reads a state like `readStateOnDisk`, but accepts a journal with a gap, as in a copy that was made
  * while the server wrote. The state is then that before the gap, which the caller must report.
  */
-export function stateInBackup(
+export function readStateInBackup(
   directory: string,
   uid: Uid,
-): { state: ServerState | null; gap: JournalGap | null } {
+): { state: ServerState | null; gap: JournalGapError | null } {
   const journal = withOpenFile(join(directory, `${uid}.journal`), nodeFs, true, (file) => {
     return readUpToGap(chunkReader(file, nodeFs));
   });

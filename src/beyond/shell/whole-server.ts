@@ -6,24 +6,24 @@ import type { MasterLeases } from '../../master-strategy.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 import { type Address, addressOf, parseAddress } from '../../shell/config/cluster-file.ts';
 import { UdpMessenger } from '../../shell/net/udp-messenger.ts';
-import { type Joined, PlainServer, type ReplicaClass } from '../../shell/plain-server.ts';
-import { describe, Failure } from '../../shell/runtime/failure.ts';
+import { type ClusterMembers, PlainServer, type ReplicaClass } from '../../shell/plain-server.ts';
+import { describeError, Failure } from '../../shell/runtime/failure.ts';
 import type { Sink, Turns } from '../../shell/runtime/turns.ts';
-import { whyNoStart, whyNowhere } from '../../shell/startup-errors.ts';
+import { explainMissingAddress, explainUnusableState } from '../../shell/startup-errors.ts';
 import type { StateFile } from '../../shell/storage/state-directory.ts';
 import type { ServerState } from '../../state.ts';
 import { isRecord } from '../../wire/shapes.ts';
-import { HttpDoor } from '../http/server.ts';
-import { preferring } from '../store/preference.ts';
+import { HttpServer } from '../http/server.ts';
+import { withPreferredMaster } from '../store/preference.ts';
 import type { Store } from '../store/store.ts';
 import { Watch } from '../store/watch.ts';
 import { join } from './join.ts';
 import { JournalFile } from './journal-file.ts';
 import type { ServerOptions } from './server-options.ts';
-import { stateOnDisk } from './state-on-disk.ts';
+import { readStateOnDisk } from './state-on-disk.ts';
 
-export class WholeServer extends PlainServer<ServerOptions> {
-  #httpServer: HttpDoor | null = null;
+export class FullServer extends PlainServer<ServerOptions> {
+  #httpServer: HttpServer | null = null;
   #messenger: UdpMessenger | null = null;
 
   /** This server's address: from the cluster file, or else from the members in its saved state. */
@@ -33,12 +33,12 @@ export class WholeServer extends PlainServer<ServerOptions> {
     if (configured !== undefined || !hasMembers) return addressOf(cluster, uid);
     let state: ServerState | null;
     try {
-      state = stateOnDisk(stateDirectory, uid);
+      state = readStateOnDisk(stateDirectory, uid);
     } catch (error) {
-      throw new Failure(`the state of server ${uid} cannot be used: ${describe(error)}`);
+      throw new Failure(`the state of server ${uid} cannot be used: ${describeError(error)}`);
     }
     const address = state?.membership?.members[uid]?.address;
-    if (address === undefined) throw whyNowhere(state, this.options);
+    if (address === undefined) throw explainMissingAddress(state, this.options);
     return parseAddress(`the address of ${uid} on its disk`, address);
   }
 
@@ -62,7 +62,7 @@ export class WholeServer extends PlainServer<ServerOptions> {
   protected override async opened(turns: Turns): Promise<void> {
     const { http } = this.options;
     if (http === null) return;
-    this.#httpServer = await HttpDoor.open(http, { ...this.options, turns });
+    this.#httpServer = await HttpServer.open(http, { ...this.options, turns });
   }
 
   protected override get file(): StateFile {
@@ -74,13 +74,13 @@ export class WholeServer extends PlainServer<ServerOptions> {
   protected override async whoTheOthersAre(
     file: StateFile,
     listenAddress: Address,
-  ): Promise<Joined> {
+  ): Promise<ClusterMembers> {
     const joined = await this.#findMembers(file, listenAddress);
     this.#messenger?.meet(joined.cluster);
     return joined;
   }
 
-  async #findMembers(file: StateFile, listenAddress: Address): Promise<Joined> {
+  async #findMembers(file: StateFile, listenAddress: Address): Promise<ClusterMembers> {
     const { cluster, join: joinThrough, hasMembers } = this.options;
     const stored = hasMembers ? this.#loadState(file) : null;
     if (stored === null && joinThrough !== null) {
@@ -98,7 +98,7 @@ export class WholeServer extends PlainServer<ServerOptions> {
       const stored = file.load();
       return isRecord(stored) ? stored : null;
     } catch (error) {
-      throw whyNoStart(error, file, this.options);
+      throw explainUnusableState(error, file, this.options);
     }
   }
 
@@ -107,7 +107,10 @@ export class WholeServer extends PlainServer<ServerOptions> {
     const { preferred, isLeaderless } = this.options;
     let Replica = await super.wrapped(Given);
     if (preferred !== null) {
-      Replica = preferring(Replica as Constructor<MasterLeases & ClientAnswers>, preferred);
+      Replica = withPreferredMaster(
+        Replica as Constructor<MasterLeases & ClientAnswers>,
+        preferred,
+      );
     }
     if (this.#httpServer === null || isLeaderless) return Replica;
     return Watch(Replica as Constructor<Store>);

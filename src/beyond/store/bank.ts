@@ -3,8 +3,8 @@ import {
   type Form,
   matchForm,
   PairsDigest,
+  parseSafeInteger,
   type StateMachine,
-  wholeNumberOf,
 } from './state-machine.ts';
 
 const COMMANDS: readonly Form[] = [
@@ -37,7 +37,7 @@ export class Bank implements StateMachine {
     if (names.some((name) => name === '' || name.length > MAX_NAME_LENGTH)) {
       return `the name of an account has 1 to ${MAX_NAME_LENGTH} characters`;
     }
-    const amount = verb === 'open' ? 1 : wholeNumberOf(args.at(-1) ?? '');
+    const amount = verb === 'open' ? 1 : parseSafeInteger(args.at(-1) ?? '');
     return amount === null || amount < 1 ? 'an amount is a whole number from 1 on' : null;
   }
 
@@ -53,7 +53,7 @@ export class Bank implements StateMachine {
     if (error !== null || 'why' in match) return error ?? '';
     const [verb, ...args] = match.words;
     const [first = '', second = ''] = args;
-    const amount = wholeNumberOf(args.at(-1) ?? '') ?? 0;
+    const amount = parseSafeInteger(args.at(-1) ?? '') ?? 0;
     switch (verb) {
       case 'open':
         return this.#open(first);

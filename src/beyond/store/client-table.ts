@@ -10,12 +10,17 @@
  * answers together take at most four million bytes. `chain.ts` explains which client is evicted
  * when a new one arrives, and why eviction cannot make a request take effect twice.
  */
-import { partsOf, type RequestId, type Standing, standingBeside } from '../../chain.ts';
+import {
+  parseRequestId,
+  type RequestId,
+  type RequestStatus,
+  requestStatusFromLatest,
+} from '../../chain.ts';
 import { compactCopy } from './memory.ts';
 import { MAX_ANSWER_LENGTH, PairsDigest } from './state-machine.ts';
 
 /** The maximum number of clients in the table. */
-export const MAX_ANSWERED_CLIENTS = 10_000;
+export const MAX_CLIENT_TABLE_SIZE = 10_000;
 
 /** A client's latest request that took effect, the instance that chose it, and its answer. */
 interface ClientEntry {
@@ -36,7 +41,7 @@ type ClientEntryPiece = readonly [
  * The latest request of each client, and its answer. The table is replicated state: servers that
  * have applied the same links hold the same entries.
  */
-export class Answers {
+export class ClientTable {
   readonly #maxClients: number;
   /** The entries by client, least recently active first. */
   readonly #entries = new Map<string, ClientEntry>();
@@ -49,20 +54,24 @@ export class Answers {
   }
 
   /** Classifies a request against the table. Only a request that is `'new'` may take effect. */
-  standingOf(request: RequestId): Standing {
-    return standingBeside(this.#entries.get(partsOf(request).client), this.#evictedUpTo, request);
+  standingOf(request: RequestId): RequestStatus {
+    return requestStatusFromLatest(
+      this.#entries.get(parseRequestId(request).client),
+      this.#evictedUpTo,
+      request,
+    );
   }
 
   /** Returns the answer to the latest request of the client that sent `request`, if known. */
   answerTo(request: RequestId): string | undefined {
-    return this.#entries.get(partsOf(request).client)?.answer;
+    return this.#entries.get(parseRequestId(request).client)?.answer;
   }
 
   /**
    * Records that a request took effect. Evicts the least recently active client if over the limit.
    */
   remember(request: RequestId, instanceNumber: number, answer: string): void {
-    const { client, number } = partsOf(request);
+    const { client, number } = parseRequestId(request);
     this.#remove(client);
     this.#put(client, { number, instanceNumber, answer: compactCopy(answer) });
     if (this.#entries.size <= this.#maxClients) return;

@@ -5,9 +5,9 @@
  * client's input. The answer to a malformed line that was chosen anyway is replicated state, and
  * must never change.
  */
-import { COMMANDS, whyNoCommand } from './commands.ts';
-import { QUERIES, whyNoQuery } from './queries.ts';
-import { MAX_ANSWER_LENGTH, spelled, wordsOf } from './state-machine.ts';
+import { COMMANDS, validateCommand } from './commands.ts';
+import { QUERIES, validateQuery } from './queries.ts';
+import { MAX_ANSWER_LENGTH, quoteWord, splitWords } from './state-machine.ts';
 
 /** A common mistake, and how to correct it. */
 interface Mistake {
@@ -39,9 +39,9 @@ const MISTAKES: readonly Mistake[] = [
 export function explainCommand(line: string, why: string): string {
   const verb = parseVerb(line);
   if (!Object.hasOwn(QUERIES, verb) || Object.hasOwn(COMMANDS, verb)) {
-    return withCorrection(why, line, whyNoCommand);
+    return withCorrection(why, line, validateCommand);
   }
-  const query = findCorrection(line, whyNoQuery)?.line ?? QUERIES[verb]?.form ?? verb;
+  const query = findCorrection(line, validateQuery)?.line ?? QUERIES[verb]?.form ?? verb;
   const reason = `${verb} is a query, not a command: send it with --read`;
   return withExample(reason, `--read ${quoteForShell(query)}`);
 }
@@ -49,12 +49,12 @@ export function explainCommand(line: string, why: string): string {
 /** Returns an error message with a suggested fix for an invalid query, or `why` if it has none. */
 export function explainQuery(line: string, why: string): string {
   const verb = parseVerb(line);
-  const command = findCorrection(line, whyNoCommand)?.line;
+  const command = findCorrection(line, validateCommand)?.line;
   const spec = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
   // `lock` is both a command and a query.
   const isCommand = command !== undefined || !Object.hasOwn(QUERIES, verb);
   if (spec === undefined || spec.isOfServers || !isCommand) {
-    return withCorrection(why, line, whyNoQuery);
+    return withCorrection(why, line, validateQuery);
   }
   const reason = `${verb} is a command, not a query: send it without --read`;
   return withExample(reason, `${quoteForShell(command ?? spec.form)} --wait`);
@@ -118,7 +118,7 @@ function withStraightQuotes(line: string): string {
 }
 
 function withClosingQuote(line: string): string {
-  return wordsOf(line) === null && wordsOf(`${line}"`) !== null ? `${line}"` : line;
+  return splitWords(line) === null && splitWords(`${line}"`) !== null ? `${line}"` : line;
 }
 
 /**
@@ -131,29 +131,29 @@ function withQuotedText(line: string): string {
   const condition = /\sif(?:\s+(?:[0-9][0-9.,]*|none|any)?$|$|-token\b)/.exec(rest);
   const end = condition?.index ?? rest.length;
   const text = rest.slice(0, end).trimEnd();
-  return text === '' || wordsOf(text)?.length === 1
+  return text === '' || splitWords(text)?.length === 1
     ? line
-    : `${start}${spelled(text)}${rest.slice(end)}`;
+    : `${start}${quoteWord(text)}${rest.slice(end)}`;
 }
 
 /** Groups the words of a transaction into parts, and corrects each part. */
 function withQuotedParts(line: string): string {
-  const [verb, ...words] = wordsOf(line) ?? [];
+  const [verb, ...words] = splitWords(line) ?? [];
   if (verb !== 'all') return line;
   const isUnquoted = PART_VERBS.includes(words[0]?.toLowerCase() ?? '');
   const parts = isUnquoted ? groupByVerbs(words) : words;
   const corrected = parts.map((part) => {
     const isSimple = ['set', 'delete'].includes(parseVerb(part));
-    return (isSimple ? findCorrection(part, whyNoCommand)?.line : null) ?? withLowerCase(part);
+    return (isSimple ? findCorrection(part, validateCommand)?.line : null) ?? withLowerCase(part);
   });
-  return ['all', ...corrected.map(spelled)].join(' ');
+  return ['all', ...corrected.map(quoteWord)].join(' ');
 }
 
 function groupByVerbs(words: readonly string[]): readonly string[] {
   const parts: string[][] = [];
   for (const word of words) {
     if (PART_VERBS.includes(word.toLowerCase())) parts.push([]);
-    parts.at(-1)?.push(spelled(word));
+    parts.at(-1)?.push(quoteWord(word));
   }
   return parts.map((part) => part.join(' '));
 }

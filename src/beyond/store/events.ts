@@ -1,13 +1,13 @@
 /** The trace events of part II. `../../wire/decisions.ts` explains the table format. */
 import { type EventsOf, isText } from '../../wire/decisions.ts';
 import { isRequestId, isStoredNumber } from '../../wire/fields.ts';
-import { isLike, isListOf, isOneOf, isUid, orNull } from '../../wire/shapes.ts';
+import { isListOf, isOneOf, isStringMatching, isUid, orNull } from '../../wire/shapes.ts';
 
 const inInstance = { instanceNumber: isStoredNumber };
 /** The digest of a state. */
-const isDigest = isLike(/^[0-9a-f]+$/);
+const isDigest = isStringMatching(/^[0-9a-f]+$/);
 
-export const DECISIONS = {
+export const STORE_EVENT_SCHEMAS = {
   /**
    * Commands were applied in this instance, in this order: a single command, or a batch. `requests`
    * has the request id of each, or null if its client does not wait for an answer.
@@ -46,7 +46,7 @@ export const DECISIONS = {
   },
 };
 
-type StoreEvents = EventsOf<typeof DECISIONS>;
+type StoreEvents = EventsOf<typeof STORE_EVENT_SCHEMAS>;
 declare module '../../wire/decisions.ts' {
   interface Decisions extends StoreEvents {}
 }

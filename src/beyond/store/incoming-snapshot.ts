@@ -8,7 +8,7 @@
 
 import type { Uid } from '../../composable-paxos.ts';
 import type { KnownServers } from '../../wire/shapes.ts';
-import { OF_ANOTHER_INSTANCE } from './log.ts';
+import { WRONG_INSTANCE_MESSAGE } from './log.ts';
 import type { SnapshotChunk } from './messages.ts';
 import { type NewState, type Snapshot, type SnapshotHead, SnapshotReader } from './snapshot.ts';
 
@@ -75,7 +75,7 @@ export class IncomingSnapshot<State extends NewState = NewState> {
     if (this.read < this.total) return null;
     const head = this.#reader.end();
     if (head.instanceNumber === this.instanceNumber) return head;
-    throw new Error(OF_ANOTHER_INSTANCE);
+    throw new Error(WRONG_INSTANCE_MESSAGE);
   }
 
   /** Returns the offsets to request now, keeping at most `window` parts in flight. */

@@ -55,11 +55,11 @@ function stripLargeValues(
   if (value.some((child) => Array.isArray(child) && child.length > maxEntries)) {
     return value.map((child, index) => (Array.isArray(child) ? stripChild(index, child) : child));
   }
-  return value.length + entriesInside(value) <= maxEntries ? value : defer(value);
+  return value.length + countNestedEntries(value) <= maxEntries ? value : defer(value);
 }
 
 /** Counts the entries of all lists that are direct elements of `list`. */
-export function entriesInside(list: readonly unknown[]): number {
+export function countNestedEntries(list: readonly unknown[]): number {
   return list.reduce((sum: number, child) => sum + (Array.isArray(child) ? child.length : 0), 0);
 }
 

@@ -40,7 +40,7 @@ export interface ListChange {
 export type StateChange = RecordChange | ListChange;
 
 /** A parsed line whose checksum is valid. */
-export interface Entry {
+export interface JournalEntry {
   /** The line number, from 1. The first line contains a state; the others contain changes. */
   readonly entry: number;
   readonly state?: unknown;
@@ -54,7 +54,7 @@ export interface Entry {
   readonly endsAt: number;
 }
 
-type ParsedLine = Omit<Entry, 'bytes' | 'endsAt'>;
+type ParsedLine = Omit<JournalEntry, 'bytes' | 'endsAt'>;
 
 /**
  * A function that returns the next chunk of a file from this offset on, and an empty chunk at the
@@ -66,7 +66,7 @@ export type ReadChunk = (offset: number) => Uint8Array;
 export type JournalSource = Uint8Array | ReadChunk;
 
 /** The error for a line with zeros that is not the last one: kind 2 above. */
-export class JournalGap extends Error {
+export class JournalGapError extends Error {
   /** The number of the line, counted from 1. */
   readonly entry: number;
 
@@ -90,7 +90,7 @@ const MAX_LINE_LENGTH = 2 ** 29;
 const MAX_LINE_BYTES = 3 * MAX_LINE_LENGTH;
 
 /** Encodes the lines of one journal. Each checksum continues from the previous line's. */
-export class Lines {
+export class JournalLineEncoder {
   /** The number of the last line. */
   entry = 0;
   /** The checksum of the last line. */
@@ -99,7 +99,7 @@ export class Lines {
   bytes = 0;
 
   /** Resumes encoding after a line that was read from an existing journal. */
-  goOnFrom({ entry, checksum, endsAt }: Entry): void {
+  goOnFrom({ entry, checksum, endsAt }: JournalEntry): void {
     this.entry = entry;
     this.checksum = checksum;
     this.bytes = endsAt;
@@ -125,9 +125,9 @@ export class Lines {
 
 /**
  * Yields the valid lines of a journal, ignoring a torn last line. A server may append to the
- * journal meanwhile. Throws a `JournalGap` at a gap, and an `Error` at a corrupt line.
+ * journal meanwhile. Throws a `JournalGapError` at a gap, and an `Error` at a corrupt line.
  */
-export function* entriesOf(source: JournalSource): Generator<Entry> {
+export function* readJournalEntries(source: JournalSource): Generator<JournalEntry> {
   const read =
     typeof source === 'function' ? source : (position: number) => source.subarray(position);
   const lines = readLines(read, 0);
@@ -146,7 +146,7 @@ export function* entriesOf(source: JournalSource): Generator<Entry> {
       const [reread = bytes] = readLines(read, lineOffset);
       if (parseTerminatedLine(reread, entry, checksum) !== null) return;
       const isGap = hasHole(bytes.subarray(0, lengthWithoutPadding(bytes)));
-      throw isGap ? new JournalGap(entry) : new Error(corruptLineMessage(entry));
+      throw isGap ? new JournalGapError(entry) : new Error(corruptLineMessage(entry));
     }
     lineOffset += bytes.length;
     checksum = parsed.checksum;
@@ -178,16 +178,16 @@ function* readLines(read: ReadChunk, offset: number): Generator<Uint8Array> {
       parts.push(part);
       length += part.length;
       if (newline < 0 && length <= MAX_LINE_BYTES) continue;
-      yield parts.length === 1 ? part : joined(parts);
+      yield parts.length === 1 ? part : concatBytes(parts);
       parts = [];
       length = 0;
     }
   }
-  if (length > 0) yield joined(parts);
+  if (length > 0) yield concatBytes(parts);
 }
 
 /** Concatenates byte arrays. */
-export function joined(parts: readonly Uint8Array[]): Uint8Array {
+export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   const result = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let position = 0;
   for (const part of parts) {

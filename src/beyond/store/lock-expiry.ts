@@ -23,7 +23,7 @@
 import type { Link } from '../../chain.ts';
 import type { Timer } from '../../environment.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { type Expiry, expiryLine } from './locks.ts';
+import { type Expiry, formatExpireCommand } from './locks.ts';
 import { entriesFrom, type Tree } from './sorted-map.ts';
 import type { Lock } from './state-machine.ts';
 import type { Store } from './store.ts';
@@ -112,7 +112,7 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
 
     /** Queues the `expire` command, unless it is already queued or this server may not propose. */
     protected endLock(expiry: Expiry): void {
-      const update = expiryLine(expiry);
+      const update = formatExpireCommand(expiry);
       const isWaiting = this.line.some((link) => 'update' in link && link.update === update);
       if (isWaiting || this.whyNot() !== null) return;
       this.enqueue({ update, id: this.newLinkId() });

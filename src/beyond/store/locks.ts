@@ -13,9 +13,9 @@
  * makes that check. Without tokens, a lock is only advisory.
  */
 import { compactCopy } from './memory.ts';
-import { result, resultIn } from './results.ts';
-import { entriesFrom, sizeOf, type Tree, valueIn, withKey, withoutKey } from './sorted-map.ts';
-import { type Lock, type PairsDigest, wholeNumberOf, wordsOf } from './state-machine.ts';
+import { formatResult, parseResult } from './results.ts';
+import { entriesFrom, getValue, sizeOf, type Tree, withKey, withoutKey } from './sorted-map.ts';
+import { type Lock, type PairsDigest, parseSafeInteger, splitWords } from './state-machine.ts';
 
 /**
  * Valid lock and owner names. They are restricted because they appear in answers and environment
@@ -23,17 +23,17 @@ import { type Lock, type PairsDigest, wholeNumberOf, wordsOf } from './state-mac
  */
 const NAME_PATTERN = /^[!#-~]{1,64}$/;
 /** Replicated state, like all validation messages of commands: see `commands.ts`. */
-export const WHY_NO_NAME =
+export const INVALID_LOCK_NAME_MESSAGE =
   'the name of a lock, or an owner, has 1 to 64 printable ASCII characters';
 /** The minimum lock duration. A shorter lock would expire before its holder gets the answer. */
-export const LEAST_LOCK_MS = 100;
+export const MIN_LOCK_MS = 100;
 /** The maximum lock duration, which limits how long others wait for a crashed holder. */
-export const MOST_LOCK_MS = 86_400_000;
+export const MAX_LOCK_MS = 86_400_000;
 /** The maximum number of locks held at once. Every server tracks a deadline for each. */
-export const MOST_LOCKS = 1_000;
+export const MAX_LOCKS = 1_000;
 
 /** The answer if a command needs a lock that no client holds. */
-export const NOT_HELD = result('notHeld');
+export const NOT_HELD = formatResult('notHeld');
 
 /** The locks of one state machine. Methods for commands return a result: see `results.ts`. */
 export class Locks {
@@ -55,28 +55,28 @@ export class Locks {
    * owner that already holds the lock gets the same token again.
    */
   take(name: string, owner: string, forMs: number, instanceNumber: number): string {
-    const lock = valueIn(this.#held, name);
+    const lock = getValue(this.#held, name);
     if (lock !== undefined && lock.owner !== owner) return heldBy(lock);
-    if (lock === undefined && sizeOf(this.#held) >= MOST_LOCKS) {
-      return result('manyLocks', { count: MOST_LOCKS });
+    if (lock === undefined && sizeOf(this.#held) >= MAX_LOCKS) {
+      return formatResult('manyLocks', { count: MAX_LOCKS });
     }
     const token = lock?.token ?? instanceNumber;
     this.#replace(name, { owner: compactCopy(owner), token, since: instanceNumber, forMs });
-    return result('token', { token });
+    return formatResult('token', { token });
   }
 
   /** Restarts the duration of a lock, keeping its owner and token. */
   renew(name: string, forMs: number, instanceNumber: number): string {
-    const lock = valueIn(this.#held, name);
+    const lock = getValue(this.#held, name);
     if (lock === undefined) return NOT_HELD;
     this.#replace(name, { ...lock, since: instanceNumber, forMs });
-    return result('done');
+    return formatResult('done');
   }
 
   /** Releases a lock, after an `unlock` or `expire` command. */
   end(name: string): string {
     this.#remove(name);
-    return result('done');
+    return formatResult('done');
   }
 
   /**
@@ -85,7 +85,7 @@ export class Locks {
    * Otherwise one batch could release the lock and acquire it again with the same token.
    */
   whyNotHeld(name: string, token: number, instanceNumber: number): string | null {
-    const lock = valueIn(this.#held, name);
+    const lock = getValue(this.#held, name);
     if (lock === undefined) return NOT_HELD;
     return lock.token === token && token < instanceNumber ? null : heldBy(lock);
   }
@@ -95,17 +95,17 @@ export class Locks {
    * instance `since`, and otherwise the failure result.
    */
   whyNotOver(name: string, since: number): string | null {
-    const lock = valueIn(this.#held, name);
+    const lock = getValue(this.#held, name);
     if (lock === undefined) return NOT_HELD;
-    return lock.since === since ? null : result('renewed');
+    return lock.since === since ? null : formatResult('renewed');
   }
 
   /** Answers the `lock` query: returns a description of the holder, or null if there is none. */
   find(name: string): string | null {
-    const lock = valueIn(this.#held, name);
+    const lock = getValue(this.#held, name);
     if (lock === undefined) return null;
     const { owner, token, forMs: ms, since } = lock;
-    return result('heldFor', { owner, token, ms, since });
+    return formatResult('heldFor', { owner, token, ms, since });
   }
 
   /** Returns the current locks as snapshot pieces. Later changes do not affect the result. */
@@ -115,7 +115,7 @@ export class Locks {
 
   /** Adds a lock from a snapshot. Throws, and changes nothing, if it is a duplicate. */
   restore({ lock, ...details }: LockPiece): void {
-    if (valueIn(this.#held, lock) !== undefined) throw new Error('duplicate lock in the snapshot');
+    if (getValue(this.#held, lock) !== undefined) throw new Error('duplicate lock in the snapshot');
     this.#put(lock, details);
   }
 
@@ -130,34 +130,36 @@ export class Locks {
   }
 
   #remove(name: string): void {
-    const lock = valueIn(this.#held, name);
+    const lock = getValue(this.#held, name);
     if (lock !== undefined) this.#digest.remove(name, formatForDigest(lock));
     this.#held = withoutKey(this.#held, name);
   }
 }
 
 /** Validates the words of a lock command. Returns an error message or null. */
-export function whyNoLockCommand(words: readonly string[]): string | null {
+export function validateLockArguments(words: readonly string[]): string | null {
   const [verb, name = '', ownerOrToken = '', ms = ''] = words;
-  if (!isLockName(name) || (verb === 'lock' && !isLockName(ownerOrToken))) return WHY_NO_NAME;
-  if (verb !== 'lock' && !isToken(ownerOrToken)) return WHY_NO_TOKEN;
-  return verb === 'unlock' ? null : whyNoDuration(ms);
+  if (!isLockName(name) || (verb === 'lock' && !isLockName(ownerOrToken)))
+    return INVALID_LOCK_NAME_MESSAGE;
+  if (verb !== 'lock' && !isToken(ownerOrToken)) return INVALID_TOKEN_MESSAGE;
+  return verb === 'unlock' ? null : validateLockDuration(ms);
 }
 
 /** Validates a lock duration in milliseconds. Returns an error message or null. */
-export function whyNoDuration(word: string): string | null {
-  const ms = wholeNumberOf(word) ?? 0;
-  if (ms >= LEAST_LOCK_MS && ms <= MOST_LOCK_MS) return null;
-  return `a lock is held for ${LEAST_LOCK_MS} to ${MOST_LOCK_MS} ms`;
+export function validateLockDuration(word: string): string | null {
+  const ms = parseSafeInteger(word) ?? 0;
+  if (ms >= MIN_LOCK_MS && ms <= MAX_LOCK_MS) return null;
+  return `a lock is held for ${MIN_LOCK_MS} to ${MAX_LOCK_MS} ms`;
 }
 
 /** The message for a token that is not a positive integer. Replicated state: do not reword it. */
-export const WHY_NO_TOKEN = 'a token is the number that the answer to lock has told, like 17';
+export const INVALID_TOKEN_MESSAGE =
+  'a token is the number that the answer to lock has told, like 17';
 
 /** Validates a lock name and a fencing token. Returns an error message or null. */
-export function whyNoFence(name: string, token: string): string | null {
-  if (!isLockName(name)) return WHY_NO_NAME;
-  return isToken(token) ? null : WHY_NO_TOKEN;
+export function validateFence(name: string, token: string): string | null {
+  if (!isLockName(name)) return INVALID_LOCK_NAME_MESSAGE;
+  return isToken(token) ? null : INVALID_TOKEN_MESSAGE;
 }
 
 /** Checks whether a word is a valid lock name or owner name. */
@@ -166,26 +168,26 @@ export function isLockName(word: string): boolean {
 }
 
 export function isToken(word: string): boolean {
-  return (wholeNumberOf(word) ?? 0) >= 1;
+  return (parseSafeInteger(word) ?? 0) >= 1;
 }
 
 /** Parses the token from the answer to a `lock` command; null if the lock was not granted. */
-export function tokenIn(answer: string): number | null {
-  const parsed = resultIn(answer);
+export function parseLockToken(answer: string): number | null {
+  const parsed = parseResult(answer);
   return parsed?.code === 'token' ? Number(parsed.data.token) : null;
 }
 
 /** Parses the holder from the answer to a command or query; null if it names none. */
-export function holderIn(answer: string): Pick<Lock, 'owner' | 'token'> | null {
-  const { code, data = {} } = resultIn(answer) ?? {};
+export function parseLockHolder(answer: string): Pick<Lock, 'owner' | 'token'> | null {
+  const { code, data = {} } = parseResult(answer) ?? {};
   if (code !== 'held' && code !== 'heldFor') return null;
   return { owner: data.owner ?? '', token: Number(data.token) };
 }
 
 /** Parses the answer to a `lock` query; null if it describes no lock. */
-export function heldIn(answer: string): Lock | null {
-  const holder = holderIn(answer);
-  const { ms, since } = resultIn(answer)?.data ?? {};
+export function parseHeldLock(answer: string): Lock | null {
+  const holder = parseLockHolder(answer);
+  const { ms, since } = parseResult(answer)?.data ?? {};
   return holder === null || ms === undefined
     ? null
     : { ...holder, forMs: Number(ms), since: Number(since) };
@@ -198,20 +200,20 @@ export interface Expiry {
 }
 
 /** Formats an `expire` command. */
-export function expiryLine({ name, since }: Expiry): string {
+export function formatExpireCommand({ name, since }: Expiry): string {
   return `expire ${name} ${since}`;
 }
 
 /** Parses an `expire` command. Returns null for any other line. */
-export function expiryIn(line: string): Expiry | null {
+export function parseExpireCommand(line: string): Expiry | null {
   if (!line.startsWith('expire ')) return null;
-  const [, name = '', since = '', ...extra] = wordsOf(line) ?? [];
+  const [, name = '', since = '', ...extra] = splitWords(line) ?? [];
   if (extra.length > 0 || !isLockName(name) || !isToken(since)) return null;
   return { name, since: Number(since) };
 }
 
 function heldBy({ owner, token }: Lock): string {
-  return result('held', { owner, token });
+  return formatResult('held', { owner, token });
 }
 
 /** A lock in a snapshot. */

@@ -16,12 +16,12 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { PeerMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { NOT_BELIEVED } from '../../trouble/plausibility.ts';
+import { IMPLAUSIBLE_PREFIX } from '../../trouble/plausibility.ts';
 import type { IncomingSnapshot } from './incoming-snapshot.ts';
 import type { LogOnDisk } from './log.ts';
 import type { LogSender } from './log-sender.ts';
 import type { LinksMessage, SnapshotChunk } from './messages.ts';
-import { SnapshotReading } from './snapshot-reading.ts';
+import { SnapshotDownload } from './snapshot-reading.ts';
 
 /** The number of `links` messages after which the state is saved: half a window. */
 const MESSAGES_PER_SAVE = 8;
@@ -56,7 +56,7 @@ const NO_PROGRESS: CatchUpProgress = {
  */
 export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
   return class LogReceiver extends Base {
-    readonly #download = new SnapshotReading();
+    readonly #download = new SnapshotDownload();
     /** Messages that arrived out of order, by the instance of their first link. */
     readonly #outOfOrder = new Map<number, LinksMessage>();
     /** The number of messages with links since the last save. */
@@ -220,7 +220,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
     #rejectSnapshot(from: Uid, why: string): void {
       // This makes `isCatchingUp` false.
       this.#progress = { ...this.#progress, lastReceivedAtMs: Number.NEGATIVE_INFINITY };
-      this.ignore(`${NOT_BELIEVED}: ${why}`);
+      this.ignore(`${IMPLAUSIBLE_PREFIX}: ${why}`);
       this.#retryTimer?.cancel();
       this.#retryTimer = this.environment.clock.after(RETRY_MS, () => {
         if (this.isNews(this.#progress.highest)) this.#requestLinks(this.#peerAfter(from));

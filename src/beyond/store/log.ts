@@ -29,23 +29,23 @@ import { type ChainState, EMPTY_CHAIN, type Link, type RequestId } from '../../c
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
-import { MustStop } from '../../trouble/cluster-check.ts';
+import { FatalStateError } from '../../trouble/cluster-check.ts';
 import { isLink } from '../../wire/fields.ts';
 import { isRecord } from '../../wire/shapes.ts';
 import type {} from './events.ts'; // declares the events that it traces
 import { type LinkBlocks, LinkList } from './link-list.ts';
 import { applyLink } from './links.ts';
-import { bytesFor, SHARES } from './memory.ts';
-import { MAX_PART } from './messages.ts';
+import { budgetBytes, MEMORY_BUDGETS } from './memory.ts';
+import { MAX_PART_BYTES } from './messages.ts';
 import {
+  combineDigests,
   isSnapshot,
-  lengthOf,
-  mixedDigest,
   type NewState,
   type Snapshot,
   SnapshotReader,
   type SnapshotSource,
   SnapshotWriter,
+  snapshotTextLength,
 } from './snapshot.ts';
 
 /**
@@ -94,12 +94,12 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 
     /** The size limit for the links that compaction keeps. */
     protected get keepBytes(): number {
-      return bytesFor(SHARES.links, this.environment);
+      return budgetBytes(MEMORY_BUDGETS.links, this.environment);
     }
 
     /** The number of characters of a snapshot in one datagram. */
     protected get partLength(): number {
-      return MAX_PART;
+      return MAX_PART_BYTES;
     }
 
     /** The number of characters of a snapshot to write in one turn. */
@@ -132,7 +132,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 
     /** The digest of chain and state. Servers with the same open instance must agree on it. */
     override get digest(): string {
-      return mixedDigest(super.digest, this.stateDigest);
+      return combineDigests(super.digest, this.stateDigest);
     }
 
     /** False during startup, while the saved links are replayed. */
@@ -201,7 +201,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     /** Loads the snapshot and replays the links after it. Skips `super`, which knows no log. */
     protected override restore(saved: unknown): void {
       if (saved === undefined) {
-        if (this.instanceNumber > 1) throw new MustStop(NOT_A_STORE_MESSAGE);
+        if (this.instanceNumber > 1) throw new FatalStateError(NOT_A_STORE_MESSAGE);
         this.#links = new LinkList(this.#blockLength);
         const head = { instanceNumber: 1, chain: EMPTY_CHAIN, digest: this.digest };
         const writer = new SnapshotWriter({ head, pieces: this.takeState() }, this.partLength);
@@ -213,7 +213,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       const reader = new SnapshotReader(this.knownServers, state);
       for (const part of snapshot.parts) reader.add(part);
       let { chain, instanceNumber } = reader.end();
-      if (instanceNumber !== snapshot.instanceNumber) throw new Error(OF_ANOTHER_INSTANCE);
+      if (instanceNumber !== snapshot.instanceNumber) throw new Error(WRONG_INSTANCE_MESSAGE);
       state.use();
       this.#snapshot = snapshot;
       this.#links = new LinkList(this.#blockLength, { blocks, links });
@@ -265,7 +265,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     get #targetBytes(): number {
-      return Math.max(this.keepBytes, lengthOf(this.#snapshot) / 2);
+      return Math.max(this.keepBytes, snapshotTextLength(this.#snapshot) / 2);
     }
 
     /** Takes a snapshot, which is written in later turns. */
@@ -343,7 +343,7 @@ export type Log = InstanceType<ReturnType<typeof Log<Constructor<ReplicatedValue
 const NOT_A_STORE_MESSAGE =
   'it was written without --store, so its values are not commands: omit that flag';
 
-export const OF_ANOTHER_INSTANCE =
+export const WRONG_INSTANCE_MESSAGE =
   'the snapshot header has a different instance number than expected';
 
 /** The empty state, used when no layer above the log builds one. */

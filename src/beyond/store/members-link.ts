@@ -1,7 +1,13 @@
 /**
  * The membership link, which reconfigures the cluster, and the membership that the chain stores.
  */
-import { type ChainState, KINDS, type LinkId, PARTS, type RequestId } from '../../chain.ts';
+import {
+  CHAIN_EXTENSIONS,
+  type ChainState,
+  LINK_KINDS,
+  type LinkId,
+  type RequestId,
+} from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { mixNumber, mixText } from '../../wire/digest.ts';
 
@@ -51,14 +57,14 @@ declare module '../../chain.ts' {
   }
 }
 
-export function isMembers(link: object): link is MembersLink {
+export function isMembersLink(link: object): link is MembersLink {
   return 'members' in link;
 }
 
-KINDS.members = { apply: applyChange };
-PARTS.set('membership', (hash: number, { members, used, since, by }: Membership) => {
+LINK_KINDS.members = { apply: applyChange };
+CHAIN_EXTENSIONS.set('membership', (hash: number, { members, used, since, by }: Membership) => {
   const mixed = mixText(mixNumber(hash, since), by);
-  return mixText(mixText(mixed, used.join(' ')), textOfRoster(members));
+  return mixText(mixText(mixed, used.join(' ')), formatRoster(members));
 });
 
 function applyChange(chain: ChainState, link: MembersLink, instanceNumber: number): ChainState {
@@ -73,7 +79,7 @@ function applyChange(chain: ChainState, link: MembersLink, instanceNumber: numbe
 }
 
 /** Formats the members as text, sorted by name. The text is an input to the chain's digest. */
-export function textOfRoster(members: Roster): string {
+export function formatRoster(members: Roster): string {
   const sorted = Object.entries(members).sort(([a], [b]) => Number(a > b) - Number(a < b));
   return sorted.map(([uid, { address, role }]) => `${uid} ${role} ${address}`).join(', ');
 }

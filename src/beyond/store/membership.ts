@@ -4,8 +4,8 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Member, MembersLink, Roster } from './members-link.ts';
 import {
   type ChangeMessage,
-  MAX_OTHERS,
-  MAX_USED,
+  MAX_NON_VOTERS,
+  MAX_USED_NAMES,
   MAX_VOTERS,
   type MembersChange,
 } from './messages.ts';
@@ -14,7 +14,10 @@ import { newNameFor } from './new-name.ts';
 type MemberState = Pick<MembersLink, 'members' | 'used'>;
 
 /** Returns the members after a change, or an error message if the change is not allowed. */
-export function changed(before: MemberState, change: ChangeMessage): MemberState | string {
+export function applyMembershipChange(
+  before: MemberState,
+  change: ChangeMessage,
+): MemberState | string {
   const members = new Map<Uid, Member>(Object.entries(before.members));
   for (const uid of change.remove) {
     if (!members.delete(uid)) return `there is no member ${uid}`;
@@ -47,7 +50,7 @@ export function changed(before: MemberState, change: ChangeMessage): MemberState
  * Returns whether a change is already in effect, perhaps followed by later ones. Always false for a
  * join or follow, which must be chosen even if the server is already a member.
  */
-export function isAlreadySo(
+export function isChangeInEffect(
   { members, used }: MemberState,
   { remove, vote, join, follow }: Omit<MembersChange, 'isForced'>,
 ): boolean {
@@ -108,8 +111,10 @@ function validateMembers(
   const voters = [...members.values()].filter(({ role }) => role === 'voting').length;
   if (voters === 0) return 'the last server that votes cannot be removed';
   if (voters > MAX_VOTERS) return `no more than ${MAX_VOTERS} servers may vote`;
-  if (members.size - voters > MAX_OTHERS) return `at most ${MAX_OTHERS} members may be non-voting`;
-  if (used.length > MAX_USED) return `no more than ${MAX_USED} server names can ever be used`;
+  if (members.size - voters > MAX_NON_VOTERS)
+    return `at most ${MAX_NON_VOTERS} members may be non-voting`;
+  if (used.length > MAX_USED_NAMES)
+    return `no more than ${MAX_USED_NAMES} server names can ever be used`;
   const owners = new Map<string, Uid>();
   for (const [uid, { address }] of members) {
     const owner = owners.get(address);

@@ -4,6 +4,6 @@ import type { Uid } from '../../composable-paxos.ts';
 export { newNameFor } from '../../trouble/new-name.ts';
 
 /** Returns a number above those of all used names, and at least 2. D counts as D1. */
-export function freeNumber(used: Iterable<Uid>): number {
+export function firstFreeNameNumber(used: Iterable<Uid>): number {
   return 1 + Math.max(1, ...[...used].map((uid) => Number(uid.slice(1) || 1)));
 }

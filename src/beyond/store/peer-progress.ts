@@ -13,7 +13,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { PeerMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import type { CatchUp } from '../../sync-strategy.ts';
-import type { Level, LevelRequest } from './messages.ts';
+import type { LevelReply, LevelRequest } from './messages.ts';
 
 const MAX_REPORT_AGE_MS = 2_000;
 
@@ -24,7 +24,7 @@ interface ProgressReport {
 }
 
 /** Polls peers for their open instance (`level_request`), and answers such polls (`level`). */
-export function Levels<TBase extends Constructor<ClientAnswers & CatchUp>>(Base: TBase) {
+export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>(Base: TBase) {
   return class PeerProgress extends Base {
     /** The id that matches answers to this server's polls. It is never reused after a restart. */
     #pollId: LinkId | null = null;
@@ -52,7 +52,7 @@ export function Levels<TBase extends Constructor<ClientAnswers & CatchUp>>(Base:
       });
     }
 
-    #receiveLevel(from: Uid, message: Level): void {
+    #receiveLevel(from: Uid, message: LevelReply): void {
       if (this.isImplausible(message)) return;
       const { instanceNumber, question } = message;
       if (question !== this.#pollId) return this.ignore('this run has not asked that');
@@ -100,4 +100,6 @@ export function Levels<TBase extends Constructor<ClientAnswers & CatchUp>>(Base:
   };
 }
 
-export type Levels = InstanceType<ReturnType<typeof Levels<Constructor<ClientAnswers & CatchUp>>>>;
+export type PeerProgress = InstanceType<
+  ReturnType<typeof PeerProgress<Constructor<ClientAnswers & CatchUp>>>
+>;

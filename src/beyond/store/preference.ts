@@ -21,7 +21,7 @@ import type { PeerMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 
 const INITIAL_BACKOFF_MS = 10_000;
-export const LONGEST_PAUSE_MS = 600_000;
+export const MAX_HANDOVER_BACKOFF_MS = 600_000;
 
 /** Hands the lease over to the preferred server. Must be applied above `MasterLeases`. */
 export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: TBase) {
@@ -62,7 +62,7 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
       const now = this.environment.clock.now();
       if (!this.isMaster || now - this.#resignedAtMs < this.#backoffMs) return;
       if (this.#resignedAtMs > Number.NEGATIVE_INFINITY) {
-        this.#backoffMs = Math.min(2 * this.#backoffMs, LONGEST_PAUSE_MS);
+        this.#backoffMs = Math.min(2 * this.#backoffMs, MAX_HANDOVER_BACKOFF_MS);
       }
       this.#resignedAtMs = now;
       const { instanceNumber } = this;
@@ -74,7 +74,10 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
 }
 
 /** Returns a subclass of `Base` that prefers `uid` as master. */
-export function preferring<TBase extends Constructor<MasterLeases>>(Base: TBase, uid: Uid) {
+export function withPreferredMaster<TBase extends Constructor<MasterLeases>>(
+  Base: TBase,
+  uid: Uid,
+) {
   return class PreferringReplica extends LeaderPreference(Base) {
     protected override get preferred(): Uid {
       return uid;

@@ -1,17 +1,17 @@
 /** The query table of the key-value store, and the code that parses and answers queries. */
 import type { Refusal } from '../../update-queue.ts';
-import { placesIn, type State } from './commands.ts';
-import { type Form, matchForm, spelled, wholeNumberOf } from './state-machine.ts';
+import { formConflictKeys, type KeyValueState } from './commands.ts';
+import { type Form, matchForm, parseSafeInteger, quoteWord } from './state-machine.ts';
 
 interface QuerySpec {
   /** The syntax. A query with a KEY or a lock's NAME reads only that; others may read all keys. */
   readonly form: Form;
   /** Returns the answer, or null if the key or lock does not exist. */
-  readonly find: (words: readonly string[], state: State) => string | null;
+  readonly find: (words: readonly string[], state: KeyValueState) => string | null;
 }
 
 /** Maximum number of entries in a list. */
-export const MOST_ENTRIES = 1_000;
+export const MAX_LISTED_ENTRIES = 1_000;
 
 export const QUERIES: Readonly<Record<string, QuerySpec>> = {
   get: {
@@ -22,7 +22,7 @@ export const QUERIES: Readonly<Record<string, QuerySpec>> = {
     form: 'entry KEY',
     find: ([, key = ''], { keys }) => {
       const entry = keys.get(key);
-      return entry === undefined ? null : `${entry.version} ${spelled(entry.value)}`;
+      return entry === undefined ? null : `${entry.version} ${quoteWord(entry.value)}`;
     },
   },
   entries: {
@@ -51,30 +51,30 @@ function parseQuery(line: string): Query | { readonly why: string } {
   if ('why' in match) return match;
   const { words } = match;
   const [verb = '', , limit = ''] = words;
-  const number = wholeNumberOf(limit) ?? 0;
-  if (verb === 'entries' && (number < 1 || number > MOST_ENTRIES)) {
-    return { why: `LIMIT must be an integer from 1 to ${MOST_ENTRIES}` };
+  const number = parseSafeInteger(limit) ?? 0;
+  if (verb === 'entries' && (number < 1 || number > MAX_LISTED_ENTRIES)) {
+    return { why: `LIMIT must be an integer from 1 to ${MAX_LISTED_ENTRIES}` };
   }
   return { spec: QUERIES[verb] as QuerySpec, words };
 }
 
 /** Validates a query. Returns an error message or null. */
-export function whyNoQuery(line: string): string | null {
+export function validateQuery(line: string): string | null {
   const query = parseQuery(line);
   return 'why' in query ? query.why : null;
 }
 
 /** Answers a query; null if nothing was found. For an invalid line, returns the error message. */
-export function find(line: string, state: State): string | null {
+export function answerQuery(line: string, state: KeyValueState): string | null {
   const query = parseQuery(line);
   return 'why' in query ? query.why : query.spec.find(query.words, state);
 }
 
 /** Returns the conflict key of the one key or lock that a query reads; null for other queries. */
-export function placeOf(line: string): string | null {
+export function queryConflictKey(line: string): string | null {
   const query = parseQuery(line);
   if ('why' in query) return null;
-  return placesIn(query.spec.form, query.words)[0] ?? null;
+  return formConflictKeys(query.spec.form, query.words)[0] ?? null;
 }
 
 /** Nearly every query is shorter. Thousands of these may wait, but only a few longer ones. */
@@ -84,7 +84,7 @@ const MAX_WAITING_BEFORE_LONG_QUERY = 16;
 /**
  * Bounds the memory of waiting queries. Returns a temporary refusal, or null to admit the query.
  */
-export function whyNoLongQuery(query: string, waiting: number): Refusal | null {
+export function checkLongQuery(query: string, waiting: number): Refusal | null {
   if (query.length <= LONG_QUERY_LENGTH || waiting < MAX_WAITING_BEFORE_LONG_QUERY) return null;
   return { why: `the server is too busy for a query of ${query.length} characters`, master: null };
 }

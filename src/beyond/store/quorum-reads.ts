@@ -33,15 +33,15 @@
  */
 
 import type { LinkId, RequestId } from '../../chain.ts';
-import { WANTED_FOR_MS } from '../../client/answers.ts';
+import { REQUEST_EXPIRY_MS } from '../../client/answers.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress } from '../../environment.ts';
 import type { ClientMessage, PeerMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import type { CatchUp } from '../../sync-strategy.ts';
 import { MAX_WAITING } from '../../update-queue.ts';
-import type { Extent, ExtentRequest } from './messages.ts';
-import { whyNoLongQuery } from './queries.ts';
+import type { ExtentReply, ExtentRequest } from './messages.ts';
+import { checkLongQuery } from './queries.ts';
 import type { Store } from './store.ts';
 
 /** A pending read: it waits for a quorum of answers, and then for this server to catch up. */
@@ -75,7 +75,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
         const why = `${MAX_WAITING} quorum reads are already waiting`;
         return this.refuseClient(client, requestId, { why, master: null });
       }
-      const refusal = existing === undefined ? whyNoLongQuery(query, this.#reads.size) : null;
+      const refusal = existing === undefined ? checkLongQuery(query, this.#reads.size) : null;
       if (refusal !== null) return this.refuseClient(client, requestId, refusal);
       const requestedAtMs = this.environment.clock.now();
       this.#pollPeers(requestId, { ...(existing ?? this.#newRead), client, query, requestedAtMs });
@@ -123,7 +123,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       this.environment.messenger.send([from], { type: 'extent', instanceNumber, question });
     }
 
-    protected receiveExtent(from: Uid, message: Extent): void {
+    protected receiveExtent(from: Uid, message: ExtentReply): void {
       if (this.isImplausible(message)) return;
       const { question, instanceNumber } = message;
       const requestId = this.#requestIds.get(question) ?? '';
@@ -173,7 +173,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     }
 
     #dropAbandoned(): void {
-      const sinceMs = this.environment.clock.now() - WANTED_FOR_MS;
+      const sinceMs = this.environment.clock.now() - REQUEST_EXPIRY_MS;
       for (const [requestId, read] of this.#reads) {
         if (read.requestedAtMs < sinceMs) this.#remove(requestId, read);
       }

@@ -5,16 +5,16 @@
  * servers must produce the same text, even during a rolling upgrade. **Never change a template in
  * `TEMPLATES`.** New templates may be added for new commands.
  *
- * People can read the text as it is. Programs parse it into code and data with `resultIn`, and may
+ * People can read the text as it is. Programs parse it into code and data with `parseResult`, and may
  * word it differently.
  */
 
 /** A version of a key, like 17 or 17.2. */
-export const VERSION = '[1-9][0-9]{0,15}(?:\\.[1-9][0-9]{0,15})?';
+export const KEY_VERSION_PATTERN = '[1-9][0-9]{0,15}(?:\\.[1-9][0-9]{0,15})?';
 
 /** The regular expression for each placeholder in the templates. */
 const FIELD_PATTERNS = {
-  version: VERSION,
+  version: KEY_VERSION_PATTERN,
   sum: '-?[0-9]+',
   owner: '[!#-~]+',
   token: '[0-9]+',
@@ -45,17 +45,17 @@ const TEMPLATES = {
   part: 'part {part}: {why}',
 } as const;
 
-export type Code = keyof typeof TEMPLATES;
+export type ResultCode = keyof typeof TEMPLATES;
 type Placeholders<Text extends string> = Text extends `${string}{${infer Name}}${infer Rest}`
   ? Name | Placeholders<Rest>
   : never;
-type DataOf<C extends Code> = {
+type DataOf<C extends ResultCode> = {
   readonly [Name in Placeholders<(typeof TEMPLATES)[C]>]: string | number;
 };
 
 /** A parsed result. All data fields are strings. */
 export interface Result {
-  readonly code: Code;
+  readonly code: ResultCode;
   readonly data: Readonly<Partial<Record<keyof typeof FIELD_PATTERNS, string>>>;
 }
 
@@ -63,11 +63,11 @@ const PATTERNS = Object.entries(TEMPLATES).map(([code, text]) => {
   const pattern = text.replace(/\{(\w+)\}/g, (_, name: keyof typeof FIELD_PATTERNS) => {
     return `(?<${name}>${FIELD_PATTERNS[name]})`;
   });
-  return { code: code as Code, pattern: new RegExp(`^${pattern}$`, 's') };
+  return { code: code as ResultCode, pattern: new RegExp(`^${pattern}$`, 's') };
 });
 
 /** Formats a result as the text that is stored and sent. */
-export function result<C extends Code>(
+export function formatResult<C extends ResultCode>(
   code: C,
   ...[data]: [Placeholders<(typeof TEMPLATES)[C]>] extends [never] ? [] : [DataOf<C>]
 ): string {
@@ -75,7 +75,7 @@ export function result<C extends Code>(
 }
 
 /** Parses a result. Returns null for other texts, such as answers of another state machine. */
-export function resultIn(text: string): Result | null {
+export function parseResult(text: string): Result | null {
   for (const { code, pattern } of PATTERNS) {
     const match = pattern.exec(text);
     if (match !== null) return { code, data: { ...match.groups } };

@@ -18,7 +18,7 @@ interface ChunkOutcome {
   readonly wrong?: string;
 }
 
-export class SnapshotReading<State extends NewState = NewState> {
+export class SnapshotDownload<State extends NewState = NewState> {
   #incoming: IncomingSnapshot<State> | null = null;
   #onDisk: Snapshot | null = null;
 

@@ -9,12 +9,12 @@
  */
 
 import type { ChainState } from '../../chain.ts';
-import { CHAIN, isDigest } from '../../wire/fields.ts';
-import { isRecord, type KnownServers, wrongField } from '../../wire/shapes.ts';
+import { CHAIN_SCHEMA, isDigest } from '../../wire/fields.ts';
+import { isRecord, type KnownServers, validateFields } from '../../wire/shapes.ts';
 import { checkVersion } from '../../wire/version.ts';
 import { digestOf } from './links.ts';
 import { compactCopy } from './memory.ts';
-import { MAX_PART, SNAPSHOT_TEXT, type SnapshotChunk } from './messages.ts';
+import { MAX_PART_BYTES, SNAPSHOT_TEXT, type SnapshotChunk } from './messages.ts';
 
 /** The state after all links before `instanceNumber`. It never changes. */
 export interface Snapshot {
@@ -27,7 +27,7 @@ export interface Snapshot {
 export interface SnapshotHead {
   readonly instanceNumber: number;
   readonly chain: ChainState;
-  /** The digest of the chain and of the state: see `mixedDigest`. */
+  /** The digest of the chain and of the state: see `combineDigests`. */
   readonly digest: string;
 }
 
@@ -51,7 +51,7 @@ export interface NewState {
 const MAX_LINE_LENGTH = 2 ** 18;
 
 /** Returns the length of a snapshot's text, in characters. */
-export function lengthOf({ parts }: Snapshot): number {
+export function snapshotTextLength({ parts }: Snapshot): number {
   return (parts.length - 1) * (parts[0]?.length ?? 0) + (parts.at(-1)?.length ?? 0);
 }
 
@@ -65,7 +65,13 @@ export function chunkAt(snapshot: Snapshot, offset: number): SnapshotChunk | nul
   const { instanceNumber } = snapshot;
   const text = partAt(snapshot, offset);
   if (text === undefined) return null;
-  return { type: 'snapshot_chunk', instanceNumber, offset, total: lengthOf(snapshot), text };
+  return {
+    type: 'snapshot_chunk',
+    instanceNumber,
+    offset,
+    total: snapshotTextLength(snapshot),
+    text,
+  };
 }
 
 /** Writes the text of a snapshot, some lines at a time. */
@@ -146,7 +152,7 @@ export class SnapshotReader {
     const head = this.#head;
     if (head === null || this.#rest !== '')
       throw new Error('the snapshot ends in the middle of a line');
-    const digest = mixedDigest(digestOf(head.chain), this.#state.digest);
+    const digest = combineDigests(digestOf(head.chain), this.#state.digest);
     if (digest === head.digest) return head;
     throw new Error('the snapshot does not match its digest');
   }
@@ -160,7 +166,7 @@ export class SnapshotReader {
 }
 
 /** Combines two digests. */
-export function mixedDigest(a: string, b: string): string {
+export function combineDigests(a: string, b: string): string {
   const combined = Number.parseInt(a, 16) ^ Number.parseInt(b, 16);
   return (combined >>> 0).toString(16).padStart(8, '0');
 }
@@ -174,7 +180,7 @@ export function isSnapshot(value: unknown): value is Snapshot {
   if (!parts.every(isText)) return false;
   const length = parts[0].length;
   return (
-    length <= MAX_PART &&
+    length <= MAX_PART_BYTES &&
     parts.every((part, index) => {
       return part.length === length || (index === parts.length - 1 && part.length < length);
     })
@@ -200,5 +206,5 @@ function isHead(value: unknown, uids: KnownServers): value is SnapshotHead {
   if (!isRecord(value) || Object.keys(value).length !== 3) return false;
   const { chain, instanceNumber, digest } = value;
   if (!isRecord(chain) || !isDigest(digest)) return false;
-  return wrongField({ instanceNumber, ...chain }, CHAIN, uids) === null;
+  return validateFields({ instanceNumber, ...chain }, CHAIN_SCHEMA, uids) === null;
 }

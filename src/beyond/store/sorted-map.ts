@@ -30,7 +30,7 @@ export function sizeOf(tree: Tree<unknown>): number {
 }
 
 /** Returns the value of a key; undefined if there is no such key. */
-export function valueIn<Value>(tree: Tree<Value>, key: string): Value | undefined {
+export function getValue<Value>(tree: Tree<Value>, key: string): Value | undefined {
   let node = tree;
   while (node !== null && node.key !== key) node = key < node.key ? node.left : node.right;
   return node?.value;
@@ -73,7 +73,7 @@ export function* entriesFrom<Value>(tree: Tree<Value>, from = ''): Generator<[st
 }
 
 /** Counts the keys with this prefix. */
-export function countOf(tree: Tree<unknown>, prefix: string): number {
+export function countWithPrefix(tree: Tree<unknown>, prefix: string): number {
   const before = countWhile(tree, (key) => key < prefix);
   return countWhile(tree, (key) => key < prefix || key.startsWith(prefix)) - before;
 }

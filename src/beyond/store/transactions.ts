@@ -8,11 +8,11 @@
  * is one command in one link, and servers apply links one after the other. So no client ever sees
  * half of a transaction, and no lock is needed.
  */
-import { result, resultIn } from './results.ts';
-import { spelled, wordsOf } from './state-machine.ts';
+import { formatResult, parseResult } from './results.ts';
+import { quoteWord, splitWords } from './state-machine.ts';
 
 /** One command of a transaction. */
-export interface Part {
+export interface TransactionPart {
   /** The part as a single command. A check becomes a conditional `set` that is never applied. */
   readonly line: string;
   readonly key: string | null;
@@ -20,20 +20,22 @@ export interface Part {
 }
 
 /** Parses a transaction into parts (null for an invalid one). Returns null for other commands. */
-export function partsOf(line: string): readonly (Part | null)[] | null {
+export function parseTransaction(line: string): readonly (TransactionPart | null)[] | null {
   if (!line.startsWith('all ')) return null;
-  return partsIn((wordsOf(line) ?? ['all', '']).slice(1));
+  return parseTransactionParts((splitWords(line) ?? ['all', '']).slice(1));
 }
 
 /** Parses the arguments of `all` into parts (null for an invalid one). */
-export function partsIn(texts: readonly string[]): readonly (Part | null)[] {
+export function parseTransactionParts(
+  texts: readonly string[],
+): readonly (TransactionPart | null)[] {
   return texts.map(parsePart);
 }
 
-function parsePart(text: string): Part | null {
-  const [verb, key = '', ...rest] = wordsOf(text) ?? [];
+function parsePart(text: string): TransactionPart | null {
+  const [verb, key = '', ...rest] = splitWords(text) ?? [];
   if (verb === 'set' || verb === 'delete') return { line: text, key, isChange: true };
-  const asSetCommand = (...words: readonly string[]) => ['set', ...words].map(spelled).join(' ');
+  const asSetCommand = (...words: readonly string[]) => ['set', ...words].map(quoteWord).join(' ');
   if (verb === 'check' && rest.length > 0) {
     return { line: asSetCommand(key, '', ...rest), key, isChange: false };
   }
@@ -45,27 +47,29 @@ function parsePart(text: string): Part | null {
  * Validates the parts of a transaction. Returns an error message or null. The messages are
  * replicated state, and must never be reworded: see `commands.ts`.
  */
-export function whyNoTransaction(
-  parts: readonly (Part | null)[],
+export function validateTransaction(
+  parts: readonly (TransactionPart | null)[],
   validateLine: (line: string) => string | null,
 ): string | null {
   const keys = new Set<string | null>();
   for (const [index, part] of parts.entries()) {
-    if (part === null) return inPart(index, 'it is no set, delete, check or held');
+    if (part === null) return formatPartFailure(index, 'it is no set, delete, check or held');
     const why = keys.has(part.key) ? 'an earlier part has this key' : validateLine(part.line);
-    if (why !== null) return inPart(index, why);
+    if (why !== null) return formatPartFailure(index, why);
     if (part.key !== null) keys.add(part.key);
   }
   return parts.length === 0 ? 'there is nothing to do' : null;
 }
 
 /** Formats the result for an invalid or failed part. `index` counts from 0, the text from 1. */
-export function inPart(index: number, why: string): string {
-  return result('part', { part: index + 1, why });
+export function formatPartFailure(index: number, why: string): string {
+  return formatResult('part', { part: index + 1, why });
 }
 
-/** Parses a result made by `inPart`. Returns null for other answers. */
-export function partWithin(answer: string): { readonly part: number; readonly why: string } | null {
-  const { part, why = '' } = resultIn(answer)?.data ?? {};
+/** Parses a result made by `formatPartFailure`. Returns null for other answers. */
+export function parsePartFailure(
+  answer: string,
+): { readonly part: number; readonly why: string } | null {
+  const { part, why = '' } = parseResult(answer)?.data ?? {};
   return part === undefined ? null : { part: Number(part), why };
 }

@@ -14,12 +14,12 @@
  */
 import type { Link, LinkId, UpdateLink } from '../../chain.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { bytesFor, heapBytes, SHARES } from './memory.ts';
-import { entriesFrom, type Tree, valueIn } from './sorted-map.ts';
+import { budgetBytes, heapBytes, MEMORY_BUDGETS } from './memory.ts';
+import { entriesFrom, getValue, type Tree } from './sorted-map.ts';
 import type { Change, Lock } from './state-machine.ts';
 import type { Store } from './store.ts';
 
-/** The maximum number of buffered changes. A byte limit also applies: `SHARES.changes`. */
+/** The maximum number of buffered changes. A byte limit also applies: `MEMORY_BUDGETS.changes`. */
 const MAX_CHANGES = 100_000;
 /** The buffer is compacted when one slot in this many is an evicted one. */
 const COMPACTION_RATIO = 10;
@@ -33,7 +33,7 @@ export interface LockChange extends Pick<Lock, 'owner' | 'token'> {
 }
 
 /** The changes of one instance, in order. */
-export interface Changed {
+export interface InstanceChanges {
   readonly instanceNumber: number;
   readonly linkId: LinkId;
   readonly changes: readonly Change[];
@@ -44,7 +44,7 @@ export interface Changed {
 export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
   return class Watch extends Base {
     /** The changes by instance, oldest first. Instances without changes are left out. */
-    #buffer: (Changed | null)[] = [];
+    #buffer: (InstanceChanges | null)[] = [];
     /** The index of the oldest entry that has not been evicted. */
     #first = 0;
     #count = 0;
@@ -67,7 +67,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
     }
 
     /** Returns the first changes in or after this instance; null if there are none yet. */
-    changesFrom(instanceNumber: number): Changed | null {
+    changesFrom(instanceNumber: number): InstanceChanges | null {
       let low = this.#first;
       let high = this.#buffer.length;
       while (low < high) {
@@ -136,10 +136,10 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       this.#bytes = 0;
     }
 
-    #append(changed: Changed): void {
+    #append(changed: InstanceChanges): void {
       this.#buffer.push(changed);
       this.#updateTotals(changed, 1);
-      const maxBytes = bytesFor(SHARES.changes, this.environment);
+      const maxBytes = budgetBytes(MEMORY_BUDGETS.changes, this.environment);
       while (this.#count > this.keepChanges || this.#bytes > maxBytes) {
         const oldest = this.#buffer[this.#first];
         if (!oldest) break;
@@ -154,7 +154,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       this.#first = 0;
     }
 
-    #updateTotals({ changes, locks }: Changed, sign: 1 | -1): void {
+    #updateTotals({ changes, locks }: InstanceChanges, sign: 1 | -1): void {
       const count = changes.length + locks.length;
       this.#count += sign * count;
       this.#bytes += sign * count * CHANGE_BYTES;
@@ -170,7 +170,7 @@ function diffLocks(before: Tree<Lock>, after: Tree<Lock>): readonly LockChange[]
   if (before === after) return [];
   const onlyIn = (from: Tree<Lock>, to: Tree<Lock>, isHeld: boolean) =>
     [...entriesFrom(from)].flatMap(([lock, { owner, token }]): readonly LockChange[] => {
-      return valueIn(to, lock)?.token === token ? [] : [{ lock, owner, token, isHeld }];
+      return getValue(to, lock)?.token === token ? [] : [{ lock, owner, token, isHeld }];
     });
   return [...onlyIn(before, after, false), ...onlyIn(after, before, true)];
 }

@@ -6,14 +6,14 @@
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message, PeerMessage, Reply } from '../../messages.ts';
-import { type Said, SPEAKERS, type Words } from '../../wire/words.ts';
-import { DECISIONS, type MembersEvent, type StoreEvent } from './events.ts';
+import { type LineText, type StyledText, TEXT_PROVIDERS } from '../../wire/words.ts';
+import { type MembersEvent, STORE_EVENT_SCHEMAS, type StoreEvent } from './events.ts';
 import { type BatchLink, isBatch } from './links.ts';
-import { isMembers, type MembersLink } from './members-link.ts';
+import { isMembersLink, type MembersLink } from './members-link.ts';
 import type { ChangeMessage, LinksMessage, SnapshotChunk } from './messages.ts';
 
 /** The display names of messages, where they differ from the message type. */
-export const VERBS: Partial<Record<Message['type'], string>> = {
+export const STORE_MESSAGE_LABELS: Partial<Record<Message['type'], string>> = {
   snapshot_request: 'next part',
   snapshot_chunk: 'snapshot',
   level_request: 'level?',
@@ -29,7 +29,7 @@ export const VERBS: Partial<Record<Message['type'], string>> = {
 };
 
 /** Messages that are frequent or not interesting, and therefore shown only on demand. */
-export const CHATTER: readonly Message['type'][] = [
+export const STORE_VERBOSE_MESSAGES: readonly Message['type'][] = [
   'level_request',
   'level',
   'members',
@@ -37,7 +37,7 @@ export const CHATTER: readonly Message['type'][] = [
 ];
 
 /** Describes a message neutrally, for sender and receiver; null if it has no text here. */
-export function wordsOfMessage(message: Message): Words | null {
+export function describeStoreMessage(message: Message): LineText | null {
   switch (message.type) {
     case 'query':
     case 'quorum_query':
@@ -58,7 +58,7 @@ export function wordsOfMessage(message: Message): Words | null {
 }
 
 /** Describes a message in the sender's voice; null if it is not a message of part II. */
-export function wordsWhenSent(message: PeerMessage): Words | null {
+export function describeSentStoreMessage(message: PeerMessage): LineText | null {
   switch (message.type) {
     case 'links':
       return { before: `it is behind: ${formatLinkRange(message)}` };
@@ -84,7 +84,7 @@ export function wordsWhenSent(message: PeerMessage): Words | null {
 }
 
 /** Describes a reply to a client; null if it is not a reply of part II. */
-export function wordsOfReply(message: Reply): Words | null {
+export function describeStoreReply(message: Reply): LineText | null {
   switch (message.type) {
     case 'answered':
       return { before: 'the answer is ', value: message.answer };
@@ -103,24 +103,29 @@ export function wordsOfReply(message: Reply): Words | null {
   }
 }
 
-export function isOurs(event: { readonly event: string }): event is StoreEvent | MembersEvent {
-  return Object.hasOwn(DECISIONS, event.event);
+export function isStoreEvent(event: {
+  readonly event: string;
+}): event is StoreEvent | MembersEvent {
+  return Object.hasOwn(STORE_EVENT_SCHEMAS, event.event);
 }
 
-export function sayEvent(event: StoreEvent | MembersEvent): Said {
+export function describeStoreEvent(event: StoreEvent | MembersEvent): StyledText {
   if (event.event === 'apply') return { words: describeAnswers(event.answers) };
   return event.event === 'snapshot' ? describeSnapshotEvent(event) : describeMembersEvent(event);
 }
 
 /** Formats the answer to a command, or all answers to a batch. */
-function describeAnswers(answers: readonly string[]): Words {
+function describeAnswers(answers: readonly string[]): LineText {
   const [first = '', ...others] = answers;
   if (others.length === 0) return { before: 'the answer is ', value: first };
   const quoted = answers.map((answer) => JSON.stringify(answer));
   return { before: `${answers.length} answers: ${quoted.join(' ')}` };
 }
 
-function describeSnapshotEvent({ what, from }: Extract<StoreEvent, { event: 'snapshot' }>): Said {
+function describeSnapshotEvent({
+  what,
+  from,
+}: Extract<StoreEvent, { event: 'snapshot' }>): StyledText {
   switch (what) {
     case 'taken':
       return { words: { before: 'I take a snapshot, and forget old links' } };
@@ -133,7 +138,7 @@ function describeSnapshotEvent({ what, from }: Extract<StoreEvent, { event: 'sna
   }
 }
 
-function describeMembersEvent({ what, voters, others }: MembersEvent): Said {
+function describeMembersEvent({ what, voters, others }: MembersEvent): StyledText {
   const memberList = formatMemberList(voters, others);
   switch (what) {
     case 'changed':
@@ -155,7 +160,7 @@ function describeMembersEvent({ what, voters, others }: MembersEvent): Said {
  */
 export function formatLink(link: Link, format: (link: Link) => string): string | null {
   if (isBatch(link)) return formatBatch(link, format);
-  return isMembers(link) ? `members ${formatMembers(link)}` : null;
+  return isMembersLink(link) ? `members ${formatMembers(link)}` : null;
 }
 
 function formatBatch({ batch }: BatchLink, format: (link: Link) => string): string {
@@ -199,9 +204,9 @@ function formatChunkProgress({ offset, text, total }: SnapshotChunk): string {
   return `${offset + text.length} of ${total} characters`;
 }
 
-SPEAKERS.push({
-  verbs: VERBS,
-  chatter: CHATTER,
+TEXT_PROVIDERS.push({
+  verbs: STORE_MESSAGE_LABELS,
+  chatter: STORE_VERBOSE_MESSAGES,
   tells: ['links', 'snapshot_chunk'],
   consequences: {
     links: ['advance'],
@@ -209,9 +214,9 @@ SPEAKERS.push({
     accepted_id: ['count', 'chosen'],
     chosen_id: ['advance'],
   },
-  ofMessage: wordsOfMessage,
-  whenSent: wordsWhenSent,
-  ofReply: wordsOfReply,
-  ofEvent: (event) => (isOurs(event) ? sayEvent(event) : null),
+  ofMessage: describeStoreMessage,
+  whenSent: describeSentStoreMessage,
+  ofReply: describeStoreReply,
+  ofEvent: (event) => (isStoreEvent(event) ? describeStoreEvent(event) : null),
   ofLink: formatLink,
 });

@@ -1,9 +1,9 @@
 /** Compatibility entry point: the live diagram page, under its old path. */
-import { livePageOf, NO_RUN } from '../../learn/diagram/page.ts';
+import { NO_RUN, renderLivePage } from '../../learn/diagram/page.ts';
 
 export { LIVE_POLICY } from '../../learn/diagram/page.ts';
 
-/** @deprecated Use `livePageOf(NO_RUN)`. */
+/** @deprecated Use `renderLivePage(NO_RUN)`. */
 export function livePage(): string {
-  return livePageOf(NO_RUN);
+  return renderLivePage(NO_RUN);
 }

@@ -2,3 +2,11 @@
 import './leaderless.ts';
 
 export * from '../../learn/simulation/explorer/leaderless-servers.ts';
+export {
+  /** @deprecated Use `KeyedInternTable`. */
+  KeyedInternTable as Numbered,
+  /** @deprecated Use `LeaderlessServers`. */
+  LeaderlessServers as Servers,
+  /** @deprecated Use `PairCache`. */
+  PairCache as Pairs,
+} from '../../learn/simulation/explorer/leaderless-servers.ts';

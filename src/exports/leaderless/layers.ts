@@ -6,10 +6,10 @@
 
 import { Laggards } from '../../beyond/leaderless/catch-up.ts';
 import { Commands as CommandQueue } from '../../beyond/leaderless/commands.ts';
-import { Forgetting as CompactionOnly } from '../../beyond/leaderless/compaction.ts';
+import { Compaction as CompactionOnly } from '../../beyond/leaderless/compaction.ts';
 import type { Leaderless } from '../../beyond/leaderless/leaderless.ts';
 import { Reads as CurrentReads } from '../../beyond/leaderless/reads.ts';
-import type { Pursuit } from '../../beyond/leaderless/recovery.ts';
+import type { Recovery } from '../../beyond/leaderless/recovery.ts';
 import { Status } from '../../beyond/leaderless/status.ts';
 import { Batches } from '../../beyond/store/batches.ts';
 import { Store } from '../../beyond/store/store.ts';
@@ -26,10 +26,10 @@ export function Reads<TBase extends Constructor<Leaderless>>(Base: TBase) {
   return CallbackReads(Base);
 }
 
-export function Commands<TBase extends Constructor<Forgetting & Pursuit>>(Base: TBase) {
+export function Commands<TBase extends Constructor<Forgetting & Recovery>>(Base: TBase) {
   const WithStore = Store(ClientAnswers(Batches(CommandQueue(Base) as never)));
   const WithReads = CurrentReads(
-    WithStore as unknown as Constructor<Store & CommandQueue & Pursuit>,
+    WithStore as unknown as Constructor<Store & CommandQueue & Recovery>,
   );
   // `CurrentReads` would take the answers that a `CallbackReads` below it waits for.
   return StoreSize(CallbackReads(Status(WithReads)));

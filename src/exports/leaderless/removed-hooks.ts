@@ -3,7 +3,7 @@ import type { Leaderless } from '../../beyond/leaderless/leaderless.ts';
 import type { WritersRequest } from '../../beyond/leaderless/messages.ts';
 import type { Store } from '../../beyond/store/store.ts';
 import type { RequestId } from '../../chain.ts';
-import { WANTED_FOR_MS } from '../../client/answers.ts';
+import { REQUEST_EXPIRY_MS } from '../../client/answers.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { ClientAddress } from '../../environment.ts';
 import type { PeerMessage, Reply } from '../../messages.ts';
@@ -81,7 +81,7 @@ export function CallbackReads<TBase extends Constructor<Leaderless>>(Base: TBase
     /** Retransmits unanswered requests, and drops reads that their caller has stopped repeating. */
     protected override sayHowFar(): void {
       super.sayHowFar();
-      const expiredBeforeMs = this.environment.clock.now() - WANTED_FOR_MS;
+      const expiredBeforeMs = this.environment.clock.now() - REQUEST_EXPIRY_MS;
       for (const [requestId, { request, responders, askedAtMs }] of this.#reads) {
         if (askedAtMs < expiredBeforeMs) this.#reads.delete(requestId);
         else if (responders.size < quorumOf(this.uids.length)) this.sendToPeers(request);

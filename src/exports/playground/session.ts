@@ -1,3 +1,7 @@
 /** Compatibility entry point: `playground/session.ts`, where `StorySession` was `Session`. */
 export * from '../../learn/playground/story-session.ts';
-export { StorySession as Session } from '../../learn/playground/story-session.ts';
+export {
+  /** @deprecated Use `CANNOT_SPLIT_MESSAGE`. */
+  CANNOT_SPLIT_MESSAGE as UNCUT,
+  StorySession as Session,
+} from '../../learn/playground/story-session.ts';

@@ -3,12 +3,19 @@
  * violation.
  */
 import type { Violation } from '../../learn/checker/invariants/checker.ts';
-import { checkTraces as currentCheckTraces, type Recorded } from '../../programs/check/traces.ts';
+import {
+  checkTraces as currentCheckTraces,
+  type RecordedRun,
+} from '../../programs/check/traces.ts';
 
-export { headlineOf } from '../../learn/checker/violation.ts';
+export {
+  formatViolationHeadline,
+  /** @deprecated Use `formatViolationHeadline`. */
+  formatViolationHeadline as headlineOf,
+} from '../../learn/checker/violation.ts';
 export { describeViolation } from '../../programs/check/traces.ts';
 
 /** @deprecated Use `checkTraces` of `src/programs/check/traces.ts`. */
-export function checkTraces(traces: Recorded, isHealed: boolean): Violation | null {
+export function checkTraces(traces: RecordedRun, isHealed: boolean): Violation | null {
   return currentCheckTraces(traces, isHealed).violation;
 }

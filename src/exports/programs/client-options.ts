@@ -12,3 +12,11 @@ export * from '../../programs/client/options.ts';
 export function readClientOptions(args: readonly string[], isTerminal: boolean): ClientOptions {
   return currentReadClientOptions(args, isTerminal ? 'keys' : 'lines');
 }
+export {
+  /** @deprecated Use `ReadMode`. */
+  type ReadMode as ReadingWay,
+  /** @deprecated Use `StdinKind`. */
+  type StdinKind as Input,
+  /** @deprecated Use `validateValue`. */
+  validateValue as whyNoValue,
+} from '../../programs/client/options.ts';

@@ -1,6 +1,6 @@
 /** Compatibility entry point: `node/read-traces.ts`, with two helpers that were removed from it. */
 import { readFileSync } from 'node:fs';
-import { describe, Failure } from '../../shell/runtime/failure.ts';
+import { describeError, Failure } from '../../shell/runtime/failure.ts';
 
 export * from '../../programs/common/read-traces.ts';
 
@@ -12,7 +12,7 @@ export function readLines(what: string, path: string): readonly string[] {
   try {
     return readFileSync(path, 'utf8').split('\n');
   } catch (error) {
-    throw new Failure(`${what} ${path} cannot be read: ${describe(error)}`);
+    throw new Failure(`${what} ${path} cannot be read: ${describeError(error)}`);
   }
 }
 
@@ -27,3 +27,9 @@ export function parse(line: string): unknown {
     return undefined;
   }
 }
+export {
+  /** @deprecated Use `LateServerError`. */
+  LateServerError as LateServer,
+  /** @deprecated Use `TracedServers`. */
+  TracedServers as Servers,
+} from '../../programs/common/read-traces.ts';

@@ -1,6 +1,6 @@
-/** Compatibility entry point: `node/write-diagram.ts`, with the old name of `diagramOf`. */
+/** Compatibility entry point: `node/write-diagram.ts`, with the old name of `buildDiagram`. */
 export {
-  /** @deprecated Use `diagramOf`. */
-  diagramOf as diagramOfTraces,
+  /** @deprecated Use `buildDiagram`. */
+  buildDiagram as diagramOfTraces,
 } from '../../learn/diagram/diagram.ts';
 export * from '../../programs/common/write-diagram.ts';

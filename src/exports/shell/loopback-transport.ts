@@ -1,24 +1,37 @@
 /** The separate transport that version 1.2 had for a cluster on one machine. */
 import type { Address, Cluster } from '../../shell/config/cluster.ts';
-import { UNSEALED } from '../../shell/net/envelope.ts';
-import { type Ears, Post } from '../../shell/net/udp-transport.ts';
+import { NO_AUTHENTICATION } from '../../shell/net/envelope.ts';
+import { type TransportListener, UdpTransport } from '../../shell/net/udp-transport.ts';
 import { Alarm } from '../../shell/runtime/alarm.ts';
 import { Failure } from '../../shell/runtime/failure.ts';
 
-export type { Lose } from '../../shell/net/udp-socket.ts';
-export type { Arrival, Ears } from '../../shell/net/udp-transport.ts';
+export type {
+  OnSendError,
+  /** @deprecated Use `OnSendError`. */
+  OnSendError as Lose,
+} from '../../shell/net/udp-socket.ts';
+export type {
+  Arrival,
+  TransportListener,
+  /** @deprecated Use `TransportListener`. */
+  TransportListener as Ears,
+} from '../../shell/net/udp-transport.ts';
 
 /** @deprecated There is only one transport: see `udp-transport.ts`. */
-export type Carrier = Pick<Post, 'send' | 'answer' | 'open' | 'addressOf' | 'close'>;
+export type Carrier = Pick<UdpTransport, 'send' | 'answer' | 'open' | 'addressOf' | 'close'>;
 
 /** @deprecated Use the transport of `udp-transport.ts` with `isLoopbackOnly`. */
-export class LocalPost extends Post {
+export class LocalPost extends UdpTransport {
   /** Binds the address `own`. Throws a `Failure` with advice if that fails. */
-  static async open(servers: Cluster, own: Address, listener: Ears): Promise<LocalPost> {
+  static async open(
+    servers: Cluster,
+    own: Address,
+    listener: TransportListener,
+  ): Promise<LocalPost> {
     let isOpen = false;
     const transport = new LocalPost(servers, {
       own: [own],
-      envelope: UNSEALED,
+      envelope: NO_AUTHENTICATION,
       isLoopbackOnly: true,
       after: (delayMs, callback) => new Alarm(delayMs, callback).unref(),
       tell: () => {},

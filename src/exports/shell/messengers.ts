@@ -3,7 +3,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Cluster } from '../../shell/config/cluster.ts';
 import { type MessengerOptions, UdpMessenger } from '../../shell/net/udp-messenger.ts';
 import type { Turns } from '../../shell/runtime/turns.ts';
-import { showsState } from '../../wire/datagrams.ts';
+import { senderHasState } from '../../wire/datagrams.ts';
 import type { Witness } from './witness.ts';
 
 export * from '../../shell/net/udp-messenger.ts';
@@ -50,7 +50,7 @@ UdpMessenger.prototype.callWitness = async function (witness, peers) {
       return result !== null;
     },
     admit: (from, datagram, message) => {
-      if (showsState(datagram, message)) witness.see(from);
+      if (senderHasState(datagram, message)) witness.see(from);
       return null;
     },
   });

@@ -1,12 +1,24 @@
 /**
  * Compatibility entry point: everything that `node/state-advice.ts` exported in earlier releases.
  */
-import { BOOK, describe } from '../../shell/runtime/failure.ts';
-import { MustStop } from '../../trouble/cluster-check.ts';
+import { describeError, RECOVERY_GUIDE } from '../../shell/runtime/failure.ts';
+import { FatalStateError } from '../../trouble/cluster-check.ts';
 
 export * from '../../shell/startup-errors.ts';
 
 /** @deprecated Servers print the error's message, and the advice of `adviceAfterStop`. */
 export function whyItStops(error: unknown): string {
-  return error instanceof MustStop ? `${error.message}; see ${BOOK}` : describe(error);
+  return error instanceof FatalStateError
+    ? `${error.message}; see ${RECOVERY_GUIDE}`
+    : describeError(error);
 }
+export {
+  /** @deprecated Use `describeMissingState`. */
+  describeMissingState as noStateIn,
+  /** @deprecated Use `explainLostState`. */
+  explainLostState as whyNotNew,
+  /** @deprecated Use `explainMissingAddress`. */
+  explainMissingAddress as whyNowhere,
+  /** @deprecated Use `explainUnusableState`. */
+  explainUnusableState as whyNoStart,
+} from '../../shell/startup-errors.ts';

@@ -6,7 +6,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
-import type { Joined } from '../../shell/net/fragmentation.ts';
+import type { ReassemblyResult } from '../../shell/net/fragmentation.ts';
 import { Inquiry, type Reach } from './inquiry.ts';
 
 /** The first byte of a question. Fragmentation uses 1 to 3, and a JSON message begins with `{`. */
@@ -64,7 +64,7 @@ export class Witness {
   }
 
   /** Handles a peer's datagram. Returns null if it is neither a question nor an answer. */
-  take(from: Uid, datagram: Uint8Array): Joined | null {
+  take(from: Uid, datagram: Uint8Array): ReassemblyResult | null {
     const [kind, hasVoted] = datagram;
     if (kind === ANSWER) this.#poll?.hear(from, hasVoted === 1);
     if (kind !== QUESTION) return kind === ANSWER ? { whole: null, answer: null } : null;

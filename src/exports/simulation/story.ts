@@ -1,9 +1,9 @@
 /** Compatibility entry point: the story classes of version 1.1, with a method per request type. */
 import type { Uid } from '../../composable-paxos.ts';
 import { StoryActions as CurrentStoryActions } from '../../learn/simulation/story/actions.ts';
-import { changeIn } from '../../learn/simulation/story/grammar.ts';
+import { parseMembersChange } from '../../learn/simulation/story/grammar.ts';
 import { StoryTeller as CurrentStoryTeller } from '../../learn/simulation/story/story.ts';
-import { valueIn } from '../../learn/simulation/story/text.ts';
+import { unescapeStoryValue } from '../../learn/simulation/story/text.ts';
 import type { Constructor } from '../../replicated-value.ts';
 
 export * from '../../learn/simulation/story/story.ts';
@@ -11,7 +11,7 @@ export * from '../../learn/simulation/story/story.ts';
 function WithRequestMethods<TBase extends Constructor<CurrentStoryActions>>(Base: TBase) {
   return class extends Base {
     request(uid: Uid, client: string, text: string): void {
-      this.ask(uid, client, { type: 'request', value: valueIn(text) });
+      this.ask(uid, client, { type: 'request', value: unescapeStoryValue(text) });
     }
 
     read(uid: Uid, client: string, locally: string): void {
@@ -19,11 +19,11 @@ function WithRequestMethods<TBase extends Constructor<CurrentStoryActions>>(Base
     }
 
     query(uid: Uid, client: string, text: string): void {
-      this.ask(uid, client, { type: 'query', query: valueIn(text), isLocal: false });
+      this.ask(uid, client, { type: 'query', query: unescapeStoryValue(text), isLocal: false });
     }
 
     quorumQuery(uid: Uid, client: string, text: string): void {
-      this.ask(uid, client, { type: 'quorum_query', query: valueIn(text) });
+      this.ask(uid, client, { type: 'quorum_query', query: unescapeStoryValue(text) });
     }
 
     transfer(uid: Uid, client: string, to: Uid): void {
@@ -31,10 +31,14 @@ function WithRequestMethods<TBase extends Constructor<CurrentStoryActions>>(Base
     }
 
     change(uid: Uid, client: string, text: string): void {
-      this.ask(uid, client, { type: 'change', ...changeIn(text) });
+      this.ask(uid, client, { type: 'change', ...parseMembersChange(text) });
     }
   };
 }
 
 export class StoryActions extends WithRequestMethods(CurrentStoryActions) {}
 export class StoryTeller extends WithRequestMethods(CurrentStoryTeller) {}
+export type {
+  /** @deprecated Use `StoryResult`. */
+  StoryResult as Told,
+} from '../../learn/simulation/story/story.ts';

@@ -2,4 +2,18 @@
 
 export * from '../../beyond/store/links.ts';
 export * from '../../beyond/store/members-link.ts';
-export { isAlreadySo } from '../../beyond/store/membership.ts';
+export {
+  /** @deprecated Use `formatRoster`. */
+  formatRoster as textOfRoster,
+  /** @deprecated Use `isMembersLink`. */
+  isMembersLink as isMembers,
+} from '../../beyond/store/members-link.ts';
+export {
+  isChangeInEffect,
+  /** @deprecated Use `isChangeInEffect`. */
+  isChangeInEffect as isAlreadySo,
+} from '../../beyond/store/membership.ts';
+export {
+  /** @deprecated Use `unbatchLink`. */
+  unbatchLink as singlesOf,
+} from '../../chain.ts';

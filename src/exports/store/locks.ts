@@ -27,3 +27,31 @@ export class Locks extends CurrentLocks {
     return this.whyNotOver(name, since) ?? this.end(name);
   }
 }
+export {
+  /** @deprecated Use `formatExpireCommand`. */
+  formatExpireCommand as expiryLine,
+  /** @deprecated Use `INVALID_LOCK_NAME_MESSAGE`. */
+  INVALID_LOCK_NAME_MESSAGE as WHY_NO_NAME,
+  /** @deprecated Use `INVALID_TOKEN_MESSAGE`. */
+  INVALID_TOKEN_MESSAGE as WHY_NO_TOKEN,
+  /** @deprecated Use `MAX_LOCK_MS`. */
+  MAX_LOCK_MS as MOST_LOCK_MS,
+  /** @deprecated Use `MAX_LOCKS`. */
+  MAX_LOCKS as MOST_LOCKS,
+  /** @deprecated Use `MIN_LOCK_MS`. */
+  MIN_LOCK_MS as LEAST_LOCK_MS,
+  /** @deprecated Use `parseExpireCommand`. */
+  parseExpireCommand as expiryIn,
+  /** @deprecated Use `parseHeldLock`. */
+  parseHeldLock as heldIn,
+  /** @deprecated Use `parseLockHolder`. */
+  parseLockHolder as holderIn,
+  /** @deprecated Use `parseLockToken`. */
+  parseLockToken as tokenIn,
+  /** @deprecated Use `validateFence`. */
+  validateFence as whyNoFence,
+  /** @deprecated Use `validateLockArguments`. */
+  validateLockArguments as whyNoLockCommand,
+  /** @deprecated Use `validateLockDuration`. */
+  validateLockDuration as whyNoDuration,
+} from '../../beyond/store/locks.ts';

@@ -2,3 +2,29 @@
 
 export type { MembersChange as Change } from '../../beyond/store/messages.ts';
 export * from '../../beyond/store/messages.ts';
+export {
+  /** @deprecated Use `AddressesByUid`. */
+  type AddressesByUid as Places,
+  /** @deprecated Use `ExtentReply`. */
+  type ExtentReply as Extent,
+  /** @deprecated Use `LevelReply`. */
+  type LevelReply as Level,
+  /** @deprecated Use `MAX_BATCH_LINKS`. */
+  MAX_BATCH_LINKS as MAX_IN_BATCH,
+  /** @deprecated Use `MAX_NON_VOTERS`. */
+  MAX_NON_VOTERS as MAX_OTHERS,
+  /** @deprecated Use `MAX_PART_BYTES`. */
+  MAX_PART_BYTES as MAX_PART,
+  /** @deprecated Use `MAX_USED_NAMES`. */
+  MAX_USED_NAMES as MAX_USED,
+  /** @deprecated Use `STORE_CLIENT_SCHEMAS`. */
+  STORE_CLIENT_SCHEMAS as CLIENTS,
+  /** @deprecated Use `STORE_PEER_SCHEMAS`. */
+  STORE_PEER_SCHEMAS as PEERS,
+  /** @deprecated Use `STORE_REPLY_SCHEMAS`. */
+  STORE_REPLY_SCHEMAS as REPLIES,
+  /** @deprecated Use `STORE_STATUS_SCHEMA`. */
+  STORE_STATUS_SCHEMA as MORE_STATUS,
+  /** @deprecated Use `StoreStatusFields`. */
+  type StoreStatusFields as StatusMore,
+} from '../../beyond/store/messages.ts';

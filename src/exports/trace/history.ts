@@ -1,11 +1,11 @@
 /** Compatibility entry point: everything that `trace/history.ts` exported in earlier releases. */
-import type { Inquiry, Outcome } from '../../client/session.ts';
-import { Recorder } from '../../learn/checker/history.ts';
+import type { Outcome, SessionRequest } from '../../client/session.ts';
+import { HistoryRecorder } from '../../learn/checker/history.ts';
 import type { Operation } from '../../learn/checker/register-history.ts';
 
 export * from '../../learn/checker/history.ts';
 
-export type Asked = Extract<Inquiry, { type: 'request' | 'read' }>;
+export type Asked = Extract<SessionRequest, { type: 'request' | 'read' }>;
 
 /**
  * Builds the history entry for a request that began at `startMs` and ended at `endMs` (both ms).
@@ -18,10 +18,18 @@ export function operationOf(
   outcome: Outcome,
 ): Operation {
   const normalized = request.type === 'read' ? { ...request, isLocal: false } : request;
-  return new Recorder(false).ask(client, normalized, startMs)(endMs, outcome) as Operation;
+  return new HistoryRecorder(false).ask(client, normalized, startMs)(endMs, outcome) as Operation;
 }
 
 /** Builds the history entry for an update whose client did not wait for the outcome. */
 export function firedOf(client: string, value: string, startMs: number): Operation {
-  return new Recorder(false).fire(client, value, startMs) as Operation;
+  return new HistoryRecorder(false).fire(client, value, startMs) as Operation;
 }
+export {
+  /** @deprecated Use `CompleteRequest`. */
+  type CompleteRequest as End,
+  /** @deprecated Use `findHistoryContradiction`. */
+  findHistoryContradiction as contradictionIn,
+  /** @deprecated Use `HistoryRecorder`. */
+  HistoryRecorder as Recorder,
+} from '../../learn/checker/history.ts';

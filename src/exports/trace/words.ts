@@ -1,5 +1,33 @@
 /** Compatibility entry point: everything that `trace/words.ts` exported in earlier releases. */
 export * from '../../trace/message-words.ts';
-export type { Saying } from '../../trace/saying.ts';
+export {
+  /** @deprecated Use `lastAcceptedText`. */
+  lastAcceptedText as acceptedBefore,
+  /** @deprecated Use `lostMessageContent`. */
+  lostMessageContent as sayLost,
+  /** @deprecated Use `messageContent`. */
+  messageContent as sayMessage,
+  /** @deprecated Use `replyContent`. */
+  replyContent as sayReply,
+  /** @deprecated Use `sentMessageContent`. */
+  sentMessageContent as saySent,
+} from '../../trace/message-words.ts';
+export type {
+  LineContent,
+  /** @deprecated Use `LineContent`. */
+  LineContent as Saying,
+} from '../../trace/saying.ts';
 export * from '../../trace/words.ts';
-export type { Mood } from '../../wire/words.ts';
+export {
+  /** @deprecated Use `DecisionCause`. */
+  type DecisionCause as Occasion,
+  /** @deprecated Use `eventContent`. */
+  eventContent as sayEvent,
+} from '../../trace/words.ts';
+export type {
+  /** @deprecated Use `LineText`. */
+  LineText as Words,
+  LineTone,
+  /** @deprecated Use `LineTone`. */
+  LineTone as Mood,
+} from '../../wire/words.ts';

@@ -1,8 +1,8 @@
 /** The HTML skeleton and the base CSS of the playground's page. */
 import { declareVariables, THEMES, type ThemeName } from '../diagram/palette.ts';
 import { FONT_FAMILY } from '../diagram/text.ts';
-import { INVENT_PLACES, INVENT_STYLE } from '../invent/page-html.ts';
-import { growing } from '../playground/growing.ts';
+import { INVENT_CONTAINERS, INVENT_STYLE } from '../invent/page-html.ts';
+import { pxToRem } from '../playground/growing.ts';
 import { LESSON_STYLE } from '../playground/lesson-style.ts';
 import { STAGE_STYLE } from '../playground/stage-style.ts';
 
@@ -14,7 +14,7 @@ import { STAGE_STYLE } from '../playground/stage-style.ts';
  * - `previewImageUrl`: the URL of a preview image for shared links, or null.
  * - `bookUrl`: the base URL of the book, or null.
  */
-export function playgroundPage(
+export function renderPlaygroundHtml(
   program: string,
   stories: string,
   previewImageUrl: string | null = null,
@@ -41,7 +41,7 @@ export function playgroundPage(
     `<style>${COLOURS}${STYLE}${STAGE_STYLE}${LESSON_STYLE}${INVENT_STYLE}</style>`,
     '</head>',
     `<body data-mode="invent"${bookAttribute}>`,
-    ...INVENT_PLACES,
+    ...INVENT_CONTAINERS,
     ...LESSON_CONTAINERS,
     ...EXPERT_CONTAINERS,
     '<div id="dialogs"></div>',
@@ -139,7 +139,7 @@ const COLOURS = `
 :root[data-theme=dark] { ${colourDeclarations('dark')} }
 `;
 
-const STYLE = growing(`
+const STYLE = pxToRem(`
 * { box-sizing: border-box; }
 html { font-size: max(16PX, min(1.111vw, 1.95vh)); }
 html, body { height: 100%; }

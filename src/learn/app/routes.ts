@@ -5,18 +5,18 @@
  */
 import { InventPage } from '../invent/page/invent-page.ts';
 import { THREE_SERVERS } from '../playground/goals.ts';
-import { part } from '../playground/page/dom.ts';
+import { elementById } from '../playground/page/dom.ts';
 import { ExercisePage } from '../playground/page/exercise-page.ts';
-import { type FreePage, freePage } from '../playground/page/free-page.ts';
+import { createExpertPage, type ExpertPage } from '../playground/page/free-page.ts';
 import type { NamedStory } from '../playground/page/free-play.ts';
 import { LessonPage } from '../playground/page/lesson-page.ts';
-import { keep, kept } from '../playground/page/storage.ts';
+import { readStorage, writeStorage } from '../playground/page/storage.ts';
 import { readScript, writeScript } from '../playground/script.ts';
-import { unpacked, type Wanted, wantedIn } from '../playground/share.ts';
+import { decompressStory, type PlaygroundRoute, parseFragment } from '../playground/share.ts';
 
 export async function showPage(): Promise<void> {
-  const compressed = part('stories').textContent ?? '';
-  const stories = JSON.parse(await unpacked(compressed)) as StoriesOfPage;
+  const compressed = elementById('stories').textContent ?? '';
+  const stories = JSON.parse(await decompressStory(compressed)) as EmbeddedStories;
   const router = new Router(stories);
   document.addEventListener('keydown', (event) => router.onKeyDown(event));
   addEventListener('hashchange', () => void router.open(location.hash.slice(1)));
@@ -27,7 +27,7 @@ export async function showPage(): Promise<void> {
 }
 
 /** The stories that `npm run play` embeds in the page. */
-export interface StoriesOfPage {
+export interface EmbeddedStories {
   readonly lessons: readonly NamedStory[];
   readonly stories: readonly NamedStory[];
 }
@@ -44,9 +44,9 @@ class Router {
   /** What is shown on the stage of the lessons. */
   #stageContent: 'lesson' | 'exercise' = 'lesson';
   /** The expert view. It is created lazily, so that the lessons start faster. */
-  #expertPage: FreePage | null = null;
+  #expertPage: ExpertPage | null = null;
 
-  constructor({ lessons, stories }: StoriesOfPage) {
+  constructor({ lessons, stories }: EmbeddedStories) {
     this.#stories = stories;
     this.#lessons = new LessonPage(lessons, {
       tryGoal: (name) => {
@@ -71,7 +71,7 @@ class Router {
   /** Opens what a URL fragment asks for. Shows an error in the expert view if it is invalid. */
   async open(fragment: string): Promise<void> {
     try {
-      this.#open(await wantedIn(fragment));
+      this.#open(await parseFragment(fragment));
     } catch (error) {
       this.#showExpertPage().app.say(error);
     }
@@ -99,14 +99,14 @@ class Router {
     if (session === undefined || (!isExpertView && this.#stageContent !== 'exercise')) return;
     const { script, place } = session;
     const story = writeScript(script.slice(0, place.item));
-    keep(RUN_STORAGE_KEY, `${location.hash}\n${story}`, 'sessionStorage');
+    writeStorage(RUN_STORAGE_KEY, `${location.hash}\n${story}`, 'sessionStorage');
   }
 
   restoreRun(): void {
     const [navigation] = performance.getEntriesByType('navigation');
     const isReload = (navigation as PerformanceNavigationTiming | undefined)?.type === 'reload';
     const [, hash, story = ''] =
-      /^([^\n]*)\n(.*)$/s.exec(kept(RUN_STORAGE_KEY, 'sessionStorage')) ?? [];
+      /^([^\n]*)\n(.*)$/s.exec(readStorage(RUN_STORAGE_KEY, 'sessionStorage')) ?? [];
     if (!isReload || hash !== location.hash || story.trim() === '') return;
     if (this.#stageContent === 'exercise') return this.#exercises.resume(story);
     const app = this.#expertPage?.app;
@@ -122,7 +122,7 @@ class Router {
     else this.#lessons.render();
   }
 
-  #open(route: Wanted | null): void {
+  #open(route: PlaygroundRoute | null): void {
     const { app } = this.#lessons;
     if (route === null) return app.hasBegun ? app.resume() : this.#showInvent('');
     switch (route.kind) {
@@ -151,14 +151,14 @@ class Router {
     this.#invent.app.open(protocol);
   }
 
-  #showExpertPage(): FreePage {
+  #showExpertPage(): ExpertPage {
     // Empty the other stage: the focus is restored by `data-key`, and both stages use the same
     // keys.
-    part('lesson-stage').replaceChildren();
+    elementById('lesson-stage').replaceChildren();
     this.#stageContent = 'lesson';
     this.#lessons.app.stay();
     document.body.dataset['mode'] = 'free';
-    this.#expertPage ??= freePage(this.#stories);
+    this.#expertPage ??= createExpertPage(this.#stories);
     return this.#expertPage;
   }
 

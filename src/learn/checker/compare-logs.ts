@@ -7,7 +7,7 @@ import type { Decision, TraceEvent } from '../../trace/events.ts';
 import { formatValue } from '../../trace/words.ts';
 
 /** One server's log, as its trace reports it. */
-export class ToldLog {
+export class TracedLog {
   readonly name: string;
   /** The reported links, by instance number. */
   readonly links = new Map<number, Link>();
@@ -77,7 +77,7 @@ export interface Comparison {
 }
 
 /** Compares the logs pairwise. Reports the earliest difference, or how far the servers are. */
-export function compareLogs(logs: readonly ToldLog[]): Comparison {
+export function compareLogs(logs: readonly TracedLog[]): Comparison {
   const mismatch = { isSame: false, isLevel: false };
   for (const { contradiction } of logs) {
     if (contradiction !== null) return { ...mismatch, sentence: contradiction };
@@ -106,13 +106,13 @@ interface Difference {
   readonly sentence: string;
 }
 
-function findDifferences(log: ToldLog, otherLog: ToldLog): Difference[] {
+function findDifferences(log: TracedLog, otherLog: TracedLog): Difference[] {
   return [findLinkDifference(log, otherLog), findStateDifference(log, otherLog)].filter(
     (difference) => difference !== null,
   );
 }
 
-function findLinkDifference(log: ToldLog, otherLog: ToldLog): Difference | null {
+function findLinkDifference(log: TracedLog, otherLog: TracedLog): Difference | null {
   for (const [instanceNumber, link] of [...log.links].sort(([a], [b]) => a - b)) {
     const otherLink = otherLog.links.get(instanceNumber);
     if (otherLink === undefined || areLinksEqual(link, otherLink)) continue;
@@ -123,7 +123,7 @@ function findLinkDifference(log: ToldLog, otherLog: ToldLog): Difference | null 
   return null;
 }
 
-function findStateDifference(log: ToldLog, otherLog: ToldLog): Difference | null {
+function findStateDifference(log: TracedLog, otherLog: TracedLog): Difference | null {
   const instanceNumbers = new Set([...log.states.keys(), ...otherLog.states.keys()]);
   for (const instanceNumber of [...instanceNumbers].sort((a, b) => a - b)) {
     const ownDigest = log.stateAt(instanceNumber);

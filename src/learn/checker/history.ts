@@ -3,10 +3,10 @@
  * checkers are in `register-history.ts` and `store-history.ts`.
  */
 import type {} from '../../beyond/store/messages.ts'; // declares the messages that it handles
-import type { Inquiry, Outcome } from '../../client/session.ts';
-import { askedOfLock } from './lock-history.ts';
+import type { Outcome, SessionRequest } from '../../client/session.ts';
+import { parseLockLine } from './lock-history.ts';
 import { findContradiction, type Operation } from './register-history.ts';
-import { findStoreContradiction, isOfOneKey, type StoreOperation } from './store-history.ts';
+import { findStoreContradiction, isSingleKeyLine, type StoreOperation } from './store-history.ts';
 
 /** The client operations on one register (`operations`) or one store (`ofStore`). */
 export interface History {
@@ -15,25 +15,25 @@ export interface History {
 }
 
 /**
- * Returns why the history is not linearizable, or null if it is. Throws `Undecided` if the search
+ * Returns why the history is not linearizable, or null if it is. Throws `UndecidedError` if the search
  * is too large.
  */
-export function contradictionIn({ operations, ofStore }: History): string | null {
+export function findHistoryContradiction({ operations, ofStore }: History): string | null {
   return findContradiction(operations) ?? findStoreContradiction(ofStore);
 }
 
 /** A request, and the time of its call in milliseconds. */
 interface PendingRequest {
   readonly client: string;
-  readonly inquiry: Inquiry;
+  readonly inquiry: SessionRequest;
   readonly call: number;
 }
 
 /** Completes a request. Returns the recorded operation, or null if none is recorded. */
-export type End = (endMs: number, result: Outcome) => Operation | StoreOperation | null;
+export type CompleteRequest = (endMs: number, result: Outcome) => Operation | StoreOperation | null;
 
 /** Collects the operations of clients as they are called and completed. */
-export class Recorder implements History {
+export class HistoryRecorder implements History {
   readonly #isStore: boolean;
   readonly #operations: Operation[] = [];
   readonly #storeOperations: StoreOperation[] = [];
@@ -67,7 +67,7 @@ export class Recorder implements History {
   }
 
   /** Records the call of a request. Call the returned function when the request ends. */
-  ask(client: string, inquiry: Inquiry, call: number): End {
+  ask(client: string, inquiry: SessionRequest, call: number): CompleteRequest {
     const request = { client, inquiry, call };
     this.#pending.add(request);
     return (endMs, result) => {
@@ -122,7 +122,7 @@ function toStoreOperation(
 ): StoreOperation | null {
   const { client, inquiry, call } = request;
   const line = extractCommand(inquiry);
-  if (line === null || !isOfOneKey(line)) return null;
+  if (line === null || !isSingleKeyLine(line)) return null;
   if (result.outcome !== 'answered') {
     const outcome = result.outcome === 'refused' ? 'refused' : 'unknown';
     return { client, line, call, answer: null, return: null, outcome };
@@ -131,11 +131,11 @@ function toStoreOperation(
   const found = reply.type === 'found' ? reply.found : null;
   const answer = reply.type === 'answered' ? reply.answer : found;
   const operation = { client, line, call, answer, return: endMs, outcome: 'ok' } as const;
-  const isLockOperation = reply.type === 'answered' && askedOfLock(line) !== null;
+  const isLockOperation = reply.type === 'answered' && parseLockLine(line) !== null;
   return isLockOperation ? { ...operation, instanceNumber: reply.instanceNumber } : operation;
 }
 
-function extractCommand(inquiry: Inquiry): string | null {
+function extractCommand(inquiry: SessionRequest): string | null {
   if (inquiry.type === 'request') return inquiry.value;
   const isLinearizableRead =
     inquiry.type === 'quorum_query' || (inquiry.type === 'query' && !inquiry.isLocal);

@@ -7,12 +7,12 @@
  * released by such an expiry or by `unlock`, and fencing tokens never decrease.
  */
 
-import { holderIn, tokenIn } from '../../beyond/store/locks.ts';
-import { wholeNumberOf, wordsOf } from '../../beyond/store/state-machine.ts';
-import type { Model, Timed } from './linearizability.ts';
+import { parseLockHolder, parseLockToken } from '../../beyond/store/locks.ts';
+import { parseSafeInteger, splitWords } from '../../beyond/store/state-machine.ts';
+import type { Model, TimedOperation } from './linearizability.ts';
 
 /** An operation on one lock: a command, a query, an expiry, or a write fenced by its token. */
-export interface OfLock extends Timed {
+export interface LockOperation extends TimedOperation {
   readonly line: string;
   readonly answer: string | null;
   /** The instance in which it took effect, if the reply named one. */
@@ -37,10 +37,10 @@ interface LockState {
 const FREE: LockState = { owner: null, token: null, since: null, last: 0 };
 
 /** Parses a command or query about a lock. Returns null for any other line. */
-export function askedOfLock(line: string) {
-  const words = wordsOf(line) ?? [];
+export function parseLockLine(line: string) {
+  const words = splitWords(line) ?? [];
   const [verb = '', name = '', argument = ''] = words;
-  const number = wholeNumberOf(argument) ?? 0;
+  const number = parseSafeInteger(argument) ?? 0;
   const shape = `${verb} ${words.length}`;
   if (shape === 'lock 2') return { name, verb: 'find', owner: '', number: 0 } as const;
   if (shape === 'lock 4') return { name, verb: 'lock', owner: argument, number: 0 } as const;
@@ -48,12 +48,12 @@ export function askedOfLock(line: string) {
   if (shape === 'unlock 3') return { name, verb: 'unlock', owner: '', number } as const;
   if (shape === 'expire 3') return { name, verb: 'expire', owner: '', number } as const;
   if (shape !== 'set 6' || words[3] !== 'if-token') return null;
-  const token = wholeNumberOf(words[5] ?? '') ?? 0;
+  const token = parseSafeInteger(words[5] ?? '') ?? 0;
   return { name: words[4] ?? '', verb: 'fenced', owner: '', number: token } as const;
 }
 
 /** The model of one lock. */
-export const ONE_LOCK: Model<OfLock> = {
+export const LOCK_MODEL: Model<LockOperation> = {
   initial: JSON.stringify(FREE),
 
   after(text, operation) {
@@ -67,7 +67,7 @@ export const ONE_LOCK: Model<OfLock> = {
 
   mayChange({ verb, answer, outcome }) {
     if (verb === 'find' || verb === 'fenced') return false;
-    return outcome !== 'ok' || answer === 'ok' || tokenIn(answer ?? '') !== null;
+    return outcome !== 'ok' || answer === 'ok' || parseLockToken(answer ?? '') !== null;
   },
 
   overwrites: () => false,
@@ -85,11 +85,11 @@ export const ONE_LOCK: Model<OfLock> = {
 };
 
 /** Returns the state after an answered operation, or null if the answer is impossible. */
-function applyAnswered(state: LockState, operation: OfLock): LockState | null {
+function applyAnswered(state: LockState, operation: LockOperation): LockState | null {
   const { verb, owner, number } = operation;
   const answer = operation.answer ?? '';
   const instance = operation.instanceNumber ?? null;
-  const holder = holderIn(answer);
+  const holder = parseLockHolder(answer);
   if (holder !== null)
     return isHeldBy(state, holder) && !isFromHolder(state, operation) ? state : null;
   if (verb === 'find' || answer === 'the lock is not held') {
@@ -100,7 +100,7 @@ function applyAnswered(state: LockState, operation: OfLock): LockState | null {
     if (answer !== 'ok' || !isHeldWith(state, number)) return null;
     return verb === 'renew' ? { ...state, token: number, since: instance } : release(state, number);
   }
-  const token = tokenIn(answer);
+  const token = parseLockToken(answer);
   if (token === null) return null;
   if (state.owner === null) {
     const isNew = token > state.last && (instance === null || token === instance);
@@ -111,7 +111,7 @@ function applyAnswered(state: LockState, operation: OfLock): LockState | null {
 }
 
 /** Returns the state after an operation with an unknown outcome, if it took effect. */
-function applyUnanswered(state: LockState, { verb, owner, number }: OfLock): LockState {
+function applyUnanswered(state: LockState, { verb, owner, number }: LockOperation): LockState {
   const isHeld = state.owner !== null;
   if (verb === 'lock' && !isHeld) return { ...FREE, owner, last: state.last };
   if (verb === 'lock') return state.owner === owner ? { ...state, since: null } : state;
@@ -138,7 +138,7 @@ function isHeldBy(state: LockState, holder: { readonly owner: string; readonly t
 }
 
 /** Returns whether the caller is the holder, and so cannot be told that the lock is taken. */
-function isFromHolder({ owner, token }: LockState, operation: OfLock): boolean {
+function isFromHolder({ owner, token }: LockState, operation: LockOperation): boolean {
   if (operation.verb === 'find') return false;
   return operation.verb === 'lock' ? owner === operation.owner : token === operation.number;
 }

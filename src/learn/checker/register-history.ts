@@ -36,27 +36,33 @@
  * The number of possibilities can still explode: the problem is NP-complete if values may be
  * written twice (Gibbons and Korach, "Testing shared memories", 1997). So only a limited number is
  * tracked at once. One that reaches the end proves the history linearizable. If none does and some
- * were dropped, the check throws `Undecided`.
+ * were dropped, the check throws `UndecidedError`.
  */
 import { isRecord } from '../../wire/shapes.ts';
-import { eventsOf, type Timed, Undecided, whoAndWhen, wrongInTimes } from './linearizability.ts';
+import {
+  formatClientInterval,
+  sortCallsAndReturns,
+  type TimedOperation,
+  UndecidedError,
+  validateOperationTimes,
+} from './linearizability.ts';
 
 /** One operation of a history; in a file, one line of JSON. */
-export interface Operation extends Timed {
+export interface Operation extends TimedOperation {
   readonly op: 'write' | 'read';
   /** What was written or read; null: nothing had been written yet, or the read has no answer. */
   readonly value: string | null;
 }
 
 /** Validates a parsed operation. Returns the problem, or null. */
-export function wrongInOperation(value: unknown): string | null {
+export function validateRegisterOperation(value: unknown): string | null {
   if (!isRecord(value)) return 'it is not an object';
   const { client, op, value: text } = value;
   if (typeof client !== 'string') return '"client" must be a string';
   if (op !== 'write' && op !== 'read') return '"op" must be "write" or "read"';
   if (typeof text !== 'string' && (text !== null || op === 'write'))
     return '"value" must be a string';
-  return wrongInTimes(value);
+  return validateOperationTimes(value);
 }
 
 /** The maximum number of possibilities that are tracked at once. */
@@ -67,7 +73,7 @@ const MAX_COMPARISONS = 10_000_000;
 
 /**
  * Checks the history of one register whose initial value is null. Returns null if it is
- * linearizable, or else a sentence that names the conflicting operations. Throws `Undecided` if the
+ * linearizable, or else a sentence that names the conflicting operations. Throws `UndecidedError` if the
  * search is too large, which is possible only if a value is written more than once.
  */
 export function findContradiction(history: readonly Operation[]): string | null {
@@ -143,7 +149,7 @@ class Sweep {
   }
 
   run(): string | null {
-    for (const { operation, isCall } of eventsOf(this.#operations)) {
+    for (const { operation, isCall } of sortCallsAndReturns(this.#operations)) {
       if (isCall) {
         this.#call(operation);
         continue;
@@ -151,7 +157,7 @@ class Sweep {
       const [first] = this.#possibilities;
       this.#return(operation);
       if (this.#possibilities.length > 0) continue;
-      if (!this.#isExhaustive) throw new Undecided();
+      if (!this.#isExhaustive) throw new UndecidedError();
       return this.#explain(operation, first?.latest ?? null);
     }
     return null;
@@ -386,7 +392,7 @@ function byCall(a: Operation, b: Operation): number {
 /** Formats an operation, as in `the read of "v7" by c2 [12..13.5]`. */
 function formatOperation(operation: Operation): string {
   const { op, value } = operation;
-  return `the ${op} of ${quote(value)} by ${whoAndWhen(operation)}`;
+  return `the ${op} of ${quote(value)} by ${formatClientInterval(operation)}`;
 }
 
 const MAX_SHOWN_CHARACTERS = 40;

@@ -7,7 +7,7 @@ import { INVARIANTS } from './invariants/all.ts';
 import type { Violation } from './invariants/checker.ts';
 
 /** Formats the number, name and statement of a violated invariant. */
-export function headlineOf(invariant: number): string {
+export function formatViolationHeadline(invariant: number): string {
   const { name, sentence } = INVARIANTS[invariant - 1] ?? FAIL_STOP;
   const number = invariant > 0 ? `invariant ${invariant}` : 'a basic assumption';
   return `${number} is violated. ${name}: ${sentence}`;
@@ -17,7 +17,7 @@ export function headlineOf(invariant: number): string {
 const FAIL_STOP = { name: 'Fail-stop', sentence: 'a server stops only when its disk fails' };
 
 /** Formats the location, as in "server B, instance 7, at 00:12.345: accept 3.A". */
-export function placeInRun({ event, instanceNumber }: Violation): string {
+export function formatViolationLocation({ event, instanceNumber }: Violation): string {
   if (event === null) return 'at the end of the run';
   const { server, at } = event;
   const message = 'message' in event ? event.message : null;

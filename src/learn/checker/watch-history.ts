@@ -6,9 +6,9 @@
  * of the servers' watch code is used.
  */
 
-import { Answers, MAX_ANSWERED_CLIENTS } from '../../beyond/store/client-table.ts';
+import { ClientTable, MAX_CLIENT_TABLE_SIZE } from '../../beyond/store/client-table.ts';
 import { KeyValue } from '../../beyond/store/key-value.ts';
-import { singlesOf } from '../../beyond/store/links.ts';
+import { unbatchLink } from '../../beyond/store/links.ts';
 import type { Change } from '../../beyond/store/state-machine.ts';
 import { isUpdate, type Link } from '../../chain.ts';
 
@@ -22,38 +22,38 @@ export interface LoggedChange extends Change {
 }
 
 /** A key with its value and version. */
-export interface KeptKey {
+export interface StoredKey {
   readonly key: string;
   readonly value: string;
   readonly version: string;
 }
 
 /** One entry in a watcher's record. */
-export type WatchNote =
+export type WatchEntry =
   /** The watcher read all its keys as of instance `upTo`, and watches from there. */
-  | { readonly note: 'read'; readonly upTo: number; readonly keys: readonly KeptKey[] }
+  | { readonly note: 'read'; readonly upTo: number; readonly keys: readonly StoredKey[] }
   | { readonly note: 'change'; readonly change: LoggedChange }
   /** The server reported that all changes up to instance `upTo` are delivered. */
   | { readonly note: 'all told'; readonly upTo: number };
 
 /** A watcher's record. It starts from the empty store. */
-export interface Watched {
+export interface WatcherRecord {
   readonly name: string;
   readonly prefix: string;
-  readonly notes: readonly WatchNote[];
+  readonly notes: readonly WatchEntry[];
 }
 
 /** Replays the links and returns all changes, in order. Throws if a link is missing. */
-export function changesOf(links: ReadonlyMap<number, Link>): LoggedChange[] {
+export function replayChanges(links: ReadonlyMap<number, Link>): LoggedChange[] {
   const machine = new KeyValue();
-  const clientTable = new Answers(MAX_ANSWERED_CLIENTS);
+  const clientTable = new ClientTable(MAX_CLIENT_TABLE_SIZE);
   const logged: LoggedChange[] = [];
   for (let instanceNumber = 1; instanceNumber <= links.size; instanceNumber += 1) {
     const link = links.get(instanceNumber);
     if (link === undefined)
       throw new Error(`no trace contains the link of instance ${instanceNumber}`);
     const changes: Change[] = [];
-    for (const single of singlesOf(link).filter(isUpdate)) {
+    for (const single of unbatchLink(link).filter(isUpdate)) {
       const request = 'request' in single ? single.request : null;
       if (request !== null && clientTable.standingOf(request) !== 'new') continue;
       const answer = machine.apply(single.update, instanceNumber);
@@ -71,10 +71,10 @@ export function changesOf(links: ReadonlyMap<number, Link>): LoggedChange[] {
 
 /**
  * Describes the first notification that disagrees with the log, or returns null. The watcher need
- * not have reached the end of the log: see `missingIn`.
+ * not have reached the end of the log: see `findUndeliveredChange`.
  */
 export function findWatchContradiction(
-  record: Watched,
+  record: WatcherRecord,
   changes: readonly LoggedChange[],
 ): string | null {
   return compareWithLog(record, changes).problem;
@@ -83,7 +83,10 @@ export function findWatchContradiction(
 /**
  * Returns the next undelivered change; null if there is none, or the record contradicts the log.
  */
-export function missingIn(record: Watched, changes: readonly LoggedChange[]): LoggedChange | null {
+export function findUndeliveredChange(
+  record: WatcherRecord,
+  changes: readonly LoggedChange[],
+): LoggedChange | null {
   return compareWithLog(record, changes).next;
 }
 
@@ -93,7 +96,7 @@ interface ComparisonResult {
 }
 
 function compareWithLog(
-  { name, prefix, notes }: Watched,
+  { name, prefix, notes }: WatcherRecord,
   changes: readonly LoggedChange[],
 ): ComparisonResult {
   const expected = filterByPrefix(prefix, changes);
@@ -118,7 +121,7 @@ function filterByPrefix(prefix: string, changes: readonly LoggedChange[]): reado
 }
 
 function checkEntry(
-  note: WatchNote,
+  note: WatchEntry,
   expected: readonly LoggedChange[],
   deliveredCount: number,
 ): string | null {
@@ -146,7 +149,7 @@ function checkEntry(
 }
 
 function checkKeys(
-  keys: readonly KeptKey[],
+  keys: readonly StoredKey[],
   expected: readonly LoggedChange[],
   upTo: number,
 ): string | null {

@@ -8,21 +8,21 @@
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 import type { TraceEvent } from '../../trace/events.ts';
-import { resumedIn } from '../../trace/fold.ts';
-import { formatId, type Words } from '../../trace/words.ts';
+import { findResumedStates } from '../../trace/fold.ts';
+import { formatId, type LineText } from '../../trace/words.ts';
 import { INVARIANTS } from '../checker/invariants/all.ts';
 import { Invariants, type Violation } from '../checker/invariants/checker.ts';
 import {
-  ABSENT,
-  type Condition,
-  type Standing,
-  standingAfter,
-  standingAfterDeath,
-  standingOfBelief,
+  NOT_STARTED_VIEW,
+  type ServerRole,
+  type ServerView,
+  viewAfterCrash,
+  viewAfterEvent,
+  viewWithMasterBelief,
 } from './lives.ts';
-import { MOST_HUES } from './palette.ts';
-import { type Datagram, type Turn, type Turns, turnsOf } from './turns.ts';
-import { isRefusal, Narrator, type Phrase } from './words.ts';
+import { MAX_HUES } from './palette.ts';
+import { type Datagram, groupIntoTurns, type Turn, type Turns } from './turns.ts';
+import { type Caption, CaptionWriter, isRefusal } from './words.ts';
 
 export interface Diagram {
   /** All servers of the cluster, in order. */
@@ -36,9 +36,9 @@ export interface Diagram {
   readonly rows: readonly Row[];
   readonly arrows: readonly Arrow[];
   /** The ranges of rows in which each server's role is constant. */
-  readonly stretches: readonly Stretch[];
+  readonly stretches: readonly RoleSpan[];
   /** The changes of each server's displayed state, in row order. */
-  readonly standings: readonly StandingAt[];
+  readonly standings: readonly ServerViewAt[];
   readonly violations: readonly ViolationAt[];
   /** When the run began, by the servers' clocks. `durationMs` is from the first row to the last. */
   readonly startMs: number;
@@ -64,9 +64,9 @@ export interface Row {
   /** A description of the message that came too late to matter; null if there is none. */
   readonly late: string | null;
   /** The captions beside the row. */
-  readonly phrases: readonly Phrase[];
+  readonly phrases: readonly Caption[];
   /** The label of the client request that this row receives, or null. */
-  readonly asked: Words | null;
+  readonly asked: LineText | null;
 }
 
 /**
@@ -89,9 +89,9 @@ export interface Arrow {
 }
 
 /** A range of rows in which a server keeps one role. `toRow` is exclusive. */
-export interface Stretch {
+export interface RoleSpan {
   readonly uid: Uid;
-  readonly condition: Condition;
+  readonly condition: ServerRole;
   /** The server whose colour is used. */
   readonly owner: Uid;
   readonly fromRow: number;
@@ -99,10 +99,10 @@ export interface Stretch {
 }
 
 /** A server's displayed state from this row on. */
-export interface StandingAt {
+export interface ServerViewAt {
   readonly row: number;
   readonly uid: Uid;
-  readonly standing: Standing;
+  readonly standing: ServerView;
 }
 
 export interface ViolationAt {
@@ -116,7 +116,7 @@ export interface DiagramOptions {
   readonly traced?: readonly Uid[];
   readonly violations?: readonly Violation[];
   /** Whether a server believed itself master after the turn that this event ends, if known. */
-  readonly beliefs?: Beliefs;
+  readonly beliefs?: MasterBeliefs;
   /** Which servers have a hue of their own; undefined: all, or the busiest. */
   readonly hued?: readonly Uid[];
   /** The state before these events, if they start in the middle of a run. */
@@ -124,18 +124,18 @@ export interface DiagramOptions {
 }
 
 /** Whether a server considered itself master after a turn, keyed by the turn's last event. */
-export type Beliefs = ReadonlyMap<TraceEvent, boolean>;
+export type MasterBeliefs = ReadonlyMap<TraceEvent, boolean>;
 
 /** A summary of the omitted beginning of a run, which is needed to draw the rest. */
 export interface EarlierRun {
   /** When the run began. */
   readonly startMs: number;
-  readonly standings: ReadonlyMap<Uid, Standing>;
+  readonly standings: ReadonlyMap<Uid, ServerView>;
   /** The last instance whose chosen value was reported before these events. */
   readonly chosenUpTo: number;
 }
 
-const NO_PAST = { standings: new Map<Uid, Standing>(), chosenUpTo: 0 };
+const NO_PAST = { standings: new Map<Uid, ServerView>(), chosenUpTo: 0 };
 
 /** A pause at least this long is drawn as a fold. */
 const MIN_SILENCE_MS = 100;
@@ -145,11 +145,11 @@ const MIN_CLOCK_SKEW_MS = 1_000;
 const MIN_REPEATED_ROWS = 3;
 
 /** Builds the diagram of these events, which must be in the order in which they happened. */
-export function diagramOf(events: readonly TraceEvent[], options: DiagramOptions = {}): Diagram {
+export function buildDiagram(events: readonly TraceEvent[], options: DiagramOptions = {}): Diagram {
   const traced = options.traced ?? [...new Set(events.map(({ server }) => server))].sort();
-  const uids = options.uids ?? serversIn(events);
-  const violations = options.violations ?? violationsIn(events, uids, traced);
-  const turns = turnsOf(events);
+  const uids = options.uids ?? listServersInEvents(events);
+  const violations = options.violations ?? findFirstViolations(events, uids, traced);
+  const turns = groupIntoTurns(events);
   const past = options.past ?? { ...NO_PAST, startMs: turns.turns[0]?.at ?? 0 };
   const beliefs = options.beliefs ?? new Map<TraceEvent, boolean>();
   const builder = new RowBuilder(turns, violations, past, beliefs);
@@ -174,17 +174,17 @@ export function diagramOf(events: readonly TraceEvent[], options: DiagramOptions
 }
 
 function pickColouredServers(uids: readonly Uid[], arrows: readonly Arrow[]): readonly Uid[] {
-  if (uids.length <= MOST_HUES) return uids;
+  if (uids.length <= MAX_HUES) return uids;
   const counts = new Map<Uid, number>();
   for (const { owner } of arrows) {
     if (owner !== null) counts.set(owner, (counts.get(owner) ?? 0) + 1);
   }
-  const busiest = [...counts].sort(([, a], [, b]) => b - a).slice(0, MOST_HUES);
+  const busiest = [...counts].sort(([, a], [, b]) => b - a).slice(0, MAX_HUES);
   return busiest.map(([uid]) => uid).sort();
 }
 
 /** Returns all servers that have an event or are sent a message, sorted. */
-export function serversIn(events: readonly TraceEvent[]): Uid[] {
+export function listServersInEvents(events: readonly TraceEvent[]): Uid[] {
   const uids = new Set<Uid>();
   for (const event of events) {
     uids.add(event.server);
@@ -194,12 +194,12 @@ export function serversIn(events: readonly TraceEvent[]): Uid[] {
 }
 
 /** Returns the first violation of each invariant in a run. */
-export function violationsIn(
+export function findFirstViolations(
   events: readonly TraceEvent[],
   uids: readonly Uid[],
   traced: readonly Uid[],
 ): Violation[] {
-  const invariants = new Invariants(uids, traced, resumedIn(events));
+  const invariants = new Invariants(uids, traced, findResumedStates(events));
   const firstByInvariant = new Map<number, Violation>();
   for (const event of events) {
     const violation = invariants.observe(event);
@@ -212,7 +212,7 @@ export function violationsIn(
 /** A turn that may become a row. */
 interface Candidate {
   readonly turn: Turn;
-  readonly phrases: Phrase[];
+  readonly phrases: Caption[];
   hasArrow: boolean;
   /** A key for its messages, if none of them arrives; null if one arrives or it receives one. */
   undeliveredKey: string | null;
@@ -227,8 +227,13 @@ class RowBuilder {
   readonly #turnsWithRow = new Set<Turn>();
   clocksDifferMs = 0;
 
-  constructor(turns: Turns, violations: readonly Violation[], past: EarlierRun, beliefs: Beliefs) {
-    const narrator = new Narrator(past.standings.keys(), past.chosenUpTo);
+  constructor(
+    turns: Turns,
+    violations: readonly Violation[],
+    past: EarlierRun,
+    beliefs: MasterBeliefs,
+  ) {
+    const narrator = new CaptionWriter(past.standings.keys(), past.chosenUpTo);
     const candidates = new Map<Turn, Candidate>();
     for (const turn of turns.turns) {
       const phrases = [...narrator.tell(turn, believesItIsMaster(turn, beliefs))];
@@ -348,18 +353,18 @@ function findRepeatedTurns(rows: readonly Candidate[]): ReadonlySet<Turn> {
 }
 
 /** Returns whether the server considered itself master after this turn, or null if unknown. */
-function believesItIsMaster({ events }: Turn, beliefs: Beliefs): boolean | null {
+function believesItIsMaster({ events }: Turn, beliefs: MasterBeliefs): boolean | null {
   const last = events.at(-1);
   return (last && beliefs.get(last)) ?? null;
 }
 
-function violationCaption({ invariant }: Violation): Phrase {
-  const words = { before: `VIOLATES ${invariant}: ${nameOf(invariant)}` };
+function violationCaption({ invariant }: Violation): Caption {
+  const words = { before: `VIOLATES ${invariant}: ${invariantNameOf(invariant)}` };
   return { icon: null, words, mood: 'alarm' };
 }
 
 /** Returns the name of an invariant. Number 0 stands for a fail-stop. */
-export function nameOf(invariant: number): string {
+export function invariantNameOf(invariant: number): string {
   return INVARIANTS[invariant - 1]?.name ?? 'fail-stop';
 }
 
@@ -389,7 +394,7 @@ function describeLateMessage(turn: Turn): string | null {
   return `${message.type}${id} from ${from ?? 'a client'} comes too late: ${why}`;
 }
 
-function describeClientRequest({ events }: Turn): Words | null {
+function describeClientRequest({ events }: Turn): LineText | null {
   const [first] = events;
   if (first?.event !== 'receive') return null;
   const { message } = first;
@@ -416,10 +421,10 @@ function buildTimelines(
   rowOf: (turn: Turn) => number,
   endRow: number,
   past: EarlierRun,
-  beliefs: Beliefs,
-): { readonly stretches: readonly Stretch[]; readonly standings: readonly StandingAt[] } {
-  const standings: StandingAt[] = [];
-  const latest = new Map<Uid, StandingAt>();
+  beliefs: MasterBeliefs,
+): { readonly stretches: readonly RoleSpan[]; readonly standings: readonly ServerViewAt[] } {
+  const standings: ServerViewAt[] = [];
+  const latest = new Map<Uid, ServerViewAt>();
   for (const [uid, standing] of past.standings) {
     const entry = { row: 1, uid, standing };
     latest.set(uid, entry);
@@ -427,10 +432,10 @@ function buildTimelines(
   }
   for (const turn of turns) {
     const { server: uid, events } = turn;
-    const before = latest.get(uid)?.standing ?? ABSENT;
+    const before = latest.get(uid)?.standing ?? NOT_STARTED_VIEW;
     const traced =
-      events.length === 0 ? standingAfterDeath(before) : events.reduce(standingAfter, before);
-    const standing = standingOfBelief(traced, believesItIsMaster(turn, beliefs));
+      events.length === 0 ? viewAfterCrash(before) : events.reduce(viewAfterEvent, before);
+    const standing = viewWithMasterBelief(traced, believesItIsMaster(turn, beliefs));
     if (standing === before) continue;
     const entry = { row: Math.min(rowOf(turn), endRow - 1), uid, standing };
     latest.set(uid, entry);
@@ -439,9 +444,9 @@ function buildTimelines(
   return { stretches: buildStretches(standings, endRow), standings };
 }
 
-function buildStretches(standings: readonly StandingAt[], endRow: number): Stretch[] {
-  const stretches: Stretch[] = [];
-  const open = new Map<Uid, Omit<Stretch, 'toRow'>>();
+function buildStretches(standings: readonly ServerViewAt[], endRow: number): RoleSpan[] {
+  const stretches: RoleSpan[] = [];
+  const open = new Map<Uid, Omit<RoleSpan, 'toRow'>>();
   const close = (uid: Uid, toRow: number) => {
     const stretch = open.get(uid);
     if (stretch !== undefined && stretch.fromRow < toRow) stretches.push({ ...stretch, toRow });

@@ -48,19 +48,19 @@ const KINDS: Readonly<Record<PeerMessage['type'], ArrowKind>> = {
 const KIND_BY_TYPE: ReadonlyMap<string, ArrowKind> = new Map(Object.entries(KINDS));
 
 /** Returns the group of a message type. Types that are not in `KINDS` are client messages. */
-export function kindOf(type: Arrow['type']): ArrowKind {
+export function arrowKindOf(type: Arrow['type']): ArrowKind {
   return KIND_BY_TYPE.get(type) ?? 'clients';
 }
 
-export interface Hidden {
+export interface DiagramFilter {
   readonly kinds: ReadonlySet<ArrowKind>;
   readonly servers: ReadonlySet<Uid>;
 }
 
 /** Returns the diagram without the hidden lanes and arrows. The rows are unchanged. */
-export function without(diagram: Diagram, { kinds, servers }: Hidden): Diagram {
+export function filterDiagram(diagram: Diagram, { kinds, servers }: DiagramFilter): Diagram {
   const isVisible = ({ type, from, to }: Arrow) =>
-    !kinds.has(kindOf(type)) && ![from, to].some((uid) => uid !== null && servers.has(uid));
+    !kinds.has(arrowKindOf(type)) && ![from, to].some((uid) => uid !== null && servers.has(uid));
   return {
     ...diagram,
     uids: diagram.uids.filter((uid) => !servers.has(uid)),

@@ -9,8 +9,8 @@
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Arrow, Diagram, Row } from './diagram.ts';
-import { fitWords, type TextStyle, textOf, widthOf } from './text.ts';
-import type { Icon, Phrase, PhraseMood } from './words.ts';
+import { fitLabel, formatLabel, measureText, type TextStyle } from './text.ts';
+import type { Caption, CaptionEmphasis, Icon } from './words.ts';
 
 export interface Lane {
   readonly uid: Uid;
@@ -28,7 +28,7 @@ export interface PlacedLine {
   readonly text: string;
   /** The full label if it had to be truncated, otherwise null. */
   readonly whole: string | null;
-  readonly mood: PhraseMood;
+  readonly mood: CaptionEmphasis;
   readonly icon: Icon | null;
   /** The edge of the icon that faces the lane. `x` is the same edge of the text. */
   readonly iconX: number;
@@ -91,7 +91,7 @@ export interface Layout {
 }
 
 /** The range of row numbers to draw, inclusive. */
-export interface Window {
+export interface RowRange {
   readonly from: number;
   readonly to: number;
 }
@@ -138,7 +138,7 @@ const ICON_GAP_PX = 4;
 /** Lays out the rows in `window`. Labels are wrapped to fit the width `availablePx` if possible. */
 export function layOut(
   diagram: Diagram,
-  window: Window,
+  window: RowRange,
   availablePx: number | null = null,
 ): Layout {
   const { uids, hasClients } = diagram;
@@ -178,8 +178,8 @@ export function layOut(
 /** Returns the right edge of the time column, which widens for long timestamps. */
 function timeColumnRight(diagram: Diagram): number {
   const { startMs, endMs } = diagram;
-  const texts = [timeOf(diagram, endMs), clockOf(startMs)];
-  const widths = texts.map((text) => widthOf(text, { sizePx: 10.5, isBold: false }));
+  const texts = [formatRunTime(diagram, endMs), formatTimeOfDay(startMs)];
+  const widths = texts.map((text) => measureText(text, { sizePx: 10.5, isBold: false }));
   return Math.max(MIN_TIME_COLUMN_PX, Math.ceil(Math.max(...widths)) + 10);
 }
 
@@ -187,22 +187,22 @@ function timeColumnRight(diagram: Diagram): number {
 const MIN_WALL_CLOCK_MS = 1_000_000_000_000;
 
 /** Formats a timestamp as a UTC time of day. Returns '' for simulated time. */
-export function clockOf(ms: number): string {
+export function formatTimeOfDay(ms: number): string {
   return ms < MIN_WALL_CLOCK_MS ? '' : new Date(ms).toISOString().slice(11, 23);
 }
 
 /** Runs at least this long show their times in hours, minutes and seconds. */
-export const LONG_MS = 1_000_000;
+export const LONG_RUN_MS = 1_000_000;
 
 /** Returns the heading of the time column. */
-export function unitOf({ endMs }: Diagram): string {
-  return endMs < LONG_MS ? 'ms' : 'time';
+export function timeColumnHeading({ endMs }: Diagram): string {
+  return endMs < LONG_RUN_MS ? 'ms' : 'time';
 }
 
 /** Formats a time in milliseconds, or in a long run as `1:02:03.004`. */
-export function timeOf({ endMs }: Pick<Diagram, 'endMs'>, ms: number): string {
+export function formatRunTime({ endMs }: Pick<Diagram, 'endMs'>, ms: number): string {
   const roundedMs = Math.round(ms);
-  if (endMs < LONG_MS) return String(roundedMs);
+  if (endMs < LONG_RUN_MS) return String(roundedMs);
   const seconds = Math.floor(roundedMs / 1_000);
   const twoDigits = (part: number) => String(part).padStart(2, '0');
   const clock = `${twoDigits(Math.floor(seconds / 60) % 60)}:${twoDigits(seconds % 60)}`;
@@ -269,7 +269,7 @@ function placeLanesWithGaps(
 
 function placeRows(
   diagram: Diagram,
-  window: Window,
+  window: RowRange,
   lanes: readonly Lane[],
   sizePx: number,
 ): PlacedRow[] {
@@ -289,7 +289,7 @@ function placeRows(
     const y = top + (row.asked === null ? 0 : REQUEST_LABEL_PX) + middle;
     const lines = placeLines(row.phrases, lane, y, sizePx);
     const bottom = y + middle + LINE_PX * Math.max(0, lines.length - 1);
-    const time = hasLabel ? timeOf(diagram, row.atMs) : previousTime;
+    const time = hasLabel ? formatRunTime(diagram, row.atMs) : previousTime;
     placed.push({
       row,
       lane,
@@ -307,7 +307,7 @@ function placeRows(
 }
 
 function placeLines(
-  phrases: readonly Phrase[],
+  phrases: readonly Caption[],
   lane: Lane,
   y: number,
   sizePx: number,
@@ -317,8 +317,8 @@ function placeLines(
     const style = { sizePx, isBold: isBold(mood) };
     const availablePx = lane.wordsTo - lane.wordsFrom;
     const iconPx = icon === null ? 0 : iconWidth(icon) + ICON_GAP_PX;
-    const fitted = fitWords(words, availablePx - iconPx, style);
-    const fullText = textOf(words, 1_000);
+    const fitted = fitLabel(words, availablePx - iconPx, style);
+    const fullText = formatLabel(words, 1_000);
     const isComplete = fitted.join(' ') === fullText;
     const direction = lane.side === 'left' ? -1 : 1;
     const edge = lane.side === 'left' ? lane.wordsTo : lane.wordsFrom;
@@ -338,11 +338,11 @@ function placeLines(
 }
 
 /** Returns the font style of a line. */
-export function styleOf({ mood }: PlacedLine, sizePx: number): TextStyle {
+export function textStyleOf({ mood }: PlacedLine, sizePx: number): TextStyle {
   return { sizePx, isBold: isBold(mood) };
 }
 
-export function isBold(mood: PhraseMood): boolean {
+export function isBold(mood: CaptionEmphasis): boolean {
   return mood === 'strong' || mood === 'alarm';
 }
 
@@ -351,7 +351,7 @@ const INSTANCE_ICON_STYLE: TextStyle = { sizePx: 10, isBold: true };
 export function iconWidth(icon: Icon): number {
   if (icon === 'star') return 14;
   if (icon === 'tick') return 11;
-  return Math.max(14, Math.ceil(widthOf(String(icon.accepted), INSTANCE_ICON_STYLE)) + 6);
+  return Math.max(14, Math.ceil(measureText(String(icon.accepted), INSTANCE_ICON_STYLE)) + 6);
 }
 
 /** Whether the row has a label on this side of its lane: 1 is right, -1 is left. */
@@ -370,7 +370,7 @@ function bendsAroundLabel(row: PlacedRow, direction: number, sizePx: number): re
   const { lane, lines, top } = row;
   const near = lane.x - direction * (TIP_PX + BEND_PX);
   const lengths = lines.map((line) => {
-    return Math.abs(line.x - lane.x) + widthOf(line.text, styleOf(line, sizePx));
+    return Math.abs(line.x - lane.x) + measureText(line.text, textStyleOf(line, sizePx));
   });
   const far = lane.x - direction * (Math.max(...lengths) + CLEARANCE_PX);
   return [far, near].map((x) => ({ x, y: top + ABOVE_PX }));
@@ -381,7 +381,7 @@ function placeArrow(
   lanes: readonly Lane[],
   clientX: number,
   rows: ReadonlyMap<number, PlacedRow>,
-  window: Window,
+  window: RowRange,
   sizePx: number,
 ): PlacedArrow[] {
   const to = lanes.find(({ uid }) => uid === arrow.to);

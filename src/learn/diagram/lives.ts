@@ -15,11 +15,11 @@ import { chainAfter } from '../../trace/fold.ts';
  * A server's role. `absent`: not started yet. `down`: stopped, crashed or killed. `candidate`: it
  * asks for promises or leads a round. `follows`: it knows that another server holds the lease.
  */
-export type Condition = 'absent' | 'down' | 'idle' | 'candidate' | 'master' | 'follows';
+export type ServerRole = 'absent' | 'down' | 'idle' | 'candidate' | 'master' | 'follows';
 
 /** An immutable snapshot of one server's state. */
-export interface Standing {
-  readonly condition: Condition;
+export interface ServerView {
+  readonly condition: ServerRole;
   /** The lease holder, as far as this server knows. */
   readonly holder: Uid | null;
   /** The proposal id of its own round, or null if it has none in progress. */
@@ -39,7 +39,7 @@ export interface Standing {
 }
 
 /** A server that has never been started. */
-export const ABSENT: Standing = {
+export const NOT_STARTED_VIEW: ServerView = {
   condition: 'absent',
   holder: null,
   round: null,
@@ -58,20 +58,20 @@ export const ABSENT: Standing = {
 const NO_ROUND = { round: null, promises: 0, leads: false } as const;
 
 /** Returns a server's state after one of its own events. */
-export function standingAfter(before: Standing, event: TraceEvent): Standing {
+export function viewAfterEvent(before: ServerView, event: TraceEvent): ServerView {
   const after = applyEvent(before, event);
   if (after === before) return before;
   return { ...after, condition: deriveRole(after, event) };
 }
 
 /** Returns the state of a server that has gone down. A killed server traces no event for this. */
-export function standingAfterDeath(before: Standing): Standing {
+export function viewAfterCrash(before: ServerView): ServerView {
   const volatileState = { holder: null, waiting: 0, leaseUntilMs: null };
   return { ...before, ...NO_ROUND, ...volatileState, condition: 'down' };
 }
 
 /** Overrides the traced role with the server's own `isMaster`, unless that is unknown (null). */
-export function standingOfBelief(traced: Standing, isMaster: boolean | null): Standing {
+export function viewWithMasterBelief(traced: ServerView, isMaster: boolean | null): ServerView {
   const { condition, round, holder } = traced;
   if (isMaster === null || condition === 'down' || isMaster === (condition === 'master')) {
     return traced;
@@ -81,14 +81,14 @@ export function standingOfBelief(traced: Standing, isMaster: boolean | null): St
   return { ...traced, condition: round === null ? passiveRole : 'candidate' };
 }
 
-function deriveRole({ condition, holder, round }: Standing, { server }: TraceEvent): Condition {
+function deriveRole({ condition, holder, round }: ServerView, { server }: TraceEvent): ServerRole {
   if (condition === 'down') return condition;
   if (holder === server) return 'master';
   if (round !== null) return 'candidate';
   return holder === null ? 'idle' : 'follows';
 }
 
-function applyEvent(before: Standing, event: TraceEvent): Standing {
+function applyEvent(before: ServerView, event: TraceEvent): ServerView {
   switch (event.event) {
     case 'start':
       return fromSavedState(event.state);
@@ -97,7 +97,7 @@ function applyEvent(before: Standing, event: TraceEvent): Standing {
     case 'stop':
     case 'crash':
     case 'fail':
-      return standingAfterDeath(before);
+      return viewAfterCrash(before);
     case 'save':
       return { ...before, ...acceptorFields(event) };
     case 'promise':
@@ -128,8 +128,13 @@ function applyEvent(before: Standing, event: TraceEvent): Standing {
 }
 
 /** Returns the state of a server that has just started from its saved state. */
-function fromSavedState(state: ServerState): Standing {
-  return { ...ABSENT, condition: 'idle', ...acceptorFields(state), chain: chainOf(state) };
+function fromSavedState(state: ServerState): ServerView {
+  return {
+    ...NOT_STARTED_VIEW,
+    condition: 'idle',
+    ...acceptorFields(state),
+    chain: chainOf(state),
+  };
 }
 
 function acceptorFields(source: AcceptorState<Link> & { readonly instanceNumber: number }) {
@@ -139,28 +144,28 @@ function acceptorFields(source: AcceptorState<Link> & { readonly instanceNumber:
 
 /** Applies a promise. A promise to itself marks the start of the server's own round. */
 function afterPromise(
-  before: Standing,
+  before: ServerView,
   { server, to, proposalId: promisedId }: EventOf<'promise'>,
-): Standing {
+): ServerView {
   const round = to === server ? { ...NO_ROUND, round: promisedId } : {};
   return { ...before, ...round, promisedId };
 }
 
-function afterAdvance(before: Standing, instanceNumber: number, chain: ChainState) {
+function afterAdvance(before: ServerView, instanceNumber: number, chain: ChainState) {
   const emptyAcceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   return { ...before, ...emptyAcceptor, ...NO_ROUND, instanceNumber, chain };
 }
 
 /** Returns when the server's own lease expires after this event. `wanted` does not change it. */
 function leaseAfter(
-  { leaseUntilMs }: Standing,
+  { leaseUntilMs }: ServerView,
   { what, at, lastsMs }: EventOf<'lease'>,
 ): number | null {
   if (what === 'wanted') return leaseUntilMs;
   return what === 'ours' ? at + lastsMs : null;
 }
 
-function afterLease(before: Standing, { server, what, holder }: EventOf<'lease'>): Standing {
+function afterLease(before: ServerView, { server, what, holder }: EventOf<'lease'>): ServerView {
   switch (what) {
     case 'ours':
     case 'theirs':

@@ -6,19 +6,31 @@
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/words.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
-import { headlineOf, placeInRun } from '../checker/violation.ts';
-import { type Diagram, diagramOf, nameOf } from './diagram.ts';
+import { formatViolationHeadline, formatViolationLocation } from '../checker/violation.ts';
+import { buildDiagram, type Diagram, invariantNameOf } from './diagram.ts';
 import { ARROW_KINDS } from './hiding.ts';
-import { clockOf, type Layout, LONG_MS, layOut, type PlacedRow, timeOf } from './layout.ts';
+import {
+  formatRunTime,
+  formatTimeOfDay,
+  type Layout,
+  LONG_RUN_MS,
+  layOut,
+  type PlacedRow,
+} from './layout.ts';
 import type { LatestPart } from './live-run.ts';
 import { LIVE_SCRIPT } from './live-script.ts';
-import { ABSENT, type Standing } from './lives.ts';
+import { NOT_STARTED_VIEW, type ServerView } from './lives.ts';
 import { PAGE_SCRIPT, type PageData } from './page-script.ts';
 import { pageStyle } from './page-style.ts';
 import { declareVariables, THEMES, type ThemeName, variablePaints } from './palette.ts';
-import { defaultWindow, MOST_ROWS, noticeOf, titleOf } from './picture.ts';
-import { drawHead, drawLayers, drawPatterns, type Part, px } from './svg.ts';
-import { escapeXml, FONT_FAMILY, textOf } from './text.ts';
+import {
+  defaultWindow,
+  describeRowRange,
+  formatDiagramTitle,
+  MAX_DIAGRAM_ROWS,
+} from './picture.ts';
+import { drawLaneHeaders, drawLayers, drawPatterns, px, type SvgPart } from './svg.ts';
+import { escapeXml, FONT_FAMILY, formatLabel } from './text.ts';
 import { drawLegend, drawOverview } from './top.ts';
 
 const PAINTS = variablePaints();
@@ -37,13 +49,13 @@ interface PageMessages {
 }
 
 /** Renders a static page. If `theme` is null, it follows the browser's colour scheme. */
-export function pageOf(
+export function renderDiagramPage(
   diagram: Diagram,
   theme: ThemeName | null = null,
   window = defaultWindow(diagram),
 ): string {
-  const shown = noticeOf(diagram, window);
-  const notice = `The picture shows ${shown}: at most ${MOST_ROWS}, unless more are asked for.`;
+  const shown = describeRowRange(diagram, window);
+  const notice = `The picture shows ${shown}: at most ${MAX_DIAGRAM_ROWS}, unless more are asked for.`;
   return renderDocument(layOut(diagram, window), theme, {
     notice: shown === null ? '' : notice,
     rowsBefore: null,
@@ -57,13 +69,13 @@ const POLICY =
 export const LIVE_POLICY = `${POLICY}; connect-src 'self'`;
 
 /** An empty run, shown until the first event arrives. */
-export const NO_RUN: LatestPart = { diagram: diagramOf([]), rowsBefore: 0, earlier: [] };
+export const NO_RUN: LatestPart = { diagram: buildDiagram([]), rowsBefore: 0, earlier: [] };
 
 /**
  * Renders the current state of a live page, which updates itself once it is open. `notes` holds
  * general notes, and `errors` explains why traces are excluded.
  */
-export function livePageOf(latest: LatestPart, notes = '', errors = ''): string {
+export function renderLivePage(latest: LatestPart, notes = '', errors = ''): string {
   const { diagram, rowsBefore, earlier } = latest;
   const layout = layOut(diagram, { from: 1, to: diagram.rows.length });
   const before = `${rowsBefore} rows before it are only in the traces`;
@@ -78,8 +90,8 @@ export function livePageOf(latest: LatestPart, notes = '', errors = ''): string 
 }
 
 function describeEarlierViolation(violation: Violation): string {
-  const where = placeInRun(violation);
-  return `Before this part, ${headlineOf(violation.invariant)}. At ${where}: ${violation.why}.`;
+  const where = formatViolationLocation(violation);
+  return `Before this part, ${formatViolationHeadline(violation.invariant)}. At ${where}: ${violation.why}.`;
 }
 
 function renderDocument(layout: Layout, theme: ThemeName | null, messages: PageMessages): string {
@@ -94,7 +106,7 @@ function renderDocument(layout: Layout, theme: ThemeName | null, messages: PageM
     '<meta name="viewport" content="width=device-width">',
     '<link rel="icon" href="data:,">',
     `<title>${escapeXml(pageTitle(layout.diagram))}</title>`,
-    `<style>${coloursFor(theme)}${pageStyle(Math.ceil(layout.width))}</style>`,
+    `<style>${renderColourVariables(theme)}${pageStyle(Math.ceil(layout.width))}</style>`,
     '</head>',
     '<body>',
     '<main>',
@@ -102,7 +114,7 @@ function renderDocument(layout: Layout, theme: ThemeName | null, messages: PageM
     `<aside><div id="panel">\n${renderPanel(layout, messages)}\n</div></aside>`,
     '</main>',
     ...(isLive ? ['<a id="newest" href="#newest" hidden>to the newest row</a>'] : []),
-    `<script type="application/json" id="data">${toJson({ ...dataOf(layout), before })}</script>`,
+    `<script type="application/json" id="data">${toScriptSafeJson({ ...buildPageData(layout), before })}</script>`,
     `<script type="module">${PAGE_SCRIPT}${isLive ? LIVE_SCRIPT : ''}</script>`,
     '</body>',
     '</html>',
@@ -110,11 +122,11 @@ function renderDocument(layout: Layout, theme: ThemeName | null, messages: PageM
 }
 
 function pageTitle(diagram: Diagram): string {
-  return diagram.uids.length === 0 ? 'Waiting for the first event' : titleOf(diagram);
+  return diagram.uids.length === 0 ? 'Waiting for the first event' : formatDiagramTitle(diagram);
 }
 
 /** Returns the CSS colour variables. If `theme` is null, they follow the browser's scheme. */
-export function coloursFor(theme: ThemeName | null): string {
+export function renderColourVariables(theme: ThemeName | null): string {
   const colours = (name: ThemeName) =>
     `:root { color-scheme: ${name}; ${declareVariables(THEMES[name])} }`;
   if (theme !== null) return colours(theme);
@@ -130,15 +142,15 @@ function drawPicture(layout: Layout, rowsBefore: number): string {
   const layers = [lanes, arrows, rows, violated].map((layer) => `<g>\n${layer.join('\n')}\n</g>`);
   const cursor = '<rect id="cursor" width="100%" visibility="hidden"/>';
   const picture = { svg: [...layers, cursor].join('\n'), height };
-  return pictureOf(
+  return wrapPictureParts(
     svgElement('top', width, top),
-    svgElement('heads', width, drawHead(layout, PAINTS)),
+    svgElement('heads', width, drawLaneHeaders(layout, PAINTS)),
     svgElement('rows', width, picture),
   );
 }
 
 /** Wraps each part of the picture in a container that scrolls horizontally if needed. */
-export function pictureOf(top: string, heads: string, rows: string): string {
+export function wrapPictureParts(top: string, heads: string, rows: string): string {
   return [
     '<div id="picture">',
     `<div class="across">${top}</div>`,
@@ -150,7 +162,7 @@ export function pictureOf(top: string, heads: string, rows: string): string {
   ].join('\n');
 }
 
-function svgElement(id: string, width: number, part: Part): string {
+function svgElement(id: string, width: number, part: SvgPart): string {
   return (
     `<svg id="${id}" width="${px(width)}" height="${px(part.height)}" ` +
     `font-family="${FONT_FAMILY}">\n${part.svg}\n</svg>`
@@ -168,7 +180,7 @@ function renderPanel(layout: Layout, { notes = '', errors = '', notice }: PageMe
   const { diagram } = layout;
   const { uids, hued, violations, clocksDifferMs } = diagram;
   const skewNotice =
-    `Clocks of these servers differ by ${timeOf(diagram, clocksDifferMs)} at least: ` +
+    `Clocks of these servers differ by ${formatRunTime(diagram, clocksDifferMs)} at least: ` +
     'times are those of the clock that is ahead.';
   const subject =
     violations.length === 1 ? 'An invariant is' : `${violations.length} invariants are`;
@@ -191,9 +203,9 @@ and it stays, until <kbd>Esc</kbd></p>
 <button type="button" data-jump="1">next <kbd>n</kbd></button>
 <button type="button" data-jump="-1">before <kbd>p</kbd></button>
 <p id="violation"></p></div>
-${columnOf(diagram)}
-<p id="shown">${boxesOf(uids)}</p>
-<div id="servers">${uids.map((uid) => cardOf(uid, hued.indexOf(uid))).join('')}</div>
+${renderColumnSelector(diagram)}
+<p id="shown">${renderFilterCheckboxes(uids)}</p>
+<div id="servers">${uids.map((uid) => renderServerCard(uid, hued.indexOf(uid))).join('')}</div>
 ${svgElement('legend', LEGEND_PX, drawLegend({ ...layout, width: LEGEND_PX }, PAINTS))}
 </div>`;
 }
@@ -203,17 +215,17 @@ function escapeLines(text: string): string {
 }
 
 /** Renders the selector for the left column. A simulated run offers no time of day. */
-export function columnOf({ startMs }: Pick<Diagram, 'startMs'>): string {
+export function renderColumnSelector({ startMs }: Pick<Diagram, 'startMs'>): string {
   const choices = [
     'time since the first',
-    ...(clockOf(startMs) === '' ? [] : ['time of day (UTC)']),
+    ...(formatTimeOfDay(startMs) === '' ? [] : ['time of day (UTC)']),
   ];
   const options = [...choices, 'number'].map((label) => `<option>${label}</option>`);
   return `<p><label>rows by <select id="column">${options.join('')}</select></label></p>`;
 }
 
 /** Renders the checkboxes that show or hide kinds of arrows and servers. */
-export function boxesOf(uids: readonly Uid[]): string {
+export function renderFilterCheckboxes(uids: readonly Uid[]): string {
   return `show ${[...ARROW_KINDS, ...uids].map(renderCheckbox).join(' ')}`;
 }
 
@@ -226,7 +238,7 @@ function renderCheckbox(name: string): string {
 const FIELDS = ['instance', 'round', 'promised', 'accepted', 'value', 'queue', 'lease'] as const;
 
 /** Renders a server's card in the panel, with empty fields for the script to fill. */
-export function cardOf(uid: Uid, index: number): string {
+export function renderServerCard(uid: Uid, index: number): string {
   const colours = `background: var(--hue${index}); color: var(--onHue${index})`;
   const rows = FIELDS.map((field) => `<dt>${field}</dt><dd data-field="${field}"></dd>`);
   return (
@@ -237,44 +249,48 @@ export function cardOf(uid: Uid, index: number): string {
 }
 
 /** Returns the data for the page's script, which displays all of it as plain text. */
-export function dataOf({ diagram, rows }: Layout): Omit<PageData, 'before'> {
+export function buildPageData({ diagram, rows }: Layout): Omit<PageData, 'before'> {
   const last = rows.at(-1)?.row.number ?? 0;
   return {
     rows: rows.map((placed) => buildRowData(placed, diagram)),
     standings: [
-      ...diagram.uids.map((uid) => ({ row: 0, uid, standing: ABSENT })),
+      ...diagram.uids.map((uid) => ({ row: 0, uid, standing: NOT_STARTED_VIEW })),
       ...diagram.standings,
     ]
       .filter(({ row }) => row <= last)
       .map(({ row, uid, standing }) => ({ row, server: uid, ...formatCardFields(standing) })),
     violations: diagram.violations.map(({ row, violation }) => {
       const { invariant, sentence, why } = violation;
-      return { row, words: `${invariant}. ${nameOf(invariant)}: ${sentence}. Here ${why}.` };
+      return {
+        row,
+        words: `${invariant}. ${invariantNameOf(invariant)}: ${sentence}. Here ${why}.`,
+      };
     }),
   };
 }
 
 function buildRowData({ row, top, bottom, time: short }: PlacedRow, diagram: Diagram) {
   const { number, uid: server, atMs, phrases, asked, late } = row;
-  const request = asked === null ? [] : [`is asked ${textOf(asked, VALUE_COLUMNS)}`];
-  const captions = phrases.map((phrase) => textOf(phrase.words, VALUE_COLUMNS));
+  const request = asked === null ? [] : [`is asked ${formatLabel(asked, VALUE_COLUMNS)}`];
+  const captions = phrases.map((phrase) => formatLabel(phrase.words, VALUE_COLUMNS));
   const words = [...request, ...captions, ...(late === null ? [] : [late])].join('; ');
   const marks = phrases.flatMap(({ icon }) => (icon === 'star' ? ['chosen'] : []));
-  const time = diagram.endMs < LONG_MS ? `${Math.round(atMs)} ms` : timeOf(diagram, atMs);
+  const time =
+    diagram.endMs < LONG_RUN_MS ? `${Math.round(atMs)} ms` : formatRunTime(diagram, atMs);
   const at = diagram.startMs + atMs;
-  const clock = clockOf(at);
+  const clock = formatTimeOfDay(at);
   return { number, server, time, short, at, clock, top, bottom, words, marks };
 }
 
 /** Formats a server's state for its card. */
-function formatCardFields(standing: Standing) {
+function formatCardFields(standing: ServerView) {
   const { round, promises, leads, waiting, leaseUntilMs } = standing;
   const { instanceNumber, promisedId, acceptedId, acceptedValue, chain } = standing;
   const { currentValue } = chain;
   const accepted =
     acceptedId === null || acceptedValue === null
       ? 'nothing'
-      : textOf({ before: `${formatId(acceptedId)} `, value: acceptedValue }, VALUE_COLUMNS);
+      : formatLabel({ before: `${formatId(acceptedId)} `, value: acceptedValue }, VALUE_COLUMNS);
   return {
     belief: describeRole(standing),
     instance: `#${instanceNumber} is open`,
@@ -287,11 +303,11 @@ function formatCardFields(standing: Standing) {
     leaseUntil: leaseUntilMs,
     promised: promisedId === null ? 'nothing' : formatId(promisedId),
     accepted,
-    value: currentValue === null ? 'none yet' : textOf({ value: currentValue }, VALUE_COLUMNS),
+    value: currentValue === null ? 'none yet' : formatLabel({ value: currentValue }, VALUE_COLUMNS),
   };
 }
 
-function describeRole({ condition, holder, round, leads }: Standing): string {
+function describeRole({ condition, holder, round, leads }: ServerView): string {
   if (condition === 'absent') return 'nothing known yet';
   if (condition === 'down') return 'down';
   const roundText = round === null ? '' : `${leads ? 'leads' : 'asks with'} ${formatId(round)}`;
@@ -301,6 +317,6 @@ function describeRole({ condition, holder, round, leads }: Standing): string {
 }
 
 /** Serializes JSON that is safe inside a `<script>` element. */
-export function toJson(value: unknown): string {
+export function toScriptSafeJson(value: unknown): string {
   return JSON.stringify(value).replaceAll('<', '\\u003c');
 }

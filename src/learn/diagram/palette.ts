@@ -37,7 +37,7 @@ export interface Theme {
 export type ThemeName = 'light' | 'dark';
 
 /** The maximum number of servers with a hue of their own. */
-export const MOST_HUES = 4;
+export const MAX_HUES = 4;
 /** The hue index of a server without a hue. */
 const NO_HUE = -1;
 
@@ -114,7 +114,7 @@ export function variablePaints(): Paints {
 export function declareVariables(theme: Theme): string {
   const paints = literalPaints(theme);
   const lines = FIXED_COLOUR_NAMES.map((name) => `--${name}: ${paints[name]};`);
-  for (let index = NO_HUE; index < MOST_HUES; index += 1) {
+  for (let index = NO_HUE; index < MAX_HUES; index += 1) {
     lines.push(`--hue${index}: ${paints.hue(index)};`);
     lines.push(`--pale${index}: ${paints.pale(index)};`);
     lines.push(`--onHue${index}: ${paints.onHue(index)};`);

@@ -1,44 +1,47 @@
 /** Renders a diagram as a standalone SVG image with literal colours, for use in documents. */
 
 import type { Diagram } from './diagram.ts';
-import { layOut, type Window } from './layout.ts';
+import { layOut, type RowRange } from './layout.ts';
 import { literalPaints, type Theme } from './palette.ts';
-import { drawHead, drawPatterns, drawRows, drawText, type Part, px } from './svg.ts';
+import { drawLaneHeaders, drawPatterns, drawRows, drawText, px, type SvgPart } from './svg.ts';
 import { escapeXml, FONT_FAMILY } from './text.ts';
 import { drawLegend, drawOverview } from './top.ts';
 
 /** More rows than this are drawn only on request. */
-export const MOST_ROWS = 2_000;
+export const MAX_DIAGRAM_ROWS = 2_000;
 
 /**
- * Returns the rows to draw by default: all of them, up to `MOST_ROWS`. Of a longer run it picks the
+ * Returns the rows to draw by default: all of them, up to `MAX_DIAGRAM_ROWS`. Of a longer run it picks the
  * rows around the first violation, or else the first rows.
  */
-export function defaultWindow({ rows, violations }: Diagram): Window {
+export function defaultWindow({ rows, violations }: Diagram): RowRange {
   const last = rows.length;
-  if (last <= MOST_ROWS) return { from: 1, to: last };
+  if (last <= MAX_DIAGRAM_ROWS) return { from: 1, to: last };
   const violationRow = violations[0]?.row ?? 1;
-  const from = Math.max(1, Math.min(violationRow - MOST_ROWS / 2, last - MOST_ROWS + 1));
-  return { from, to: from + MOST_ROWS - 1 };
+  const from = Math.max(
+    1,
+    Math.min(violationRow - MAX_DIAGRAM_ROWS / 2, last - MAX_DIAGRAM_ROWS + 1),
+  );
+  return { from, to: from + MAX_DIAGRAM_ROWS - 1 };
 }
 
 /** Describes the range of rows shown, or returns null if the picture shows the whole run. */
-export function noticeOf({ rows }: Diagram, { from, to }: Window): string | null {
+export function describeRowRange({ rows }: Diagram, { from, to }: RowRange): string | null {
   if (from === 1 && to === rows.length) return null;
   return `rows ${from} to ${to} of ${rows.length}`;
 }
 
 /** Returns the diagram's title, which names its servers. */
-export function titleOf({ uids }: Diagram): string {
+export function formatDiagramTitle({ uids }: Diagram): string {
   return `Space-time diagram of ${uids.join(', ')}`;
 }
 
 /** Returns the content of the SVG file. */
-export function svgOf(diagram: Diagram, theme: Theme, window = defaultWindow(diagram)): string {
+export function renderSvg(diagram: Diagram, theme: Theme, window = defaultWindow(diagram)): string {
   const layout = layOut(diagram, window);
   const paints = literalPaints(theme);
-  const notice = noticeOf(diagram, window);
-  const noticePart: Part = {
+  const notice = describeRowRange(diagram, window);
+  const noticePart: SvgPart = {
     svg: drawText(notice ?? '', 20, 10, { sizePx: 11, fill: paints.quiet }),
     height: 20,
   };
@@ -46,7 +49,7 @@ export function svgOf(diagram: Diagram, theme: Theme, window = defaultWindow(dia
     drawLegend(layout, paints),
     drawOverview(layout, paints),
     ...(notice === null ? [] : [noticePart]),
-    drawHead(layout, paints),
+    drawLaneHeaders(layout, paints),
     drawRows(layout, paints),
   ];
   let top = 8;
@@ -57,7 +60,7 @@ export function svgOf(diagram: Diagram, theme: Theme, window = defaultWindow(dia
   });
   const width = Math.ceil(layout.width);
   const height = Math.ceil(top);
-  const title = escapeXml(titleOf(diagram));
+  const title = escapeXml(formatDiagramTitle(diagram));
   return `${[
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" ` +
       `viewBox="0 0 ${width} ${height}" role="img" font-family="${FONT_FAMILY}">`,

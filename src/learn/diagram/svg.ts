@@ -3,9 +3,9 @@
  * backed by the background colour, so that arrows pass behind it.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import type { Words } from '../../trace/words.ts';
-import type { Arrow, Diagram, Row, Stretch } from './diagram.ts';
-import { kindOf } from './hiding.ts';
+import type { LineText } from '../../trace/words.ts';
+import type { Arrow, Diagram, RoleSpan, Row } from './diagram.ts';
+import { arrowKindOf } from './hiding.ts';
 import {
   iconWidth,
   type Layout,
@@ -13,15 +13,15 @@ import {
   type PlacedLine,
   type PlacedRow,
   type Point,
-  styleOf,
-  unitOf,
+  textStyleOf,
+  timeColumnHeading,
 } from './layout.ts';
 import type { Paints } from './palette.ts';
-import { escapeXml, fitLine, isMeasured, textOf, widthOf } from './text.ts';
+import { escapeXml, fitLine, formatLabel, hasKnownWidth, measureText } from './text.ts';
 import type { Icon } from './words.ts';
 
 /** A part of a picture: its elements, and how high it is. */
-export interface Part {
+export interface SvgPart {
   readonly svg: string;
   readonly height: number;
 }
@@ -47,8 +47,8 @@ export function drawText(text: string, x: number, y: number, options: TextOption
   const { sizePx, fill, isBold: bold = false, anchor = 'start', more = '', title = null } = options;
   const weight = bold ? ' font-weight="bold"' : '';
   const anchored = anchor === 'start' ? '' : ` text-anchor="${anchor}"`;
-  const width = widthOf(text, { sizePx, isBold: bold });
-  const lengthAttributes = isMeasured(text)
+  const width = measureText(text, { sizePx, isBold: bold });
+  const lengthAttributes = hasKnownWidth(text)
     ? ''
     : ` textLength="${px(width)}" lengthAdjust="spacingAndGlyphs"`;
   const position = `x="${px(x)}" y="${px(y + sizePx * 0.36)}" font-size="${sizePx}"`;
@@ -75,7 +75,7 @@ function hatch(id: string, background: string, line: string): string {
 }
 
 /** Returns the fill for a stretch of a lane, or null if it is drawn without a stripe. */
-export function fillOf({ condition, owner }: Stretch, { hued }: Diagram, paints: Paints) {
+export function stripeFill({ condition, owner }: RoleSpan, { hued }: Diagram, paints: Paints) {
   const index = hued.indexOf(owner);
   switch (condition) {
     case 'master':
@@ -92,12 +92,14 @@ export function fillOf({ condition, owner }: Stretch, { hued }: Diagram, paints:
 }
 
 /** Draws the lane headers. */
-export function drawHead(
+export function drawLaneHeaders(
   { lanes, clientX, timesTo, diagram, width }: Layout,
   paints: Paints,
-): Part {
+): SvgPart {
   const quiet = { sizePx: 11, fill: paints.quiet };
-  const parts = [drawText(unitOf(diagram), timesTo - 4, 20, { ...quiet, anchor: 'end' })];
+  const parts = [
+    drawText(timeColumnHeading(diagram), timesTo - 4, 20, { ...quiet, anchor: 'end' }),
+  ];
   if (clientX !== null) parts.push(drawText('client', clientX - 14, 20, quiet));
   for (const { uid, x } of lanes) {
     const index = diagram.hued.indexOf(uid);
@@ -115,7 +117,7 @@ export function drawHead(
 }
 
 /** Draws everything below the lane headers. */
-export function drawRows(layout: Layout, paints: Paints): Part {
+export function drawRows(layout: Layout, paints: Paints): SvgPart {
   const { violated, lanes, arrows, rows } = drawLayers(layout, paints);
   const svg = [...lanes, ...arrows, ...rows, ...violated].join('\n');
   return { svg, height: layout.height };
@@ -165,7 +167,7 @@ function drawLanes(layout: Layout, paints: Paints): string[] {
         'stroke-dasharray="1 3"/>',
     );
     for (const stretch of stretches) {
-      const fill = fillOf(stretch, diagram, paints);
+      const fill = stripeFill(stretch, diagram, paints);
       const y1 = yOf(stretch.fromRow);
       const y2 = yOf(stretch.toRow);
       if (fill === null || y2 <= y1) continue;
@@ -217,12 +219,12 @@ const STYLE_GROUPS: readonly (readonly [LineStyle, ...Arrow['type'][]])[] = [
   [clientStyle('', 'bar'), 'refused', 'forward_refused'],
 ];
 
-export const LINES: Partial<Record<Arrow['type'], LineStyle>> = Object.fromEntries(
+export const LINE_STYLES: Partial<Record<Arrow['type'], LineStyle>> = Object.fromEntries(
   STYLE_GROUPS.flatMap(([style, ...types]) => types.map((type) => [type, style])),
 );
 
-export function lineOf(type: Arrow['type']): LineStyle {
-  return LINES[type] ?? DEFAULT_STYLE;
+export function lineStyleOf(type: Arrow['type']): LineStyle {
+  return LINE_STYLES[type] ?? DEFAULT_STYLE;
 }
 
 const LATE_OPACITY = 0.28;
@@ -231,7 +233,7 @@ const INCOMPLETE_OPACITY = 0.55;
 function drawArrow(placed: PlacedArrow, { diagram }: Layout, paints: Paints): string {
   const { arrow, x1, y1, x2, y2, bends, isStub } = placed;
   const { type, owner, end, fromRow, toRow } = arrow;
-  const style = lineOf(type);
+  const style = lineStyleOf(type);
   const hue = hueOf(owner, diagram, paints);
   let opacity = 1;
   if (end === 'late') opacity = LATE_OPACITY;
@@ -239,13 +241,13 @@ function drawArrow(placed: PlacedArrow, { diagram }: Layout, paints: Paints): st
   const width = end === 'late' ? Math.min(style.width, 1.2) : style.width;
   const ends = [arrow.from, arrow.to].filter((uid) => uid !== null).map(escapeXml);
   const dataAttributes =
-    ` data-from="${fromRow}" data-to="${toRow}" data-kind="${kindOf(type)}"` +
+    ` data-from="${fromRow}" data-to="${toRow}" data-kind="${arrowKindOf(type)}"` +
     ` data-between="${ends.join(' ')}"`;
   const opacityAttribute = opacity === 1 ? '' : ` opacity="${opacity}"`;
   const last = bends.at(-1) ?? { x: x1, y: y1 };
   const line = drawPath([{ x: x1, y: y1 }, ...bends, { x: x2, y: y2 }], hue, width, style.dash);
   const direction = { x1: last.x, y1: last.y, x2, y2 };
-  const head = placed.arrives ? drawHeadOf(style.head, direction, hue, paints) : '';
+  const head = placed.arrives ? drawArrowhead(style.head, direction, hue, paints) : '';
   const group = `<g class="arrow"${dataAttributes}><g${opacityAttribute}>${line}${head}</g>`;
   return `${group}${end === 'lost' ? drawCross(x2, y2, paints.trouble) : ''}</g>`;
 }
@@ -282,7 +284,7 @@ export function drawCross(x: number, y: number, stroke: string): string {
 }
 
 /** Draws an arrowhead, rotated to the direction of its line. */
-export function drawHeadOf(
+export function drawArrowhead(
   head: LineStyle['head'],
   { x1, y1, x2, y2 }: Pick<PlacedArrow, 'x1' | 'y1' | 'x2' | 'y2'>,
   hue: string,
@@ -337,7 +339,7 @@ function drawRow(
 
 function drawClientRequest(
   placed: PlacedRow,
-  asked: Words,
+  asked: LineText,
   layout: Layout,
   paints: Paints,
 ): string {
@@ -346,8 +348,8 @@ function drawClientRequest(
   const availablePx = layout.clientWordsTo - x - 8;
   const text = fitLine(asked, availablePx, { sizePx: 11, isBold: true });
   const dot = `<circle cx="${px(x)}" cy="${px(y)}" r="3.5" fill="${paints.quiet}"/>`;
-  const more = `${rim(paints)} data-lane="client"`;
-  const fullText = textOf(asked, 1_000);
+  const more = `${textHalo(paints)} data-lane="client"`;
+  const fullText = formatLabel(asked, 1_000);
   const title = text === fullText ? null : fullText;
   const options = { sizePx: 11, fill: paints.ink, isBold: true, more, title };
   return dot + drawText(text, x + 8, y - 6, options);
@@ -358,11 +360,11 @@ const FOLD_STEP_PX = 12;
 function drawFold(y: number, row: Row, width: number, paints: Paints): string {
   const label = formatFoldLabel(row);
   const style = { sizePx: 10.5, isBold: false };
-  const left = 20 + widthOf(label, style) + 8;
+  const left = 20 + measureText(label, style) + 8;
   const steps = Math.floor((width - 16 - left) / FOLD_STEP_PX);
   const zigzag = Array.from({ length: steps }, (_, step) => (step % 2 === 0 ? -8 : 8));
   const path = `M${px(left)} ${px(y + 4)}${zigzag.map((dy) => `l${FOLD_STEP_PX} ${dy}`).join('')}`;
-  const drawn = drawText(label, 20, y, { ...style, fill: paints.quiet, more: rim(paints) });
+  const drawn = drawText(label, 20, y, { ...style, fill: paints.quiet, more: textHalo(paints) });
   return `<path d="${path}" fill="none" stroke="${paints.guide}"/>${drawn}`;
 }
 
@@ -379,7 +381,7 @@ function formatSilence(ms: number): string {
 }
 
 /** Returns attributes that outline text in the background colour, to hide lines behind it. */
-export function rim({ background }: Paints): string {
+export function textHalo({ background }: Paints): string {
   return ` paint-order="stroke" stroke="${background}" stroke-width="4" stroke-linejoin="round"`;
 }
 
@@ -403,7 +405,7 @@ function drawLabelLine(
     quiet: paints.quiet,
   };
   const serverAttribute = ` data-lane="${escapeXml(lane.uid)}"`;
-  const style = styleOf(line, layout.sizePx);
+  const style = textStyleOf(line, layout.sizePx);
   const drawn = drawText(text, x, y, {
     ...style,
     fill: fills[mood],
@@ -414,7 +416,7 @@ function drawLabelLine(
   // A background rectangle keeps arrows from crossing the text.
   const direction = lane.side === 'left' ? -1 : 1;
   const near = (icon === null ? x : iconX) - direction * BACKDROP_PADDING_PX;
-  const far = x + direction * (widthOf(text, style) + BACKDROP_PADDING_PX);
+  const far = x + direction * (measureText(text, style) + BACKDROP_PADDING_PX);
   const position = `x="${px(Math.min(near, far))}" y="${px(y - BACKDROP_HEIGHT_PX / 2)}"`;
   const size = `width="${px(Math.abs(far - near))}" height="${BACKDROP_HEIGHT_PX}"`;
   const backdrop = `<rect ${position} ${size} fill="${paints.background}"/>`;

@@ -3,7 +3,7 @@
  * Verdana, the widest of the common fonts, so text that fits here also fits in other fonts.
  */
 import { columnsOf, printable, shorten } from '../../trace/printable.ts';
-import { formatValue, type Words } from '../../trace/words.ts';
+import { formatValue, type LineText } from '../../trace/words.ts';
 
 export const FONT_FAMILY = "'DejaVu Sans', Verdana, 'Bitstream Vera Sans', sans-serif";
 
@@ -34,12 +34,12 @@ const SQUARE_WIDTH = 100;
 const WIDE_WIDTH = 140;
 
 /** Whether the widths of all characters in the text are known, and not just estimated. */
-export function isMeasured(text: string): boolean {
+export function hasKnownWidth(text: string): boolean {
   return /^[ -~→…]*$/.test(text);
 }
 
-/** Returns the width in pixels: an upper bound if `isMeasured(text)`, otherwise an estimate. */
-export function widthOf(text: string, { sizePx, isBold }: TextStyle): number {
+/** Returns the width in pixels: an upper bound if `hasKnownWidth(text)`, otherwise an estimate. */
+export function measureText(text: string, { sizePx, isBold }: TextStyle): number {
   let hundredths = 0;
   for (const character of text) hundredths += measureCharacter(character, isBold);
   return (hundredths * sizePx) / 100;
@@ -54,12 +54,12 @@ function measureCharacter(character: string, isBold: boolean): number {
 }
 
 /** Wraps text into lines of at most `maxPx` pixels, at spaces where possible. */
-export function wrap(text: string, maxPx: number, style: TextStyle): string[] {
+export function wrapToWidth(text: string, maxPx: number, style: TextStyle): string[] {
   const lines: string[] = [];
   let line = '';
   for (const word of text.split(' ')) {
     const longer = line === '' ? word : `${line} ${word}`;
-    if (widthOf(longer, style) <= maxPx) {
+    if (measureText(longer, style) <= maxPx) {
       line = longer;
       continue;
     }
@@ -76,7 +76,7 @@ function splitWord(word: string, maxPx: number, style: TextStyle): string[] {
   const pieces: string[] = [];
   let piece = '';
   for (const character of word) {
-    if (piece !== '' && widthOf(piece + character, style) > maxPx) {
+    if (piece !== '' && measureText(piece + character, style) > maxPx) {
       pieces.push(piece);
       piece = '';
     }
@@ -93,31 +93,32 @@ const PREFERRED_MAX_LINES = 2;
 const MAX_LINES = 4;
 
 /** Wraps a label into few lines. Truncates its value, and as a last resort the label itself. */
-export function fitWords(label: Words, maxPx: number, style: TextStyle): readonly string[] {
+export function fitLabel(label: LineText, maxPx: number, style: TextStyle): readonly string[] {
   for (const columns of label.value === undefined ? [0] : VALUE_COLUMNS) {
-    const text = textOf(label, columns);
-    if (wrap(text, maxPx, style).length <= PREFERRED_MAX_LINES) return balance(text, maxPx, style);
+    const text = formatLabel(label, columns);
+    if (wrapToWidth(text, maxPx, style).length <= PREFERRED_MAX_LINES)
+      return balance(text, maxPx, style);
   }
-  const lines = wrap(textOf(label, MIN_VALUE_COLUMNS), maxPx, style);
+  const lines = wrapToWidth(formatLabel(label, MIN_VALUE_COLUMNS), maxPx, style);
   if (lines.length <= MAX_LINES) return lines;
   const firstLines = lines.slice(0, MAX_LINES);
   return [...firstLines.slice(0, -1), withEllipsis(firstLines.at(-1) ?? '', maxPx, style)];
 }
 
 /** Fits a label on one line. Truncates its value, and as a last resort the label itself. */
-export function fitLine(label: Words, maxPx: number, style: TextStyle): string {
+export function fitLine(label: LineText, maxPx: number, style: TextStyle): string {
   for (let columns: number = VALUE_COLUMNS[0]; columns > 0; columns -= 1) {
-    const text = textOf(label, columns);
-    if (widthOf(text, style) <= maxPx) return text;
+    const text = formatLabel(label, columns);
+    if (measureText(text, style) <= maxPx) return text;
   }
-  return withEllipsis(textOf(label, 1), maxPx, style);
+  return withEllipsis(formatLabel(label, 1), maxPx, style);
 }
 
 /** Wraps text into the fewest lines, and makes them similar in length. */
 function balance(text: string, maxPx: number, style: TextStyle): readonly string[] {
-  const greedy = wrap(text, maxPx, style);
+  const greedy = wrapToWidth(text, maxPx, style);
   for (let px = maxPx / 2; px < maxPx; px += maxPx / 20) {
-    const lines = wrap(text, px, style);
+    const lines = wrapToWidth(text, px, style);
     if (lines.length === greedy.length) return lines;
   }
   return greedy;
@@ -125,13 +126,16 @@ function balance(text: string, maxPx: number, style: TextStyle): readonly string
 
 function withEllipsis(line: string, maxPx: number, style: TextStyle): string {
   const characters = Array.from(line);
-  while (characters.length > 0 && widthOf(`${characters.join('')}…`, style) > maxPx)
+  while (characters.length > 0 && measureText(`${characters.join('')}…`, style) > maxPx)
     characters.pop();
   return `${characters.join('')}…`;
 }
 
 /** Returns a label as printable text, with values truncated to `valueColumns`. */
-export function textOf({ before = '', value, after = '' }: Words, valueColumns: number): string {
+export function formatLabel(
+  { before = '', value, after = '' }: LineText,
+  valueColumns: number,
+): string {
   const quote = (text: string) => `"${shorten(printable(text), valueColumns)}"`;
   const middle = value === undefined ? '' : formatValue(value, quote);
   return printable(before) + printable(middle) + printable(after);

@@ -1,22 +1,22 @@
 /** Draws the top of a diagram: the legend, and an overview of the run on a linear time axis. */
 
 import type { Uid } from '../../composable-paxos.ts';
-import type { Arrow, Diagram, Stretch } from './diagram.ts';
-import { kindOf } from './hiding.ts';
+import type { Arrow, Diagram, RoleSpan } from './diagram.ts';
+import { arrowKindOf } from './hiding.ts';
 import type { Layout } from './layout.ts';
 import type { Paints } from './palette.ts';
 import {
+  drawArrowhead,
   drawCross,
-  drawHeadOf,
   drawIcon,
   drawLine,
   drawText,
-  fillOf,
-  lineOf,
-  type Part,
+  lineStyleOf,
   px,
+  type SvgPart,
+  stripeFill,
 } from './svg.ts';
-import { widthOf } from './text.ts';
+import { measureText } from './text.ts';
 
 const SIZE_PX = 10.5;
 const SAMPLE_PX = 34;
@@ -32,13 +32,13 @@ interface LegendItem {
 }
 
 /** Draws the legend, with only the lines, stripes and icons that the diagram uses. */
-export function drawLegend(layout: Layout, paints: Paints): Part {
+export function drawLegend(layout: Layout, paints: Paints): SvgPart {
   const parts: string[] = [];
   let x = LEFT_PX;
   let y = 14;
   for (const { caption, draw, width } of legendItems(layout, paints)) {
     const captionOffsetPx = width > 0 ? width + 7 : 0;
-    const itemPx = captionOffsetPx + widthOf(caption, { sizePx: SIZE_PX, isBold: false });
+    const itemPx = captionOffsetPx + measureText(caption, { sizePx: SIZE_PX, isBold: false });
     if (x + itemPx > layout.width - LEFT_PX && x > LEFT_PX) {
       x = LEFT_PX;
       y += LINE_PX;
@@ -64,7 +64,7 @@ function legendItems(layout: Layout, paints: Paints): LegendItem[] {
   if (types.has('prepare') || types.has('promise')) line('prepare', 'prepare, promise');
   if (types.has('accept') || types.has('accepted')) line('accept', 'accept, accepted');
   if (types.has('nack')) line('nack', 'nack: refused');
-  if ([...types].some((type) => kindOf(type) === 'catch-up')) line('catchup', 'catch-up');
+  if ([...types].some((type) => arrowKindOf(type) === 'catch-up')) line('catchup', 'catch-up');
   if (types.has('propose') || types.has('request')) line('propose', "a client's value");
   if (types.has('read') || types.has('query')) line('read', "a client's read");
   const answers = ['chosen', 'value', 'answered', 'found', 'refused', 'transferred'] as const;
@@ -107,12 +107,12 @@ function sampleLine(
   { diagram }: Layout,
   paints: Paints,
 ): string {
-  const { width, dash, head } = lineOf(type);
+  const { width, dash, head } = lineStyleOf(type);
   const isOwned = PROPOSAL_MESSAGE_TYPES.includes(type) && diagram.hued.length > 0;
   const hue = isOwned ? paints.hue(0) : paints.quiet;
   const ends = { x1: x, y1: y, x2: x + SAMPLE_PX, y2: y };
   const line = drawLine(x, y, ends.x2 - (head === 'open' ? 0 : 4), y, hue, width, dash);
-  return line + drawHeadOf(head, ends, hue, paints);
+  return line + drawArrowhead(head, ends, hue, paints);
 }
 
 const ROLE_CAPTIONS = [
@@ -127,7 +127,7 @@ function stripeItems({ diagram }: Layout, paints: Paints): LegendItem[] {
   return ROLE_CAPTIONS.flatMap(([condition, caption]) => {
     if (!diagram.stretches.some((stretch) => stretch.condition === condition)) return [];
     const sample = { uid, owner: uid, condition, fromRow: 0, toRow: 1 };
-    const fill = fillOf(sample, diagram, paints);
+    const fill = stripeFill(sample, diagram, paints);
     const draw = (x: number, y: number) =>
       `<rect x="${px(x)}" y="${px(y - 5)}" width="24" height="10" fill="${fill}"/>`;
     return [{ caption, width: 24, draw }];
@@ -157,7 +157,7 @@ const STRIP_LEFT_PX = 84;
 const TICKS = 5;
 
 /** Draws the whole run on a linear time axis. Draws nothing if the run took under 1 ms. */
-export function drawOverview(layout: Layout, paints: Paints): Part {
+export function drawOverview(layout: Layout, paints: Paints): SvgPart {
   const { diagram, width, rows } = layout;
   const { durationMs, endMs, uids } = diagram;
   const startMs = endMs - durationMs;
@@ -199,8 +199,8 @@ function drawStrip(
 ): string {
   const { rows, stretches, endMs } = diagram;
   const msOf = (row: number) => rows[row - 1]?.atMs ?? endMs;
-  const bar = (stretch: Stretch) => {
-    const fill = fillOf(stretch, diagram, paints);
+  const bar = (stretch: RoleSpan) => {
+    const fill = stripeFill(stretch, diagram, paints);
     if (fill === null) return '';
     const x1 = timeToX(msOf(stretch.fromRow));
     const x2 = timeToX(msOf(stretch.toRow));

@@ -37,7 +37,7 @@ export interface Turns {
 }
 
 /** Groups the events of a run. They must be in the order in which they happened. */
-export function turnsOf(events: readonly TraceEvent[]): Turns {
+export function groupIntoTurns(events: readonly TraceEvent[]): Turns {
   const grouper = new TurnGrouper();
   for (const event of events) grouper.add(event);
   return grouper.result();

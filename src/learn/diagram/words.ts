@@ -3,8 +3,8 @@
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
 import type { Promised } from '../../messages.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
-import { formatId, type Words } from '../../trace/words.ts';
-import { NOT_BELIEVED } from '../../trouble/plausibility.ts';
+import { formatId, type LineText } from '../../trace/words.ts';
+import { IMPLAUSIBLE_PREFIX } from '../../trouble/plausibility.ts';
 import type { Turn } from './turns.ts';
 
 /** An icon: the instance number in a square of the proposer's colour, a star, or a tick. */
@@ -14,17 +14,17 @@ export type Icon = { readonly accepted: number; readonly owner: Uid } | 'star' |
  * The emphasis of a phrase. `strong`: a milestone. `alarm`: a crash or violation. `quiet`: a
  * detail.
  */
-export type PhraseMood = 'plain' | 'strong' | 'trouble' | 'alarm' | 'quiet';
+export type CaptionEmphasis = 'plain' | 'strong' | 'trouble' | 'alarm' | 'quiet';
 
 /** One caption: an optional icon, its text and its emphasis. */
-export interface Phrase {
+export interface Caption {
   readonly icon: Icon | null;
-  readonly words: Words;
-  readonly mood: PhraseMood;
+  readonly words: LineText;
+  readonly mood: CaptionEmphasis;
 }
 
 /** Writes the captions. Pass the turns in order, because a caption depends on earlier ones. */
-export class Narrator {
+export class CaptionWriter {
   readonly #started: Set<Uid>;
   readonly #chosen = new Set<number>();
   readonly #chosenUpTo: number;
@@ -38,11 +38,11 @@ export class Narrator {
   /**
    * Returns a turn's captions. `isMaster`: the server's own view after the turn; null if unknown.
    */
-  tell(turn: Turn, isMaster: boolean | null = null): readonly Phrase[] {
+  tell(turn: Turn, isMaster: boolean | null = null): readonly Caption[] {
     if (turn.events.length === 0) {
       return [alarm('KILLED by now, without a last word')];
     }
-    const phrases: Phrase[] = [];
+    const phrases: Caption[] = [];
     for (const event of turn.events) {
       const phrase = this.#caption(event, turn.events);
       if (phrase !== null) phrases.push(flagStaleMaster(phrase, event, isMaster));
@@ -50,7 +50,7 @@ export class Narrator {
     return phrases;
   }
 
-  #caption(event: TraceEvent, turn: readonly TraceEvent[]): Phrase | null {
+  #caption(event: TraceEvent, turn: readonly TraceEvent[]): Caption | null {
     switch (event.event) {
       case 'start':
         return this.#captionStart(event);
@@ -71,7 +71,7 @@ export class Narrator {
     }
   }
 
-  #captionStart({ server, restored, state }: EventOf<'start'>): Phrase {
+  #captionStart({ server, restored, state }: EventOf<'start'>): Caption {
     const isRestart = this.#started.has(server);
     this.#started.add(server);
     if (!restored) return plain(isRestart ? 'RESTART: its disk is empty' : 'starts');
@@ -84,7 +84,7 @@ export class Narrator {
   }
 
   /** Gives a star to the first server that sees a value chosen, and a tick to the others. */
-  #captionChosen({ instanceNumber, value }: EventOf<'chosen'>): Phrase {
+  #captionChosen({ instanceNumber, value }: EventOf<'chosen'>): Caption {
     if (instanceNumber <= this.#chosenUpTo || this.#chosen.has(instanceNumber)) {
       return {
         icon: 'tick',
@@ -98,14 +98,14 @@ export class Narrator {
 }
 
 /** Replaces the "lease over" caption if a broken server still acts as master. */
-function flagStaleMaster(phrase: Phrase, event: TraceEvent, isMaster: boolean | null): Phrase {
+function flagStaleMaster(phrase: Caption, event: TraceEvent, isMaster: boolean | null): Caption {
   if (event.event !== 'lease' || event.what !== 'over' || isMaster !== true) return phrase;
   return alarm('lease over, and it goes on as MASTER');
 }
 
 const captionWithMood =
-  (mood: PhraseMood) =>
-  (words: Words | string): Phrase => {
+  (mood: CaptionEmphasis) =>
+  (words: LineText | string): Caption => {
     return { icon: null, words: typeof words === 'string' ? { before: words } : words, mood };
   };
 const plain = captionWithMood('plain');
@@ -123,7 +123,7 @@ function formatProposal(event: {
 }
 
 /** Captions a promise. A promise to the server itself starts a round. */
-function captionPromise(event: EventOf<'promise'>, turn: readonly TraceEvent[]): Phrase {
+function captionPromise(event: EventOf<'promise'>, turn: readonly TraceEvent[]): Caption {
   if (event.to === event.server) return plain(`prepares ${formatProposal(event)}`);
   const answer = turn.find(isPromise)?.message as Promised | undefined;
   const { lastAcceptedId = null, lastAcceptedValue = null } = answer ?? {};
@@ -136,7 +136,7 @@ function isPromise(event: TraceEvent): event is EventOf<'send'> {
   return event.event === 'send' && event.message.type === 'promise';
 }
 
-function captionRefuse(event: EventOf<'refuse'>): Phrase {
+function captionRefuse(event: EventOf<'refuse'>): Caption {
   const { to, server, promisedId } = event;
   const promised = formatId(promisedId);
   if (to === server) return plain(`has promised ${promised}: no ${formatProposal(event)}`);
@@ -154,7 +154,7 @@ function captionAccept({ server, from, instanceNumber, proposalId, value }: Even
 function captionSend(
   { server, message }: EventOf<'send'>,
   turn: readonly TraceEvent[],
-): Phrase | null {
+): Caption | null {
   if (message.type !== 'accept') return null;
   const { instanceNumber, proposalId, proposalValue: value } = message;
   const isSameInstance = (other: TraceEvent) =>
@@ -168,7 +168,7 @@ function captionSend(
   return { icon, words: { before: `proposes #${instanceNumber} `, value }, mood: 'plain' };
 }
 
-function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): Phrase | null {
+function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): Caption | null {
   const { what, value, waiting, why } = event;
   switch (what) {
     case 'queued': {
@@ -188,7 +188,7 @@ function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): P
   }
 }
 
-function captionForward({ what, value, to, server, why }: EventOf<'forward'>): Phrase | null {
+function captionForward({ what, value, to, server, why }: EventOf<'forward'>): Caption | null {
   switch (what) {
     case 'held':
       return quiet({ before: 'holds ', value, after: `: ${why}` });
@@ -201,7 +201,7 @@ function captionForward({ what, value, to, server, why }: EventOf<'forward'>): P
   }
 }
 
-function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Phrase | null {
+function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Caption | null {
   switch (event.event) {
     case 'lead':
       return captionLead(event);
@@ -216,7 +216,7 @@ function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Phrase | 
         ? null
         : plain(`backs off ${formatWait(event.delayMs)}`);
     case 'ignore':
-      if (event.why.startsWith(NOT_BELIEVED)) return alarm(event.why);
+      if (event.why.startsWith(IMPLAUSIBLE_PREFIX)) return alarm(event.why);
       return isRefusal(event) ? quiet(`no answer: ${event.why}`) : null;
     case 'timer':
       return captionTimer(event, turn);
@@ -247,7 +247,7 @@ function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Phrase | 
   }
 }
 
-function captionReply({ message }: EventOf<'reply'>, turn: readonly TraceEvent[]): Phrase | null {
+function captionReply({ message }: EventOf<'reply'>, turn: readonly TraceEvent[]): Caption | null {
   switch (message.type) {
     case 'chosen':
       return quiet(`answers: chosen in #${message.instanceNumber}`);
@@ -267,28 +267,28 @@ function captionReply({ message }: EventOf<'reply'>, turn: readonly TraceEvent[]
   }
 }
 
-function captionReadResult(value: string | null, emptyText: string, isCurrent: boolean): Phrase {
+function captionReadResult(value: string | null, emptyText: string, isCurrent: boolean): Caption {
   const after = isCurrent ? '' : ', may be old';
   if (value === null) return quiet(`answers: ${emptyText}${after}`);
   return quiet({ before: 'answers ', value, after });
 }
 
 /** Captions a timer. A send without a new promise or acceptance is a retransmission. */
-function captionTimer({ why }: EventOf<'timer'>, turn: readonly TraceEvent[]): Phrase {
+function captionTimer({ why }: EventOf<'timer'>, turn: readonly TraceEvent[]): Caption {
   const sentType = turn.find((other) => other.event === 'send')?.message.type;
   const isNew = turn.some(({ event }) => event === 'promise' || event === 'accept');
   return quiet(sentType === undefined || isNew ? why : `no quorum yet: ${sentType} again`);
 }
 
 /** Captions a won phase 1. A master skips that phase (`count` is 0) and gets no caption. */
-function captionLead({ proposalId, count, servers, bound }: EventOf<'lead'>): Phrase | null {
+function captionLead({ proposalId, count, servers, bound }: EventOf<'lead'>): Caption | null {
   if (count === 0) return null;
   const end = bound === null ? '' : ', must finish';
   return strong(`${count} of ${servers}: LEADS ${formatId(proposalId)}${end}`);
 }
 
 /** Captions a catch-up. An advance by one link is covered by the `chosen` caption. */
-function captionAdvance({ instanceNumber, chain }: EventOf<'advance'>): Phrase | null {
+function captionAdvance({ instanceNumber, chain }: EventOf<'advance'>): Caption | null {
   if (chain === null) return null;
   const { currentValue: value } = chain;
   const before = `jumps to #${instanceNumber}`;
@@ -306,7 +306,7 @@ function formatWait(ms: number): string {
   return `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;
 }
 
-function captionLease(event: EventOf<'lease'>): Phrase | null {
+function captionLease(event: EventOf<'lease'>): Caption | null {
   const { server, what, holder, lastsMs } = event;
   const isHolder = holder === server;
   switch (what) {
@@ -327,7 +327,7 @@ function captionLease(event: EventOf<'lease'>): Phrase | null {
   }
 }
 
-function captionRejoin({ what, votesFrom, answers, quorum }: EventOf<'rejoin'>): Phrase {
+function captionRejoin({ what, votesFrom, answers, quorum }: EventOf<'rejoin'>): Caption {
   switch (what) {
     case 'asking':
       return trouble('LOST ITS VOTES: asks the others');
@@ -342,7 +342,7 @@ function captionRejoin({ what, votesFrom, answers, quorum }: EventOf<'rejoin'>):
   }
 }
 
-function captionSnapshot({ what, instanceNumber, from }: EventOf<'snapshot'>): Phrase | null {
+function captionSnapshot({ what, instanceNumber, from }: EventOf<'snapshot'>): Caption | null {
   switch (what) {
     case 'taken':
       return plain(`takes a snapshot before #${instanceNumber}`);

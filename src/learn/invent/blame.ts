@@ -4,7 +4,14 @@
  * is to blame, at the step where it diverges.
  */
 import { World } from './checker.ts';
-import { answerOf, type Choice, type Decision, PAXOS, protocolOf, QUESTIONS } from './choices.ts';
+import {
+  answerOf,
+  buildProtocol,
+  type Choice,
+  type Decision,
+  PAXOS,
+  QUESTIONS,
+} from './choices.ts';
 import type { Fault } from './trials.ts';
 
 export interface Blame {
@@ -14,7 +21,7 @@ export interface Blame {
   readonly step: number;
 }
 
-export function blameFor(choice: Choice, fault: Fault): Blame {
+export function findBlame(choice: Choice, fault: Fault): Blame {
   const wrongDecisions = QUESTIONS.map(({ decision }) => decision).filter(
     (decision) => choice[decision] !== PAXOS[decision],
   );
@@ -46,7 +53,7 @@ function firstDivergence(
   fault: Fault,
 ): number | null {
   const paxosAnswers = Object.fromEntries(decisions.map((decision) => [decision, PAXOS[decision]]));
-  const world = new World(protocolOf({ ...choice, ...paxosAnswers }), fault.world.proposers);
+  const world = new World(buildProtocol({ ...choice, ...paxosAnswers }), fault.world.proposers);
   let state = world.start;
   for (const [index, { step, state: originalState }] of fault.schedule.entries()) {
     const hasQuorum = !('asked' in step) || step.asked.length >= world.quorum;
@@ -84,6 +91,6 @@ const EXPLANATIONS: Readonly<Record<Decision, Readonly<Record<string, string>>>>
 };
 
 /** Explains why the chosen answer to this question fails. Returns '' for Paxos's answer. */
-export function objectionTo(choice: Choice, decision: Decision): string {
+export function explainWrongAnswer(choice: Choice, decision: Decision): string {
   return EXPLANATIONS[decision][answerOf(choice, decision).key] ?? '';
 }

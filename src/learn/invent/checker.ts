@@ -64,7 +64,7 @@ export type Step = { readonly round: number } & (
 
 export const SERVERS: readonly Uid[] = ['A', 'B', 'C'];
 /** The value that each server wants to get chosen. */
-export const WISHES: Readonly<Record<Uid, string>> = { A: 'plum', B: 'pear', C: 'fig' };
+export const OWN_VALUES: Readonly<Record<Uid, string>> = { A: 'plum', B: 'pear', C: 'fig' };
 const INITIAL_MEMORY: Memory = { promised: 0, accepted: null };
 
 /** The model: three servers that follow one protocol, and a fixed list of possible rounds. */
@@ -115,7 +115,7 @@ export class World {
     const accepted = servers.flatMap((server) => memories[server]?.accepted ?? []);
     const round =
       roundState === null
-        ? { value: this.protocol.propose(WISHES[uid] as string, accepted), acceptedBy: [] }
+        ? { value: this.protocol.propose(OWN_VALUES[uid] as string, accepted), acceptedBy: [] }
         : { ...roundState, acceptedBy: [...roundState.acceptedBy, ...servers].sort() };
     return { memories: nextMemories, rounds: rounds.with(step.round, round) };
   }
@@ -154,14 +154,14 @@ export class World {
 }
 
 /** The result of a search: the number of states seen, and a shortest counterexample. */
-export interface Finding {
+export interface SearchResult {
   readonly states: number;
   /** Each step and the state after it. Null if no state violates the property. */
   readonly schedule: readonly { readonly step: Step; readonly state: State }[] | null;
 }
 
 /** Searches all reachable states, breadth first, for one in which `isViolation` holds. */
-export function search(world: World, isViolation: (state: State) => boolean): Finding {
+export function search(world: World, isViolation: (state: State) => boolean): SearchResult {
   type SearchNode = { state: State; step: Step | null; from: SearchNode | null };
   const pathTo = ({ state, step, from }: SearchNode): { step: Step; state: State }[] =>
     step === null || from === null ? [] : [...pathTo(from), { step, state }];

@@ -131,7 +131,7 @@ export function answerOf<Name extends Decision>(choice: Choice, decision: Name):
   return answers.find(({ key }) => key === choice[decision]) as Answer<Name>;
 }
 
-export function protocolOf(choice: Choice): Protocol {
+export function buildProtocol(choice: Choice): Protocol {
   return {
     prepare: answerOf(choice, 'prepare').decide,
     accept: answerOf(choice, 'accept').decide,

@@ -6,7 +6,7 @@ import type { ProposalId, Uid } from '../../composable-paxos.ts';
 import { type Memory, SERVERS, World } from './checker.ts';
 import type { Fault } from './trials.ts';
 
-export interface LastTry {
+export interface FinalAttempt {
   readonly down: Uid;
   readonly up: readonly Uid[];
   /** The proposal id of the attempt, which is higher than all earlier ones. */
@@ -17,7 +17,7 @@ export interface LastTry {
   readonly acceptedBy: readonly Uid[];
 }
 
-export function lastTryOf({ world, schedule }: Fault, down: Uid): LastTry {
+export function simulateFinalAttempt({ world, schedule }: Fault, down: Uid): FinalAttempt {
   const up = SERVERS.filter((uid) => uid !== down);
   const state = schedule.at(-1)?.state ?? world.start;
   const extendedWorld = new World(world.protocol, `${world.proposers}${up[0]}`);

@@ -5,16 +5,16 @@
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/saying.ts';
 import {
-  CALM,
   EMPTY_SCENE,
   type Group,
+  IDLE_SERVER,
   type MessageOnStage,
   type Scene,
   type ServerOnStage,
 } from '../playground/scene.ts';
-import { type Memory, SERVERS, type State, type Step, WISHES, type World } from './checker.ts';
+import { type Memory, OWN_VALUES, SERVERS, type State, type Step, type World } from './checker.ts';
 import type { Fault } from './trials.ts';
-import { listOf, whyStuck } from './words.ts';
+import { explainLivenessFailure, formatNameList } from './words.ts';
 
 /** What the page shows between two button presses. */
 export interface Moment {
@@ -40,11 +40,11 @@ interface Press {
 
 type Delivery = Pick<MessageOnStage, 'type' | 'to' | 'says'> & { readonly round: number };
 
-const OWNERS = new Map(SERVERS.map((uid) => [WISHES[uid] as string, uid]));
+const OWNERS = new Map(SERVERS.map((uid) => [OWN_VALUES[uid] as string, uid]));
 /** More groups would be hard to tell apart on the stage. */
 const MAX_GROUPS = 2;
 
-export function momentsOf(fault: Fault): readonly Moment[] {
+export function buildMoments(fault: Fault): readonly Moment[] {
   const { world, schedule, down } = fault;
   const states = [world.start, ...schedule.map(({ state }) => state)];
   const presses = schedule.flatMap(({ step, state }, index) =>
@@ -108,7 +108,9 @@ function acceptPress(
   const { value, acceptedBy } = after.rounds[round] as NonNullable<State['rounds'][number]>;
   const isSuperseded = after.rounds.some((other, number) => other !== null && number > round);
   const isChosen = acceptedBy.length === world.quorum;
-  const outcomeText = isChosen ? ` Now “${value}” is chosen, by ${listOf(acceptedBy)}.` : '';
+  const outcomeText = isChosen
+    ? ` Now “${value}” is chosen, by ${formatNameList(acceptedBy)}.`
+    : '';
   const narration = `${acceptor} accepts “${value}” under ${id}.${outcomeText}`;
   if (acceptor === uid) {
     return {
@@ -149,7 +151,7 @@ function withCrash(fault: Fault, moments: readonly Moment[], down: Uid): readonl
   return [
     ...moments.slice(0, -1),
     { ...last, next: `${down} goes down` },
-    { scene, told: whyStuck(fault, down), next: null, steps: last.steps + 1 },
+    { scene, told: explainLivenessFailure(fault, down), next: null, steps: last.steps + 1 },
   ];
 }
 
@@ -204,9 +206,9 @@ function serverAt(world: World, state: State, next: Press | null, uid: Uid): Ser
   const missing = Math.max(0, world.quorum - voters.length);
   const label = isAsking ? 'said yes' : 'accepted by';
   return {
-    ...CALM,
+    ...IDLE_SERVER,
     uid,
-    headline: world.proposers.includes(uid) ? `wants “${WISHES[uid]}”` : 'only votes',
+    headline: world.proposers.includes(uid) ? `wants “${OWN_VALUES[uid]}”` : 'only votes',
     role: isBusy ? 'busy' : 'calm',
     chain: [
       {

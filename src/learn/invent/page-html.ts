@@ -1,7 +1,7 @@
 /** The HTML containers of "Invent it", which the script fills, and their CSS. */
-import { growing } from '../playground/growing.ts';
+import { pxToRem } from '../playground/growing.ts';
 
-export const INVENT_PLACES = [
+export const INVENT_CONTAINERS = [
   '<div id="invent">',
   '<header id="invent-top"></header>',
   '<main id="invent-questions" tabindex="-1"></main>',
@@ -12,7 +12,7 @@ export const INVENT_PLACES = [
   '</div>',
 ];
 
-export const INVENT_STYLE = growing(`
+export const INVENT_STYLE = pxToRem(`
 #invent { height: 100%; display: grid; font-size: 15px; line-height: 1.45;
   grid-template: 56px auto minmax(0, 1fr) auto 84px / 430px minmax(0, 1fr); }
 #invent button:not(.scene *) { border-color: var(--guide); border-radius: 9px; padding: 7px 14px;

@@ -41,7 +41,7 @@ export interface Outcome {
 }
 
 /** Model-checks the protocol in one trial. */
-export function attempt(protocol: Protocol, trial: Trial): Outcome {
+export function runTrial(protocol: Protocol, trial: Trial): Outcome {
   const world = new World(protocol, trial.proposers);
   const hasTwoChosen = (state: State) => world.chosen(state).length > 1;
   const isViolation = (state: State) =>
@@ -56,9 +56,9 @@ export function attempt(protocol: Protocol, trial: Trial): Outcome {
 }
 
 /** Runs the trials in order, and stops after the first failure. */
-export function* attemptAll(protocol: Protocol): Generator<Outcome> {
+export function* runAllTrials(protocol: Protocol): Generator<Outcome> {
   for (const trial of TRIALS) {
-    const outcome = attempt(protocol, trial);
+    const outcome = runTrial(protocol, trial);
     yield outcome;
     if (outcome.fault !== null) return;
   }

@@ -4,11 +4,11 @@
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/saying.ts';
 import { type Memory, SERVERS, type State, type Step, type World } from './checker.ts';
-import { type LastTry, lastTryOf } from './last-try.ts';
+import { type FinalAttempt, simulateFinalAttempt } from './last-try.ts';
 import type { Fault } from './trials.ts';
 
 /** One line of output from one server. */
-export interface Line {
+export interface TranscriptLine {
   readonly uid: Uid;
   /** `→BC` for sending, `←A` for receiving, or `·` for a local event. */
   readonly direction: string;
@@ -20,7 +20,7 @@ export interface Line {
 
 const COLUMN_WIDTHS = { direction: 4, verb: 9, id: 5 };
 
-export function formatSaid({ uid, direction, verb, id, words }: Line): string {
+export function formatTranscriptLine({ uid, direction, verb, id, words }: TranscriptLine): string {
   const columns = [
     direction.padEnd(COLUMN_WIDTHS.direction),
     verb.padEnd(COLUMN_WIDTHS.verb),
@@ -38,33 +38,38 @@ export function formatSchedule(steps: readonly (readonly string[])[]): string[] 
 }
 
 /** Joins names as in `A, B and C`. */
-export function listOf(names: readonly string[]): string {
+export function formatNameList(names: readonly string[]): string {
   if (names.length < 2) return names.join('');
   return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
 /** Describes the failure in one sentence. */
-export function faultText({ chosen, down }: Fault): string {
+export function describeFault({ chosen, down }: Fault): string {
   if (down !== null) return `${down} is down, and nothing can be chosen any more`;
   const [first, second] = chosen;
   return `"${first}" is chosen, and then "${second}"`;
 }
 
 /** Returns the lines of each step. If a server is down, appends the others' failed last attempt. */
-export function linesOf(fault: Fault): Line[][] {
+export function faultTranscript(fault: Fault): TranscriptLine[][] {
   const { world, schedule, down } = fault;
   let before = world.start;
   const lines = schedule.map(({ step, state }) => {
-    const stepLines = linesOfStep(world, before, step, state);
+    const stepLines = stepTranscript(world, before, step, state);
     before = state;
     return stepLines;
   });
   return down === null
     ? lines
-    : [...lines, finalAttemptLines(world, before, lastTryOf(fault, down))];
+    : [...lines, finalAttemptLines(world, before, simulateFinalAttempt(fault, down))];
 }
 
-export function linesOfStep(world: World, before: State, step: Step, after: State): Line[] {
+export function stepTranscript(
+  world: World,
+  before: State,
+  step: Step,
+  after: State,
+): TranscriptLine[] {
   const proposalId = world.idOf(step.round);
   const { uid } = proposalId;
   const id = formatId(proposalId);
@@ -94,11 +99,17 @@ export function linesOfStep(world: World, before: State, step: Step, after: Stat
   };
   const acceptedBy = after.rounds[step.round]?.acceptedBy ?? [];
   if (acceptedBy.length !== world.quorum) return [accepted];
-  const words = `★ "${value}" is CHOSEN: ${listOf(acceptedBy)} accepted it`;
+  const words = `★ "${value}" is CHOSEN: ${formatNameList(acceptedBy)} accepted it`;
   return [accepted, { uid: acceptor, direction: '·', verb: 'chosen', id, words }];
 }
 
-function promiseLine(world: World, { memories }: State, uid: Uid, proposer: Uid, id: string): Line {
+function promiseLine(
+  world: World,
+  { memories }: State,
+  uid: Uid,
+  proposer: Uid,
+  id: string,
+): TranscriptLine {
   const { accepted } = memories[uid] as Memory;
   const acceptedText =
     accepted === null
@@ -109,24 +120,24 @@ function promiseLine(world: World, { memories }: State, uid: Uid, proposer: Uid,
 }
 
 /** Explains why the other servers cannot finish without the one that is down. */
-export function whyStuck(fault: Fault, down: Uid): string {
-  const { up, id, promisedBy, value, acceptedBy } = lastTryOf(fault, down);
+export function explainLivenessFailure(fault: Fault, down: Uid): string {
+  const { up, id, promisedBy, value, acceptedBy } = simulateFinalAttempt(fault, down);
   const { quorum } = fault.world;
-  const survivorsText = `${listOf(up)} are left`;
+  const survivorsText = `${formatNameList(up)} are left`;
   if (quorum > up.length) return `${survivorsText}, and ${quorum} must say yes.`;
   const agreeing = value === null ? promisedBy : acceptedBy;
   const refusing = up.filter((uid) => !agreeing.includes(uid));
   const refuserNames = refusing.map((uid) => (uid === id.uid ? `${uid} itself` : uid));
   const attemptText = value === null ? 'asks again' : `proposes "${value}"`;
   const verb = refuserNames.length === 1 ? 'says' : 'say';
-  return `${survivorsText}. ${id.uid} ${attemptText}, but ${listOf(refuserNames)} ${verb} no.`;
+  return `${survivorsText}. ${id.uid} ${attemptText}, but ${formatNameList(refuserNames)} ${verb} no.`;
 }
 
-function finalAttemptLines(world: World, state: State, attempt: LastTry): Line[] {
+function finalAttemptLines(world: World, state: State, attempt: FinalAttempt): TranscriptLine[] {
   const { down, up, promisedBy, value, acceptedBy } = attempt;
   const { uid } = attempt.id;
   const id = formatId(attempt.id);
-  const replyLine = (server: Uid, verb: string, words: string): Line => {
+  const replyLine = (server: Uid, verb: string, words: string): TranscriptLine => {
     return {
       uid: server,
       direction: server === uid ? '·' : formatRecipients([uid]),

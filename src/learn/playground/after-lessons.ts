@@ -2,7 +2,7 @@
  * What follows each lesson: an exercise that the page checks, and a section of the book to read.
  */
 
-export interface Afterwards {
+export interface LessonFollowUp {
   /**
    * The name of a goal in `goals.ts`. Reaching the goal leads to the next lesson, so no two lessons
    * may share one.
@@ -17,7 +17,7 @@ export interface Afterwards {
 }
 
 /** The follow-up of each lesson, keyed by the lesson's name in URLs. */
-export const AFTERWARDS: Readonly<Record<string, Afterwards>> = {
+export const LESSON_FOLLOW_UPS: Readonly<Record<string, LessonFollowUp>> = {
   'first-round': {
     goal: 'first-value',
     section: 'README.adoc#algorithm',
@@ -77,12 +77,12 @@ export const AFTERWARDS: Readonly<Record<string, Afterwards>> = {
 };
 
 /** For exercises with a broken rule: maps each goal's name to the goal that follows it. */
-export const NEXT_RULES: Readonly<Record<string, string>> = {
+export const NEXT_BROKEN_RULE_GOALS: Readonly<Record<string, string>> = {
   'broken-word': 'two-values',
   'two-values': 'old-news',
 };
 
 /** Returns a lesson's name in URLs, which omits the number: `04-orphan` becomes `orphan`. */
-export function addressOf(name: string): string {
+export function lessonSlug(name: string): string {
   return name.replace(/^[0-9]+-/, '');
 }

@@ -55,14 +55,14 @@ function flightKey({ from, to, seq }: Flight): string {
 }
 
 /** The kinds of event at which the user can have automatic play pause. */
-export const STOPS = ['chosen', 'nack', 'master', 'violation'] as const;
-export type Stop = (typeof STOPS)[number];
+export const STOP_CONDITIONS = ['chosen', 'nack', 'master', 'violation'] as const;
+export type StopCondition = (typeof STOP_CONDITIONS)[number];
 
 /** Returns the first of `events` that matches one of `stops`, with its server, or null. */
-export function stopIn(
+export function findStopEvent(
   events: readonly TraceEvent[],
-  stops: ReadonlySet<Stop>,
-): { readonly stop: Stop; readonly server: Uid } | null {
+  stops: ReadonlySet<StopCondition>,
+): { readonly stop: StopCondition; readonly server: Uid } | null {
   for (const event of events) {
     const stop = stopConditionFor(event);
     if (stop !== null && stops.has(stop)) return { stop, server: event.server };
@@ -70,7 +70,7 @@ export function stopIn(
   return null;
 }
 
-function stopConditionFor(event: TraceEvent): Stop | null {
+function stopConditionFor(event: TraceEvent): StopCondition | null {
   if (event.event === 'chosen') return 'chosen';
   if (event.event === 'refused') return 'nack';
   return event.event === 'lease' && event.what === 'ours' ? 'master' : null;

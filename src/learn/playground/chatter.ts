@@ -5,7 +5,10 @@
 import type { Flight, Stage } from './stage.ts';
 
 /** Returns true for a sync request whose receiver is not ahead of the sender. */
-export function isChatter({ message, to }: Flight, { cards }: Pick<Stage, 'cards'>): boolean {
+export function isIdleSyncRequest(
+  { message, to }: Flight,
+  { cards }: Pick<Stage, 'cards'>,
+): boolean {
   if (message.type !== 'sync_request') return false;
   const receiver = cards.find(({ uid }) => uid === to);
   return receiver === undefined || receiver.instanceNumber <= message.instanceNumber;
@@ -15,8 +18,8 @@ export function isChatter({ message, to }: Flight, { cards }: Pick<Stage, 'cards
  * Returns the oldest message in flight that is not idle traffic, or null if there is none. A step
  * delivers this message and all idle traffic before it.
  */
-export function nextFlightOf(stage: Stage): Flight | null {
-  return stage.flights.find((flight) => !isChatter(flight, stage)) ?? null;
+export function oldestRelevantFlight(stage: Stage): Flight | null {
+  return stage.flights.find((flight) => !isIdleSyncRequest(flight, stage)) ?? null;
 }
 
 /** Returns true if no message is in flight and the timers will produce only idle traffic. */

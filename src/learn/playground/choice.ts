@@ -1,9 +1,9 @@
 /** The cluster configuration of a story, including any rule that is broken on purpose. */
-import { breakNamed } from '../simulation/broken/all.ts';
+import { findBreak } from '../simulation/broken/all.ts';
 import type { Break } from '../simulation/broken/layers.ts';
 import type { Item } from './script.ts';
 
-export interface Choice {
+export interface ClusterSettings {
   readonly servers: number;
   readonly store: boolean;
   readonly leases: boolean;
@@ -19,7 +19,7 @@ export interface Choice {
 }
 
 /** Reads the configuration from a script. Returns null if it has no `cluster` command. */
-export function choiceIn(script: readonly Item[]): Choice | null {
+export function parseClusterSettings(script: readonly Item[]): ClusterSettings | null {
   const commands = script.flatMap(({ kind, text }) => (kind === 'command' ? [text] : []));
   const cluster = commands.find((text) => text.startsWith('cluster '));
   if (cluster === undefined) return null;
@@ -32,7 +32,7 @@ export function choiceIn(script: readonly Item[]): Choice | null {
     leases: cluster.includes(' with leases'),
     members: founders !== null,
     seed: / seed ([0-9]+)$/.exec(cluster)?.[1] ?? null,
-    broken: breakNamed(breakName),
+    broken: findBreak(breakName),
   };
 }
 
@@ -41,7 +41,7 @@ const SPARE_SERVERS = 2;
 const SERVER_NAMES = 'ABCDEFGHI';
 
 /** Returns the commands that create and start a fresh cluster with this configuration. */
-export function commandsOf(settings: Choice): readonly string[] {
+export function clusterSetupCommands(settings: ClusterSettings): readonly string[] {
   const { broken, seed } = settings;
   const kind = broken ?? settings;
   const founders = [...SERVER_NAMES].slice(0, kind.servers);

@@ -12,19 +12,19 @@ import type { MembersChange } from '../../beyond/store/messages.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
 import type { Break } from '../simulation/broken/layers.ts';
-import { drawFor } from '../simulation/draw.ts';
+import { generateScheduleFor } from '../simulation/draw.ts';
 import { minimise } from '../simulation/minimise.ts';
-import { toldOf } from '../simulation/nemesis.ts';
+import { storyCommandsFor } from '../simulation/nemesis.ts';
 import { run, type Variant } from '../simulation/run.ts';
 import type { Schedule } from '../simulation/schedule.ts';
 import { StoryTeller } from '../simulation/story/story.ts';
-import { writtenValue } from '../simulation/story/text.ts';
+import { escapeStoryValue } from '../simulation/story/text.ts';
 import { readScript, writeScript } from './script.ts';
 import { ordinal } from './stage.ts';
 
 const RUN_SECONDS = 60;
 
-export interface Found {
+export interface FoundViolation {
   readonly seed: number;
   readonly invariant: number;
   /** What exactly violated the invariant. */
@@ -38,9 +38,13 @@ export interface Found {
  * is violated. Calls `onViolation` as soon as a violation is found, before the schedule is
  * minimised, which may take longer than the whole search so far.
  */
-export function trySeed(broken: Break, seed: number, onViolation = () => {}): Found | null {
+export function trySeed(
+  broken: Break,
+  seed: number,
+  onViolation = () => {},
+): FoundViolation | null {
   const { servers, faults, invariants } = broken;
-  const fullSchedule = drawFor(broken, seed, servers, RUN_SECONDS, faults);
+  const fullSchedule = generateScheduleFor(broken, seed, servers, RUN_SECONDS, faults);
   const findViolation = (schedule: Schedule) => {
     const { violation } = run(schedule, broken);
     return violation !== null && invariants.includes(violation.invariant) ? violation : null;
@@ -55,7 +59,10 @@ export function trySeed(broken: Break, seed: number, onViolation = () => {}): Fo
   const { invariant, why } = violation;
   if (reproducible === null) return { seed, invariant, why, story: null };
   const minimalSchedule = minimise(schedule, broken, invariant);
-  const story = truncateAfterViolation(storyOf(minimalSchedule, broken, broken.name), invariants);
+  const story = truncateAfterViolation(
+    scheduleToStory(minimalSchedule, broken, broken.name),
+    invariants,
+  );
   return { seed, invariant, why, story };
 }
 
@@ -79,7 +86,11 @@ function withoutPermanentFaults(schedule: Schedule): Schedule {
 }
 
 /** Runs a schedule, and returns a story whose commands reproduce the run. */
-export function storyOf(schedule: Schedule, variant: Variant, broken: string | null): string {
+export function scheduleToStory(
+  schedule: Schedule,
+  variant: Variant,
+  broken: string | null,
+): string {
   const writer = new StoryWriter(schedule, variant, broken);
   const events: TraceEvent[] = [];
   run(schedule, variant, (event) => events.push(event));
@@ -138,7 +149,10 @@ class StoryWriter {
     for (const uid of slow) this.#commands.push(`save takes ${saveMs[uid]} at ${uid}`);
     const timedCommands = actions.flatMap((action) => {
       const delayMs = action.do === 'flip bit' ? SHORTLY_AFTER_MS : 0;
-      return toldOf(action).map(({ atMs, command }) => ({ atMs: atMs + delayMs, command }));
+      return storyCommandsFor(action).map(({ atMs, command }) => ({
+        atMs: atMs + delayMs,
+        command,
+      }));
     });
     this.#actions = timedCommands.sort((a, b) => a.atMs - b.atMs);
   }
@@ -230,15 +244,15 @@ class StoryWriter {
   #clientCommand(to: Uid, message: EventOf<'receive'>['message']): string | null {
     switch (message.type) {
       case 'propose':
-        return `submit ${to} ${writtenValue(message.value)}`;
+        return `submit ${to} ${escapeStoryValue(message.value)}`;
       case 'request':
-        return `request ${to} ${this.#alias(message.requestId)} ${writtenValue(message.value)}`;
+        return `request ${to} ${this.#alias(message.requestId)} ${escapeStoryValue(message.value)}`;
       case 'read':
         return `read ${to} ${this.#alias(message.requestId)}${message.isLocal ? ' locally' : ''}`;
       case 'query':
         // A local query has no effect on the protocol, so the story omits it.
         if (message.isLocal) return null;
-        return `query ${to} ${this.#alias(message.requestId)} ${writtenValue(message.query)}`;
+        return `query ${to} ${this.#alias(message.requestId)} ${escapeStoryValue(message.query)}`;
       case 'transfer':
         return `transfer ${to} ${this.#alias(message.requestId)} to ${message.to}`;
       case 'change':

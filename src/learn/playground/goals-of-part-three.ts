@@ -1,6 +1,6 @@
 /** The goals of part III, set in leaderless (EPaxos) clusters. */
-import { isPlaced } from '../../beyond/leaderless/links.ts';
-import { all, type Goal } from './goal.ts';
+import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
+import { eventsOfKind, type Goal } from './goal.ts';
 
 export const PART_THREE_GOALS: readonly Goal[] = [
   {
@@ -22,8 +22,8 @@ export const PART_THREE_GOALS: readonly Goal[] = [
     story: 'cluster A B C without a leader\n\nstart A B C\n\ndeliver all\n',
     isReached: (run) => {
       const dependencies = new Map(
-        all(run, 'chosen').flatMap(({ instanceNumber, value }) =>
-          isPlaced(value) ? [[instanceNumber, value.after] as const] : [],
+        eventsOfKind(run, 'chosen').flatMap(({ instanceNumber, value }) =>
+          isEpaxosLink(value) ? [[instanceNumber, value.after] as const] : [],
         ),
       );
       return [...dependencies].some(([number, dependsOn]) =>

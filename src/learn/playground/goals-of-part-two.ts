@@ -1,11 +1,11 @@
 /** The goals of part II, set in key-value stores and in clusters whose membership changes. */
 
 import { isBatch } from '../../beyond/store/links.ts';
-import { isMembers, type Roster } from '../../beyond/store/members-link.ts';
+import { isMembersLink, type Roster } from '../../beyond/store/members-link.ts';
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
-import { all, type Goal, type Played } from './goal.ts';
+import { eventsOfKind, type Goal, type RunState } from './goal.ts';
 
 const STORE_CLUSTER = 'cluster A B C of stores\n\nstart A B C\n\ndeliver all\n';
 const setupStory = (cluster: string, uids: string, ...commands: readonly string[]) =>
@@ -29,10 +29,10 @@ function votersIn(members: Roster): readonly Uid[] {
 }
 
 /** Returns the voters after each chosen membership change, in instance order. */
-function voterSets(run: Played): readonly (readonly Uid[])[] {
+function voterSets(run: RunState): readonly (readonly Uid[])[] {
   const changes = new Map<number, readonly Uid[]>();
-  for (const { instanceNumber, value } of all(run, 'chosen')) {
-    if (isMembers(value)) changes.set(instanceNumber, votersIn(value.members));
+  for (const { instanceNumber, value } of eventsOfKind(run, 'chosen')) {
+    if (isMembersLink(value)) changes.set(instanceNumber, votersIn(value.members));
   }
   return [...changes].sort(([a], [b]) => a - b).map(([, voters]) => voters);
 }
@@ -74,7 +74,7 @@ function isBatchRecovered(
  * Returns true if two servers gave the same answer to the same request, although a later update was
  * applied between the two answers.
  */
-function hasDeduplicatedAnswer({ events }: Played): boolean {
+function hasDeduplicatedAnswer({ events }: RunState): boolean {
   const answers = events.flatMap(({ server, ...event }, at) =>
     event.event === 'reply' && event.message.type === 'answered'
       ? [{ server, at, ...event.message }]
@@ -123,7 +123,7 @@ export const PART_TWO_GOALS: readonly Goal[] = [
     lesson:
       'A log must be cut somewhere. A server that needs the part before gets the state itself.',
     story: STORE_CLUSTER,
-    isReached: (run) => all(run, 'snapshot').some(({ what }) => what === 'installed'),
+    isReached: (run) => eventsOfKind(run, 'snapshot').some(({ what }) => what === 'installed'),
   },
   {
     name: 'remembered-answer',
@@ -157,7 +157,7 @@ export const PART_TWO_GOALS: readonly Goal[] = [
       'nothing, so it may start from the beginning.',
     story: CLUSTER_WITH_SPARE,
     isReached: (run) => {
-      const isLost = all(run, 'crash').some(
+      const isLost = eventsOfKind(run, 'crash').some(
         ({ server, lost }) => server === 'B' && lost === 'disk',
       );
       const isReplaced = voterSets(run).some((voters) => voters.join('') === 'ACD');
@@ -208,7 +208,9 @@ export const PART_TWO_GOALS: readonly Goal[] = [
       const changeIndex = changes.findIndex((voters) => voters.join('') === 'DEF');
       const before = changeIndex === 0 ? 'ABC' : changes[changeIndex - 1]?.join('');
       const left = new Set(
-        all(run, 'members').flatMap(({ what, server }) => (what === 'left' ? [server] : [])),
+        eventsOfKind(run, 'members').flatMap(({ what, server }) =>
+          what === 'left' ? [server] : [],
+        ),
       );
       const cards = run.stage?.cards ?? [];
       const stopped = cards.filter(({ uid, condition }) => left.has(uid) && condition === 'down');
@@ -216,7 +218,7 @@ export const PART_TWO_GOALS: readonly Goal[] = [
         changeIndex >= 0 &&
         before === 'ABC' &&
         stopped.length === 3 &&
-        all(run, 'chosen').some(({ server, value, proposalId }) => {
+        eventsOfKind(run, 'chosen').some(({ server, value, proposalId }) => {
           const isByNewMember = 'DEF'.includes(server) && 'DEF'.includes(proposalId.uid);
           return isByNewMember && 'update' in value;
         })
@@ -239,15 +241,17 @@ export const PART_TWO_GOALS: readonly Goal[] = [
       'then may its holder go.',
     story: CLUSTER_WITH_MASTER,
     isReached: (run) => {
-      const leaseGrants = all(run, 'lease').filter(({ what }) => what === 'ours');
+      const leaseGrants = eventsOfKind(run, 'lease').filter(({ what }) => what === 'ours');
       const [first] = leaseGrants;
-      const removal = all(run, 'members').find(({ what }) => what === 'removed' || what === 'left');
+      const removal = eventsOfKind(run, 'members').find(
+        ({ what }) => what === 'removed' || what === 'left',
+      );
       if (first === undefined || removal?.server !== first.server) return false;
       const next = leaseGrants.find(({ server }) => server !== first.server);
       const hasInjectedFault =
-        all(run, 'crash').length > 0 ||
-        all(run, 'stop').some(({ server }) => server !== first.server);
-      const handover = all(run, 'lease').find(
+        eventsOfKind(run, 'crash').length > 0 ||
+        eventsOfKind(run, 'stop').some(({ server }) => server !== first.server);
+      const handover = eventsOfKind(run, 'lease').find(
         ({ what, server }) => what === 'handing back' && server === first.server,
       );
       if (next === undefined || handover === undefined || hasInjectedFault) return false;

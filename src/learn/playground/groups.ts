@@ -8,7 +8,7 @@ import { askerOf } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import { formatId } from '../../trace/words.ts';
-import { curly, shortValue } from './labels.ts';
+import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import type { Group } from './scene.ts';
 
 /** More groups would be hard to tell apart on the stage. */
@@ -21,7 +21,10 @@ interface Answer extends Pick<Group, 'kind' | 'owner' | 'label'> {
   readonly id: ProposalId | null;
 }
 
-export function groupsIn(events: readonly TraceEvent[], uids: readonly Uid[]): readonly Group[] {
+export function findVoteGroups(
+  events: readonly TraceEvent[],
+  uids: readonly Uid[],
+): readonly Group[] {
   const groups = new Map<string, Group & { readonly id: ProposalId | null }>();
   let latest: ProposalId | null = null; // the highest id under which a value was accepted
   for (const { kind, owner, label, uid, id } of latestAnswers(events)) {
@@ -77,7 +80,7 @@ function toAnswer(event: TraceEvent): Answer | null {
   if (event.event === 'accept') {
     const { instanceNumber, proposalId, value } = event;
     const owner = askerOf(value); // a value keeps its colour, whichever server proposes it
-    const label = curly(`accepted ${shortValue(value)}`);
+    const label = withCurlyQuotes(`accepted ${formatShortValue(value)}`);
     return { instanceNumber, kind: 'accepted', uid, owner, id: proposalId, label };
   }
   if (event.event === 'seen') {

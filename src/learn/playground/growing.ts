@@ -7,7 +7,7 @@ const ROOT_FONT_PX = 16;
  * Converts all `px` lengths of a style sheet to `rem`, except in the conditions of media queries.
  * Lengths written as `PX` are left alone: use that inside an SVG, which scales as a whole.
  */
-export function growing(style: string): string {
+export function pxToRem(style: string): string {
   return style.replaceAll(/@media[^{]*|([\d.]+)px/g, (match, px) =>
     px === undefined ? match : `${Math.round((10_000 * Number(px)) / ROOT_FONT_PX) / 10_000}rem`,
   );

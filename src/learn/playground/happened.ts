@@ -3,13 +3,13 @@
 import type { Link } from '../../chain.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
 import { formatId } from '../../trace/words.ts';
-import { curly, shortValue } from './labels.ts';
+import { formatShortValue, withCurlyQuotes } from './labels.ts';
 
 type EventFormatters = {
   readonly [Kind in TraceEvent['event']]?: (event: EventOf<Kind>) => string | null;
 };
 
-const formatValue = (link: Link) => curly(shortValue(link));
+const formatValue = (link: Link) => withCurlyQuotes(formatShortValue(link));
 
 /** The sentence for each kind of event, most important kind first. */
 const EVENT_FORMATTERS: EventFormatters = {
@@ -45,7 +45,7 @@ const EVENT_FORMATTERS: EventFormatters = {
 };
 
 /** Describes the most important of the events of one command. Returns '' if none is of interest. */
-export function happened(events: readonly TraceEvent[]): string {
+export function summarizeEvents(events: readonly TraceEvent[]): string {
   for (const kind of Object.keys(EVENT_FORMATTERS) as (keyof EventFormatters)[]) {
     const event = events.findLast((candidate) => candidate.event === kind);
     const format = EVENT_FORMATTERS[kind] as ((event: TraceEvent) => string | null) | undefined;

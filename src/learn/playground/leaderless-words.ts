@@ -1,9 +1,9 @@
 /** The content of a server's card in a leaderless cluster: its latest commands, and its votes. */
-import { isPlaced } from '../../beyond/leaderless/links.ts';
+import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
-import { wordsOfLink } from './labels.ts';
+import { formatUnquotedValue } from './labels.ts';
 import type { Instance, Votes } from './scene.ts';
 import type { Card } from './stage.ts';
 
@@ -11,7 +11,7 @@ import type { Card } from './stage.ts';
 const MAX_SHOWN_COMMANDS = 3;
 
 /** Returns the latest commands that a server has seen, sorted by instance number. */
-export function chainWithoutLeader(
+export function leaderlessChain(
   { unfinished = [] }: Pick<Card, 'unfinished'>,
   serverEvents: readonly TraceEvent[],
 ): readonly Instance[] {
@@ -20,7 +20,7 @@ export function chainWithoutLeader(
     if (event.event !== 'seen' && event.event !== 'done') continue;
     const { instanceNumber: number, value } = event;
     const command = value !== null && 'placed' in value ? value.placed : value;
-    const text = command === null ? '' : wordsOfLink(command);
+    const text = command === null ? '' : formatUnquotedValue(command);
     instances.set(number, { number, isChosen: !unfinished.includes(number), value: text, id: '' });
   }
   return [...instances.values()].sort((a, b) => a.number - b.number).slice(-MAX_SHOWN_COMMANDS);
@@ -29,7 +29,7 @@ export function chainWithoutLeader(
 /**
  * Counts the votes of a server: its own, and one per sender of a message that passes `isAnswer`.
  */
-export function countOf(
+export function countVotes(
   uid: Uid,
   servers: number,
   serverEvents: readonly TraceEvent[],
@@ -46,7 +46,7 @@ export function countOf(
  * Returns the votes for the server's latest unfinished command, or null if it has none. Its own
  * vote counts from the start, and the others count as their messages arrive.
  */
-export function votesWithoutLeader(
+export function leaderlessVotes(
   { uid, condition, unfinished = [] }: Card,
   servers: number,
   serverEvents: readonly TraceEvent[],
@@ -62,11 +62,11 @@ export function votesWithoutLeader(
       event.event === 'accept' && event.instanceNumber === instanceNumber,
   );
   const type = proposed === undefined ? 'pre_accepted' : 'accepted';
-  const count = countOf(uid, servers, serverEvents, (message) => {
+  const count = countVotes(uid, servers, serverEvents, (message) => {
     return message.type === type && message.instanceNumber === instanceNumber;
   });
   const dependencies =
-    proposed !== undefined && isPlaced(proposed.value) ? proposed.value.after : [];
+    proposed !== undefined && isEpaxosLink(proposed.value) ? proposed.value.after : [];
   const dependencyText =
     dependencies.length === 0
       ? ''

@@ -1,7 +1,7 @@
 /** The CSS of the lessons: an uncluttered layout with one text, one stage and one main button. */
-import { growing } from './growing.ts';
+import { pxToRem } from './growing.ts';
 
-export const LESSON_STYLE = growing(`
+export const LESSON_STYLE = pxToRem(`
 #lessons { height: 100%; display: grid; font-size: 15px; line-height: 1.5;
   grid-template: 56px minmax(0, 1fr) auto auto / 376px minmax(0, 1fr) 308px; }
 #lessons button:not(.scene *), #lessons select { border-color: var(--guide); border-radius: 9px;

@@ -1,7 +1,7 @@
 /** Interprets a lesson's commands: the button label, the next message, and the owners of values. */
 
 import type { Uid } from '../../composable-paxos.ts';
-import { nameOf } from './message-words.ts';
+import { formatMessageType } from './message-words.ts';
 import type { Flight, Stage } from './stage.ts';
 
 /** Command patterns and their button labels. The first pattern that matches wins. */
@@ -10,7 +10,7 @@ const STEP_LABELS: readonly (readonly [RegExp, (a: string, b: string) => string]
   [/^start ([A-Z]\d*)$/, (uid) => `Start ${uid} again`],
   [/^mend$/, () => 'Mend the link'],
   [/^(?:submit|request) ([A-Z]\d*) (?:c\d )?(.+)$/, (uid, value) => `Send “${value}” to ${uid}`],
-  [/^deliver [A-Z\d]+->[A-Z\d]+ ([a-z_]+)/, (type) => `Deliver the ${nameOf(type)}`],
+  [/^deliver [A-Z\d]+->[A-Z\d]+ ([a-z_]+)/, (type) => `Deliver the ${formatMessageType(type)}`],
   [/^wait ([0-9.]+)$/, (ms) => `Wait ${formatWait(Number(ms))}`],
   [/^deliver all$/, () => 'Deliver the rest'],
 ];
@@ -22,7 +22,7 @@ function formatWait(ms: number): string {
 }
 
 /** Returns the label of the button that runs these commands. */
-export function labelOfStep(commands: readonly string[]): string {
+export function formatStepLabel(commands: readonly string[]): string {
   for (const [pattern, formatLabel] of STEP_LABELS) {
     const match = commands
       .map((command) => pattern.exec(command))
@@ -38,7 +38,10 @@ export function labelOfStep(commands: readonly string[]): string {
 }
 
 /** Returns the message that these commands deliver first, or null if something else comes first. */
-export function nextFlight(commands: readonly string[], stage: Stage | null): Flight | null {
+export function firstDeliveredFlight(
+  commands: readonly string[],
+  stage: Stage | null,
+): Flight | null {
   const isDelivery = (command: string) => /^deliver [A-Z]/.test(command);
   const command = commands.find((text) => isDelivery(text) || /^(?:submit|start|wait) /.test(text));
   if (command === undefined || !isDelivery(command)) return null;
@@ -49,7 +52,7 @@ export function nextFlight(commands: readonly string[], stage: Stage | null): Fl
 }
 
 /** Maps each value that a client submits in these commands to the server that receives it. */
-export function ownersIn(commands: readonly string[]): ReadonlyMap<string, Uid> {
+export function parseValueOwners(commands: readonly string[]): ReadonlyMap<string, Uid> {
   return new Map(
     commands.flatMap((command) => {
       const [, uid, value] = /^(?:submit|request) ([A-Z]\d*) (?:c\d )?(.+)$/.exec(command) ?? [];

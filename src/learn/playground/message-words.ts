@@ -1,15 +1,15 @@
 /** Converts a message in flight into what the stage shows: its name, its text and its proposer. */
 
-import { isPlaced } from '../../beyond/leaderless/links.ts';
+import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 import { formatId } from '../../trace/words.ts';
-import { curly, shortValue } from './labels.ts';
+import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import type { MessageOnStage } from './scene.ts';
 import type { Flight } from './stage.ts';
 
-export function messageOf({ message, name, from, to }: Flight): MessageOnStage {
+export function flightToStageMessage({ message, name, from, to }: Flight): MessageOnStage {
   const [says, carries] = describeMessage(message);
   const id = formatMessageId(message);
   const number = 'instanceNumber' in message ? `#${message.instanceNumber}` : '';
@@ -22,8 +22,8 @@ export function messageOf({ message, name, from, to }: Flight): MessageOnStage {
     type: displayName(message.type),
     // A leaderless message without a proposal id already shows its instance as its id.
     instance: id.startsWith('#') ? '' : number,
-    says: curly(says),
-    owner: ownerOf({ message, from, to }),
+    says: withCurlyQuotes(says),
+    owner: proposalOwner({ message, from, to }),
   };
 }
 
@@ -35,7 +35,7 @@ function describeMessage(message: Message): readonly [says: string, carries: str
     case 'promise': {
       const { lastAcceptedId: id, lastAcceptedValue: value } = message;
       if (id === null || value === null) return ['I have accepted nothing', ''];
-      const valueText = shortValue(value);
+      const valueText = formatShortValue(value);
       const idText = formatId(id);
       return [`I hold ${valueText} ${idText}`, `${valueText}@${idText}`];
     }
@@ -44,7 +44,7 @@ function describeMessage(message: Message): readonly [says: string, carries: str
     case 'accepted':
       return describeValue('I hold', message.proposalValue);
     case 'pre_accept':
-      return [`before ${shortValue(message.link)}?`, ''];
+      return [`before ${formatShortValue(message.link)}?`, ''];
     case 'pre_accepted': {
       const after = message.after.map((number) => `#${number}`).join(' ');
       return [`it comes after ${after || 'nothing'}`, ''];
@@ -66,8 +66,8 @@ function describeMessage(message: Message): readonly [says: string, carries: str
  * Prefixes a value with `prefix`, unless it is a command with dependencies, which fills the line.
  */
 function describeValue(prefix: string, value: Link): readonly [says: string, carries: string] {
-  const short = shortValue(value);
-  return [isPlaced(value) ? short : `${prefix} ${short}`, short];
+  const short = formatShortValue(value);
+  return [isEpaxosLink(value) ? short : `${prefix} ${short}`, short];
 }
 
 /**
@@ -80,7 +80,7 @@ function formatMessageId(message: Message): string {
 }
 
 /** Returns the server whose proposal the message is about, or null if it is about no proposal. */
-export function ownerOf({ message, from, to }: Omit<Flight, 'seq' | 'name'>): Uid | null {
+export function proposalOwner({ message, from, to }: Omit<Flight, 'seq' | 'name'>): Uid | null {
   if ('proposalId' in message) return message.proposalId.uid;
   // In a leaderless cluster, the owner of an instance sends pre-accepts without a proposal id.
   if (message.type === 'pre_accept') return from;
@@ -100,7 +100,7 @@ function displayName(type: string): string {
 }
 
 /** Returns a message type's name for use in a sentence. Names that are not nouns get quotes. */
-export function nameOf(type: string): string {
+export function formatMessageType(type: string): string {
   return ['promise', 'nack', 'catchup', 'pre_accepted'].includes(type)
     ? displayName(type)
     : `“${displayName(type)}”`;

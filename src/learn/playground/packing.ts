@@ -1,6 +1,6 @@
 /** Compresses text (DEFLATE) and encodes it as base64url, which is safe in URLs and in HTML. */
 
-export async function packed(text: string): Promise<string> {
+export async function compressText(text: string): Promise<string> {
   const stream = new Blob([text]).stream().pipeThrough(new CompressionStream('deflate-raw'));
   const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
   const binary = Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
@@ -8,10 +8,10 @@ export async function packed(text: string): Promise<string> {
 }
 
 /**
- * Reverses `packed`. Throws a `RangeError` if the text has more than `maxCharacters` characters,
+ * Reverses `compressText`. Throws a `RangeError` if the text has more than `maxCharacters` characters,
  * and another error if the input is corrupt.
  */
-export async function unpackedText(base64: string, maxCharacters: number): Promise<string> {
+export async function decompressText(base64: string, maxCharacters: number): Promise<string> {
   const binary = atob(base64.replaceAll('-', '+').replaceAll('_', '/'));
   const bytes = Uint8Array.from(binary, (character) => character.charCodeAt(0));
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream('deflate-raw'));

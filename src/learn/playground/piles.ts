@@ -5,12 +5,12 @@
  * message or a server's card, because the cards show the state that the user needs to see.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { widthOf } from '../diagram/text.ts';
-import { type Beside, type Box, type Point, placeBeside, type Size } from './places.ts';
-import { type MessageOnStage, type Scene, wordsOn } from './scene.ts';
+import { measureText } from '../diagram/text.ts';
+import { type Box, type ConnectionLabel, type Point, placeBeside, type Size } from './places.ts';
+import { formatStageMessage, type MessageOnStage, type Scene } from './scene.ts';
 
 /** The height of a message and the gap below it. */
-export const ROW_PX = 28;
+export const PILE_ROW_PX = 28;
 /** The padding around the text of a message. */
 const PADDING_PX = 28;
 /** The width of the counter of hidden messages. */
@@ -61,7 +61,7 @@ export interface Piles {
 }
 
 /** Lays out everything between the cards. `cards` has their centres, and `card` their size. */
-export function pilesOn(
+export function layOutPiles(
   messages: readonly MessageOnStage[],
   cuts: Scene['cuts'],
   cards: ReadonlyMap<Uid, Point>,
@@ -83,7 +83,7 @@ export function pilesOn(
   return layOutCrowded(routes, stage, obstacles, place);
 }
 
-type PlaceLabel = (label: Beside, occupied: readonly Box[]) => Box | null;
+type PlaceLabel = (label: ConnectionLabel, occupied: readonly Box[]) => Box | null;
 
 /** The fallback if not all piles fit: shows the oldest, and counts the rest near the centre. */
 function layOutCrowded(
@@ -120,7 +120,7 @@ function sizedPile(
   const rest = messages.slice(maxMessages);
   const { from, to } = messages[0] as MessageOnStage;
   const widths = shown.map(
-    (message) => widthOf(wordsOn(message, isBrief), MESSAGE_FONT) + PADDING_PX,
+    (message) => measureText(formatStageMessage(message, isBrief), MESSAGE_FONT) + PADDING_PX,
   );
   const width = Math.min(stage.width - 16, MAX_WIDTH_PX, Math.max(...widths));
   const counterWidth = rest.length > 0 ? COUNTER_WIDTH_PX : 0;
@@ -130,7 +130,7 @@ function sizedPile(
     shown,
     rest,
     width: Math.ceil(width) + counterWidth,
-    height: shown.length * ROW_PX,
+    height: shown.length * PILE_ROW_PX,
   };
 }
 

@@ -34,10 +34,13 @@ const GRID_PX = 6;
 const COMPACT_HEIGHT_PX = 320;
 
 /** The size class of a card, which decides how much it shows. */
-export type Form = 'wide' | 'large' | 'medium' | 'small' | 'narrow';
+export type CardSizeClass = 'wide' | 'large' | 'medium' | 'small' | 'narrow';
 
 /** Returns the size of a server's card, given the number of servers and the size of the stage. */
-export function cardSize(servers: number, { width, height }: Size): Size & { readonly form: Form } {
+export function cardSize(
+  servers: number,
+  { width, height }: Size,
+): Size & { readonly form: CardSizeClass } {
   const cappedWidth = (maxPx: number, fraction: number) =>
     Math.min(maxPx, Math.floor(fraction * width));
   const large = cappedWidth(178, 0.4);
@@ -82,7 +85,7 @@ function stretchVertically(
 }
 
 /** A label of a given size that belongs beside the connection between two servers. */
-export interface Beside extends Size {
+export interface ConnectionLabel extends Size {
   readonly from: Uid;
   readonly to: Uid;
 }
@@ -92,7 +95,7 @@ export interface Beside extends Size {
  * null if there is no room.
  */
 export function placeBeside(
-  label: Beside,
+  label: ConnectionLabel,
   cards: ReadonlyMap<Uid, Point>,
   occupied: readonly Box[],
   stage: Size,
@@ -164,7 +167,7 @@ interface Connection {
 
 /** Returns the line that a label belongs to. A client has no card, so it starts at the centre. */
 function connectionFor(
-  { from, to }: Beside,
+  { from, to }: ConnectionLabel,
   cards: ReadonlyMap<Uid, Point>,
   stage: Size,
 ): Connection {

@@ -42,7 +42,7 @@ const QUESTION_ENTRY = /^# ([?+!-]) (.+)$/;
 const MAX_COLUMNS = 98;
 
 /** Returns the format version of a story. Throws an `Error` if the version is not supported. */
-export function formatOf(story: string): number {
+export function parseFormatVersion(story: string): number {
   const [first = ''] = story.trimStart().split(/\r?\n/, 1);
   const format = Number(FORMAT_DECLARATION.exec(first.trimEnd())?.[1] ?? 1);
   if (format >= 1 && format <= NEWEST_FORMAT) return format;
@@ -56,7 +56,7 @@ export function formatOf(story: string): number {
  * Parses comment lines, which all start with `#`, into a paragraph. Returns null for the format
  * declaration. Throws an `Error` if a question is malformed.
  */
-export function paragraphOf(lines: readonly string[], lineNumber: number): Paragraph | null {
+export function parseParagraph(lines: readonly string[], lineNumber: number): Paragraph | null {
   const [first = ''] = lines;
   if (FORMAT_DECLARATION.test(first)) return null;
   const text = lines.map((line) => line.replace(/^#+ */, '')).join(' ');
@@ -99,25 +99,25 @@ function findQuestionProblem({ answers, proof }: Question): string | null {
 }
 
 /** Returns true if the paragraph needs story format 2. */
-export function isOfSecondFormat({ isHeading, question }: Paragraph): boolean {
+export function needsFormat2({ isHeading, question }: Paragraph): boolean {
   return isHeading === true || question !== undefined;
 }
 
 /** Formats a paragraph as a story comment. */
-export function writtenParagraph({ text, isHeading, question }: Paragraph): string {
-  if (isHeading === true) return wrapped('##', '##', text);
-  if (question === undefined) return wrapped('#', '#', text);
+export function formatStoryParagraph({ text, isHeading, question }: Paragraph): string {
+  if (isHeading === true) return wrapComment('##', '##', text);
+  if (question === undefined) return wrapComment('#', '#', text);
   return [
-    wrapped('# ?', '#  ', text),
+    wrapComment('# ?', '#  ', text),
     ...question.answers.map((answer) =>
-      wrapped(answer.isRight ? '# +' : '# -', '#  ', `${answer.text} => ${answer.why}`),
+      wrapComment(answer.isRight ? '# +' : '# -', '#  ', `${answer.text} => ${answer.why}`),
     ),
-    wrapped('# !', '#  ', question.proof),
+    wrapComment('# !', '#  ', question.proof),
   ].join('\n');
 }
 
 /** Word-wraps a comment. `first` is the prefix of the first line, and `others` of the rest. */
-export function wrapped(first: string, others: string, text: string): string {
+export function wrapComment(first: string, others: string, text: string): string {
   const lines: string[] = [];
   let line = first;
   let isEmpty = true;

@@ -4,11 +4,11 @@
  * shows every message, so that the user can select any of them.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { type Pile, type Piles, pilesOn } from './piles.ts';
+import { layOutPiles, type Pile, type Piles } from './piles.ts';
 import {
   type Box,
+  type CardSizeClass,
   cardSize,
-  type Form,
   type Point,
   placeBeside,
   placeCards,
@@ -24,7 +24,7 @@ const BOTTOM_MARGIN_PX = 12;
 const TOP_MARGIN_PX = 14;
 /** The size class and size of the cards, and the size of the next message. */
 interface Sizes {
-  readonly form: Form;
+  readonly form: CardSizeClass;
   readonly card: Size;
   readonly letter: Size;
 }
@@ -57,9 +57,9 @@ export interface Mark extends Point {
 }
 
 /** The positions of everything on the stage. */
-export interface Places {
+export interface SceneLayout {
   readonly cards: ReadonlyMap<Uid, Box>;
-  readonly form: Form;
+  readonly form: CardSizeClass;
   /** On a calm stage, the message that arrives next. Null if there is none. */
   readonly letter: (Box & { readonly message: MessageOnStage }) | null;
   readonly marks: readonly Mark[];
@@ -76,13 +76,17 @@ const LEGEND_PX = { calm: 46, full: 24 };
 const ALARM_PX = 58;
 
 /** The area left for the scene itself. `isBelow`: the alarm replaces the legend. */
-export interface Room extends Size {
+export interface SceneArea extends Size {
   readonly top: number;
   readonly isBelow: boolean;
 }
 
 /** Returns the area left for the scene. A phone has no room for both a legend and an alarm. */
-export function roomOf({ alarm }: Pick<Scene, 'alarm'>, stage: Size, density: Density): Room {
+export function sceneArea(
+  { alarm }: Pick<Scene, 'alarm'>,
+  stage: Size,
+  density: Density,
+): SceneArea {
   const isBelow = alarm !== null && isSmall(stage);
   const top = alarm === null || isBelow ? 0 : ALARM_PX;
   const bottom = isBelow ? LEGEND_PX.calm : LEGEND_PX[density];
@@ -93,19 +97,25 @@ function isSmall({ width, height }: Size): boolean {
   return width < SMALL_STAGE_WIDTH_PX || height < SMALL_STAGE_HEIGHT_PX;
 }
 
-export function placesOf(scene: Scene, stage: Size, density: Density): Places {
+export function layOutScene(scene: Scene, stage: Size, density: Density): SceneLayout {
   return density === 'calm' ? layOutCalm(scene, stage) : layOutFull(scene, stage);
 }
 
-function layOutFull({ servers, messages, cuts }: Scene, stage: Size): Places {
+function layOutFull({ servers, messages, cuts }: Scene, stage: Size): SceneLayout {
   const uids = servers.map(({ uid }) => uid);
   const { form, ...size } = cardSize(uids.length, stage);
   const centres = placeCards(uids, stage, size);
   const cards = new Map([...centres].map(([uid, at]) => [uid, { ...at, ...size }]));
-  return { cards, form, letter: null, marks: [], ...pilesOn(messages, cuts, centres, size, stage) };
+  return {
+    cards,
+    form,
+    letter: null,
+    marks: [],
+    ...layOutPiles(messages, cuts, centres, size, stage),
+  };
 }
 
-function layOutCalm(scene: Scene, stage: Size): Places {
+function layOutCalm(scene: Scene, stage: Size): SceneLayout {
   const { servers, messages, next, cuts } = scene;
   const isNarrow = isSmall(stage);
   const area = {
@@ -181,7 +191,7 @@ function placeNextMessage(
   cards: ReadonlyMap<Uid, Box>,
   size: Size,
   stage: Size,
-): Places['letter'] {
+): SceneLayout['letter'] {
   const { from, to } = message;
   const a = cards.get(from ?? '');
   const b = cards.get(to);

@@ -1,7 +1,7 @@
 /**
  * A scene is the view model of the stage: what it shows at one moment, as plain data.
  * `page/stage-view.ts` draws it. Lessons, exercises and free play build their scenes from a
- * simulation, with `sceneOf` in `scene-of-run.ts`. A page without a simulation builds its own:
+ * simulation, with `buildScene` in `scene-of-run.ts`. A page without a simulation builds its own:
  *
  *     const chain = [{ number: 1, isChosen: false, value: 'plum', id: '2.A' }];
  *     const servers = [{ ...CALM, uid: 'A', headline: 'wants “plum”', chain }];
@@ -70,14 +70,14 @@ export interface MessageOnStage {
 }
 
 /** Formats a message as one line. `isBrief` omits the instance and the payload. */
-export function wordsOn(message: MessageOnStage, isBrief = false): string {
+export function formatStageMessage(message: MessageOnStage, isBrief = false): string {
   const { type, id, instance, carries } = message;
-  const fields = [wayOf(message), type, id, ...(isBrief ? [] : [instance, carries])];
+  const fields = [formatMessageRoute(message), type, id, ...(isBrief ? [] : [instance, carries])];
   return fields.filter((field) => field !== '').join(' ');
 }
 
 /** Formats sender and receiver as `A → B`, or as `→ B` for a client's message. */
-export function wayOf({ from, to }: MessageOnStage): string {
+export function formatMessageRoute({ from, to }: MessageOnStage): string {
   return `${from ?? ''} → ${to}`.trim();
 }
 
@@ -112,7 +112,7 @@ export interface Scene {
 }
 
 /** The defaults for an idle server. Add `uid` and `headline`. */
-export const CALM: Omit<ServerOnStage, 'uid' | 'headline'> = {
+export const IDLE_SERVER: Omit<ServerOnStage, 'uid' | 'headline'> = {
   condition: 'running',
   role: 'calm',
   membership: 'voting',
@@ -145,7 +145,7 @@ export function sharedServers({ groups, servers }: Pick<Scene, 'groups' | 'serve
 }
 
 /** A quorum that a proposer could ask. `know` lists its members that accepted the chosen value. */
-export interface AskedQuorum {
+export interface PossibleQuorum {
   readonly uids: readonly Uid[];
   readonly know: readonly Uid[];
   /** Whether this is the quorum that has promised in the current round. */
@@ -153,7 +153,10 @@ export interface AskedQuorum {
 }
 
 /** Returns every minimal quorum, or none if no value is chosen. */
-export function quorumsIn({ groups, servers }: Pick<Scene, 'groups' | 'servers'>): AskedQuorum[] {
+export function possibleQuorums({
+  groups,
+  servers,
+}: Pick<Scene, 'groups' | 'servers'>): PossibleQuorum[] {
   const accepted = groups.find(({ kind, isQuorum }) => kind === 'accepted' && isQuorum);
   if (accepted === undefined) return [];
   const promised = groups.find(({ kind }) => kind === 'promised')?.uids ?? [];

@@ -2,15 +2,15 @@
  * Parses and writes the script of a story: its paragraphs and commands, without the output of the
  * commands.
  */
-import { writtenComment, writtenLine } from '../simulation/story/text.ts';
+import { escapeStoryComment, escapeStoryLine } from '../simulation/story/text.ts';
 import {
-  formatOf,
-  isOfSecondFormat,
+  formatStoryParagraph,
   NEWEST_FORMAT,
+  needsFormat2,
   type Paragraph,
-  paragraphOf,
-  wrapped,
-  writtenParagraph,
+  parseFormatVersion,
+  parseParagraph,
+  wrapComment,
 } from './questions.ts';
 
 /**
@@ -20,7 +20,7 @@ import {
 export type Item = Paragraph | { readonly kind: 'command'; readonly text: string };
 
 /** The maximum number of commands in a story. */
-export const MOST_COMMANDS = 10_000;
+export const MAX_STORY_COMMANDS = 10_000;
 
 /** An item, and the number of the line on which it starts. */
 export interface NumberedItem {
@@ -33,13 +33,13 @@ export interface NumberedItem {
  * the story is invalid.
  */
 export function readScript(story: string): readonly Item[] {
-  return readNumbered(story).map(({ item }) => item);
+  return readNumberedScript(story).map(({ item }) => item);
 }
 
 /** Like `readScript`, but returns line numbers too. */
-export function readNumbered(story: string): readonly NumberedItem[] {
+export function readNumberedScript(story: string): readonly NumberedItem[] {
   const items: NumberedItem[] = [];
-  const isFirstFormat = formatOf(story) === 1;
+  const isFirstFormat = parseFormatVersion(story) === 1;
   let paragraph: string[] = [];
   let isInOutput = false; // true within a command's recorded output, up to an empty line
   const endParagraph = (endLineNumber: number) => {
@@ -47,12 +47,12 @@ export function readNumbered(story: string): readonly NumberedItem[] {
     const lineNumber = endLineNumber - paragraph.length;
     const item = isFirstFormat
       ? ({ kind: 'paragraph', text: plain } as const)
-      : paragraphOf(paragraph, lineNumber);
+      : parseParagraph(paragraph, lineNumber);
     if (paragraph.length > 0 && item !== null) items.push({ item, lineNumber });
     paragraph = [];
   };
   for (const [index, raw] of story.split(/\r?\n/).entries()) {
-    const line = raw.startsWith('#') ? writtenComment(raw) : writtenLine(raw);
+    const line = raw.startsWith('#') ? escapeStoryComment(raw) : escapeStoryLine(raw);
     if (line === '') {
       isInOutput = false;
       endParagraph(index + 1);
@@ -70,14 +70,16 @@ export function readNumbered(story: string): readonly NumberedItem[] {
   endParagraph(story.split(/\r?\n/).length + 1);
   const commands = items.filter(({ item }) => item.kind === 'command').length;
   if (commands === 0) throw new Error('this text contains no story commands');
-  if (commands > MOST_COMMANDS) {
-    throw new Error(`this story has ${commands} commands, and at most ${MOST_COMMANDS} are played`);
+  if (commands > MAX_STORY_COMMANDS) {
+    throw new Error(
+      `this story has ${commands} commands, and at most ${MAX_STORY_COMMANDS} are played`,
+    );
   }
   return items;
 }
 
 /** Returns the length of the common prefix of two scripts. */
-export function sharedBy(a: readonly Item[], b: readonly Item[]): number {
+export function commonPrefixLength(a: readonly Item[], b: readonly Item[]): number {
   const differs = ({ kind, text }: Item, index: number) =>
     b[index]?.kind !== kind || b[index]?.text !== text;
   const index = a.findIndex(differs);
@@ -95,14 +97,14 @@ export function writeScript(
       return `${lines.join('\n')}\n`;
     }
     const isBeforeParagraph = items[index + 1]?.kind === 'paragraph';
-    return `${writtenParagraph(item)}\n${isBeforeParagraph ? '#' : ''}`;
+    return `${formatStoryParagraph(item)}\n${isBeforeParagraph ? '#' : ''}`;
   });
-  const usesFormat2 = items.some((item) => item.kind === 'paragraph' && isOfSecondFormat(item));
+  const usesFormat2 = items.some((item) => item.kind === 'paragraph' && needsFormat2(item));
   const format = usesFormat2 ? `# story format ${NEWEST_FORMAT}\n#\n` : '';
   return `${format}${blocks.join('\n').trimEnd()}\n`;
 }
 
 /** Formats plain text as a story comment. */
-export function commentOf(paragraph: string): string {
-  return wrapped('#', '#', paragraph);
+export function formatStoryComment(paragraph: string): string {
+  return wrapComment('#', '#', paragraph);
 }

@@ -12,13 +12,13 @@
  * - `#play`: an idle cluster on the stage of the lessons.
  * - `#invent=…`: a protocol of "Invent it", given by its four answers.
  */
-import { packed, unpackedText } from './packing.ts';
-import { MOST_COMMANDS } from './script.ts';
+import { compressText, decompressText } from './packing.ts';
+import { MAX_STORY_COMMANDS } from './script.ts';
 
-export { packed } from './packing.ts';
+export { compressText } from './packing.ts';
 
 /** A parsed URL fragment that opens the expert view. */
-export type WantedByExperts =
+export type ExpertRoute =
   | { readonly kind: 'story'; readonly text: string }
   | { readonly kind: 'break' | 'goal'; readonly name: string }
   /** `item` is the number of paragraphs and commands to play first. Null opens the beginning. */
@@ -26,8 +26,8 @@ export type WantedByExperts =
   | { readonly kind: 'free' };
 
 /** A parsed URL fragment. */
-export type Wanted =
-  | WantedByExperts
+export type PlaygroundRoute =
+  | ExpertRoute
   | { readonly kind: 'lie'; readonly text: string }
   | { readonly kind: 'exercise'; readonly name: string }
   | { readonly kind: 'lesson'; readonly name: string; readonly pressed: number }
@@ -35,18 +35,18 @@ export type Wanted =
   | { readonly kind: 'play' | 'lessons' };
 
 /** The maximum length of a decompressed story. It guards against decompression bombs. */
-const MAX_CHARACTERS = 100 * MOST_COMMANDS;
+const MAX_CHARACTERS = 100 * MAX_STORY_COMMANDS;
 
 /** Encodes a story, given without its output, as a URL fragment without the `#`. */
-export async function fragmentOf(text: string): Promise<string> {
-  return `story=${await packed(text)}`;
+export async function encodeStoryFragment(text: string): Promise<string> {
+  return `story=${await compressText(text)}`;
 }
 
 /**
  * Parses a URL fragment, given without the `#`. Returns null if it is empty. Throws an `Error` with
  * a message for the user if it is truncated or has an unknown form.
  */
-export async function wantedIn(rawFragment: string): Promise<Wanted | null> {
+export async function parseFragment(rawFragment: string): Promise<PlaygroundRoute | null> {
   // Chats and mail filters encode = as %3D, some of them twice. Our own fragments contain no %.
   const fragment = rawFragment.replaceAll(/%(?:25)*([0-7][0-9a-f])/gi, (_, code) => {
     return String.fromCharCode(Number.parseInt(code, 16));
@@ -60,7 +60,7 @@ export async function wantedIn(rawFragment: string): Promise<Wanted | null> {
   if (fragment.startsWith('invent')) return { kind: 'invent', name: protocol ?? '' };
   const [, kind, value = ''] =
     /^(story|lie|break|goal|exercise|at|lesson)=(.*)$/s.exec(fragment) ?? [];
-  if (kind === 'story' || kind === 'lie') return { kind, text: await unpacked(value) };
+  if (kind === 'story' || kind === 'lie') return { kind, text: await decompressStory(value) };
   if (kind === 'at' || kind === 'lesson') {
     const [, name, count] = /^([\w-]{1,80})(?::([0-9]{1,5}))?$/.exec(value) ?? [];
     const item = count === undefined ? null : Number(count);
@@ -74,11 +74,11 @@ export async function wantedIn(rawFragment: string): Promise<Wanted | null> {
 }
 
 /** Decompresses the story in a URL. Throws an `Error` for the user if it is corrupt or too long. */
-export async function unpacked(base64: string): Promise<string> {
+export async function decompressStory(base64: string): Promise<string> {
   const corruptError = new Error('the story in the address bar is cut off or damaged');
   if (!/^[\w-]+$/.test(base64)) throw corruptError;
   try {
-    return await unpackedText(base64, MAX_CHARACTERS);
+    return await decompressText(base64, MAX_CHARACTERS);
   } catch (error) {
     const isLong = error instanceof RangeError;
     throw isLong

@@ -1,7 +1,7 @@
 /** The CSS of the stage, shared by lessons, exercises and free play. */
-import { growing } from './growing.ts';
+import { pxToRem } from './growing.ts';
 
-export const STAGE_STYLE = growing(`
+export const STAGE_STYLE = pxToRem(`
 .scene { position: absolute; left: 0; right: 0; }
 .alarm { position: absolute; left: 16px; right: 16px; top: 10px; height: 42px; margin: 0;
   display: grid; align-content: center; padding: 0 14px; overflow: hidden;

@@ -9,7 +9,7 @@ import type { ChainState, Link } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../composable-paxos.ts';
 import { LEASE_WINDOW_MS } from '../../master-strategy.ts';
 import type { Message } from '../../messages.ts';
-import { ABSENT, type Standing } from '../diagram/lives.ts';
+import { NOT_STARTED_VIEW, type ServerView } from '../diagram/lives.ts';
 import type { Datagram } from '../simulation/network.ts';
 import type { World } from '../simulation/world.ts';
 
@@ -94,10 +94,10 @@ export interface Stage {
 }
 
 /** Takes a snapshot. `standings` has each server's state as derived from its trace events. */
-export function stageOf(
+export function snapshotStage(
   world: World,
   heldBack: readonly Datagram[],
-  standings: ReadonlyMap<Uid, Standing>,
+  standings: ReadonlyMap<Uid, ServerView>,
   { isStore, hasMembers }: Pick<Stage, 'isStore' | 'hasMembers'>,
 ): Stage {
   const { uids, nowMs, nextAtMs } = world;
@@ -107,7 +107,7 @@ export function stageOf(
   let flights: readonly Flight[] | null = null;
   let heldBackFlights: readonly Flight[] | null = null;
   const connections = uids.flatMap((from) => uids.map((to) => [from, to] as const));
-  const cards = uids.map((uid) => buildCard(world, uid, standings.get(uid) ?? ABSENT));
+  const cards = uids.map((uid) => buildCard(world, uid, standings.get(uid) ?? NOT_STARTED_VIEW));
   return {
     uids,
     isStore,
@@ -129,7 +129,7 @@ export function stageOf(
   };
 }
 
-function buildCard(world: World, uid: Uid, standing: Standing): Card {
+function buildCard(world: World, uid: Uid, standing: ServerView): Card {
   const machine = world.machine(uid);
   const { replica } = machine;
   const { condition, holder, chain, ...traced } = standing;

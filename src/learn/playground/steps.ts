@@ -3,10 +3,10 @@
  * Otherwise it delivers the oldest message, or else waits for a timer.
  */
 
-import { isChatter, isIdle, nextFlightOf } from './chatter.ts';
-import { nextFlight } from './lesson-words.ts';
-import { messageOf } from './message-words.ts';
-import { wordsOn } from './scene.ts';
+import { isIdle, isIdleSyncRequest, oldestRelevantFlight } from './chatter.ts';
+import { firstDeliveredFlight } from './lesson-words.ts';
+import { flightToStageMessage } from './message-words.ts';
+import { formatStageMessage } from './scene.ts';
 import type { Flight } from './stage.ts';
 import type { Place, StorySession } from './story-session.ts';
 
@@ -14,7 +14,7 @@ import type { Place, StorySession } from './story-session.ts';
 const IDLE_NOTICE = 'no message is in flight: set the value at a server, or crash one';
 
 /** Returns a short description of the next step, and the message that it delivers, if any. */
-export function nextStepOf(session: StorySession): {
+export function describeNextStep(session: StorySession): {
   readonly words: string;
   readonly flight: Flight | null;
 } {
@@ -25,11 +25,14 @@ export function nextStepOf(session: StorySession): {
   const next = session.script[item];
   if (next !== undefined) {
     if (next.kind === 'paragraph') return { words: 'the next paragraph', flight: null };
-    return { words: next.text, flight: nextFlight([next.text], stage) };
+    return { words: next.text, flight: firstDeliveredFlight([next.text], stage) };
   }
   if (stage !== null && isIdle(stage)) return { words: IDLE_NOTICE, flight: null };
-  const flight = stage === null ? null : nextFlightOf(stage);
-  const words = flight === null ? 'let time pass' : `deliver ${wordsOn(messageOf(flight), true)}`;
+  const flight = stage === null ? null : oldestRelevantFlight(stage);
+  const words =
+    flight === null
+      ? 'let time pass'
+      : `deliver ${formatStageMessage(flightToStageMessage(flight), true)}`;
   return { words, flight };
 }
 
@@ -56,7 +59,7 @@ export function deliverOldest(session: StorySession): void {
     const flight = stage?.flights[0];
     if (stage === null || flight === undefined) break;
     session.do(`deliver ${flight.name}`);
-    if (!isChatter(flight, stage)) return;
+    if (!isIdleSyncRequest(flight, stage)) return;
   }
   if (session.stage !== null && isIdle(session.stage)) throw new Error(IDLE_NOTICE);
   waitForTimer(session);

@@ -19,11 +19,11 @@
 import type { Uid } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
-import { ABSENT, type Standing, standingAfter } from '../diagram/lives.ts';
+import { NOT_STARTED_VIEW, type ServerView, viewAfterEvent } from '../diagram/lives.ts';
 import { type Line, StoryTeller, tellStory } from '../simulation/story/story.ts';
-import { writtenLine } from '../simulation/story/text.ts';
-import { type Item, readScript, sharedBy, writeScript } from './script.ts';
-import { type Stage, stageOf } from './stage.ts';
+import { escapeStoryLine } from '../simulation/story/text.ts';
+import { commonPrefixLength, type Item, readScript, writeScript } from './script.ts';
+import { type Stage, snapshotStage } from './stage.ts';
 
 /** The result of executing one item of the script. */
 export interface Step {
@@ -88,7 +88,7 @@ const MAX_FORKS = 100;
 const MAX_MOMENTS = 1_000;
 
 /** The error message for acting in the middle of a command that cannot be split there. */
-export const UNCUT =
+export const CANNOT_SPLIT_MESSAGE =
   'a story cannot stop in the middle of this command: moved to a later moment, try again';
 
 export class StorySession {
@@ -143,7 +143,7 @@ export class StorySession {
    */
   get own(): readonly Branch[] {
     return [...this.#branches, this.#asBranch].filter(
-      ({ script }) => sharedBy(script, this.#builtInScript) < script.length,
+      ({ script }) => commonPrefixLength(script, this.#builtInScript) < script.length,
     );
   }
 
@@ -171,7 +171,7 @@ export class StorySession {
     const later = endOfInstant(step, this.#shownMoment);
     this.#shownMoment =
       later === this.#shownMoment || later >= lastMomentIndex(step) ? null : later;
-    throw new Error(UNCUT);
+    throw new Error(CANNOT_SPLIT_MESSAGE);
   }
 
   /** Returns the items that lead to the shown moment, assuming that the command can be split. */
@@ -260,7 +260,7 @@ export class StorySession {
   do(command: string): Step {
     const before = this.done();
     const run = this.#runFromHere(before);
-    const step = this.#execute(run, { kind: 'command', text: writtenLine(command.trim()) });
+    const step = this.#execute(run, { kind: 'command', text: escapeStoryLine(command.trim()) });
     this.#adoptRun(before, run, step);
     return step;
   }
@@ -328,7 +328,7 @@ export class StorySession {
   #forkAt(index: number): Fork | undefined {
     return this.#forks.findLast(
       ({ item, after: { script } }) =>
-        item === index + 1 && sharedBy(script.slice(0, item), this.#script) === item,
+        item === index + 1 && commonPrefixLength(script.slice(0, item), this.#script) === item,
     );
   }
 
@@ -394,7 +394,8 @@ export class StorySession {
   /** Returns a cached run that follows the branch's script at least up to the branch's place. */
   #cachedRunOf({ script, place }: Branch): Run | undefined {
     return this.#cachedRuns.findLast(
-      ({ items }) => items.length >= place.item && sharedBy(items, script) === items.length,
+      ({ items }) =>
+        items.length >= place.item && commonPrefixLength(items, script) === items.length,
     );
   }
 
@@ -432,7 +433,7 @@ export class StorySession {
    */
   #replace(script: readonly Item[], run: Run): void {
     const abandoned = this.#asBranch;
-    const isContinuation = sharedBy(abandoned.script, script) === abandoned.script.length;
+    const isContinuation = commonPrefixLength(abandoned.script, script) === abandoned.script.length;
     const others = this.#branches.filter(
       (other) =>
         !isSameScript(other.script, script) && !isSameScript(other.script, abandoned.script),
@@ -458,7 +459,7 @@ export class StorySession {
 }
 
 function isSameScript(a: readonly Item[], b: readonly Item[]): boolean {
-  return a.length === b.length && sharedBy(a, b) === a.length;
+  return a.length === b.length && commonPrefixLength(a, b) === a.length;
 }
 
 function isSameBranch(a: Branch, b: Branch): boolean {
@@ -499,7 +500,7 @@ function endsAt({ teller, steps }: Run, moment: Moment): boolean {
 class Run {
   readonly steps: Step[] = [];
   readonly teller: StoryTeller;
-  readonly #standings = new Map<Uid, Standing>();
+  readonly #standings = new Map<Uid, ServerView>();
   /**
    * The number of events applied to `#standings`. `#eventsInSteps` counts the events assigned to
    * steps.
@@ -569,10 +570,10 @@ class Run {
     const { world, kept, events, violations, parts, lineCount } = this.teller;
     for (; this.#eventsApplied < events.length; this.#eventsApplied += 1) {
       const event = events[this.#eventsApplied] as TraceEvent;
-      const before = this.#standings.get(event.server) ?? ABSENT;
-      this.#standings.set(event.server, standingAfter(before, event));
+      const before = this.#standings.get(event.server) ?? NOT_STARTED_VIEW;
+      this.#standings.set(event.server, viewAfterEvent(before, event));
     }
-    const stage = world === null ? null : stageOf(world, kept, this.#standings, this.teller);
+    const stage = world === null ? null : snapshotStage(world, kept, this.#standings, this.teller);
     return {
       stage,
       events: events.length,

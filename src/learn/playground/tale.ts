@@ -1,6 +1,6 @@
 /** Turns a user's run into a lesson, with one press per move and a heading on the move's effect. */
 import { INVARIANTS } from '../checker/invariants/all.ts';
-import { happened } from './happened.ts';
+import { summarizeEvents } from './happened.ts';
 import { type Item, writeScript } from './script.ts';
 import type { StorySession } from './story-session.ts';
 
@@ -8,14 +8,17 @@ import type { StorySession } from './story-session.ts';
  * Returns the lesson as a story. The first `setupLength` items are the setup, and the rest are
  * moves.
  */
-export function taleOf({ steps, events, violations }: StorySession, setupLength: number): string {
+export function runToLesson(
+  { steps, events, violations }: StorySession,
+  setupLength: number,
+): string {
   const heading = (text: string): Item => ({ kind: 'paragraph', text, isHeading: true });
   const moves = steps.slice(setupLength);
   const [worst] = violations.toSorted((a, b) => a.invariant - b.invariant);
   const invariant = INVARIANTS.find(({ number }) => number === worst?.invariant);
   const narratedMoves = moves.flatMap(({ item, firstEvent }, index) => {
     const end = moves[index + 1]?.firstEvent ?? events.length;
-    const summary = happened(events.slice(firstEvent, end)) || `${item.text}.`;
+    const summary = summarizeEvents(events.slice(firstEvent, end)) || `${item.text}.`;
     return [item, heading(`${index + 1}. ${summary}`)];
   });
   const title = `I made Paxos lie in ${moves.length} moves`;

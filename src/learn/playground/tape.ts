@@ -13,7 +13,7 @@ export interface Strip {
   readonly kind: 'down' | 'calm' | 'candidate' | 'master';
 }
 
-export interface Tape {
+export interface Timeline {
   /** All known moments, including those after the current one. */
   readonly places: readonly Place[];
   /** The index of the current moment in `places`. */
@@ -21,7 +21,7 @@ export interface Tape {
   readonly strips: readonly Strip[];
 }
 
-export function tapeOf({ known, place }: Pick<StorySession, 'known' | 'place'>): Tape {
+export function buildTimeline({ known, place }: Pick<StorySession, 'known' | 'place'>): Timeline {
   const places: Place[] = [{ item: 0, moment: 0 }];
   const strips: { -readonly [Key in keyof Strip]: Strip[Key] }[] = [];
   const latestStrips = new Map<Uid, (typeof strips)[number]>();
@@ -46,11 +46,11 @@ export function tapeOf({ known, place }: Pick<StorySession, 'known' | 'place'>):
       }
     }
   }
-  return { places, now: nowIn(places, place), strips };
+  return { places, now: timelineIndex(places, place), strips };
 }
 
 /** Returns the index in `places` of the last moment at or before `place`. */
-export function nowIn(places: readonly Place[], place: Place): number {
+export function timelineIndex(places: readonly Place[], place: Place): number {
   const index = places.findLastIndex(
     ({ item, moment }) => item < place.item || (item === place.item && moment <= place.moment),
   );

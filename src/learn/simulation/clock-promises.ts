@@ -14,10 +14,10 @@
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS } from '../../master-strategy.ts';
-import { type Action, isBlindSetting, MAX_DRIFT, type Schedule } from './schedule.ts';
+import { type Action, isUnnoticedClockChange, MAX_DRIFT, type Schedule } from './schedule.ts';
 
 /** Returns the servers that may consider their lease valid for longer than the others wait. */
-export function overstayersOf({
+export function serversThatMayOutlastLease({
   uids,
   clockRates,
   actions,
@@ -31,7 +31,7 @@ export function overstayersOf({
     return rateOf(uid) < (HOLDER_WINDOW_MS / LEASE_WINDOW_MS) * Math.min(...fastest);
   };
   const missesClockChange = (uid: Uid) =>
-    actions.some((action) => isBlindSetting(action, actions, faults) && action.uid === uid);
+    actions.some((action) => isUnnoticedClockChange(action, actions, faults) && action.uid === uid);
   return new Set(uids.filter((uid) => isTooSlow(uid) || missesClockChange(uid)));
 }
 
@@ -39,7 +39,7 @@ export function overstayersOf({
 const VOTE_LOSING_ACTIONS: readonly Action['do'][] = ['spoil', 'lose disk', 'flip bit'];
 
 /** Tests whether a quorum of voters has roughly accurate clocks, so the cluster must recover. */
-export function hasTrueQuorum({ uids, clockRates, actions }: Schedule): boolean {
+export function hasQuorumOfAccurateClocks({ uids, clockRates, actions }: Schedule): boolean {
   const isVoter = (uid: Uid) =>
     !actions.some(
       (action) => VOTE_LOSING_ACTIONS.includes(action.do) && 'uid' in action && action.uid === uid,

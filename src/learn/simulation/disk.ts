@@ -20,7 +20,7 @@ import type { Random } from './random.ts';
 export const SAVE_STEPS = ['write', 'sync', 'rename', 'sync directory'] as const;
 export type SaveStep = (typeof SAVE_STEPS)[number];
 /** The steps and integrity checks that a deliberately broken server may skip. */
-export type Skippable =
+export type SkippableStep =
   | SaveStep
   | 'checksum'
   | 'storage ids'
@@ -37,7 +37,7 @@ export interface Step {
   /** The process may be killed, or the disk may fail, before this step. */
   readonly step: SaveStep;
   /** The name by which a broken server skips this step. */
-  readonly name: Skippable;
+  readonly name: SkippableStep;
   /** Performs the step. */
   readonly act: () => void;
   /**
@@ -66,7 +66,7 @@ export interface VirtualDisk {
   /** A description of the contents, for display. */
   readonly words: string;
   /** Opens the disk for a process that leaves out these steps. */
-  open(skipped: readonly Skippable[]): OpenDisk;
+  open(skipped: readonly SkippableStep[]): OpenDisk;
   /** Flips a bit in the state. */
   flipBit(random: Random): void;
   /** Replaces the value, as a person with an editor could. */
@@ -133,7 +133,7 @@ export class Disk implements VirtualDisk {
     return this.#file === null ? 'nothing' : 'a state file';
   }
 
-  open(skipped: readonly Skippable[]): OpenDisk {
+  open(skipped: readonly SkippableStep[]): OpenDisk {
     const createStep = (step: SaveStep, state: ServerState | null): Step => {
       return { step, name: step, act: () => this.#performStep(step, state) };
     };

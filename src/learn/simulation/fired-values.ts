@@ -2,11 +2,11 @@
  * Checks that forwarding never duplicates a fire-and-forget value. Such a value is chosen
  * at most once for each client datagram that delivered it, however often servers forward it.
  */
-import { singlesOf } from '../../beyond/store/links.ts';
+import { unbatchLink } from '../../beyond/store/links.ts';
 import { isUpdate, type RequestId } from '../../chain.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
 
-export class FiredValues {
+export class ForwardingCheck {
   /** For each value, how often a client sent it, and how often it was chosen. */
   readonly #counts = new Map<string, { sent: number; chosen: number }>();
   /**
@@ -33,7 +33,7 @@ export class FiredValues {
   #onChosen({ instanceNumber, value: link }: EventOf<'chosen'>): string | null {
     if (this.#chosenInstances.has(instanceNumber)) return null;
     this.#chosenInstances.add(instanceNumber);
-    for (const command of singlesOf(link).filter(isUpdate)) {
+    for (const command of unbatchLink(link).filter(isUpdate)) {
       const count = this.#counts.get(command.update);
       if (count === undefined || ('request' in command && this.#requests.has(command.request))) {
         continue;

@@ -5,17 +5,17 @@
  * snapshot replaces. The vote itself is reported, because it leads to two chosen values only
  * together with other faults.
  */
-import { Done } from '../../beyond/leaderless/order.ts';
+import { ExecutedSet } from '../../beyond/leaderless/order.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import type { Machine } from './machine.ts';
 import { SmallLeaderlessReplica } from './replicas.ts';
 
-export class Forgetting {
+export class CompactionCheck {
   /** By barrier: the instances that the first snapshot taken there replaces. */
   readonly #replacedByBarrier = new Map<number, string>();
   /** By server: the instances that its snapshot replaces, if it has had one since it started. */
-  readonly #replacedByServer = new Map<Uid, Done>();
+  readonly #replacedByServer = new Map<Uid, ExecutedSet>();
 
   /** Returns the invariant that this event violates and an explanation, or null. */
   wrongIn(
@@ -31,7 +31,7 @@ export class Forgetting {
         const { moment: barrier, replaced } = replica.includes;
         // On a slow disk, the server may already have a later snapshot.
         if (event.what === 'reading' || barrier !== event.instanceNumber) return null;
-        const compacted = new Done(members.length);
+        const compacted = new ExecutedSet(members.length);
         compacted.include(replaced);
         this.#replacedByServer.set(event.server, compacted);
         return event.what === 'taken'

@@ -14,10 +14,16 @@
  * server that starts gets its state by parsing the bytes.
  */
 
-import { entriesOf, Journal, NEWLINE, type Piece, type Write } from '../../beyond/store/journal.ts';
+import {
+  Journal,
+  type JournalPiece,
+  type JournalWrite,
+  NEWLINE,
+  readJournalEntries,
+} from '../../beyond/store/journal.ts';
 import type { ServerState } from '../../state.ts';
 import type { DiskLoss } from '../../trace/events.ts';
-import { hasVote, type OpenDisk, type Skippable, type Step, type VirtualDisk } from './disk.ts';
+import { hasVote, type OpenDisk, type SkippableStep, type Step, type VirtualDisk } from './disk.ts';
 import { Random } from './random.ts';
 
 /** Journal limits so small that every run rewrites the journal several times, in several pieces. */
@@ -93,7 +99,7 @@ export class JournalDisk implements VirtualDisk {
     return `${description}; beside it the beginning of a new one`;
   }
 
-  open(skipped: readonly Skippable[]): OpenDisk {
+  open(skipped: readonly SkippableStep[]): OpenDisk {
     const journal = new Journal(...LIMITS);
     return {
       beforeLoad: () => [
@@ -196,7 +202,7 @@ export class JournalDisk implements VirtualDisk {
     return true;
   }
 
-  #load(journal: Journal, skipped: readonly Skippable[]): unknown {
+  #load(journal: Journal, skipped: readonly SkippableStep[]): unknown {
     const file = this.#file;
     if (file === null) return null;
     const bytes =
@@ -228,7 +234,7 @@ export class JournalDisk implements VirtualDisk {
     file.syncedLength = Math.min(file.syncedLength, length);
   }
 
-  #saveSteps({ line, piece }: Write, state: ServerState): readonly Step[] {
+  #saveSteps({ line, piece }: JournalWrite, state: ServerState): readonly Step[] {
     const appendSteps = line === null ? [] : this.#appendSteps(line, state);
     return piece === null ? appendSteps : [...appendSteps, ...this.#rewriteSteps(piece, state)];
   }
@@ -254,7 +260,7 @@ export class JournalDisk implements VirtualDisk {
     ];
   }
 
-  #rewriteSteps({ bytes, isFirst, isLast }: Piece, state: ServerState): readonly Step[] {
+  #rewriteSteps({ bytes, isFirst, isLast }: JournalPiece, state: ServerState): readonly Step[] {
     const write = () => {
       const before = isFirst ? EMPTY_FILE : (this.#temporary ?? EMPTY_FILE);
       const content = concatBytes(before.bytes, bytes);
@@ -325,7 +331,7 @@ function describeJournal(bytes: Uint8Array): string {
   let lines = 0;
   let validBytes = 0;
   try {
-    for (const { entry, endsAt } of entriesOf(bytes)) {
+    for (const { entry, endsAt } of readJournalEntries(bytes)) {
       lines = entry;
       validBytes = endsAt;
     }
@@ -395,7 +401,7 @@ function withoutBadLine(bytes: Uint8Array): Uint8Array {
   let validBytes = 0;
   let hasCompleteState = false;
   try {
-    for (const { endsAt, isPart } of entriesOf(bytes)) {
+    for (const { endsAt, isPart } of readJournalEntries(bytes)) {
       hasCompleteState ||= !isPart;
       if (hasCompleteState) validBytes = endsAt;
     }

@@ -12,7 +12,7 @@
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { Random } from './random.ts';
-import { type Action, drawSchedule, type Fault, isProbe, type Schedule } from './schedule.ts';
+import { type Action, type Fault, generateSchedule, isProbe, type Schedule } from './schedule.ts';
 
 /** Faults that do not apply: there are no masters, no mode flags, and no rejoin after disk loss. */
 const EXCLUDED_FAULTS: readonly Fault[] = ['transfers', 'switches', 'mixed flags', 'lost disks'];
@@ -21,7 +21,7 @@ const ABSENCE_MS = 8_000;
 /** The share of absences after which answers arrive late. */
 const LATE_SHARE = 0.4;
 
-export function drawLeaderlessSchedule(
+export function generateLeaderlessSchedule(
   seed: number,
   servers: number,
   seconds: number,
@@ -29,11 +29,11 @@ export function drawLeaderlessSchedule(
 ): Schedule {
   const random = new Random(seed, 'absences');
   const hasAbsences = faults === null && servers > 2 && random.chance(0.5);
-  const faultMix = faults ?? drawSchedule(seed, servers, seconds, null).faults;
+  const faultMix = faults ?? generateSchedule(seed, servers, seconds, null).faults;
   const applicableFaults = faultMix.filter((fault) => !EXCLUDED_FAULTS.includes(fault));
-  if (!hasAbsences) return drawSchedule(seed, servers, seconds, applicableFaults);
+  if (!hasAbsences) return generateSchedule(seed, servers, seconds, applicableFaults);
   const sampledFaults = applicableFaults.filter(() => random.chance(0.2));
-  const schedule = drawSchedule(seed, servers, seconds, sampledFaults);
+  const schedule = generateSchedule(seed, servers, seconds, sampledFaults);
   const otherActions = schedule.actions.filter(
     (action) => action.do !== 'ask' && (action.do !== 'submit' || isProbe(action.value)),
   );

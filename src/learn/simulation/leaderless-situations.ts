@@ -1,14 +1,14 @@
 /** Coverage points for leaderless runs, in addition to those in `situations.ts`. */
 
-import { isPlaced } from '../../beyond/leaderless/links.ts';
+import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
-import { Counter, namesIn, type Signs } from './situations.ts';
+import { type PredicateTable, SituationCounter, situationNames } from './situations.ts';
 
 const COMPACTION_PREDICATES = {
   chosen: {
     // A no-op was chosen.
-    'an instance closed with nothing': ({ value }) => isPlaced(value) && value.placed === null,
+    'an instance closed with nothing': ({ value }) => isEpaxosLink(value) && value.placed === null,
   },
   snapshot: {
     'a snapshot for a server that was away': ({ what }) => what === 'installed',
@@ -25,7 +25,7 @@ const COMPACTION_PREDICATES = {
     // A reply arrives for an instance that has been compacted.
     'a late answer in a forgotten instance': ({ why }) => why.includes('long ago'),
   },
-} satisfies Signs;
+} satisfies PredicateTable;
 
 const LATE_ANSWER_TO_OWNER = 'a late answer to the owner of a forgotten instance';
 /** A snapshot is taken while a no-op is known that its barrier does not depend on. */
@@ -33,13 +33,13 @@ const NO_OP_AFTER_BARRIER =
   'a snapshot beside an instance that was closed with nothing after its moment';
 
 export const LEADERLESS_SITUATIONS = [
-  ...namesIn(COMPACTION_PREDICATES),
+  ...situationNames(COMPACTION_PREDICATES),
   LATE_ANSWER_TO_OWNER,
   NO_OP_AFTER_BARRIER,
 ] as const;
 export type LeaderlessSituation = (typeof LEADERLESS_SITUATIONS)[number];
 
-export class LeaderlessSituations extends Counter<LeaderlessSituation> {
+export class LeaderlessSituations extends SituationCounter<LeaderlessSituation> {
   readonly #serverCount: number;
   /** The dependencies of each chosen barrier. */
   readonly #barrierDependencies = new Map<number, readonly number[]>();
@@ -66,7 +66,7 @@ export class LeaderlessSituations extends Counter<LeaderlessSituation> {
     }
     if (event.event === 'chosen' || event.event === 'told') {
       const { instanceNumber, value } = event;
-      if (!isPlaced(value)) return;
+      if (!isEpaxosLink(value)) return;
       if (value.placed === null) noOps.add(instanceNumber);
       else if ('read' in value.placed) this.#barrierDependencies.set(instanceNumber, value.after);
     }

@@ -14,14 +14,14 @@ import { MasterReplica } from './replicas.ts';
 import { World } from './world.ts';
 
 /** How a master may be lost. */
-export const LOSSES = [
+export const MASTER_LOSSES = [
   'it is stopped in good order', // a graceful shutdown
   'it is killed',
   'it is killed when half of its renewal is sent',
   'it reaches one server, and hears none', // it can send to one peer, and receives nothing
   'it is connected to one server only',
 ] as const;
-export type Loss = (typeof LOSSES)[number];
+export type MasterLoss = (typeof MASTER_LOSSES)[number];
 
 /** Enough time for any cluster to elect its first master. */
 const FIRST_ELECTION_MS = 5_000;
@@ -32,7 +32,7 @@ const MAX_FAILOVER_MS = 10 * LEASE_WINDOW_MS;
  * Returns the milliseconds from the loss until another server is master. Returns infinity if none
  * takes over, as when the master and the one server it is connected to form a quorum.
  */
-export function masterlessMs(loss: Loss, servers: number, seed: number): number {
+export function measureFailoverMs(loss: MasterLoss, servers: number, seed: number): number {
   const uids = [...'ABCDEFGHI'].slice(0, servers);
   const random = new Random(seed, 'loss');
   let master: Uid = '';

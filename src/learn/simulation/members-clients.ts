@@ -6,8 +6,8 @@
 import { type MembersByVote, membersByVote } from '../../beyond/store/members-link.ts';
 import type { MembersChange } from '../../beyond/store/messages.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
-import { sessionIn } from './clients.ts';
-import { placesOf } from './machine.ts';
+import { createClientSession } from './clients.ts';
+import { placeholderAddresses } from './machine.ts';
 import { Random } from './random.ts';
 import type { World } from './world.ts';
 
@@ -15,7 +15,7 @@ const TIMEOUT_MS = 8_000;
 const NO_CHANGE: MembersChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
 
 /** Returns the current members, according to the running server that is furthest ahead. */
-export function newestMembers({
+export function currentMembers({
   machines,
   founders,
 }: World): MembersByVote & { readonly used: readonly Uid[] } {
@@ -39,7 +39,7 @@ export class MembersClients {
     this.#clientCount += 1;
     const change = pickChange(this.#world, new Random('change', seed));
     if (change === null) return;
-    const session = sessionIn(this.#world, `a${this.#clientCount}`);
+    const session = createClientSession(this.#world, `a${this.#clientCount}`);
     const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
     session.inquire({ type: 'change', ...change }, options, () => {});
   }
@@ -51,7 +51,7 @@ export class MembersClients {
  * operators proceed before a change is acknowledged, the next lost disk may lose a chosen value.
  */
 function mayLoseDisk(world: World, uid: Uid): boolean {
-  const { voters, membership } = newestMembers(world);
+  const { voters, membership } = currentMembers(world);
   const machines = [...world.machines.values()];
   if (!voters.includes(uid) || machines.some(({ disk }) => disk.isLost)) return false;
   const upToDate = voters.filter((voter) => {
@@ -65,21 +65,21 @@ function mayLoseDisk(world: World, uid: Uid): boolean {
 /**
  * Destroys the disk of `preferredUid` if that is allowed, or else of any server for which it is.
  */
-export function loseDiskOfAny(world: World, preferredUid: Uid): void {
+export function loseDiskIfAllowed(world: World, preferredUid: Uid): void {
   const uid = [preferredUid, ...world.uids].find((candidate) => mayLoseDisk(world, candidate));
   if (uid !== undefined) world.machine(uid).loseDisk('now');
 }
 
 /** Tests whether a quorum of voters still has its disks. Otherwise the cluster cannot recover. */
 export function hasQuorumOfDisks(world: World): boolean {
-  const { voters } = newestMembers(world);
+  const { voters } = currentMembers(world);
   const withDisks = voters.filter((uid) => !world.machine(uid).disk.isLost);
   return withDisks.length >= quorumOf(voters.length);
 }
 
 /** Picks a random change that suits the current members. Returns null if it finds none. */
 function pickChange(world: World, random: Random): MembersChange | null {
-  const { voters, others, used, membership } = newestMembers(world);
+  const { voters, others, used, membership } = currentMembers(world);
   const isMember = (uid: Uid) => voters.includes(uid) || others.includes(uid);
   // Some clients wrongly reuse the name of a removed server.
   const mayReuseName = random.chance(0.2);
@@ -90,7 +90,7 @@ function pickChange(world: World, random: Random): MembersChange | null {
   const isForced = random.chance(0.2);
   const pickOne = (uids: readonly Uid[]) => (uids.length === 0 ? [] : [random.pick(uids)]);
   // A new server is named with its address. One that is already joining needs none.
-  const pickNewServer = () => placesOf(pickOne(candidates));
+  const pickNewServer = () => placeholderAddresses(pickOne(candidates));
   const withoutAddresses = (uids: readonly Uid[]) =>
     Object.fromEntries(uids.map((uid) => [uid, null]));
   const pickJoining = () => withoutAddresses(pickOne(joining));

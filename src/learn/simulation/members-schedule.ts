@@ -1,6 +1,6 @@
 /** Schedules that combine membership changes (reconfiguration) with the other faults. */
 import { Random } from './random.ts';
-import { type Action, drawSchedule, type Fault, isProbe, type Schedule } from './schedule.ts';
+import { type Action, type Fault, generateSchedule, isProbe, type Schedule } from './schedule.ts';
 
 /** The number of servers that have no vote at first, but can become members. */
 const SPARE_SERVERS = 4;
@@ -25,11 +25,11 @@ const EXCLUDED_FAULTS: readonly Fault[] = [
 ];
 
 /** Generates a schedule of `seconds` simulated seconds, with `founders` initial voters. */
-export function drawMembersSchedule(seed: number, founders: number, seconds: number): Schedule {
+export function generateMembersSchedule(seed: number, founders: number, seconds: number): Schedule {
   const servers = Math.min(MAX_SERVERS, founders + SPARE_SERVERS);
-  const { faults } = drawSchedule(seed, servers, seconds, null);
+  const { faults } = generateSchedule(seed, servers, seconds, null);
   const applicableFaults = faults.filter((fault) => !EXCLUDED_FAULTS.includes(fault));
-  const schedule = drawSchedule(seed, servers, seconds, applicableFaults);
+  const schedule = generateSchedule(seed, servers, seconds, applicableFaults);
   const changes = generateChanges(new Random(seed, 'changes'), schedule);
   const adjustedActions = schedule.actions.map((action) => {
     // Whether a disk may be lost depends on the current members, so the loss cannot be deferred.

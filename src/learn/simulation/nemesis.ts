@@ -7,11 +7,11 @@
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
-import { type Asking, type Clients, sessionOf } from './clients.ts';
+import { type Clients, type ScheduledOperation, sessionIdOf } from './clients.ts';
 import type { CrashPoint, Machine, ReplicaClass } from './machine.ts';
-import { loseDiskOfAny, MembersClients } from './members-clients.ts';
-import type { Action, Affliction, Schedule } from './schedule.ts';
-import { commandOf } from './store-clients.ts';
+import { loseDiskIfAllowed, MembersClients } from './members-clients.ts';
+import type { Action, PermanentFault, Schedule } from './schedule.ts';
+import { toStoreCommand } from './store-clients.ts';
 import { createWipedMachine, isKnownToAll } from './wiped-server.ts';
 import type { World } from './world.ts';
 
@@ -43,7 +43,7 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
   submit: {
     format: ({ to, value }) => `submit ${to} ${value}`,
     begin: ({ world, cast }, { to, value }) => {
-      world.submit(to, cast.isStore ? commandOf(value) : value);
+      world.submit(to, cast.isStore ? toStoreCommand(value) : value);
     },
   },
   ask: {
@@ -64,7 +64,7 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
   'lose disk': {
     format: ({ uid, point }) => `lose disk ${uid}${formatCrashPoint(point)}`,
     begin: (nemesis, action) => {
-      if (nemesis.hasMembers) return loseDiskOfAny(nemesis.world, action.uid);
+      if (nemesis.hasMembers) return loseDiskIfAllowed(nemesis.world, action.uid);
       if (nemesis.maySpare(action.uid)) nemesis.downAt(action).loseDisk(action.point, action.skip);
     },
   },
@@ -128,9 +128,10 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
     begin: (nemesis) => nemesis.switchTo(nemesis.cast.other),
     end: (nemesis) => nemesis.switchTo(nemesis.cast.own),
   },
-  cut: { format: ({ links }) => `cut ${sayLinks(links)}`, ...NETWORK_FAULT },
+  cut: { format: ({ links }) => `cut ${formatConnections(links)}`, ...NETWORK_FAULT },
   delay: {
-    format: ({ links, lateMs }) => `up to ${Math.round(lateMs)} ms late: ${sayLinks(links)}`,
+    format: ({ links, lateMs }) =>
+      `up to ${Math.round(lateMs)} ms late: ${formatConnections(links)}`,
     ...NETWORK_FAULT,
   },
   weather: { format: ({ conditions }) => JSON.stringify(conditions), ...NETWORK_FAULT },
@@ -151,12 +152,12 @@ function handlerOf(action: Action): Handler<Action> {
 }
 
 /** Formats an action as a story command, or as a short description if there is no such command. */
-export function sayAction(action: Action): string {
+export function formatAction(action: Action): string {
   return handlerOf(action).format(action);
 }
 
 /** Returns the timed story commands for an action that cannot be derived from trace events. */
-export function toldOf(action: Action): readonly { atMs: number; command: string }[] {
+export function storyCommandsFor(action: Action): readonly { atMs: number; command: string }[] {
   const { format, isUntraced, formatEnd } = handlerOf(action);
   if (!isUntraced) return [];
   const start = { atMs: action.atMs, command: format(action) };
@@ -169,11 +170,11 @@ export function describeAction(action: Action): string {
   const time = `${(action.atMs / 1_000).toFixed(3)} s`.padStart(9);
   const duration = 'forMs' in action ? ` for ${Math.round(action.forMs)} ms` : '';
   const failover = action.do === 'ask' && action.options.mayMove ? ', then others' : '';
-  return `${time}  ${sayAction(action)}${duration}${failover}`;
+  return `${time}  ${formatAction(action)}${duration}${failover}`;
 }
 
 /** The replica classes and the clients of a run. */
-export interface Cast {
+export interface RunParticipants {
   /** The replica class under test. */
   readonly own: ReplicaClass;
   /** The replica class in use during a `switch` action. */
@@ -186,21 +187,21 @@ export interface Cast {
 export class Nemesis {
   readonly world: World;
   /** The replica classes and the clients of the run. */
-  readonly cast: Cast;
+  readonly cast: RunParticipants;
   readonly membersClients: MembersClients;
   /** Permanent faults that begin when their server next leads a round. */
-  readonly doomed = new Map<Uid, Affliction>();
+  readonly doomed = new Map<Uid, PermanentFault>();
   /** The servers that are killed once they have installed a snapshot. */
   readonly installing = new Set<Uid>();
   /** The servers that have a permanent fault. */
-  readonly spoiled = new Map<Uid, Affliction>();
+  readonly spoiled = new Map<Uid, PermanentFault>();
   readonly #schedule: Schedule;
   /** The active network faults. */
   readonly #networkFaults = new Set<Action>();
   readonly #downMs = new Map<Uid, number>();
   #transfers = 0;
 
-  constructor(world: World, schedule: Schedule, cast: Cast) {
+  constructor(world: World, schedule: Schedule, cast: RunParticipants) {
     this.world = world;
     this.cast = cast;
     this.membersClients = new MembersClients(world);
@@ -303,12 +304,12 @@ export class Nemesis {
   /** Asks server `uid` to transfer the lease to `to`. No client waits for the answer. */
   transfer(uid: Uid, to: Uid): void {
     this.#transfers += 1;
-    const requestId = `${sessionOf('f')}-1-${this.#transfers}`;
+    const requestId = `${sessionIdOf('f')}-1-${this.#transfers}`;
     this.world.ask('', uid, { type: 'transfer', requestId, to });
   }
 
   /** Gives a server a permanent fault. */
-  spoil(uid: Uid, fault: Affliction): void {
+  spoil(uid: Uid, fault: PermanentFault): void {
     this.doomed.delete(uid);
     const machine = this.world.machine(uid);
     this.spoiled.set(uid, fault);
@@ -361,14 +362,14 @@ function formatCrashPoint(point: CrashPoint): string {
   return point === 'now' ? '' : ` at ${point}`;
 }
 
-function formatOperation({ client, question, options }: Asking): string {
+function formatOperation({ client, question, options }: ScheduledOperation): string {
   const target = `${options.server} ${client}`;
   if (question.type === 'request') return `request ${target} ${question.value}`;
   return `read ${target}${question.isLocal ? ' locally' : ''}`;
 }
 
 /** Formats connections as `A->BC`, or `A|BC` for both directions, or else lists them one by one. */
-export function sayLinks(connections: Connections): string {
+export function formatConnections(connections: Connections): string {
   const left = connections.filter(([, to]) => to === connections[0]?.[1]).map(([from]) => from);
   const right = connections.filter(([from]) => from === left[0]).map(([, to]) => to);
   const isLeftToRight = (a: Uid, b: Uid) => left.includes(a) && right.includes(b);
@@ -385,7 +386,7 @@ export function sayLinks(connections: Connections): string {
   return connections.map(([from, to]) => `${from}->${to}`).join(' ');
 }
 
-function formatPermanentFault(fault: Affliction): string {
+function formatPermanentFault(fault: PermanentFault): string {
   switch (fault.how) {
     case 'heard by one':
       return `heard by ${fault.by} only, and hears nobody`;
@@ -399,7 +400,7 @@ function formatPermanentFault(fault: Affliction): string {
 }
 
 /** Returns the connections that a server's permanent fault cuts. */
-function connectionsCutBy(uid: Uid, fault: Affliction, uids: readonly Uid[]): Connections {
+function connectionsCutBy(uid: Uid, fault: PermanentFault, uids: readonly Uid[]): Connections {
   const others = uids.filter((other) => other !== uid);
   const outbound = others.map((other) => [uid, other] as const);
   const inbound = others.map((other) => [other, uid] as const);

@@ -1,7 +1,7 @@
 /** The load of an outage run: a pool of clients, and the operations that wait for one of them. */
 
-import type { ClientSession, Inquiry } from '../../client/session.ts';
-import { sessionIn } from './clients.ts';
+import type { ClientSession, SessionRequest } from '../../client/session.ts';
+import { createClientSession } from './clients.ts';
 import { Random } from './random.ts';
 import type { World } from './world.ts';
 
@@ -47,7 +47,7 @@ export class Load {
     this.#random = new Random(world.seed, 'load');
     this.#onFailure = onFailure;
     this.#idleSessions = Array.from({ length: workload.clients }, (_, index) =>
-      sessionIn(world, (index + 1).toString(16)),
+      createClientSession(world, (index + 1).toString(16)),
     );
   }
 
@@ -95,7 +95,7 @@ export class Load {
     });
   }
 
-  #generateOperation(number: number): Inquiry {
+  #generateOperation(number: number): SessionRequest {
     const { keys, isMixed } = this.#workload;
     const random = this.#random;
     const isPicked = (share: number) => isMixed && random.chance(share);

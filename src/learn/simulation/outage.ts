@@ -14,16 +14,16 @@
  */
 
 import type { Kind } from '../../beyond/kinds.ts';
-import { leaderlessReplica } from '../../beyond/leaderless/replicas.ts';
+import { leaderlessReplicaFor } from '../../beyond/leaderless/replicas.ts';
 import { databaseReplica } from '../../beyond/store/replicas.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { LEASE_WINDOW_MS } from '../../master-strategy.ts';
 import { Invariants } from '../checker/invariants/checker.ts';
-import { headlineOf } from '../checker/violation.ts';
+import { formatViolationHeadline } from '../checker/violation.ts';
 import type { ReplicaClass } from './machine.ts';
 import { Load, type Workload } from './outage-load.ts';
 import { Random } from './random.ts';
-import { replicaOf } from './replicas.ts';
+import { fixedMembersReplicaClass } from './replicas.ts';
 import { World } from './world.ts';
 
 /** The ways to lose the quorum. Clients reach every running server throughout. */
@@ -72,7 +72,7 @@ const HALF_LOAD_MS = 5_000;
 const CLIENT_COUNT = 64;
 
 /** Generates the outage run for a seed. */
-export function drawOutage(kind: Kind, seed: number, servers: number): Outage {
+export function generateOutage(kind: Kind, seed: number, servers: number): Outage {
   const random = new Random(seed, 'outage');
   const isDatabase = kind.store === true || kind.leaderless === true;
   const keys = random.pick([1, 10, 1_000]);
@@ -95,9 +95,9 @@ function productionReplicaClass(kind: Kind): ReplicaClass {
   const { store = false, leases = false, members = false } = kind;
   const { leaderless: isLeaderless = false, thrifty: isThrifty = false } = kind;
   return (
-    leaderlessReplica({ isLeaderless, isThrifty }) ??
+    leaderlessReplicaFor({ isLeaderless, isThrifty }) ??
     databaseReplica({ isStore: store, isMaster: leases, hasMembers: members, keepLinks: null }) ??
-    replicaOf(false, leases)
+    fixedMembersReplicaClass(false, leases)
   );
 }
 
@@ -121,7 +121,7 @@ class OutageRun {
     const { uids, seed, workload } = outage;
     const invariants = new Invariants(uids, uids);
     const onViolation = (invariant: number, why: string) =>
-      this.#fail(`${headlineOf(invariant)}: ${why}`);
+      this.#fail(`${formatViolationHeadline(invariant)}: ${why}`);
     this.#outage = outage;
     this.#resumeWithinMs = RESUME_WITHIN_MS + (kind.leases === true ? LEASE_WINDOW_MS : 0);
     this.#world = new World({

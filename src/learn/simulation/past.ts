@@ -38,7 +38,7 @@ const NEW_SERVER = {
   /** Whether it has received links to catch up. */
   hasReadLinks: false,
 };
-export type Known = typeof NEW_SERVER;
+export type ServerRecord = typeof NEW_SERVER;
 
 /** The record of an instance. */
 interface InstanceRecord {
@@ -52,14 +52,14 @@ interface InstanceRecord {
 }
 
 /** What has happened in a run so far, as far as coverage points need to know. */
-export class Past {
+export class RunRecord {
   readonly quorum: number;
   lastMaster: Uid | null = null;
   /** The values of requests that took effect. */
   readonly effects = new Set<string>();
   /** The last instance that any server has closed. */
   closedUpTo = 0;
-  readonly #servers = new Map<Uid, Known>();
+  readonly #servers = new Map<Uid, ServerRecord>();
   readonly #instances = new Map<number, InstanceRecord>();
   /** The chain before each instance that a server has reached. */
   readonly #chains = new Map<number, ChainState>();
@@ -70,7 +70,7 @@ export class Past {
     this.quorum = quorumOf(uids.length);
   }
 
-  server(uid: Uid): Known {
+  server(uid: Uid): ServerRecord {
     const record = this.#servers.get(uid) ?? { ...NEW_SERVER };
     this.#servers.set(uid, record);
     return record;
@@ -89,7 +89,7 @@ export class Past {
   }
 
   /** Counts the running servers other than this one. */
-  othersRunning(record: Known): number {
+  othersRunning(record: ServerRecord): number {
     return [...this.#servers.values()].filter((other) => other.isRunning && other !== record)
       .length;
   }
@@ -125,7 +125,7 @@ export class Past {
   }
 
   /** Updates the records with the next event. `record` belongs to the server of the event. */
-  learn(event: TraceEvent, record: Known): void {
+  learn(event: TraceEvent, record: ServerRecord): void {
     record.lastEventAt = event.at;
     switch (event.event) {
       case 'send':
@@ -179,7 +179,7 @@ export class Past {
     }
   }
 
-  #onSnapshot({ what }: EventOf<'snapshot'>, record: Known): void {
+  #onSnapshot({ what }: EventOf<'snapshot'>, record: ServerRecord): void {
     if (what === 'taken') record.hasTaken = true;
     if (what === 'reading') record.isReading = true;
     if (what === 'installed') {
@@ -193,7 +193,7 @@ export class Past {
     }
   }
 
-  #onReceive({ from, turn, message }: EventOf<'receive'>, record: Known): void {
+  #onReceive({ from, turn, message }: EventOf<'receive'>, record: ServerRecord): void {
     if (message.type === 'links') record.hasReadLinks = true;
     if (from !== null) return;
     record.askedIn = turn;
@@ -210,7 +210,7 @@ export class Past {
     if (acceptors.size >= this.quorum) instance.isChosen = true;
   }
 
-  #onAdvance(event: EventOf<'advance'>, record: Known): void {
+  #onAdvance(event: EventOf<'advance'>, record: ServerRecord): void {
     const { instanceNumber, link } = event;
     const before = this.#chains.get(record.instanceNumber) ?? EMPTY_CHAIN;
     const chain = this.#chains.get(instanceNumber) ?? chainAfter(before, event);
@@ -222,7 +222,7 @@ export class Past {
     for (const effect of effects) if ('request' in effect) this.effects.add(effect.update);
   }
 
-  #onLease({ at, what, holder, server, lastsMs }: EventOf<'lease'>, record: Known): void {
+  #onLease({ at, what, holder, server, lastsMs }: EventOf<'lease'>, record: ServerRecord): void {
     if (what === 'ours') {
       this.lastMaster = server;
       record.reignsUntil = at + lastsMs;

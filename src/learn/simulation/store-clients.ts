@@ -7,11 +7,11 @@
  * must also match those of a separate state machine, which applies each chosen command once.
  */
 
-import { Answers } from '../../beyond/store/client-table.ts';
+import { ClientTable } from '../../beyond/store/client-table.ts';
 import { KeyValue } from '../../beyond/store/key-value.ts';
-import { singlesOf } from '../../beyond/store/links.ts';
-import { holderIn, tokenIn } from '../../beyond/store/locks.ts';
-import { spelled, wordsOf } from '../../beyond/store/state-machine.ts';
+import { unbatchLink } from '../../beyond/store/links.ts';
+import { parseLockHolder, parseLockToken } from '../../beyond/store/locks.ts';
+import { quoteWord, splitWords } from '../../beyond/store/state-machine.ts';
 import {
   isUpdate,
   type Link,
@@ -19,14 +19,14 @@ import {
   type RequestId,
   type UpdateLink,
 } from '../../chain.ts';
-import type { Inquiry } from '../../client/session.ts';
-import { askedOfLock } from '../checker/lock-history.ts';
+import type { SessionRequest } from '../../client/session.ts';
+import { parseLockLine } from '../checker/lock-history.ts';
 import type { StoreOperation } from '../checker/store-history.ts';
 import { hashText } from './random.ts';
-import { FEW_CLIENTS } from './replicas.ts';
+import { SMALL_CLIENT_TABLE_SIZE } from './replicas.ts';
 
 /** A register operation from a schedule. For a store, it is translated to a command or query. */
-export type Asked = Extract<Inquiry, { type: 'request' | 'read' }>;
+export type RegisterOperation = Extract<SessionRequest, { type: 'request' | 'read' }>;
 
 /** Keys that are only set and read, keys that hold texts, and keys that hold numbers. */
 const REGISTER_KEYS = ['r0', 'r1', 'r2'] as const;
@@ -42,9 +42,9 @@ const VERSIONED_KEYS = ['v0', 'v1'] as const;
 const KEYS = [...REGISTER_KEYS, ...TEXT_KEYS, ...NUMBER_KEYS];
 
 /** Returns the store command for a fire-and-forget value of a schedule. */
-export function commandOf(value: string): string {
+export function toStoreCommand(value: string): string {
   const hash = hashText(value) >>> 0;
-  if (hash % 4 > 0) return `set ${REGISTER_KEYS[hash % 3]} ${spelled(value)}`;
+  if (hash % 4 > 0) return `set ${REGISTER_KEYS[hash % 3]} ${quoteWord(value)}`;
   if (hash % 8 > 0) {
     const key = pick(VERSIONED_KEYS, hash);
     return `set ${key} ${JSON.stringify(`${value} é`)} if ${pickCondition(hash)}`;
@@ -61,7 +61,7 @@ function pickCondition(hash: number): string {
 const OPERATIONS_PER_KEY = 60;
 
 /** A generator of store operations, which builds on the answers that clients have received. */
-export class StoreQuestions {
+export class StoreWorkload {
   /** The last value that any client saw for each key. */
   readonly #lastSeenValues = new Map<string, string>();
   /** All tokens that clients have seen for each lock. */
@@ -74,11 +74,11 @@ export class StoreQuestions {
    * lock; the caller must then also record the servers' lock expiry commands in the history.
    */
   inquiry(
-    operation: Asked,
+    operation: RegisterOperation,
     seed: string,
     hasQuorumReads: boolean,
     owner: string | null = null,
-  ): Inquiry {
+  ): SessionRequest {
     this.#operationCount += 1;
     const hash = hashText(seed) >>> 0;
     if (operation.type === 'request') {
@@ -100,15 +100,15 @@ export class StoreQuestions {
 
   /** Records the answer to an operation. */
   told({ line, answer }: StoreOperation): void {
-    const lockOperation = askedOfLock(line);
+    const lockOperation = parseLockLine(line);
     if (lockOperation !== null) return this.#recordToken(lockOperation.name, answer ?? '');
-    const [verb, key = '', ...values] = wordsOf(line) ?? [];
+    const [verb, key = '', ...values] = splitWords(line) ?? [];
     if (verb === 'get' || verb === 'add') this.#lastSeenValues.set(key, answer ?? '');
     else if (answer?.startsWith('ok') === true) this.#lastSeenValues.set(key, values.at(-1) ?? '');
   }
 
   #recordToken(name: string, answer: string): void {
-    const token = tokenIn(answer) ?? holderIn(answer)?.token;
+    const token = parseLockToken(answer) ?? parseLockHolder(answer)?.token;
     if (token === undefined) return;
     const tokens = this.#tokens.get(name) ?? [];
     if (tokens.at(-1) !== token) this.#tokens.set(name, [...tokens, token]);
@@ -128,7 +128,7 @@ export class StoreQuestions {
       case 1:
         return `unlock ${name} ${token}`;
       case 2:
-        return `set ${FENCED_KEY} ${spelled(value)} if-token ${name} ${token}`;
+        return `set ${FENCED_KEY} ${quoteWord(value)} if-token ${name} ${token}`;
       default:
         return `lock ${name} ${owner} ${forMs}`;
     }
@@ -137,22 +137,22 @@ export class StoreQuestions {
   #command(value: string, hash: number): string {
     const textKey = this.#pickKey(TEXT_KEYS, hash);
     const numberKey = this.#pickKey(NUMBER_KEYS, hash);
-    const lastSeen = (key: string) => spelled(this.#lastSeenValues.get(key) ?? value);
+    const lastSeen = (key: string) => quoteWord(this.#lastSeenValues.get(key) ?? value);
     switch (hash % 10) {
       case 0:
       case 1:
         return `add ${numberKey} ${hash % 1_000}`;
       case 2:
       case 3:
-        return `swap ${textKey} ${lastSeen(textKey)} ${spelled(value)}`;
+        return `swap ${textKey} ${lastSeen(textKey)} ${quoteWord(value)}`;
       case 4:
         return `swap ${numberKey} ${lastSeen(numberKey)} ${hash}`;
       case 5:
         return `delete ${hash % 16 < 8 ? textKey : numberKey}`;
       case 6:
-        return `set ${textKey} ${spelled(value)}`;
+        return `set ${textKey} ${quoteWord(value)}`;
       default:
-        return commandOf(value);
+        return toStoreCommand(value);
     }
   }
 
@@ -170,9 +170,9 @@ function pick(keys: readonly string[], hash: number): string {
 }
 
 /** The reference model of a store, computed from the chosen links. */
-export class StoreTruth {
+export class StoreModel {
   readonly #machine = new KeyValue();
-  readonly #clientTable = new Answers(FEW_CLIENTS);
+  readonly #clientTable = new ClientTable(SMALL_CLIENT_TABLE_SIZE);
   readonly #answers = new Map<RequestId, string>();
   /** The state before each instance, as a snapshot of the machine. */
   readonly #states = new Map<number, readonly unknown[]>();
@@ -183,7 +183,7 @@ export class StoreTruth {
    */
   apply(link: Link, instanceNumber: number): readonly (UpdateLink | RequestedLink)[] {
     if (!this.#states.has(1)) this.#states.set(1, [...this.#machine.snapshot()]);
-    const effects = singlesOf(link)
+    const effects = unbatchLink(link)
       .filter(isUpdate)
       .filter((command) => this.#execute(command, instanceNumber));
     this.#states.set(instanceNumber + 1, [...this.#machine.snapshot()]);

@@ -9,7 +9,7 @@
 import type { Uid } from '../../composable-paxos.ts';
 import { WrongStorageError } from '../../trouble/storage-ids.ts';
 import { MachineClock } from './clock.ts';
-import { Machine, type Surroundings } from './machine.ts';
+import { Machine, type MachineHost } from './machine.ts';
 import type { World } from './world.ts';
 
 /**
@@ -28,7 +28,7 @@ export function isKnownToAll({ machines, founders }: World, uid: Uid): boolean {
 /** Creates a machine with an empty disk for server `uid`. The caller starts it. */
 export function createWipedMachine(world: World, uid: Uid): Machine {
   const { founders, replicaClass, skippedSaveSteps, hasJournals } = world;
-  const host: Surroundings = {
+  const host: MachineHost = {
     seed: `${world.seed}/wiped at ${world.nowMs}`,
     founders,
     replicaClass,

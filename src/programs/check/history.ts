@@ -2,9 +2,9 @@
  * Checks that a client history of a register or a store is linearizable, and formats the result.
  */
 
-import { contradictionIn, type History } from '../../learn/checker/history.ts';
+import { findHistoryContradiction, type History } from '../../learn/checker/history.ts';
 import type { Operation } from '../../learn/checker/register-history.ts';
-import { headlineOf } from '../../learn/checker/violation.ts';
+import { formatViolationHeadline } from '../../learn/checker/violation.ts';
 import { readHistory } from '../common/read-history.ts';
 
 /** The number of the invariant that a false or stale answer violates. */
@@ -23,7 +23,7 @@ export interface CheckedHistory extends History {
  */
 export function checkHistory(paths: readonly string[]): CheckedHistory {
   const { operations, ofStore: storeOperations, remarks } = readHistory(paths);
-  const contradiction = contradictionIn({ operations, ofStore: storeOperations });
+  const contradiction = findHistoryContradiction({ operations, ofStore: storeOperations });
   const isLinearizable = contradiction === null;
   const kind = storeOperations.length > 0 ? 'store' : 'register';
   const verdict = `the answers are ${isLinearizable ? '' : 'not '}those of one ${kind}`;
@@ -31,7 +31,7 @@ export function checkHistory(paths: readonly string[]): CheckedHistory {
     ...remarks.map((remark) => `note: ${remark}`),
     `${summarizeHistory([...operations, ...storeOperations])}: ${verdict}`,
   ];
-  if (!isLinearizable) lines.push(headlineOf(INVARIANT), `  ${contradiction}`);
+  if (!isLinearizable) lines.push(formatViolationHeadline(INVARIANT), `  ${contradiction}`);
   return { operations, ofStore: storeOperations, isRight: isLinearizable, lines };
 }
 

@@ -1,12 +1,12 @@
 /** Checks the traces of real servers against the invariants, and formats a violation. */
 import type { Uid } from '../../composable-paxos.ts';
 import { Invariants, type Violation } from '../../learn/checker/invariants/checker.ts';
-import { headlineOf, placeInRun } from '../../learn/checker/violation.ts';
+import { formatViolationHeadline, formatViolationLocation } from '../../learn/checker/violation.ts';
 import type { ServerState } from '../../state.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 
 /** The events of a run, as an array or a stream, and the servers that they belong to. */
-export interface Recorded {
+export interface RecordedRun {
   /** The initial server states of traces that start in the middle of the run. */
   readonly resumed: readonly ServerState[];
   readonly uids: readonly Uid[];
@@ -19,7 +19,7 @@ export interface Recorded {
   readonly cutAt?: TraceEvent | null;
 }
 
-export interface Checked {
+export interface TraceCheckResult {
   /** The first violation, or null. Later events are read and counted, but not checked. */
   readonly violation: Violation | null;
   readonly events: number;
@@ -31,7 +31,7 @@ export interface Checked {
  * Checks traces against the invariants. `isHealed` means that the run ended without faults, so the
  * servers that are still running must have caught up.
  */
-export function checkTraces(run: Recorded, isHealed: boolean): Checked {
+export function checkTraces(run: RecordedRun, isHealed: boolean): TraceCheckResult {
   const { uids, traced, resumed, events } = run;
   const invariants = new Invariants(uids, traced, resumed);
   let violation: Violation | null = null;
@@ -56,8 +56,8 @@ export function describeViolation(
   locate: (event: TraceEvent) => string,
 ): readonly string[] {
   const { event, why } = violation;
-  const place = placeInRun(violation);
-  const lines = [headlineOf(violation.invariant)];
+  const place = formatViolationLocation(violation);
+  const lines = [formatViolationHeadline(violation.invariant)];
   if (event !== null) lines.push(`  ${locate(event)}: ${place}`);
   return [...lines, `  ${why}`];
 }

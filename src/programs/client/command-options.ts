@@ -1,11 +1,11 @@
 /** The options of `client.ts` that run a command: while a lock is held, or when a key changes. */
 
 import { isKey, MAX_KEY_LENGTH } from '../../beyond/store/key-value.ts';
-import { isLockName, MOST_LOCK_MS } from '../../beyond/store/locks.ts';
-import { wholeNumber } from '../../shell/program.ts';
+import { isLockName, MAX_LOCK_MS } from '../../beyond/store/locks.ts';
+import { parseWholeNumber } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
-import type { Holding } from './hold.ts';
-import type { Watched } from './on-change.ts';
+import type { LockedTask } from './hold.ts';
+import type { KeyWatch } from './on-change.ts';
 
 export interface CommandFlags {
   readonly hold?: string;
@@ -15,8 +15,8 @@ export interface CommandFlags {
 }
 
 export type CommandTask =
-  | ({ readonly kind: 'hold' } & Holding)
-  | ({ readonly kind: 'on change' } & Watched);
+  | ({ readonly kind: 'hold' } & LockedTask)
+  | ({ readonly kind: 'on change' } & KeyWatch);
 
 const DEFAULT_LOCK_MS = 30_000;
 /** A shorter lock would leave no time to renew it. */
@@ -48,7 +48,7 @@ export function splitAtCommand(
  * Returns the task for `--hold` or `--on-change`, or null if neither is given. Throws a
  * `UsageError` if the flags are invalid.
  */
-export function commandTaskOf(
+export function parseCommandTask(
   { hold: name, for: lifetimeText, onChange: key, wait }: CommandFlags,
   command: readonly string[] | null,
   value: string | undefined,
@@ -84,6 +84,6 @@ function parseHoldTask(
   const lifetimeMs =
     lifetimeText === undefined
       ? DEFAULT_LOCK_MS
-      : wholeNumber('--for', lifetimeText, MIN_LOCK_MS, MOST_LOCK_MS);
+      : parseWholeNumber('--for', lifetimeText, MIN_LOCK_MS, MAX_LOCK_MS);
   return { kind: 'hold', name, forMs: lifetimeMs, command };
 }

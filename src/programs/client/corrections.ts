@@ -1,9 +1,14 @@
 /** Suggests a corrected command line after a mistake in the client's server or value argument. */
 import type { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
-import { chosenCluster, normalUid, uidNamed } from '../../shell/config/cluster-file.ts';
-import { type Correction, classify, findOption, respelled } from '../../shell/config/typos.ts';
-import { describe, UsageError } from '../../shell/runtime/failure.ts';
+import { loadCluster, normalizeUid, parseServerName } from '../../shell/config/cluster-file.ts';
+import {
+  type Correction,
+  classifyArguments,
+  findOption,
+  fixFlagSpelling,
+} from '../../shell/config/typos.ts';
+import { describeError, UsageError } from '../../shell/runtime/failure.ts';
 import { commandLine } from '../../shell/runtime/invocation.ts';
 import { UID } from '../../wire/shapes.ts';
 
@@ -13,7 +18,7 @@ const QUERY_FLAGS = ['--status', '--watch', '--members', '--read'];
 const NO_VALUE_FLAGS =
   '--status --watch --members --transfer --add --remove --replace --on-change'.split(' ');
 
-const isServer = (word: string) => UID.test(normalUid(word));
+const isServer = (word: string) => UID.test(normalizeUid(word));
 
 /**
  * Corrects a value that lacks its quotes, or that starts with a dash. `suggestedOperands` is
@@ -25,8 +30,8 @@ export function correctValue(
   respelledArgs: readonly string[],
 ): Correction | null {
   // In `A hello wait` the last word is a flag. In `A do not wait here` it is not.
-  const isRespelled = classify(command, respelledArgs).operands.length <= 2;
-  const classified = classify(command, isRespelled ? respelledArgs : typedArgs);
+  const isRespelled = classifyArguments(command, respelledArgs).operands.length <= 2;
+  const classified = classifyArguments(command, isRespelled ? respelledArgs : typedArgs);
   const { operands, unknown } = classified;
   const isFlag = (word: string) => findOption(command, word) !== undefined;
   const hasServer = isServer(operands[0] ?? '') && !classified.options.includes('--any');
@@ -59,17 +64,17 @@ export function correctValue(
  * Returns the server that the first operand names. If it names none, throws a `UsageError` with
  * the command that was probably meant.
  */
-export function serverNamed(
+export function parseServerOperand(
   command: Command,
   args: readonly string[],
   [first = '', second]: readonly string[],
 ): Uid {
   try {
-    return uidNamed(first);
+    return parseServerName(first);
   } catch (error) {
-    if (args.includes('--')) throw new UsageError(`${describe(error)}; see --help`);
-    const [server = 'A'] = chosenCluster(command.opts()['cluster']).keys();
-    const { options } = classify(command, respelled(command, args));
+    if (args.includes('--')) throw new UsageError(`${describeError(error)}; see --help`);
+    const [server = 'A'] = loadCluster(command.opts()['cluster']).keys();
+    const { options } = classifyArguments(command, fixFlagSpelling(command, args));
     const takesNoValue = options.some((flag) => NO_VALUE_FLAGS.includes(flag));
     const suggestedOperands = takesNoValue
       ? [server]
@@ -77,7 +82,7 @@ export function serverNamed(
     const isValue = suggestedOperands[1]?.startsWith(first) === true;
     const advice = isValue ? 'to send it as a value, name a server first' : 'try';
     const corrected = commandLine(command.name(), [...suggestedOperands, ...options]);
-    throw new UsageError(`${describe(error)}; ${advice}: ${corrected}`);
+    throw new UsageError(`${describeError(error)}; ${advice}: ${corrected}`);
   }
 }
 

@@ -8,16 +8,16 @@
  */
 import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { spelled, wordsOf } from '../../beyond/store/state-machine.ts';
-import type { Inquiry } from '../../client/session.ts';
-import { describe, Failure } from '../../shell/runtime/failure.ts';
+import { quoteWord, splitWords } from '../../beyond/store/state-machine.ts';
+import type { SessionRequest } from '../../client/session.ts';
+import { describeError, Failure } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
-import type { Ask } from './hold.ts';
-import { aborted } from './watch.ts';
-import type { Held } from './words.ts';
+import type { SendRequest } from './hold.ts';
+import { whenAborted } from './watch.ts';
+import type { KeyState } from './words.ts';
 
 /** A key, and the command to run when it changes. If the command is empty, the value is printed. */
-export interface Watched {
+export interface KeyWatch {
   readonly key: string;
   readonly command: readonly string[];
 }
@@ -26,17 +26,17 @@ const POLL_INTERVAL_MS = 500;
 const REQUEST_TIMEOUT_MS = 5_000;
 
 /** Polls the key until `signal` aborts. On each change, calls `show` or runs the command. */
-export async function onChange(
-  sendRequest: Ask,
-  { key, command }: Watched,
-  show: (keyState: Held) => void,
+export async function watchKey(
+  sendRequest: SendRequest,
+  { key, command }: KeyWatch,
+  show: (keyState: KeyState) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const query = `entry ${spelled(key)}`;
-  let request: Inquiry = { type: 'quorum_query', query };
+  const query = `entry ${quoteWord(key)}`;
+  let request: SessionRequest = { type: 'quorum_query', query };
   let latest: string | null | undefined;
   let isUnreachable = false;
-  const abortion = aborted(signal);
+  const abortion = whenAborted(signal);
   while (!signal.aborted) {
     const result = await Promise.race([sendRequest(request, REQUEST_TIMEOUT_MS), abortion]);
     if (result === null) return;
@@ -60,15 +60,15 @@ export async function onChange(
   }
 }
 
-function parseEntry(key: string, entry: string | null): Held {
-  const [version = null, value = null] = entry === null ? [] : (wordsOf(entry) ?? []);
+function parseEntry(key: string, entry: string | null): KeyState {
+  const [version = null, value = null] = entry === null ? [] : (splitWords(entry) ?? []);
   return { key, value, version };
 }
 
 /** Runs the command and waits for it. A failure is printed, and does not stop the polling. */
 function runCommand(
   [program = '', ...args]: readonly string[],
-  { key, value, version }: Held,
+  { key, value, version }: KeyState,
   signal: AbortSignal,
 ): Promise<void> {
   const { KEY_VALUE: _, KEY_VERSION: __, ...inherited } = process.env;
@@ -82,7 +82,7 @@ function runCommand(
     }
     const child = spawn(program, args, { stdio: 'inherit', env, signal });
     child.once('error', (error) => {
-      if (!signal.aborted) printError(`cannot be run: ${describe(error)}`);
+      if (!signal.aborted) printError(`cannot be run: ${describeError(error)}`);
       if (child.pid === undefined) resolve();
     });
     child.once('exit', (code, exitSignal) => {

@@ -3,9 +3,9 @@ import type { Interface } from 'node:readline/promises';
 import { Failure } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
 import { MAX_VALUE_BYTES } from '../../wire/fields.ts';
-import { openLines, whyTooLong } from '../common/line-input.ts';
-import { whyNoValue } from './options.ts';
-import { sayUnknownFate } from './words.ts';
+import { checkLineLength, createLineReader } from '../common/line-input.ts';
+import { validateValue } from './options.ts';
+import { formatUnknownOutcome } from './words.ts';
 
 const PROMPT = 'value> ';
 /** Words that exit the prompt instead of being sent as a value. */
@@ -28,7 +28,7 @@ export async function promptForValues(
   output: NodeJS.WritableStream,
   set: SetValue,
 ): Promise<void> {
-  const lines = openLines({ input, output, prompt: PROMPT }, MAX_VALUE_BYTES);
+  const lines = createLineReader({ input, output, prompt: PROMPT }, MAX_VALUE_BYTES);
   // After Ctrl-D the terminal leaves raw mode, so Ctrl-C arrives as a signal and not as a key.
   const interrupt = () => lines.emit('SIGINT');
   process.on('SIGINT', interrupt);
@@ -88,7 +88,7 @@ class ValuePrompt {
       return;
     }
     try {
-      const refusal = whyTooLong(value, MAX_VALUE_BYTES) ?? whyNoValue(value);
+      const refusal = checkLineLength(value, MAX_VALUE_BYTES) ?? validateValue(value);
       this.#print(refusal ?? (await this.#setUnlessInterrupted(value)));
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
@@ -99,7 +99,7 @@ class ValuePrompt {
 
   async #setUnlessInterrupted(value: string): Promise<string> {
     const outcome = await Promise.race([this.#setValue(value), this.#interruption]);
-    if (outcome === null) throw new Failure(`given up: ${sayUnknownFate(value)}`);
+    if (outcome === null) throw new Failure(`given up: ${formatUnknownOutcome(value)}`);
     return outcome;
   }
 

@@ -10,8 +10,8 @@ import { constants } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import type { Writable } from 'node:stream';
 import { onSignal } from '../../shell/program.ts';
-import { codeOf, describe } from '../../shell/runtime/failure.ts';
-import { SleeplessClock } from '../../time/suspend-aware-clock.ts';
+import { describeError, errorCodeOf } from '../../shell/runtime/failure.ts';
+import { SuspendAwareClock } from '../../time/suspend-aware-clock.ts';
 
 const CANNOT_RUN_EXIT_CODE = 126;
 const NOT_FOUND_EXIT_CODE = 127;
@@ -22,10 +22,10 @@ const SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'] as const;
 const MAX_GRACE_MS = 2_000;
 const POLL_INTERVAL_MS = 100;
 
-const clock = new SleeplessClock({ now: () => performance.now(), wallNow: () => Date.now() });
+const clock = new SuspendAwareClock({ now: () => performance.now(), wallNow: () => Date.now() });
 
 /** Returns a monotonic time in milliseconds that includes time spent in system sleep. */
-export function now(): number {
+export function suspendAwareNow(): number {
   return clock.now();
 }
 
@@ -50,7 +50,7 @@ function buildExecLine(environment: NodeJS.ProcessEnv): string {
   return `exec ${nonShellVariables.length > 0 ? `env --${settings.join('')} ` : ''}"$@" 3<&-`;
 }
 
-export interface Command {
+export interface LockedCommand {
   /** The name of the lock under which the command runs. */
   readonly name: string;
   /** The lifetime of the lock. */
@@ -58,7 +58,7 @@ export interface Command {
   readonly command: readonly string[];
 }
 
-export class Running {
+export class LockedProcess {
   readonly #child: ChildProcess;
   readonly #watchdog: ChildProcess;
   readonly graceMs: number;
@@ -72,7 +72,7 @@ export class Running {
   #killAtMs = Number.POSITIVE_INFINITY;
   readonly #pollTimer = setInterval(() => this.#checkDeadline(), POLL_INTERVAL_MS);
 
-  constructor({ name, forMs, command }: Command, token: number) {
+  constructor({ name, forMs, command }: LockedCommand, token: number) {
     const env = { ...process.env, LOCK_NAME: name, LOCK_TOKEN: `${token}` };
     this.graceMs = Math.min(MAX_GRACE_MS, forMs / 5);
     const detached = true;
@@ -104,12 +104,12 @@ export class Running {
     if (this.whyEnded !== null) return;
     this.whyEnded = reason;
     this.#kill('SIGTERM');
-    this.#killAtMs = Math.min(now() + this.graceMs, this.#deadlineMs);
+    this.#killAtMs = Math.min(suspendAwareNow() + this.graceMs, this.#deadlineMs);
     this.#checkDeadline();
   }
 
   #checkDeadline(): void {
-    const nowMs = now();
+    const nowMs = suspendAwareNow();
     if (nowMs >= this.#deadlineMs - this.graceMs) this.end('it was not renewed in time');
     if (nowMs >= this.#killAtMs) this.#kill('SIGKILL');
   }
@@ -129,8 +129,8 @@ export class Running {
       };
       this.#child.once('error', (error) => {
         if (this.#child.pid !== undefined) return;
-        console.error(`error: cannot start sh to run the command: ${describe(error)}`);
-        finish(codeOf(error) === 'ENOENT' ? NOT_FOUND_EXIT_CODE : CANNOT_RUN_EXIT_CODE);
+        console.error(`error: cannot start sh to run the command: ${describeError(error)}`);
+        finish(errorCodeOf(error) === 'ENOENT' ? NOT_FOUND_EXIT_CODE : CANNOT_RUN_EXIT_CODE);
       });
       this.#child.once('exit', (code, signal) => {
         this.#kill('SIGKILL'); // no descendant may keep running without the lock
@@ -145,7 +145,7 @@ export class Running {
     try {
       process.kill(-pid, signal);
     } catch (error) {
-      if (codeOf(error) !== 'ESRCH') throw error; // ESRCH: the group has already exited
+      if (errorCodeOf(error) !== 'ESRCH') throw error; // ESRCH: the group has already exited
     }
   }
 }

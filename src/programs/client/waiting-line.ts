@@ -11,7 +11,7 @@ import type { ClientMessage } from '../../messages.ts';
 
 const LONG_WAIT_MS = 3_000;
 
-export class WaitingLine {
+export class WaitIndicator {
   readonly #output: NodeJS.WritableStream & { readonly isTTY?: boolean };
   readonly #now: () => number;
   #isShown = false;

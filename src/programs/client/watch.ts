@@ -3,7 +3,12 @@
  */
 import { clearScreenDown, cursorTo, moveCursor } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Report, sayRound, sayStatusLine, statusJson } from './words.ts';
+import {
+  formatClusterStatus,
+  formatStatusJson,
+  formatStatusLine,
+  type ServerStatus,
+} from './words.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 
@@ -15,20 +20,20 @@ export interface Screen {
 }
 
 /** Calls `fetchReports` once a second and prints the reports, until `signal` aborts. */
-export async function watch(
-  fetchReports: () => Promise<readonly Report[]>,
+export async function watchStatus(
+  fetchReports: () => Promise<readonly ServerStatus[]>,
   screen: Screen & NodeJS.WritableStream,
   isJson: boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  const abortion = aborted(signal);
+  const abortion = whenAborted(signal);
   let isFirst = true;
   while (!signal.aborted) {
     const nextRound = pause(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
     const reports = await Promise.race([fetchReports(), abortion]);
     if (reports === null) return;
-    if (isJson) screen.write(`[${reports.map(statusJson).join(',')}]\n`);
-    else if (screen.isTTY !== true) screen.write(`${sayRound(reports)}\n`);
+    if (isJson) screen.write(`[${reports.map(formatStatusJson).join(',')}]\n`);
+    else if (screen.isTTY !== true) screen.write(`${formatClusterStatus(reports)}\n`);
     else showInPlace(reports, screen, isFirst);
     isFirst = false;
     await nextRound;
@@ -36,13 +41,13 @@ export async function watch(
 }
 
 function showInPlace(
-  reports: readonly Report[],
+  reports: readonly ServerStatus[],
   screen: Screen & NodeJS.WritableStream,
   isFirst: boolean,
 ): void {
   const lines = [
     'Ctrl-C ends',
-    ...reports.map((report) => sayStatusLine(report, usableColumns(screen))),
+    ...reports.map((report) => formatStatusLine(report, usableColumns(screen))),
   ];
   if (!isFirst) {
     moveCursor(screen, 0, -lines.length);
@@ -61,7 +66,7 @@ function usableColumns({ columns }: Screen): number {
 }
 
 /** Resolves when the signal aborts. */
-export function aborted(signal: AbortSignal): Promise<null> {
+export function whenAborted(signal: AbortSignal): Promise<null> {
   return new Promise((resolve) => {
     signal.addEventListener('abort', () => resolve(null), { once: true });
   });

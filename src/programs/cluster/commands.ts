@@ -3,20 +3,20 @@
  * Commands for server and network faults accept the same syntax as in stories.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { normalUid } from '../../shell/config/cluster.ts';
+import { normalizeUid } from '../../shell/config/cluster.ts';
 import { closestName } from '../../shell/config/typos.ts';
-import { whyNoValue } from '../client/options.ts';
+import { validateValue } from '../client/options.ts';
 import type { Direction } from '../common/udp-relay.ts';
 
 /** A lifecycle action on a server process. */
-export type Turn = 'kill' | 'stop' | 'start' | 'restart' | 'pause' | 'resume';
+export type ServerAction = 'kill' | 'stop' | 'start' | 'restart' | 'pause' | 'resume';
 
-export type Command =
+export type ClusterCommand =
   | { readonly kind: 'fire' | 'set'; readonly server: Uid; readonly value: string }
   | { readonly kind: 'read'; readonly server: Uid; readonly isLocal: boolean }
   /** A null `server` means all servers. */
   | { readonly kind: 'status'; readonly server: Uid | null }
-  | { readonly kind: Turn; readonly server: Uid }
+  | { readonly kind: ServerAction; readonly server: Uid }
   | { readonly kind: 'cut'; readonly directions: readonly Direction[] }
   /** The command `heal`. Without `directions`, all cuts and the packet loss are removed. */
   | { readonly kind: 'mend'; readonly directions?: readonly Direction[] }
@@ -34,7 +34,7 @@ interface CommandSpec {
   /** The help lines: syntax and description. */
   readonly help: readonly (readonly [usage: string, does: string])[];
   /** Parses the arguments. Returns an error message if they are invalid. */
-  readonly parse: (args: string, uids: readonly Uid[]) => Command | string;
+  readonly parse: (args: string, uids: readonly Uid[]) => ClusterCommand | string;
   /** Returns the Tab completions of the arguments. Omitted if the command takes none. */
   readonly completions?: (uids: readonly Uid[]) => readonly string[];
 }
@@ -113,7 +113,7 @@ const COMMAND_SPECS: readonly CommandSpec[] = [
 export const COMMANDS = COMMAND_SPECS.flatMap(({ help }) => help);
 
 /** Parses a line. Returns an error message if it is invalid. */
-export function readCommand(line: string, uids: readonly Uid[]): Command | string {
+export function parseClusterCommand(line: string, uids: readonly Uid[]): ClusterCommand | string {
   const [, word = '', args = ''] = /^(\S+)\s*(.*)$/su.exec(line.trim()) ?? [];
   const spec = findSpec(word.toLowerCase());
   if (spec !== undefined) return spec.parse(args, uids);
@@ -127,7 +127,7 @@ export function readCommand(line: string, uids: readonly Uid[]): Command | strin
 }
 
 /** Returns the Tab completions of a line, each as a whole line. */
-export function completionsOf(line: string, uids: readonly Uid[]): readonly string[] {
+export function completeClusterCommand(line: string, uids: readonly Uid[]): readonly string[] {
   const [, word = '', separator = '', args = ''] = /^(\S*)(\s*)(.*)$/su.exec(line) ?? [];
   if (separator === '') {
     const all = COMMAND_SPECS.flatMap(({ names, completions }) => {
@@ -146,7 +146,7 @@ function findSpec(name: string): CommandSpec | undefined {
 }
 
 function serverActionSpec(
-  kind: Turn,
+  kind: ServerAction,
   description: string,
   ...aliases: readonly string[]
 ): CommandSpec {
@@ -164,13 +164,17 @@ function noArgumentSpec(kind: 'help' | 'quit', description: string): CommandSpec
   return { names: [kind], help: [[kind, description]], parse };
 }
 
-function parseWrite(kind: 'fire' | 'set', args: string, uids: readonly Uid[]): Command | string {
+function parseWrite(
+  kind: 'fire' | 'set',
+  args: string,
+  uids: readonly Uid[],
+): ClusterCommand | string {
   const [, name = '', value = ''] = /^(\S+)\s*(.*)$/su.exec(args) ?? [];
-  const server = normalUid(name);
+  const server = normalizeUid(name);
   if (!uids.includes(server)) return describeBadServer(kind, name, uids);
   if (value === '') return `"${kind} ${server}" needs a value, like "${kind} ${server} hello"`;
   const unquoted = withoutQuotes(value);
-  return whyNoValue(unquoted) ?? { kind, server, value: unquoted };
+  return validateValue(unquoted) ?? { kind, server, value: unquoted };
 }
 
 /** Removes surrounding double quotes, which shell users put around text with spaces. */
@@ -184,9 +188,9 @@ function withoutQuotes(text: string): string {
   }
 }
 
-function parseRead(args: string, uids: readonly Uid[]): Command | string {
+function parseRead(args: string, uids: readonly Uid[]): ClusterCommand | string {
   const [name = '', local, ...more] = args.split(/\s+/);
-  const server = normalUid(name);
+  const server = normalizeUid(name);
   if (!uids.includes(server)) return describeBadServer('read', name, uids);
   if (more.length > 0 || (local !== undefined && local !== 'local')) {
     return '"read" takes a server and optionally "local", like "read A local"';
@@ -194,12 +198,12 @@ function parseRead(args: string, uids: readonly Uid[]): Command | string {
   return { kind: 'read', server, isLocal: local === 'local' };
 }
 
-function parseServerArgument<Kind extends 'status' | Turn>(
+function parseServerArgument<Kind extends 'status' | ServerAction>(
   kind: Kind,
   name: string,
   uids: readonly Uid[],
 ) {
-  const server = normalUid(name);
+  const server = normalizeUid(name);
   return uids.includes(server) ? { kind, server } : describeBadServer(kind, name, uids);
 }
 
@@ -213,10 +217,11 @@ function parseDirections(
   kind: 'cut' | 'mend',
   args: string,
   uids: readonly Uid[],
-): Command | string {
+): ClusterCommand | string {
   const [, left = '', operator = '|', right = remainingServers(left, uids)] =
-    /^([A-Z][A-Z0-9]*)(?:(\||->)([A-Z][A-Z0-9]*))?$/.exec(normalUid(args).replaceAll(/\s/g, '')) ??
-    [];
+    /^([A-Z][A-Z0-9]*)(?:(\||->)([A-Z][A-Z0-9]*))?$/.exec(
+      normalizeUid(args).replaceAll(/\s/g, ''),
+    ) ?? [];
   const name = kind === 'mend' ? 'heal' : kind;
   if (left === '') return `"${name}" must be followed by A, A->BC or A|BC`;
   const from = splitGroup(left);
@@ -247,13 +252,13 @@ function splitGroup(group: string): readonly Uid[] {
   return group.match(/[A-Z][0-9]*/g) ?? [];
 }
 
-function parseWait(args: string): Command | string {
+function parseWait(args: string): ClusterCommand | string {
   const ms = Number(args);
   if (/^\d+$/.test(args) && ms <= MAX_WAIT_MS) return { kind: 'wait', ms };
   return `"wait" must be followed by milliseconds, ${MAX_WAIT_MS} at most`;
 }
 
-function parseLoss(args: string): Command | string {
+function parseLoss(args: string): ClusterCommand | string {
   const probability = Number(args);
   if (/^\d*\.?\d+$/.test(args) && probability <= 1) return { kind: 'loss', probability };
   return '"loss" must be followed by a probability from 0 to 1, like 0.2';

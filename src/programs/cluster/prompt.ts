@@ -1,8 +1,8 @@
 /** An interactive prompt that prints asynchronous output above the line being typed. */
 import { clearScreenDown, cursorTo, moveCursor } from 'node:readline';
 import type { Interface } from 'node:readline/promises';
-import { type LineStream, Lines } from '../../shell/output/terminal.ts';
-import { MAX_COMMAND_BYTES, openLines, whyTooLong } from '../common/line-input.ts';
+import { type LineStream, LineWriter } from '../../shell/output/terminal.ts';
+import { checkLineLength, createLineReader, MAX_COMMAND_BYTES } from '../common/line-input.ts';
 
 export interface PromptOptions {
   readonly input: NodeJS.ReadableStream;
@@ -17,12 +17,12 @@ const PROMPT = 'cluster> ';
 
 export class ClusterPrompt {
   readonly #options: PromptOptions;
-  readonly #lines: Lines;
+  readonly #lines: LineWriter;
   #interface: Interface | null = null;
 
   constructor(options: PromptOptions) {
     this.#options = options;
-    this.#lines = new Lines(options.output);
+    this.#lines = new LineWriter(options.output);
   }
 
   /** Prints a line above the prompt. */
@@ -48,7 +48,7 @@ export class ClusterPrompt {
     const options = isTerminal
       ? { input, output, completer, terminal: true, prompt: PROMPT, signal }
       : { input, prompt: '', signal };
-    const lines = openLines(options, MAX_COMMAND_BYTES);
+    const lines = createLineReader(options, MAX_COMMAND_BYTES);
     this.#interface = lines;
     const aborted = new Promise<void>((resolve) => {
       signal.addEventListener('abort', () => resolve(), { once: true });
@@ -65,7 +65,7 @@ export class ClusterPrompt {
       if (isTerminal) lines.prompt();
       for await (const line of lines) {
         if (signal.aborted) break;
-        const lengthError = whyTooLong(line, MAX_COMMAND_BYTES);
+        const lengthError = checkLineLength(line, MAX_COMMAND_BYTES);
         if (lengthError !== null) this.say(`-- ${lengthError}`);
         const execution = lengthError !== null || line.trim() === '' ? null : execute(line);
         if (!isTerminal) await Promise.race([execution, aborted]);

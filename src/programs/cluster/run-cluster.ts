@@ -3,16 +3,16 @@ import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
 import { type Cluster, formatAddress } from '../../shell/config/cluster.ts';
-import { classify } from '../../shell/config/typos.ts';
-import { exitFrom, neverWaitFor, wantsColour } from '../../shell/output/terminal.ts';
-import { onSignal, parseArguments, untilRead, wholeNumber } from '../../shell/program.ts';
-import { describe } from '../../shell/runtime/failure.ts';
-import { asCalled, shellQuote } from '../../shell/runtime/invocation.ts';
+import { classifyArguments } from '../../shell/config/typos.ts';
+import { exitCleanly, makeNonBlocking, wantsColour } from '../../shell/output/terminal.ts';
+import { flushOutput, onSignal, parseArguments, parseWholeNumber } from '../../shell/program.ts';
+import { describeError } from '../../shell/runtime/failure.ts';
+import { adaptCommands, shellQuote } from '../../shell/runtime/invocation.ts';
 import { printable } from '../../trace/printable.ts';
-import { type PageOptions, pageOptionsOf, withPage } from '../common/served-page.ts';
+import { addListenOptions, type ListenOptions, parseListenOptions } from '../common/served-page.ts';
 import { LiveDiagram } from '../watch/live-diagram.ts';
-import { completionsOf } from './commands.ts';
-import { Director } from './director.ts';
+import { completeClusterCommand } from './commands.ts';
+import { ClusterCommandRunner } from './director.ts';
 import { LocalCluster } from './local-cluster.ts';
 import { ClusterPrompt } from './prompt.ts';
 
@@ -47,7 +47,7 @@ export async function runClusterProgram(
 ): Promise<void> {
   const defaultServers = configured === null ? '3' : 'those of config.ts';
   const examples = configured === null ? '' : START_HELP;
-  const command = withPage(new Command(name))
+  const command = addListenOptions(new Command(name))
     .description('Starts a cluster in this terminal, with a prompt for values and faults.')
     .option('-n, --servers <N>', `how many servers, 1 to 9 (default: ${defaultServers})`)
     .option('--master', 'elect a master, and let only it propose')
@@ -56,15 +56,15 @@ export async function runClusterProgram(
     .option('-v, --verbose', 'the servers show all events')
     .addHelpText('after', HELP + examples);
   const correct = (respelledArgs: readonly string[]) => {
-    const { operands, options, unknown } = classify(command, respelledArgs);
+    const { operands, options, unknown } = classifyArguments(command, respelledArgs);
     if (!/^[1-9]$/.test(operands.join(' ')) || unknown.length > 0) return null;
     const why = 'too many arguments: the number of servers follows --servers';
     return { why, args: [...options, '--servers', ...operands] };
   };
   parseArguments(command, args, { correct });
   const options = command.opts();
-  const servers = wholeNumber('--servers', options['servers'] ?? '3', 1, MAX_SERVERS);
-  const listenOptions = pageOptionsOf(command);
+  const servers = parseWholeNumber('--servers', options['servers'] ?? '3', 1, MAX_SERVERS);
+  const listenOptions = parseListenOptions(command);
   const preferredAddresses = options['servers'] === undefined ? configured : null;
   const letters = Array.from({ length: servers }, (_, index) => {
     return String.fromCharCode(CHAR_CODE_OF_A + index);
@@ -81,10 +81,10 @@ export async function runClusterProgram(
 
 async function runCluster(
   options: Parameters<typeof LocalCluster.prepare>[0],
-  listenOptions: PageOptions,
+  listenOptions: ListenOptions,
 ): Promise<void> {
   const terminals = [0, 1, 2].filter(isatty);
-  neverWaitFor(process.stdout, process.stderr);
+  makeNonBlocking(process.stdout, process.stderr);
   const prompt = createPrompt(options.uids);
   const writeLine = (line: string) => prompt.say(line);
   const cluster = await LocalCluster.prepare(options, writeLine);
@@ -98,9 +98,9 @@ async function runCluster(
     writeLine(printable(formatConnectHint(cluster, options.wanted ?? null)));
     await Promise.all(options.uids.map((uid) => cluster.start(uid)));
     const following = diagram.follow().catch((error) => {
-      writeLine(printable(`the diagram has ended: ${describe(error)}`));
+      writeLine(printable(`the diagram has ended: ${describeError(error)}`));
     });
-    const runner = await Director.join(cluster, writeLine);
+    const runner = await ClusterCommandRunner.join(cluster, writeLine);
     await prompt.run((line) => runner.obey(line, shutdown), shutdown.signal);
     runner.leave();
     diagram.close();
@@ -108,8 +108,8 @@ async function runCluster(
   } finally {
     await cluster.close();
   }
-  await untilRead();
-  exitFrom(terminals);
+  await flushOutput();
+  exitCleanly(terminals);
 }
 
 /** Returns a hint on how to reach this cluster with a client in another terminal. */
@@ -122,7 +122,7 @@ function formatConnectHint(
     preferredAddresses !== null &&
     formatAddresses(preferredAddresses) === formatAddresses(addresses)
   ) {
-    return asCalled(`in another terminal, try: npm run client ${uids[0]} hello`);
+    return adaptCommands(`in another terminal, try: npm run client ${uids[0]} hello`);
   }
   const why =
     preferredAddresses === null ? '' : 'the servers are not at the addresses of config.ts, so ';
@@ -136,7 +136,7 @@ function createPrompt(uids: readonly Uid[]): ClusterPrompt {
     input,
     output,
     isTerminal,
-    complete: (line) => completionsOf(line, uids),
+    complete: (line) => completeClusterCommand(line, uids),
   });
 }
 

@@ -3,8 +3,8 @@
  * middle of a line. Works for finished files and for files that are still growing.
  */
 import { closeSync, fstatSync, openSync, readSync, type Stats } from 'node:fs';
-import { describe, Failure } from '../../shell/runtime/failure.ts';
-import { isMarked, TextDecoding } from '../../shell/runtime/text-file.ts';
+import { describeError, Failure } from '../../shell/runtime/failure.ts';
+import { ChunkDecoder, hasByteOrderMark } from '../../shell/runtime/text-file.ts';
 
 const CHUNK_BYTES = 1 << 16;
 /** Far more than the longest event or operation, which has a few values of 32 KiB. */
@@ -21,7 +21,7 @@ export interface JsonLine {
 }
 
 /** A kind of file. `name` and `writer` are used in messages. */
-export interface Kind {
+export interface JsonLinesFormat {
   readonly name: string;
   readonly writer: string;
   /** Whether a line is the first after a (re)start of the writer. Null if it never restarts. */
@@ -36,15 +36,15 @@ export interface Kind {
  * So several torn lines may follow each other, but the next complete line must begin a run. Invalid
  * JSON anywhere else is an error.
  */
-export class JsonFile {
+export class JsonLinesReader {
   readonly path: string;
   /** Notes about the torn lines that were skipped. */
   readonly remarks: string[] = [];
-  readonly #format: Kind;
+  readonly #format: JsonLinesFormat;
   #file: number | null = null;
   #bytesRead = 0;
   /** The decoder for a file that an editor saved in another encoding. */
-  #decoding: TextDecoding | null = null;
+  #decoding: ChunkDecoder | null = null;
   /** Whether lines end with a lone CR, as on classic Mac OS. Each CR is then read as LF. */
   #hasCrLineEnds = false;
   /** The read buffer. Its first `#consumed` bytes have been consumed. */
@@ -54,7 +54,7 @@ export class JsonFile {
   /** The numbers of invalid lines that are not yet known to be torn writes. */
   #suspectLines: number[] = [];
 
-  constructor(format: Kind, path: string) {
+  constructor(format: JsonLinesFormat, path: string) {
     this.#format = format;
     this.path = path;
   }
@@ -127,7 +127,7 @@ export class JsonFile {
     });
     if (chunk.length === 0) return false;
     const isFirst = this.#bytesRead === 0;
-    if (isFirst && isMarked(chunk)) this.#decoding = new TextDecoding();
+    if (isFirst && hasByteOrderMark(chunk)) this.#decoding = new ChunkDecoder();
     this.#bytesRead += chunk.length;
     const decoded = Buffer.from(this.#withFile(() => this.#decoding?.decode(chunk) ?? chunk));
     if (isFirst)
@@ -146,7 +146,9 @@ export class JsonFile {
       this.#file ??= openSync(this.path, 'r');
       return action(this.#file);
     } catch (error) {
-      throw new Failure(`${this.#format.name} ${this.path} cannot be read: ${describe(error)}`);
+      throw new Failure(
+        `${this.#format.name} ${this.path} cannot be read: ${describeError(error)}`,
+      );
     }
   }
 

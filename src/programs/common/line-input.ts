@@ -20,9 +20,9 @@ const LINE_END_OR_KEY = /([\r\n\x03\x04\x08\x15\x17\x1a\x7f])/;
 
 /**
  * Creates a `readline` interface that cuts each line at `maxBytes` and discards the rest of it. A
- * caller that acts on lines must first ask `whyTooLong`.
+ * caller that acts on lines must first ask `checkLineLength`.
  */
-export function openLines(options: ReadLineOptions, maxBytes: number): Interface {
+export function createLineReader(options: ReadLineOptions, maxBytes: number): Interface {
   const source = options.input;
   const isTerminal = options.terminal ?? (options.output as Partial<ReadStream>)?.isTTY === true;
   const input = Object.assign(
@@ -38,8 +38,8 @@ export function openLines(options: ReadLineOptions, maxBytes: number): Interface
   return lines;
 }
 
-/** Returns the error for a line of `openLines` that exceeds `maxBytes`, or null if it fits. */
-export function whyTooLong(line: string, maxBytes: number): string | null {
+/** Returns the error for a line of `createLineReader` that exceeds `maxBytes`, or null if it fits. */
+export function checkLineLength(line: string, maxBytes: number): string | null {
   const fits = Buffer.byteLength(line) <= maxBytes && !line.includes(TRUNCATION_MARK);
   return fits ? null : `the line is longer than the limit of ${maxBytes} bytes, and is ignored`;
 }

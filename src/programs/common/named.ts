@@ -9,7 +9,7 @@ const MAX_SUGGESTIONS = 3;
  * Returns the row with this name. Throws a `UsageError` if there is none. The error refers to
  * `--help`, which must list all names.
  */
-export function named<Row extends { readonly name: string }>(
+export function findByName<Row extends { readonly name: string }>(
   option: string,
   name: string,
   rows: readonly Row[],

@@ -1,9 +1,9 @@
 /** `npm run simulate -- --outage`: one outage run for each seed, and how long recovery took. */
 import { performance } from 'node:perf_hooks';
 import { describeKind, type Kind } from '../../beyond/kinds.ts';
-import { flagsOf } from '../../beyond/shell/kind-flags.ts';
-import { drawOutage, type Outage, runOutage } from '../../learn/simulation/outage.ts';
-import { asCalled } from '../../shell/runtime/invocation.ts';
+import { flagsForKind } from '../../beyond/shell/kind-flags.ts';
+import { generateOutage, type Outage, runOutage } from '../../learn/simulation/outage.ts';
+import { adaptCommands } from '../../shell/runtime/invocation.ts';
 
 export interface OutageOptions {
   readonly firstSeed: number;
@@ -24,13 +24,15 @@ export function simulateOutages(options: OutageOptions): boolean {
     `${servers} ${describeKind(variant)}, an outage at half load, from seed ${firstSeed}`,
   );
   for (let seed = firstSeed; seed <= lastSeed && performance.now() < endMs; seed += 1) {
-    const outage = drawOutage(variant, seed, servers);
+    const outage = generateOutage(variant, seed, servers);
     console.log(`seed ${seed}: ${describeOutage(outage)}`);
     const recovery = runOutage(outage, variant);
     if ('failure' in recovery) {
       const command = ['npm run simulate -- --outage', `--seed ${seed} --servers ${servers}`];
       console.log(`  FAILED: ${recovery.failure}`);
-      console.log(`to repeat this run: ${asCalled([...command, ...flagsOf(variant)].join(' '))}`);
+      console.log(
+        `to repeat this run: ${adaptCommands([...command, ...flagsForKind(variant)].join(' '))}`,
+      );
       return false;
     }
     const { capacity, resumedMs, drainedMs } = recovery;

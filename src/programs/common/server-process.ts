@@ -2,14 +2,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { MAX_OUTPUT_BYTES, openLines } from './line-input.ts';
-import { argumentsOf } from './own-program.ts';
+import { createLineReader, MAX_OUTPUT_BYTES } from './line-input.ts';
+import { nodeArguments } from './own-program.ts';
 
 const PROJECT = join(import.meta.dirname, '..', '..', '..');
 const EXIT_WITH_PARENT_MODULE = 'src/programs/common/leash.ts';
 
 /** The listener for a server process's output and exit. */
-export interface ServerEars {
+export interface ServerProcessListener {
   /** Called for each line of output. `isStderr` means that it was on stderr. */
   said(line: string, isStderr: boolean): void;
   /** Called with the exit code or signal if the process exits without `kill` or `stop`. */
@@ -19,13 +19,17 @@ export interface ServerEars {
 export class ServerProcess {
   readonly #args: readonly string[];
   readonly #env: NodeJS.ProcessEnv;
-  readonly #listener: ServerEars;
+  readonly #listener: ServerProcessListener;
   #child: ChildProcess | null = null;
   /** Whether the exit was requested, and so is not reported to the listener. */
   #isExitRequested = false;
 
   /** `args` are passed to `server.ts`. `env` is added to the environment. */
-  constructor(args: readonly string[], listener: ServerEars, env: NodeJS.ProcessEnv = {}) {
+  constructor(
+    args: readonly string[],
+    listener: ServerProcessListener,
+    env: NodeJS.ProcessEnv = {},
+  ) {
     // Drop the shared key: the parent sends these servers unauthenticated datagrams.
     const { PAXOS_KEY: _sharedKey, ...inheritedEnv } = process.env;
     this.#args = args;
@@ -39,7 +43,7 @@ export class ServerProcess {
 
   /** Starts the server with these extra flags, and waits for its first output or its exit. */
   async start(...flags: readonly string[]): Promise<void> {
-    const nodeArgs = argumentsOf('server.ts', EXIT_WITH_PARENT_MODULE);
+    const nodeArgs = nodeArguments('server.ts', EXIT_WITH_PARENT_MODULE);
     const child = spawn(process.execPath, [...nodeArgs, ...this.#args, ...flags], {
       cwd: PROJECT,
       env: this.#env,
@@ -49,7 +53,7 @@ export class ServerProcess {
     this.#isExitRequested = false;
     const firstOutput = once(child.stdout, 'data');
     for (const streamName of ['stdout', 'stderr'] as const) {
-      const lines = openLines({ input: child[streamName] }, MAX_OUTPUT_BYTES);
+      const lines = createLineReader({ input: child[streamName] }, MAX_OUTPUT_BYTES);
       lines.on('line', (line) => this.#listener.said(line, streamName === 'stderr'));
     }
     const closed = once(child, 'close').then(() => {

@@ -1,18 +1,18 @@
 /** Lets the demo and the tests follow the traces of running servers and wait for events. */
 import { realpathSync, watch } from 'node:fs';
 import type { TraceEvent } from '../../trace/events.ts';
-import { Trace } from './trace.ts';
+import { TraceIterator } from './trace.ts';
 
 /** The polling interval, needed because a file watcher may miss changes. */
 const POLL_INTERVAL_MS = 200;
 
 /** A reader of a growing trace. `read` returns all events written so far. */
 export class TraceReader {
-  readonly #trace: Trace;
+  readonly #trace: TraceIterator;
   readonly #events: TraceEvent[] = [];
 
   constructor(path: string) {
-    this.#trace = new Trace(path, Date.now);
+    this.#trace = new TraceIterator(path, Date.now);
   }
 
   read(): readonly TraceEvent[] {
@@ -27,7 +27,7 @@ export class TraceReader {
 }
 
 /** A condition variable: `waitFor` checks its condition again on `ring` or when a file changes. */
-export class Bell {
+export class ConditionWaiter {
   #waiters: (() => void)[] = [];
   #watchers: { close(): void }[] = [];
 

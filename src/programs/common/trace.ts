@@ -1,26 +1,26 @@
 /** Reads one file written by `--trace FILE`: one event per line, possibly with torn lines. */
 import { existsSync, type Stats, statSync } from 'node:fs';
 import type { Uid } from '../../composable-paxos.ts';
-import { OLDER_PIECE } from '../../shell/output/trace-file.ts';
-import { codeOf, describe, Failure } from '../../shell/runtime/failure.ts';
+import { ROTATED_SUFFIX } from '../../shell/output/trace-file.ts';
+import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import { EventReader } from '../../trace/format.ts';
 import { isRecord } from '../../wire/shapes.ts';
-import { JsonFile, type JsonLine, type Kind } from './json-lines.ts';
+import { type JsonLine, type JsonLinesFormat, JsonLinesReader } from './json-lines.ts';
 
 /** The event types that may occur before a server has started. */
-export const BEFORE_START = ['start', 'resume', 'fail', 'lost', 'reject', 'address'];
+export const EVENTS_BEFORE_START = ['start', 'resume', 'fail', 'lost', 'reject', 'address'];
 
-const TRACE: Kind = {
+const TRACE: JsonLinesFormat = {
   name: 'the trace',
   writer: 'server',
   /** A torn line is followed by a restart, or by a `crash` from the program that killed it. */
   begins: (line) =>
-    isRecord(line) && [...BEFORE_START, 'crash'].some((event) => event === line['event']),
+    isRecord(line) && [...EVENTS_BEFORE_START, 'crash'].some((event) => event === line['event']),
 };
 
 /** The error for a trace that is unreadable, invalid, or inconsistent with the other traces. */
-export class BadTrace extends Failure {
+export class TraceError extends Failure {
   readonly path: string;
 
   constructor(path: string, message: string) {
@@ -39,7 +39,7 @@ interface EventOrigin {
  * An iterator over the events of a trace. For a growing trace, `done` means only that there are no
  * more events for now, and the file need not exist yet.
  */
-export class Trace implements Iterator<TraceEvent> {
+export class TraceIterator implements Iterator<TraceEvent> {
   readonly path: string;
   /** The reason why the trace must be read again from the start, or null if it need not be. */
   whyAgain: string | null = null;
@@ -53,7 +53,7 @@ export class Trace implements Iterator<TraceEvent> {
   #consumed = 0;
   /** The files still to read: the rotated file, if any, then the current one. */
   #pendingFiles: string[] | null = null;
-  #file: JsonFile | null = null;
+  #file: JsonLinesReader | null = null;
   #isFinished = false;
   readonly #remarks: string[] = [];
 
@@ -109,14 +109,14 @@ export class Trace implements Iterator<TraceEvent> {
       this.#bufferEvent(line);
       return true;
     } catch (error) {
-      throw error instanceof Failure ? new BadTrace(this.path, error.message) : error;
+      throw error instanceof Failure ? new TraceError(this.path, error.message) : error;
     }
   }
 
   #bufferEvent(line: JsonLine): void {
     const location = `${this.#file?.path}:${line.number}`;
     const event = this.#reader.read(line.value);
-    if (typeof event === 'string') throw new BadTrace(this.path, `${location} ${event}`);
+    if (typeof event === 'string') throw new TraceError(this.path, `${location} ${event}`);
     this.hasBegun = true;
     this.#origins.set(event, { line: location, atMs: this.#now?.() ?? 0 });
     this.#buffer.push(event);
@@ -135,7 +135,7 @@ export class Trace implements Iterator<TraceEvent> {
     }
     this.#remarks.push(...(this.#file?.remarks ?? []));
     this.#file?.close();
-    this.#file = new JsonFile(TRACE, path);
+    this.#file = new JsonLinesReader(TRACE, path);
     return true;
   }
 
@@ -151,7 +151,7 @@ export class Trace implements Iterator<TraceEvent> {
       if (file.isCutShort()) return this.#requestReread('was cut short');
       const currentStats = statTrace(this.path);
       if (currentStats === null || file.is(currentStats)) return false;
-      const rotatedStats = statTrace(this.path + OLDER_PIECE);
+      const rotatedStats = statTrace(this.path + ROTATED_SUFFIX);
       if (rotatedStats === null || !file.is(rotatedStats))
         return this.#requestReread('was replaced');
       this.#pendingFiles = [this.path];
@@ -174,8 +174,8 @@ function statTrace(path: string): Stats | null {
     const stats = statSync(path);
     if (stats.isFile()) return stats;
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return null;
-    throw new Failure(`the trace ${path} cannot be read: ${describe(error)}`);
+    if (errorCodeOf(error) === 'ENOENT') return null;
+    throw new Failure(`the trace ${path} cannot be read: ${describeError(error)}`);
   }
   throw new Failure(`the trace ${path} cannot be read: it is not a file`);
 }
@@ -184,9 +184,9 @@ function statTrace(path: string): Stats | null {
  * Lists the files of a trace. The rotated file is included only if the current one continues it.
  */
 function listTraceFiles(path: string): string[] {
-  const rotatedPath = path + OLDER_PIECE;
+  const rotatedPath = path + ROTATED_SUFFIX;
   if (!existsSync(rotatedPath)) return [path];
-  for (const { value } of new JsonFile(TRACE, path).all()) {
+  for (const { value } of new JsonLinesReader(TRACE, path).all()) {
     if (!isRecord(value)) break;
     if (value['event'] === 'resume' || value['restored'] === true) return [rotatedPath, path];
     if (value['event'] === 'start') break;
@@ -197,7 +197,7 @@ function listTraceFiles(path: string): string[] {
 /** Collects the senders and recipients in a trace, for traces that do not list the members. */
 function readServers(path: string): readonly Uid[] {
   const uids = new Set<Uid>();
-  for (const { value } of new JsonFile(TRACE, path).all()) {
+  for (const { value } of new JsonLinesReader(TRACE, path).all()) {
     if (!isRecord(value)) continue;
     const { server, event, to } = value;
     for (const uid of [server, ...(event === 'send' && Array.isArray(to) ? to : [])]) {

@@ -18,7 +18,7 @@ import { LOOPBACK } from './free-port.ts';
 export type Direction = readonly [Uid, Uid];
 
 /** A perfect network: no loss, duplication or delay. */
-export const FAIR_WEATHER: NetworkFaults = {
+export const NO_NETWORK_FAULTS: NetworkFaults = {
   drop: 0,
   duplicate: 0,
   minDelayMs: 0,
@@ -27,7 +27,7 @@ export const FAIR_WEATHER: NetworkFaults = {
 
 export class UdpRelay {
   /** The faults that are applied to every datagram. */
-  weather: NetworkFaults = FAIR_WEATHER;
+  weather: NetworkFaults = NO_NETWORK_FAULTS;
   /** How many datagrams did not get through. */
   lost = 0;
   readonly #ports: ReadonlyMap<Uid, number>;

@@ -1,14 +1,14 @@
 /** Writes a diagram to a file: an interactive page (.html) or an image (.svg). */
 import { extname } from 'node:path';
 import type { Diagram } from '../../learn/diagram/diagram.ts';
-import type { Window } from '../../learn/diagram/layout.ts';
-import { pageOf } from '../../learn/diagram/page.ts';
+import type { RowRange } from '../../learn/diagram/layout.ts';
+import { renderDiagramPage } from '../../learn/diagram/page.ts';
 import { THEMES, type ThemeName } from '../../learn/diagram/palette.ts';
-import { defaultWindow, noticeOf, svgOf } from '../../learn/diagram/picture.ts';
+import { defaultWindow, describeRowRange, renderSvg } from '../../learn/diagram/picture.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
-import { checkOutput, type Output, writeOutput } from './write-output.ts';
+import { checkOutput, type OutputKind, writeOutput } from './write-output.ts';
 
-const DIAGRAM: Output = { name: 'the diagram', sign: '<title>Space-time diagram of ' };
+const DIAGRAM: OutputKind = { name: 'the diagram', sign: '<title>Space-time diagram of ' };
 
 /** Throws a `Failure` if the extension is wrong, or the path holds a file of another kind. */
 export function checkDiagramFile(option: string, path: string): void {
@@ -26,13 +26,13 @@ export function writeDiagram(
   path: string,
   diagram: Diagram,
   theme: ThemeName | null = null,
-  window: Window = defaultWindow(diagram),
+  window: RowRange = defaultWindow(diagram),
 ): string {
   const isPage = extname(path) === '.html';
   const text = isPage
-    ? pageOf(diagram, theme, window)
-    : svgOf(diagram, THEMES[theme ?? 'light'], window);
+    ? renderDiagramPage(diagram, theme, window)
+    : renderSvg(diagram, THEMES[theme ?? 'light'], window);
   const replacedNote = writeOutput(DIAGRAM, path, text);
-  const extent = noticeOf(diagram, window) ?? `all ${diagram.rows.length} rows`;
+  const extent = describeRowRange(diagram, window) ?? `all ${diagram.rows.length} rows`;
   return `the diagram is in ${path}: ${extent}${replacedNote}`;
 }

@@ -1,12 +1,12 @@
 /** Writes the file that a flag like `--output` names, without overwriting an unrelated file. */
 import { closeSync, openSync, readSync, statSync, writeFileSync } from 'node:fs';
-import { describe, Failure } from '../../shell/runtime/failure.ts';
+import { describeError, Failure } from '../../shell/runtime/failure.ts';
 
 /**
  * A kind of output file: its name in messages, and a signature that every release writes near the
  * start of such a file.
  */
-export interface Output {
+export interface OutputKind {
   readonly name: string;
   /** The signature. */
   readonly sign: string;
@@ -18,7 +18,7 @@ const HEADER_BYTES = 4_096;
  * Writes a file, replacing an earlier one of the same kind. Returns a suffix for the caller's
  * message that reports the replacement, or ''. Throws a `Failure` if the file cannot be written.
  */
-export function writeOutput(output: Output, path: string, text: string): string {
+export function writeOutput(output: OutputKind, path: string, text: string): string {
   const exists = checkOutput(output, path);
   runOrFail(output, path, () => writeFileSync(path, text));
   return exists ? ' (replaced the earlier file)' : '';
@@ -28,7 +28,7 @@ export function writeOutput(output: Output, path: string, text: string): string 
  * Returns whether the file exists. Throws a `Failure` if it is of another kind and must not be
  * overwritten. Call this before starting long work.
  */
-export function checkOutput(output: Output, path: string): boolean {
+export function checkOutput(output: OutputKind, path: string): boolean {
   const exists = runOrFail(output, path, () => {
     return statSync(path, { throwIfNoEntry: false })?.isFile() === true;
   });
@@ -38,7 +38,7 @@ export function checkOutput(output: Output, path: string): boolean {
 }
 
 /** Whether the file has the signature, or is empty and so safe to overwrite. */
-function isReplaceable({ sign: signature }: Output, path: string): boolean {
+function isReplaceable({ sign: signature }: OutputKind, path: string): boolean {
   const file = openSync(path, 'r');
   try {
     const header = Buffer.alloc(HEADER_BYTES);
@@ -48,10 +48,10 @@ function isReplaceable({ sign: signature }: Output, path: string): boolean {
   }
 }
 
-function runOrFail<T>({ name }: Output, path: string, action: () => T): T {
+function runOrFail<T>({ name }: OutputKind, path: string, action: () => T): T {
   try {
     return action();
   } catch (error) {
-    throw new Failure(`${name} ${path} cannot be written: ${describe(error)}`);
+    throw new Failure(`${name} ${path} cannot be written: ${describeError(error)}`);
   }
 }

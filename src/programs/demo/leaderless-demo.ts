@@ -5,8 +5,8 @@
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
-import { Stage } from './stage.ts';
-import { bold, heading, lines, say } from './words.ts';
+import { DemoCluster } from './stage.ts';
+import { bold, demoOutput, narrate, printHeading } from './words.ts';
 
 /** The message types that each cost a round trip to the peers before a client is answered. */
 const ROUND_TRIP_MESSAGES = ['pre_accept', 'prepare', 'accept'];
@@ -15,18 +15,18 @@ const VISITS = '5';
 const MASTER_FLAGS = ['--store', '--master', '--quiet'] as const;
 
 export class LeaderlessDemo {
-  readonly #cluster: Stage;
+  readonly #cluster: DemoCluster;
 
-  constructor(cluster: Stage) {
+  constructor(cluster: DemoCluster) {
     this.#cluster = cluster;
   }
 
   async play(): Promise<void> {
     const { uids } = this.#cluster;
-    await heading('Three servers start, and none of them will ever lead');
+    await printHeading('Three servers start, and none of them will ever lead');
     await Promise.all(uids.map((uid) => this.#cluster.start(uid, '--leaderless')));
 
-    await heading('Each server takes a change by itself, and asks the others only once');
+    await printHeading('Each server takes a change by itself, and asks the others only once');
     const roundTrips = await writeThroughEach(
       this.#cluster,
       uids,
@@ -34,15 +34,15 @@ export class LeaderlessDemo {
     );
     printRoundTrips(roundTrips);
 
-    await heading('All change the same key: each change names those that it comes after');
+    await printHeading('All change the same key: each change names those that it comes after');
     printRoundTrips(await writeThroughEach(this.#cluster, uids, () => 'add visits 1'));
     await this.#cluster.runClient('A', '--read', 'get visits');
 
-    await heading('B is killed with SIGKILL; the others go on at once, with nobody to elect');
+    await printHeading('B is killed with SIGKILL; the others go on at once, with nobody to elect');
     await this.#cluster.kill('B');
     printRoundTrips(await writeThroughEach(this.#cluster, ['A', 'C'], () => 'add visits 1'));
 
-    await heading('B starts again, executes the commands that it missed, and answers');
+    await printHeading('B starts again, executes the commands that it missed, and answers');
     await this.#cluster.start('B', '--leaderless');
     await this.#cluster.waitFor('B to catch up', () =>
       hasExecuted(this.#cluster.eventsOf('B'), VISITS),
@@ -50,14 +50,14 @@ export class LeaderlessDemo {
     await this.#cluster.runClient('B', '--read', 'get visits');
     await Promise.all(uids.map((uid) => this.#cluster.stop(uid)));
 
-    await heading('For comparison, three stores with a master, which print nothing');
+    await printHeading('For comparison, three stores with a master, which print nothing');
     const withMaster = await measureWithMaster(uids);
     printRoundTrips(withMaster);
     await this.#cluster.clear();
     const formatCounts = (counts: RoundTrips) =>
       uids.map((uid) => `${uid} ${counts.get(uid)}`).join(', ');
     const comparison = `${formatCounts(roundTrips)}; with: ${formatCounts(withMaster)}`;
-    lines.say(bold(`Round trips without a leader: ${comparison}.`));
+    demoOutput.say(bold(`Round trips without a leader: ${comparison}.`));
   }
 }
 
@@ -70,7 +70,7 @@ function hasExecuted(events: readonly TraceEvent[], answer: string): boolean {
 type RoundTrips = ReadonlyMap<Uid, number>;
 
 async function measureWithMaster(uids: readonly Uid[]): Promise<RoundTrips> {
-  const cluster = await Stage.set(uids);
+  const cluster = await DemoCluster.set(uids);
   try {
     await Promise.all(uids.map((uid) => cluster.start(uid, ...MASTER_FLAGS)));
     await cluster.waitFor('a master', () => {
@@ -84,7 +84,7 @@ async function measureWithMaster(uids: readonly Uid[]): Promise<RoundTrips> {
 
 /** Runs one client per server concurrently, each with one write, and counts the round trips. */
 async function writeThroughEach(
-  cluster: Stage,
+  cluster: DemoCluster,
   uids: readonly Uid[],
   commandFor: (uid: Uid) => string,
 ): Promise<RoundTrips> {
@@ -133,6 +133,8 @@ function sentRoundTripTypes(event: TraceEvent): string[] {
 
 function printRoundTrips(roundTrips: RoundTrips): void {
   for (const [uid, count] of roundTrips) {
-    say(`the client of ${uid} had its answer after ${count} round trip${count === 1 ? '' : 's'}`);
+    narrate(
+      `the client of ${uid} had its answer after ${count} round trip${count === 1 ? '' : 's'}`,
+    );
   }
 }

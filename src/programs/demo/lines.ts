@@ -5,7 +5,7 @@
  */
 import type { Readable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
-import { MAX_OUTPUT_BYTES, openLines } from '../common/line-input.ts';
+import { createLineReader, MAX_OUTPUT_BYTES } from '../common/line-input.ts';
 
 /** How long a line is buffered. A save takes less, unless the machine is very busy. */
 const BUFFER_MS = 300;
@@ -36,7 +36,7 @@ export class LinesInOrder {
   /** Prints a process's output. A line without a timestamp inherits that of the previous line. */
   async follow(stream: Readable): Promise<void> {
     let atMs = Date.now();
-    for await (const text of openLines({ input: stream }, MAX_OUTPUT_BYTES)) {
+    for await (const text of createLineReader({ input: stream }, MAX_OUTPUT_BYTES)) {
       atMs = Math.max(atMs, parseTimestamp(text, Date.now()) ?? atMs);
       this.say(text, atMs);
     }

@@ -4,16 +4,16 @@
  * servers' own output would be too long, so the demo summarizes it in lines that start with `--`.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { Asker } from '../../beyond/shell/client/async-client.ts';
+import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
 import { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { UNSEALED } from '../../shell/net/hmac-envelope.ts';
+import { NO_AUTHENTICATION } from '../../shell/net/hmac-envelope.ts';
 import { Failure } from '../../shell/runtime/failure.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import { compareLogFiles } from '../check/logs.ts';
 import { freePort, LOOPBACK } from '../common/free-port.ts';
-import type { Stage } from './stage.ts';
-import { bold, heading, lines, say } from './words.ts';
+import type { DemoCluster } from './stage.ts';
+import { bold, demoOutput, narrate, printHeading } from './words.ts';
 
 /**
  * Writes are batched into links. The log is kept so short that catching up on thousands of writes
@@ -29,19 +29,19 @@ const TIMEOUT_MS = 60_000;
 const POLL_INTERVAL_MS = 50;
 
 export class StoreDemo {
-  readonly #cluster: Stage;
+  readonly #cluster: DemoCluster;
   readonly #httpPorts = new Map<Uid, number>();
   #changes = 0;
 
-  constructor(cluster: Stage) {
+  constructor(cluster: DemoCluster) {
     this.#cluster = cluster;
   }
 
   async play(): Promise<void> {
-    await heading('Three stores start, each a process of its own');
+    await printHeading('Three stores start, each a process of its own');
     await Promise.all(this.#cluster.uids.map((uid) => this.#start(uid)));
 
-    await heading('Keys are set through one store, and read through the others');
+    await printHeading('Keys are set through one store, and read through the others');
     await this.#cluster.runClient('A', 'set color "dark blue"', '--wait');
     await this.#cluster.runClient('B', '--read', 'get color');
     await this.#cluster.runClient('C', 'add visits 1', '--wait');
@@ -49,7 +49,7 @@ export class StoreDemo {
     await this.#cluster.runClient('B', 'swap color red green', '--wait');
     await this.#cluster.runClient('C', '--read', 'keys');
 
-    await heading('The same over HTTP: each store has a port for it, and any of them will do');
+    await printHeading('The same over HTTP: each store has a port for it, and any of them will do');
     await this.#http('A', 'GET', 'color');
     await this.#http('B', 'PUT', 'color', 'green');
     await this.#http('C', 'GET', 'color');
@@ -62,11 +62,13 @@ export class StoreDemo {
   /** Kills a server, makes `changes` writes without it, and restarts it. */
   async #killAndRestart(uid: Uid, changes: number): Promise<void> {
     const amount = changes > FEW_CHANGES ? 'thousands of' : 'some';
-    await heading(`${uid} is killed with SIGKILL; ${amount} changes without it`);
+    await printHeading(`${uid} is killed with SIGKILL; ${amount} changes without it`);
     await this.#cluster.kill(uid);
     const targetInstance = await this.#writeConcurrently('A', changes);
 
-    await heading(`${uid} starts again, hears where the others are, and reads what it has missed`);
+    await printHeading(
+      `${uid} starts again, hears where the others are, and reads what it has missed`,
+    );
     await this.#restart(uid, targetInstance);
   }
 
@@ -84,11 +86,11 @@ export class StoreDemo {
   /** Prints the equivalent `curl` command, sends the request, and prints the response. */
   async #http(uid: Uid, method: 'GET' | 'PUT', key: string, body?: string): Promise<void> {
     const url = `http://${LOOPBACK}:${await this.#httpPortOf(uid)}/kv/${key}`;
-    say(`$ curl ${body === undefined ? '' : `-X ${method} -d ${body} `}${url}`);
+    narrate(`$ curl ${body === undefined ? '' : `-X ${method} -d ${body} `}${url}`);
     const reply = await fetch(url, body === undefined ? { method } : { method, body });
     const text = (await reply.text()).trim();
     if (!reply.ok) throw new Failure(`${url} was answered with ${reply.status}: ${text}`);
-    lines.say(text);
+    demoOutput.say(text);
   }
 
   /**
@@ -106,18 +108,18 @@ export class StoreDemo {
       });
     });
     const [start] = newEvents();
-    for (const line of describeCatchUp(uid, newEvents())) say(line);
-    say(`${uid} caught up ${Math.ceil(caughtUp.at - (start?.at ?? 0))} ms after its start`);
+    for (const line of describeCatchUp(uid, newEvents())) narrate(line);
+    narrate(`${uid} caught up ${Math.ceil(caughtUp.at - (start?.at ?? 0))} ms after its start`);
   }
 
   /** Makes `count` writes from concurrent clients. Returns the instance that the log reached. */
   async #writeConcurrently(server: Uid, count: number): Promise<number> {
-    const network = await ClientNetwork.open(this.#cluster.addresses, UNSEALED, () => {});
+    const network = await ClientNetwork.open(this.#cluster.addresses, NO_AUTHENTICATION, () => {});
     const startMs = performance.now();
     const lastChange = this.#changes + count;
     let openInstance = 1;
     const runWriter = async () => {
-      const client = new Asker(network);
+      const client = new AsyncClient(network);
       while (this.#changes < lastChange) {
         this.#changes += 1;
         const value = `set key-${this.#changes % KEYS} ${this.#changes}`;
@@ -136,14 +138,14 @@ export class StoreDemo {
     }
     const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
     const speed = Math.round((1_000 * count) / (performance.now() - startMs));
-    say(`${CLIENTS} clients have changed ${count} keys in ${seconds} s, ${speed} a second`);
-    say(`the log is at instance ${openInstance}`);
+    narrate(`${CLIENTS} clients have changed ${count} keys in ${seconds} s, ${speed} a second`);
+    narrate(`the log is at instance ${openInstance}`);
     return openInstance;
   }
 
   /** The last step: checks that the servers' state files agree. */
   async #compareStateFiles(): Promise<void> {
-    await heading('What the three have on their disks, side by side');
+    await printHeading('What the three have on their disks, side by side');
     let { sentence: summary, isLevel: isCaughtUp } = compareLogFiles([
       this.#cluster.stateDirectory,
     ]);
@@ -156,7 +158,7 @@ export class StoreDemo {
     }
     await this.#cluster.clear();
     if (!isCaughtUp) throw new Failure(`the stores have not converged: ${summary}`);
-    lines.say(bold(`${summary}.`));
+    demoOutput.say(bold(`${summary}.`));
   }
 }
 

@@ -8,19 +8,19 @@ import { LinesInOrder } from './lines.ts';
 const PAUSE_MS = 700;
 
 /** The shared output of the demo and its servers. */
-export const lines = new LinesInOrder((text) => process.stdout.write(text));
-process.once('exit', () => lines.end());
+export const demoOutput = new LinesInOrder((text) => process.stdout.write(text));
+process.once('exit', () => demoOutput.end());
 
 let headingCount = 0;
 
-export async function heading(text: string): Promise<void> {
+export async function printHeading(text: string): Promise<void> {
   await pause(PAUSE_MS);
   headingCount += 1;
-  lines.say(`\n${bold(`== ${headingCount}. ${text} ==`)}`);
+  demoOutput.say(`\n${bold(`== ${headingCount}. ${text} ==`)}`);
 }
 
-export function say(text: string): void {
-  lines.say(`-- ${text}`);
+export function narrate(text: string): void {
+  demoOutput.say(`-- ${text}`);
 }
 
 export function bold(text: string): string {
@@ -28,6 +28,6 @@ export function bold(text: string): string {
 }
 
 /** Returns the environment that makes a child process use the colours of the demo's terminal. */
-export function colours(): NodeJS.ProcessEnv {
+export function colourEnvironment(): NodeJS.ProcessEnv {
   return wantsColour({ isColoured: true }) ? { FORCE_COLOR: `${chalk.level}` } : {};
 }

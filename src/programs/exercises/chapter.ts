@@ -28,7 +28,7 @@ const LISTING_FENCE = /^(?:-{4,}|\.{4,}|\+{4,})$/;
 const EXAMPLE_FENCE = /^={4,}$/;
 
 /** Parses a chapter's title and exercises. Throws a `Failure` if an exercise is malformed. */
-export function chapterOf(text: string, path: string): Chapter {
+export function parseChapter(text: string, path: string): Chapter {
   const lines = text.split(/\r?\n/);
   const exercises: Exercise[] = [];
   let title = path;

@@ -7,12 +7,12 @@ const SKIPPED_LINE = /^(?:\[.*\]|\/\/.*|\+)$/;
 const ITEM = /^(?:[*.-]+|[0-9]+\.) +/;
 
 /** Converts lines of AsciiDoc. Paragraphs are wrapped at `columns`; listings are not. */
-export function plainText(lines: readonly string[], columns: number): string[] {
+export function asciiDocToText(lines: readonly string[], columns: number): string[] {
   const output: string[] = [];
   let paragraph: string[] = [];
   const flush = () => {
     if (paragraph.length > 0)
-      output.push(...wrapColumns(plainWords(paragraph.join(' ')), columns), '');
+      output.push(...wrapColumns(stripInlineMarkup(paragraph.join(' ')), columns), '');
     paragraph = [];
   };
   for (let index = 0; index < lines.length; index += 1) {
@@ -27,7 +27,7 @@ export function plainText(lines: readonly string[], columns: number): string[] {
       flush();
     } else if (BLOCK_TITLE.test(line)) {
       flush();
-      output.push(`${plainWords(line.slice(1))}:`, '');
+      output.push(`${stripInlineMarkup(line.slice(1))}:`, '');
     } else if (line.startsWith('image::')) {
       flush();
       output.push(line.replace(/^image::(.*?)\[.*$/, '(see $1)'), '');
@@ -41,7 +41,7 @@ export function plainText(lines: readonly string[], columns: number): string[] {
 }
 
 /** Removes inline markup, except inside code spans. */
-export function plainWords(text: string): string {
+export function stripInlineMarkup(text: string): string {
   const parts = text.split(/(`\+.+?\+`|`[^`]+`)/);
   return parts
     .map((part, index) => (index % 2 === 0 ? stripMarkup(part) : stripBackticks(part)))

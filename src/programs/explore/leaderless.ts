@@ -7,9 +7,9 @@ import {
   exploreLeaderless,
   type LeaderlessWorld,
 } from '../../learn/simulation/explorer/leaderless.ts';
-import { wholeNumber } from '../../shell/program.ts';
+import { parseWholeNumber } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
-import { named } from '../common/named.ts';
+import { findByName } from '../common/named.ts';
 
 export interface LeaderlessOptions {
   /** 0 or 1. */
@@ -28,7 +28,7 @@ export const LEADERLESS_BREAKS = LEADERLESS_RULES.filter(({ invariants }) =>
   invariants.some((invariant) => invariant !== LIVENESS_INVARIANT),
 );
 
-export function leaderlessOptions(command: Command): LeaderlessOptions {
+export function parseLeaderlessOptions(command: Command): LeaderlessOptions {
   for (const option of command.options) {
     const name = option.attributeName();
     if (FLAGS.includes(name) || command.getOptionValueSource(name) !== 'cli') continue;
@@ -36,15 +36,17 @@ export function leaderlessOptions(command: Command): LeaderlessOptions {
     throw new UsageError(`--leaderless cannot be combined with ${long}: its scenarios are fixed`);
   }
   const { crashes, break: name } = command.opts();
-  const rule = name === undefined ? null : named('--break', name, LEADERLESS_BREAKS);
-  return { crashes: wholeNumber('--crashes', crashes, 0, 1), rule };
+  const rule = name === undefined ? null : findByName('--break', name, LEADERLESS_BREAKS);
+  return { crashes: parseWholeNumber('--crashes', crashes, 0, 1), rule };
 }
 
 /**
  * Yields the named scenarios. In each, A and B change the same key. One server may crash, and one
  * may recover A's command.
  */
-export function* worldsOf(crashes: number): Generator<readonly [string, LeaderlessWorld]> {
+export function* leaderlessScenarios(
+  crashes: number,
+): Generator<readonly [string, LeaderlessWorld]> {
   // The key that each of A, B and C changes; null means that the server has no command.
   const keys = ['a', 'a', null];
   const recovered = (uid: Uid) => ({ by: [uid], instances: [1] });
@@ -62,8 +64,8 @@ export function* worldsOf(crashes: number): Generator<readonly [string, Leaderle
 }
 
 /** Explores each scenario and prints the result. Returns true if there is no violation. */
-export function exploreWorlds({ crashes, rule }: LeaderlessOptions): boolean {
-  for (const [name, world] of worldsOf(crashes)) {
+export function exploreScenarios({ crashes, rule }: LeaderlessOptions): boolean {
+  for (const [name, world] of leaderlessScenarios(crashes)) {
     const startedMs = performance.now();
     const scenario = rule === null ? world : { ...world, breaking: rule.breaking };
     const { states, violation } = exploreLeaderless(scenario);

@@ -4,10 +4,10 @@ import { basename, resolve } from 'node:path';
 import { Command } from 'commander';
 import { formatSchedule } from '../../learn/invent/words.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
-import { codeOf, describe, Failure } from '../../shell/runtime/failure.ts';
+import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
-import { judge } from './judge.ts';
-import type { News } from './news.ts';
+import { checkProtocolInWorker } from './judge.ts';
+import type { ProtocolCheckResult } from './news.ts';
 import { TEMPLATE } from './template.ts';
 
 const DEFAULT_FILE = 'my-paxos.ts';
@@ -47,8 +47,8 @@ function writeTemplate(file: string): boolean {
     writeFileSync(file, TEMPLATE, { flag: 'wx' });
     return true;
   } catch (error) {
-    if (codeOf(error) === 'EEXIST') return false;
-    throw new Failure(`${file} cannot be written: ${describe(error)}`);
+    if (errorCodeOf(error) === 'EEXIST') return false;
+    throw new Failure(`${file} cannot be written: ${describeError(error)}`);
   }
 }
 
@@ -82,7 +82,7 @@ async function checkAtEverySave(path: string): Promise<void> {
 async function check(path: string, signal: AbortSignal): Promise<boolean> {
   let hasPassed = false;
   print('');
-  await judge(
+  await checkProtocolInWorker(
     path,
     (result) => {
       if (signal.aborted) return;
@@ -94,7 +94,7 @@ async function check(path: string, signal: AbortSignal): Promise<boolean> {
   return hasPassed;
 }
 
-function formatResult(result: News, file: string): string[] {
+function formatResult(result: ProtocolCheckResult, file: string): string[] {
   if (result.kind === 'error') {
     return [`${file}${result.line === null ? '' : `:${result.line}`}: ${result.why}`];
   }

@@ -2,8 +2,8 @@
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { DECISIONS } from '../../learn/invent/own-protocol.ts';
-import { scriptOf } from '../common/own-program.ts';
-import { lineOf, type News, PROGRESS } from './news.ts';
+import { scriptPath } from '../common/own-program.ts';
+import { findDefinitionLine, PROGRESS, type ProtocolCheckResult } from './news.ts';
 
 const POLL_INTERVAL_MS = 100;
 /** These limits are in CPU time, so that a busy machine does not cause a false timeout. */
@@ -26,9 +26,9 @@ Promise.all(workerData.tsx.map((half) => import(half))).then((halves) => {
  * Checks the file, passes each result to `onResult`, and resolves after the last one. Ends early if
  * `signal` aborts, or if a call of the user's code takes `maxCallMs` of CPU time.
  */
-export async function judge(
+export async function checkProtocolInWorker(
   path: string,
-  onResult: (result: News) => void,
+  onResult: (result: ProtocolCheckResult) => void,
   signal: AbortSignal,
   maxCallMs = MAX_CALL_MS,
 ): Promise<void> {
@@ -40,7 +40,7 @@ export async function judge(
       path,
       memory,
       tsx: ['tsx/cjs/api', 'tsx/esm/api'].map((specifier) => import.meta.resolve(specifier)),
-      program: pathToFileURL(scriptOf('src/programs/invent/worker.ts')).href,
+      program: pathToFileURL(scriptPath('src/programs/invent/worker.ts')).href,
     },
   });
   const terminate = () => void worker.terminate();
@@ -51,7 +51,7 @@ export async function judge(
     onResult(result);
     terminate();
   });
-  worker.on('message', (result: News) => {
+  worker.on('message', (result: ProtocolCheckResult) => {
     isFinished = result.kind !== 'tried' || result.wrong !== null;
     onResult(result);
     if (isFinished) terminate(); // a timer in the user's file would keep the thread alive
@@ -74,7 +74,7 @@ function startWatchdog(
   path: string,
   progress: Int32Array,
   maxCallMs: number,
-  onResult: (result: News) => void,
+  onResult: (result: ProtocolCheckResult) => void,
 ): () => void {
   const cpuMs = () => process.cpuUsage().user / MICROSECONDS_IN_MS;
   let previousCalls = -1;
@@ -91,7 +91,7 @@ function startWatchdog(
     if (cpuMs() - sinceMs < (isLoading ? MAX_LOAD_MS : maxCallMs)) return;
     clearInterval(timer);
     const decision = DECISIONS[activity];
-    const line = decision === undefined ? null : lineOf(decision, path);
+    const line = decision === undefined ? null : findDefinitionLine(decision, path);
     onResult({ kind: 'error', line, why: `${decision ?? 'the file'} does not terminate` });
   }, POLL_INTERVAL_MS);
   return () => clearInterval(timer);

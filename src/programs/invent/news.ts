@@ -5,7 +5,7 @@ import type { DecisionName } from '../../learn/invent/own-protocol.ts';
 /** A schedule: the lines of text for each step. */
 type Schedule = readonly (readonly string[])[];
 
-export type News =
+export type ProtocolCheckResult =
   | {
       /** One small scenario was searched. `wrong` describes the violation, or is null. */
       readonly kind: 'tried';
@@ -35,7 +35,7 @@ export type News =
 export const PROGRESS = { doing: 0, calls: 1, length: 2, nothing: -1, loading: -2 } as const;
 
 /** Returns the line where the user's file defines this function, or null if it is not found. */
-export function lineOf(decision: DecisionName, path: string): number | null {
+export function findDefinitionLine(decision: DecisionName, path: string): number | null {
   const definition = new RegExp(`\\b(?:function|const|let|var)\\s+${decision}\\b`);
   const text = existsSync(path) ? readFileSync(path, 'utf8') : '';
   const index = text.split('\n').findIndex((sourceLine) => definition.test(sourceLine));

@@ -7,18 +7,18 @@ import { pathToFileURL } from 'node:url';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Link } from '../../chain.ts';
 import type { Protocol } from '../../learn/invent/checker.ts';
-import { DECISIONS, ownProtocol, WrongDecision } from '../../learn/invent/own-protocol.ts';
+import { DECISIONS, InvalidDecisionError, ownProtocol } from '../../learn/invent/own-protocol.ts';
 import { rolesOf } from '../../learn/invent/roles.ts';
-import { attemptAll } from '../../learn/invent/trials.ts';
-import { faultText, formatSaid, linesOf } from '../../learn/invent/words.ts';
-import { SOUND } from '../../learn/simulation/broken/roles.ts';
+import { runAllTrials } from '../../learn/invent/trials.ts';
+import { describeFault, faultTranscript, formatTranscriptLine } from '../../learn/invent/words.ts';
+import { CORRECT_RULES } from '../../learn/simulation/broken/roles.ts';
 import { Explorer } from '../../learn/simulation/explorer/explorer.ts';
-import { describe } from '../../shell/runtime/failure.ts';
-import { lineOf, type News, PROGRESS } from './news.ts';
+import { describeError } from '../../shell/runtime/failure.ts';
+import { findDefinitionLine, PROGRESS, type ProtocolCheckResult } from './news.ts';
 
 const UIDS = ['A', 'B', 'C'];
 
-function explore(protocol: Protocol): News {
+function explore(protocol: Protocol): ProtocolCheckResult {
   const explorer = new Explorer({
     servers: UIDS.length,
     proposers: 2,
@@ -26,7 +26,7 @@ function explore(protocol: Protocol): News {
     crashes: 1,
     invariants: [1],
     rules: {
-      ...SOUND,
+      ...CORRECT_RULES,
       createInstance: (uid, _quorum, restored) => rolesOf<Link>(protocol, uid, UIDS, restored),
     },
   });
@@ -45,13 +45,13 @@ function findErrorLine(error: unknown, path: string, activity: number): number |
   const [, line] = /^:([0-9]+)/.exec(afterPath) ?? [];
   if (line !== undefined) return Number(line);
   const running = DECISIONS[activity];
-  const decision = error instanceof WrongDecision ? error.decision : running;
-  return decision === undefined ? null : lineOf(decision, path);
+  const decision = error instanceof InvalidDecisionError ? error.decision : running;
+  return decision === undefined ? null : findDefinitionLine(decision, path);
 }
 
 /** Returns an error's message as one line. A tsx compile error has its reason after `ERROR:`. */
 function summarizeError(error: unknown): string {
-  const message = describe(error);
+  const message = describeError(error);
   const [, compileError] = /ERROR: (.*)/.exec(message) ?? [];
   return compileError ?? message.split('\n')[0] ?? message;
 }
@@ -59,7 +59,7 @@ function summarizeError(error: unknown): string {
 export async function checkFile(
   path: string,
   progress: Int32Array,
-  onResult: (result: News) => void,
+  onResult: (result: ProtocolCheckResult) => void,
 ): Promise<void> {
   try {
     progress[PROGRESS.doing] = PROGRESS.loading;
@@ -73,9 +73,12 @@ export async function checkFile(
     });
     progress[PROGRESS.doing] = PROGRESS.nothing;
     let hasPassed = true;
-    for (const { trial, states, fault } of attemptAll(protocol)) {
-      const violation = fault === null ? null : faultText(fault);
-      const schedule = fault === null ? [] : linesOf(fault).map((lines) => lines.map(formatSaid));
+    for (const { trial, states, fault } of runAllTrials(protocol)) {
+      const violation = fault === null ? null : describeFault(fault);
+      const schedule =
+        fault === null
+          ? []
+          : faultTranscript(fault).map((lines) => lines.map(formatTranscriptLine));
       onResult({ kind: 'tried', name: trial.name, states, wrong: violation, schedule });
       hasPassed = fault === null;
     }

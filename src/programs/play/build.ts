@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
-import { playgroundPage } from '../../learn/app/page-html.ts';
+import { renderPlaygroundHtml } from '../../learn/app/page-html.ts';
 import { checkLesson } from '../../learn/playground/lesson.ts';
 import { readScript, writeScript } from '../../learn/playground/script.ts';
-import { packed } from '../../learn/playground/share.ts';
+import { compressText } from '../../learn/playground/share.ts';
 
 const PROJECT = join(import.meta.dirname, '..', '..', '..');
 const STORIES = join(PROJECT, 'test', 'stories');
@@ -14,15 +14,15 @@ const LESSONS = join(STORIES, 'lessons');
 /** The oldest supported browsers. */
 const TARGETS = ['chrome120', 'firefox121', 'safari17'];
 
-/** Returns the page's HTML. For `picture` and `book`, see `playgroundPage`. */
+/** Returns the page's HTML. For `picture` and `book`, see `renderPlaygroundHtml`. */
 export async function buildPlayground(
   picture: string | null = null,
   book: string | null = null,
 ): Promise<string> {
-  const program = await packed(await bundle('app/main.ts'));
+  const program = await compressText(await bundle('app/main.ts'));
   const boot = await bundle('playground/page/boot.ts', { PACKED_PROGRAM: JSON.stringify(program) });
   const stories = { lessons: readLessons(), stories: readStories(STORIES) };
-  return playgroundPage(boot, await packed(JSON.stringify(stories)), picture, book);
+  return renderPlaygroundHtml(boot, await compressText(JSON.stringify(stories)), picture, book);
 }
 
 async function bundle(file: string, define: Record<string, string> = {}): Promise<string> {

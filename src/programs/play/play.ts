@@ -4,11 +4,16 @@ import { Command } from 'commander';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
-import { type PageOptions, pageOptionsOf, serve, withPage } from '../common/served-page.ts';
-import { checkOutput, type Output, writeOutput } from '../common/write-output.ts';
+import {
+  addListenOptions,
+  type ListenOptions,
+  parseListenOptions,
+  startHttpServer,
+} from '../common/served-page.ts';
+import { checkOutput, type OutputKind, writeOutput } from '../common/write-output.ts';
 import { buildPlayground } from './build.ts';
 
-const PLAYGROUND: Output = {
+const PLAYGROUND: OutputKind = {
   name: 'the playground',
   sign: '<title>Paxos playground</title>',
 };
@@ -23,7 +28,7 @@ Examples:
   npm run play -- --output index.html --picture https://example.org/paxos.png`;
 
 await runProgram(async (args) => {
-  const command = withPage(new Command('play'))
+  const command = addListenOptions(new Command('play'))
     .description('Plays Paxos in the browser, a step at a time, forwards and backwards.')
     .option('-o, --output <FILE>', 'writes the page to a file instead of serving it')
     .option('--picture <URL>', 'the preview image that chat programs show for the URL of the page')
@@ -35,7 +40,7 @@ await runProgram(async (args) => {
     if (url === undefined || /^https?:\/\/\S+$/.test(url)) continue;
     throw new UsageError(`--${flag} must be a URL like https://…, not "${url}"`);
   }
-  const listenOptions = pageOptionsOf(command);
+  const listenOptions = parseListenOptions(command);
   if (output !== undefined) checkOutput(PLAYGROUND, output);
   const page = await buildPlayground(picture, book);
   if (output !== undefined) return writePage(output, page);
@@ -48,7 +53,7 @@ function writePage(output: string, page: string): void {
   console.log(printable(`the playground is in ${output}: ${size}${replacedNote}`));
 }
 
-async function serveUntilInterrupted(page: string, listenOptions: PageOptions): Promise<void> {
+async function serveUntilInterrupted(page: string, listenOptions: ListenOptions): Promise<void> {
   const server = createServer((request, response) => {
     const { url = '' } = request;
     // Chat apps and mail filters may encode a URL's # as %23. Redirect to the real fragment.
@@ -65,7 +70,7 @@ async function serveUntilInterrupted(page: string, listenOptions: PageOptions): 
       .writeHead(405, { ...headers, allow: 'GET, HEAD' })
       .end('only GET and HEAD are allowed');
   });
-  const url = await serve('the playground', server, listenOptions);
+  const url = await startHttpServer('the playground', server, listenOptions);
   console.log(`the playground is at ${url} (Ctrl-C ends it)`);
   process.once('SIGINT', () => {
     server.close();

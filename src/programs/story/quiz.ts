@@ -1,9 +1,9 @@
 /** Runs a lesson as a terminal quiz. It stops at each question, then plays on to the answer. */
 import type { Answer, Paragraph } from '../../learn/playground/questions.ts';
-import { commentOf, type Item, readScript } from '../../learn/playground/script.ts';
+import { formatStoryComment, type Item, readScript } from '../../learn/playground/script.ts';
 import { StorySession } from '../../learn/playground/story-session.ts';
 import { printable } from '../../trace/printable.ts';
-import { openLines } from '../common/line-input.ts';
+import { createLineReader } from '../common/line-input.ts';
 
 /** An answer is one digit. A longer line is truncated, and rejected like any invalid answer. */
 const MAX_ANSWER_BYTES = 100;
@@ -18,14 +18,14 @@ function isQuestion(item: Item): item is Paragraph & Required<Pick<Paragraph, 'q
 }
 
 /** Plays a story and waits for an answer to each question. At end of input, skips the questions. */
-export async function tellAndAsk(
+export async function runQuiz(
   story: string,
   input: NodeJS.ReadableStream,
   output: NodeJS.WritableStream,
 ): Promise<void> {
   const script = readScript(story);
   const session = new StorySession(script);
-  const lines = openLines({ input }, MAX_ANSWER_BYTES);
+  const lines = createLineReader({ input }, MAX_ANSWER_BYTES);
   const inputLines = lines[Symbol.asyncIterator]();
   const print = (...texts: readonly string[]) =>
     output.write(`${texts.map(printable).join('\n')}\n\n`);
@@ -39,7 +39,7 @@ export async function tellAndAsk(
     if (verdict !== null) print(verdict);
     verdict = null;
     if (!isQuestion(item)) {
-      print(...commentOf(item.text).split('\n'));
+      print(...formatStoryComment(item.text).split('\n'));
       continue;
     }
     const choices = item.question.answers;

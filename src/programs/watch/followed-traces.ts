@@ -14,13 +14,13 @@ import { type Stats, statSync } from 'node:fs';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ServerState } from '../../state.ts';
 import type { TraceEvent } from '../../trace/events.ts';
-import { LateServer, Servers, TraceStream } from '../common/read-traces.ts';
-import { BadTrace } from '../common/trace.ts';
+import { LateServerError, TracedServers, TraceStream } from '../common/read-traces.ts';
+import { TraceError } from '../common/trace.ts';
 
 /** How long a trace may stay empty before a note is printed. */
 const EMPTY_NOTICE_AFTER_MS = 1_000;
 
-export interface Follower {
+export interface TraceFollower {
   /** Called when reading (re)starts, with the same arguments as `Invariants` takes. */
   begin(uids: readonly Uid[], traced: readonly Uid[], resumed: readonly ServerState[]): void;
   /** Called for each event, in the order in which they happened. */
@@ -38,18 +38,18 @@ interface Exclusion {
 
 export class FollowedTraces {
   readonly #paths: readonly string[];
-  readonly #follower: Follower;
+  readonly #follower: TraceFollower;
   readonly #now: () => number;
   #stream: TraceStream | null = null;
   /** The servers seen so far. They are kept when a late server makes reading start over. */
-  #servers = new Servers();
+  #servers = new TracedServers();
   readonly #reportedNotes = new Set<string>();
   readonly #excluded = new Map<string, Exclusion>();
   #emptyPaths = '';
   #emptySinceMs = 0;
 
   /** `now` is the wall clock that timestamps the events. */
-  constructor(paths: readonly string[], follower: Follower, now: () => number = Date.now) {
+  constructor(paths: readonly string[], follower: TraceFollower, now: () => number = Date.now) {
     this.#paths = paths;
     this.#now = now;
     this.#follower = follower;
@@ -62,15 +62,15 @@ export class FollowedTraces {
 
   /**
    * Reads up to `maxEvents` events, and returns true if there may be more. A bad trace is excluded.
-   * If it is the last remaining one, throws a `BadTrace` instead.
+   * If it is the last remaining one, throws a `TraceError` instead.
    */
   readOn(maxEvents: number): boolean {
     try {
       return this.#retryExcluded() || this.#readEvents(maxEvents);
     } catch (error) {
-      if (!(error instanceof BadTrace)) throw error;
+      if (!(error instanceof TraceError)) throw error;
       this.close();
-      if (!(error instanceof LateServer)) this.#exclude(error);
+      if (!(error instanceof LateServerError)) this.#exclude(error);
       return true;
     }
   }
@@ -112,7 +112,7 @@ export class FollowedTraces {
     return stream;
   }
 
-  #exclude(error: BadTrace): void {
+  #exclude(error: TraceError): void {
     const { path, message } = error;
     if (this.#excluded.size === this.#paths.length - 1) throw error;
     const explanation =
@@ -144,7 +144,7 @@ export class FollowedTraces {
   /** Discards the stream and the known servers, so that reading starts over. */
   #reset(): void {
     this.close();
-    this.#servers = new Servers();
+    this.#servers = new TracedServers();
   }
 
   #reportEmptyTraces(paths: readonly string[]): void {

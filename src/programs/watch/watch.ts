@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
-import { pageOptionsOf, withPage } from '../common/served-page.ts';
+import { addListenOptions, parseListenOptions } from '../common/served-page.ts';
 import { LiveDiagram } from './live-diagram.ts';
 
 const HELP = `
@@ -18,12 +18,12 @@ Examples:
   npm run watch -- a.ndjson b.ndjson c.ndjson --port 8080`;
 
 await runProgram(async (args) => {
-  const command = withPage(new Command('watch'))
+  const command = addListenOptions(new Command('watch'))
     .description('Serves the space-time diagram of a run in progress.')
     .argument('<traces...>', 'trace files, with one JSON event per line')
     .addHelpText('after', HELP);
   const paths = parseArguments(command, args);
-  const listenOptions = pageOptionsOf(command);
+  const listenOptions = parseListenOptions(command);
   if (new Set(paths).size < paths.length) throw new UsageError('a trace is given twice');
 
   const diagram = await LiveDiagram.open(paths, listenOptions, (line) =>

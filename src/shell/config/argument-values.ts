@@ -5,7 +5,7 @@ import { dirname, isAbsolute, join, relative, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { printable } from '../../trace/printable.ts';
 import { UsageError } from '../runtime/failure.ts';
-import { orInPackage } from '../runtime/invocation.ts';
+import { resolveInputPath } from '../runtime/invocation.ts';
 
 /** A shell expands none of these in quotes or in `config.ts`, nor a `~` after `--flag=`. */
 const HOME = /^(?:~|\$HOME|\$\{HOME\}|%USERPROFILE%)(?=$|[/\\])/;
@@ -71,5 +71,5 @@ export function normalizeValues(command: Command): readonly string[] {
   }
   const [first] = command.registeredArguments;
   const arePaths = first !== undefined && PATH.test(`<${first.name()}>`);
-  return arePaths ? command.args.map(locatePath).map(orInPackage) : command.args;
+  return arePaths ? command.args.map(locatePath).map(resolveInputPath) : command.args;
 }

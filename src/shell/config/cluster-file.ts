@@ -1,14 +1,20 @@
 /** Loads the cluster configuration from a JSON file or from `config.ts`. */
 import { basename } from 'node:path';
-import { describe, UsageError } from '../runtime/failure.ts';
+import { describeError, UsageError } from '../runtime/failure.ts';
 import { lineOfKey, parseJson, readText } from '../runtime/text-file.ts';
-import { type Cluster, EntryError, parseCluster, usualCluster, withOrigin } from './cluster.ts';
+import {
+  type Cluster,
+  EntryError,
+  loadDefaultCluster,
+  parseCluster,
+  withOrigin,
+} from './cluster.ts';
 
 export * from './cluster.ts';
 
 /** Reads the given cluster file, or uses `config.ts` if there is none. Throws a `UsageError`. */
-export function chosenCluster(file: string | undefined): Cluster {
-  return file === undefined ? usualCluster() : readClusterFile(file);
+export function loadCluster(file: string | undefined): Cluster {
+  return file === undefined ? loadDefaultCluster() : readClusterFile(file);
 }
 
 /** Reads a cluster file. Throws a `UsageError` that names the file and what is wrong with it. */
@@ -23,6 +29,6 @@ export function readClusterFile(path: string): Cluster {
     return withOrigin(parseCluster(parseJson(text)), origin);
   } catch (error) {
     const line = error instanceof EntryError ? `line ${lineOfKey(text, error.key)}: ` : '';
-    throw new UsageError(`${origin} cannot be used: ${line}${describe(error)}`);
+    throw new UsageError(`${origin} cannot be used: ${line}${describeError(error)}`);
   }
 }

@@ -9,7 +9,7 @@ import { DEFAULT_CLUSTER } from '../../../config.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { isRecord, UID } from '../../wire/shapes.ts';
 import { checkVersion } from '../../wire/version.ts';
-import { describe, UsageError } from '../runtime/failure.ts';
+import { describeError, UsageError } from '../runtime/failure.ts';
 
 export interface Address {
   /** A host name, or an IP address in canonical form. */
@@ -29,11 +29,11 @@ const ADDRESS = /^(?:\[([0-9a-fA-F:.]+(?:%[A-Za-z0-9_.-]+)?)\]|([A-Za-z0-9_.-]+)
 const WILDCARD_HOSTS = ['0.0.0.0', '::'];
 
 /** Returns the default cluster, from `config.ts`. Throws a `UsageError` if it is invalid. */
-export function usualCluster(): Cluster {
+export function loadDefaultCluster(): Cluster {
   try {
     return withOrigin(parseCluster(DEFAULT_CLUSTER), 'config.ts');
   } catch (error) {
-    throw new UsageError(`the cluster in config.ts cannot be used: ${describe(error)}`);
+    throw new UsageError(`the cluster in config.ts cannot be used: ${describeError(error)}`);
   }
 }
 
@@ -78,14 +78,14 @@ export function parseCluster(config: unknown): Cluster {
     try {
       cluster.set(...parseEntry(key, text, cluster));
     } catch (error) {
-      throw new EntryError(key, describe(error));
+      throw new EntryError(key, describeError(error));
     }
   }
   return new Map([...cluster].sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 function parseEntry(key: string, text: unknown, parsedSoFar: Cluster): readonly [Uid, Address] {
-  const uid = normalUid(key);
+  const uid = normalizeUid(key);
   if (!UID.test(uid)) {
     const name = JSON.stringify(key.slice(0, 60));
     const example = '{"A": "127.0.0.1:1234", "B": "127.0.0.1:1235"}';
@@ -94,7 +94,7 @@ function parseEntry(key: string, text: unknown, parsedSoFar: Cluster): readonly 
   if (parsedSoFar.has(uid)) throw new Error(`it names ${uid} twice`);
   const address = parseAddress(`the address of ${uid}`, text);
   const formatted = formatAddress(address);
-  if (isEverywhere(address)) {
+  if (isWildcardAddress(address)) {
     const why = `the address of ${uid} must be one that the others can send to, not ${formatted}`;
     const advice = `write this machine's address here, and start ${uid} with --listen ${formatted}`;
     throw new Error(`${why}; ${advice}`);
@@ -106,13 +106,13 @@ function parseEntry(key: string, text: unknown, parsedSoFar: Cluster): readonly 
 }
 
 /** Converts a server's name as it was typed to its usual form: `a` is A. Does not validate it. */
-export function normalUid(text: string): string {
+export function normalizeUid(text: string): string {
   return text.trim().toUpperCase();
 }
 
 /** Parses a server name that a user typed: `a` is A. Throws a `UsageError` if it is invalid. */
-export function uidNamed(text: string): Uid {
-  const uid = normalUid(text);
+export function parseServerName(text: string): Uid {
+  const uid = normalizeUid(text);
   if (UID.test(uid)) return uid;
   throw new UsageError(
     `a server name must be like D or D2, not ${JSON.stringify(text.slice(0, 60))}`,
@@ -151,7 +151,7 @@ export function canonicalHost(host: string): string {
 }
 
 /** Whether this is a wildcard address, which can be bound but is not a valid destination. */
-export function isEverywhere({ host }: Address): boolean {
+export function isWildcardAddress({ host }: Address): boolean {
   return WILDCARD_HOSTS.includes(host);
 }
 

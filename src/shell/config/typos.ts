@@ -63,7 +63,7 @@ function looksLikeFlag(word: string): boolean {
  * `--master=true` and `master` all become `--master`. Words without dashes are changed only if
  * the command has no room for them as operands.
  */
-export function respelled(command: Command, args: readonly string[]): readonly string[] {
+export function fixFlagSpelling(command: Command, args: readonly string[]): readonly string[] {
   const rest = args.filter((arg, index) => arg !== '=' || !args[index - 1]?.startsWith('--'));
   const fixed: string[] = [];
   let operandsLeft = maxOperands(command);
@@ -96,7 +96,7 @@ function guessOption(command: Command, typed: string): Option | undefined {
  * script saved on Windows, and the `--` that pnpm passes on. Throws a `UsageError` if commander
  * would silently take one flag for the value of another, or `-output` for `-o utput`.
  */
-export function tidied(command: Command, args: readonly string[]): readonly string[] {
+export function cleanArguments(command: Command, args: readonly string[]): readonly string[] {
   const isPnpm = npmScript() !== null && process.env['npm_config_user_agent']?.startsWith('pnpm');
   const words = args.slice(isPnpm && args[0] === '--' ? 1 : 0);
   for (let index = 0; index < words.length && words[index] !== '--'; index += 1) {
@@ -130,14 +130,14 @@ export function correctFlags(
   intended: readonly string[],
 ): Correction | null {
   const args = [intended, intended.filter((arg) => arg !== '--')].find((candidate) => {
-    const { operands, unknown } = classify(command, candidate);
+    const { operands, unknown } = classifyArguments(command, candidate);
     return unknown.length === 0 && operands.length <= maxOperands(command);
   });
   return args === undefined ? null : { why: why.replace(/ \(Did you mean.*/, ''), args };
 }
 
 /** Sorts arguments into operands, known options with their values, and unknown options. */
-export function classify(command: Command, args: readonly string[]) {
+export function classifyArguments(command: Command, args: readonly string[]) {
   const groups = { operands: [] as string[], options: [] as string[], unknown: [] as string[] };
   const rest = [...args];
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {

@@ -15,14 +15,14 @@ import {
   formatAddress,
   isLoopback,
 } from '../config/cluster.ts';
-import { describe } from '../runtime/failure.ts';
+import { describeError } from '../runtime/failure.ts';
 import { familyOf } from './udp-socket.ts';
 
 /** Resolves a host to all its IP addresses, the preferred one first. Throws if it has none. */
 export type Lookup = (host: string) => Promise<readonly string[]>;
 
 /** The result of a DNS lookup: the server's new address, or null if the lookup failed. */
-export interface AddressNews {
+export interface LookupReport {
   readonly peer: Uid;
   readonly address: string | null;
   readonly why: string;
@@ -30,20 +30,20 @@ export interface AddressNews {
   readonly againMs: number | null;
 }
 
-export interface BookOptions {
+export interface AddressBookOptions {
   readonly after: (delayMs: number, callback: () => void) => Timer;
   readonly now: () => number;
   /** Called when an address changes or a lookup fails, so that the user can be told. */
-  readonly tell: (news: AddressNews) => void;
+  readonly tell: (news: LookupReport) => void;
   readonly lookup?: Lookup;
 }
 
-export const FIRST_WAIT_MS = 1_000;
-export const LONGEST_WAIT_MS = 60_000;
+export const MIN_LOOKUP_BACKOFF_MS = 1_000;
+export const MAX_LOOKUP_BACKOFF_MS = 60_000;
 /** A running server sends messages more often than this. */
 export const SILENT_AFTER_MS = 15_000;
 /** The minimum interval between lookups that `doubt` triggers. */
-export const DOUBT_AGAIN_AFTER_MS = 5_000;
+export const MIN_REFRESH_INTERVAL_MS = 5_000;
 
 interface Entry {
   readonly uid: Uid;
@@ -60,14 +60,14 @@ interface Entry {
 
 export class AddressBook {
   readonly #entries = new Map<Uid, Entry>();
-  readonly #options: BookOptions;
+  readonly #options: AddressBookOptions;
   readonly #lookup: Lookup;
   #owners: ReadonlyMap<string, Uid> = new Map();
   #lastRefreshAtMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
   /** Creates an entry for each server. Their names are not resolved until `open` is called. */
-  constructor(servers: Cluster, options: BookOptions) {
+  constructor(servers: Cluster, options: AddressBookOptions) {
     this.#options = options;
     this.#lookup = options.lookup ?? systemLookup;
     for (const [uid, address] of servers) this.#entries.set(uid, createEntry(uid, address));
@@ -133,7 +133,7 @@ export class AddressBook {
     const entry = this.#entries.get(uid);
     if (entry === undefined) return;
     entry.lastMessageAtMs = this.#options.now();
-    entry.backoffMs = FIRST_WAIT_MS;
+    entry.backoffMs = MIN_LOOKUP_BACKOFF_MS;
   }
 
   /**
@@ -142,7 +142,7 @@ export class AddressBook {
    */
   doubt(): void {
     const now = this.#options.now();
-    if (now < this.#lastRefreshAtMs + DOUBT_AGAIN_AFTER_MS) return;
+    if (now < this.#lastRefreshAtMs + MIN_REFRESH_INTERVAL_MS) return;
     this.#lastRefreshAtMs = now;
     void this.open();
   }
@@ -154,7 +154,7 @@ export class AddressBook {
       const hosts = await this.#lookup(entry.host);
       if (!this.#isClosed) this.#applyLookup(entry, hosts);
     } catch (error) {
-      if (!this.#isClosed) this.#reportFailure(entry, describe(error));
+      if (!this.#isClosed) this.#reportFailure(entry, describeError(error));
     }
     entry.isBeingLookedUp = false;
     if (!this.#isClosed) this.#scheduleLookup(entry);
@@ -163,7 +163,7 @@ export class AddressBook {
   #scheduleLookup(entry: Entry): void {
     const isResolved = entry.addresses.length > 0;
     const waitMs = nextLookupDelayMs(entry);
-    entry.backoffMs = Math.min(2 * entry.backoffMs, LONGEST_WAIT_MS);
+    entry.backoffMs = Math.min(2 * entry.backoffMs, MAX_LOOKUP_BACKOFF_MS);
     entry.timer?.cancel();
     entry.timer = this.#options.after(waitMs, () => {
       const silentMs = this.#options.now() - entry.lastMessageAtMs;
@@ -249,7 +249,7 @@ function createEntry(uid: Uid, { host, port }: Address): Entry {
     addresses,
     resolved: addresses.map(formatAddress),
     lastMessageAtMs: Number.NEGATIVE_INFINITY,
-    backoffMs: FIRST_WAIT_MS,
+    backoffMs: MIN_LOOKUP_BACKOFF_MS,
     timer: null,
     isBeingLookedUp: false,
   };

@@ -1,6 +1,6 @@
 /**
  * The interface for authenticating datagrams. `hmac-envelope.ts` implements it with an HMAC;
- * `UNSEALED` is used when there is no shared key.
+ * `NO_AUTHENTICATION` is used when there is no shared key.
  */
 import { createSecretKey, type KeyObject } from 'node:crypto';
 
@@ -15,10 +15,10 @@ export interface Envelope {
    * Verifies and unwraps a datagram. `isAllowedSender` says whether a sender with the given name is
    * allowed at the datagram's source address. Never throws.
    */
-  open(bytes: Uint8Array, isAllowedSender: (name: string) => boolean): Opened;
+  open(bytes: Uint8Array, isAllowedSender: (name: string) => boolean): OpenedDatagram;
 }
 
-export type Opened =
+export type OpenedDatagram =
   /** Accepted. `from` is the authenticated sender, or null if there is no authentication. */
   | { readonly from: string | null; readonly body: Uint8Array }
   /** A handshake step: there is nothing to deliver, but these datagrams must be sent back. */
@@ -27,13 +27,13 @@ export type Opened =
   | { readonly rejected: string };
 
 /** Passes datagrams through unchanged, without authentication. */
-export const UNSEALED: Envelope = {
+export const NO_AUTHENTICATION: Envelope = {
   seal: (_to, body) => body,
   open: (body) => ({ from: null, body }),
 };
 
 /** Creates a secret key. Throws an `Error` if the bytes are too few or only whitespace. */
-export function keyOf(bytes: Uint8Array): KeyObject {
+export function createSharedKey(bytes: Uint8Array): KeyObject {
   if (bytes.length < MIN_KEY_BYTES) {
     throw new Error(`it has ${bytes.length} bytes, but the minimum is ${MIN_KEY_BYTES}`);
   }

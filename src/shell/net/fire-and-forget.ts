@@ -9,9 +9,9 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
 import { encodeDatagram } from '../../wire/datagrams.ts';
 import { type Address, formatAddress } from '../config/cluster.ts';
-import { codeOf, describe, Failure } from '../runtime/failure.ts';
-import { type Envelope, sealer } from './hmac-envelope.ts';
-import { wantBuffers } from './udp-socket.ts';
+import { describeError, errorCodeOf, Failure } from '../runtime/failure.ts';
+import { createEnvelope, type Envelope } from './hmac-envelope.ts';
+import { enlargeBuffers } from './udp-socket.ts';
 
 /** How long to wait for an ICMP "port unreachable" error, which comes promptly or not at all. */
 const ICMP_WAIT_MS = 50;
@@ -20,7 +20,7 @@ const HANDSHAKE_TIMEOUT_MS = 2_000;
 const NO_SEQ = 0; // this client does not number its datagrams
 
 /** The target server, and the key that the client shares with it. */
-export interface Sharing {
+export interface ServerCredentials {
   readonly uid: Uid;
   readonly key: KeyObject;
 }
@@ -29,10 +29,10 @@ export interface Sharing {
  * Sends one message to a server, authenticated if `credentials` is given. Delivery is not
  * guaranteed. Throws a `Failure` if the message is known not to have been delivered.
  */
-export async function fire(
+export async function fireAndForget(
   address: Address,
   message: Message,
-  credentials: Sharing | null = null,
+  credentials: ServerCredentials | null = null,
 ): Promise<void> {
   const { host, port } = address;
   const bytes = encodeDatagram(NO_SEQ, message);
@@ -42,7 +42,7 @@ export async function fire(
     try {
       socket.connect(port, resolved.address);
       await once(socket, 'connect');
-      wantBuffers(socket);
+      enlargeBuffers(socket);
       await (credentials === null
         ? send(socket, bytes)
         : sendAuthenticated(socket, bytes, credentials));
@@ -52,8 +52,8 @@ export async function fire(
   } catch (error) {
     if (error instanceof Failure) throw error;
     const target = formatAddress(address);
-    if (codeOf(error) !== 'ECONNREFUSED') {
-      throw new Failure(`nothing can be sent to ${target}: ${describe(error)}`);
+    if (errorCodeOf(error) !== 'ECONNREFUSED') {
+      throw new Failure(`nothing can be sent to ${target}: ${describeError(error)}`);
     }
     const source = address.origin === undefined ? '' : ` (the address is from ${address.origin})`;
     throw new Failure(
@@ -76,9 +76,9 @@ async function send(socket: Socket, bytes: Uint8Array): Promise<void> {
 async function sendAuthenticated(
   socket: Socket,
   body: Uint8Array,
-  { uid, key }: Sharing,
+  { uid, key }: ServerCredentials,
 ): Promise<void> {
-  const envelope = sealer(key);
+  const envelope = createEnvelope(key);
   const handshake = waitForHandshake(socket, envelope, uid);
   socket.send(envelope.seal(uid, body));
   for (const bytes of await handshake) await send(socket, bytes);

@@ -13,10 +13,10 @@
  * Clients that wait for replies use the same protocol. A server sends fragments to a client only if
  * that client has sent it a fragment or a probe.
  */
-import type { Lose } from './udp-socket.ts';
+import type { OnSendError } from './udp-socket.ts';
 
 /** IPv6 guarantees an MTU of 1,280 bytes. IP and UDP headers and the envelope need the rest. */
-export const SHORT_BYTES = 1_100;
+export const SAFE_DATAGRAM_BYTES = 1_100;
 /** The first byte gives the kind of datagram. A JSON message never begins with these bytes. */
 const FRAGMENT = 1;
 const PROBE = 2;
@@ -50,13 +50,13 @@ interface Peer {
 }
 
 /** The datagrams that carry a message, and an optional probe whose loss is not an error. */
-export interface Cut {
+export interface OutgoingDatagrams {
   readonly datagrams: readonly Uint8Array[];
   readonly probe: Uint8Array | null;
 }
 
 /** The result of handling a received datagram. */
-export interface Joined {
+export interface ReassemblyResult {
   /** The complete message; null if fragments are missing, or for a probe or its acknowledgement. */
   readonly whole: Uint8Array | null;
   /** The acknowledgement of a probe, which the caller must send back. */
@@ -64,7 +64,7 @@ export interface Joined {
 }
 
 /** Fragments and reassembles messages. A peer is a server's uid or a client's address. */
-export class Parts {
+export class Fragmenter {
   readonly #now: () => number;
   readonly #maxPeers: number;
   readonly #peers = new Map<string, Peer>();
@@ -91,8 +91,8 @@ export class Parts {
   send(
     to: string,
     message: Uint8Array,
-    sendDatagram: (datagram: Uint8Array, onError?: Lose) => void,
-    onError: Lose,
+    sendDatagram: (datagram: Uint8Array, onError?: OnSendError) => void,
+    onError: OnSendError,
   ): void {
     const { datagrams, probe } = this.cut(to, message);
     for (const datagram of datagrams) this.sendWholeIfPossible(datagram, sendDatagram, onError);
@@ -105,8 +105,8 @@ export class Parts {
    */
   sendWholeIfPossible(
     message: Uint8Array,
-    sendDatagram: (datagram: Uint8Array, onError?: Lose) => void,
-    onError: Lose,
+    sendDatagram: (datagram: Uint8Array, onError?: OnSendError) => void,
+    onError: OnSendError,
   ): void {
     sendDatagram(message, (why, isTooLong) => {
       if (!isTooLong) return onError(why, false);
@@ -115,10 +115,10 @@ export class Parts {
   }
 
   /** Returns the datagrams to send for a message: the whole message or its fragments. */
-  cut(to: string, message: Uint8Array): Cut {
+  cut(to: string, message: Uint8Array): OutgoingDatagrams {
     const { length } = message;
     const whole = { datagrams: [message], probe: null };
-    if (length <= SHORT_BYTES) return whole;
+    if (length <= SAFE_DATAGRAM_BYTES) return whole;
     const peer = this.#getOrAddPeer(to);
     const now = this.#now();
     const supportsFragments = now < peer.supportSeenAtMs + SUPPORT_TTL_MS;
@@ -135,12 +135,12 @@ export class Parts {
   }
 
   /** Handles a received datagram: a whole message, a fragment, a probe or an acknowledgement. */
-  join(from: string, datagram: Uint8Array): Joined {
+  join(from: string, datagram: Uint8Array): ReassemblyResult {
     const peer = this.#getOrAddPeer(from);
     const now = this.#now();
     if (now >= peer.lastReceivedAtMs + SILENCE_MS) peer.probedAtMs = Number.NEGATIVE_INFINITY;
     peer.lastReceivedAtMs = now;
-    if (!isOfParts(datagram)) return { whole: datagram, answer: null };
+    if (!isFragmentationDatagram(datagram)) return { whole: datagram, answer: null };
     const [kind] = datagram;
     peer.supportSeenAtMs = now;
     const view = new DataView(datagram.buffer, datagram.byteOffset, HEADER_BYTES);
@@ -162,7 +162,7 @@ export class Parts {
   /** Splits a message into fragments, whether or not the receiver supports them. */
   partsOf(message: Uint8Array): readonly Uint8Array[] {
     this.#messageNumber = (this.#messageNumber + 1) % 2 ** 32;
-    const payloadBytes = SHORT_BYTES - HEADER_BYTES;
+    const payloadBytes = SAFE_DATAGRAM_BYTES - HEADER_BYTES;
     const count = Math.ceil(message.length / payloadBytes);
     return Array.from({ length: count }, (_, index) => {
       const fragment = message.subarray(index * payloadBytes, (index + 1) * payloadBytes);
@@ -190,7 +190,7 @@ export class Parts {
 }
 
 /** Whether a datagram is a fragment, a probe or the acknowledgement of a probe. */
-export function isOfParts(datagram: Uint8Array): boolean {
+export function isFragmentationDatagram(datagram: Uint8Array): boolean {
   const kind = datagram[0] ?? 0;
   return kind >= FRAGMENT && kind <= PROBE_ACK && datagram.length >= HEADER_BYTES;
 }
@@ -223,7 +223,7 @@ function addFragment(
   count: number,
   fragment: Uint8Array,
 ): Uint8Array | null {
-  if (index >= count || count > MAX_FRAGMENTS || fragment.length > SHORT_BYTES) return null;
+  if (index >= count || count > MAX_FRAGMENTS || fragment.length > SAFE_DATAGRAM_BYTES) return null;
   const fragments = incomplete.get(number) ?? new Array(count).fill(undefined);
   if (fragments.length !== count) return null;
   fragments[index] = fragment;

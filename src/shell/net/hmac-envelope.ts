@@ -29,16 +29,16 @@
  * receiver one HMAC check per datagram. State files and traces are not protected.
  */
 import { createHmac, type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto';
-import { type Envelope, type Opened, UNSEALED } from './envelope.ts';
+import { type Envelope, NO_AUTHENTICATION, type OpenedDatagram } from './envelope.ts';
 
 export * from './envelope.ts';
 
 /**
- * Returns an envelope that authenticates with `key`, or `UNSEALED` if `key` is null. A server
+ * Returns an envelope that authenticates with `key`, or `NO_AUTHENTICATION` if `key` is null. A server
  * passes its uid as `name`. A client omits it, and gets a unique random name.
  */
-export function sealer(key: KeyObject | null, name = randomHex()): Envelope {
-  return key === null ? UNSEALED : new SealedDatagrams(key, name);
+export function createEnvelope(key: KeyObject | null, name = randomHex()): Envelope {
+  return key === null ? NO_AUTHENTICATION : new HmacEnvelope(key, name);
 }
 
 // magic, kind, sender's session, receiver's session, counter, length of names, names | body | seal
@@ -63,7 +63,7 @@ const UNKNOWN_SESSION = '00'.repeat(SESSION_BYTES);
 const WRONG_KEY_REASON = 'it is not sealed with our key';
 const MAX_REMEMBERED_SENDERS = 10_000;
 /** The maximum number of first-contact bodies kept for resending after the handshake. */
-export const KEPT_BODIES = 16;
+export const MAX_PENDING_BODIES = 16;
 
 interface Header {
   readonly kind: number;
@@ -82,7 +82,7 @@ interface PendingBody {
   readonly body: Uint8Array;
 }
 
-export class SealedDatagrams implements Envelope {
+export class HmacEnvelope implements Envelope {
   readonly #key: KeyObject;
   readonly #name: string;
   readonly #maxSenders: number;
@@ -107,7 +107,7 @@ export class SealedDatagrams implements Envelope {
     return bytes;
   }
 
-  open(datagram: Uint8Array, isAllowedSender: (name: string) => boolean): Opened {
+  open(datagram: Uint8Array, isAllowedSender: (name: string) => boolean): OpenedDatagram {
     const bytes = Buffer.from(datagram.buffer, datagram.byteOffset, datagram.byteLength);
     const header = this.#readHeader(bytes);
     if (header === null) return { rejected: WRONG_KEY_REASON };
@@ -144,7 +144,7 @@ export class SealedDatagrams implements Envelope {
    */
   #keepForResend(entry: PendingBody): void {
     this.#pendingBodies.push(entry);
-    if (this.#pendingBodies.length > KEPT_BODIES) this.#pendingBodies.shift();
+    if (this.#pendingBodies.length > MAX_PENDING_BODIES) this.#pendingBodies.shift();
   }
 
   #sealAgain(to: string, counter: number): Uint8Array[] {

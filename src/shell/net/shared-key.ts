@@ -1,10 +1,10 @@
 /** Loads the secret key that servers and clients share. The key is never printed. */
 import type { KeyObject } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { describe, UsageError } from '../runtime/failure.ts';
+import { describeError, UsageError } from '../runtime/failure.ts';
 import { shellQuote } from '../runtime/invocation.ts';
-import { isMarked, readText, textIn } from '../runtime/text-file.ts';
-import { keyOf } from './envelope.ts';
+import { decodeTextFile, hasByteOrderMark, readText } from '../runtime/text-file.ts';
+import { createSharedKey } from './envelope.ts';
 
 export { isLoopback } from '../config/cluster.ts';
 
@@ -25,9 +25,9 @@ const CARRIAGE_RETURN = 0x0d;
  * PAXOS_KEY. Returns null if neither is given. Throws a `UsageError` if the key cannot be read, is
  * too short, or is accessible to other users. An empty key is an error, not the same as no key.
  */
-export function chosenKey(file: string | undefined, env = process.env): KeyObject | null {
+export function loadSharedKey(file: string | undefined, env = process.env): KeyObject | null {
   const text = env['PAXOS_KEY'];
-  if (file !== undefined) return readKey(`the key file ${file}`, () => secretIn(file));
+  if (file !== undefined) return readKey(`the key file ${file}`, () => readSecretFile(file));
   if (text === undefined) return null;
   if (/^~[/\\]/.test(text) || existsSync(text)) {
     const advice = 'to read the key from a file, use --key-file';
@@ -41,27 +41,27 @@ export function chosenKey(file: string | undefined, env = process.env): KeyObjec
  * there is none, or if the key is not text. These characters are not stripped: all versions treat
  * them as part of the key, and other servers may use the same file.
  */
-export function unseenIn(key: Uint8Array): string | null {
+export function describeInvisibleCharacters(key: Uint8Array): string | null {
   let text: string;
   try {
-    text = textIn(key);
+    text = decodeTextFile(key);
   } catch {
     return null; // random bytes
   }
   if (!/^[ -~\s]+$/.test(text)) return null;
-  if (isMarked(key)) return 'a byte order mark';
+  if (hasByteOrderMark(key)) return 'a byte order mark';
   return text === text.trim() ? null : 'leading or trailing white space';
 }
 
 function readKey(source: string, read: () => Uint8Array): KeyObject {
   try {
     const bytes = read();
-    const invisible = unseenIn(bytes);
+    const invisible = describeInvisibleCharacters(bytes);
     const why = 'which is part of the key: servers whose key lacks it will reject these datagrams';
     if (invisible !== null) console.error(`warning: ${source} has ${invisible}, ${why}`);
-    return keyOf(bytes);
+    return createSharedKey(bytes);
   } catch (error) {
-    throw new UsageError(`${source} cannot be used: ${describe(error)}`);
+    throw new UsageError(`${source} cannot be used: ${describeError(error)}`);
   }
 }
 
@@ -69,15 +69,15 @@ function readKey(source: string, read: () => Uint8Array): KeyObject {
  * Reads a secret from a file, without the final line ending that editors and `echo` add. Throws an
  * `Error` unless it is a small regular file that is private to its owner.
  */
-export function secretIn(file: string): Buffer {
+export function readSecretFile(file: string): Buffer {
   checkFile(file);
   const bytes = readFileSync(file);
   if (bytes.at(-1) !== LINE_FEED) return bytes;
   return bytes.subarray(0, bytes.at(-2) === CARRIAGE_RETURN ? -2 : -1);
 }
 
-/** Like `secretIn`, but decodes the file as text and trims whitespace. */
-export function secretTextIn(file: string): string {
+/** Like `readSecretFile`, but decodes the file as text and trims whitespace. */
+export function readSecretText(file: string): string {
   checkFile(file);
   return readText(file).trim();
 }

@@ -20,7 +20,7 @@ import {
   WrongStorageError,
 } from '../../trouble/storage-ids.ts';
 import { claimBytesOf, decodeClaim, encodeClaim } from '../../wire/claims.ts';
-import { showsState } from '../../wire/datagrams.ts';
+import { senderHasState } from '../../wire/datagrams.ts';
 
 const QUERY = 4;
 const REPLY = 5;
@@ -109,7 +109,7 @@ export class StorageIdExchange implements PeerCheck {
     const { check } = this.#options;
     const claim = this.#readClaim(from, datagram);
     if (claim === null) {
-      check.admitWithoutClaim(from, showsState(datagram, message));
+      check.admitWithoutClaim(from, senderHasState(datagram, message));
       return null;
     }
     const conflict = check.admit(from, claim, message.type);

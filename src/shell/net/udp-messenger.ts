@@ -20,12 +20,12 @@ import {
   isClientMessage,
   isPeerMessage,
   MAX_DATAGRAM_BYTES,
-  releaseOf,
+  protocolVersionOf,
   UNKNOWN_TYPE,
-  wrongCluster,
+  validateClusterName,
 } from '../../wire/datagrams.ts';
 import { encodedBytes, isClusterName } from '../../wire/fields.ts';
-import { firstForm } from '../../wire/legacy-replies.ts';
+import { toLegacyReply } from '../../wire/legacy-replies.ts';
 import type { KnownServers } from '../../wire/shapes.ts';
 import {
   type Address,
@@ -37,14 +37,14 @@ import {
   splitAddress,
 } from '../config/cluster.ts';
 import { OTHER_REQUEST_REFUSALS } from '../config/other-parts.ts';
-import { describe, Failure, UsageError } from '../runtime/failure.ts';
+import { describeError, Failure, UsageError } from '../runtime/failure.ts';
 import type { Turns } from '../runtime/turns.ts';
-import { type AddressNews, type Lookup, systemLookup } from './address-book.ts';
+import { type Lookup, type LookupReport, systemLookup } from './address-book.ts';
 import { SHORT_PROBE } from './fragmentation.ts';
-import { sealer } from './hmac-envelope.ts';
+import { createEnvelope } from './hmac-envelope.ts';
 import { isStorageIdQuery, type PeerCheck } from './storage-id-exchange.ts';
-import { familyOf, type Lose } from './udp-socket.ts';
-import { type Arrival, type Ears, Post } from './udp-transport.ts';
+import { familyOf, type OnSendError } from './udp-socket.ts';
+import { type Arrival, type TransportListener, UdpTransport } from './udp-transport.ts';
 
 /** Fault injection for the datagrams that are sent to peers. */
 export interface NetworkFaults {
@@ -105,7 +105,7 @@ const FIRST_VERSION_WITH_FRAGMENTS = 2;
 export class UdpMessenger implements Messenger {
   /** Called when a server with other flags, or with another list of servers, is heard. */
   onOtherCluster: (source: string) => void = () => {};
-  protected readonly transport: Post;
+  protected readonly transport: UdpTransport;
   readonly #uid: Uid;
   readonly #servers: Cluster;
   readonly #turns: Turns;
@@ -145,11 +145,11 @@ export class UdpMessenger implements Messenger {
     this.#isLoopbackOnly = options.isLoopbackOnly ?? false;
     // A server does not send to itself over the network.
     const peers = new Map([...cluster].filter(([peer]) => peer !== uid));
-    this.transport = new Post(peers, {
+    this.transport = new UdpTransport(peers, {
       ...this.listener,
       own: listenAddresses,
       lookup: options.lookup ?? systemLookup,
-      envelope: sealer(options.protection?.key ?? null, uid),
+      envelope: createEnvelope(options.protection?.key ?? null, uid),
       isLoopbackOnly: this.#isLoopbackOnly,
       after: turns.after.bind(turns),
       tell: (result) => turns.run(() => this.#traceLookup(result)),
@@ -199,7 +199,7 @@ export class UdpMessenger implements Messenger {
     return messenger;
   }
 
-  protected get listener(): Ears {
+  protected get listener(): TransportListener {
     return {
       receive: (bytes, source) => this.#turns.run(() => this.#receive(bytes, source)),
       failed: (why) => this.#turns.run(() => this.#reject('the network', why)),
@@ -251,7 +251,7 @@ export class UdpMessenger implements Messenger {
     this.#seq += 1;
     const seq = this.#seq;
     this.#turns.trace({ event: 'reply', to, seq, message });
-    for (const encoding of [message, firstForm(message) as Reply | null]) {
+    for (const encoding of [message, toLegacyReply(message) as Reply | null]) {
       if (encoding === null) continue;
       const onError = this.#sendErrorHandler([], seq, 'an answer to a client: ');
       this.transport.answer(to, encodeDatagram(seq, encoding), onError);
@@ -336,7 +336,7 @@ export class UdpMessenger implements Messenger {
   }
 
   /** Traces a lookup result. Before the server starts it is dropped; a failed lookup is retried. */
-  #traceLookup({ peer, address, why, againMs }: AddressNews): void {
+  #traceLookup({ peer, address, why, againMs }: LookupReport): void {
     if (this.#receiver === null) return;
     const retryNote = againMs === null ? '' : `; it is looked up again in ${againMs / 1_000} s`;
     this.#turns.trace({ event: 'address', peer, address, why: `${why}${retryNote}` });
@@ -353,7 +353,7 @@ export class UdpMessenger implements Messenger {
   protected recordSender(peer: Uid | null, body: Uint8Array): void {
     if (peer === null) return this.transport.book.doubt(); // a server may have moved
     this.transport.book.heard(peer);
-    this.#peerVersions.set(peer, releaseOf(body));
+    this.#peerVersions.set(peer, protocolVersionOf(body));
   }
 
   #sendCopies(peer: Uid, bytes: Uint8Array, seq: number): void {
@@ -370,7 +370,7 @@ export class UdpMessenger implements Messenger {
     this.transport.send(peer, bytes, this.#sendErrorHandler([peer], seq));
   }
 
-  #sendErrorHandler(to: readonly Uid[], seq: number, prefix = ''): Lose {
+  #sendErrorHandler(to: readonly Uid[], seq: number, prefix = ''): OnSendError {
     return (why) =>
       this.#turns.run(() => {
         this.#turns.report({ event: 'lost', to, seq, why: `${prefix}${why}` });
@@ -444,7 +444,7 @@ export class UdpMessenger implements Messenger {
       return true;
     }
     if (this.#cluster === null || !isClusterName(cluster)) return false;
-    const mismatch = wrongCluster(cluster, this.#cluster);
+    const mismatch = validateClusterName(cluster, this.#cluster);
     if (mismatch === null) return false;
     this.onOtherCluster(source);
     this.#reject(source, mismatch);
@@ -491,7 +491,7 @@ async function resolveOwnAddresses(uid: Uid, address: Address, lookup: Lookup): 
   } catch (error) {
     const advice = 'fix that, or give the address to bind to with --listen';
     throw new Failure(
-      `the host ${host} of server ${uid} cannot be resolved: ${describe(error)}; ${advice}`,
+      `the host ${host} of server ${uid} cannot be resolved: ${describeError(error)}; ${advice}`,
     );
   }
 }

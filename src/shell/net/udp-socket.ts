@@ -2,13 +2,13 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { type Address, formatAddress } from '../config/cluster.ts';
-import { codeOf, describe } from '../runtime/failure.ts';
+import { describeError, errorCodeOf } from '../runtime/failure.ts';
 
 /** The IP version of a socket or an address. */
 export type Family = 4 | 6;
 
 /** Called asynchronously if sending fails. `isTooLong` means EMSGSIZE. */
-export type Lose = (why: string, isTooLong: boolean) => void;
+export type OnSendError = (why: string, isTooLong: boolean) => void;
 
 /** Large enough for any message. With the default size, some systems send at most 9,216 bytes. */
 export const SEND_BUFFER_BYTES = 256 * 1_024;
@@ -40,12 +40,12 @@ export async function openSocket({ host, port }: Address): Promise<Socket> {
     socket.close();
     throw error;
   }
-  wantBuffers(socket);
+  enlargeBuffers(socket);
   return socket;
 }
 
 /** Asks the system for larger buffers. */
-export function wantBuffers(socket: Socket): void {
+export function enlargeBuffers(socket: Socket): void {
   const setters = [
     () => socket.setSendBufferSize(SEND_BUFFER_BYTES),
     () => socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES),
@@ -60,11 +60,11 @@ export function wantBuffers(socket: Socket): void {
 }
 
 /** Explains why a server cannot bind `address`, and what to do about it. */
-export function whyNotBound(error: unknown, address: Address): string {
+export function describeBindError(error: unknown, address: Address): string {
   const addressText = formatAddress(address);
   const { port, origin } = address;
   const inOrigin = origin === undefined ? '' : ` in ${origin}`;
-  switch (codeOf(error)) {
+  switch (errorCodeOf(error)) {
     case 'EADDRINUSE': {
       const advice = `If another program has the port, change it${inOrigin}`;
       return `the address ${addressText} is in use: is this server running already? ${advice}`;
@@ -74,9 +74,9 @@ export function whyNotBound(error: unknown, address: Address): string {
       return `the address ${addressText} does not belong to this machine: ${advice}`;
     }
     case 'EACCES':
-      return `${whyPortIsDenied(addressText, port)}${inOrigin}`;
+      return `${describeDeniedPort(addressText, port)}${inOrigin}`;
     default:
-      return `cannot listen on ${addressText}: ${describe(error)}`;
+      return `cannot listen on ${addressText}: ${describeError(error)}`;
   }
 }
 
@@ -84,7 +84,7 @@ export function whyNotBound(error: unknown, address: Address): string {
  * Explains EACCES for a UDP or TCP port. Ports below 1024 need privileges. Any other port may be
  * reserved, as Windows does for Hyper-V, or forbidden by a security policy.
  */
-export function whyPortIsDenied(addressText: string, port: number): string {
+export function describeDeniedPort(addressText: string, port: number): string {
   if (port > 0 && port < MIN_UNPRIVILEGED_PORT) {
     return `this user may not listen on ${addressText}: choose a port above 1023`;
   }

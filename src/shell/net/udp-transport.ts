@@ -13,11 +13,17 @@ import {
   isLoopback,
   splitAddress,
 } from '../config/cluster.ts';
-import { codeOf, describe } from '../runtime/failure.ts';
-import { AddressBook, type BookOptions } from './address-book.ts';
+import { describeError, errorCodeOf } from '../runtime/failure.ts';
+import { AddressBook, type AddressBookOptions } from './address-book.ts';
 import { type Envelope, isClientName } from './envelope.ts';
-import { isOfParts, Parts } from './fragmentation.ts';
-import { type Family, familyOf, type Lose, openSocket, whyNotBound } from './udp-socket.ts';
+import { Fragmenter, isFragmentationDatagram } from './fragmentation.ts';
+import {
+  describeBindError,
+  type Family,
+  familyOf,
+  type OnSendError,
+  openSocket,
+} from './udp-socket.ts';
 
 /** A received datagram and its sender. */
 export interface Arrival {
@@ -31,13 +37,13 @@ export interface Arrival {
 }
 
 /** A transport listener: the callbacks for received datagrams and socket errors. */
-export interface Ears {
+export interface TransportListener {
   receive(bytes: Uint8Array, source: Address): void;
   /** Called on a socket error, for example when an earlier datagram went to a closed port. */
   failed(why: string): void;
 }
 
-export interface PostOptions extends Omit<BookOptions, 'now'>, Ears {
+export interface TransportOptions extends Omit<AddressBookOptions, 'now'>, TransportListener {
   readonly envelope: Envelope;
   /** A server's listen addresses, at most one per IP family. Clients use an ephemeral port. */
   readonly own?: readonly Address[];
@@ -53,22 +59,22 @@ export interface PostOptions extends Omit<BookOptions, 'now'>, Ears {
 /** Maximum number of clients whose messages may arrive in fragments. */
 const MAX_CLIENTS = 32;
 
-export class Post {
+export class UdpTransport {
   /** The servers' resolved addresses. */
   readonly book: AddressBook;
-  readonly #options: PostOptions;
+  readonly #options: TransportOptions;
   /** The socket for each family, or why there is none. */
   readonly #sockets = new Map<Family, Socket | string>();
   /** The smallest send buffer of the sockets. Some systems refuse to send a longer datagram. */
   longestBytes = Number.POSITIVE_INFINITY;
-  readonly #peerFragmenter = new Parts(() => performance.now());
-  readonly #clientFragmenter = new Parts(() => performance.now(), MAX_CLIENTS);
+  readonly #peerFragmenter = new Fragmenter(() => performance.now());
+  readonly #clientFragmenter = new Fragmenter(() => performance.now(), MAX_CLIENTS);
   #isClosed = false;
 
-  constructor(servers: Cluster, options: PostOptions) {
+  constructor(servers: Cluster, options: TransportOptions) {
     this.#options = options;
     const now = () => performance.now();
-    const onLookup: BookOptions['tell'] = (result) => {
+    const onLookup: AddressBookOptions['tell'] = (result) => {
       options.tell(result);
       void this.openSockets();
     };
@@ -87,7 +93,7 @@ export class Post {
       try {
         this.#sockets.set(family, this.#attachListeners(await openSocket(address)));
       } catch (error) {
-        const why = whyNotBound(error, address);
+        const why = describeBindError(error, address);
         this.#sockets.set(family, why);
         failed(why);
       }
@@ -111,8 +117,8 @@ export class Post {
   }
 
   /** Sends a message to a server. It is handed to the operating system before this returns. */
-  send(to: Uid, body: Uint8Array, onError: Lose = () => {}): void {
-    const sendDatagram = (datagram: Uint8Array, onDatagramError?: Lose) =>
+  send(to: Uid, body: Uint8Array, onError: OnSendError = () => {}): void {
+    const sendDatagram = (datagram: Uint8Array, onDatagramError?: OnSendError) =>
       this.#sealAndSend(to, datagram, onDatagramError);
     if (this.#options.isLoopbackOnly)
       this.#peerFragmenter.sendWholeIfPossible(body, sendDatagram, onError);
@@ -123,7 +129,7 @@ export class Post {
    * Seals and sends one datagram. Sealing happens at the last moment, because replay protection
    * accepts each counter only once, and only while it is recent.
    */
-  #sealAndSend(to: Uid, body: Uint8Array, onError: Lose = () => {}): void {
+  #sealAndSend(to: Uid, body: Uint8Array, onError: OnSendError = () => {}): void {
     const address = this.addressOf(to);
     if (address !== null)
       return this.#sendTo(address, this.#options.envelope.seal(to, body), onError);
@@ -136,9 +142,9 @@ export class Post {
   }
 
   /** Sends a message to the `client` address of an `Arrival`. */
-  answer(client: ClientAddress, body: Uint8Array, onError: Lose = () => {}): void {
+  answer(client: ClientAddress, body: Uint8Array, onError: OnSendError = () => {}): void {
     const [address = '', name = ''] = client.split('/');
-    const sendDatagram = (datagram: Uint8Array, onDatagramError: Lose = () => {}) =>
+    const sendDatagram = (datagram: Uint8Array, onDatagramError: OnSendError = () => {}) =>
       this.#sendTo(
         splitAddress(address),
         this.#options.envelope.seal(name, datagram),
@@ -176,7 +182,7 @@ export class Post {
   #reassemble(arrival: Arrival): Arrival | null {
     const { body, peer, client } = arrival;
     const hasClients = this.#options.own !== undefined;
-    if (peer === null && !(hasClients && isOfParts(body))) return arrival;
+    if (peer === null && !(hasClients && isFragmentationDatagram(body))) return arrival;
     const { whole, answer } =
       peer === null
         ? this.#clientFragmenter.join(client, body)
@@ -195,14 +201,14 @@ export class Post {
     this.#sockets.clear();
   }
 
-  #sendTo(to: Address, bytes: Uint8Array, onError: Lose): void {
+  #sendTo(to: Address, bytes: Uint8Array, onError: OnSendError): void {
     const socket = this.#sockets.get(familyOf(to.host));
     if (socket === undefined || typeof socket === 'string') {
       setImmediate(onError, this.whyNot(to) ?? '', false);
       return;
     }
     socket.send(bytes, to.port, to.host, (error) => {
-      if (error !== null) onError(describe(error), codeOf(error) === 'EMSGSIZE');
+      if (error !== null) onError(describeError(error), errorCodeOf(error) === 'EMSGSIZE');
     });
   }
 
@@ -214,7 +220,7 @@ export class Post {
     const { receive, failed } = this.#options;
     this.longestBytes = Math.min(this.longestBytes, socket.getSendBufferSize());
     socket.on('message', (bytes, { address: host, port }) => receive(bytes, { host, port }));
-    socket.on('error', (error) => failed(describe(error)));
+    socket.on('error', (error) => failed(describeError(error)));
     return socket;
   }
 }

@@ -23,7 +23,7 @@ const MAX_BUFFERED_BYTES = 64 * 1_024;
 /** How long an exiting server waits for its output to be flushed. */
 const FLUSH_TIMEOUT_MS = 200;
 
-/** The part of a writable stream that `Lines` uses. */
+/** The part of a writable stream that `LineWriter` uses. */
 export interface LineStream {
   write(text: string, onWritten?: () => void): boolean;
   once(event: 'drain', listener: () => void): unknown;
@@ -31,14 +31,18 @@ export interface LineStream {
 }
 
 /** Creates the sink that prints trace events as terminal lines. */
-export function terminal(uids: readonly Uid[], options: TerminalOptions, lines: Lines): Sink {
+export function createTerminalSink(
+  uids: readonly Uid[],
+  options: TerminalOptions,
+  lines: LineWriter,
+): Sink {
   const paint = wantsColour(options) ? chalkPaint(uids) : plainPaint;
   const { isVerbose: verbose, time } = options;
   return new QuietLines({ uids, verbose, time, paint, write: (line) => lines.write(line) });
 }
 
 /** A non-blocking line writer that drops lines under backpressure. */
-export class Lines {
+export class LineWriter {
   readonly #stream: LineStream;
   #dropped = 0;
 
@@ -79,7 +83,7 @@ export class Lines {
  * Makes terminal streams non-blocking, and ignores write errors on all the streams. Node
  * deliberately blocks on terminal writes and has no public API to change that, hence `_handle`.
  */
-export function neverWaitFor(...streams: readonly NodeJS.WriteStream[]): void {
+export function makeNonBlocking(...streams: readonly NodeJS.WriteStream[]): void {
   for (const stream of streams) {
     stream.on('error', () => {}); // the reader is gone, so there is nowhere to report it
     const { _handle } = stream as { _handle?: { setBlocking?(isBlocking: boolean): unknown } };
@@ -92,7 +96,7 @@ export function neverWaitFor(...streams: readonly NodeJS.WriteStream[]): void {
  * has been closed, Node would abort while restoring its settings, so the process ends by SIGHUP
  * instead.
  */
-export function exitFrom(terminals: readonly number[]): void {
+export function exitCleanly(terminals: readonly number[]): void {
   if (terminals.every(isatty)) process.exit(0);
   process.removeAllListeners('SIGHUP');
   process.kill(process.pid, 'SIGHUP');

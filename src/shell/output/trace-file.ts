@@ -12,15 +12,15 @@ import {
 } from 'node:fs';
 import type { Uid } from '../../composable-paxos.ts';
 import { encodeTraceEvent } from '../../trace/encode.ts';
-import { Beginning } from '../../trace/fold.ts';
+import { ResumeTracker } from '../../trace/fold.ts';
 import { printable } from '../../trace/printable.ts';
 import type { TraceEvent } from '../../wire/events.ts';
-import { describe, Failure } from '../runtime/failure.ts';
+import { describeError, Failure } from '../runtime/failure.ts';
 import type { Sink } from '../runtime/turns.ts';
-import { onceFree } from '../storage/retry-while-locked.ts';
+import { retryWhileLocked } from '../storage/retry-while-locked.ts';
 
 /** The suffix of a rotated trace file. */
-export const OLDER_PIECE = '.1';
+export const ROTATED_SUFFIX = '.1';
 
 /** More than two lines of maximum length, so the tail has a whole line even if the last is cut. */
 const TAIL_BYTES = 1 << 18;
@@ -29,7 +29,7 @@ const TAIL_BYTES = 1 << 18;
  * Appends a `crash` event to the trace of a killed server, which could not write it itself. Call it
  * after the process has exited. Does nothing if the trace already records the server's end.
  */
-export function noteKill(path: string, server: Uid, nowMs: number): void {
+export function appendCrashEvent(path: string, server: Uid, nowMs: number): void {
   if (!existsSync(path)) return;
   const last = readLastEvent(path);
   if (last === null || ['stop', 'fail', 'crash'].includes(last.event)) return;
@@ -71,7 +71,7 @@ export class TraceFile implements Sink {
   #isLost = false;
   #bytes = 0;
   /** Tracks the state for the `resume` event with which a new file must begin. */
-  readonly #resumeTracker = new Beginning();
+  readonly #resumeTracker = new ResumeTracker();
   #latestEvent: TraceEvent | null = null;
 
   /**
@@ -109,7 +109,7 @@ export class TraceFile implements Sink {
     try {
       this.#reopenIfGone();
       if (this.#bytes < this.#maxBytes) return;
-      onceFree(() => renameSync(this.#path, this.#path + OLDER_PIECE));
+      retryWhileLocked(() => renameSync(this.#path, this.#path + ROTATED_SUFFIX));
       this.#switchTo(openSync(this.#path, 'a+'));
     } catch (error) {
       throw this.#failure(error);
@@ -133,7 +133,7 @@ export class TraceFile implements Sink {
       if (isSame && !this.#isLost && stats.size >= this.#bytes) return;
       file = openSync(this.#path, 'a+');
     } catch (error) {
-      const why = `cannot be opened again: ${describe(error)}; events are lost until it can`;
+      const why = `cannot be opened again: ${describeError(error)}; events are lost until it can`;
       if (!this.#isLost) this.#warn(`the trace file ${this.#path} is gone, and ${why}`);
       this.#isLost = true;
       this.#bytes = 0;
@@ -182,7 +182,7 @@ export class TraceFile implements Sink {
   }
 
   #failure(error: unknown): Failure {
-    const why = describe(error);
+    const why = describeError(error);
     return new Failure(
       `the trace file ${this.#path} cannot be written: ${why}; fix that, or omit --trace`,
     );

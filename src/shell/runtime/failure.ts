@@ -6,7 +6,7 @@ import { getSystemErrorMap } from 'node:util';
 import { printable } from '../../trace/printable.ts';
 
 /** The documentation page on recovering from a lost disk, machine or quorum. */
-export const BOOK = 'src/beyond/store/keeping-a-cluster.adoc';
+export const RECOVERY_GUIDE = 'src/beyond/store/keeping-a-cluster.adoc';
 
 /** An expected error, whose message is enough for the user without a stack trace. */
 export class Failure extends Error {
@@ -29,7 +29,7 @@ export class UsageError extends Failure {
 }
 
 /** Returns an error's message. For a system error: "no space left on device (ENOSPC)". */
-export function describe(error: unknown): string {
+export function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { errno } = error as NodeJS.ErrnoException;
   const [code, description] = getSystemErrorMap().get(errno ?? 0) ?? [];
@@ -37,13 +37,13 @@ export function describe(error: unknown): string {
 }
 
 /** Returns the `code` of a system error, such as `'ENOENT'`, or null if the error has none. */
-export function codeOf(error: unknown): string | null {
+export function errorCodeOf(error: unknown): string | null {
   return error instanceof Error ? ((error as NodeJS.ErrnoException).code ?? null) : null;
 }
 
 /** Prints an error on stderr, in one line and with any advice below, and returns the exit code. */
-export function complain(error: unknown): number {
-  console.error(`error: ${printable(describe(error))}`);
+export function printFatalError(error: unknown): number {
+  console.error(`error: ${printable(describeError(error))}`);
   for (const line of adviceOf(error)) console.error(printable(line));
   return error instanceof Failure ? error.exitCode : 1;
 }

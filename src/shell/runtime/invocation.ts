@@ -12,7 +12,7 @@ const IS_INSTALLED = PACKAGE.split(sep).includes('node_modules');
 const MAX_ECHOED_LENGTH = 200;
 
 /** Rewrites the checkout commands in a text to `npx multi-paxos`, if the package is installed. */
-export function asCalled(text: string): string {
+export function adaptCommands(text: string): string {
   if (!IS_INSTALLED) return text;
   return text
     .replaceAll(/npm start(?: --(?= |$))?/g, `${COMMAND} start`)
@@ -21,7 +21,7 @@ export function asCalled(text: string): string {
 }
 
 /** Reads the version number from `package.json`. */
-export function release(): string {
+export function readPackageVersion(): string {
   return JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8')).version;
 }
 
@@ -29,7 +29,7 @@ export function release(): string {
  * Resolves the path of an input file. If it does not exist, falls back to the file with that path
  * in the installed package, such as `test/stories/02-duel.txt`.
  */
-export function orInPackage(path: string): string {
+export function resolveInputPath(path: string): string {
   const pathInPackage = join(PACKAGE, path);
   return IS_INSTALLED && !existsSync(path) && existsSync(pathInPackage) ? pathInPackage : path;
 }
@@ -55,12 +55,12 @@ export function commandLine(name: string, args: readonly string[]): string {
     const [, scriptPath = ''] = process.argv;
     const isCopy = scriptPath.endsWith('.ts') && !(IS_INSTALLED && dirname(scriptPath) === PACKAGE);
     const start = `node --import tsx ${isCopy ? shellQuote(relative('', scriptPath)) : name}`;
-    return [isCopy ? start : asCalled(start), ...words].join(' ');
+    return [isCopy ? start : adaptCommands(start), ...words].join(' ');
   }
   const run = script === 'start' ? 'start' : `run ${script ?? name.replace(/^npm run | --$/g, '')}`;
   const dashes = args.some((arg) => arg.startsWith('-')) ? ' --' : '';
   const start = `npm ${run}${dashes}`;
-  return [script === null ? asCalled(start) : start, ...words].join(' ');
+  return [script === null ? adaptCommands(start) : start, ...words].join(' ');
 }
 
 /** Quotes a word for a shell, if it needs quotes. Prefers double quotes, which Windows knows. */

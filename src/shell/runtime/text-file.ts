@@ -4,14 +4,14 @@
  */
 import { readFileSync } from 'node:fs';
 import { TextDecoder } from 'node:util';
-import { describe } from './failure.ts';
+import { describeError } from './failure.ts';
 
 const NEWLINE = 10;
 /** The limit for a line of a story, which may spell out the largest value in escapes. */
 const MAX_LINE_BYTES = 1 << 20;
 
 /** Decodes a text that arrives in pieces, according to its byte order mark, or as UTF-8. */
-export class TextDecoding {
+export class ChunkDecoder {
   #decoder: TextDecoder | null = null;
   #firstBytes: Uint8Array = new Uint8Array();
 
@@ -42,20 +42,20 @@ export class TextDecoding {
 }
 
 /** Whether the first byte is that of a byte order mark. */
-export function isMarked([first]: Uint8Array): boolean {
+export function hasByteOrderMark([first]: Uint8Array): boolean {
   return first === 0xef || first === 0xfe || first === 0xff;
 }
 
 /** Reads a text file, and converts its line endings to `\n`. */
 export function readText(path: string): string {
-  return textIn(readFileSync(path));
+  return decodeTextFile(readFileSync(path));
 }
 
 /** Decodes the bytes of a text file, as `readText` does. Throws an `Error` if they are not text. */
-export function textIn(bytes: Uint8Array): string {
+export function decodeTextFile(bytes: Uint8Array): string {
   let text: string;
   try {
-    const decoding = new TextDecoding();
+    const decoding = new ChunkDecoder();
     text = decoding.decode(bytes) + decoding.end();
   } catch {
     throw new Error(`${lineOfFirst('\ufffd', bytes)} is not UTF-8: save it in that encoding`);
@@ -70,11 +70,11 @@ export function textIn(bytes: Uint8Array): string {
  * Yields the lines of a stream as they arrive. Throws an `Error` that names the first line that is
  * not text, or that exceeds `maxBytes` in UTF-8, without reading the rest of that line.
  */
-export async function* linesOf(
+export async function* readStreamLines(
   stream: AsyncIterable<Uint8Array>,
   maxBytes = MAX_LINE_BYTES,
 ): AsyncGenerator<string> {
-  const decoding = new TextDecoding();
+  const decoding = new ChunkDecoder();
   let number = 1;
   let line = '';
   let bytes = 0;
@@ -229,7 +229,7 @@ function jsonError(text: string): string | null {
     JSON.parse(text);
     return null;
   } catch (error) {
-    return describe(error);
+    return describeError(error);
   }
 }
 

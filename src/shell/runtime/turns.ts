@@ -7,9 +7,9 @@ import { performance } from 'node:perf_hooks';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import { SteadyWallClock } from '../../time/steady-wall-clock.ts';
-import type { Decision, TraceEvent, WorldEvent } from '../../wire/events.ts';
+import type { Decision, EnvironmentEvent, TraceEvent } from '../../wire/events.ts';
 import { Alarm } from './alarm.ts';
-import { describe } from './failure.ts';
+import { describeError } from './failure.ts';
 import { Throttle } from './throttle.ts';
 
 /** A consumer of trace events, such as the terminal or a trace file. */
@@ -20,7 +20,7 @@ export interface Sink {
 }
 
 /** A rejected or lost datagram. Outsiders can cause any number of these, so they are throttled. */
-type DatagramProblem = Extract<WorldEvent, { event: 'reject' | 'lost' }>;
+type DatagramProblem = Extract<EnvironmentEvent, { event: 'reject' | 'lost' }>;
 const MAX_REPORTS_PER_SECOND = 10;
 
 export class Turns {
@@ -73,7 +73,7 @@ export class Turns {
     return this.#sinks.length > 0;
   }
 
-  trace(event: Decision | WorldEvent): void {
+  trace(event: Decision | EnvironmentEvent): void {
     if (this.#hasEnded || !this.isWatched) return;
     const at = Math.round(this.#clock.now() * 1_000) / 1_000;
     const stamp = { at, server: this.#server, turn: this.#turnNumber };
@@ -101,7 +101,7 @@ export class Turns {
   fail(error: unknown): void {
     if (this.#hasEnded) return;
     try {
-      this.trace({ event: 'fail', why: describe(error) });
+      this.trace({ event: 'fail', why: describeError(error) });
       this.#endTurn();
     } catch {
       // The trace itself may have failed. The error appears on stderr in any case.

@@ -16,15 +16,15 @@ import * as nodeFs from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import { lostState, type ServerState, STATE_IS_MISSING } from '../../state.ts';
-import { MustStop } from '../../trouble/cluster-check.ts';
+import { FatalStateError } from '../../trouble/cluster-check.ts';
 import { isRecord } from '../../wire/shapes.ts';
 import { checkVersion } from '../../wire/version.ts';
 import {
-  attempt,
-  contentOf,
   type FileSystem,
+  readRegularFile,
   StateDirectory,
   type StateFile,
+  withFileErrors,
 } from './state-directory.ts';
 
 const CHECKSUM_DIGITS = 16;
@@ -61,27 +61,27 @@ export class JsonStateFile implements StateFile {
    */
   load(): unknown {
     const directory = this.#directory;
-    const bytes = attempt(this.path, 'read', () => directory.read(this.path));
-    const hasJournal = attempt(this.path, 'read', () => directory.has(this.#journalPath));
+    const bytes = withFileErrors(this.path, 'read', () => directory.read(this.path));
+    const hasJournal = withFileErrors(this.path, 'read', () => directory.has(this.#journalPath));
     if (hasJournal) {
       const advice =
         'start it with --journal, or with --store or --leaderless if it was started that way';
-      throw new MustStop(`${this.#journalPath} has replaced it: ${advice}`);
+      throw new FatalStateError(`${this.#journalPath} has replaced it: ${advice}`);
     }
     if (bytes === null) {
-      attempt(this.path, 'read', () => directory.checkNeverUsed());
+      withFileErrors(this.path, 'read', () => directory.checkNeverUsed());
       return null;
     }
     if (this.#journalStub.equals(bytes)) throw new Error(STATE_IS_MISSING);
     if (bytes.length === 0) throw new Error('it is empty');
     // The previous process may have been killed after its rename, but before it fsynced the
     // directory or created the marker file.
-    attempt(this.path, 'kept', () => {
+    withFileErrors(this.path, 'kept', () => {
       directory.sync();
       directory.mark();
     });
 
-    const { state, isIntact } = storedIn(bytes);
+    const { state, isIntact } = parseStateFile(bytes);
     this.isIntact = isIntact;
     return state;
   }
@@ -89,7 +89,7 @@ export class JsonStateFile implements StateFile {
   /** Returns once the state would survive a power cut. Throws a `Failure` otherwise. */
   save(state: ServerState): void {
     const bytes = withChecksum(state);
-    attempt(this.path, 'written', () => {
+    withFileErrors(this.path, 'written', () => {
       this.#directory.replace(this.path, bytes);
       this.#directory.mark();
     });
@@ -125,9 +125,9 @@ export class JsonStateFile implements StateFile {
 
 /** Reads a JSON state, changing nothing. Returns null if it has none; throws if corrupt. */
 export function readJsonState(directory: string, uid: Uid): ServerState | null {
-  const file = contentOf(join(directory, `${uid}.json`), nodeFs, true);
+  const file = readRegularFile(join(directory, `${uid}.json`), nodeFs, true);
   if (file === null) return null;
-  const { state } = storedIn(file);
+  const { state } = parseStateFile(file);
   // This is only a stub that points to a journal, which is missing.
   return 'see' in state ? null : (state as ServerState);
 }
@@ -136,7 +136,7 @@ export function readJsonState(directory: string, uid: Uid): ServerState | null {
  * Parses the contents of a state file. `isIntact` is true if it has a valid checksum, and false if
  * it has no checksum. Throws an `Error` if the contents are invalid or the checksum is wrong.
  */
-export function storedIn(bytes: Uint8Array): { state: object; isIntact: boolean } {
+export function parseStateFile(bytes: Uint8Array): { state: object; isIntact: boolean } {
   const stored = parse(bytes);
   // A file that says `null` is not the same as no file at all.
   if (!isRecord(stored)) throw new Error('it does not hold a JSON object');
@@ -148,7 +148,7 @@ export function storedIn(bytes: Uint8Array): { state: object; isIntact: boolean 
   throw new Error('its checksum is wrong: the content changed after it was saved');
 }
 
-/** Encodes an object as one line of JSON that begins with its checksum. `storedIn` reads it. */
+/** Encodes an object as one line of JSON that begins with its checksum. `parseStateFile` reads it. */
 export function withChecksum(state: object): Buffer {
   return Buffer.from(`${JSON.stringify({ checksum: checksumOf(state), ...state })}\n`);
 }

@@ -3,7 +3,7 @@
  * indexers briefly open each new file, and meanwhile it cannot be renamed, replaced or removed.
  * Other systems do not have this problem.
  */
-import { codeOf } from '../runtime/failure.ts';
+import { errorCodeOf } from '../runtime/failure.ts';
 
 /** The error codes that Windows uses for a locked file, and also for missing permissions. */
 const LOCK_ERROR_CODES = ['EPERM', 'EACCES', 'EBUSY'];
@@ -17,7 +17,7 @@ const MAX_WAIT_MS = 100;
  * and throws the last error after a timeout. It blocks the whole process, because a server must not
  * send anything until its state is durable.
  */
-export function onceFree<Result>(
+export function retryWhileLocked<Result>(
   operation: () => Result,
   platform: NodeJS.Platform = process.platform,
 ): Result {
@@ -26,7 +26,7 @@ export function onceFree<Result>(
     try {
       return operation();
     } catch (error) {
-      const isLocked = platform === 'win32' && LOCK_ERROR_CODES.includes(codeOf(error) ?? '');
+      const isLocked = platform === 'win32' && LOCK_ERROR_CODES.includes(errorCodeOf(error) ?? '');
       if (!isLocked || performance.now() >= deadlineMs) throw error;
       sleep(waitMs);
     }

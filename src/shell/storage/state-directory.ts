@@ -16,8 +16,8 @@ import { basename, dirname, join, resolve } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Storage } from '../../environment.ts';
 import { STATE_IS_MISSING } from '../../state.ts';
-import { codeOf, describe, Failure } from '../runtime/failure.ts';
-import { onceFree } from './retry-while-locked.ts';
+import { describeError, errorCodeOf, Failure } from '../runtime/failure.ts';
+import { retryWhileLocked } from './retry-while-locked.ts';
 
 /** The subset of `node:fs` that is used. Tests substitute one that fails, like a full disk. */
 export interface FileSystem
@@ -80,7 +80,7 @@ export interface StateFile extends Storage {
  * regular file. Symbolic links are refused because a save would replace the link itself; callers
  * that only read can allow them with `followSymlinks`.
  */
-export function contentOf(
+export function readRegularFile(
   path: string,
   fs: Pick<FileSystem, 'openSync' | 'closeSync' | 'fstatSync' | 'readFileSync'>,
   followSymlinks = false,
@@ -88,7 +88,7 @@ export function contentOf(
   return withOpenFile(path, fs, followSymlinks, (file) => fs.readFileSync(file));
 }
 
-/** Opens a file as `contentOf` does, and returns the result of `read`, or null if it is missing. */
+/** Opens a file as `readRegularFile` does, and returns the result of `read`, or null if it is missing. */
 export function withOpenFile<Result>(
   path: string,
   fs: Pick<FileSystem, 'openSync' | 'closeSync' | 'fstatSync'>,
@@ -100,8 +100,8 @@ export function withOpenFile<Result>(
     // O_NONBLOCK: opening a named pipe must not wait for a writer.
     file = fs.openSync(path, O_RDONLY | O_NONBLOCK | (followSymlinks ? 0 : O_NOFOLLOW));
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return null; // only ENOENT proves that there is no file
-    if (codeOf(error) === 'ELOOP') throw new Error('it is a symbolic link');
+    if (errorCodeOf(error) === 'ENOENT') return null; // only ENOENT proves that there is no file
+    if (errorCodeOf(error) === 'ELOOP') throw new Error('it is a symbolic link');
     throw error;
   }
   try {
@@ -135,7 +135,7 @@ export class StateDirectory {
       this.#createDirectory(resolve(path));
       this.#directory = fs.openSync(path, O_RDONLY | O_DIRECTORY);
     } catch (error) {
-      const why = describe(error);
+      const why = describeError(error);
       const advice =
         "if this server's state is in that directory, fix the error; " +
         'only a new server may use another --state-dir';
@@ -144,7 +144,7 @@ export class StateDirectory {
   }
 
   read(path: string): Buffer | null {
-    return contentOf(path, this.#fs);
+    return readRegularFile(path, this.#fs);
   }
 
   has(path: string): boolean {
@@ -177,7 +177,7 @@ export class StateDirectory {
    * Renames `path.tmp` to `path`, and fsyncs the directory. The caller must fsync the file first.
    */
   rename(path: string): void {
-    onceFree(() => this.#fs.renameSync(`${path}.tmp`, path), this.#platform);
+    retryWhileLocked(() => this.#fs.renameSync(`${path}.tmp`, path), this.#platform);
     this.sync();
   }
 
@@ -189,10 +189,10 @@ export class StateDirectory {
     try {
       return create();
     } catch (error) {
-      if (codeOf(error) !== 'EEXIST') throw error;
+      if (errorCodeOf(error) !== 'EEXIST') throw error;
       // The file is left over from a crash. It was never renamed, so no message depends on it.
-      onceFree(() => this.#fs.rmSync(temporaryPath), this.#platform);
-      return onceFree(create, this.#platform); // Windows delays the removal of a locked file
+      retryWhileLocked(() => this.#fs.rmSync(temporaryPath), this.#platform);
+      return retryWhileLocked(create, this.#platform); // Windows delays the removal of a locked file
     }
   }
 
@@ -214,7 +214,7 @@ export class StateDirectory {
     try {
       this.#fs.fsyncSync(directory);
     } catch (error) {
-      const isRefused = this.#platform === 'win32' && codeOf(error) === 'EPERM';
+      const isRefused = this.#platform === 'win32' && errorCodeOf(error) === 'EPERM';
       if (!isRefused) throw error;
     }
   }
@@ -265,18 +265,22 @@ export class StateDirectory {
  * Runs `operation`, and converts a system error into a `Failure` that says that the file cannot be
  * `participle` (for example "read"). Other errors are rethrown unchanged.
  */
-export function attempt<Result>(path: string, participle: string, operation: () => Result): Result {
+export function withFileErrors<Result>(
+  path: string,
+  participle: string,
+  operation: () => Result,
+): Result {
   try {
     return operation();
   } catch (error) {
-    if (codeOf(error) === null) throw error;
-    const why = `cannot be ${participle}: ${describe(error)}`;
+    if (errorCodeOf(error) === null) throw error;
+    const why = `cannot be ${participle}: ${describeError(error)}`;
     throw new Failure(`the state file ${path} ${why}; fix that, then restart the server`);
   }
 }
 
 /** Returns a startup warning if saves are not fully durable on this platform, or else null. */
-export function whatMayBeLost(platform: NodeJS.Platform = process.platform): string | null {
+export function durabilityWarning(platform: NodeJS.Platform = process.platform): string | null {
   if (platform !== 'win32') return null;
   return 'on Windows a power cut may undo the last save: the server may then forget a promise';
 }

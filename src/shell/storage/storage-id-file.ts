@@ -11,21 +11,21 @@ import { STORAGE_ID } from '../../wire/claims.ts';
 import {
   ANY_UID,
   isBoolean,
-  isLike,
   isListOf,
   isObjectOf,
+  isStringMatching,
   isTableOf,
   isUid,
 } from '../../wire/shapes.ts';
-import { storedIn, withChecksum } from './json-state-file.ts';
-import { attempt, StateDirectory } from './state-directory.ts';
+import { parseStateFile, withChecksum } from './json-state-file.ts';
+import { StateDirectory, withFileErrors } from './state-directory.ts';
 
 const isIdRecord = isObjectOf({
-  id: isLike(new RegExp(`^${STORAGE_ID}$`)),
+  id: isStringMatching(new RegExp(`^${STORAGE_ID}$`)),
   hasState: isBoolean,
   predatesId: isBoolean,
   olderPeers: isListOf(isUid),
-  peers: isTableOf(isLike(new RegExp(`^(?:${STORAGE_ID}|${UNKNOWN_ID})$`))),
+  peers: isTableOf(isStringMatching(new RegExp(`^(?:${STORAGE_ID}|${UNKNOWN_ID})$`))),
 });
 
 /** Versions 1.1 and 1.2 append such a line to the marker for each peer that has a state. */
@@ -54,25 +54,29 @@ export class StorageIdFile implements IdStorage {
 
   /** Throws an `Error` if the file is damaged, and a `Failure` if it cannot be read. */
   load(): IdRecord | null {
-    const bytes = attempt(this.path, 'read', () => this.#directory.read(this.path));
+    const bytes = withFileErrors(this.path, 'read', () => this.#directory.read(this.path));
     if (bytes === null) return null;
-    const { state: record } = storedIn(bytes);
+    const { state: record } = parseStateFile(bytes);
     if (!isIdRecord(record, ANY_UID)) throw new Error('it does not contain storage ids');
     return record;
   }
 
   save(record: IdRecord): void {
-    attempt(this.path, 'written', () => this.#directory.replace(this.path, withChecksum(record)));
+    withFileErrors(this.path, 'written', () =>
+      this.#directory.replace(this.path, withChecksum(record)),
+    );
   }
 
   /** Removes the file. A server that rejoins learns the ids of its peers again. */
   remove(): void {
-    attempt(this.path, 'removed', () => fs.rmSync(this.path, { force: true }));
+    withFileErrors(this.path, 'removed', () => fs.rmSync(this.path, { force: true }));
   }
 
   /** Returns the peers that an earlier release has noted as having a state. */
   readMarkerNotes(): readonly Uid[] {
-    const bytes = attempt(this.#markerPath, 'read', () => this.#directory.read(this.#markerPath));
+    const bytes = withFileErrors(this.#markerPath, 'read', () =>
+      this.#directory.read(this.#markerPath),
+    );
     const notes = bytes?.toString('latin1').matchAll(MARKER_NOTE) ?? [];
     return Array.from(notes, ([, uid = '']) => uid);
   }

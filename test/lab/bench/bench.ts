@@ -11,32 +11,32 @@ import { cpus } from 'node:os';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { DEFAULT_STATE_DIR } from '../../../config.ts';
-import { parseArguments, runProgram, wholeNumber } from '../../../src/shell/program.ts';
-import { describe, Failure, UsageError } from '../../../src/shell/runtime/failure.ts';
+import { parseArguments, parseWholeNumber, runProgram } from '../../../src/shell/program.ts';
+import { describeError, Failure, UsageError } from '../../../src/shell/runtime/failure.ts';
 import { benchCatchUp } from './catch-up.ts';
-import type { Ask, BenchClients, Measured } from './client.ts';
+import type { BenchClients, Measurement, RequestBuilder } from './client.ts';
 import { benchDelayed } from './delayed.ts';
 import { etcdVersion } from './etcd.ts';
 import { leaderlessTables } from './leaderless.ts';
-import { updatesASecond } from './leaderless-processes.ts';
-import { compareWithYoung } from './long-log.ts';
-import { BenchProcesses, CAN_CHOOSE_CORE, KINDS, type Kind } from './processes.ts';
+import { benchLeaderlessThroughput } from './leaderless-processes.ts';
+import { benchLongLog } from './long-log.ts';
+import { BenchProcesses, CAN_PIN_TO_CORE, KINDS, type Kind } from './processes.ts';
 import {
-  CROWDS,
-  type Crowds,
+  buildReport,
+  CONCURRENCY_LEVELS,
+  computeFigures,
   type Figures,
-  figuresOf,
-  type Place,
+  formatReportTable,
+  type MeasurementsByConcurrency,
   type Report,
   type Round,
-  report,
+  type StorageMedium,
   type Subject,
-  tableOf,
 } from './report.ts';
 import { benchRestarts } from './restart.ts';
 import { benchSaves } from './saves.ts';
 import { benchStores, type StoreSettings } from './store-bench.ts';
-import { type StoreReport, storeTableOf } from './store-report.ts';
+import { formatStoreTable, type StoreReport } from './store-report.ts';
 import { thriftyTables } from './thrifty.ts';
 import { measureTurns, type TurnsSettings } from './turns.ts';
 
@@ -70,18 +70,18 @@ interface Settings {
 interface Job {
   readonly clients: BenchClients;
   readonly count: number;
-  readonly buildRequest: Ask;
+  readonly buildRequest: RequestBuilder;
 }
 
 type Jobs = readonly (readonly [Subject, Job])[];
 type Targets = Readonly<Record<'floor' | 'master' | 'plain' | 'echo', BenchClients>>;
 
-const buildUpdate: Ask = (requestId) => ({
+const buildUpdate: RequestBuilder = (requestId) => ({
   type: 'request',
   requestId,
   value: `value of ${requestId}`,
 });
-const buildRead: Ask = (requestId) => ({ type: 'read', requestId, isLocal: false });
+const buildRead: RequestBuilder = (requestId) => ({ type: 'read', requestId, isLocal: false });
 
 function readSettings(args: readonly string[]): Settings {
   const command = new Command('npm run bench --')
@@ -110,9 +110,9 @@ function readSettings(args: readonly string[]): Settings {
     .addHelpText('after', '\nExamples:\n  npm run bench\n  npm run bench -- --store --rounds 3');
   parseArguments(command, args);
   const options = command.opts();
-  const rounds = wholeNumber('--rounds', options['rounds'], 1, 1_000);
-  const updates = wholeNumber('--updates', options['updates'] ?? '200', 1, 100_000);
-  const links = wholeNumber('--links', options['links'], 1_000, 10_000_000);
+  const rounds = parseWholeNumber('--rounds', options['rounds'], 1, 1_000);
+  const updates = parseWholeNumber('--updates', options['updates'] ?? '200', 1, 100_000);
+  const links = parseWholeNumber('--links', options['links'], 1_000, 10_000_000);
   const storeSettings = parseStoreSettings(options, { rounds, links });
   return {
     rounds,
@@ -140,15 +140,15 @@ function parseOnly(options: Readonly<Record<string, unknown>>): Settings['only']
 function parseDelay(delay: string | undefined, isAllowed: boolean): number | null {
   if (delay === undefined) return null;
   if (!isAllowed) throw new UsageError('--delay requires --store or --catch-up');
-  return wholeNumber('--delay', delay, 1, 1_000);
+  return parseWholeNumber('--delay', delay, 1, 1_000);
 }
 
 function parseTurnsSettings(options: Readonly<Record<string, unknown>>): TurnsSettings {
   const { keys, valueLength, journal } = options;
   return {
     hasJournals: journal === true,
-    keys: wholeNumber('--keys', `${keys}`, 1_000, 1_000_000),
-    valueLength: wholeNumber('--value-length', `${valueLength}`, 1, 10_000),
+    keys: parseWholeNumber('--keys', `${keys}`, 1_000, 1_000_000),
+    valueLength: parseWholeNumber('--value-length', `${valueLength}`, 1, 10_000),
   };
 }
 
@@ -167,14 +167,18 @@ function parseStoreSettings(
   return {
     rounds,
     links,
-    updates: updates === undefined ? null : wholeNumber('--updates', `${updates}`, 1, 100_000),
-    seconds: wholeNumber('--seconds', `${seconds}`, 1, 60),
-    fill: wholeNumber('--fill', `${fill}`, 1, 10_000_000),
+    updates: updates === undefined ? null : parseWholeNumber('--updates', `${updates}`, 1, 100_000),
+    seconds: parseWholeNumber('--seconds', `${seconds}`, 1, 60),
+    fill: parseWholeNumber('--fill', `${fill}`, 1, 10_000_000),
     etcd: against === undefined ? null : `${etcd}`,
   };
 }
 
-async function runBenchmark(medium: Place, directory: string, settings: Settings): Promise<Report> {
+async function runBenchmark(
+  medium: StorageMedium,
+  directory: string,
+  settings: Settings,
+): Promise<Report> {
   const processes = new BenchProcesses(directory);
   try {
     const targets = await startTargets(processes);
@@ -184,7 +188,7 @@ async function runBenchmark(medium: Place, directory: string, settings: Settings
     for (let round = 0; round < settings.rounds; round += 1) {
       rounds.push(await measureRound(targets, settings.updates));
     }
-    return report(medium, resolve(directory), CAN_CHOOSE_CORE, rounds);
+    return buildReport(medium, resolve(directory), CAN_PIN_TO_CORE, rounds);
   } finally {
     await processes.end();
   }
@@ -196,10 +200,10 @@ async function benchAllStores(settings: Settings, storeSettings: StoreSettings):
   const media = [['disk', settings.stateDirectory] as const, ['memory', MEMORY_DIRECTORY] as const];
   for (const [medium, directory] of settings.hasMemory ? media : media.slice(0, 1)) {
     const result = await benchStores(medium, directory, storeSettings);
-    console.log(`${storeTableOf(result).join('\n')}\n`);
+    console.log(`${formatStoreTable(result).join('\n')}\n`);
     reports.push(result);
   }
-  for (const line of compareWithYoung(storeSettings.links)) console.log(line);
+  for (const line of benchLongLog(storeSettings.links)) console.log(line);
   writeResults(settings.outputFile, settings, reports);
 }
 
@@ -236,17 +240,22 @@ async function measureRound(
   for (const [subject, job] of updates) {
     round.set(
       subject,
-      figuresOf([...(singleClientResults.get(subject) ?? []), ...(await measureConcurrent(job))]),
+      computeFigures([
+        ...(singleClientResults.get(subject) ?? []),
+        ...(await measureConcurrent(job)),
+      ]),
     );
   }
   for (const [subject, measurements] of await measureInterleaved(reads))
-    round.set(subject, figuresOf(measurements));
+    round.set(subject, computeFigures(measurements));
   return Object.fromEntries(round) as unknown as Round;
 }
 
 /** Measures each job with a single client, interleaving the jobs in slices. */
-async function measureInterleaved(jobs: Jobs): Promise<ReadonlyMap<Subject, Crowds>> {
-  const slices = new Map(jobs.map(([subject]) => [subject, [] as Measured[]]));
+async function measureInterleaved(
+  jobs: Jobs,
+): Promise<ReadonlyMap<Subject, MeasurementsByConcurrency>> {
+  const slices = new Map(jobs.map(([subject]) => [subject, [] as Measurement[]]));
   for (let slice = 0; slice < SLICES; slice += 1) {
     for (const [subject, { clients, count, buildRequest }] of jobs) {
       slices.get(subject)?.push(await clients.measure(1, Math.ceil(count / SLICES), buildRequest));
@@ -257,9 +266,13 @@ async function measureInterleaved(jobs: Jobs): Promise<ReadonlyMap<Subject, Crow
   );
 }
 
-async function measureConcurrent({ clients, count, buildRequest }: Job): Promise<Crowds> {
-  const measurements: [number, Measured][] = [];
-  for (const concurrency of CROWDS.filter((size) => size > 1)) {
+async function measureConcurrent({
+  clients,
+  count,
+  buildRequest,
+}: Job): Promise<MeasurementsByConcurrency> {
+  const measurements: [number, Measurement][] = [];
+  for (const concurrency of CONCURRENCY_LEVELS.filter((size) => size > 1)) {
     measurements.push([
       concurrency,
       await clients.measure(concurrency, Math.max(count, concurrency), buildRequest),
@@ -268,7 +281,7 @@ async function measureConcurrent({ clients, count, buildRequest }: Job): Promise
   return measurements;
 }
 
-function mergeSlices(slices: readonly Measured[]): Measured {
+function mergeSlices(slices: readonly Measurement[]): Measurement {
   const eachMs = slices.flatMap((slice) => slice.eachMs);
   return { eachMs, allMs: slices.reduce((sum, { allMs }) => sum + allMs, 0) };
 }
@@ -284,7 +297,7 @@ function writeResults(
     const text = JSON.stringify({ machine, rounds, updates, reports }, null, 2);
     writeFileSync(file, `${text}\n`);
   } catch (error) {
-    throw new Failure(`${file} cannot be written: ${describe(error)}`);
+    throw new Failure(`${file} cannot be written: ${describeError(error)}`);
   }
 }
 
@@ -306,7 +319,7 @@ async function showCatchUp({ keys, valueLength }: TurnsSettings, delayMs: number
 async function showLeaderless(stateDirectory: string): Promise<void> {
   for (const line of leaderlessTables()) console.log(line);
   for (const line of thriftyTables()) console.log(line);
-  for await (const line of updatesASecond(stateDirectory)) console.log(line);
+  for await (const line of benchLeaderlessThroughput(stateDirectory)) console.log(line);
 }
 
 /** Runs a measurement that needs no cluster, and prints its results. */
@@ -314,7 +327,7 @@ function showOnly(benchmark: 'saves' | 'restart' | 'long run', settings: Setting
   const { links, stateDirectory } = settings;
   if (benchmark === 'saves') return showSaves(settings);
   const lines =
-    benchmark === 'restart' ? benchRestarts(stateDirectory, links) : compareWithYoung(links);
+    benchmark === 'restart' ? benchRestarts(stateDirectory, links) : benchLongLog(links);
   for (const line of lines) console.log(line);
 }
 
@@ -333,7 +346,7 @@ await runProgram(async (args) => {
   }
   const reports = [await runBenchmark('disk', settings.stateDirectory, settings)];
   if (settings.hasMemory) reports.push(await runBenchmark('memory', MEMORY_DIRECTORY, settings));
-  for (const result of reports) console.log(`${tableOf(result).join('\n')}\n`);
+  for (const result of reports) console.log(`${formatReportTable(result).join('\n')}\n`);
   writeResults(settings.outputFile, settings, reports);
   console.log(`All figures are in ${settings.outputFile}.`);
 });

@@ -8,7 +8,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import type { Uid } from '../../../src/composable-paxos.ts';
-import { fill, InMemory, Stations } from './stations.ts';
+import { fillWithKeys, InMemoryStorage, InProcessCluster } from './stations.ts';
 
 const BYTES_PER_MEGABYTE = 1_000_000;
 
@@ -47,15 +47,15 @@ async function measure(
   method: 'links' | 'a snapshot',
   window: number | null,
 ) {
-  const network = new Stations(delayMs);
+  const network = new InProcessCluster(delayMs);
   const start = (uid: Uid, keepLinks: number) =>
-    network.start(uid, keepLinks, new InMemory(), window);
+    network.start(uid, keepLinks, new InMemoryStorage(), window);
   // A store that keeps half of the links takes a snapshot at the last one.
   const source = start('A', method === 'links' ? keys : keys / 2);
   const snapshotReady =
     method === 'links' ||
     source.until((decision) => decision.event === 'snapshot' && decision.what === 'taken');
-  fill(source, keys, valueLength);
+  fillWithKeys(source, keys, valueLength);
   await snapshotReady;
   const startMs = performance.now();
   const laggingStore = start('B', keys); // it requests the links on its own

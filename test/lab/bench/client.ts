@@ -15,13 +15,13 @@ const MAX_SILENCE_MS = 60_000;
 const POLL_MS = 1_000;
 
 /** How long each request took, in milliseconds, and how long all took together. */
-export interface Measured {
+export interface Measurement {
   readonly eachMs: readonly number[];
   readonly allMs: number;
 }
 
 /** Builds the request with the given id. */
-export type Ask = (requestId: RequestId) => ClientMessage;
+export type RequestBuilder = (requestId: RequestId) => ClientMessage;
 
 /** A random prefix that makes this run's client ids unique. */
 const RUN_PREFIX = randomBytes(6).toString('hex');
@@ -59,7 +59,7 @@ export class BenchClients {
   }
 
   /** Retransmits a request until a reply arrives. Throws a `Failure` on timeout. */
-  async answerTo(buildRequest: Ask): Promise<Reply> {
+  async answerTo(buildRequest: RequestBuilder): Promise<Reply> {
     const requestId = nextRequestId(this.#firstClient);
     const bytes = encodeDatagram(0, buildRequest(requestId));
     const reply = new Promise<Reply>((resolve) => this.#replyHandlers.set(requestId, resolve));
@@ -73,7 +73,11 @@ export class BenchClients {
   }
 
   /** Makes `count` requests from `clients` concurrent clients. Throws a `Failure` on a refusal. */
-  async measure(clients: number, count: number, buildRequest: Ask): Promise<Measured> {
+  async measure(
+    clients: number,
+    count: number,
+    buildRequest: RequestBuilder,
+  ): Promise<Measurement> {
     const latenciesMs: number[] = [];
     const startMs = performance.now();
     const requestCount = Math.ceil(count / clients);
@@ -94,7 +98,7 @@ export class BenchClients {
   #runClient(
     client: number,
     requestCount: number,
-    buildRequest: Ask,
+    buildRequest: RequestBuilder,
     latenciesMs: number[],
   ): Promise<void> {
     return new Promise((resolve, reject) => {

@@ -2,7 +2,7 @@
 import { Agent, request } from 'node:http';
 import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
 import { Failure } from '../../../src/shell/runtime/failure.ts';
-import type { Measured } from './client.ts';
+import type { Measurement } from './client.ts';
 
 export interface HttpRequest {
   readonly method: string;
@@ -58,7 +58,7 @@ export class HttpClients {
     clients: number,
     count: number,
     buildRequest: (n: number) => HttpRequest,
-  ): Promise<Measured> {
+  ): Promise<Measurement> {
     const latenciesMs: number[] = [];
     const startMs = performance.now();
     const requestsPerClient = Math.ceil(count / clients);

@@ -1,5 +1,5 @@
 /** The part of `npm run bench -- --leaderless` that measures the throughput of real processes. */
-import type { Ask } from './client.ts';
+import type { RequestBuilder } from './client.ts';
 import { BenchProcesses } from './processes.ts';
 
 const CLIENTS = 64;
@@ -12,13 +12,13 @@ const KINDS = [
   ['no leader, and clients at every server', 'leaderless'],
 ] as const;
 
-const buildUpdate: Ask = (requestId) => {
+const buildUpdate: RequestBuilder = (requestId) => {
   const [client = '', , number] = requestId.split('-');
   return { type: 'request', requestId, value: `set of-${client} ${number}` };
 };
 
 /** Yields the lines of the table. The servers use temporary directories in `parentDirectory`. */
-export async function* updatesASecond(parentDirectory: string): AsyncGenerator<string> {
+export async function* benchLeaderlessThroughput(parentDirectory: string): AsyncGenerator<string> {
   yield `\nThree processes on this machine, ${CLIENTS} clients: changes a second`;
   for (const [name, kind] of KINDS) {
     const updatesPerSecond = await measure(parentDirectory, kind);

@@ -10,7 +10,7 @@ import { LeaderlessReplica, ThriftyReplica } from '../../../src/beyond/leaderles
 import { MasterStoreReplica } from '../../../src/beyond/store/replicas.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../../src/learn/simulation/machine.ts';
-import { FAIR_WEATHER } from '../../../src/learn/simulation/network.ts';
+import { RELIABLE_NETWORK } from '../../../src/learn/simulation/network.ts';
 import { Random } from '../../../src/learn/simulation/random.ts';
 import { MasterReplica, PlainReplica } from '../../../src/learn/simulation/replicas.ts';
 import { World } from '../../../src/learn/simulation/world.ts';
@@ -27,7 +27,7 @@ const VARIANTS: readonly (readonly [name: string, replicaClass: ReplicaClass])[]
 const WARM_UP_MS = 15_000;
 const MEASUREMENT_MS = 5_000;
 
-export interface Setting {
+export interface LoadSetting {
   readonly servers: number;
   /** How many servers are down throughout the measurement. */
   readonly down: number;
@@ -57,13 +57,13 @@ interface Measured {
 }
 
 /** Simulates one cluster under load, and returns its latency, throughput and message count. */
-export function measure(replicaClass: ReplicaClass, setting: Setting): Measured {
+export function measureSimulated(replicaClass: ReplicaClass, setting: LoadSetting): Measured {
   return new SimulatedLoad(replicaClass, setting).run();
 }
 
 /** A simulated cluster and its closed-loop clients. A client's name is `<server>/<index>`. */
 class SimulatedLoad {
-  readonly #setting: Setting;
+  readonly #setting: LoadSetting;
   readonly #uids: readonly Uid[];
   readonly #world: World;
   readonly #random = new Random(1, 'keys');
@@ -76,7 +76,7 @@ class SimulatedLoad {
   #liveUids: readonly Uid[] = [];
   #datagrams = 0;
 
-  constructor(replicaClass: ReplicaClass, setting: Setting) {
+  constructor(replicaClass: ReplicaClass, setting: LoadSetting) {
     this.#setting = setting;
     this.#uids = 'ABCDEFGHI'.slice(0, setting.servers).split('');
     this.#world = new World({
@@ -109,7 +109,7 @@ class SimulatedLoad {
   #startCluster(): void {
     const { down, wayMs: delayMs, saveMs } = this.#setting;
     const world = this.#world;
-    world.network.conditions = { ...FAIR_WEATHER, minDelayMs: delayMs, maxDelayMs: delayMs };
+    world.network.conditions = { ...RELIABLE_NETWORK, minDelayMs: delayMs, maxDelayMs: delayMs };
     for (const uid of this.#uids) {
       world.machine(uid).saveMs = saveMs;
       world.machine(uid).start();
@@ -197,7 +197,7 @@ function mean(values: readonly number[]): number {
     : values.reduce((sum, value) => sum + value, 0) / values.length;
 }
 
-const SCENARIOS: readonly (readonly [string, Partial<Setting>])[] = [
+const SCENARIOS: readonly (readonly [string, Partial<LoadSetting>])[] = [
   ['one client at a time', { isCalm: true }],
   ['the same, one server down', { isCalm: true, down: 1 }],
   ['clients at all servers', {}],
@@ -205,7 +205,7 @@ const SCENARIOS: readonly (readonly [string, Partial<Setting>])[] = [
   ['all change one key', { hot: 1 }],
   ['one server down', { down: 1 }],
 ];
-export const BASE = {
+export const BASE_SETTING = {
   servers: 3,
   down: 0,
   saveMs: 0,
@@ -227,32 +227,34 @@ export function* leaderlessTables(): Generator<string> {
     [5, 50],
   ] as const) {
     yield `\n${servers} servers, ${wayMs} ms from one to another`;
-    yield* latencyTable({ ...BASE, servers, wayMs });
+    yield* latencyTable({ ...BASE_SETTING, servers, wayMs });
   }
   const { wayMs, saveMs } = LAN;
   yield `\n3 servers in one room, ${wayMs} ms from one to another, ${saveMs} ms for a save`;
-  yield* latencyTable({ ...BASE, ...LAN });
+  yield* latencyTable({ ...BASE_SETTING, ...LAN });
   yield `\nThe same room with ${CLIENTS} clients: changes a second`;
-  const clientsEach = CLIENTS / BASE.servers;
+  const clientsEach = CLIENTS / BASE_SETTING.servers;
   const variants = [...VARIANTS, ['III, thrifty', ThriftyReplica] as const];
   yield formatRow(
     '',
     variants.map(([name]) => name),
   );
   const throughputs = variants.map(([, replicaClass]) => {
-    return measure(replicaClass, { ...BASE, ...LAN, clientsEach }).aSecond.toFixed(0);
+    return measureSimulated(replicaClass, { ...BASE_SETTING, ...LAN, clientsEach }).aSecond.toFixed(
+      0,
+    );
   });
   yield formatRow('', throughputs);
 }
 
-function* latencyTable(base: Setting): Generator<string> {
+function* latencyTable(base: LoadSetting): Generator<string> {
   yield formatRow(
     '',
     VARIANTS.map(([name]) => name),
   );
   for (const [name, setting] of SCENARIOS) {
     const cells = VARIANTS.map(([, replicaClass]) => {
-      const { firstMs, othersMs } = measure(replicaClass, { ...base, ...setting });
+      const { firstMs, othersMs } = measureSimulated(replicaClass, { ...base, ...setting });
       return [firstMs, othersMs].map((ms) => formatLatency(ms, base.wayMs < 1 ? 1 : 0)).join(' / ');
     });
     yield formatRow(name, cells);

@@ -37,7 +37,7 @@ const ELECTION_TIMEOUT_MS = 120_000;
 const POLL_MS = 100;
 
 /** Whether processes can be pinned to CPU cores on this system. */
-export const CAN_CHOOSE_CORE =
+export const CAN_PIN_TO_CORE =
   cpus().length > 1 && spawnSync('taskset', ['--version']).status === 0;
 
 /** A server's process, its arguments and ports, and the clients connected to it. */
@@ -168,7 +168,7 @@ export class BenchProcesses {
    * the operation being measured. Does nothing if the system cannot pin processes.
    */
   placeOnCores(targets: readonly BenchClients[]): void {
-    if (!CAN_CHOOSE_CORE) return;
+    if (!CAN_PIN_TO_CORE) return;
     const leaders = new Set(targets.map((clients) => this.#clients.get(clients)));
     const others = this.#children.filter((child) => !leaders.has(child));
     pinToCore(0, process.pid);

@@ -1,12 +1,12 @@
 /** The results of the benchmark: statistics of the measurements, and their table. */
-import type { Measured } from './client.ts';
+import type { Measurement } from './client.ts';
 
 /** What is measured, in the order of the table. `floor` is the baseline without a protocol. */
 export const SUBJECTS = ['floor', 'master', 'plain', 'echo', 'read'] as const;
 export type Subject = (typeof SUBJECTS)[number];
 
 /** The concurrency levels: the numbers of clients that send requests at the same time. */
-export const CROWDS: readonly number[] = [1, 16, 64];
+export const CONCURRENCY_LEVELS: readonly number[] = [1, 16, 64];
 
 /** The results of one subject in one round. `perSecond` is keyed by the number of clients. */
 export interface Figures {
@@ -27,7 +27,7 @@ interface Ratio {
   readonly atMost: number | null;
 }
 
-export interface ReachedRatio extends Ratio {
+export interface MeasuredRatio extends Ratio {
   /** The median of the ratios of the rounds. */
   readonly ratio: number;
   /** Whether the target is met; null if there is no target. */
@@ -41,14 +41,14 @@ export interface Report {
   /** Whether a reading client and its server were pinned to separate cores. */
   readonly isPinned: boolean;
   readonly subjects: Round;
-  readonly ratios: readonly ReachedRatio[];
+  readonly ratios: readonly MeasuredRatio[];
   readonly rounds: readonly Round[];
 }
 
 /** Where the servers keep their state. */
-export type Place = 'disk' | 'memory';
+export type StorageMedium = 'disk' | 'memory';
 
-const RATIOS: Readonly<Record<Place, readonly Ratio[]>> = {
+const RATIOS: Readonly<Record<StorageMedium, readonly Ratio[]>> = {
   disk: [
     { name: 'update with a master / floor', of: 'master', to: 'floor', atMost: 1.3 },
     { name: 'update without one / floor', of: 'plain', to: 'floor', atMost: 3 },
@@ -62,10 +62,10 @@ const RATIOS: Readonly<Record<Place, readonly Ratio[]>> = {
 };
 
 /** Measurements, each with its number of concurrent clients. */
-export type Crowds = readonly (readonly [number, Measured])[];
+export type MeasurementsByConcurrency = readonly (readonly [number, Measurement])[];
 
 /** Computes the latency of a single client, and the throughput at each concurrency level. */
-export function figuresOf(measurements: Crowds): Figures {
+export function computeFigures(measurements: MeasurementsByConcurrency): Figures {
   const singleClient = measurements.find(([size]) => size === 1);
   const sorted = (singleClient?.[1].eachMs ?? []).toSorted((a, b) => a - b);
   const throughputs = measurements.map(([concurrency, { eachMs, allMs }]) => {
@@ -78,8 +78,8 @@ export function figuresOf(measurements: Crowds): Figures {
   };
 }
 
-export function report(
-  place: Place,
+export function buildReport(
+  place: StorageMedium,
   directory: string,
   isPinned: boolean,
   rounds: readonly Round[],
@@ -106,11 +106,19 @@ const SUBJECT_LABELS: Readonly<Record<Subject, string>> = {
 };
 
 /** Formats a report as the lines of a table, about 80 columns wide. */
-export function tableOf({ place, directory, isPinned, subjects, ratios }: Report): string[] {
-  const headings = ['p50 ms', 'p99 ms', ...CROWDS.map(String)];
+export function formatReportTable({
+  place,
+  directory,
+  isPinned,
+  subjects,
+  ratios,
+}: Report): string[] {
+  const headings = ['p50 ms', 'p99 ms', ...CONCURRENCY_LEVELS.map(String)];
   const rows = SUBJECTS.map((subject) => {
     const { p50Ms, p99Ms, perSecond } = subjects[subject];
-    const throughputs = CROWDS.map((concurrency) => perSecond[concurrency]?.toFixed(0) ?? '');
+    const throughputs = CONCURRENCY_LEVELS.map(
+      (concurrency) => perSecond[concurrency]?.toFixed(0) ?? '',
+    );
     return formatRow(SUBJECT_LABELS[subject], [p50Ms.toFixed(3), p99Ms.toFixed(3), ...throughputs]);
   });
   return [
@@ -132,7 +140,7 @@ function formatRow(name: string, columns: readonly string[]): string {
   );
 }
 
-function formatRatio({ name, ratio, atMost, isReached }: ReachedRatio): string {
+function formatRatio({ name, ratio, atMost, isReached }: MeasuredRatio): string {
   const ratioText = `${name.padEnd(32)}${ratio.toFixed(2)}`;
   if (atMost === null) return ratioText;
   return `${ratioText}  to reach: at most ${atMost}${isReached ? '' : ', NOT REACHED'}`;

@@ -9,7 +9,7 @@ import { JournalFile } from '../../../src/beyond/shell/journal-file.ts';
 import { keeping, StoreReplica } from '../../../src/beyond/store/replicas.ts';
 import type { Environment } from '../../../src/environment.ts';
 import type { ServerState } from '../../../src/state.ts';
-import { OneStore } from './long-log.ts';
+import { StandaloneStore } from './long-log.ts';
 
 /**
  * The journal is written only every this many updates: it gets many lines, but is built quickly.
@@ -73,7 +73,7 @@ function writeJournal(
   keepLinks: number | null,
 ): number {
   const file = new JournalFile(directory, 'A');
-  const server = new OneStore({ keys, keepLinks });
+  const server = new StandaloneStore({ keys, keepLinks });
   for (let n = 0; n < links; n += 1) {
     server.update(n);
     if (n % SAVE_EVERY === 0) file.save(server.saved as ServerState);

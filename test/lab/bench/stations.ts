@@ -52,7 +52,7 @@ export class Stopwatch {
 }
 
 /** A store whose turns are timed. */
-export class Station {
+export class TimedStore {
   readonly replica: StoreReplica;
   /** Times this store's turns (event handlers). */
   readonly watch = new Stopwatch();
@@ -136,9 +136,9 @@ function createStoreClass(keepLinks: number, window: number | null) {
 }
 
 /** Several stores, and the network between them. */
-export class Stations {
+export class InProcessCluster {
   readonly #delayMs: number;
-  readonly #stores = new Map<Uid, Station>();
+  readonly #stores = new Map<Uid, TimedStore>();
   readonly #bytesReceived = new Map<Uid, number>();
   /** The directions in which the network is partitioned, such as `A->B`. */
   readonly #cuts = new Set<string>();
@@ -147,11 +147,11 @@ export class Stations {
     this.#delayMs = delayMs;
   }
 
-  start(uid: Uid, keepLinks: number, storage: Storage, window: number | null = null): Station {
+  start(uid: Uid, keepLinks: number, storage: Storage, window: number | null = null): TimedStore {
     const send = (to: readonly Uid[], bytes: Uint8Array) => {
       for (const peer of to) this.#afterDelay(() => this.#deliver(uid, peer, bytes));
     };
-    const store = new Station(uid, keepLinks, storage, send, window);
+    const store = new TimedStore(uid, keepLinks, storage, send, window);
     this.#stores.set(uid, store);
     return store;
   }
@@ -186,7 +186,7 @@ export class Stations {
 }
 
 /** A disk that takes no time. */
-export class InMemory implements Storage {
+export class InMemoryStorage implements Storage {
   #state: ServerState | null = null;
 
   load(): unknown {
@@ -204,7 +204,7 @@ export function syncRequest(instanceNumber: number): PeerMessage {
 }
 
 /** Sets `keys` keys, by delivering the links to the store in order, as if B had sent them. */
-export function fill(store: Station, keys: number, valueLength: number): void {
+export function fillWithKeys(store: TimedStore, keys: number, valueLength: number): void {
   const value = 'x'.repeat(valueLength);
   for (let first = 1; first <= keys; first += LINKS_PER_MESSAGE) {
     const links: Link[] = [];

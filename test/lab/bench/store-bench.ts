@@ -4,18 +4,18 @@
  * turn at each concurrency level, so that background load slows them alike.
  */
 import { resolve } from 'node:path';
-import type { Measured } from './client.ts';
+import type { Measurement } from './client.ts';
 import { etcdGet, etcdPut } from './etcd.ts';
 import { BenchProcesses } from './processes.ts';
-import type { Place } from './report.ts';
+import type { StorageMedium } from './report.ts';
 import {
-  type Filled,
-  type OfCrowd,
-  STORE_CROWDS,
+  buildStoreReport,
+  type LevelMeasurement,
+  type MemorySamples,
+  STORE_CONCURRENCY_LEVELS,
   type StoreReport,
   type StoreRound,
   type StoreSubject,
-  storeReport,
 } from './store-report.ts';
 
 /** The number of keys. Each holds a value of the same length. */
@@ -41,13 +41,13 @@ export interface StoreSettings {
 }
 
 /** Makes `count` requests from `clients` concurrent clients. */
-type Measure = (clients: number, count: number) => Promise<Measured>;
+type Measure = (clients: number, count: number) => Promise<Measurement>;
 type Subjects = ReadonlyMap<StoreSubject, Measure>;
 /** Like `Measure`, but chooses the number of requests itself. */
-type MeasureSlice = (clients: number) => Promise<Measured>;
+type MeasureSlice = (clients: number) => Promise<Measurement>;
 
 export async function benchStores(
-  medium: Place,
+  medium: StorageMedium,
   directory: string,
   settings: StoreSettings,
 ): Promise<StoreReport> {
@@ -67,7 +67,7 @@ export async function benchStores(
     }
     const memoryUsage = await fillStore(processes, subjects, settings.fill);
     const restart = await processes.restartStore();
-    return storeReport(medium, resolve(directory), rounds.slice(1), restart, memoryUsage);
+    return buildStoreReport(medium, resolve(directory), rounds.slice(1), restart, memoryUsage);
   } finally {
     await processes.end();
   }
@@ -90,7 +90,7 @@ async function fillStore(
   processes: BenchProcesses,
   subjects: Subjects,
   updates: number,
-): Promise<Filled> {
+): Promise<MemorySamples> {
   const megabytes: number[] = [];
   for (let step = 0; step < FILLING_STEPS; step += 1) {
     await subjects.get('store')?.(FILLING_CLIENTS, Math.ceil(updates / FILLING_STEPS));
@@ -149,8 +149,8 @@ async function startSubjects(
 }
 
 async function measureRound(slices: readonly [StoreSubject, MeasureSlice][]): Promise<StoreRound> {
-  const round = new Map<StoreSubject, [number, OfCrowd][]>();
-  for (const concurrency of STORE_CROWDS) {
+  const round = new Map<StoreSubject, [number, LevelMeasurement][]>();
+  for (const concurrency of STORE_CONCURRENCY_LEVELS) {
     for (const [subject, measure] of slices) {
       const { eachMs, allMs } = await measure(concurrency);
       const figures = { eachMs, perSecond: (1_000 * eachMs.length) / allMs };

@@ -1,5 +1,5 @@
 /** The results of the store benchmark: statistics of the measurements, and their table. */
-import { median, type Place, quantile } from './report.ts';
+import { median, quantile, type StorageMedium } from './report.ts';
 
 /** The subjects, in the order of the table. */
 export const STORE_SUBJECTS = [
@@ -14,16 +14,19 @@ export const STORE_SUBJECTS = [
 export type StoreSubject = (typeof STORE_SUBJECTS)[number];
 
 /** The concurrency levels: the numbers of clients that send requests at the same time. */
-export const STORE_CROWDS: readonly number[] = [1, 16, 64, 256];
+export const STORE_CONCURRENCY_LEVELS: readonly number[] = [1, 16, 64, 256];
 
 /** The measurements at one concurrency level. */
-export interface OfCrowd {
+export interface LevelMeasurement {
   /** The latency of each request. */
   readonly eachMs: readonly number[];
   readonly perSecond: number;
 }
 
-export type StoreRound = ReadonlyMap<StoreSubject, readonly (readonly [number, OfCrowd])[]>;
+export type StoreRound = ReadonlyMap<
+  StoreSubject,
+  readonly (readonly [number, LevelMeasurement])[]
+>;
 
 /** A server that was killed, and how soon after its restart it answered. */
 export interface Restart {
@@ -32,7 +35,7 @@ export interface Restart {
 }
 
 /** Samples of the master's memory use, taken during `updates` small updates. */
-export interface Filled {
+export interface MemorySamples {
   readonly updates: number;
   readonly megabytes: readonly number[];
 }
@@ -55,26 +58,26 @@ interface StoreRatio {
 }
 
 export interface StoreReport {
-  readonly place: Place;
+  readonly place: StorageMedium;
   readonly directory: string;
   readonly subjects: Partial<Record<StoreSubject, readonly StoreFigures[]>>;
   readonly ratios: readonly StoreRatio[];
   readonly restart: Restart;
-  readonly filled: Filled;
+  readonly filled: MemorySamples;
 }
 
-export function storeReport(
-  place: Place,
+export function buildStoreReport(
+  place: StorageMedium,
   directory: string,
   rounds: readonly StoreRound[],
   restart: Restart,
-  filled: Filled,
+  filled: MemorySamples,
 ): StoreReport {
   const measuredSubjects = STORE_SUBJECTS.filter((subject) => rounds[0]?.has(subject));
   const subjects = Object.fromEntries(
     measuredSubjects.map((subject) => [
       subject,
-      STORE_CROWDS.map((concurrency) =>
+      STORE_CONCURRENCY_LEVELS.map((concurrency) =>
         summarize(
           rounds.map((round) => findMeasurement(round, subject, concurrency)),
           concurrency,
@@ -85,12 +88,16 @@ export function storeReport(
   return { place, directory, subjects, ratios: computeRatios(rounds), restart, filled };
 }
 
-function findMeasurement(round: StoreRound, subject: StoreSubject, concurrency: number): OfCrowd {
+function findMeasurement(
+  round: StoreRound,
+  subject: StoreSubject,
+  concurrency: number,
+): LevelMeasurement {
   const [, measurement] = round.get(subject)?.find(([size]) => size === concurrency) ?? [];
   return measurement ?? { eachMs: [], perSecond: 0 };
 }
 
-function summarize(measurements: readonly OfCrowd[], concurrency: number): StoreFigures {
+function summarize(measurements: readonly LevelMeasurement[], concurrency: number): StoreFigures {
   const quantiles = (fraction: number) =>
     measurements.map((measurement) => latencyQuantile(measurement, fraction));
   return {
@@ -101,7 +108,7 @@ function summarize(measurements: readonly OfCrowd[], concurrency: number): Store
   };
 }
 
-function latencyQuantile({ eachMs }: OfCrowd, fraction: number): number {
+function latencyQuantile({ eachMs }: LevelMeasurement, fraction: number): number {
   return quantile(
     eachMs.toSorted((a, b) => a - b),
     fraction,
@@ -158,7 +165,7 @@ const SUBJECT_LABELS: Readonly<Record<StoreSubject, string>> = {
 };
 
 /** Formats a report as the lines of a table, at most 100 columns wide. */
-export function storeTableOf({
+export function formatStoreTable({
   place,
   directory,
   subjects,
@@ -173,7 +180,9 @@ export function storeTableOf({
     });
   const formatRow = (name: string, columns: readonly string[]) =>
     name.padEnd(28) + columns.join(' ');
-  const headings = STORE_CROWDS.map((concurrency) => `${concurrency} waiting`.padStart(17));
+  const headings = STORE_CONCURRENCY_LEVELS.map((concurrency) =>
+    `${concurrency} waiting`.padStart(17),
+  );
   return [
     `State on ${place === 'disk' ? 'the disk' : 'a memory file system'} (${directory})`,
     formatRow('p50/p99 in ms, and a second:', headings),
@@ -192,7 +201,7 @@ export function storeTableOf({
   ];
 }
 
-function formatMemoryUsage({ updates, megabytes }: Filled): string {
+function formatMemoryUsage({ updates, megabytes }: MemorySamples): string {
   const sizes = megabytes.map((size) => size.toFixed(0)).join(', ');
   return `memory of the master while it made ${updates} more updates: ${sizes} MB`;
 }

@@ -5,7 +5,7 @@
  * client, which repeatedly updates its own key.
  */
 import { LeaderlessReplica, ThriftyReplica } from '../../../src/beyond/leaderless/replicas.ts';
-import { BASE, measure } from './leaderless.ts';
+import { BASE_SETTING, measureSimulated } from './leaderless.ts';
 
 const VARIANTS = [['asks all', LeaderlessReplica] as const, ['thrifty', ThriftyReplica] as const];
 const ONE_WAY_DELAY_MS = 50;
@@ -17,8 +17,8 @@ export function* thriftyTables(): Generator<string> {
     yield `\n${cluster}: datagrams a change; mean, slowest ms`;
     for (const dies of [false, true]) {
       for (const [variant, replicaClass] of VARIANTS) {
-        const setting = { ...BASE, servers, wayMs: ONE_WAY_DELAY_MS, dies };
-        const { datagrams, othersMs, slowestMs } = measure(replicaClass, setting);
+        const setting = { ...BASE_SETTING, servers, wayMs: ONE_WAY_DELAY_MS, dies };
+        const { datagrams, othersMs, slowestMs } = measureSimulated(replicaClass, setting);
         const name = `${variant}, ${dies ? 'one server dies' : 'all servers up'}`;
         const figures = [datagrams.toFixed(0), othersMs.toFixed(0), slowestMs.toFixed(0)];
         yield `  ${name.padEnd(28)}${figures.map((figure) => figure.padStart(8)).join('')}`;

@@ -24,12 +24,12 @@ import type { Uid } from '../../../src/composable-paxos.ts';
 import type { Storage } from '../../../src/environment.ts';
 import {
   CLUSTER,
-  fill,
-  InMemory,
-  type Station,
-  Stations,
+  fillWithKeys,
+  InMemoryStorage,
+  InProcessCluster,
   Stopwatch,
   syncRequest,
+  type TimedStore,
   UIDS,
 } from './stations.ts';
 
@@ -41,7 +41,7 @@ class LoadGenerator {
   #isStopped = false;
   #requestCount = 0;
 
-  constructor(store: Station, keys: number) {
+  constructor(store: TimedStore, keys: number) {
     const sendNext = () => {
       if (this.#isStopped) return;
       this.#requestCount += 1;
@@ -119,7 +119,7 @@ export async function measureTurns(
 ): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'paxos-turns-'));
   const createStorage = (uid: Uid) =>
-    settings.hasJournals ? new JournalFile(directory, uid) : new InMemory();
+    settings.hasJournals ? new JournalFile(directory, uid) : new InMemoryStorage();
   try {
     await runScenario(settings, createStorage, print);
   } finally {
@@ -134,7 +134,7 @@ async function runScenario(
 ): Promise<void> {
   const control = new ControlTask();
   const gcPauses = new GcPauses();
-  const network = new Stations();
+  const network = new InProcessCluster();
   const storageText = hasJournals ? 'kept in journals' : 'kept in memory';
   print(`${keys} keys of ${valueLength} characters each, ${storageText}; milliseconds a turn:`);
   print(`${''.padEnd(44)}${'turns'.padStart(8)}      p50    p99.9  longest`);
@@ -144,7 +144,7 @@ async function runScenario(
   const keepLinks = Math.min(KEEP_LINKS, keys / 10);
   const a = network.start('A', keys, createStorage('A'));
   const b = network.start('B', keepLinks, createStorage('B'));
-  fill(a, keys, valueLength);
+  fillWithKeys(a, keys, valueLength);
   a.watch.take();
   control.stopwatch.take();
   gcPauses.stopwatch.take();

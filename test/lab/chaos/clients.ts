@@ -12,17 +12,20 @@
  */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Asker } from '../../../src/beyond/shell/client/async-client.ts';
+import { AsyncClient } from '../../../src/beyond/shell/client/async-client.ts';
 import { ClientNetwork } from '../../../src/beyond/shell/client/client-network.ts';
-import type { Inquiry, Outcome } from '../../../src/client/session.ts';
+import type { Outcome, SessionRequest } from '../../../src/client/session.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
-import { Recorder } from '../../../src/learn/checker/history.ts';
+import { HistoryRecorder } from '../../../src/learn/checker/history.ts';
 import type { Operation } from '../../../src/learn/checker/register-history.ts';
 import type { StoreOperation } from '../../../src/learn/checker/store-history.ts';
 import type { Random } from '../../../src/learn/simulation/random.ts';
-import type { Asked, StoreQuestions } from '../../../src/learn/simulation/store-clients.ts';
+import type {
+  RegisterOperation,
+  StoreWorkload,
+} from '../../../src/learn/simulation/store-clients.ts';
 import type { Cluster } from '../../../src/shell/config/cluster-file.ts';
-import { UNSEALED } from '../../../src/shell/net/hmac-envelope.ts';
+import { NO_AUTHENTICATION } from '../../../src/shell/net/hmac-envelope.ts';
 
 /** Some clients time out before a failed server is back or a lost lease is over; others wait. */
 const MIN_TIMEOUT_MS = 300;
@@ -40,11 +43,11 @@ type HistoryEntry = Operation | StoreOperation | null;
 /** Writes the history to a file, one operation per line, timed by this process's clock. */
 export class HistoryFile {
   readonly path: string;
-  readonly #recorder: Recorder;
+  readonly #recorder: HistoryRecorder;
 
   constructor(path: string, isStore: boolean) {
     this.path = path;
-    this.#recorder = new Recorder(isStore);
+    this.#recorder = new HistoryRecorder(isStore);
     writeFileSync(path, '');
   }
 
@@ -59,7 +62,7 @@ export class HistoryFile {
   }
 
   /** Records the start of a request. Call the returned function when the request has ended. */
-  ask(client: string, request: Inquiry): (result: Outcome) => HistoryEntry {
+  ask(client: string, request: SessionRequest): (result: Outcome) => HistoryEntry {
     const recordEnd = this.#recorder.ask(client, request, this.nowMs);
     return (result) => this.add(recordEnd(this.nowMs, result));
   }
@@ -76,24 +79,24 @@ interface ClientSettings {
   readonly history: HistoryFile;
   readonly random: Random;
   /** The generator of store commands; null if the servers are not stores. */
-  readonly questions: StoreQuestions | null;
+  readonly questions: StoreWorkload | null;
   /** Whether the client may use quorum reads. */
   readonly mayAskQuorum: boolean;
 }
 
 /** A client that sends one request at a time. */
-export class WaitingClient {
+export class UdpChaosClient {
   readonly name: string;
   /** The number of its requests that were answered. */
   answered = 0;
   /** The reason why its latest unanswered request failed. */
   lastWord = '';
   readonly #network: ClientNetwork;
-  readonly #client: Asker;
+  readonly #client: AsyncClient;
   readonly #history: HistoryFile;
   readonly #random: Random;
   /** The generator of store commands; null if the servers are not stores. */
-  readonly #workload: StoreQuestions | null;
+  readonly #workload: StoreWorkload | null;
   readonly #mayUseQuorumReads: boolean;
   #writeCount = 0;
   #requestCount = 0;
@@ -103,16 +106,16 @@ export class WaitingClient {
     this.name = name;
     this.#mayUseQuorumReads = mayAskQuorum;
     this.#network = network;
-    this.#client = new Asker(network);
+    this.#client = new AsyncClient(network);
     this.#history = history;
     this.#random = random;
     this.#workload = questions;
   }
 
   /** Opens a socket, and creates a client of the cluster. */
-  static async join(cluster: Cluster, settings: ClientSettings): Promise<WaitingClient> {
-    const network = await ClientNetwork.open(cluster, UNSEALED, () => {});
-    return new WaitingClient(network, settings);
+  static async join(cluster: Cluster, settings: ClientSettings): Promise<UdpChaosClient> {
+    const network = await ClientNetwork.open(cluster, NO_AUTHENTICATION, () => {});
+    return new UdpChaosClient(network, settings);
   }
 
   /** Sends random reads and writes, each with a timeout, until `shouldStop` returns true. */
@@ -147,7 +150,7 @@ export class WaitingClient {
     return this.#send({ type: 'request', value: `${this.name}: ${this.#writeCount}` }, timeoutMs);
   }
 
-  async #send(baseRequest: Asked, timeoutMs: number): Promise<boolean> {
+  async #send(baseRequest: RegisterOperation, timeoutMs: number): Promise<boolean> {
     const server = this.#random.pick(this.#network.uids);
     this.#requestCount += 1;
     const seed = `${this.name} ${this.#requestCount}`;

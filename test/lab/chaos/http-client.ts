@@ -7,13 +7,13 @@
  * differs, and the checker's model has no versions, so it is recorded as having had no effect.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { spelled, wordsOf } from '../../../src/beyond/store/state-machine.ts';
+import { quoteWord, splitWords } from '../../../src/beyond/store/state-machine.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { StoreOperation } from '../../../src/learn/checker/store-history.ts';
 import type { Random } from '../../../src/learn/simulation/random.ts';
-import type { StoreQuestions } from '../../../src/learn/simulation/store-clients.ts';
+import type { StoreWorkload } from '../../../src/learn/simulation/store-clients.ts';
 import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
-import { describe } from '../../../src/shell/runtime/failure.ts';
+import { describeError } from '../../../src/shell/runtime/failure.ts';
 import type { HistoryFile } from './clients.ts';
 
 const MIN_TIMEOUT_MS = 300;
@@ -43,7 +43,7 @@ export class HttpChaosClient {
   readonly #ports: ReadonlyMap<Uid, number>;
   readonly #history: HistoryFile;
   readonly #random: Random;
-  readonly #workload: StoreQuestions;
+  readonly #workload: StoreWorkload;
   #sequenceNumber = 0;
 
   constructor(
@@ -51,7 +51,7 @@ export class HttpChaosClient {
     ports: ReadonlyMap<Uid, number>,
     history: HistoryFile,
     random: Random,
-    workload: StoreQuestions,
+    workload: StoreWorkload,
   ) {
     this.name = name;
     this.#ports = ports;
@@ -113,7 +113,7 @@ export class HttpChaosClient {
       `${this.name} ${purpose} ${this.#sequenceNumber}`,
       false,
     );
-    return (request.type === 'query' && wordsOf(request.query)?.[1]) || 'r0';
+    return (request.type === 'query' && splitWords(request.query)?.[1]) || 'r0';
   }
 
   #get(key: string, timeoutMs: number): Promise<OperationResult> {
@@ -125,7 +125,7 @@ export class HttpChaosClient {
   }
 
   #put(key: string, value: string, timeoutMs: number): Promise<OperationResult> {
-    return this.#record(`set ${key} ${spelled(value)}`, async () => {
+    return this.#record(`set ${key} ${quoteWord(value)}`, async () => {
       const { status, text } = await this.#fetch('PUT', key, {}, value, timeoutMs);
       return status === 200 || status === 201
         ? { answer: 'ok', outcome: 'ok' }
@@ -139,7 +139,7 @@ export class HttpChaosClient {
     value: string,
     timeoutMs: number,
   ): Promise<OperationResult> {
-    return this.#record(`swap ${key} ${spelled(oldValue)} ${spelled(value)}`, async () => {
+    return this.#record(`swap ${key} ${quoteWord(oldValue)} ${quoteWord(value)}`, async () => {
       const headers = { 'if-match': etag };
       const { status, text } = await this.#fetch('PUT', key, headers, value, timeoutMs);
       if (status === 412) return { answer: null, outcome: 'refused' };
@@ -198,7 +198,7 @@ export class HttpChaosClient {
       const reply = await fetch(url, { method, headers, body, signal });
       return { status: reply.status, etag: reply.headers.get('etag'), text: await reply.text() };
     } catch (error) {
-      return { status: 0, etag: null, text: describe(error) }; // the server is down, or timed out
+      return { status: 0, etag: null, text: describeError(error) }; // the server is down, or timed out
     }
   }
 }

@@ -4,19 +4,19 @@
  * exit by itself, and the rest of the cluster must keep working.
  */
 
-import { Asker } from '../../../src/beyond/shell/client/async-client.ts';
+import { AsyncClient } from '../../../src/beyond/shell/client/async-client.ts';
 import { ClientNetwork } from '../../../src/beyond/shell/client/client-network.ts';
 import type { Membership } from '../../../src/beyond/store/members-link.ts';
-import type { Places } from '../../../src/beyond/store/messages.ts';
+import type { AddressesByUid } from '../../../src/beyond/store/messages.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { Random } from '../../../src/learn/simulation/random.ts';
-import { UNSEALED } from '../../../src/shell/net/hmac-envelope.ts';
+import { NO_AUTHENTICATION } from '../../../src/shell/net/hmac-envelope.ts';
 import { type ChaosCluster, type ChaosServer, waitUntil } from './cluster.ts';
 
 type ChangeKind = 'add' | 'remove' | 'replace';
 
 /** The counters that are printed at the end of a run. */
-export type MembersCount =
+export type MembershipCounter =
   | 'servers that joined'
   | 'servers that could not join'
   | 'changes of members'
@@ -26,7 +26,7 @@ export type MembersCount =
 interface Listener {
   /** Prints a progress line. */
   tell(message: string): void;
-  count(counter: MembersCount): void;
+  count(counter: MembershipCounter): void;
   /** Called when a server has joined, so that clients can use it too. */
   joined(uid: Uid): void;
 }
@@ -47,7 +47,7 @@ export class MembersChaos {
   readonly #random: Random;
   readonly #listener: Listener;
   readonly #network: ClientNetwork;
-  readonly #client: Asker;
+  readonly #client: AsyncClient;
   #nextNameIndex: number;
 
   private constructor(
@@ -60,7 +60,7 @@ export class MembersChaos {
     this.#random = random;
     this.#listener = listener;
     this.#network = network;
-    this.#client = new Asker(network);
+    this.#client = new AsyncClient(network);
     this.#founders = cluster.servers.map(({ uid }) => uid);
     this.#nextNameIndex = this.#founders.length;
   }
@@ -70,7 +70,7 @@ export class MembersChaos {
     random: Random,
     listener: Listener,
   ): Promise<MembersChaos> {
-    const network = await ClientNetwork.open(cluster.addresses, UNSEALED, () => {});
+    const network = await ClientNetwork.open(cluster.addresses, NO_AUTHENTICATION, () => {});
     return new MembersChaos(cluster, random, listener, network);
   }
 
@@ -167,7 +167,7 @@ export class MembersChaos {
 
   async #requestChange(leavingUid: Uid | null, newServer: ChaosServer | null): Promise<void> {
     if (leavingUid !== null) this.#cluster.server(leavingUid).mayLeave = true;
-    const vote: Places = newServer === null ? {} : { [newServer.uid]: null };
+    const vote: AddressesByUid = newServer === null ? {} : { [newServer.uid]: null };
     const remove = leavingUid === null ? [] : [leavingUid];
     const change = { remove, vote, join: {}, follow: {}, isForced: false };
     const server = this.#random.pick(this.#cluster.servers).uid;

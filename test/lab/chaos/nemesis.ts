@@ -3,15 +3,15 @@
  * processes, and to the UDP relay between them.
  */
 import type { Uid } from '../../../src/composable-paxos.ts';
-import { sayLinks } from '../../../src/learn/simulation/nemesis.ts';
+import { formatConnections } from '../../../src/learn/simulation/nemesis.ts';
 import { LEASE_WINDOW_MS } from '../../../src/master-strategy.ts';
-import { type Direction, FAIR_WEATHER } from '../../../src/programs/common/udp-relay.ts';
+import { type Direction, NO_NETWORK_FAULTS } from '../../../src/programs/common/udp-relay.ts';
 import type { NetworkFaults } from '../../../src/shell/net/udp-messenger.ts';
 import { type ChaosCluster, type ChaosServer, waitUntil } from './cluster.ts';
-import type { PlannedFault, SeizureName } from './plan.ts';
+import type { PlannedFault, ProcessFaultKind } from './plan.ts';
 
 /** The counters of injected faults. */
-export const FAULT_COUNTS = [
+export const FAULT_COUNTERS = [
   'kills',
   'clean stops',
   'restarts',
@@ -19,13 +19,13 @@ export const FAULT_COUNTS = [
   'cuts',
   'spells of bad weather',
 ] as const;
-export const MASTER_COUNTS = [
+export const MASTER_FAULT_COUNTERS = [
   'masters killed',
   'masters stopped',
   'masters paused beyond their lease',
   'masters cut off beyond their lease',
 ] as const;
-export type FaultCount = (typeof FAULT_COUNTS | typeof MASTER_COUNTS)[number];
+export type FaultCounter = (typeof FAULT_COUNTERS | typeof MASTER_FAULT_COUNTERS)[number];
 
 /** The run's status, and callbacks for progress and counters. */
 interface Listener {
@@ -36,21 +36,21 @@ interface Listener {
   tell(message: string): void;
   /** Prints a line, but only with `--verbose`. */
   detail(message: string): void;
-  count(counter: FaultCount): void;
+  count(counter: FaultCounter): void;
 }
 
 /** A fault of a server process: how it begins and ends, and which counters it increments. */
 interface ProcessFault {
   readonly inject: (server: ChaosServer) => Promise<void> | void;
   readonly undo: (server: ChaosServer) => Promise<void> | void;
-  readonly counter: FaultCount;
+  readonly counter: FaultCounter;
   /** Also counted if the server is the master, and the fault lasts at least `minMasterFaultMs`. */
-  readonly masterCounter: FaultCount;
+  readonly masterCounter: FaultCounter;
   readonly minMasterFaultMs: number;
 }
 
 const restart = (server: ChaosServer) => server.start();
-const PROCESS_FAULTS: Readonly<Record<SeizureName, ProcessFault>> = {
+const PROCESS_FAULTS: Readonly<Record<ProcessFaultKind, ProcessFault>> = {
   crash: {
     inject: (server) => server.kill(),
     undo: restart,
@@ -91,7 +91,7 @@ export class ChaosNemesis {
         await Promise.all(servers.map((server) => this.#disruptProcess('crash', server, forMs)));
         return;
       case 'weather':
-        return await this.#degradeNetwork({ ...FAIR_WEATHER, ...action.conditions }, forMs);
+        return await this.#degradeNetwork({ ...NO_NETWORK_FAULTS, ...action.conditions }, forMs);
       case 'cut':
         return await this.#cut(action.links, orMaster, forMs);
       default:
@@ -114,14 +114,14 @@ export class ChaosNemesis {
   }
 
   /** Crashes, stops or pauses a server for a while, unless another fault is acting on it. */
-  async #disruptProcess(kind: SeizureName, server: ChaosServer, forMs: number): Promise<void> {
+  async #disruptProcess(kind: ProcessFaultKind, server: ChaosServer, forMs: number): Promise<void> {
     const { uid } = server;
     if (server.isTaken) return this.#listener.detail(`skip ${uid}: it already has a fault`);
     server.isTaken = true;
     const isMaster = server === this.#cluster.master;
     const { inject, undo, counter, masterCounter, minMasterFaultMs } = PROCESS_FAULTS[kind];
     const target = isMaster ? `${uid}, the master,` : uid;
-    this.#listener.tell(`${kind} ${target} for ${inSeconds(forMs)}`);
+    this.#listener.tell(`${kind} ${target} for ${formatAsSeconds(forMs)}`);
     this.#listener.count(counter);
     await inject(server);
     if (kind !== 'pause') this.#listener.detail(`${uid} is down`);
@@ -154,7 +154,7 @@ export class ChaosNemesis {
     const directions = plannedDirections.map(
       ([from, to]) => [swapVictim(from), swapVictim(to)] as const,
     );
-    this.#listener.tell(`cut ${sayLinks(directions)} for ${inSeconds(forMs)}`);
+    this.#listener.tell(`cut ${formatConnections(directions)} for ${formatAsSeconds(forMs)}`);
     this.#listener.count('cuts');
     relay.cut(directions);
     const lastedMs = await this.rest(forMs);
@@ -171,15 +171,17 @@ export class ChaosNemesis {
     const { relay } = this.#cluster;
     const dropPercent = Math.round(100 * conditions.drop);
     const delayMs = Math.round(conditions.maxDelayMs);
-    this.#listener.tell(`lose ${dropPercent} %, up to ${delayMs} ms late, for ${inSeconds(forMs)}`);
+    this.#listener.tell(
+      `lose ${dropPercent} %, up to ${delayMs} ms late, for ${formatAsSeconds(forMs)}`,
+    );
     this.#listener.count('spells of bad weather');
     relay.weather = conditions;
     await this.rest(forMs);
-    if (relay.weather === conditions) relay.weather = FAIR_WEATHER;
+    if (relay.weather === conditions) relay.weather = NO_NETWORK_FAULTS;
     this.#listener.detail('the network is back to normal');
   }
 }
 
-export function inSeconds(ms: number): string {
+export function formatAsSeconds(ms: number): string {
   return `${(ms / 1_000).toFixed(1)} s`;
 }

@@ -4,14 +4,18 @@
  */
 import type { Uid } from '../../../src/composable-paxos.ts';
 import { Random } from '../../../src/learn/simulation/random.ts';
-import { type Action, drawSchedule, type Fault } from '../../../src/learn/simulation/schedule.ts';
-import { LEASE_WINDOW_MS, STAND_WITHIN_MS } from '../../../src/master-strategy.ts';
+import {
+  type Action,
+  type Fault,
+  generateSchedule,
+} from '../../../src/learn/simulation/schedule.ts';
+import { ELECTION_JITTER_MS, LEASE_WINDOW_MS } from '../../../src/master-strategy.ts';
 import type { NetworkFaults } from '../../../src/shell/net/udp-messenger.ts';
 
 /** The kinds of fault that affect one server process. */
-export type SeizureName = 'crash' | 'stop' | 'pause';
+export type ProcessFaultKind = 'crash' | 'stop' | 'pause';
 /** `cut` partitions the network, `weather` degrades it, and `switch` kills all servers at once. */
-type FaultAction = Action & { readonly do: SeizureName | 'cut' | 'weather' | 'switch' };
+type FaultAction = Action & { readonly do: ProcessFaultKind | 'cut' | 'weather' | 'switch' };
 
 /** A fault that begins `afterMs` after the start of the previous one, and lasts for `forMs`. */
 export interface PlannedFault {
@@ -47,7 +51,7 @@ const MIN_RUN_FOR_SCRIPTED_MS = 45_000;
 /** The fraction of the run at which each scripted fault begins. */
 const SCRIPTED_START_FRACTIONS = [0.08, 0.36, 0.64] as const;
 /** After this time the others have waited out the lease, and one of them is master. */
-const FAILOVER_MS = LEASE_WINDOW_MS + STAND_WITHIN_MS;
+const FAILOVER_MS = LEASE_WINDOW_MS + ELECTION_JITTER_MS;
 const ELECTION_MS = 1_000;
 
 /** Draws the plan of a run of `durationMs` milliseconds. The same seed makes the same plan. */
@@ -102,7 +106,7 @@ function* drawActions(
   const random = new Random(seed, 'ways');
   const faults = hasNetwork ? [...PROCESS_FAULTS, ...NETWORK_FAULTS] : PROCESS_FAULTS;
   for (let seedOffset = 0; ; seedOffset += 1) {
-    const { actions } = drawSchedule(seed + seedOffset, servers, SCHEDULE_S, faults);
+    const { actions } = generateSchedule(seed + seedOffset, servers, SCHEDULE_S, faults);
     for (const action of actions.filter(isFaultAction)) {
       if (action.do !== 'cut' || random.chance(0.5)) {
         yield action;

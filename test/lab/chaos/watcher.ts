@@ -6,7 +6,11 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Uid } from '../../../src/composable-paxos.ts';
-import type { KeptKey, Watched, WatchNote } from '../../../src/learn/checker/watch-history.ts';
+import type {
+  StoredKey,
+  WatchEntry,
+  WatcherRecord,
+} from '../../../src/learn/checker/watch-history.ts';
 import type { Random } from '../../../src/learn/simulation/random.ts';
 import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
 
@@ -20,18 +24,18 @@ const MAX_LONG_PAUSE_MS = 8_000;
 const MAX_KEYS = 1_000;
 
 /** The names of a watcher's counters, as printed at the end of a run. */
-export const WATCHED = [
+export const WATCHER_COUNTERS = [
   'changes watched',
   'times a watcher went on at another server',
   'times a server had forgotten what a watcher lacked',
   'times a watcher read all keys again',
 ] as const;
 
-export class ChaosWatcher implements Watched {
+export class ChaosWatcher implements WatcherRecord {
   readonly name: string;
   readonly prefix: string;
-  readonly notes: WatchNote[] = [];
-  readonly counts = new Map<(typeof WATCHED)[number], number>();
+  readonly notes: WatchEntry[] = [];
+  readonly counts = new Map<(typeof WATCHER_COUNTERS)[number], number>();
   readonly #ports: ReadonlyMap<Uid, number>;
   readonly #random: Random;
   /** The id of the last event received, from which the next watch resumes. */
@@ -136,14 +140,14 @@ export class ChaosWatcher implements Watched {
     return `http://${LOOPBACK}:${port}/${path}?prefix=${encodeURIComponent(this.prefix)}`;
   }
 
-  #count(name: (typeof WATCHED)[number]): void {
+  #count(name: (typeof WATCHER_COUNTERS)[number]): void {
     this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
   }
 }
 
 interface KeyListing {
   readonly instance: number;
-  readonly keys: readonly KeptKey[];
+  readonly keys: readonly StoredKey[];
   readonly next: string | null;
 }
 

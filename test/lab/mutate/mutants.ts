@@ -17,9 +17,9 @@ export interface Survivor extends Mutant {
 }
 
 /** Applies a mutant to a file's text. Throws unless its `before` lines occur exactly once. */
-export function applied({ file, before, after }: Mutant, text: string): string {
+export function applyMutant({ file, before, after }: Mutant, text: string): string {
   const lines = text.split('\n');
-  const [start, ...otherMatches] = placesOf(before, lines);
+  const [start, ...otherMatches] = findLineBlock(before, lines);
   if (start === undefined || otherMatches.length > 0) {
     const count = start === undefined ? 'nowhere' : `${1 + otherMatches.length} times`;
     throw new Failure(`"${before.join(' ')}" occurs ${count} in ${file}, not once`);
@@ -28,7 +28,10 @@ export function applied({ file, before, after }: Mutant, text: string): string {
 }
 
 /** Returns the indexes at which the `block` lines occur, ignoring indentation. */
-export function placesOf(block: readonly string[], lines: readonly string[]): readonly number[] {
+export function findLineBlock(
+  block: readonly string[],
+  lines: readonly string[],
+): readonly number[] {
   const trimmedLines = lines.map((line) => line.trim());
   return trimmedLines.flatMap((_, start) => {
     const isMatch = block.every((line, offset) => trimmedLines[start + offset] === line);
@@ -40,7 +43,7 @@ export function placesOf(block: readonly string[], lines: readonly string[]): re
  * Finds each mutant where its lines are now: in its own file or, if they have moved, in the only
  * other source that contains them. `lost` are the mutants whose lines no longer exist.
  */
-export function placed<T extends Mutant>(
+export function locateMutants<T extends Mutant>(
   mutants: readonly T[],
   sources: ReadonlyMap<string, string>,
 ): { readonly found: readonly T[]; readonly lost: readonly T[] } {
@@ -48,7 +51,9 @@ export function placed<T extends Mutant>(
   const found: T[] = [];
   const lost: T[] = [];
   for (const mutant of mutants) {
-    const candidates = files.filter(({ lines }) => placesOf(mutant.before, lines).length === 1);
+    const candidates = files.filter(
+      ({ lines }) => findLineBlock(mutant.before, lines).length === 1,
+    );
     const match = candidates.find(({ file }) => file === mutant.file) ?? candidates[0];
     const isFound = match !== undefined && (match.file === mutant.file || candidates.length === 1);
     if (isFound) found.push({ ...mutant, file: match.file });
@@ -58,7 +63,7 @@ export function placed<T extends Mutant>(
 }
 
 /** Formats a mutant as a small diff, which identifies it independently of line numbers. */
-export function nameOf({ file, before, after }: Mutant): string {
+export function formatMutant({ file, before, after }: Mutant): string {
   return [
     `== ${file}`,
     ...before.map((line) => `- ${line}`),
@@ -90,7 +95,7 @@ find a check that notices, or take the line away, or say why neither is needed.
 
 export function formatSurvivors(survivors: readonly Survivor[]): string {
   const sections = survivors.map((survivor) => {
-    const [heading = '', ...change] = nameOf(survivor).split('\n');
+    const [heading = '', ...change] = formatMutant(survivor).split('\n');
     return [heading, ...formatReason(survivor.reason), ...change, ''].join('\n');
   });
   return [FILE_HEADER, ...sections].join('\n');

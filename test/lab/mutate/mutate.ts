@@ -7,18 +7,18 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { Random } from '../../../src/learn/simulation/random.ts';
-import { parseArguments, runProgram, wholeNumber } from '../../../src/shell/program.ts';
+import { parseArguments, parseWholeNumber, runProgram } from '../../../src/shell/program.ts';
 import { Failure, UsageError } from '../../../src/shell/runtime/failure.ts';
-import { Checks, PROJECT } from './checks.ts';
+import { MutationChecks, PROJECT } from './checks.ts';
 import {
+  formatMutant,
   formatSurvivors,
+  locateMutants,
   type Mutant,
-  nameOf,
   parseSurvivors,
-  placed,
   type Survivor,
 } from './mutants.ts';
-import { mutantsOf } from './operators.ts';
+import { generateMutants } from './operators.ts';
 
 const SURVIVORS_FILE = 'test/lab/mutate/survivors.txt';
 /** Named mutants for plausible mistakes that no mutation operator generates. */
@@ -65,9 +65,9 @@ function readSettings(args: readonly string[]): Settings {
   }
   return {
     files: requestedFiles.length === 0 ? allFiles : requestedFiles,
-    seeds: wholeNumber('--seeds', options['seeds'], 0, 1_000_000),
-    concurrency: wholeNumber('--at-once', options['atOnce'], 1, MAX_CONCURRENCY),
-    sample: sample === undefined ? null : wholeNumber('--sample', sample, 1, 1_000_000),
+    seeds: parseWholeNumber('--seeds', options['seeds'], 0, 1_000_000),
+    concurrency: parseWholeNumber('--at-once', options['atOnce'], 1, MAX_CONCURRENCY),
+    sample: sample === undefined ? null : parseWholeNumber('--sample', sample, 1, 1_000_000),
     seed: options['seed'],
     shouldWriteList: options['write'] === true,
     onlyListed: options['listed'] === true,
@@ -90,10 +90,10 @@ function readProjectFile(path: string): string {
 /** Reads a list of mutants, and locates their lines. Prints those whose lines no longer exist. */
 function readMutantList(path: string, advice: string): readonly Survivor[] {
   const texts = new Map(listSourceFiles().map((file) => [file, readProjectFile(file)]));
-  const { found, lost } = placed(parseSurvivors(readProjectFile(path)), texts);
+  const { found, lost } = locateMutants(parseSurvivors(readProjectFile(path)), texts);
   if (lost.length > 0) {
     console.log(`${path} lists mutants whose lines no longer exist; ${advice}:`);
-    console.log(`\n${lost.map(nameOf).join('\n\n')}\n`);
+    console.log(`\n${lost.map(formatMutant).join('\n\n')}\n`);
   }
   return found;
 }
@@ -102,7 +102,7 @@ function readMutantList(path: string, advice: string): readonly Survivor[] {
 function drawSample(mutants: readonly Mutant[], { sample, seed }: Settings): readonly Mutant[] {
   if (sample === null) return mutants;
   const rankedMutants = mutants.map((mutant) => {
-    return { mutant, lot: new Random(seed, 'mutants', nameOf(mutant)).below(2 ** 32) };
+    return { mutant, lot: new Random(seed, 'mutants', formatMutant(mutant)).below(2 ** 32) };
   });
   const sampledMutants = rankedMutants.toSorted((a, b) => a.lot - b.lot).slice(0, sample);
   return sampledMutants.map(({ mutant }) => mutant);
@@ -111,7 +111,7 @@ function drawSample(mutants: readonly Mutant[], { sample, seed }: Settings): rea
 /** Tries all mutants, several at once. Returns the survivors, in their original order. */
 async function findSurvivors(
   mutants: readonly Mutant[],
-  checks: Checks,
+  checks: MutationChecks,
   concurrency: number,
 ): Promise<readonly Mutant[]> {
   const survivors = new Set<Mutant>();
@@ -121,7 +121,7 @@ async function findSurvivors(
       const killedBy = await checks.findKillingCheck(mutant);
       if (killedBy === null) survivors.add(mutant);
       const progress = `${index + 1} of ${mutants.length}, ${survivors.size} unnoticed`;
-      console.log(`${nameOf(mutant)}\n${progress}: ${killedBy ?? 'NOBODY NOTICES'}\n`);
+      console.log(`${formatMutant(mutant)}\n${progress}: ${killedBy ?? 'NOBODY NOTICES'}\n`);
     }
   };
   await Promise.all(Array.from({ length: concurrency }, runWorker));
@@ -134,10 +134,12 @@ function writeSurvivors(
   knownSurvivors: readonly Survivor[],
   files: readonly string[],
 ): void {
-  const reasons = new Map(knownSurvivors.map((survivor) => [nameOf(survivor), survivor.reason]));
+  const reasons = new Map(
+    knownSurvivors.map((survivor) => [formatMutant(survivor), survivor.reason]),
+  );
   const otherFilesSurvivors = knownSurvivors.filter(({ file }) => !files.includes(file));
   const currentSurvivors = survivors.map((mutant) => {
-    return { ...mutant, reason: reasons.get(nameOf(mutant)) ?? '' };
+    return { ...mutant, reason: reasons.get(formatMutant(mutant)) ?? '' };
   });
   const updatedList = [...otherFilesSurvivors, ...currentSurvivors].toSorted((a, b) =>
     a.file < b.file ? -1 : Number(a.file > b.file),
@@ -160,8 +162,8 @@ function selectMutants(
   { shouldWriteList, onlyListed }: Settings,
 ): readonly Mutant[] {
   if (shouldWriteList) return mutants;
-  const names = new Set(knownSurvivors.map(nameOf));
-  return mutants.filter((mutant) => names.has(nameOf(mutant)) === onlyListed);
+  const names = new Set(knownSurvivors.map(formatMutant));
+  return mutants.filter((mutant) => names.has(formatMutant(mutant)) === onlyListed);
 }
 
 function reportResult(
@@ -174,7 +176,7 @@ function reportResult(
     : survivors;
   if (unexpectedMutants.length === 0)
     return console.log(`${SURVIVORS_FILE} explains every mutant that no test notices.`);
-  console.log(unexpectedMutants.map(nameOf).join('\n\n'));
+  console.log(unexpectedMutants.map(formatMutant).join('\n\n'));
   if (onlyListed)
     throw new Failure(
       `tests now notice ${unexpectedMutants.length} mutants that ${SURVIVORS_FILE} contains`,
@@ -190,7 +192,7 @@ await runProgram(async (args) => {
   const knownSurvivors = readMutantList(SURVIVORS_FILE, '--write removes them');
   const allMutants = settings.files.flatMap((file) => {
     return [
-      ...mutantsOf(file, readProjectFile(file)),
+      ...generateMutants(file, readProjectFile(file)),
       ...handWrittenMutants.filter((mutant) => mutant.file === file),
     ];
   });
@@ -200,9 +202,9 @@ await runProgram(async (args) => {
   const skippedCount = sampledMutants.length - mutants.length;
   const countText = `${mutants.length} of ${allMutants.length} mutants`;
   console.log(`${countText}${sampleText}; ${skippedCount} are left out\n`);
-  if (settings.onlyShow) return console.log(mutants.map(nameOf).join('\n\n'));
+  if (settings.onlyShow) return console.log(mutants.map(formatMutant).join('\n\n'));
 
-  const checks = new Checks(settings.seeds, settings.isQuick);
+  const checks = new MutationChecks(settings.seeds, settings.isQuick);
   for (const [signal, code] of Object.entries(EXIT_CODES)) {
     process.once(signal, () => {
       checks.end();

@@ -4,7 +4,7 @@
  * mutant.
  */
 import { transformSync } from 'esbuild';
-import { applied, type Mutant, placesOf } from './mutants.ts';
+import { applyMutant, findLineBlock, type Mutant } from './mutants.ts';
 
 /** Replaces the characters from `start` up to, but not including, `end`. */
 interface Edit {
@@ -45,7 +45,7 @@ const SUBSTITUTIONS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Generates all mutants of a source. Each compiles to different JavaScript. */
-export function mutantsOf(file: string, text: string): readonly Mutant[] {
+export function generateMutants(file: string, text: string): readonly Mutant[] {
   const code = blankCommentsAndStrings(text);
   const edits = [
     ...substituteTokens(code),
@@ -60,7 +60,7 @@ export function mutantsOf(file: string, text: string): readonly Mutant[] {
     .toSorted((a, b) => a.start - b.start)
     .flatMap((edit) => {
       const mutant = editToMutant(file, text, edit);
-      const script = compile(applied(mutant, text));
+      const script = compile(applyMutant(mutant, text));
       if (script === null || seenScripts.has(script)) return [];
       seenScripts.add(script);
       return [mutant];
@@ -88,7 +88,7 @@ function editToMutant(file: string, text: string, { start, end, replacement }: E
   const trimRange = (sourceLines: readonly string[], until: number) => {
     return sourceLines.slice(from, until + 1).map((line) => line.trim());
   };
-  while (placesOf(trimRange(lines, to), lines).length > 1) {
+  while (findLineBlock(trimRange(lines, to), lines).length > 1) {
     if (from > 0) from -= 1;
     else to += 1;
   }
@@ -166,7 +166,7 @@ function areIndependent(first: string, second: string): boolean {
 }
 
 const GUARD_STATEMENT = /^if .*\b(?:return|throw)\b/;
-const TRACE_STATEMENT = /^(?:if \(.*\) )?this\.(?:#say|ignore|environment\.trace)\(/;
+const TRACE_STATEMENT = /^(?:if \(.*\) )?this\.(?:#trace\w*|ignore|environment\.trace)\(/;
 
 /** Returns the index after a statement's semicolon, or null if the statement has a block. */
 function endOfStatement(code: string, start: number): number | null {

@@ -7,8 +7,8 @@
 
 import { search } from '../../../src/learn/simulation/explorer/deviations.ts';
 import { run } from '../../../src/learn/simulation/run.ts';
-import { drawSchedule } from '../../../src/learn/simulation/schedule.ts';
-import { scenarioOf } from '../../../src/programs/explore/deviations.ts';
+import { generateSchedule } from '../../../src/learn/simulation/schedule.ts';
+import { buildDeviationScenario } from '../../../src/programs/explore/deviations.ts';
 
 const SECONDS = 60;
 const CLUSTER_SIZES = [3, 5, 1, 2, 4];
@@ -18,7 +18,7 @@ function findFirstViolation(seeds: number): string | null {
   for (let seed = 1; seed <= seeds; seed += 1) {
     for (const servers of CLUSTER_SIZES.slice(0, seed % 10 === 0 ? CLUSTER_SIZES.length : 2)) {
       for (const leases of [false, true]) {
-        const { violation } = run(drawSchedule(seed, servers, SECONDS, null), { leases });
+        const { violation } = run(generateSchedule(seed, servers, SECONDS, null), { leases });
         const runName = `seed ${seed} of ${servers} servers${leases ? ' with leases' : ''}`;
         if (violation !== null) return `invariant ${violation.invariant} is violated in ${runName}`;
       }
@@ -26,7 +26,11 @@ function findFirstViolation(seeds: number): string | null {
   }
   for (const leases of [false, true]) {
     const options = { leases, isStore: false, breakName: null, deviations: 1, maxRuns: MAX_RUNS };
-    const { violation } = search(scenarioOf(options), options.deviations, options.maxRuns);
+    const { violation } = search(
+      buildDeviationScenario(options),
+      options.deviations,
+      options.maxRuns,
+    );
     if (violation !== null)
       return `invariant ${violation.invariant} is violated with one deviation`;
   }

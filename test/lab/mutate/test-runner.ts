@@ -13,7 +13,7 @@ export interface Job {
   readonly order: readonly string[] | null;
 }
 
-export interface Verdict {
+export interface JobResult {
   /** The name of the first failing test; null if all passed. */
   readonly failure: string | null;
   /** How long each test took, in milliseconds. */
@@ -26,7 +26,7 @@ const requireBuiltIn = createRequire(import.meta.url);
 const STDOUT = 1;
 const CONTEXT = { diagnostic: () => {} };
 
-async function runJob({ script, order }: Job): Promise<Verdict> {
+async function runJob({ script, order }: Job): Promise<JobResult> {
   const tests: { readonly name: string; readonly run: TestFunction }[] = [];
   // An options argument may come between the name and the function.
   const nodeTestStub = {

@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import {
   ClientSession,
-  type Inquiry,
   type Options,
   type Outcome,
+  type SessionRequest,
 } from '../../../client/session.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import type { ClientMessage } from '../../../messages.ts';
@@ -12,7 +12,7 @@ import { Alarm } from '../../../shell/runtime/alarm.ts';
 import type { ClientNetwork } from './client-network.ts';
 
 /** Sends one request at a time. */
-export class Asker {
+export class AsyncClient {
   readonly #session: ClientSession;
 
   /** `onSend` is called with the target server and the message each time a request is sent. */
@@ -30,7 +30,7 @@ export class Asker {
     network.listen((from, reply) => this.#session.receive(from, reply));
   }
 
-  ask(request: Inquiry, options: Options): Promise<Outcome> {
+  ask(request: SessionRequest, options: Options): Promise<Outcome> {
     return new Promise((resolve) => this.#session.inquire(request, options, resolve));
   }
 

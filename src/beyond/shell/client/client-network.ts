@@ -18,7 +18,7 @@ import {
 import { type Lookup, systemLookup } from '../../../shell/net/address-book.ts';
 import { SHORT_PROBE } from '../../../shell/net/fragmentation.ts';
 import type { Envelope } from '../../../shell/net/hmac-envelope.ts';
-import { Post } from '../../../shell/net/udp-transport.ts';
+import { UdpTransport } from '../../../shell/net/udp-transport.ts';
 import { Alarm } from '../../../shell/runtime/alarm.ts';
 import { Failure } from '../../../shell/runtime/failure.ts';
 import { Throttle } from '../../../shell/runtime/throttle.ts';
@@ -35,7 +35,7 @@ const MEMBERS_RETRY_MS = 100;
 export class ClientNetwork {
   /** All known servers. The list grows when a server reports other members. */
   readonly uids: Uid[];
-  readonly #transport: Post;
+  readonly #transport: UdpTransport;
   /** The messages that were already sent, to recognise retransmissions. */
   readonly #sent = new WeakSet<ClientMessage>();
   readonly #logThrottle: Throttle<{ readonly why: string }>;
@@ -55,7 +55,7 @@ export class ClientNetwork {
   ) {
     this.uids = [...cluster.keys()];
     this.#logThrottle = new Throttle(MAX_LOG_LINES_PER_SECOND, after, ({ why }) => log(why));
-    this.#transport = new Post(cluster, {
+    this.#transport = new UdpTransport(cluster, {
       envelope,
       lookup,
       after,

@@ -1,9 +1,9 @@
 /** Invariant 1: at most one value is chosen in each instance. */
 import type { Link } from '../../../chain.ts';
 import type { ProposalId } from '../../../composable-paxos.ts';
-import { proposalIn } from './instances.ts';
+import { findProposalById } from './instances.ts';
 import type { Invariant } from './invariant.ts';
-import { describe, isSameLink } from './links.ts';
+import { describeLink, isSameLink } from './links.ts';
 
 export const AGREEMENT: Invariant = {
   number: 1,
@@ -16,9 +16,9 @@ export const AGREEMENT: Invariant = {
       const instance = evidence.instances.at(instanceNumber);
       const { chosen } = instance;
       if (id === null || link === null || chosen === null || isSameLink(chosen, link)) return null;
-      const proposal = proposalIn(instance, id);
+      const proposal = findProposalById(instance, id);
       if (proposal === null || !evidence.isAccepted(proposal, instanceNumber)) return null;
-      const values = `${describe(chosen)} and now ${describe(link)}`;
+      const values = `${describeLink(chosen)} and now ${describeLink(link)}`;
       return `in instance ${instanceNumber} a quorum accepted ${values}`;
     };
     return {

@@ -1,13 +1,19 @@
 /** Invariant 9: the replies that clients get agree with the chain. */
-import { askerOf, isLease, isUpdate, type RequestId, standingOf } from '../../../chain.ts';
+import { askerOf, isLease, isUpdate, type RequestId, requestStatusOf } from '../../../chain.ts';
 import type { ValueReply } from '../../../client/messages.ts';
 import type { Reply } from '../../../messages.ts';
 import type { EventOf } from '../../../trace/events.ts';
 import { RecentMap } from '../../../trace/recent.ts';
-import { Changes } from './changes.ts';
-import { type Choice, type Evidence, MOST_REMEMBERED, ofEach, type Server } from './evidence.ts';
+import { MembershipChangeChecker } from './changes.ts';
+import {
+  type Choice,
+  type Evidence,
+  MAX_REMEMBERED_ENTRIES,
+  perServer,
+  type Server,
+} from './evidence.ts';
 import type { Invariant } from './invariant.ts';
-import { describe, nameOf } from './links.ts';
+import { describeLink, requestKeyOf } from './links.ts';
 
 export const ANSWERS: Invariant = {
   number: 9,
@@ -16,11 +22,11 @@ export const ANSWERS: Invariant = {
   paper: '"Linearizability" (Herlihy and Wing, 1990): the part of it that traces show',
   watch(evidence) {
     const requests = new RequestEffects(evidence);
-    const changes = new Changes(evidence);
+    const changes = new MembershipChangeChecker(evidence);
     /** The number of values that wait at a server; null if unknown. */
-    const queueOf = ofEach(evidence, () => ({ waiting: 0 as number | null }));
+    const queueOf = perServer(evidence, () => ({ waiting: 0 as number | null }));
     /** Servers of earlier versions refuse changes without reading the chain. */
-    const readsChain = ofEach(evidence, () => ({ isEnabled: false }));
+    const readsChain = perServer(evidence, () => ({ isEnabled: false }));
     return {
       start: (event, server) => {
         queueOf(server).waiting = 0;
@@ -62,7 +68,7 @@ export const ANSWERS: Invariant = {
 };
 
 function checkChosenOnce({ link, isAgain }: Choice): string | null {
-  return isAgain && isUpdate(link) ? `${describe(link)} is chosen for a second time` : null;
+  return isAgain && isUpdate(link) ? `${describeLink(link)} is chosen for a second time` : null;
 }
 
 function checkChosenCount({ servers, hasGap }: Evidence, { link, isAgain }: Choice): string | null {
@@ -71,7 +77,7 @@ function checkChosenCount({ servers, hasGap }: Evidence, { link, isAgain }: Choi
   const counts = origin.wishes.ofLink(link);
   if (counts === undefined || origin.wishes.haveForgotten || counts.chosen <= counts.asked)
     return null;
-  return `${describe(link)} is chosen more often than it was asked for`;
+  return `${describeLink(link)} is chosen more often than it was asked for`;
 }
 
 /** A value that its server reports as chosen must be in the chain, as many times as reported. */
@@ -104,7 +110,7 @@ function checkWaitingCount(
 class RequestEffects {
   readonly #evidence: Evidence;
   /** Keyed by client id and request number. */
-  readonly #effects = new RecentMap<string, number>(MOST_REMEMBERED);
+  readonly #effects = new RecentMap<string, number>(MAX_REMEMBERED_ENTRIES);
 
   constructor(evidence: Evidence) {
     this.#evidence = evidence;
@@ -123,9 +129,9 @@ class RequestEffects {
   /** A request may be chosen more than once, but it must take effect only once. */
   choose({ instanceNumber, link, before, isAgain }: Choice): string | null {
     if (isAgain || !('request' in link) || before === null || this.#evidence.areStores) return null;
-    if (standingOf(before, link.request) !== 'new') return null;
-    const isSecond = this.#effects.has(nameOf(link.request));
-    this.#effects.set(nameOf(link.request), instanceNumber);
+    if (requestStatusOf(before, link.request) !== 'new') return null;
+    const isSecond = this.#effects.has(requestKeyOf(link.request));
+    this.#effects.set(requestKeyOf(link.request), instanceNumber);
     return isSecond ? describeRepeatedEffect(link.request) : null;
   }
 
@@ -133,8 +139,8 @@ class RequestEffects {
   apply({ instanceNumber, requests }: EventOf<'apply'>): string | null {
     for (const request of requests) {
       if (request === null) continue;
-      const before = this.#effects.get(nameOf(request)) ?? instanceNumber;
-      this.#effects.set(nameOf(request), before);
+      const before = this.#effects.get(requestKeyOf(request)) ?? instanceNumber;
+      this.#effects.set(requestKeyOf(request), before);
       if (before !== instanceNumber) return describeRepeatedEffect(request);
     }
     return null;
@@ -144,7 +150,7 @@ class RequestEffects {
     if (message.type === 'value') return this.#checkRead(message);
     if (message.type !== 'chosen' && message.type !== 'answered') return null;
     const { requestId, instanceNumber } = message;
-    const effect = this.#effects.get(nameOf(requestId));
+    const effect = this.#effects.get(requestKeyOf(requestId));
     if (effect === instanceNumber) return null;
     const isForgotten = this.#evidence.hasGap || this.#effects.hasForgotten;
     if (effect === undefined && isForgotten) return null;

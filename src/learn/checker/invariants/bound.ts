@@ -8,9 +8,9 @@ import {
 } from '../../../composable-paxos.ts';
 import type { Promised } from '../../../messages.ts';
 import type { EventOf } from '../../../trace/events.ts';
-import { bitsIn, type Evidence, ofEach, type Server } from './evidence.ts';
+import { countSetBits, type Evidence, perServer, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
-import { describe, isSameLink, show } from './links.ts';
+import { describeLink, formatOptionalId, isSameLink } from './links.ts';
 
 export const BOUND: Invariant = {
   number: 12,
@@ -20,7 +20,7 @@ export const BOUND: Invariant = {
     'only the holder of the lease uses the reserved number',
   paper: '"Paxos Made Simple", §2.2: P2c',
   watch(evidence) {
-    const proposerOf = ofEach(evidence, () => new Proposer(evidence));
+    const proposerOf = perServer(evidence, () => new Proposer(evidence));
     return {
       start: (_, server) => proposerOf(server).start(),
       resume: (_, server) => (server.began === 'gap' ? proposerOf(server).start() : null),
@@ -116,7 +116,7 @@ class Proposer {
     const { uid, disk, resumedIn } = server;
     const { before } = this.#evidence.instances.at(instanceNumber);
     if (disk.instanceNumber === instanceNumber && disk.promisedId !== null) {
-      const promised = `has promised ${show(disk.promisedId)} in this instance`;
+      const promised = `has promised ${formatOptionalId(disk.promisedId)} in this instance`;
       return `it uses the reserved number, but ${promised}`;
     }
     if (before === null) return null;
@@ -136,7 +136,7 @@ class Proposer {
       round?.instanceNumber === instanceNumber && compareProposalIds(round.id, id) === 0;
     if (!isCurrentRound) {
       if (instanceNumber <= server.resumedIn) return null;
-      return `it proposes under ${show(id)}, which is not its present round`;
+      return `it proposes under ${formatOptionalId(id)}, which is not its present round`;
     }
     if (round.hasProposed) return null; // repeated; a different value violates invariant 4
 
@@ -146,11 +146,11 @@ class Proposer {
       this.#linkIdPrefix = linkIdPrefix(link.id);
     if (id.number === RESERVED_NUMBER) return null;
     const { bits, count, quorum } = this.#evidence.votersIn(instanceNumber);
-    const promises = bitsIn(promisedBy & bits);
+    const promises = countSetBits(promisedBy & bits);
     if (promises < quorum) return `it proposes with the promises of ${promises} of ${count}`;
     if (highestLink === null || isSameLink(highestLink, link)) return null;
-    const bound = `bound to ${describe(highestLink)}, accepted under ${show(highestId)}`;
-    return `it proposes ${describe(link)} and is ${bound}`;
+    const bound = `bound to ${describeLink(highestLink)}, accepted under ${formatOptionalId(highestId)}`;
+    return `it proposes ${describeLink(link)} and is ${bound}`;
   }
 }
 

@@ -1,5 +1,5 @@
 /** Invariant 7: a server's instance number never decreases, and skips only by catch-up. */
-import { ofEach } from './evidence.ts';
+import { perServer } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 
 export const CHAIN_GROWS: Invariant = {
@@ -11,7 +11,7 @@ export const CHAIN_GROWS: Invariant = {
   paper: '"Paxos Made Simple", §3: the commands are executed in the order of their instances',
   watch(evidence) {
     /** The instance of the latest catch-up that the server received. */
-    const lastCatchUpOf = ofEach(evidence, () => ({ instanceNumber: 0 }));
+    const lastCatchUpOf = perServer(evidence, () => ({ instanceNumber: 0 }));
     return {
       start: (_, { lastDisk, disk }) =>
         checkDiskInstance(lastDisk.instanceNumber, disk.instanceNumber),

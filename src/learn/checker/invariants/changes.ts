@@ -1,22 +1,28 @@
 /** Checks membership changes: compares the replies to clients with what the chain did. */
 
-import { isMembers, type MembersLink } from '../../../beyond/store/members-link.ts';
-import { isAlreadySo } from '../../../beyond/store/membership.ts';
+import { isMembersLink, type MembersLink } from '../../../beyond/store/members-link.ts';
+import { isChangeInEffect } from '../../../beyond/store/membership.ts';
 import type { ChangeMessage } from '../../../beyond/store/messages.ts';
 import type { RequestId } from '../../../chain.ts';
 import { RecentMap } from '../../../trace/recent.ts';
-import { bitsIn, type Choice, type Evidence, MOST_REMEMBERED, type Server } from './evidence.ts';
+import {
+  type Choice,
+  countSetBits,
+  type Evidence,
+  MAX_REMEMBERED_ENTRIES,
+  type Server,
+} from './evidence.ts';
 
-export class Changes {
+export class MembershipChangeChecker {
   readonly #evidence: Evidence;
   /** The new members, by the instance that chose them. */
-  readonly #applied = new RecentMap<number, MembersLink>(MOST_REMEMBERED);
+  readonly #applied = new RecentMap<number, MembersLink>(MAX_REMEMBERED_ENTRIES);
   /** The requested changes, by request. */
-  readonly #requested = new RecentMap<RequestId, ChangeMessage>(MOST_REMEMBERED);
+  readonly #requested = new RecentMap<RequestId, ChangeMessage>(MAX_REMEMBERED_ENTRIES);
 
   /** The instance of the latest acknowledged change: now, and when each request arrived. */
   #lastAcknowledged = 0;
-  readonly #acknowledgedAtArrival = new RecentMap<RequestId, number>(MOST_REMEMBERED);
+  readonly #acknowledgedAtArrival = new RecentMap<RequestId, number>(MAX_REMEMBERED_ENTRIES);
 
   constructor(evidence: Evidence) {
     this.#evidence = evidence;
@@ -32,7 +38,7 @@ export class Changes {
 
   /** Records a chosen change, unless it is based on an outdated membership. */
   choose({ instanceNumber, link, before, isAgain }: Choice): void {
-    if (isAgain || !isMembers(link) || before === null) return;
+    if (isAgain || !isMembersLink(link) || before === null) return;
     if (link.of === (before.membership?.since ?? 0)) this.#applied.set(instanceNumber, link);
   }
 
@@ -62,7 +68,7 @@ export class Changes {
     let advancedBits = 0;
     for (const { bit, disk } of servers.values())
       if (disk.instanceNumber > since) advancedBits |= bit;
-    const count = bitsIn(advancedBits & bits);
+    const count = countSetBits(advancedBits & bits);
     if (count >= quorum) return null;
     const members = `${count} of the new members are past instance ${since}`;
     return `it reports the change as done, but only ${members}`;
@@ -74,6 +80,8 @@ export class Changes {
     const applied = this.#applied.get(instanceNumber);
     if (applied === undefined) return this.#evidence.hasGap || this.#applied.hasForgotten;
     if (applied.by === request) return true;
-    return requested === undefined ? this.#requested.hasForgotten : isAlreadySo(applied, requested);
+    return requested === undefined
+      ? this.#requested.hasForgotten
+      : isChangeInEffect(applied, requested);
   }
 }

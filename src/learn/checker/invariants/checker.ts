@@ -9,7 +9,7 @@ import { instanceOf } from '../../../trace/fold.ts';
 import { INVARIANTS } from './all.ts';
 import { type Choice, type Clocks, Evidence, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
-import { LeaderlessInvariants, type Wrong } from './one-order.ts';
+import { LeaderlessInvariants, type LeaderlessViolation } from './one-order.ts';
 
 /** An event that violates an invariant. `event` is null if the end of the run does. */
 export interface Violation {
@@ -137,7 +137,10 @@ function toViolation({ invariant, why }: Failure, event: TraceEvent | null): Vio
   return { invariant: invariant.number, sentence: invariant.sentence, event, why };
 }
 
-function fromLeaderlessFailure(failure: Wrong | null, event: TraceEvent): Violation | null {
+function fromLeaderlessFailure(
+  failure: LeaderlessViolation | null,
+  event: TraceEvent,
+): Violation | null {
   const invariant = INVARIANTS.find(({ number }) => number === failure?.[0]);
   return failure === null || invariant === undefined
     ? null

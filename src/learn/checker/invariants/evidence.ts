@@ -7,7 +7,7 @@
  * must be remembered for longer has a limit. What is forgotten is not checked.
  */
 
-import { applyLink, chainOf, digestOf, singlesOf } from '../../../beyond/store/links.ts';
+import { applyLink, chainOf, digestOf, unbatchLink } from '../../../beyond/store/links.ts';
 import { type Membership, membersByVote } from '../../../beyond/store/members-link.ts';
 import { askerOf, type ChainState, EMPTY_CHAIN, type Link, type LinkId } from '../../../chain.ts';
 import {
@@ -22,12 +22,12 @@ import type { ServerState } from '../../../state.ts';
 import type { EventOf, TraceEvent } from '../../../trace/events.ts';
 import { chainAfter } from '../../../trace/fold.ts';
 import { RecentMap } from '../../../trace/recent.ts';
-import { type Instance, Instances, type Proposal, proposalIn } from './instances.ts';
+import { findProposalById, type Instance, Instances, type Proposal } from './instances.ts';
 import { isSameLink } from './links.ts';
-import { Wishes } from './wishes.ts';
+import { RequestCounter } from './wishes.ts';
 
 /** Maximum number of links, of requests and of values to remember. */
-export const MOST_REMEMBERED = 20_000;
+export const MAX_REMEMBERED_ENTRIES = 20_000;
 
 /** The drift of the servers' clocks. It is known only in a simulation. */
 export interface Clocks {
@@ -40,7 +40,7 @@ export interface Clocks {
 const ACCURATE_CLOCKS: Clocks = { rates: {}, overstayers: new Set() };
 
 /** The contents of a disk that must be compared. */
-export interface Disk extends AcceptorState<Link> {
+export interface DiskState extends AcceptorState<Link> {
   readonly instanceNumber: number;
   /** The server votes from this instance on; null if it does not know yet. */
   readonly votesFrom: number | null;
@@ -49,7 +49,12 @@ export interface Disk extends AcceptorState<Link> {
 }
 
 const DIGEST_OF_EMPTY = digestOf(EMPTY_CHAIN);
-const NEW_DISK: Disk = { instanceNumber: 1, votesFrom: 1, digest: DIGEST_OF_EMPTY, ...UNTOUCHED };
+const NEW_DISK: DiskState = {
+  instanceNumber: 1,
+  votesFrom: 1,
+  digest: DIGEST_OF_EMPTY,
+  ...UNTOUCHED,
+};
 
 /** What the events say about one server. */
 export class Server {
@@ -78,7 +83,7 @@ export class Server {
   chain: ChainState = EMPTY_CHAIN;
   digest = DIGEST_OF_EMPTY;
   /** Counts how often each value was requested at this server, chosen and answered. */
-  readonly wishes = new Wishes();
+  readonly wishes = new RequestCounter();
 
   constructor(uid: Uid, bit: number, isTraced: boolean) {
     this.uid = uid;
@@ -125,7 +130,7 @@ export class Evidence {
   /** The links that are chosen because of the latest event. */
   choices = NO_CHOICES;
   readonly #votersByMembership = new Map<Membership | undefined, Voters>();
-  readonly #linkIds = new RecentMap<LinkId, true>(MOST_REMEMBERED);
+  readonly #linkIds = new RecentMap<LinkId, true>(MAX_REMEMBERED_ENTRIES);
   #eventsSeen = 0;
 
   /** See `Invariants`. */
@@ -207,7 +212,7 @@ export class Evidence {
   /** Whether a quorum has accepted this. */
   isAccepted({ acceptedBy }: Proposal, instanceNumber: number): boolean {
     const { bits, quorum } = this.votersIn(instanceNumber);
-    return bitsIn(acceptedBy & bits) >= quorum;
+    return countSetBits(acceptedBy & bits) >= quorum;
   }
 
   /** Whether a link with this id was chosen; null if that may be forgotten. */
@@ -292,7 +297,7 @@ export class Evidence {
     const { acceptedValue: link } = state;
     if (link === null) return;
     const origin = this.servers.get(askerOf(link));
-    for (const single of singlesOf(link)) origin?.wishes.adopt(single);
+    for (const single of unbatchLink(link)) origin?.wishes.adopt(single);
   }
 
   #save(server: Server, event: EventOf<'save'>): void {
@@ -370,7 +375,7 @@ export class Evidence {
   /** Remembers the link of this proposal id, if it is new. */
   #recordProposal(instanceNumber: number, id: ProposalId, link: Link): Proposal {
     const instance = this.instances.at(instanceNumber);
-    const existing = proposalIn(instance, id);
+    const existing = findProposalById(instance, id);
     if (existing !== null) return existing;
     const proposal = { id, link, acceptedBy: 0 };
     instance.proposals.push(proposal);
@@ -402,7 +407,7 @@ export class Evidence {
     if (before !== null) next.before ??= applyLink(before, link, instanceNumber);
     if (isForgotten) return;
     // The links of a batch count one by one.
-    this.choices = singlesOf(link).map((single) => {
+    this.choices = unbatchLink(link).map((single) => {
       const choice = {
         instanceNumber,
         link: single,
@@ -418,13 +423,13 @@ export class Evidence {
 }
 
 /** Creates one value per server with `make`, and returns a function that looks it up. */
-export function ofEach<T>({ servers }: Evidence, make: () => T): (server: Server) => T {
+export function perServer<T>({ servers }: Evidence, make: () => T): (server: Server) => T {
   const values = new Map([...servers.values()].map((server) => [server, make()]));
   return (server) => values.get(server) as T;
 }
 
 /** Returns the number of bits that are set. */
-export function bitsIn(mask: number): number {
+export function countSetBits(mask: number): number {
   let bits = 0;
   for (let remaining = mask; remaining !== 0; remaining &= remaining - 1) bits += 1;
   return bits;

@@ -1,6 +1,6 @@
 /** Invariant 10 (liveness): after the last fault, all running servers converge. */
 import type { Invariant } from './invariant.ts';
-import { NewMembers } from './new-members.ts';
+import { NewMembersChecker } from './new-members.ts';
 
 export const HEALING: Invariant = {
   number: 10,
@@ -9,7 +9,7 @@ export const HEALING: Invariant = {
     'once faults stop and a quorum is up, all running servers agree and go quiet in bounded time',
   paper: '"Paxos Made Simple", §2.4: progress',
   watch(evidence) {
-    const members = new NewMembers(evidence);
+    const members = new NewMembersChecker(evidence);
     return {
       start: (event, server) => members.start(event, server),
       receive: (event, server) => members.receive(event, server),

@@ -77,7 +77,7 @@ function createInstance(number: number, isForgotten: boolean): Instance {
 }
 
 /** The proposal with this id, or null. */
-export function proposalIn({ proposals }: Instance, id: ProposalId): Proposal | null {
+export function findProposalById({ proposals }: Instance, id: ProposalId): Proposal | null {
   for (let index = proposals.length - 1; index >= 0; index -= 1) {
     const proposal = proposals[index];
     if (proposal !== undefined && compareProposalIds(proposal.id, id) === 0) return proposal;

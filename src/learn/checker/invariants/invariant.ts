@@ -6,7 +6,7 @@ import type { Choice, Evidence, Server } from './evidence.ts';
  * The checks of an invariant, by kind of event. Each runs after `Evidence` has recorded the event,
  * and returns a description of the violation, or null.
  */
-export type Questions = {
+export type InvariantChecks = {
   readonly [Name in TraceEvent['event']]?: (event: EventOf<Name>, server: Server) => string | null;
 } & {
   /** A link was chosen. That is not an event of one server: a quorum has accepted the link. */
@@ -22,5 +22,5 @@ export interface Invariant {
   /** The paper that describes it. */
   readonly paper: string;
   /** Creates the checks for one run. */
-  readonly watch: (evidence: Evidence) => Questions;
+  readonly watch: (evidence: Evidence) => InvariantChecks;
 }

@@ -3,9 +3,9 @@ import { askerOf, isLease, type Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
 import { HOLDER_WINDOW_MS } from '../../../master-strategy.ts';
 import type { EventOf } from '../../../trace/events.ts';
-import { type Evidence, ofEach, type Server } from './evidence.ts';
+import { type Evidence, perServer, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
-import { describe } from './links.ts';
+import { describeLink } from './links.ts';
 
 export const ONE_MASTER: Invariant = {
   number: 8,
@@ -57,7 +57,7 @@ class MasterTracker {
   constructor(evidence: Evidence) {
     this.#evidence = evidence;
     const noTerm = { fromMs: NEVER, untilMs: NEVER, maxUntilMs: NEVER, unauthorizedRound: null };
-    this.#termOf = ofEach(evidence, () => ({ ...noTerm }));
+    this.#termOf = perServer(evidence, () => ({ ...noTerm }));
   }
 
   begin(server: Server): null {
@@ -126,7 +126,7 @@ class MasterTracker {
     const { unauthorizedRound } = this.#termOf(server);
     if (unauthorizedRound === null || compareProposalIds(unauthorizedRound, id) !== 0) return null;
     const proposer = server.hasLeases ? server.uid : `${server.uid}, which runs without leases,`;
-    return `${proposer} proposes ${describe(link)} and is not master`;
+    return `${proposer} proposes ${describeLink(link)} and is not master`;
   }
 
   /** Adds a remark if servers with and without leases run at the same time. */

@@ -1,7 +1,7 @@
 /** Invariant 11: servers at the same instance have the same state. */
 import { digestOf } from '../../../beyond/store/links.ts';
 import type { Invariant } from './invariant.ts';
-import { StoreStates } from './store-states.ts';
+import { StoreStateChecker } from './store-states.ts';
 
 export const ONE_STATE: Invariant = {
   number: 11,
@@ -11,7 +11,7 @@ export const ONE_STATE: Invariant = {
     'and the same state, if they are stores',
   paper: '"Paxos Made Simple", §3: the same commands in the same order make the same state',
   watch({ instances }) {
-    const states = new StoreStates();
+    const states = new StoreStateChecker();
     /** Checks that the chain at an instance is the result of all links chosen before it. */
     const check = (instanceNumber: number, digest: string) => {
       const expected = instances.at(instanceNumber).digest;

@@ -1,10 +1,10 @@
 /** Invariant 4: within an instance, a proposal id is used for only one value. */
 import type { Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
-import { ofEach } from './evidence.ts';
-import { proposalIn } from './instances.ts';
+import { perServer } from './evidence.ts';
+import { findProposalById } from './instances.ts';
 import type { Invariant } from './invariant.ts';
-import { describe, isSameLink, show } from './links.ts';
+import { describeLink, formatOptionalId, isSameLink } from './links.ts';
 
 export const ONE_VALUE: Invariant = {
   number: 4,
@@ -13,14 +13,17 @@ export const ONE_VALUE: Invariant = {
   paper: '"Paxos Made Simple", §2.2: different proposals have different numbers',
   watch(evidence) {
     /** The latest round that each server has begun, across restarts. */
-    const roundOf = ofEach(evidence, () => ({ instanceNumber: 0, id: null as ProposalId | null }));
+    const roundOf = perServer(evidence, () => ({
+      instanceNumber: 0,
+      id: null as ProposalId | null,
+    }));
 
     const check = (instanceNumber: number, id: ProposalId | null, link: Link | null) => {
       if (id === null || link === null) return null;
-      const proposal = proposalIn(evidence.instances.at(instanceNumber), id);
+      const proposal = findProposalById(evidence.instances.at(instanceNumber), id);
       if (proposal === null || isSameLink(proposal.link, link)) return null;
-      const values = `${describe(proposal.link)} and for ${describe(link)}`;
-      return `in instance ${instanceNumber} ${show(id)} stands for ${values}`;
+      const values = `${describeLink(proposal.link)} and for ${describeLink(link)}`;
+      return `in instance ${instanceNumber} ${formatOptionalId(id)} stands for ${values}`;
     };
 
     return {
@@ -39,8 +42,8 @@ export const ONE_VALUE: Invariant = {
         round.instanceNumber = instanceNumber;
         round.id = proposalId;
         if (isLater || compareProposalIds(proposalId, id) > 0) return null;
-        const before = `it has begun a round with ${show(id)} before`;
-        return `${before}, and begins one with ${show(proposalId)}`;
+        const before = `it has begun a round with ${formatOptionalId(id)} before`;
+        return `${before}, and begins one with ${formatOptionalId(proposalId)}`;
       },
     };
   },

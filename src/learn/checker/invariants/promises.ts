@@ -1,9 +1,9 @@
 /** Invariant 5: an acceptor's promised and accepted ids never decrease within an instance. */
-import { isMembers } from '../../../beyond/store/members-link.ts';
+import { isMembersLink } from '../../../beyond/store/members-link.ts';
 import { compareProposalIds } from '../../../composable-paxos.ts';
-import { type Choice, type Evidence, ofEach, type Server } from './evidence.ts';
+import { type Choice, type Evidence, perServer, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
-import { show } from './links.ts';
+import { formatOptionalId } from './links.ts';
 
 export const PROMISES: Invariant = {
   number: 5,
@@ -12,7 +12,7 @@ export const PROMISES: Invariant = {
   paper: '"Paxos Made Simple", §2.2: P1a',
   watch(evidence) {
     /** The last instance in which each server promised or accepted, across restarts. */
-    const votesOf = ofEach(evidence, () => ({ upTo: 0 }));
+    const votesOf = perServer(evidence, () => ({ upTo: 0 }));
 
     /** Checks that a rejoining server votes only in instances in which it has never voted. */
     const checkRejoin = (server: Server) => {
@@ -33,7 +33,9 @@ export const PROMISES: Invariant = {
         const isBelow =
           instanceNumber === disk.instanceNumber &&
           compareProposalIds(proposalId, disk.promisedId) < 0;
-        const problem = isBelow ? `it has promised ${show(disk.promisedId)} before` : null;
+        const problem = isBelow
+          ? `it has promised ${formatOptionalId(disk.promisedId)} before`
+          : null;
         return checkMayVote(evidence, server, instanceNumber) ?? problem;
       },
       choose: (choice) => checkNameReuse(evidence, choice),
@@ -45,16 +47,16 @@ export const PROMISES: Invariant = {
 function checkDisk({ lastDisk, disk }: Server): string | null {
   const { acceptedId, promisedId } = disk;
   if (compareProposalIds(acceptedId, promisedId) > 0) {
-    return `the disk says accepted ${show(acceptedId)}, but promised ${show(promisedId)}`;
+    return `the disk says accepted ${formatOptionalId(acceptedId)}, but promised ${formatOptionalId(promisedId)}`;
   }
   if (disk.instanceNumber !== lastDisk.instanceNumber) return null;
   if (compareProposalIds(promisedId, lastDisk.promisedId) < 0) {
-    const previous = show(lastDisk.promisedId);
-    return `the disk says promised ${show(promisedId)}, and it said ${previous} before`;
+    const previous = formatOptionalId(lastDisk.promisedId);
+    return `the disk says promised ${formatOptionalId(promisedId)}, and it said ${previous} before`;
   }
   if (compareProposalIds(acceptedId, lastDisk.acceptedId) < 0) {
-    const previous = show(lastDisk.acceptedId);
-    return `the disk says accepted ${show(acceptedId)}, and it said ${previous} before`;
+    const previous = formatOptionalId(lastDisk.acceptedId);
+    return `the disk says accepted ${formatOptionalId(acceptedId)}, and it said ${previous} before`;
   }
   return null;
 }
@@ -70,7 +72,7 @@ function checkMayVote(evidence: Evidence, { bit, disk }: Server, instanceNumber:
 
 /** Checks that no server name is reused: the new server would lack the old one's promises. */
 function checkNameReuse({ founders }: Evidence, { link, before, isAgain }: Choice): string | null {
-  if (isAgain || !isMembers(link) || before === null) return null;
+  if (isAgain || !isMembersLink(link) || before === null) return null;
   const { since = 0, used = founders, members } = before.membership ?? {};
   if (link.of !== since) return null;
   const isMember = (uid: string) => (members === undefined ? used.includes(uid) : uid in members);

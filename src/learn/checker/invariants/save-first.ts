@@ -1,9 +1,9 @@
 /** Invariant 6: an acceptor saves its state before it sends a message that reports it. */
 import { compareProposalIds } from '../../../composable-paxos.ts';
 import type { Accepted, PeerMessage, Prepare, Promised } from '../../../messages.ts';
-import type { Disk } from './evidence.ts';
+import type { DiskState } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
-import { show } from './links.ts';
+import { formatOptionalId } from './links.ts';
 
 export const SAVE_FIRST: Invariant = {
   number: 6,
@@ -24,18 +24,18 @@ function reportsSavedState(message: PeerMessage): message is Prepare | Promised 
  * Checks a message against the disk. A prepare needs the sender's own promise saved, and a promise
  * also needs the acceptance that it reports.
  */
-function checkAgainstDisk(message: Prepare | Promised | Accepted, disk: Disk): string | null {
+function checkAgainstDisk(message: Prepare | Promised | Accepted, disk: DiskState): string | null {
   const { type, instanceNumber, proposalId } = message;
   if (disk.instanceNumber > instanceNumber) return null;
   if (disk.instanceNumber < instanceNumber) {
     return `the disk is still at instance ${disk.instanceNumber}`;
   }
-  const acceptedMismatch = `the disk says accepted ${show(disk.acceptedId)}`;
+  const acceptedMismatch = `the disk says accepted ${formatOptionalId(disk.acceptedId)}`;
   if (type === 'accepted') {
     return compareProposalIds(disk.acceptedId, proposalId) === 0 ? null : acceptedMismatch;
   }
   if (compareProposalIds(disk.promisedId, proposalId) < 0) {
-    return `the disk says promised ${show(disk.promisedId)}`;
+    return `the disk says promised ${formatOptionalId(disk.promisedId)}`;
   }
   if (type === 'prepare') return null;
   return compareProposalIds(disk.acceptedId, message.lastAcceptedId) >= 0 ? null : acceptedMismatch;

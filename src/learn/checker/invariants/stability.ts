@@ -1,7 +1,7 @@
 /** Invariant 2: a server reports a value as chosen only if it is the chosen one. */
 import type { Link } from '../../../chain.ts';
 import type { Invariant } from './invariant.ts';
-import { describe, isSameLink } from './links.ts';
+import { describeLink, isSameLink } from './links.ts';
 
 export const STABILITY: Invariant = {
   number: 2,
@@ -15,9 +15,9 @@ export const STABILITY: Invariant = {
     const checkAnnounced = (instanceNumber: number, link: Link) => {
       const { chosen, isForgotten } = instances.at(instanceNumber);
       if (chosen === null && isForgotten) return null;
-      if (chosen === null) return `no quorum has accepted ${describe(link)} yet`;
+      if (chosen === null) return `no quorum has accepted ${describeLink(link)} yet`;
       if (isSameLink(chosen, link)) return null;
-      return `in instance ${instanceNumber} ${describe(chosen)} was chosen`;
+      return `in instance ${instanceNumber} ${describeLink(chosen)} was chosen`;
     };
 
     /** Checks that a server opens an instance only after the previous one is decided. */

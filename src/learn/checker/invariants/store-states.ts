@@ -5,7 +5,7 @@ import { RecentMap } from '../../../trace/recent.ts';
 /** The maximum number of instances to remember. */
 const MAX_INSTANCES = 20_000;
 
-export class StoreStates {
+export class StoreStateChecker {
   /** The digest of the state right before an instance, where a command was applied before it. */
   readonly #digests = new RecentMap<number, string>(MAX_INSTANCES);
   readonly #answers = new RecentMap<number, string>(MAX_INSTANCES);

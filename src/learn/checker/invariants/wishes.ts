@@ -1,6 +1,6 @@
 /** Counts how often each value was requested at a server, chosen, and reported as chosen. */
 
-import { isMembers } from '../../../beyond/store/members-link.ts';
+import { isMembersLink } from '../../../beyond/store/members-link.ts';
 import { isLease, isUpdate, type Link, type RequestId } from '../../../chain.ts';
 import { RecentMap } from '../../../trace/recent.ts';
 
@@ -8,18 +8,18 @@ import { RecentMap } from '../../../trace/recent.ts';
 const MAX_REMEMBERED = 20_000;
 
 /** How often one value was requested, chosen, and reported to a client as chosen. */
-export interface Wish {
+export interface ValueCounts {
   asked: number;
   chosen: number;
   answered: number;
 }
 
-const zeroCounts = (): Wish => ({ asked: 0, chosen: 0, answered: 0 });
+const zeroCounts = (): ValueCounts => ({ asked: 0, chosen: 0, answered: 0 });
 
-export class Wishes {
+export class RequestCounter {
   /** The counts for the server's own lease requests. */
   readonly leases = zeroCounts();
-  readonly #countsByValue = new RecentMap<string, Wish>(MAX_REMEMBERED);
+  readonly #countsByValue = new RecentMap<string, ValueCounts>(MAX_REMEMBERED);
 
   /** Whether any entry was evicted. If so, an unknown value may have been requested. */
   get haveForgotten(): boolean {
@@ -27,11 +27,11 @@ export class Wishes {
   }
 
   /** Returns the counts for a value; undefined if it was not requested or is fully answered. */
-  ofValue(value: string): Wish | undefined {
+  ofValue(value: string): ValueCounts | undefined {
     return this.#countsByValue.get(value);
   }
 
-  ofLink(link: Link): Wish | undefined {
+  ofLink(link: Link): ValueCounts | undefined {
     return isLease(link) ? this.leases : this.#countsByValue.get(linkKey(link));
   }
 
@@ -49,7 +49,7 @@ export class Wishes {
    */
   adopt(link: Link): void {
     if (isLease(link)) this.leases.asked += 1;
-    else if (isUpdate(link) || isMembers(link)) this.ask(linkKey(link));
+    else if (isUpdate(link) || isMembersLink(link)) this.ask(linkKey(link));
   }
 
   choose(link: Link): void {
@@ -73,7 +73,7 @@ export class Wishes {
     if (isDone) this.#countsByValue.delete(value);
   }
 
-  #countsFor(value: string): Wish {
+  #countsFor(value: string): ValueCounts {
     let counts = this.#countsByValue.get(value);
     if (counts === undefined) {
       counts = zeroCounts();
@@ -84,7 +84,7 @@ export class Wishes {
 }
 
 function linkKey(link: Link): string {
-  if (isMembers(link)) return changeKey(link.by);
+  if (isMembersLink(link)) return changeKey(link.by);
   return isUpdate(link) ? link.update : '';
 }
 

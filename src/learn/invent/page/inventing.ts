@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 /** The state of the "Invent it" page, and all actions that the user can take on it. */
-import { type Blame, blameFor, objectionTo } from '../blame.ts';
+import { type Blame, explainWrongAnswer, findBlame } from '../blame.ts';
 import {
   type Choice,
   type Decision,
@@ -10,14 +10,14 @@ import {
   parseChoice,
   QUESTIONS,
 } from '../choices.ts';
-import { type Moment, momentsOf } from '../moments.ts';
+import { buildMoments, type Moment } from '../moments.ts';
 import { type Fault, type Outcome, TRIALS } from '../trials.ts';
-import { tryOut } from './trying.ts';
+import { startTrials } from './trying.ts';
 
 /** The first hint highlights the question to change, and the second names the right answer. */
 const MAX_HINTS = 2;
 
-export class Inventing {
+export class InventState {
   choice: Choice = PLAIN_VOTE;
   /** The outcome of each finished trial, in order. */
   outcomes: readonly Outcome[] = [];
@@ -66,7 +66,7 @@ export class Inventing {
 
   /** The explanation of why the blamed answers fail. */
   get objection(): string {
-    return this.blamed.map((decision) => objectionTo(this.choice, decision)).join(' ');
+    return this.blamed.map((decision) => explainWrongAnswer(this.choice, decision)).join(' ');
   }
 
   /** The answer that would have helped. Empty until the user has asked for the last hint. */
@@ -128,12 +128,12 @@ export class Inventing {
     this.hints = 0;
     this.notice = '';
     let isSynchronous = true;
-    this.#cancelTrials = tryOut(choice, (outcome) => {
+    this.#cancelTrials = startTrials(choice, (outcome) => {
       this.outcomes = [...this.outcomes, outcome];
       const { fault } = outcome;
       if (fault !== null) {
-        this.moments = momentsOf(fault);
-        this.#blame = blameFor(choice, fault);
+        this.moments = buildMoments(fault);
+        this.#blame = findBlame(choice, fault);
       }
       if (!isSynchronous) this.#onChange();
     });

@@ -6,19 +6,19 @@
 import { startWorker } from '../../playground/page/worker.ts';
 import type { State, Step } from '../checker.ts';
 import { World } from '../checker.ts';
-import { type Choice, protocolOf } from '../choices.ts';
-import { attempt, type Fault, type Outcome, TRIALS, type Trial } from '../trials.ts';
+import { buildProtocol, type Choice } from '../choices.ts';
+import { type Fault, type Outcome, runTrial, TRIALS, type Trial } from '../trials.ts';
 
 /** The number of trials that run synchronously. */
 const SYNCHRONOUS_TRIALS = 2;
 
 /** The request to the worker. */
-export interface Task {
+export interface TrialRequest {
   readonly invent: Choice;
 }
 
 /** An outcome as the worker sends it: without the protocol, whose functions cannot be cloned. */
-export interface Sent {
+export interface SerializedOutcome {
   readonly trial: number;
   readonly states: number;
   readonly fault: {
@@ -32,23 +32,23 @@ export interface Sent {
  * Calls `onOutcome` with the outcome of each trial, up to the first failure. Returns a function
  * that cancels the remaining trials.
  */
-export function tryOut(choice: Choice, onOutcome: (outcome: Outcome) => void): () => void {
-  const protocol = protocolOf(choice);
+export function startTrials(choice: Choice, onOutcome: (outcome: Outcome) => void): () => void {
+  const protocol = buildProtocol(choice);
   for (const trial of TRIALS.slice(0, SYNCHRONOUS_TRIALS)) {
-    const outcome = attempt(protocol, trial);
+    const outcome = runTrial(protocol, trial);
     onOutcome(outcome);
     if (outcome.fault !== null) return () => {};
   }
-  const onWorkerResult = ({ trial: index, states, fault }: Sent) => {
+  const onWorkerResult = ({ trial: index, states, fault }: SerializedOutcome) => {
     const trial = TRIALS[index] as Trial;
     const world = new World(protocol, trial.proposers);
     onOutcome({ trial, states, fault: fault === null ? null : { ...fault, world } });
   };
-  const task: Task = { invent: choice };
+  const task: TrialRequest = { invent: choice };
   // If workers are not allowed, run on the main thread, which blocks the page for about a second.
-  const runOnMainThread = () => tryLargeWorlds(task, onWorkerResult);
+  const runOnMainThread = () => runLargeTrials(task, onWorkerResult);
   try {
-    return startWorker(task, (data) => onWorkerResult(data as Sent), runOnMainThread);
+    return startWorker(task, (data) => onWorkerResult(data as SerializedOutcome), runOnMainThread);
   } catch {
     const timer = setTimeout(runOnMainThread);
     return () => clearTimeout(timer);
@@ -56,13 +56,16 @@ export function tryOut(choice: Choice, onOutcome: (outcome: Outcome) => void): (
 }
 
 /** Runs the larger trials, normally inside the worker, up to the first failure. */
-export function tryLargeWorlds({ invent }: Task, onResult: (outcome: Sent) => void): void {
-  const protocol = protocolOf(invent);
+export function runLargeTrials(
+  { invent }: TrialRequest,
+  onResult: (outcome: SerializedOutcome) => void,
+): void {
+  const protocol = buildProtocol(invent);
   for (const [index, trial] of TRIALS.entries()) {
     if (index < SYNCHRONOUS_TRIALS) continue;
-    const { states, fault } = attempt(protocol, trial);
+    const { states, fault } = runTrial(protocol, trial);
     const { schedule = [], chosen = [], down = null } = fault ?? {};
-    const outcome: Sent = {
+    const outcome: SerializedOutcome = {
       trial: index,
       states,
       fault: fault === null ? null : { schedule, chosen, down },

@@ -1,9 +1,12 @@
 /// <reference lib="dom" />
 /** Renders a reference to a section of the book. It is a hyperlink if the book's URL is known. */
-import type { Afterwards } from '../after-lessons.ts';
+import type { LessonFollowUp } from '../after-lessons.ts';
 import { h } from './dom.ts';
 
-export function bookView({ section, heading }: Pick<Afterwards, 'section' | 'heading'>) {
+export function bookReferenceView({
+  section,
+  heading,
+}: Pick<LessonFollowUp, 'section' | 'heading'>) {
   const { book } = document.body.dataset;
   const [file] = section.split('#');
   const label = `“${heading}” in ${file}`;

@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 /** The page's bootstrap script: decompresses the main program and runs it. */
-import { unpackedText } from '../packing.ts';
+import { decompressText } from '../packing.ts';
 
 /** The compressed program, inserted by `npm run play` when it builds the page. */
 declare const PACKED_PROGRAM: string;
@@ -8,7 +8,7 @@ declare const PACKED_PROGRAM: string;
 async function start(): Promise<void> {
   const script = document.createElement('script');
   script.id = 'unpacked';
-  script.textContent = await unpackedText(PACKED_PROGRAM, Number.POSITIVE_INFINITY);
+  script.textContent = await decompressText(PACKED_PROGRAM, Number.POSITIVE_INFINITY);
   document.body.append(script);
 }
 

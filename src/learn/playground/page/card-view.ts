@@ -1,11 +1,11 @@
 /// <reference lib="dom" />
 /** Renders a server's card: its status, its view of the chain, and the votes it has collected. */
 import type { Instance, Scene, ServerOnStage, Votes } from '../scene.ts';
-import type { Places } from '../scene-places.ts';
+import type { SceneLayout } from '../scene-places.ts';
 import { valueView } from './coloured.ts';
-import { actor, h, type Props, s } from './dom.ts';
-import { huesOf } from './hues.ts';
-import { placed } from './lengths.ts';
+import { buttonOrDiv, h, type Props, s } from './dom.ts';
+import { hueVariables } from './hues.ts';
+import { positionStyle } from './lengths.ts';
 
 /** The number of instances that fit on a card of each size class. */
 const MAX_INSTANCES_BY_SIZE = { wide: 2, large: 2, medium: 2, small: 2, narrow: 1 };
@@ -13,7 +13,7 @@ const MAX_INSTANCES_BY_SIZE = { wide: 2, large: 2, medium: 2, small: 2, narrow: 
 export function cardView(
   scene: Scene,
   server: ServerOnStage,
-  { cards, form }: Places,
+  { cards, form }: SceneLayout,
   isShared: boolean,
   handlers: Props | undefined,
 ): HTMLElement | null {
@@ -22,13 +22,13 @@ export function cardView(
   if (box === undefined) return null;
   const groupProps: Props =
     handlers === undefined ? { role: 'group', 'aria-label': `server ${uid}` } : {};
-  return actor(
+  return buttonOrDiv(
     handlers,
     {
       class: `server ${condition} ${role} ${membership}${isShared ? ' shared' : ''}`,
       'data-server': uid,
       ...groupProps,
-      style: `${placed(box)};${huesOf(scene.servers, uid)}`,
+      style: `${positionStyle(box)};${hueVariables(scene.servers, uid)}`,
     },
     h(
       'span.headline',
@@ -80,7 +80,7 @@ function votesView(
     const className = uid === undefined ? emptyClass : 'slot full';
     return h(
       'span',
-      { class: className, style: uid === undefined ? null : huesOf(servers, uid) },
+      { class: className, style: uid === undefined ? null : hueVariables(servers, uid) },
       uid ?? '',
     );
   });

@@ -51,7 +51,7 @@ export function stepsView(current: number, last: number): HTMLElement {
 const CONTROLS = 'a, button, select, input, [role=button]';
 
 /** Maps a key to a direction. Returns null for other keys, and for Enter or Space on a control. */
-export function wayOf({ key, target }: KeyboardEvent): 'on' | 'back' | null {
+export function navigationDirection({ key, target }: KeyboardEvent): 'on' | 'back' | null {
   if (key === 'ArrowRight' || key === 'PageDown') return 'on';
   if (key === 'ArrowLeft' || key === 'PageUp') return 'back';
   const isOnControl = target instanceof Element && target.closest(CONTROLS) !== null;

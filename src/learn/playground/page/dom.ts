@@ -10,7 +10,7 @@ type Listener = (event: never) => void;
 export type Props = Readonly<Record<string, string | number | boolean | null | Listener>>;
 
 /** Returns the element with this id. Throws if there is none. */
-export function part(id: string): HTMLElement {
+export function elementById(id: string): HTMLElement {
   const element = document.getElementById(id);
   if (element === null) throw new Error(`the page has no element with the id "${id}"`);
   return element;
@@ -28,7 +28,7 @@ export function h(tag: string, ...content: Content): HTMLElement {
  * Creates a button with the attributes and listeners in `handlers`, or a plain `div` without
  * `handlers`.
  */
-export function actor(
+export function buttonOrDiv(
   handlers: Props | undefined,
   props: Props,
   ...children: readonly Child[]
@@ -73,7 +73,7 @@ function presentChildren(children: readonly Child[]): readonly (Node | string)[]
 }
 
 /** Creates an SVG element from markup. The caller must have escaped all text in `svg`. */
-export function drawing(id: string, width: number, height: number, svg: string): SVGElement {
+export function svgFromMarkup(id: string, width: number, height: number, svg: string): SVGElement {
   const size = { width: rem(width), height: rem(height), viewBox: `0 0 ${width} ${height}` };
   const element = s('svg', { id, ...size, role: 'presentation' });
   const parsed = new DOMParser().parseFromString(
@@ -85,7 +85,7 @@ export function drawing(id: string, width: number, height: number, svg: string):
 }
 
 /** Replaces an element's children, preserving the focus and the scroll position. */
-export function replace(parent: Element, ...children: readonly Child[]): void {
+export function replaceContent(parent: Element, ...children: readonly Child[]): void {
   const focusedKey = document.activeElement?.getAttribute('data-key') ?? null;
   const hasFocus = parent.contains(document.activeElement);
   const { scrollTop, scrollLeft } = parent;
@@ -103,7 +103,7 @@ const renderedValues = new WeakMap<Element, readonly unknown[]>();
  * Replaces an element's children and calls `afterReplace`, but only if `values` have changed since
  * the last call for this element.
  */
-export function replaceIfNew(
+export function replaceContentIfChanged(
   parent: Element,
   values: readonly unknown[],
   render: () => readonly Child[],
@@ -114,6 +114,6 @@ export function replaceIfNew(
   const isSame = (value: unknown, index: number) => Object.is(value, previous?.[index]);
   if (previous?.length === current.length && current.every(isSame)) return;
   renderedValues.set(parent, current);
-  replace(parent, ...render());
+  replaceContent(parent, ...render());
   afterReplace();
 }

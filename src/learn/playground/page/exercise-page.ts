@@ -1,27 +1,27 @@
 /// <reference lib="dom" />
 /** The page of an exercise, or of free play without a goal, on the stage of the lessons. */
 
-import { AFTERWARDS, NEXT_RULES } from '../after-lessons.ts';
+import { LESSON_FOLLOW_UPS, NEXT_BROKEN_RULE_GOALS } from '../after-lessons.ts';
 import { Exercise } from '../exercise.ts';
 import { GOALS } from '../goals.ts';
 import { type Item, readScript } from '../script.ts';
-import { packed } from '../share.ts';
-import { taleOf } from '../tale.ts';
-import { wayOf } from './controls.ts';
-import { type Props, part, replace } from './dom.ts';
+import { compressText } from '../share.ts';
+import { runToLesson } from '../tale.ts';
+import { navigationDirection } from './controls.ts';
+import { elementById, type Props, replaceContent } from './dom.ts';
 import { exerciseStepsView, exerciseTextView } from './exercise-view.ts';
 import { sizeOf } from './lengths.ts';
-import { lessonTimeView } from './lesson-time.ts';
-import { topView } from './lesson-top.ts';
+import { lessonDiagramView } from './lesson-time.ts';
+import { lessonHeaderView } from './lesson-top.ts';
 import type { Lessons } from './lessons.ts';
-import { Motion } from './motion.ts';
+import { MessageAnimator } from './motion.ts';
 import { drawStage } from './stage-view.ts';
 
 const DELIVERY_ANIMATION_MS = 220;
 
 /** Returns the index of the lesson that this goal follows, or -1. */
 function lessonIndexForGoal(goal: string): number {
-  return Object.values(AFTERWARDS).findIndex((followUp) => followUp.goal === goal);
+  return Object.values(LESSON_FOLLOW_UPS).findIndex((followUp) => followUp.goal === goal);
 }
 
 export class ExercisePage {
@@ -30,8 +30,8 @@ export class ExercisePage {
   /** A URL that replays this run. Empty until the user asks for it. */
   shared = '';
   readonly #openExpert: () => void;
-  readonly #stage = part('lesson-stage');
-  readonly #motion = new Motion(this.#stage);
+  readonly #stage = elementById('lesson-stage');
+  readonly #motion = new MessageAnimator(this.#stage);
   #isAnimating = false;
 
   constructor(lessons: Lessons, openExpert: () => void) {
@@ -62,16 +62,16 @@ export class ExercisePage {
     const { exercise } = this;
     const { session, scene, next } = exercise;
     document.body.dataset['mode'] = 'lessons';
-    replace(
-      part('lesson-top'),
-      ...topView(this.lessons, { label: 'Expert view', act: this.#openExpert }),
+    replaceContent(
+      elementById('lesson-top'),
+      ...lessonHeaderView(this.lessons, { label: 'Expert view', act: this.#openExpert }),
     );
-    replace(part('lesson-text'), ...exerciseTextView(this));
-    replace(part('lesson-steps'), ...exerciseStepsView(this));
-    part('lesson-lines').hidden = true;
+    replaceContent(elementById('lesson-text'), ...exerciseTextView(this));
+    replaceContent(elementById('lesson-steps'), ...exerciseStepsView(this));
+    elementById('lesson-lines').hidden = true;
     if (scene !== null) drawStage(this.#stage, scene, 'full', this.#stageHandlers);
-    const diagram = part('lesson-time');
-    replace(diagram, ...lessonTimeView(session, next, sizeOf(diagram)));
+    const diagram = elementById('lesson-time');
+    replaceContent(diagram, ...lessonDiagramView(session, next, sizeOf(diagram)));
     this.#motion.appear();
   }
 
@@ -97,7 +97,7 @@ export class ExercisePage {
 
   /** Opens the next exercise with a broken rule if there is one, or else the next lesson. */
   goOn(): void {
-    const nextGoal = NEXT_RULES[this.exercise.goal?.name ?? ''];
+    const nextGoal = NEXT_BROKEN_RULE_GOALS[this.exercise.goal?.name ?? ''];
     if (nextGoal !== undefined) {
       location.hash = `exercise=${nextGoal}`;
       return;
@@ -110,13 +110,13 @@ export class ExercisePage {
   async share(): Promise<void> {
     const { session, given } = this.exercise;
     const [page] = location.href.split('#');
-    this.shared = `${page}#lie=${await packed(taleOf(session, given))}`;
+    this.shared = `${page}#lie=${await compressText(runToLesson(session, given))}`;
     this.render();
   }
 
   /** Handles a key press. Returns false if the key has no function here. */
   key(event: KeyboardEvent): boolean {
-    const direction = wayOf(event);
+    const direction = navigationDirection(event);
     if (direction === 'on') this.press();
     else if (direction === 'back') this.act((exercise) => exercise.back());
     else if (event.key === 'x') this.act((exercise) => exercise.lose());
@@ -130,7 +130,7 @@ export class ExercisePage {
     this.act(() => {
       this.exercise = exercise;
     });
-    part('lesson-text').scrollTop = 0;
+    elementById('lesson-text').scrollTop = 0;
   }
 
   /** The stage's click handlers: crash a server, cut a connection, or select a message. */

@@ -3,8 +3,8 @@
  * Searches for an invariant violation in a Web Worker, so that the page stays responsive and the
  * user can cancel the search.
  */
-import { breakNamed } from '../../simulation/broken/all.ts';
-import { type Found, trySeed } from '../find.ts';
+import { findBreak } from '../../simulation/broken/all.ts';
+import { type FoundViolation, trySeed } from '../find.ts';
 import { startWorker } from './worker.ts';
 
 /**
@@ -12,9 +12,9 @@ import { startWorker } from './worker.ts';
  * its schedule is being minimised. `found`: the search is over; the result is null if no seed
  * failed.
  */
-export type News =
+export type SearchProgress =
   | { readonly kind: 'seed' | 'fell'; readonly seed: number }
-  | { readonly kind: 'found'; readonly found: Found | null; readonly seeds: number }
+  | { readonly kind: 'found'; readonly found: FoundViolation | null; readonly seeds: number }
   | { readonly kind: 'failed'; readonly why: string };
 
 const MAX_SEEDS = 5_000;
@@ -29,17 +29,20 @@ const LIVENESS_INVARIANT = 10;
 const SEEDS_PER_REPORT = 10;
 
 /** Starts a search with the broken rule `name`. Returns a function that cancels the search. */
-export function lookFor(name: string, onProgress: (progress: News) => void): () => void {
+export function startViolationSearch(
+  name: string,
+  onProgress: (progress: SearchProgress) => void,
+): () => void {
   const fail = (reason: string) => onProgress({ kind: 'failed', why: reason });
-  return startWorker(name, (data) => onProgress(data as News), fail);
+  return startWorker(name, (data) => onProgress(data as SearchProgress), fail);
 }
 
 /** Runs the search inside the worker, and posts its progress to the page. */
-export function findAsWorker(name: string): void {
-  const broken = breakNamed(name);
-  const report = (progress: News) => postMessage(progress);
+export function runViolationSearch(name: string): void {
+  const broken = findBreak(name);
+  const report = (progress: SearchProgress) => postMessage(progress);
   if (broken === null) return report({ kind: 'failed', why: `there is no rule named "${name}"` });
-  let withoutStory: Found | null = null;
+  let withoutStory: FoundViolation | null = null;
   let failures = 0;
   const maxFailures = broken.invariants.every((invariant) => invariant === LIVENESS_INVARIANT)
     ? 1

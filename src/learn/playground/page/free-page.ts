@@ -1,31 +1,37 @@
 /// <reference lib="dom" />
 /** The page of the expert view: composes its views and handles its keyboard shortcuts. */
 
-import { beliefOf } from '../labels.ts';
-import { sceneOf } from '../scene-of-run.ts';
+import { formatServerStatus } from '../labels.ts';
+import { buildScene } from '../scene-of-run.ts';
 import { button } from './controls.ts';
 import { closeDialog, closeMenu, dialogView, menuView } from './dialogs.ts';
-import { h, part, replace, replaceIfNew } from './dom.ts';
+import { elementById, h, replaceContent, replaceContentIfChanged } from './dom.ts';
 import { makeDraggable } from './drag.ts';
-import { FreePlay, type NamedStory } from './free-play.ts';
+import { ExpertState, type NamedStory } from './free-play.ts';
 import { sizeOf } from './lengths.ts';
-import { menusOf } from './menus.ts';
+import { stageMenuHandlers } from './menus.ts';
 import {
   diagramView,
-  light,
+  handleListKey,
+  highlightTurn,
   linesView,
-  moveIn,
   optionsView,
-  scrollToNow,
+  scrollToCurrentRow,
   tabsView,
 } from './run-view.ts';
-import { pickView, sideView } from './side-view.ts';
+import { scenarioPickerView, sideView } from './side-view.ts';
 import { drawStage } from './stage-view.ts';
-import { TapeView } from './tape-view.ts';
-import { choicesView, paceView, pageView, stopsView, timeView } from './top-view.ts';
+import { TimelineView } from './tape-view.ts';
+import {
+  clusterSettingsView,
+  pageButtonsView,
+  playbackButtonsView,
+  speedControlsView,
+  stopsView,
+} from './top-view.ts';
 
 /** Creates the expert view, renders it, and attaches its event listeners. */
-export function freePage(stories: readonly NamedStory[]): FreePage {
+export function createExpertPage(stories: readonly NamedStory[]): ExpertPage {
   let needsRender = false;
   let isPointerDown = false;
   const render = () => {
@@ -34,7 +40,7 @@ export function freePage(stories: readonly NamedStory[]): FreePage {
     needsRender = false;
     page.render();
   };
-  const app: FreePlay = new FreePlay(stories, () => {
+  const app: ExpertState = new ExpertState(stories, () => {
     needsRender = true;
     queueMicrotask(render);
   });
@@ -47,7 +53,7 @@ export function freePage(stories: readonly NamedStory[]): FreePage {
       setTimeout(render); // after the click event
     });
   }
-  const page = new FreePage(app);
+  const page = new ExpertPage(app);
   page.render();
   page.listen();
   return page;
@@ -63,41 +69,45 @@ function isKeyHandledBy(target: EventTarget | null, key: string): boolean {
   return target.matches(TEXT_INPUTS) || (isArrow && target.matches('select, [type=range]'));
 }
 
-export class FreePage {
-  readonly app: FreePlay;
-  readonly #stage = part('stage');
-  readonly #diagram = part('diagram');
-  readonly #log = part('log');
-  readonly #value = part('value') as HTMLInputElement;
-  readonly #timeline: TapeView;
+export class ExpertPage {
+  readonly app: ExpertState;
+  readonly #stage = elementById('stage');
+  readonly #diagram = elementById('diagram');
+  readonly #log = elementById('log');
+  readonly #value = elementById('value') as HTMLInputElement;
+  readonly #timeline: TimelineView;
   #menuOwner: string | null = null;
   #dialog: string | null = null;
 
-  constructor(app: FreePlay) {
+  constructor(app: ExpertState) {
     this.app = app;
-    this.#timeline = new TapeView(app, part('tape'));
+    this.#timeline = new TimelineView(app, elementById('tape'));
   }
 
   render(): void {
     const app = this.app;
     const { choice, stops, story, goal, isPlaying, speed, linesOf } = app;
     // Rebuild controls only when their content changes, so that an open drop-down list stays open.
-    replaceIfNew(part('time'), [isPlaying], () => timeView(app));
-    const step = part('time').querySelector<HTMLElement>('[data-key=step]');
+    replaceContentIfChanged(elementById('time'), [isPlaying], () => playbackButtonsView(app));
+    const step = elementById('time').querySelector<HTMLElement>('[data-key=step]');
     if (step !== null) step.title = `${app.nextStep.words} (right arrow)`;
-    replaceIfNew(part('pace'), [speed], () => paceView(app));
-    replaceIfNew(part('whole'), [], () => pageView(app));
-    replaceIfNew(part('choices'), [choice], () => choicesView(app));
-    replaceIfNew(part('stops'), [...stops], () => stopsView(app));
-    replaceIfNew(part('pick'), [story?.name, goal?.name], () => pickView(app));
+    replaceContentIfChanged(elementById('pace'), [speed], () => speedControlsView(app));
+    replaceContentIfChanged(elementById('whole'), [], () => pageButtonsView(app));
+    replaceContentIfChanged(elementById('choices'), [choice], () => clusterSettingsView(app));
+    replaceContentIfChanged(elementById('stops'), [...stops], () => stopsView(app));
+    replaceContentIfChanged(elementById('pick'), [story?.name, goal?.name], () =>
+      scenarioPickerView(app),
+    );
     this.#timeline.render();
-    replace(part('told'), ...sideView(app));
+    replaceContent(elementById('told'), ...sideView(app));
     this.#renderSubmitBar(); // first, because its height decides the size of the stage
     this.#renderStage();
     const uids = app.stage?.uids ?? [];
-    replaceIfNew(part('options'), [uids.join(), app.hidden], () => optionsView(app));
+    replaceContentIfChanged(elementById('options'), [uids.join(), app.hidden], () =>
+      optionsView(app),
+    );
     this.#renderRun();
-    replaceIfNew(part('tabs'), [uids.join(), linesOf], () => tabsView(app));
+    replaceContentIfChanged(elementById('tabs'), [uids.join(), linesOf], () => tabsView(app));
     this.#renderDialog();
   }
 
@@ -108,9 +118,9 @@ export class FreePage {
     });
     document.addEventListener('click', ({ target }) => this.#closeMenuOnOutsideClick(target));
     for (const type of ['mouseover', 'focusin'] as const) {
-      document.addEventListener(type, ({ target }) => light(document, target));
+      document.addEventListener(type, ({ target }) => highlightTurn(document, target));
     }
-    this.#log.addEventListener('keydown', (event) => moveIn(app, this.#log, event));
+    this.#log.addEventListener('keydown', (event) => handleListKey(app, this.#log, event));
     makeDraggable(
       this.#stage,
       (flight) => app.act(`deliver ${flight}`),
@@ -139,17 +149,19 @@ export class FreePage {
   #drawStage(container: HTMLElement): void {
     const app = this.app;
     const { stage, session } = app;
-    const scene = sceneOf(session, app.nextStep.flight);
+    const scene = buildScene(session, app.nextStep.flight);
     if (stage === null || scene === null) {
       const suggestion = session.hasNext ? 'go on with the story' : 'choose one above, or a story';
-      return replace(container, h('p.empty', `No cluster yet: ${suggestion}.`));
+      return replaceContent(container, h('p.empty', `No cluster yet: ${suggestion}.`));
     }
     const voters = stage.cards.filter(({ membership }) => membership === 'voting').length;
     const servers = scene.servers.map((server, index) => {
       const card = stage.cards[index];
-      return card === undefined ? server : { ...server, headline: beliefOf(card, voters) };
+      return card === undefined
+        ? server
+        : { ...server, headline: formatServerStatus(card, voters) };
     });
-    drawStage(container, { ...scene, servers, alarm: null }, 'full', menusOf(app, stage));
+    drawStage(container, { ...scene, servers, alarm: null }, 'full', stageMenuHandlers(app, stage));
   }
 
   #renderSubmitBar(): void {
@@ -157,8 +169,8 @@ export class FreePage {
     if (this.#value.value !== app.value) this.#value.value = app.value;
     const running = (app.stage?.cards ?? []).filter(({ condition }) => condition === 'running');
     const heldBack = app.stage?.kept ?? [];
-    replace(
-      part('askers'),
+    replaceContent(
+      elementById('askers'),
       ...(running.length === 0 ? [] : [h('span', { 'aria-hidden': 'true' }, 'set the value at')]),
       ...running.map(({ uid }) =>
         button(uid, `ask ${uid}`, () => app.act(`submit ${uid} ${app.wanted}`), {
@@ -183,15 +195,15 @@ export class FreePage {
     const { events } = app.session;
     const widthPx = Math.floor(sizeOf(this.#diagram).width) - 2;
     const latest = events.at(-1) ?? null;
-    replaceIfNew(
+    replaceContentIfChanged(
       this.#diagram,
       [events.length, latest, widthPx, app.hidden, app.violated, app.isDrawnFar],
       () => diagramView(app, widthPx),
-      () => scrollToNow(this.#diagram),
+      () => scrollToCurrentRow(this.#diagram),
     );
     const { item, moment } = app.session.place;
     const lines = [item, moment, app.linesOf, latest, app.violated];
-    replaceIfNew(
+    replaceContentIfChanged(
       this.#log,
       lines,
       () => linesView(app),
@@ -206,7 +218,7 @@ export class FreePage {
     if (dialog === this.#dialog) return;
     this.#dialog = dialog;
     const view = dialogView(this.app);
-    replace(part('dialogs'), view);
+    replaceContent(elementById('dialogs'), view);
     if (!(view instanceof HTMLDialogElement)) return;
     view.addEventListener('cancel', (event) => {
       event.preventDefault();

@@ -2,29 +2,29 @@
 /** The state of the expert view, and all actions that the user can take in it. */
 
 import type { TraceEvent } from '../../../trace/events.ts';
-import type { Hidden } from '../../diagram/hiding.ts';
-import { breakNamed } from '../../simulation/broken/all.ts';
-import { writtenValue } from '../../simulation/story/text.ts';
-import { Autopilot, type Stop, stopIn } from '../autopilot.ts';
-import { type Choice, choiceIn, commandsOf } from '../choice.ts';
+import type { DiagramFilter } from '../../diagram/hiding.ts';
+import { findBreak } from '../../simulation/broken/all.ts';
+import { escapeStoryValue } from '../../simulation/story/text.ts';
+import { Autopilot, findStopEvent, type StopCondition } from '../autopilot.ts';
+import { type ClusterSettings, clusterSetupCommands, parseClusterSettings } from '../choice.ts';
 import { contradictedEvents } from '../contradiction.ts';
 import type { Goal } from '../goal.ts';
 import { GOALS } from '../goals.ts';
-import { turnOf } from '../labels.ts';
+import { turnKey } from '../labels.ts';
 import { type Landmark, landmarkAfter } from '../landmarks.ts';
-import { type Item, readScript, sharedBy, writeScript } from '../script.ts';
-import { fragmentOf, type WantedByExperts } from '../share.ts';
+import { commonPrefixLength, type Item, readScript, writeScript } from '../script.ts';
+import { type ExpertRoute, encodeStoryFragment } from '../share.ts';
 import type { Stage } from '../stage.ts';
 import {
   deliverOldest,
+  describeNextStep,
   firstViolation,
-  nextStepOf,
   showNextMoment,
   waitForTimer,
 } from '../steps.ts';
 import { type Branch, type Place, StorySession } from '../story-session.ts';
-import { Replays } from './replays.ts';
-import { Search } from './search.ts';
+import { ReplayScheduler } from './replays.ts';
+import { ViolationSearch } from './search.ts';
 
 /** One of the project's stories. */
 export interface NamedStory {
@@ -34,7 +34,7 @@ export interface NamedStory {
 }
 
 /** A menu entry. */
-export interface Entry {
+export interface MenuEntry {
   readonly label: string;
   /** A keyboard shortcut, active while the menu or its owner has the focus. */
   readonly key?: string;
@@ -45,7 +45,7 @@ export interface Menu {
   readonly title: string;
   /** The `data-key` of the element that the menu belongs to. */
   readonly owner: string;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly MenuEntry[];
   /** The number of entries shown before "More …". If undefined, all are shown. */
   readonly first?: number;
 }
@@ -62,7 +62,7 @@ const DEFAULT_COMMAND = 'set color blue';
 /** The seed for message delays if the story sets none. */
 const DEFAULT_SEED = 'play';
 
-export class FreePlay {
+export class ExpertState {
   readonly stories: readonly NamedStory[];
   session = new StorySession();
   /** The project's story that is loaded, or null for a run of the user's own. */
@@ -70,7 +70,7 @@ export class FreePlay {
   goal: Goal | null = null;
   hintsShown = 0;
   /** The settings of the current cluster. */
-  choice: Choice = {
+  choice: ClusterSettings = {
     servers: 3,
     store: false,
     leases: false,
@@ -85,18 +85,18 @@ export class FreePlay {
   isPlaying = false;
   speed: number = 1;
   /** The kinds of event at which automatic play pauses. */
-  stops = new Set<Stop>(['violation']);
+  stops = new Set<StopCondition>(['violation']);
   /** The server whose terminal lines are shown, or null for all servers. */
   linesOf: string | null = null;
   value: string = DEFAULT_VALUE;
   #autopilot = new Autopilot(DEFAULT_SEED);
   /** The kinds of message and the servers that the diagram hides. */
-  hidden: Hidden = { kinds: new Set(), servers: new Set() };
-  readonly search = new Search(this);
+  hidden: DiagramFilter = { kinds: new Set(), servers: new Set() };
+  readonly search = new ViolationSearch(this);
   /** Whether the user has asked for more rows of a long run's diagram, which is slower to draw. */
   isDrawnFar = false;
   #loadCount = 0;
-  readonly #replays = new Replays({
+  readonly #replays = new ReplayScheduler({
     tell: (notice) => {
       this.notice = notice;
       this.changed();
@@ -127,9 +127,9 @@ export class FreePlay {
   }
 
   /** Starts a fresh cluster. */
-  begin(choice: Choice): void {
+  begin(choice: ClusterSettings): void {
     this.#load(
-      commandsOf(choice).map((text): Item => ({ kind: 'command', text })),
+      clusterSetupCommands(choice).map((text): Item => ({ kind: 'command', text })),
       true,
     );
     this.changed();
@@ -178,7 +178,7 @@ export class FreePlay {
   /** The value to submit, quoted for a story command: the user's input, or a default. */
   get wanted(): string {
     const defaultValue = this.stage?.isStore === true ? DEFAULT_COMMAND : DEFAULT_VALUE;
-    return this.value.trim() === '' ? defaultValue : writtenValue(this.value.trim());
+    return this.value.trim() === '' ? defaultValue : escapeStoryValue(this.value.trim());
   }
 
   /** Executes a command. If it fails, shows the error and changes nothing. */
@@ -189,7 +189,7 @@ export class FreePlay {
       this.session.do(command);
       whenDone();
       // A command can change the configuration too, for example by breaking a rule.
-      const choice = choiceIn(this.session.script);
+      const choice = parseClusterSettings(this.session.script);
       if (choice !== null && !isSameCluster(choice, this.choice)) this.choice = choice;
       this.#checkStops(eventsBefore);
     });
@@ -224,8 +224,8 @@ export class FreePlay {
   }
 
   /** A short description of the next step, and the message that it delivers. */
-  get nextStep(): ReturnType<typeof nextStepOf> {
-    return nextStepOf(this.session);
+  get nextStep(): ReturnType<typeof describeNextStep> {
+    return describeNextStep(this.session);
   }
 
   back(): void {
@@ -286,7 +286,7 @@ export class FreePlay {
     const { story } = this;
     if (story === null) return;
     const script = readScript(story.text);
-    const commonLength = sharedBy(script, this.session.script);
+    const commonLength = commonPrefixLength(script, this.session.script);
     this.switchTo({ script, place: { item: commonLength, moment: END } });
   }
 
@@ -298,7 +298,8 @@ export class FreePlay {
       this.session.switchTo(branch);
       this.#adaptToCluster();
       // Drop the goal if the branch has a different cluster, in which it might be trivial.
-      const goalSettings = this.goal === null ? null : choiceIn(readScript(this.goal.story));
+      const goalSettings =
+        this.goal === null ? null : parseClusterSettings(readScript(this.goal.story));
       if (goalSettings !== null && !isSameCluster(goalSettings, this.choice)) this.goal = null;
     });
   }
@@ -308,7 +309,7 @@ export class FreePlay {
     if (this.story === null) return false;
     const script = readScript(this.story.text);
     const { length } = this.session.script;
-    return length !== script.length || sharedBy(script, this.session.script) < length;
+    return length !== script.length || commonPrefixLength(script, this.session.script) < length;
   }
 
   goTo(place: Place): void {
@@ -327,7 +328,7 @@ export class FreePlay {
 
   /** Jumps to the end of a turn, given by its `data-turn` key. */
   goToTurn(turn: string): void {
-    const last = this.session.allEvents.findLastIndex((event) => turnOf(event) === turn);
+    const last = this.session.allEvents.findLastIndex((event) => turnKey(event) === turn);
     const place = last < 0 ? null : this.session.placeOf(last);
     if (place !== null) this.goTo(place);
   }
@@ -348,7 +349,7 @@ export class FreePlay {
   }
 
   /** Opens what a URL fragment asks for. Shows an error if that does not exist. */
-  open(route: WantedByExperts): void {
+  open(route: ExpertRoute): void {
     try {
       this.#open(route);
     } catch (error) {
@@ -360,7 +361,7 @@ export class FreePlay {
   async share(): Promise<void> {
     const story = writeScript(this.session.done());
     readScript(story); // throws if the story could not be opened again
-    const fragment = await fragmentOf(story);
+    const fragment = await encodeStoryFragment(story);
     this.dialog = 'share';
     this.dialogText = `${location.href.split('#')[0]}#${fragment}`;
     this.changed();
@@ -380,7 +381,7 @@ export class FreePlay {
   }
 
   /** Updates the view state, and renders the page. */
-  show(values: Partial<FreePlay>): void {
+  show(values: Partial<ExpertState>): void {
     Object.assign(this, values);
     this.changed();
   }
@@ -390,7 +391,7 @@ export class FreePlay {
     this.#onChange();
   }
 
-  #open(route: WantedByExperts): void {
+  #open(route: ExpertRoute): void {
     if (route.kind === 'story') {
       void this.paste(route.text);
       return;
@@ -398,7 +399,7 @@ export class FreePlay {
     if (route.kind === 'free') return this.begin(this.choice);
     const { kind, name } = route;
     const goal = GOALS.find((candidate) => candidate.name === name);
-    const broken = breakNamed(name);
+    const broken = findBreak(name);
     const story = this.stories.find((candidate) => candidate.name === name);
     if (kind === 'goal' && goal !== undefined) this.aimAt(goal);
     else if (kind === 'break' && broken !== null) this.begin({ ...this.choice, broken });
@@ -431,7 +432,7 @@ export class FreePlay {
   /** Adapts the view state to the session's cluster, which may have changed. */
   #adaptToCluster(): void {
     const { session } = this;
-    this.choice = choiceIn(session.script) ?? this.choice;
+    this.choice = parseClusterSettings(session.script) ?? this.choice;
     const isUntouched = this.value === DEFAULT_VALUE || this.value === DEFAULT_COMMAND;
     if (isUntouched) this.value = this.choice.store ? DEFAULT_COMMAND : DEFAULT_VALUE;
     this.hidden = { ...this.hidden, servers: new Set() };
@@ -465,7 +466,7 @@ export class FreePlay {
    */
   #checkStops(eventsBefore: number): void {
     const { session } = this;
-    const stopped = stopIn(session.events.slice(eventsBefore), this.stops);
+    const stopped = findStopEvent(session.events.slice(eventsBefore), this.stops);
     if (stopped !== null && this.isPlaying) {
       this.pause();
       this.notice = `stopped: ${stopped.stop} at ${stopped.server}`;
@@ -496,7 +497,7 @@ export class FreePlay {
   }
 }
 
-function isSameCluster(a: Choice, b: Choice): boolean {
+function isSameCluster(a: ClusterSettings, b: ClusterSettings): boolean {
   const keys = ['servers', 'store', 'leases', 'members', 'broken'] as const;
   return keys.every((key) => a[key] === b[key]);
 }

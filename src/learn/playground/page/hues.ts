@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 /** The servers' colours, which are the same as in the space-time diagram. */
-import { MOST_HUES, variablePaints } from '../../diagram/palette.ts';
+import { MAX_HUES, variablePaints } from '../../diagram/palette.ts';
 
 /** The palette, as references to CSS variables that follow the theme. */
 export const PAINTS = variablePaints();
@@ -10,13 +10,13 @@ type ServerList = readonly { readonly uid: string }[];
 /**
  * Returns the servers that get a colour: the first few, so that colours are stable during a run.
  */
-export function huedOf(uids: readonly string[]): readonly string[] {
-  return uids.slice(0, MOST_HUES);
+export function colouredServers(uids: readonly string[]): readonly string[] {
+  return uids.slice(0, MAX_HUES);
 }
 
 function hueIndex(servers: ServerList, uid: string): number {
   const index = servers.findIndex((server) => server.uid === uid);
-  return index < MOST_HUES ? index : -1;
+  return index < MAX_HUES ? index : -1;
 }
 
 export function hueOf(servers: ServerList, uid: string): string {
@@ -24,7 +24,7 @@ export function hueOf(servers: ServerList, uid: string): string {
 }
 
 /** Returns CSS variables for a server's colour, its pale variant, and the text colour on it. */
-export function huesOf(servers: ServerList, uid: string): string {
+export function hueVariables(servers: ServerList, uid: string): string {
   const index = hueIndex(servers, uid);
   const hue = PAINTS.hue(index);
   const pale = PAINTS.pale(index);

@@ -19,7 +19,7 @@ export function sizeOf({ clientWidth, clientHeight }: HTMLElement): Size {
 }
 
 /** Returns the box of `element` relative to `outer`, in layout pixels. */
-export function boxIn(outer: HTMLElement, element: Element): Box {
+export function relativeBox(outer: HTMLElement, element: Element): Box {
   const { left, top } = outer.getBoundingClientRect();
   const inner = element.getBoundingClientRect();
   const factor = scale();
@@ -36,7 +36,7 @@ export function rem(px: number): string {
 }
 
 /** Returns the CSS declarations that position an element at this box. */
-export function placed({ x, y, width, height }: Box): string {
+export function positionStyle({ x, y, width, height }: Box): string {
   const left = rem(x - width / 2);
   const top = rem(y - height / 2);
   return `left:${left};top:${top};width:${rem(width)};height:${rem(height)}`;

@@ -1,22 +1,22 @@
 /// <reference lib="dom" />
 /** The page of the lessons: a text, a stage, and a main button that names the next step. */
 
-import { labelOfStep } from '../lesson-words.ts';
-import { button, stepsView, wayOf } from './controls.ts';
-import { h, part, replace } from './dom.ts';
+import { formatStepLabel } from '../lesson-words.ts';
+import { button, navigationDirection, stepsView } from './controls.ts';
+import { elementById, h, replaceContent } from './dom.ts';
 import type { NamedStory } from './free-play.ts';
 import { sizeOf } from './lengths.ts';
 import { lessonTextView } from './lesson-text.ts';
-import { lessonTimeView } from './lesson-time.ts';
-import { topView } from './lesson-top.ts';
+import { lessonDiagramView } from './lesson-time.ts';
+import { lessonHeaderView } from './lesson-top.ts';
 import { Lessons } from './lessons.ts';
-import { Motion } from './motion.ts';
+import { MessageAnimator } from './motion.ts';
 import { drawStage } from './stage-view.ts';
 
 const MAX_LINES = 200;
 
 /** The callbacks from a lesson to the rest of the page. */
-export interface Outside {
+export interface LessonPageCallbacks {
   readonly tryGoal: (name: string) => void;
   readonly playFreely: () => void;
   /** Called whenever a lesson is rendered on the stage. */
@@ -25,18 +25,18 @@ export interface Outside {
 
 export class LessonPage {
   readonly app: Lessons;
-  readonly #callbacks: Outside;
+  readonly #callbacks: LessonPageCallbacks;
   readonly #stage: HTMLElement;
-  readonly #motion: Motion;
+  readonly #motion: MessageAnimator;
   /** The lesson and step whose text was shown last. */
   #shownStep = '';
   /** The URL fragment of the lesson that was shown last. */
   #fragment = '';
 
-  constructor(stories: readonly NamedStory[], callbacks: Outside) {
+  constructor(stories: readonly NamedStory[], callbacks: LessonPageCallbacks) {
     this.#callbacks = callbacks;
-    this.#stage = part('lesson-stage');
-    this.#motion = new Motion(this.#stage);
+    this.#stage = elementById('lesson-stage');
+    this.#motion = new MessageAnimator(this.#stage);
     this.app = new Lessons(stories, this.#motion, () => this.render());
   }
 
@@ -47,12 +47,12 @@ export class LessonPage {
     const { tryGoal, shown } = this.#callbacks;
     document.body.dataset['mode'] = 'lessons';
     shown();
-    replace(
-      part('lesson-top'),
-      ...topView(app, { label: 'Free play', act: this.#callbacks.playFreely }),
+    replaceContent(
+      elementById('lesson-top'),
+      ...lessonHeaderView(app, { label: 'Free play', act: this.#callbacks.playFreely }),
     );
-    replace(part('lesson-text'), ...lessonTextView(app, tryGoal));
-    replace(part('lesson-steps'), ...this.#stepsView());
+    replaceContent(elementById('lesson-text'), ...lessonTextView(app, tryGoal));
+    replaceContent(elementById('lesson-steps'), ...this.#stepsView());
     this.#renderLines();
     this.#renderStage();
     this.#scrollToTopIfNew();
@@ -68,8 +68,8 @@ export class LessonPage {
         message: () => ({ ...buttonProps, onclick: () => app.press() }),
       });
     }
-    const diagram = part('lesson-time');
-    replace(diagram, ...lessonTimeView(app.lesson.session, app.next, sizeOf(diagram)));
+    const diagram = elementById('lesson-time');
+    replaceContent(diagram, ...lessonDiagramView(app.lesson.session, app.next, sizeOf(diagram)));
     this.#motion.appear();
   }
 
@@ -91,7 +91,7 @@ export class LessonPage {
   /** Handles a key press. Returns false if the key has no function here. */
   press(event: KeyboardEvent): boolean {
     const { app } = this;
-    const direction = wayOf(event);
+    const direction = navigationDirection(event);
     const answer = Number(event.key) - 1;
     if (direction === 'on') app.press();
     else if (direction === 'back') app.back();
@@ -107,7 +107,7 @@ export class LessonPage {
     const nextLesson = app.isOwn ? 'Next lesson' : 'Learn how it works';
     const next = isLast ? 'Free play' : nextLesson;
     const isSkipped = lesson.page.asked !== null && lesson.answer === null;
-    const step = isSkipped ? 'Show me' : labelOfStep(lesson.nextCommands);
+    const step = isSkipped ? 'Show me' : formatStepLabel(lesson.nextCommands);
     const label = lesson.isOver ? next : step;
     const press = () => (isLast ? this.#callbacks.playFreely() : app.press());
     const isFirst = lesson.pressed === 0;
@@ -123,11 +123,11 @@ export class LessonPage {
 
   #renderLines(): void {
     const { areLinesShown, lesson } = this.app;
-    const container = part('lesson-lines');
+    const container = elementById('lesson-lines');
     container.hidden = !areLinesShown;
     if (!areLinesShown) return;
     const lines = lesson.session.lines.slice(-MAX_LINES);
-    replace(container, ...lines.map(({ text }) => h('div.line', text)));
+    replaceContent(container, ...lines.map(({ text }) => h('div.line', text)));
     container.scrollTop = container.scrollHeight;
   }
 
@@ -136,7 +136,7 @@ export class LessonPage {
     const step = this.app.address;
     if (step === this.#shownStep) return;
     this.#shownStep = step;
-    part('lesson-text').scrollTop = 0;
+    elementById('lesson-text').scrollTop = 0;
     scrollTo({ top: 0 });
   }
 }

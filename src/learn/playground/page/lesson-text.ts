@@ -1,11 +1,11 @@
 /// <reference lib="dom" />
 /** Renders the text of a lesson: its paragraphs, its question, and the follow-up exercise. */
 
-import { AFTERWARDS, addressOf } from '../after-lessons.ts';
+import { LESSON_FOLLOW_UPS, lessonSlug } from '../after-lessons.ts';
 import { GOALS } from '../goals.ts';
-import type { Asked, Verdict } from '../lesson.ts';
-import { EMPTY_SCENE, quorumsIn } from '../scene.ts';
-import { bookView } from './book.ts';
+import type { PageQuestion, Verdict } from '../lesson.ts';
+import { EMPTY_SCENE, possibleQuorums } from '../scene.ts';
+import { bookReferenceView } from './book.ts';
 import { coloured as colouredIn } from './coloured.ts';
 import { button } from './controls.ts';
 import { h } from './dom.ts';
@@ -26,12 +26,12 @@ export function lessonTextView(app: Lessons, tryGoal: (name: string) => void): (
     h('h2', coloured(app, heading)),
     ...paragraphs.map((text) => h('p', coloured(app, text))),
     question === null ? null : questionView(app, question),
-    AFTERWARDS[addressOf(app.name)]?.hasQuorums === true ? quorumsView(app) : null,
+    LESSON_FOLLOW_UPS[lessonSlug(app.name)]?.hasQuorums === true ? quorumsView(app) : null,
     lesson.isOver ? followUpView(app, tryGoal) : null,
   ];
 }
 
-function questionView(app: Lessons, { text, answers }: Asked): HTMLElement {
+function questionView(app: Lessons, { text, answers }: PageQuestion): HTMLElement {
   const chosen = app.lesson.answer;
   return h(
     'div',
@@ -59,7 +59,7 @@ function questionView(app: Lessons, { text, answers }: Asked): HTMLElement {
 
 /** Renders all quorums side by side, to show that each has a server that knows the value. */
 function quorumsView(app: Lessons): HTMLElement | null {
-  const quorums = quorumsIn(app.scene ?? EMPTY_SCENE);
+  const quorums = possibleQuorums(app.scene ?? EMPTY_SCENE);
   if (quorums.length === 0) return null;
   return h(
     'ul.quorums',
@@ -96,7 +96,7 @@ function verdictView(app: Lessons, verdict: Verdict | null): HTMLElement | null 
 }
 
 function followUpView(app: Lessons, tryGoal: (name: string) => void): HTMLElement | null {
-  const followUp = AFTERWARDS[addressOf(app.name)];
+  const followUp = LESSON_FOLLOW_UPS[lessonSlug(app.name)];
   const goal = GOALS.find(({ name }) => name === followUp?.goal);
   if (followUp === undefined || goal === undefined) return null;
   return h(
@@ -104,6 +104,6 @@ function followUpView(app: Lessons, tryGoal: (name: string) => void): HTMLElemen
     h('p', 'Now try it yourself'),
     h('p.task', coloured(app, goal.task)),
     button('Try it', 'try', () => tryGoal(goal.name)),
-    bookView(followUp),
+    bookReferenceView(followUp),
   );
 }

@@ -1,8 +1,8 @@
 /// <reference lib="dom" />
 /** Renders the simplified space-time diagram beside the stage of a lesson. Time runs downwards. */
-import { widthOf } from '../../diagram/text.ts';
+import { measureText } from '../../diagram/text.ts';
 import type { Point, Size } from '../places.ts';
-import { type SketchLine, type SketchRow, sketchOf } from '../sketch.ts';
+import { buildSketch, type SketchLine, type SketchRow } from '../sketch.ts';
 import type { Flight, Stage } from '../stage.ts';
 import type { StorySession } from '../story-session.ts';
 import { h, s } from './dom.ts';
@@ -19,13 +19,13 @@ const IN_FLIGHT_FRACTION = 0.7;
 const FIRST_PHASE_TYPES = ['prepare', 'promise', 'nack', 'pre_accept', 'pre_accepted'];
 
 /** Renders as many of the latest rows as fit. */
-export function lessonTimeView(
+export function lessonDiagramView(
   { stage, events }: Pick<StorySession, 'stage' | 'events'>,
   next: Flight | null,
   { width, height }: Size,
 ): Node[] {
   if (stage === null) return [];
-  const { rows, lines } = sketchOf(events, next);
+  const { rows, lines } = buildSketch(events, next);
   const firstRow = Math.max(0, rows.length - Math.floor((height - HEAD_PX - 2 * ROW_PX) / ROW_PX));
   const laneWidth = (width - MARGIN_PX) / stage.uids.length;
   const xOf = (uid: string) => MARGIN_PX + 22 + laneWidth * Math.max(0, stage.uids.indexOf(uid));
@@ -99,7 +99,7 @@ function arrowView(
 
 /** Estimates the width of a text. Replaces curly quotes, which the table of widths lacks. */
 function estimateTextWidth(text: string, isBold: boolean): number {
-  return widthOf(text.replace(/[“”]/g, '"'), { sizePx: 11.5, isBold });
+  return measureText(text.replace(/[“”]/g, '"'), { sizePx: 11.5, isBold });
 }
 
 /** Renders a label on an opaque background, so that no arrow runs through it. */

@@ -5,12 +5,12 @@ import { h } from './dom.ts';
 import type { Lessons } from './lessons.ts';
 
 /** A button that leads to another view. */
-export interface Exit {
+export interface NavigationButton {
   readonly label: string;
   readonly act: () => void;
 }
 
-export function topView(app: Lessons, navigation: Exit): Node[] {
+export function lessonHeaderView(app: Lessons, navigation: NavigationButton): Node[] {
   const progressDots = app.stories.map((_, index) => {
     if (index === app.index) return h('i', { class: 'here' });
     return h('i', { class: app.isDone(index) ? 'done' : '' });

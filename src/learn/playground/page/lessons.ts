@@ -1,15 +1,15 @@
 /// <reference lib="dom" />
 /** The state of the lessons, and all actions that the user can take in them. */
 
-import { addressOf } from '../after-lessons.ts';
+import { lessonSlug } from '../after-lessons.ts';
 import { type Arrival, Lesson } from '../lesson.ts';
-import { nextFlight } from '../lesson-words.ts';
+import { firstDeliveredFlight } from '../lesson-words.ts';
 import type { Scene } from '../scene.ts';
-import { sceneOf } from '../scene-of-run.ts';
+import { buildScene } from '../scene-of-run.ts';
 import type { Flight } from '../stage.ts';
 import type { NamedStory } from './free-play.ts';
-import type { Motion } from './motion.ts';
-import { keep, kept } from './storage.ts';
+import type { MessageAnimator } from './motion.ts';
+import { readStorage, writeStorage } from './storage.ts';
 
 /** The `localStorage` keys for the completed lessons and for the open one. */
 const COMPLETED_STORAGE_KEY = 'paxos-lessons-done';
@@ -30,7 +30,7 @@ export class Lessons {
   areLinesShown = false;
   notice = '';
   readonly #onChange: () => void;
-  readonly #motion: Motion;
+  readonly #motion: MessageAnimator;
   readonly #completed: Set<string>;
   /** A token for the press that is being animated, or null. */
   #animationToken: symbol | null = null;
@@ -41,7 +41,7 @@ export class Lessons {
   #arriving: Arrival | null = null;
   #isStreaming = false;
 
-  constructor(stories: readonly NamedStory[], motion: Motion, onChange: () => void) {
+  constructor(stories: readonly NamedStory[], motion: MessageAnimator, onChange: () => void) {
     this.stories = stories;
     this.#onChange = onChange;
     this.#motion = motion;
@@ -60,19 +60,19 @@ export class Lessons {
   /** The message that arrives next, or null if the next step is not a delivery. */
   get next(): Flight | null {
     const { session, nextCommands } = this.lesson;
-    return this.#arriving?.flight ?? nextFlight(nextCommands, session.stage);
+    return this.#arriving?.flight ?? firstDeliveredFlight(nextCommands, session.stage);
   }
 
   /** The scene on the stage, or null if there is no cluster yet. */
   get scene(): Scene | null {
-    const scene = sceneOf(this.lesson.session, this.next);
+    const scene = buildScene(this.lesson.session, this.next);
     // Hide the word "quorum" until the first lesson has introduced it.
     const hidesQuorum = this.index === 0 && !this.lesson.hasTold('quorum');
     return hidesQuorum && scene !== null ? { ...scene, enough: '' } : scene;
   }
 
   isDone(index: number): boolean {
-    return this.#completed.has(addressOf(this.stories[index]?.name ?? ''));
+    return this.#completed.has(lessonSlug(this.stories[index]?.name ?? ''));
   }
 
   /** Opens a lesson after `pressed` presses. */
@@ -105,7 +105,7 @@ export class Lessons {
 
   /** Opens a lesson by its name in URLs. For an unknown name, opens the first with a notice. */
   openNamed(name: string, pressed: number): void {
-    const index = this.stories.findIndex((story) => addressOf(story.name) === name);
+    const index = this.stories.findIndex((story) => lessonSlug(story.name) === name);
     if (index >= 0) return this.open(index, pressed);
     this.open(0);
     this.notice = `There is no lesson "${name}": this is the first one.`;
@@ -172,7 +172,7 @@ export class Lessons {
     this.lesson.goTo(pressed);
     if (this.index !== SHARED_RUN_INDEX) {
       if (this.lesson.isOver) this.#saveCompleted();
-      keep(OPEN_LESSON_STORAGE_KEY, this.address);
+      writeStorage(OPEN_LESSON_STORAGE_KEY, this.address);
     }
     this.#onChange();
   }
@@ -193,14 +193,16 @@ export class Lessons {
    * lessons, so those count too.
    */
   get hasBegun(): boolean {
-    return this.#hasBegun || kept(OPEN_LESSON_STORAGE_KEY) !== '' || this.#completed.size > 0;
+    return (
+      this.#hasBegun || readStorage(OPEN_LESSON_STORAGE_KEY) !== '' || this.#completed.size > 0
+    );
   }
 
   /** Returns to the open lesson, or to the one that was open on the user's last visit. */
   resume(): void {
     if (this.#hasBegun && this.isOwn) return this.#onChange();
-    const [name = '', pressed] = kept(OPEN_LESSON_STORAGE_KEY).split(':');
-    const index = this.stories.findIndex((story) => addressOf(story.name) === name);
+    const [name = '', pressed] = readStorage(OPEN_LESSON_STORAGE_KEY).split(':');
+    const index = this.stories.findIndex((story) => lessonSlug(story.name) === name);
     if (index >= 0) return this.open(index, Number(pressed) || 0);
     const next = this.stories.findIndex((_, position) => !this.isDone(position));
     if (this.#completed.size > 0 && next >= 0) this.open(next);
@@ -219,19 +221,19 @@ export class Lessons {
 
   /** The lesson and step as written in URLs and in `localStorage`, such as `orphan:3`. */
   get address(): string {
-    return `${addressOf(this.name)}:${this.lesson.pressed}`;
+    return `${lessonSlug(this.name)}:${this.lesson.pressed}`;
   }
 
   #saveCompleted(): void {
     // Another tab may have completed other lessons in the meantime.
     for (const name of readCompleted()) this.#completed.add(name);
-    this.#completed.add(addressOf(this.name));
-    keep(COMPLETED_STORAGE_KEY, [...this.#completed].join(' '));
+    this.#completed.add(lessonSlug(this.name));
+    writeStorage(COMPLETED_STORAGE_KEY, [...this.#completed].join(' '));
   }
 }
 
 function readCompleted(): readonly string[] {
-  return kept(COMPLETED_STORAGE_KEY)
+  return readStorage(COMPLETED_STORAGE_KEY)
     .split(' ')
     .filter((name) => name !== '');
 }

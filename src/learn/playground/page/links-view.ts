@@ -2,16 +2,16 @@
 /** Renders the SVG layer behind the cards: groups of servers, connections, and message arrows. */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Box, Point, Size } from '../places.ts';
-import { type Group, type MessageOnStage, type Scene, wordsOn } from '../scene.ts';
-import type { Mark, Places } from '../scene-places.ts';
+import { formatStageMessage, type Group, type MessageOnStage, type Scene } from '../scene.ts';
+import type { Mark, SceneLayout } from '../scene-places.ts';
 import { type Props, s } from './dom.ts';
 import { hueOf } from './hues.ts';
 
 /** `cut`: cut in both directions. `half`: cut in one direction. `whole`: intact. */
-export type LinkState = 'cut' | 'half' | 'whole';
+export type ConnectionState = 'cut' | 'half' | 'whole';
 
 /** Returns the attributes and listeners that make a connection interactive. */
-export type LinkActs = (a: Uid, b: Uid, state: LinkState) => Props;
+export type ConnectionHandlers = (a: Uid, b: Uid, state: ConnectionState) => Props;
 
 /**
  * How far a group's shape extends around its cards. `GROUP_BRIDGE_PX` is its width between them.
@@ -19,11 +19,11 @@ export type LinkActs = (a: Uid, b: Uid, state: LinkState) => Props;
 const GROUP_PADDING_PX = 13;
 const GROUP_BRIDGE_PX = 84;
 
-export function linksView(
+export function connectionsView(
   scene: Scene,
-  layout: Places,
+  layout: SceneLayout,
   { width, height }: Size,
-  handlers: LinkActs | undefined,
+  handlers: ConnectionHandlers | undefined,
 ) {
   const { servers, cuts } = scene;
   const uids = servers.map(({ uid }) => uid);
@@ -56,7 +56,7 @@ export function linksView(
   return s('svg.links', { viewBox }, ...shapes, ...connections, ...arrow, ...marks);
 }
 
-function connectionState(isForwardCut: boolean, isBackwardCut: boolean): LinkState {
+function connectionState(isForwardCut: boolean, isBackwardCut: boolean): ConnectionState {
   if (isForwardCut && isBackwardCut) return 'cut';
   return isForwardCut || isBackwardCut ? 'half' : 'whole';
 }
@@ -74,7 +74,7 @@ function asButton(element: SVGElement): SVGElement {
 }
 
 /** Renders a translucent shape around the cards of a group. */
-function shapeView({ servers }: Scene, { uids, owner, kind }: Group, { cards }: Places) {
+function shapeView({ servers }: Scene, { uids, owner, kind }: Group, { cards }: SceneLayout) {
   // Visit the cards in clockwise order, so that the outline never crosses itself.
   const boxes = servers.flatMap(({ uid }) => (uids.includes(uid) ? [cards.get(uid)] : []));
   const cardBoxes = boxes.filter((box) => box !== undefined);
@@ -96,19 +96,23 @@ function shapeView({ servers }: Scene, { uids, owner, kind }: Group, { cards }: 
   );
 }
 
-export function hueOfOwner({ servers }: Scene, { owner }: MessageOnStage): string {
+export function ownerHueStyle({ servers }: Scene, { owner }: MessageOnStage): string {
   return `--hue:${owner === null ? 'var(--quiet)' : hueOf(servers, owner)}`;
 }
 
 /** Renders an arrow from the sender, behind the message, to the edge of the receiver's card. */
-function arrowView(scene: Scene, nextMessage: NonNullable<Places['letter']>, { cards }: Places) {
+function arrowView(
+  scene: Scene,
+  nextMessage: NonNullable<SceneLayout['letter']>,
+  { cards }: SceneLayout,
+) {
   const { message } = nextMessage;
   const from = cards.get(message.from ?? '');
   const to = cards.get(message.to);
   if (from === undefined || to === undefined) return [];
   const { x, y } = edgePoint(to, nextMessage);
   const degrees = (Math.atan2(to.y - nextMessage.y, to.x - nextMessage.x) * 180) / Math.PI;
-  const style = hueOfOwner(scene, message);
+  const style = ownerHueStyle(scene, message);
   return [
     s('path.way', { style, d: `M${from.x} ${from.y}L${nextMessage.x} ${nextMessage.y}L${x} ${y}` }),
     s('path.tip', {
@@ -133,6 +137,6 @@ function edgePoint(box: Box, from: Point): Point {
 
 function markView(scene: Scene, { x, y, degrees, message }: Mark): SVGElement {
   const transform = `translate(${x} ${y}) rotate(${degrees})`;
-  const props = { class: `mark ${message.type}`, style: hueOfOwner(scene, message), transform };
-  return s('path', { ...props, d: 'M-5-5L6 0L-5 5Z' }, s('title', wordsOn(message)));
+  const props = { class: `mark ${message.type}`, style: ownerHueStyle(scene, message), transform };
+  return s('path', { ...props, d: 'M-5-5L6 0L-5 5Z' }, s('title', formatStageMessage(message)));
 }

@@ -3,7 +3,7 @@
 
 const APPEARANCE_MS = 180;
 
-export class Motion {
+export class MessageAnimator {
   readonly #stage: HTMLElement;
   #animation: Animation | null = null;
   /** The text of the message that was shown last. Only a different message is animated. */
@@ -20,7 +20,7 @@ export class Motion {
   fly(durationMs: number, onArrival: () => void): void {
     const message = this.#nextMessage;
     const to = this.#serverRect(message?.dataset['to']);
-    if (message === null || to === null || isCalm()) return onArrival();
+    if (message === null || to === null || prefersReducedMotion()) return onArrival();
     const from = message.getBoundingClientRect();
     const x = to.x + to.width / 2 - from.x;
     const y = to.y + to.height / 2 - from.y;
@@ -42,7 +42,7 @@ export class Motion {
     const isNew = text !== this.#lastText;
     this.#lastText = text;
     const from = this.#serverRect(message?.dataset['from']);
-    if (message === null || from === null || !isNew || isCalm()) return;
+    if (message === null || from === null || !isNew || prefersReducedMotion()) return;
     const to = message.getBoundingClientRect();
     const x = from.x + from.width / 2 - to.x;
     const y = from.y + from.height / 2 - to.y;
@@ -65,6 +65,6 @@ export class Motion {
 }
 
 /** Returns true if the user prefers reduced motion. */
-export function isCalm(): boolean {
+export function prefersReducedMotion(): boolean {
   return matchMedia('(prefers-reduced-motion: reduce)').matches;
 }

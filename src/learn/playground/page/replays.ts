@@ -12,7 +12,7 @@ interface Page {
   readonly attempt: (action: () => void) => void;
 }
 
-export class Replays {
+export class ReplayScheduler {
   readonly #page: Page;
   /** A token for the latest replay. Any earlier replay stops at its next slice. */
   #latestToken = Symbol('replay');

@@ -1,17 +1,17 @@
 /// <reference lib="dom" />
 /** Renders the run so far: the space-time diagram and the servers' terminal lines. */
 
-import { diagramOf } from '../../diagram/diagram.ts';
-import { ARROW_KINDS, without } from '../../diagram/hiding.ts';
+import { buildDiagram } from '../../diagram/diagram.ts';
+import { ARROW_KINDS, filterDiagram } from '../../diagram/hiding.ts';
 import { type Layout, layOut } from '../../diagram/layout.ts';
-import { drawHead, drawPatterns, drawRows } from '../../diagram/svg.ts';
-import { textOf } from '../../diagram/text.ts';
+import { drawLaneHeaders, drawPatterns, drawRows } from '../../diagram/svg.ts';
+import { formatLabel } from '../../diagram/text.ts';
 import { drawLegend } from '../../diagram/top.ts';
-import { turnOf } from '../labels.ts';
+import { turnKey } from '../labels.ts';
 import { button, checkbox } from './controls.ts';
-import { drawing, h, s } from './dom.ts';
-import type { FreePlay } from './free-play.ts';
-import { huedOf, PAINTS } from './hues.ts';
+import { h, s, svgFromMarkup } from './dom.ts';
+import type { ExpertState } from './free-play.ts';
+import { colouredServers, PAINTS } from './hues.ts';
 
 /** Only the end of a long run is shown. These are the limits for lines, rows and events. */
 const MAX_LINES = 300;
@@ -21,7 +21,7 @@ const DEFAULT_MAX_ROWS = 60;
 const MAX_EVENTS = 4_000;
 
 /** Renders the checkboxes that filter the diagram. */
-export function optionsView(app: FreePlay): Node[] {
+export function optionsView(app: ExpertState): Node[] {
   const { kinds, servers } = app.hidden;
   const toggled = <T>(set: ReadonlySet<T>, item: T): ReadonlySet<T> => {
     const others = [...set].filter((other) => other !== item);
@@ -44,7 +44,7 @@ export function optionsView(app: FreePlay): Node[] {
 }
 
 /** Renders the diagram for an available width of `availableWidthPx`. */
-export function diagramView(app: FreePlay, availableWidthPx: number): Node[] {
+export function diagramView(app: ExpertState, availableWidthPx: number): Node[] {
   const { events: allEvents, stage, violations, beliefs } = app.session;
   if (stage === null || allEvents.length === 0) return [];
   const events = allEvents.slice(-MAX_EVENTS);
@@ -57,18 +57,18 @@ export function diagramView(app: FreePlay, availableWidthPx: number): Node[] {
     traced: uids,
     violations: visibleViolations,
     beliefs,
-    hued: huedOf(stage.uids),
+    hued: colouredServers(stage.uids),
   };
-  const unfiltered = diagramOf(events, options);
-  const diagram = without(unfiltered, app.hidden);
+  const unfiltered = buildDiagram(events, options);
+  const diagram = filterDiagram(unfiltered, app.hidden);
   const to = diagram.rows.length;
   const maxRows = app.isDrawnFar ? MAX_ROWS : DEFAULT_MAX_ROWS;
   const layout = layOut(diagram, { from: Math.max(1, to - maxRows + 1), to }, availableWidthPx);
   const width = Math.ceil(layout.width);
-  const head = drawHead(layout, PAINTS);
+  const head = drawLaneHeaders(layout, PAINTS);
   const rows = drawRows(layout, PAINTS);
   const legend = drawLegend(layout, PAINTS);
-  const svg = drawing('rows', width, Math.ceil(rows.height), rows.svg);
+  const svg = svgFromMarkup('rows', width, Math.ceil(rows.height), rows.svg);
   svg.append(rowTargetsView(app, layout, width));
   const isTruncated = events.length < allEvents.length || layout.rows.length < to;
   const patterns = drawPatterns(diagram, PAINTS);
@@ -77,20 +77,20 @@ export function diagramView(app: FreePlay, availableWidthPx: number): Node[] {
     : button('Draw more of it', 'draw-more', () => app.show({ isDrawnFar: true }));
   return [
     ...(isTruncated ? [h('p.quiet', 'Only the end of this long run is drawn. ', moreButton)] : []),
-    drawing('heads', width, Math.ceil(head.height), `${patterns}${head.svg}`),
+    svgFromMarkup('heads', width, Math.ceil(head.height), `${patterns}${head.svg}`),
     svg,
-    drawing('legend', width, Math.ceil(legend.height), legend.svg),
+    svgFromMarkup('legend', width, Math.ceil(legend.height), legend.svg),
   ];
 }
 
 /** Renders transparent rectangles over the diagram's rows, as targets for hovering and clicking. */
-function rowTargetsView(app: FreePlay, { rows }: Layout, width: number): SVGElement {
+function rowTargetsView(app: ExpertState, { rows }: Layout, width: number): SVGElement {
   const latest = app.session.events.at(-1);
-  const violatingTurns = app.violated.map(turnOf);
+  const violatingTurns = app.violated.map(turnKey);
   const rowTurns = rows.map(({ row }) => (row.turn === null ? '' : `${row.uid} ${row.turn}`));
   // The latest turn may have no row: it has nothing to show, or is merged into a series.
-  const latestHasRow = latest !== undefined && rowTurns.includes(turnOf(latest));
-  const currentTurn = latestHasRow ? turnOf(latest) : rowTurns.at(-1);
+  const latestHasRow = latest !== undefined && rowTurns.includes(turnKey(latest));
+  const currentTurn = latestHasRow ? turnKey(latest) : rowTurns.at(-1);
   const targets = rows.map(({ row, top, bottom }, index) => {
     const turn = rowTurns[index] ?? '';
     const isCurrent = turn === currentTurn;
@@ -102,7 +102,9 @@ function rowTargetsView(app: FreePlay, { rows }: Layout, width: number): SVGElem
         class: `row${isCurrent ? ' now' : ''}${violatingTurns.includes(turn) ? ' violated' : ''}`,
         role: 'option',
         'aria-selected': isCurrent ? 'true' : 'false',
-        'aria-label': [row.uid, ...row.phrases.map(({ words }) => textOf(words, 40))].join(' '),
+        'aria-label': [row.uid, ...row.phrases.map(({ words }) => formatLabel(words, 40))].join(
+          ' ',
+        ),
         x: 0,
         y: top,
         width,
@@ -115,12 +117,12 @@ function rowTargetsView(app: FreePlay, { rows }: Layout, width: number): SVGElem
   });
   const list = s('g', { role: 'listbox', tabindex: 0, 'data-key': 'rows', 'aria-label': 'rows' });
   list.append(...targets);
-  list.addEventListener('keydown', (event) => moveIn(app, list, event));
+  list.addEventListener('keydown', (event) => handleListKey(app, list, event));
   return list;
 }
 
 /** Scrolls the current row into view. */
-export function scrollToNow(diagram: HTMLElement): void {
+export function scrollToCurrentRow(diagram: HTMLElement): void {
   const currentRow = diagram.querySelector('.row.now');
   if (currentRow !== null) scrollToRow(diagram, currentRow);
 }
@@ -138,7 +140,7 @@ function scrollToRow(diagram: Element, element: Element): void {
 }
 
 /** Renders the tabs that filter the terminal lines by server. */
-export function tabsView(app: FreePlay): Node[] {
+export function tabsView(app: ExpertState): Node[] {
   const tab = (label: string, uid: string | null) =>
     button(label, `lines ${label}`, () => app.show({ linesOf: uid }), {
       'aria-pressed': app.linesOf === uid ? 'true' : 'false',
@@ -147,15 +149,15 @@ export function tabsView(app: FreePlay): Node[] {
 }
 
 /** Renders the terminal lines, as the servers print them. */
-export function linesView(app: FreePlay): Node[] {
+export function linesView(app: ExpertState): Node[] {
   const last = app.session.events.at(-1);
-  const violatingTurns = app.violated.map(turnOf);
+  const violatingTurns = app.violated.map(turnKey);
   const isShown = (server: string | undefined) =>
     app.linesOf === null || server === undefined || server === app.linesOf;
   const lines = app.session.lines.filter(({ stamp }) => isShown(stamp?.server)).slice(-MAX_LINES);
   return lines.map(({ text, stamp }, index) => {
-    const turn = stamp === null ? '' : turnOf(stamp);
-    const isCurrent = last !== undefined && turn === turnOf(last);
+    const turn = stamp === null ? '' : turnKey(stamp);
+    const isCurrent = last !== undefined && turn === turnKey(last);
     const isTrouble = /✗|VIOLATES|violates/.test(text);
     const classes = ['line'];
     if (isCurrent) classes.push('now');
@@ -177,7 +179,7 @@ export function linesView(app: FreePlay): Node[] {
 }
 
 /** Handles keys in a list: the arrow keys select a line or row, and Enter jumps to its turn. */
-export function moveIn(app: FreePlay, list: Element, event: KeyboardEvent): void {
+export function handleListKey(app: ExpertState, list: Element, event: KeyboardEvent): void {
   const step = { ArrowUp: -1, ArrowDown: 1 }[event.key] ?? 0;
   if (step === 0 && event.key !== 'Enter') return;
   event.preventDefault();
@@ -195,11 +197,11 @@ export function moveIn(app: FreePlay, list: Element, event: KeyboardEvent): void
   const diagram = item.closest('#diagram');
   if (diagram === null) item.scrollIntoView({ block: 'nearest' });
   else scrollToRow(diagram, item);
-  light(document, item);
+  highlightTurn(document, item);
 }
 
 /** Highlights all lines, rows, messages and servers that belong to the same turn as `target`. */
-export function light(root: ParentNode, target: EventTarget | null): void {
+export function highlightTurn(root: ParentNode, target: EventTarget | null): void {
   for (const element of root.querySelectorAll('.lit')) element.classList.remove('lit');
   const turn =
     target instanceof Element ? target.closest('[data-turn]')?.getAttribute('data-turn') : null;

@@ -3,14 +3,14 @@
  * Controls the search for a run that exposes a broken rule: tracks its progress, and plays the
  * result.
  */
-import type { Choice } from '../choice.ts';
+import type { ClusterSettings } from '../choice.ts';
 import { firstViolation } from '../steps.ts';
 import type { StorySession } from '../story-session.ts';
-import { lookFor, type News } from './finder.ts';
+import { type SearchProgress, startViolationSearch } from './finder.ts';
 
 /** What the search needs from the page. */
 interface Page {
-  readonly choice: Choice;
+  readonly choice: ClusterSettings;
   readonly session: StorySession;
   /** Shows an error or a message as a notice. */
   readonly say: (error: unknown) => void;
@@ -19,7 +19,7 @@ interface Page {
   readonly paste: (story: string) => Promise<boolean>;
 }
 
-export class Search {
+export class ViolationSearch {
   readonly #app: Page;
   /**
    * The progress, or null if no search is running. `hasFallen`: this seed has failed, and its
@@ -37,7 +37,7 @@ export class Search {
     if (broken === null) return;
     this.stop();
     try {
-      this.#cancel = lookFor(broken.name, (progress) => this.#onProgress(progress));
+      this.#cancel = startViolationSearch(broken.name, (progress) => this.#onProgress(progress));
       this.now = { seed: 1, hasFallen: false };
     } catch (error) {
       this.#app.say(error);
@@ -52,7 +52,7 @@ export class Search {
     this.#app.changed();
   }
 
-  #onProgress(progress: News): void {
+  #onProgress(progress: SearchProgress): void {
     if ('seed' in progress) {
       this.now = { seed: progress.seed, hasFallen: progress.kind === 'fell' };
       return this.#app.changed();
@@ -62,7 +62,7 @@ export class Search {
     void this.#play(progress);
   }
 
-  async #play({ found, seeds }: Extract<News, { kind: 'found' }>): Promise<void> {
+  async #play({ found, seeds }: Extract<SearchProgress, { kind: 'found' }>): Promise<void> {
     const app = this.#app;
     if (found === null) return app.say(`none of ${seeds} seeds violates an invariant`);
     const { seed, invariant, why, story } = found;

@@ -6,26 +6,26 @@
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Size } from '../places.ts';
 import {
+  formatMessageRoute,
+  formatStageMessage,
   type MessageOnStage,
   type Scene,
   type ServerOnStage,
   sharedServers,
-  wayOf,
-  wordsOn,
 } from '../scene.ts';
-import { type Density, type Places, placesOf, roomOf } from '../scene-places.ts';
+import { type Density, layOutScene, type SceneLayout, sceneArea } from '../scene-places.ts';
 import { cardView } from './card-view.ts';
 import { coloured } from './coloured.ts';
-import { actor, h, type Props, replace } from './dom.ts';
+import { buttonOrDiv, h, type Props, replaceContent } from './dom.ts';
 import { hueOf } from './hues.ts';
-import { placed, rem, sizeOf } from './lengths.ts';
-import { hueOfOwner, type LinkActs, linksView } from './links-view.ts';
+import { positionStyle, rem, sizeOf } from './lengths.ts';
+import { type ConnectionHandlers, connectionsView, ownerHueStyle } from './links-view.ts';
 
 /** The attributes and listeners for each kind of element. Without them, it is not interactive. */
-export interface Acts {
+export interface StageHandlers {
   readonly server?: (server: ServerOnStage) => Props;
   readonly message?: (message: MessageOnStage) => Props;
-  readonly link?: LinkActs;
+  readonly link?: ConnectionHandlers;
   /** For the counter of hidden messages. `route` describes their route; `key` is its `data-key`. */
   readonly more?: (messages: readonly MessageOnStage[], route: string, key: string) => Props;
 }
@@ -35,14 +35,19 @@ export function drawStage(
   container: HTMLElement,
   scene: Scene,
   density: Density = 'calm',
-  handlers: Acts = {},
+  handlers: StageHandlers = {},
 ): void {
-  replace(container, ...stageView(scene, sizeOf(container), density, handlers));
+  replaceContent(container, ...stageView(scene, sizeOf(container), density, handlers));
 }
 
-function stageView(scene: Scene, size: Size, density: Density, handlers: Acts): (Node | null)[] {
-  const area = roomOf(scene, size, density);
-  const layout = placesOf(scene, area, density);
+function stageView(
+  scene: Scene,
+  size: Size,
+  density: Density,
+  handlers: StageHandlers,
+): (Node | null)[] {
+  const area = sceneArea(scene, size, density);
+  const layout = layOutScene(scene, area, density);
   const shared = sharedServers(scene);
   const style = `top:${rem(area.top)};height:${rem(area.height)}`;
   return [
@@ -52,7 +57,7 @@ function stageView(scene: Scene, size: Size, density: Density, handlers: Acts): 
     h(
       'div',
       { class: `scene ${layout.form}`, style },
-      linksView(scene, layout, area, handlers.link),
+      connectionsView(scene, layout, area, handlers.link),
       ...scene.servers.map((server) =>
         cardView(scene, server, layout, shared.includes(server.uid), handlers.server?.(server)),
       ),
@@ -67,38 +72,38 @@ function stageView(scene: Scene, size: Size, density: Density, handlers: Acts): 
 /** Renders the message that arrives next. */
 function nextMessageView(
   scene: Scene,
-  { message, ...box }: NonNullable<Places['letter']>,
-  handlers: Acts,
+  { message, ...box }: NonNullable<SceneLayout['letter']>,
+  handlers: StageHandlers,
 ): HTMLElement {
   const { type, id, instance, says, from, to } = message;
-  return actor(
+  return buttonOrDiv(
     handlers.message?.(message),
     {
       class: `letter ${type}`,
       'data-from': from,
       'data-to': to,
-      style: `${placed(box)};${hueOfOwner(scene, message)}`,
+      style: `${positionStyle(box)};${ownerHueStyle(scene, message)}`,
     },
-    h('b', `${wayOf(message)}  ${type} ${id}`),
+    h('b', `${formatMessageRoute(message)}  ${type} ${id}`),
     h('span', instance === '' ? null : `${instance}: `, coloured(scene, says)),
   );
 }
 
 function pileView(
   scene: Scene,
-  { shown, rest, from, to, ...box }: Places['piles'][number],
+  { shown, rest, from, to, ...box }: SceneLayout['piles'][number],
   isBrief: boolean,
-  handlers: Acts,
+  handlers: StageHandlers,
 ): HTMLElement {
   const route = `from ${from ?? 'a client'} to ${to}`;
   const key = `more ${from ?? ''}${to}`;
   const counter =
     rest.length === 0
       ? null
-      : actor(handlers.more?.(rest, route, key), { class: 'more' }, `+${rest.length}`);
+      : buttonOrDiv(handlers.more?.(rest, route, key), { class: 'more' }, `+${rest.length}`);
   return h(
     'div.pile',
-    { style: placed(box) },
+    { style: positionStyle(box) },
     ...shown.map((message, index) => {
       const chip = chipView(scene, message, isBrief, handlers);
       return index < shown.length - 1 ? chip : h('div.last', chip, counter);
@@ -106,19 +111,24 @@ function pileView(
   );
 }
 
-function chipView(scene: Scene, message: MessageOnStage, isBrief: boolean, handlers: Acts) {
+function chipView(
+  scene: Scene,
+  message: MessageOnStage,
+  isBrief: boolean,
+  handlers: StageHandlers,
+) {
   const { name, type, id, instance, carries, to } = message;
   const isNext = scene.next === name;
-  return actor(
+  return buttonOrDiv(
     handlers.message?.(message),
     {
       class: `chip ${type.replaceAll(/[ -]/g, '_')}${isNext ? ' next' : ''}`,
       'data-flight': name,
       'data-to': to,
-      style: hueOfOwner(scene, message),
-      title: wordsOn(message),
+      style: ownerHueStyle(scene, message),
+      title: formatStageMessage(message),
     },
-    h('span.to', `${wayOf(message)} `),
+    h('span.to', `${formatMessageRoute(message)} `),
     `${type} `,
     id === '' ? null : h('b', `${id} `),
     isBrief ? null : `${instance} ${carries}`.trim(),
@@ -126,11 +136,15 @@ function chipView(scene: Scene, message: MessageOnStage, isBrief: boolean, handl
 }
 
 /** Renders the counter of the messages that do not fit beside their connection. */
-function overflowCounterView({ others }: Places, handlers: Acts): HTMLElement | null {
+function overflowCounterView({ others }: SceneLayout, handlers: StageHandlers): HTMLElement | null {
   if (others === null) return null;
   const { messages, at } = others;
   const props = handlers.more?.(messages, 'on other links', 'more');
-  return actor(props, { class: 'more apart', style: placed(at) }, `+${messages.length} more`);
+  return buttonOrDiv(
+    props,
+    { class: 'more apart', style: positionStyle(at) },
+    `+${messages.length} more`,
+  );
 }
 
 /** Renders the legend: what each group's shape means, and which servers are in both groups. */

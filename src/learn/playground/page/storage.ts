@@ -2,7 +2,10 @@
 /** Reads and writes `localStorage` and `sessionStorage`. The data never leaves the browser. */
 
 /** Reads the text stored under `key`. Returns '' if there is none. */
-export function kept(key: string, storageArea: 'localStorage' | 'sessionStorage' = 'localStorage') {
+export function readStorage(
+  key: string,
+  storageArea: 'localStorage' | 'sessionStorage' = 'localStorage',
+) {
   try {
     return globalThis[storageArea].getItem(key) ?? '';
   } catch {
@@ -11,7 +14,7 @@ export function kept(key: string, storageArea: 'localStorage' | 'sessionStorage'
 }
 
 /** Stores `text` under `key`. Does nothing if storage is unavailable. */
-export function keep(
+export function writeStorage(
   key: string,
   text: string,
   storageArea: 'localStorage' | 'sessionStorage' = 'localStorage',

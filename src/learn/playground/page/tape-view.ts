@@ -3,24 +3,24 @@
  * Renders the timeline: all moments from left to right, a lane per server, and a slider.
  */
 
-import { clockOf } from '../labels.ts';
+import { formatClockTime } from '../labels.ts';
 import type { Step } from '../story-session.ts';
-import { nowIn, type Strip, type Tape, tapeOf } from '../tape.ts';
-import { h, replaceIfNew, s } from './dom.ts';
-import type { FreePlay } from './free-play.ts';
+import { buildTimeline, type Strip, type Timeline, timelineIndex } from '../tape.ts';
+import { h, replaceContentIfChanged, s } from './dom.ts';
+import type { ExpertState } from './free-play.ts';
 import { hueOf } from './hues.ts';
 
 /** The timeline. Its slider is created only once, because replacing it would abort a drag. */
-export class TapeView {
-  readonly #app: FreePlay;
+export class TimelineView {
+  readonly #app: ExpertState;
   readonly #strips = h('div.strips');
   readonly #slider: HTMLInputElement;
   readonly #label = h('output');
-  #timeline: Tape = { places: [{ item: 0, moment: 0 }], now: 0, strips: [] };
+  #timeline: Timeline = { places: [{ item: 0, moment: 0 }], now: 0, strips: [] };
   /** The last step of the cached timeline, which is rebuilt only when this step changes. */
   #lastStep: Step | undefined;
 
-  constructor(app: FreePlay, container: HTMLElement) {
+  constructor(app: ExpertState, container: HTMLElement) {
     this.#app = app;
     const oninput = () => this.#goTo(Number(this.#slider.value));
     const props = { type: 'range', min: 0, 'data-key': 'tape', 'aria-label': 'tape', oninput };
@@ -31,16 +31,18 @@ export class TapeView {
   render(): void {
     const { session, stage } = this.#app;
     const lastStep = session.known.at(-1);
-    if (lastStep !== this.#lastStep) this.#timeline = tapeOf(session);
+    if (lastStep !== this.#lastStep) this.#timeline = buildTimeline(session);
     this.#lastStep = lastStep;
     const { places } = this.#timeline;
-    const currentIndex = nowIn(places, session.place);
-    const label = `moment ${currentIndex + 1} of ${places.length} · ${clockOf(stage?.nowMs ?? 0)}`;
+    const currentIndex = timelineIndex(places, session.place);
+    const label = `moment ${currentIndex + 1} of ${places.length} · ${formatClockTime(stage?.nowMs ?? 0)}`;
     this.#slider.max = String(Math.max(1, places.length - 1));
     this.#slider.value = String(currentIndex);
     this.#slider.setAttribute('aria-valuetext', label);
     this.#label.textContent = label;
-    replaceIfNew(this.#strips, [places.length, lastStep, stage?.uids.length], () => [this.#draw()]);
+    replaceContentIfChanged(this.#strips, [places.length, lastStep, stage?.uids.length], () => [
+      this.#draw(),
+    ]);
   }
 
   #goTo(index: number): void {

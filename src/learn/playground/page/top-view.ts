@@ -1,14 +1,14 @@
 /// <reference lib="dom" />
 /** Renders the expert view's toolbar: the playback controls and the cluster settings. */
 
-import { ALL_BREAKS, breakNamed } from '../../simulation/broken/all.ts';
-import { STOPS, type Stop } from '../autopilot.ts';
+import { ALL_BREAKS, findBreak } from '../../simulation/broken/all.ts';
+import { STOP_CONDITIONS, type StopCondition } from '../autopilot.ts';
 import { button, checkbox, select, toggleTheme } from './controls.ts';
 import { h } from './dom.ts';
-import { type FreePlay, SPEEDS } from './free-play.ts';
+import { type ExpertState, SPEEDS } from './free-play.ts';
 
 /** Renders the main playback buttons. */
-export function timeView(app: FreePlay): Node[] {
+export function playbackButtonsView(app: ExpertState): Node[] {
   const play = app.isPlaying ? '❚❚ Pause' : '▶ Play';
   return [
     button('◀ Back', 'back', () => app.back(), { title: 'left arrow' }),
@@ -20,7 +20,7 @@ export function timeView(app: FreePlay): Node[] {
 }
 
 /** Renders the less common playback buttons and the speed selector. */
-export function paceView(app: FreePlay): Node[] {
+export function speedControlsView(app: ExpertState): Node[] {
   const speeds = SPEEDS.map((speed) => [`${speed}`, `${speed}×`] as const);
   return [
     button('Redo', 'redo', () => app.redo(), { title: 'y' }),
@@ -32,7 +32,7 @@ export function paceView(app: FreePlay): Node[] {
 }
 
 /** Renders the buttons for the page as a whole: lessons, sharing, keys and theme. */
-export function pageView(app: FreePlay): Node[] {
+export function pageButtonsView(app: ExpertState): Node[] {
   const backToLessons = () => {
     location.hash = 'lessons';
   };
@@ -46,7 +46,7 @@ export function pageView(app: FreePlay): Node[] {
 
 /** Creates a drop-down list that renders the page again after each change. */
 function rerenderingSelect(
-  app: FreePlay,
+  app: ExpertState,
   key: string,
   label: string,
   options: readonly (readonly [string, string])[],
@@ -60,7 +60,7 @@ function rerenderingSelect(
 }
 
 /** Renders the cluster settings: size, layers, broken rule and seed. */
-export function choicesView(app: FreePlay): HTMLElement[] {
+export function clusterSettingsView(app: ExpertState): HTMLElement[] {
   const { choice } = app;
   const counts = Array.from(
     { length: 9 },
@@ -102,14 +102,14 @@ export function choicesView(app: FreePlay): HTMLElement[] {
       'which rule is broken',
       rules,
       choice.broken?.name ?? '',
-      (value) => app.begin({ ...choice, broken: breakNamed(value) }),
+      (value) => app.begin({ ...choice, broken: findBreak(value) }),
     ),
     seedView(app),
   ];
 }
 
 /** Renders the input for the random seed. The same seed gives the same run. */
-function seedView(app: FreePlay): HTMLElement {
+function seedView(app: ExpertState): HTMLElement {
   const { choice } = app;
   const onSeedChange = (event: Event) => {
     const input = event.target as HTMLInputElement;
@@ -130,7 +130,7 @@ function seedView(app: FreePlay): HTMLElement {
   });
 }
 
-const STOP_LABELS: Readonly<Record<Stop, string>> = {
+const STOP_LABELS: Readonly<Record<StopCondition, string>> = {
   chosen: 'a chosen value',
   nack: 'a refusal',
   master: 'a new master',
@@ -138,10 +138,10 @@ const STOP_LABELS: Readonly<Record<Stop, string>> = {
 };
 
 /** Renders the checkboxes for the events at which automatic play pauses. */
-export function stopsView(app: FreePlay): Node[] {
-  const stopCheckbox = (stop: Stop) =>
+export function stopsView(app: ExpertState): Node[] {
+  const stopCheckbox = (stop: StopCondition) =>
     checkbox(`stop ${stop}`, STOP_LABELS[stop], app.stops.has(stop), () => {
       if (!app.stops.delete(stop)) app.stops.add(stop);
     });
-  return [h('span', 'stop at'), ...STOPS.map(stopCheckbox)];
+  return [h('span', 'stop at'), ...STOP_CONDITIONS.map(stopCheckbox)];
 }

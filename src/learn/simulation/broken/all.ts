@@ -1,6 +1,6 @@
 /** All deliberate bugs (*breaks*) that a simulation or a story can enable. */
 import { describeKind, type Kind } from '../../../beyond/kinds.ts';
-import { FORGETTING_BREAKS } from './forgetting.ts';
+import { COMPACTION_BREAKS } from './forgetting.ts';
 import { JOURNAL_BREAKS } from './journals.ts';
 import { BREAKS, type Break } from './layers.ts';
 import { LEADERLESS_BREAKS } from './leaderless.ts';
@@ -19,16 +19,16 @@ export const ALL_BREAKS: readonly Break[] = [
   ...JOURNAL_BREAKS,
   ...MEMBERS_BREAKS,
   ...LEADERLESS_BREAKS,
-  ...FORGETTING_BREAKS,
+  ...COMPACTION_BREAKS,
 ];
 
 /** Returns the break with this name, or null. */
-export function breakNamed(name: string | undefined): Break | null {
+export function findBreak(name: string | undefined): Break | null {
   return ALL_BREAKS.find((candidate) => candidate.name === name) ?? null;
 }
 
 /** Describes the kind of cluster that a break applies to, such as `stores with leases`. */
-export function kindOf(kind: Kind): string {
+export function describeBreakKind(kind: Kind): string {
   const isDatabase = kind.store === true || kind.leaderless === true;
   // Breaks of stores and leaderless servers show with or without a journal.
   return describeKind(isDatabase ? { ...kind, journal: false } : kind);

@@ -1,9 +1,9 @@
 /** Broken on purpose: leaderless servers with bugs in compaction. */
 
-import type { Done } from '../../../beyond/leaderless/order.ts';
+import type { ExecutedSet } from '../../../beyond/leaderless/order.ts';
 import { Thrifty } from '../../../beyond/leaderless/thrifty.ts';
 import { SmallLeaderlessReplica } from '../replicas.ts';
-import { rulesOf } from './layers.ts';
+import { defineBreaks } from './layers.ts';
 
 /** An owner that recreates a compacted instance when it falls back to the slow path (`hurry`). */
 class HurriesAnywhere extends SmallLeaderlessReplica {
@@ -27,12 +27,12 @@ class HurriesAnywhere extends SmallLeaderlessReplica {
 }
 
 /** The compaction breaks. Invariant 0 means that a server stops although its disk works. */
-export const FORGETTING_BREAKS = rulesOf(['leaderless'], {
+export const COMPACTION_BREAKS = defineBreaks(['leaderless'], {
   'forgets-what-others-lack': {
     breaks: 'a snapshot replaces instances that other servers may not know',
     invariants: [1, 2, 4, 5, 10, 11, 13],
     replicaClass: class ForgetsWhatOthersLack extends SmallLeaderlessReplica {
-      protected override get shared(): Done['piece'] {
+      protected override get shared(): ExecutedSet['piece'] {
         return this.finished.piece;
       }
     },
@@ -50,7 +50,7 @@ export const FORGETTING_BREAKS = rulesOf(['leaderless'], {
     breaks: 'after a snapshot, an owner reuses the number of an old instance',
     invariants: [0, 4, 5],
     replicaClass: class BeginsAgain extends SmallLeaderlessReplica {
-      protected override finish(done: Done['piece']): void {
+      protected override finish(done: ExecutedSet['piece']): void {
         this.finished.include(done);
       }
     },

@@ -1,8 +1,8 @@
 /** Broken on purpose: servers that write or read their journal (write-ahead log) incorrectly. */
-import { rulesOf } from './layers.ts';
+import { defineBreaks } from './layers.ts';
 
 /** The journal breaks. Each lists the invariants that it may violate first. */
-export const JOURNAL_BREAKS = rulesOf(['journal'], {
+export const JOURNAL_BREAKS = defineBreaks(['journal'], {
   'said-before-sync': {
     breaks: 'a server acts on a line of the journal before the line is on the disk',
     invariants: [6],

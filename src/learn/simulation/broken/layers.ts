@@ -9,13 +9,13 @@ import {
   isLease,
   type Link,
   type LinkId,
-  partsOf,
+  parseRequestId,
   type RequestId,
-  standingOf,
+  requestStatusOf,
 } from '../../../chain.ts';
 import { type AcceptorState, RESERVED_NUMBER, type Uid } from '../../../composable-paxos.ts';
 import type { ClientAddress, Clock, Environment, Messenger, Timer } from '../../../environment.ts';
-import { HOLDER_WINDOW_MS, LOOK_EVERY_MS } from '../../../master-strategy.ts';
+import { CLOCK_POLL_MS, HOLDER_WINDOW_MS } from '../../../master-strategy.ts';
 import {
   type Accept,
   type Accepted,
@@ -33,7 +33,7 @@ import { CatchUp } from '../../../sync-strategy.ts';
 import { highestNumberIn, MAX_NUMBER_LEAP } from '../../../trouble/plausibility.ts';
 import { safeInstance } from '../../../trouble/rejoin-strategy.ts';
 import type { UpdateQueue } from '../../../update-queue.ts';
-import type { Skippable } from '../disk.ts';
+import type { SkippableStep } from '../disk.ts';
 import type { ReplicaClass } from '../machine.ts';
 import { MasterReplica, PlainReplica } from '../replicas.ts';
 import type { Variant } from '../run.ts';
@@ -41,7 +41,7 @@ import type { Fault } from '../schedule.ts';
 import { BROKEN_RULES, type Rules } from './roles.ts';
 
 /** The simulator detects each break in fewer seeds than this. */
-export const MOST_SEEDS_FOR_A_BREAK = 3_000;
+export const MAX_SEEDS_PER_BREAK = 3_000;
 
 /** A deliberate bug, the configuration that exposes it, and the violations to expect. */
 export interface Break extends Variant {
@@ -56,7 +56,7 @@ export interface Break extends Variant {
   /** The seed to start from, if the earlier ones take long and show nothing. The default is 1. */
   readonly firstSeed?: number;
   readonly replicaClass: ReplicaClass;
-  readonly skippedSaveSteps: readonly Skippable[];
+  readonly skippedSaveSteps: readonly SkippableStep[];
 }
 
 /** Returns a subclass of the correct replica that uses the roles and environment of `rules`. */
@@ -95,7 +95,7 @@ function withClock(Base: ReplicaClass, wrapClock: (clock: Clock) => Clock): Repl
 function withoutPeriodicCheck(clock: Clock): Clock {
   const inactiveTimer: Timer = { cancel: () => {} };
   const after = (delayMs: number, callback: () => void) =>
-    delayMs === LOOK_EVERY_MS ? inactiveTimer : clock.after(delayMs, callback);
+    delayMs === CLOCK_POLL_MS ? inactiveTimer : clock.after(delayMs, callback);
   return { now: () => clock.now(), wallNow: () => clock.wallNow(), after };
 }
 
@@ -160,7 +160,7 @@ function votesTooSoon(instancesEarly: number) {
 type BreakDefinition = Pick<Break, 'breaks' | 'invariants'> & Partial<Break>;
 
 /** Builds the breaks for one kind of cluster. The defaults are three servers and any faults. */
-export function rulesOf(
+export function defineBreaks(
   kind: readonly (keyof Kind)[],
   rules: Readonly<Record<string, BreakDefinition>>,
 ): Break[] {
@@ -171,7 +171,7 @@ export function rulesOf(
   });
 }
 
-const LAYER_BREAKS = rulesOf([], {
+const LAYER_BREAKS = defineBreaks([], {
   'number-one-for-all': {
     breaks: 'every server uses the reserved number 1, not only the lease holder',
     invariants: [12],
@@ -426,7 +426,7 @@ const LAYER_BREAKS = rulesOf([], {
     faults: ['lateness', 'crowds'],
     replicaClass: class StampsOnArrival extends RenamesRequests(PlainReplica) {
       protected override replacementId(requestId: RequestId): RequestId {
-        const { client, number } = partsOf(requestId);
+        const { client, number } = parseRequestId(requestId);
         return `${client}-${this.instanceNumber}-${number}`;
       }
     },
@@ -464,7 +464,7 @@ const LAYER_BREAKS = rulesOf([], {
         super.receiveFromClient(client, message);
         if (message.type !== 'request') return;
         const { requestId } = message;
-        if (standingOf(this.chain, requestId) !== 'new') return;
+        if (requestStatusOf(this.chain, requestId) !== 'new') return;
         const { instanceNumber } = this;
         this.environment.messenger.reply(client, { type: 'chosen', requestId, instanceNumber });
       }
@@ -609,7 +609,7 @@ const ROLE_BREAKS = BROKEN_RULES.flatMap((rules) => {
   const { name, breaks, invariant, inRuns = invariant } = rules;
   const replicaClass = withRules(PlainReplica, rules);
   const rule = { breaks, invariants: [inRuns], replicaClass, ...EXPOSED_BY[name] };
-  return rulesOf([], { [name]: rule });
+  return defineBreaks([], { [name]: rule });
 });
 
 /** All breaks that a simulated cluster can be given, by name. */

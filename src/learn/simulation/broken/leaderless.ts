@@ -1,15 +1,15 @@
 /** Broken on purpose: leaderless (EPaxos) servers, each with a known implementation mistake. */
 
 import type { InstanceState, LeaderlessInstance } from '../../../beyond/leaderless/instance.ts';
-import { Places } from '../../../beyond/leaderless/interference.ts';
+import { ConflictIndex } from '../../../beyond/leaderless/interference.ts';
 import type { Leaderless } from '../../../beyond/leaderless/leaderless.ts';
-import type { PlacedLink } from '../../../beyond/leaderless/links.ts';
-import type { Seen } from '../../../beyond/leaderless/messages.ts';
+import type { EpaxosLink } from '../../../beyond/leaderless/links.ts';
+import type { PreAcceptRecord } from '../../../beyond/leaderless/messages.ts';
 import type { Link } from '../../../chain.ts';
 import type { NackMessage, PrepareMessage, PromiseMessage } from '../../../composable-paxos.ts';
 import type { Constructor } from '../../../replicated-value.ts';
 import { SmallLeaderlessReplica } from '../replicas.ts';
-import { type Break, rulesOf } from './layers.ts';
+import { type Break, defineBreaks } from './layers.ts';
 
 type InstanceClass = typeof LeaderlessInstance;
 /** A mixin that adds the bug to a replica class of the simulator or of the explorer. */
@@ -30,8 +30,8 @@ function withInstances(addBug: (Base: InstanceClass) => InstanceClass): BugMixin
 }
 
 /** A conflict index that forgets a command once it is executed, though others may not know it. */
-class ForgetfulConflictIndex extends Places {
-  override carryOut(...args: Parameters<Places['carryOut']>): number {
+class ForgetfulConflictIndex extends ConflictIndex {
+  override carryOut(...args: Parameters<ConflictIndex['carryOut']>): number {
     const version = super.carryOut(...args);
     this.restore({ number: 0, version });
     return version;
@@ -54,7 +54,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
     breaking: withInstances(
       (Base) =>
         class NamesNothing extends Base {
-          override see(link: PlacedLink): Seen {
+          override see(link: EpaxosLink): PreAcceptRecord {
             return super.see(link, []);
           }
         },
@@ -81,7 +81,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
     breaking: withInstances(
       (Base) =>
         class ProposesWhatItSaw extends Base {
-          override rescued(noOp: PlacedLink): PlacedLink {
+          override rescued(noOp: EpaxosLink): EpaxosLink {
             return this.seen?.link ?? noOp;
           }
         },
@@ -96,7 +96,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
         class ForgetsAccepted extends Base {
           override receivePrepare(
             message: PrepareMessage,
-          ): (PromiseMessage<Link> & { readonly seen: Seen | null }) | NackMessage {
+          ): (PromiseMessage<Link> & { readonly seen: PreAcceptRecord | null }) | NackMessage {
             const answer = super.receivePrepare(message);
             if (answer.type === 'nack') return answer;
             return { ...answer, lastAcceptedId: null, lastAcceptedValue: null, seen: this.seen };
@@ -174,7 +174,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
 ];
 
 export const LEADERLESS_BREAKS = LEADERLESS_RULES.flatMap(({ breaking: addBug, name, ...rule }) => {
-  return rulesOf(['leaderless'], {
+  return defineBreaks(['leaderless'], {
     [name]: { ...rule, replicaClass: addBug(SmallLeaderlessReplica) },
   });
 });

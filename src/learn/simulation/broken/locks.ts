@@ -1,19 +1,24 @@
 /** Broken on purpose: stores that each break one rule of locks. */
 
 import { KeyValue } from '../../../beyond/store/key-value.ts';
-import { type Expiry, expiryIn, expiryLine, isLockPiece } from '../../../beyond/store/locks.ts';
-import { valueIn } from '../../../beyond/store/sorted-map.ts';
+import {
+  type Expiry,
+  formatExpireCommand,
+  isLockPiece,
+  parseExpireCommand,
+} from '../../../beyond/store/locks.ts';
+import { getValue } from '../../../beyond/store/sorted-map.ts';
 import type { StateMachine } from '../../../beyond/store/state-machine.ts';
 import type { StorePiece } from '../../../beyond/store/store.ts';
 import { SmallStoreReplica } from '../replicas.ts';
-import { rulesOf } from './layers.ts';
+import { defineBreaks } from './layers.ts';
 import { OtherPieces } from './stores.ts';
 
 /** Rewrites an expiry command to end the current lock, even if another client has acquired it. */
 function expireCurrentLock(line: string, { locks }: KeyValue): string {
-  const { name = '' } = expiryIn(line) ?? {};
-  const since = valueIn(locks, name)?.since;
-  return since === undefined ? line : expiryLine({ name, since });
+  const { name = '' } = parseExpireCommand(line) ?? {};
+  const since = getValue(locks, name)?.since;
+  return since === undefined ? line : formatExpireCommand({ name, since });
 }
 
 /** Strips the fencing token condition from a `set` command. */
@@ -38,7 +43,7 @@ function withRewrittenCommands(rewrite: (line: string, machine: KeyValue) => str
 }
 
 /** The lock breaks. Each lists the invariants that it may violate first. */
-export const LOCK_BREAKS = rulesOf(['store'], {
+export const LOCK_BREAKS = defineBreaks(['store'], {
   'lock-ends-by-local-clock': {
     breaks: 'each server ends a lock when its own clock says so, without a link',
     invariants: [9, 11],
@@ -51,7 +56,7 @@ export const LOCK_BREAKS = rulesOf(['store'], {
       }
 
       protected override endLock(expiry: Expiry): void {
-        this.#latestMachine?.apply(expiryLine(expiry), this.instanceNumber);
+        this.#latestMachine?.apply(formatExpireCommand(expiry), this.instanceNumber);
       }
     },
   },

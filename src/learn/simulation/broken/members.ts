@@ -4,14 +4,14 @@ import { digestOf } from '../../../beyond/store/links.ts';
 import type { MembersByVote } from '../../../beyond/store/members-link.ts';
 import type { ChangeMessage } from '../../../beyond/store/messages.ts';
 import { MembersMasterReplica, MembersReplica } from '../../../beyond/store/replicas.ts';
-import { mixedDigest, type SnapshotSource } from '../../../beyond/store/snapshot.ts';
+import { combineDigests, type SnapshotSource } from '../../../beyond/store/snapshot.ts';
 import { quorumOf, type Uid } from '../../../composable-paxos.ts';
 import type { ClientAddress } from '../../../environment.ts';
 import { SmallMembersStoreReplica } from '../replicas.ts';
-import { rulesOf } from './layers.ts';
+import { defineBreaks } from './layers.ts';
 
 /** The membership breaks. Each lists the invariants that it may violate first. */
-export const MEMBERS_BREAKS = rulesOf(['members'], {
+export const MEMBERS_BREAKS = defineBreaks(['members'], {
   'quorum-of-founders': {
     breaks: 'a quorum is counted as before the members changed',
     invariants: [10, 12],
@@ -52,7 +52,7 @@ export const MEMBERS_BREAKS = rulesOf(['members'], {
         const pieces = [...this.takeState()];
         const state = this.newState();
         for (const piece of pieces) state.add(piece);
-        const digest = mixedDigest(digestOf(chain), state.digest);
+        const digest = combineDigests(digestOf(chain), state.digest);
         return { head: { ...head, chain, digest }, pieces };
       }
     },

@@ -2,10 +2,10 @@
 import type { Link } from '../../../chain.ts';
 import type { Accept, Question } from '../../../messages.ts';
 import { SmallMasterStoreReplica } from '../replicas.ts';
-import { rulesOf } from './layers.ts';
+import { defineBreaks } from './layers.ts';
 
 /** The single-learner breaks. Each lists the invariants that it may violate first. */
-export const LEARNER_BREAKS = rulesOf(['leases', 'store'], {
+export const LEARNER_BREAKS = defineBreaks(['leases', 'store'], {
   'chosen-under-any-id': {
     breaks: 'a server treats its accepted value as chosen, although another id was chosen',
     invariants: [2],

@@ -41,7 +41,7 @@ export interface BrokenRules extends Rules {
 }
 
 /** The correct roles and an unchanged environment. */
-export const SOUND: Rules = {
+export const CORRECT_RULES: Rules = {
   createInstance: (uid, quorum, restored) => PaxosInstance.restore(uid, quorum, restored),
   environment: (environment) => environment,
 };
@@ -118,7 +118,7 @@ function withRoles({
 }): Rules {
   const createInstance: CreateInstance = (uid, quorum, restored) =>
     new PaxosInstance(proposer(uid, quorum, restored), acceptor(restored), learner(quorum));
-  return { ...SOUND, createInstance };
+  return { ...CORRECT_RULES, createInstance };
 }
 
 export const BROKEN_RULES: readonly BrokenRules[] = [
@@ -171,7 +171,7 @@ export const BROKEN_RULES: readonly BrokenRules[] = [
     invariant: 2,
   },
   {
-    ...SOUND,
+    ...CORRECT_RULES,
     environment: saveAfterSending,
     name: 'save-after-sending',
     breaks: 'an answer is sent before it is saved',

@@ -1,7 +1,7 @@
 /** Broken on purpose: servers that do not check storage ids. */
-import { rulesOf } from './layers.ts';
+import { defineBreaks } from './layers.ts';
 
-export const STORAGE_ID_BREAKS = rulesOf([], {
+export const STORAGE_ID_BREAKS = defineBreaks([], {
   'no-storage-ids': {
     breaks: 'the votes of a server that has started with an empty disk are counted',
     invariants: [2, 3],

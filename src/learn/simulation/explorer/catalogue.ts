@@ -1,5 +1,5 @@
 /** An interning table: numbers items in order of first appearance; equal items share a number. */
-export class Catalogue<T> {
+export class InternTable<T> {
   readonly #items: T[] = [];
   readonly #numbers = new Map<string, number>();
 

@@ -5,9 +5,9 @@
  * compute it, a new replica replays the shortest known path to that state and then gets the input.
  */
 
-import { LeaderlessInstance, type States } from '../../../beyond/leaderless/instance.ts';
+import { type InstancePages, LeaderlessInstance } from '../../../beyond/leaderless/instance.ts';
 import { Leaderless } from '../../../beyond/leaderless/leaderless.ts';
-import type { Command, PlacedLink } from '../../../beyond/leaderless/links.ts';
+import type { Command, EpaxosLink } from '../../../beyond/leaderless/links.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import type { Environment } from '../../../environment.ts';
 import type { PeerMessage } from '../../../messages.ts';
@@ -72,14 +72,14 @@ export class ExploredReplica extends Leaderless {
   }
 
   protected override restore(stored: unknown): void {
-    if (isRecord(stored)) this.restoreStates(stored['instances'] as States);
+    if (isRecord(stored)) this.restoreStates(stored['instances'] as InstancePages);
   }
 
   protected override get instanceClass(): typeof LeaderlessInstance {
     return ExploredInstance;
   }
 
-  protected override closed(instanceNumber: number, { placed, after }: PlacedLink): void {
+  protected override closed(instanceNumber: number, { placed, after }: EpaxosLink): void {
     this.facts.push(`#${instanceNumber} chosen ${JSON.stringify([placed, after])}`);
   }
 
@@ -116,7 +116,7 @@ export class ExploredReplica extends Leaderless {
 }
 
 /** An interning table: assigns one number to each distinct key. */
-export class Numbered<T> {
+export class KeyedInternTable<T> {
   readonly all: T[] = [];
   readonly #numbers = new Map<string, number>();
 
@@ -129,7 +129,7 @@ export class Numbered<T> {
 }
 
 /** A cache keyed by a pair of numbers. */
-export class Pairs<T> {
+export class PairCache<T> {
   readonly #rows = new Map<number, Map<number, T>>();
 
   /** Returns the cached value for the pair. Calls `create` if there is none yet. */
@@ -153,15 +153,15 @@ interface StateRecord {
 const MAX_SAVES = 100;
 
 /** The interned states and the cached transitions of all servers. */
-export class Servers {
+export class LeaderlessServers {
   readonly uids: readonly Uid[];
   /** All messages sent so far. Each may arrive at any time, and more than once. */
-  readonly messages = new Numbered<Input>();
+  readonly messages = new KeyedInternTable<Input>();
   /** The index of each message's receiver. */
   readonly #receivers: number[] = [];
-  readonly #states = new Numbered<StateRecord>();
+  readonly #states = new KeyedInternTable<StateRecord>();
   readonly #effects = new Map<Input, Map<number, Effect>>();
-  readonly #inputs = new Numbered<Input>();
+  readonly #inputs = new KeyedInternTable<Input>();
   readonly #replicaClass: typeof ExploredReplica;
   readonly #crashableUids: readonly Uid[];
   readonly #unprunedUids: readonly Uid[];

@@ -11,11 +11,11 @@ import {
   type Effect,
   ExploredReplica,
   type Input,
-  Numbered,
-  Pairs,
-  Servers,
+  KeyedInternTable,
+  LeaderlessServers,
+  PairCache,
 } from './leaderless-servers.ts';
-import { Reached } from './reached.ts';
+import { BreadthFirstSearch } from './reached.ts';
 
 export interface LeaderlessWorld {
   /** The key that each server writes, once; null if it proposes nothing. */
@@ -89,19 +89,24 @@ export function exploreLeaderless(world: LeaderlessWorld): LeaderlessExploration
 
 class Exploration {
   readonly #world: LeaderlessWorld;
-  readonly #servers: Servers;
-  readonly #inboxes = new Numbered<readonly number[]>();
-  readonly #facts = new Numbered<Facts>();
+  readonly #servers: LeaderlessServers;
+  readonly #inboxes = new KeyedInternTable<readonly number[]>();
+  readonly #facts = new KeyedInternTable<Facts>();
   /** Caches: the inbox after adding a message, and the turns for a state and an inbox. */
-  readonly #extendedInboxes = new Pairs<number>();
-  readonly #receiveTurns = new Pairs<readonly Turn[]>();
+  readonly #extendedInboxes = new PairCache<number>();
+  readonly #receiveTurns = new PairCache<readonly Turn[]>();
 
   constructor(world: LeaderlessWorld) {
     this.#world = world;
     const uids = 'ABCDE'.slice(0, world.keys.length).split('');
     const broken = world.breaking?.(ExploredReplica) as typeof ExploredReplica | undefined;
     const { mortal: crashableUids = [], told: unprunedUids = [] } = world;
-    this.#servers = new Servers(uids, broken ?? ExploredReplica, crashableUids, unprunedUids);
+    this.#servers = new LeaderlessServers(
+      uids,
+      broken ?? ExploredReplica,
+      crashableUids,
+      unprunedUids,
+    );
   }
 
   explore(): LeaderlessExploration {
@@ -115,7 +120,7 @@ class Exploration {
       crashes: Math.min(1, crashableUids.length),
       recoveries: recovered === undefined ? 0 : 1,
     };
-    const search = new Reached(first, keyOf, maxStates);
+    const search = new BreadthFirstSearch(first, keyOf, maxStates);
     let executedCount = 0;
     for (const node of search) {
       const { all, why } = this.#facts.all[node.facts] as Facts;

@@ -13,7 +13,7 @@ export interface Progress {
 }
 
 /** The visited set and the queue of the search. Iterating over it drives the search. */
-export class Reached<State> {
+export class BreadthFirstSearch<State> {
   readonly #keyOf: (state: State) => string;
   readonly #maxStates: number;
   readonly #keys = new Set<string>();

@@ -5,24 +5,24 @@
 
 import type { Kind } from '../../../beyond/kinds.ts';
 import { LeaderlessReplica } from '../../../beyond/leaderless/replicas.ts';
-import { preferring } from '../../../beyond/store/preference.ts';
-import type { Inquiry } from '../../../client/session.ts';
+import { withPreferredMaster } from '../../../beyond/store/preference.ts';
+import type { SessionRequest } from '../../../client/session.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import type { ClientMessage } from '../../../messages.ts';
 import { ConsoleLines, plainPaint } from '../../../trace/console.ts';
 import type { Stamp, TraceEvent } from '../../../trace/events.ts';
 import { INVARIANTS } from '../../checker/invariants/all.ts';
 import { Invariants, type Violation } from '../../checker/invariants/checker.ts';
-import { breakNamed, kindOf } from '../broken/all.ts';
-import { overstayersOf } from '../clock-promises.ts';
+import { describeBreakKind, findBreak } from '../broken/all.ts';
+import { serversThatMayOutlastLease } from '../clock-promises.ts';
 import { SAVE_STEPS } from '../disk.ts';
 import { FORGERIES } from '../forger.ts';
 import { CRASH_POINTS, type CrashPoint, type ReplicaClass } from '../machine.ts';
 import type { Datagram } from '../network.ts';
-import { type MasterReplica, replicaOfKind } from '../replicas.ts';
-import { noteBelief, World } from '../world.ts';
+import { type MasterReplica, replicaClassForKind } from '../replicas.ts';
+import { recordMasterStatus, World } from '../world.ts';
 import { StoryClients } from './clients.ts';
-import { valueIn } from './text.ts';
+import { unescapeStoryValue } from './text.ts';
 
 /** The largest factor by which a clock may run slow or fast. */
 const MAX_CLOCK_FACTOR = 10;
@@ -165,7 +165,12 @@ export class StoryActions {
       throw new Error(`a story has at most ${MAX_SERVERS} servers, not ${cluster.length}`);
     }
     const clockRates = parseClockRates(kind, cluster);
-    const mayOutlastLease = overstayersOf({ uids: cluster, clockRates, actions: [], faults: [] });
+    const mayOutlastLease = serversThatMayOutlastLease({
+      uids: cluster,
+      clockRates,
+      actions: [],
+      faults: [],
+    });
     const leaderless = kind.includes('without a leader');
     this.#founders = / with members((?: [A-Z]\d*)+)/.exec(kind)?.[1]?.trim().split(' ') ?? null;
     this.#kind = {
@@ -198,7 +203,7 @@ export class StoryActions {
       },
       wrong: (invariant, why) => this.#reportViolation(invariant, why),
       turnEnded: (uid) => {
-        noteBelief(this.beliefs, this.events, this.at(uid));
+        recordMasterStatus(this.beliefs, this.events, this.at(uid));
         this.#endTurn();
         this.#onTurnEnded();
       },
@@ -223,9 +228,11 @@ export class StoryActions {
 
   get #replicaClass(): ReplicaClass {
     const { leaderless, leases } = this.#kind;
-    const correctClass = this.#addBug(leaderless ? LeaderlessReplica : replicaOfKind(this.#kind));
+    const correctClass = this.#addBug(
+      leaderless ? LeaderlessReplica : replicaClassForKind(this.#kind),
+    );
     if (!leases || this.#preferred === null) return correctClass;
-    return preferring(correctClass as typeof MasterReplica, this.#preferred);
+    return withPreferredMaster(correctClass as typeof MasterReplica, this.#preferred);
   }
 
   /** Enables or disables leases for servers that start from now on. */
@@ -236,10 +243,10 @@ export class StoryActions {
 
   /** Enables a deliberate bug in servers that start from now on. */
   break(name: string): void {
-    const rule = breakNamed(name);
+    const rule = findBreak(name);
     if (rule === null) throw new Error(`there is no break named "${name}"`);
-    if (kindOf(rule) !== kindOf(this.#kind)) {
-      throw new Error(`${name} can be broken in a cluster of ${kindOf(rule)} only`);
+    if (describeBreakKind(rule) !== describeBreakKind(this.#kind)) {
+      throw new Error(`${name} can be broken in a cluster of ${describeBreakKind(rule)} only`);
     }
     this.#activeWorld.replicaClass = rule.replicaClass;
     this.#activeWorld.skippedSaveSteps = rule.skippedSaveSteps;
@@ -299,11 +306,11 @@ export class StoryActions {
   }
 
   submit(uid: Uid, escapedValue: string): void {
-    this.#fromClient(uid, { type: 'propose', value: valueIn(escapedValue) });
+    this.#fromClient(uid, { type: 'propose', value: unescapeStoryValue(escapedValue) });
   }
 
   /** Sends a client's operation. Repeating the same write or change reuses its request id. */
-  ask(uid: Uid, client: string, inquiry: Inquiry): void {
+  ask(uid: Uid, client: string, inquiry: SessionRequest): void {
     const isWrite = inquiry.type === 'request' || inquiry.type === 'change';
     const requestId = this.#clients.requestId(client, isWrite ? JSON.stringify(inquiry) : null);
     this.#fromClient(uid, { ...inquiry, requestId }, client);

@@ -7,9 +7,13 @@
  */
 import type { RequestId } from '../../../chain.ts';
 import type { ClientMessage, Reply } from '../../../messages.ts';
-import { contradictionIn, type End, Recorder } from '../../checker/history.ts';
-import { Undecided } from '../../checker/linearizability.ts';
-import { FIRED, sessionOf } from '../clients.ts';
+import {
+  type CompleteRequest,
+  findHistoryContradiction,
+  HistoryRecorder,
+} from '../../checker/history.ts';
+import { UndecidedError } from '../../checker/linearizability.ts';
+import { FIRE_AND_FORGET_CLIENT, sessionIdOf } from '../clients.ts';
 
 const TICK_MS = 1e-6;
 
@@ -24,8 +28,8 @@ export class StoryClients {
   readonly #onContradiction: (contradiction: string) => void;
   /** Each client's last operation. `value` is null unless it was a write or a membership change. */
   readonly #lastOperations = new Map<string, LastOperation>();
-  readonly #recorder = new Recorder(false);
-  readonly #completionCallbacks = new Map<RequestId, End>();
+  readonly #recorder = new HistoryRecorder(false);
+  readonly #completionCallbacks = new Map<RequestId, CompleteRequest>();
   #ticks = 0;
 
   /** `onContradiction` is called with an explanation whenever the history is not linearizable. */
@@ -39,7 +43,7 @@ export class StoryClients {
     const last = this.#lastOperations.get(client);
     if (last !== undefined && value !== null && last.value === value) return last.requestId;
     const number = (last?.number ?? 0) + 1;
-    const requestId = `${sessionOf(client)}-1-${number}`;
+    const requestId = `${sessionIdOf(client)}-1-${number}`;
     this.#lastOperations.set(client, { requestId, number, value });
     return requestId;
   }
@@ -47,7 +51,8 @@ export class StoryClients {
   /** Records a client's message. `client` is null for a client that does not wait for an answer. */
   ask(client: string | null, message: ClientMessage): void {
     const callMs = this.#nextTimestamp();
-    if (message.type === 'propose') this.#recorder.fire(FIRED, message.value, callMs);
+    if (message.type === 'propose')
+      this.#recorder.fire(FIRE_AND_FORGET_CLIENT, message.value, callMs);
     if (client === null || (message.type !== 'request' && message.type !== 'read')) return;
     if (this.#completionCallbacks.has(message.requestId)) return;
     this.#completionCallbacks.set(message.requestId, this.#recorder.ask(client, message, callMs));
@@ -65,9 +70,9 @@ export class StoryClients {
 
   #findContradiction(): string | null {
     try {
-      return contradictionIn(this.#recorder);
+      return findHistoryContradiction(this.#recorder);
     } catch (error) {
-      if (error instanceof Undecided) return null; // the search was too large to decide
+      if (error instanceof UndecidedError) return null; // the search was too large to decide
       throw error;
     }
   }

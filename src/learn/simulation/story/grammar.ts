@@ -3,9 +3,9 @@
  * completions.
  */
 import type { MembersChange } from '../../../beyond/store/messages.ts';
-import { type Machine, placesOf } from '../machine.ts';
+import { type Machine, placeholderAddresses } from '../machine.ts';
 import type { StoryActions } from './actions.ts';
-import { valueIn } from './text.ts';
+import { unescapeStoryValue } from './text.ts';
 
 /** A feature that a cluster must have for a command to be offered as a completion. */
 export type Trait = 'stores' | 'leases' | 'members' | 'no journals';
@@ -109,7 +109,7 @@ const CLIENT_COMMANDS: readonly Command[] = [
     does: 'client c1 asks A, and waits for an answer; the same value again is the same request',
     pattern: /^request ([A-Z]\d*) (c[0-9]) (.+)$/,
     act: (story, uid, client, value) =>
-      story.ask(uid, client, { type: 'request', value: valueIn(value) }),
+      story.ask(uid, client, { type: 'request', value: unescapeStoryValue(value) }),
     offers: ['request UP c1 …'],
   },
   {
@@ -117,7 +117,7 @@ const CLIENT_COMMANDS: readonly Command[] = [
     does: 'client c1 asks the store A',
     pattern: /^query ([A-Z]\d*) (c[0-9]) (.+)$/,
     act: (story, uid, client, query) =>
-      story.ask(uid, client, { type: 'query', query: valueIn(query), isLocal: false }),
+      story.ask(uid, client, { type: 'query', query: unescapeStoryValue(query), isLocal: false }),
     offers: ['query UP c1 get color', 'query UP c1 lock job'],
     needs: 'stores',
   },
@@ -126,7 +126,7 @@ const CLIENT_COMMANDS: readonly Command[] = [
     does: '… as a quorum read',
     pattern: /^quorum-query ([A-Z]\d*) (c[0-9]) (.+)$/,
     act: (story, uid, client, query) =>
-      story.ask(uid, client, { type: 'quorum_query', query: valueIn(query) }),
+      story.ask(uid, client, { type: 'quorum_query', query: unescapeStoryValue(query) }),
     offers: ['quorum-query UP c1 get color', 'quorum-query UP c1 lock job'],
     needs: 'stores',
   },
@@ -143,7 +143,7 @@ const CLIENT_COMMANDS: readonly Command[] = [
     does: 'client c1 asks A to change the members; also join D, follow E',
     pattern: /^change ([A-Z]\d*) (c[0-9]) (.+)$/,
     act: (story, uid, client, change) =>
-      story.ask(uid, client, { type: 'change', ...changeIn(change) }),
+      story.ask(uid, client, { type: 'change', ...parseMembersChange(change) }),
     offers: ['join', 'vote', 'follow', 'remove'].map((verb) => `change UP c4 ${verb} ANY`),
     needs: 'members',
   },
@@ -273,7 +273,7 @@ const MACHINE_COMMANDS: readonly Command[] = [
     usage: 'edit A hello',
     does: 'puts another value into the file of A, which is down',
     pattern: /^edit ([A-Z]\d*) (.+)$/,
-    act: (story, uid, value) => story.edit(uid, valueIn(value)),
+    act: (story, uid, value) => story.edit(uid, unescapeStoryValue(value)),
     offers: ['edit DOWN …'],
     needs: 'no journals',
   },
@@ -363,15 +363,15 @@ export const GRAMMAR: readonly Command[] = [
 ];
 
 /** Parses a membership change: `remove B, vote D, join E, follow F`. `level or not` forces it. */
-export function changeIn(text: string): MembersChange {
+export function parseMembersChange(text: string): MembersChange {
   const parts = text.split(', ');
   const uidsOf = (verb: string) =>
     parts.flatMap((part) => (part.startsWith(`${verb} `) ? part.split(' ').slice(1) : []));
   const isForced = parts.includes('level or not');
   const vote = isForced
-    ? placesOf(uidsOf('vote'))
+    ? placeholderAddresses(uidsOf('vote'))
     : Object.fromEntries(uidsOf('vote').map((uid) => [uid, null]));
-  const join = placesOf(uidsOf('join'));
-  const follow = placesOf(uidsOf('follow'));
+  const join = placeholderAddresses(uidsOf('join'));
+  const follow = placeholderAddresses(uidsOf('follow'));
   return { remove: uidsOf('remove'), vote, join, follow, isForced };
 }

@@ -21,7 +21,7 @@ import type { Violation } from '../../checker/invariants/checker.ts';
 import type { ReplicaClass } from '../machine.ts';
 import { type Line, StoryActions } from './actions.ts';
 import { GRAMMAR } from './grammar.ts';
-import { writtenComment, writtenLine } from './text.ts';
+import { escapeStoryComment, escapeStoryLine } from './text.ts';
 
 export type { Line } from './actions.ts';
 
@@ -31,7 +31,7 @@ export const COMMANDS: readonly (readonly [usage: string, description: string])[
 );
 
 /** One command of a story, and what happened when it ran. */
-export interface ToldStep {
+export interface StoryStepResult {
   readonly command: string;
   readonly lineNumber: number;
   /** The output that the story has below the command; null if it has no `----` there. */
@@ -43,10 +43,10 @@ export interface ToldStep {
 }
 
 /** The result of running a story. */
-export interface Told {
+export interface StoryResult {
   /** The story with the output of this run in place of the recorded output. */
   readonly text: string;
-  readonly steps: readonly ToldStep[];
+  readonly steps: readonly StoryStepResult[];
   /** Which invariants were violated, in order. */
   readonly violations: readonly Violation[];
   /** The trace events of all servers. */
@@ -62,15 +62,15 @@ export interface Told {
 export function tellStory(
   story: string,
   addBug?: (correctClass: ReplicaClass) => ReplicaClass,
-): Told {
+): StoryResult {
   const interpreter = new StoryTeller(addBug);
   const lines: string[] = [];
-  const steps: ToldStep[] = [];
+  const steps: StoryStepResult[] = [];
   const sourceLines = story.trimEnd().split(/\r?\n/);
   let isRecordedOutput = false; // true from a `----` to the next empty line
   let isAfterBlankOrComment = true; // so that an empty line follows what each command prints
   for (const [index, raw] of sourceLines.entries()) {
-    const line = raw.startsWith('#') ? writtenComment(raw) : writtenLine(raw);
+    const line = raw.startsWith('#') ? escapeStoryComment(raw) : escapeStoryLine(raw);
     if (line === '') isRecordedOutput = false;
     if (line === '----') isRecordedOutput = true;
     if (isRecordedOutput) continue;

@@ -9,7 +9,7 @@ const ESCAPES = /\\(?:\\|x([0-9a-f]{2})|u([0-9a-f]{4})|u\{([0-9a-f]{1,5}|10[0-9a
 const UNPRINTABLE = /(\\\\)|(\\?)([\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}])/gu;
 
 /** Escapes the characters in a story line that a terminal could interpret as controls. */
-export function writtenLine(line: string): string {
+export function escapeStoryLine(line: string): string {
   const text = line.trimEnd();
   // A backslash before such a character must not swallow its escape.
   return text.replace(
@@ -20,12 +20,12 @@ export function writtenLine(line: string): string {
 }
 
 /** Escapes a comment line. Comments are never parsed, so backslashes need no care. */
-export function writtenComment(line: string): string {
+export function escapeStoryComment(line: string): string {
   return printable(line.replaceAll('\t', ' ').trimEnd());
 }
 
-/** Escapes a value for use in a command. `valueIn` is its exact inverse. */
-export function writtenValue(value: string): string {
+/** Escapes a value for use in a command. `unescapeStoryValue` is its exact inverse. */
+export function escapeStoryValue(value: string): string {
   // Plain spaces at the end of a line would be lost.
   const text = value
     .replaceAll('\\', '\\\\')
@@ -36,7 +36,7 @@ export function writtenValue(value: string): string {
 }
 
 /** Unescapes a value from a command. */
-export function valueIn(escaped: string): string {
+export function unescapeStoryValue(escaped: string): string {
   return escaped.replace(ESCAPES, (_, ...codes: readonly (string | undefined)[]) => {
     const code = codes.slice(0, 3).find((group) => group !== undefined);
     return code === undefined ? '\\' : String.fromCodePoint(Number.parseInt(code, 16));

@@ -3,8 +3,8 @@
  * went wrong: the violated invariants, or else the output that differs from what the story records.
  */
 import { shorten } from '../../../trace/printable.ts';
-import { headlineOf } from '../../checker/violation.ts';
-import type { Told, ToldStep } from './story.ts';
+import { formatViolationHeadline } from '../../checker/violation.ts';
+import type { StoryResult, StoryStepResult } from './story.ts';
 
 const MAX_COMMAND_COLUMNS = 60;
 const MAX_REASON_COLUMNS = 400;
@@ -13,10 +13,10 @@ const MAX_OUTPUT_COLUMNS = 94;
 const MAX_CHANGED_LINES = 3;
 
 /** Returns the lines of the verdict, or none if the run is correct and matches the story. */
-export function verdictOf({ steps }: Told): readonly string[] {
+export function formatVerdict({ steps }: StoryResult): readonly string[] {
   const violations = steps.flatMap((step) =>
     step.violations.flatMap(({ invariant, why }) => [
-      `✗ ${headlineOf(invariant)}`,
+      `✗ ${formatViolationHeadline(invariant)}`,
       `  at ${formatLocation(step, steps)}`,
       `  ${shorten(why, MAX_REASON_COLUMNS)}`,
     ]),
@@ -25,7 +25,7 @@ export function verdictOf({ steps }: Told): readonly string[] {
 }
 
 /** Shows the first step whose output has changed, for the cause, and the last, for the effect. */
-function describeChanges(steps: readonly ToldStep[]): readonly string[] {
+function describeChanges(steps: readonly StoryStepResult[]): readonly string[] {
   const changed = steps.filter(({ recorded, printed }) => {
     return recorded !== null && recorded.join('\n') !== printed.join('\n');
   });
@@ -41,7 +41,7 @@ function describeChanges(steps: readonly ToldStep[]): readonly string[] {
   ];
 }
 
-function formatLocation(step: ToldStep, steps: readonly ToldStep[]): string {
+function formatLocation(step: StoryStepResult, steps: readonly StoryStepResult[]): string {
   const command = shorten(step.command, MAX_COMMAND_COLUMNS);
   return `step ${steps.indexOf(step) + 1} (line ${step.lineNumber}): ${command}`;
 }
