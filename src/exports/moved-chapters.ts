@@ -8,5 +8,10 @@ export const MOVED_CHAPTERS: Readonly<Record<string, string>> = {
   'src/playground/README.adoc': 'src/learn/playground/README.adoc',
   'src/simulation/README.adoc': 'src/learn/simulation/README.adoc',
   'src/store/README.adoc': 'src/beyond/store/README.adoc',
-  'src/store/keeping-a-cluster.adoc': 'src/beyond/store/keeping-a-cluster.adoc',
+  'src/store/keeping-a-cluster.adoc': 'src/docs/operations.adoc',
+  'src/beyond/store/keeping-a-cluster.adoc': 'src/docs/operations.adoc',
+  'src/shell/containers.adoc': 'src/docs/containers.adoc',
+  'test/README.adoc': '.github/CONTRIBUTING.adoc',
+  'test/formats.adoc': 'src/docs/compatibility.adoc',
+  'test/platforms.adoc': 'src/docs/platforms.adoc',
 };

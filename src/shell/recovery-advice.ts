@@ -82,9 +82,7 @@ export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): st
 
 /** Points to the last resort when a quorum has lost its state. */
 export function adviceToRescue(): string[] {
-  return [
-    `To keep what the remaining states hold, see "When a quorum is lost for good" in ${RECOVERY_GUIDE}.`,
-  ];
+  return [`To save the remaining data, see "When a quorum is lost for good" in ${RECOVERY_GUIDE}.`];
 }
 
 function adviceToReplaceMember({ uid, cluster }: AdviceOptions, peer: Uid): string[] {

@@ -7,10 +7,10 @@
 import type { Uid } from '../composable-paxos.ts';
 import type { Message } from '../messages.ts';
 import type { EventOf, TraceEvent } from '../wire/events.ts';
-import type { LineTone } from '../wire/words.ts';
+import type { LineTone } from '../wire/text-providers.ts';
 import { ConsoleLines, type ConsoleOptions } from './console.ts';
+import { formatId, lineContent } from './line-content.ts';
 import { RecentMap } from './recent.ts';
-import { formatId, lineContent } from './saying.ts';
 
 /** The messages that a server repeats until a quorum has answered, and their answers. */
 const ANSWERS: Readonly<Record<string, readonly string[]>> = {

@@ -30,8 +30,8 @@ export class DivergenceCheck {
   }
 
   /**
-   * Throws `FatalStateError` if a quorum of `voters` reported the digest `peerDigest`, which differs from
-   * ours. Quorums intersect, so no quorum can then agree with us.
+   * Throws `FatalStateError` if a quorum of `voters` reported the digest `peerDigest`, which
+   * differs from ours. Quorums intersect, so no quorum can then agree with us.
    */
   stopIfOutvoted(
     peerDigest: string,

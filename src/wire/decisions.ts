@@ -51,7 +51,8 @@ export const isUids: Shape<readonly Uid[]> = (value, uids): value is readonly Ui
   isUidList(value, uids) && value.length > 0;
 
 const isChain: Shape<ChainState> = (value, uids): value is ChainState => {
-  const { instanceNumber: _, ...fields } = CHAIN_SCHEMA; // read on each call: other files add fields
+  // Read on each call: other files add fields.
+  const { instanceNumber: _, ...fields } = CHAIN_SCHEMA;
   return isRecord(value) && validateFields(value, fields, uids) === null;
 };
 const isState: Shape<ServerState> = (value, uids): value is ServerState =>

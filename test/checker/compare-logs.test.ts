@@ -10,13 +10,13 @@ import { suite, type TestContext, test } from 'node:test';
 import { MAX_PART_BYTES } from '../../src/beyond/store/messages.ts';
 import { StoreReplica } from '../../src/beyond/store/replicas.ts';
 import { type SnapshotSource, SnapshotWriter } from '../../src/beyond/store/snapshot.ts';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import type { Link } from '../../src/chain.ts';
 import { compareLogs, TracedLog } from '../../src/learn/checker/compare-logs.ts';
 import { run as runSchedule } from '../../src/learn/simulation/run.ts';
 import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { compareLogFiles } from '../../src/programs/check/logs.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 

@@ -5,15 +5,15 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { chainOf } from '../../src/beyond/store/links.ts';
+import type { EnvironmentEvent, EventOf, TraceEvent } from '../../src/beyond/trace/events.ts';
 import { EMPTY_CHAIN, type Link } from '../../src/chain.ts';
 import { UNTOUCHED } from '../../src/composable-paxos.ts';
 import { INVARIANTS } from '../../src/learn/checker/invariants/all.ts';
 import { Invariants, type Violation } from '../../src/learn/checker/invariants/checker.ts';
 import { lostState } from '../../src/state.ts';
-import type { EnvironmentEvent, EventOf, TraceEvent } from '../../src/trace/events.ts';
 import { ResumeTracker } from '../../src/trace/fold.ts';
 import { RecentMap } from '../../src/trace/recent.ts';
-import { id, LEASE_LAYERS, lease, TraceBuilder, UIDS, update } from '../support/hand-made-run.ts';
+import { id, LEASE_LAYERS, lease, TraceBuilder, UIDS, update } from '../support/trace-builder.ts';
 
 const X = update('x', 'A', 1);
 const Y = update('y', 'B', 1);

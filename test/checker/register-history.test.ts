@@ -13,7 +13,7 @@ import {
   drawTimes,
   isLinearizableByBruteForce,
   parseTimedOperations,
-} from '../support/hand-made-history.ts';
+} from '../support/histories.ts';
 
 /** Parses a history such as `c1 1..2 write x; c2 3..4 read x`. `read -` finds no value. */
 function parseHistory(text: string): Operation[] {

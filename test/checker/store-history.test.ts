@@ -12,7 +12,7 @@ import {
   drawTimes,
   isLinearizableByBruteForce,
   parseTimedOperations,
-} from '../support/hand-made-history.ts';
+} from '../support/histories.ts';
 
 /** Parses a history such as `c 1..2 add n 3 = 3`: client, times, command, optional answer. */
 function parseHistory(text: string): StoreOperation[] {

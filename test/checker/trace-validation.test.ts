@@ -6,12 +6,16 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { digestOf } from '../../src/beyond/store/links.ts';
+import {
+  type EventOf,
+  type TraceEvent,
+  validateTraceEvent,
+} from '../../src/beyond/trace/events.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
 import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
 import { run } from '../../src/learn/simulation/run.ts';
 import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
-import { type EventOf, type TraceEvent, validateTraceEvent } from '../../src/trace/events.ts';
-import { UIDS } from '../support/hand-made-run.ts';
+import { UIDS } from '../support/trace-builder.ts';
 
 type Json = null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { buildDiagram } from '../../src/learn/diagram/diagram.ts';
 import { renderDiagramPage } from '../../src/learn/diagram/page.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
 import { run } from '../../src/learn/simulation/run.ts';
 import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
 import {
   assertTextLayout,
   closeBrowser,

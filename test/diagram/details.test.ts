@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { buildDiagram, type Diagram } from '../../src/learn/diagram/diagram.ts';
-import { arrowKindOf, filterDiagram } from '../../src/learn/diagram/hiding.ts';
+import { arrowKindOf, filterDiagram } from '../../src/learn/diagram/filter.ts';
 import {
   formatRunTime,
   type Lane,
@@ -11,20 +11,20 @@ import {
   type Point,
   textStyleOf,
 } from '../../src/learn/diagram/layout.ts';
+import { drawOverview } from '../../src/learn/diagram/legend-and-overview.ts';
+import { renderDiagramPage } from '../../src/learn/diagram/page.ts';
+import { literalPaints, THEMES } from '../../src/learn/diagram/palette.ts';
+import { renderSvg } from '../../src/learn/diagram/picture.ts';
 import {
   NOT_STARTED_VIEW,
   type ServerView,
   viewAfterEvent,
-} from '../../src/learn/diagram/lives.ts';
-import { renderDiagramPage } from '../../src/learn/diagram/page.ts';
-import { literalPaints, THEMES } from '../../src/learn/diagram/palette.ts';
-import { renderSvg } from '../../src/learn/diagram/picture.ts';
+} from '../../src/learn/diagram/server-view.ts';
 import { formatLabel, measureText } from '../../src/learn/diagram/text.ts';
-import { drawOverview } from '../../src/learn/diagram/top.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
 import { contrast, minColourDistance } from '../support/colour-vision.ts';
-import { eventsOfStory, simulatedEvents } from '../support/drawn-runs.ts';
-import { id, TraceBuilder, update } from '../support/hand-made-run.ts';
+import { eventsOfStory, simulatedEvents } from '../support/diagram-inputs.ts';
+import { id, TraceBuilder, update } from '../support/trace-builder.ts';
 
 function layOutAll(diagram: Diagram) {
   return layOut(diagram, { from: 1, to: diagram.rows.length });

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { buildDiagram, type Diagram, type Row } from '../../src/learn/diagram/diagram.ts';
 import { renderDiagramPage } from '../../src/learn/diagram/page.ts';
@@ -24,14 +25,13 @@ import {
   wrapToWidth,
 } from '../../src/learn/diagram/text.ts';
 import type { PeerMessage } from '../../src/messages.ts';
-import { extractTimeRange } from '../../src/programs/common/piece-of-traces.ts';
 import { TraceStream } from '../../src/programs/common/read-traces.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
+import { extractTimeRange } from '../../src/programs/common/time-range.ts';
 import { contrast, minPairwiseColourDistance } from '../support/colour-vision.ts';
-import { eventsOfStory, STORY_NAMES, simulatedEvents } from '../support/drawn-runs.ts';
-import { id, TraceBuilder, update } from '../support/hand-made-run.ts';
+import { eventsOfStory, STORY_NAMES, simulatedEvents } from '../support/diagram-inputs.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT, projectUrl } from '../support/project.ts';
+import { id, TraceBuilder, update } from '../support/trace-builder.ts';
 import { splitByServer, writeFiles } from '../support/trace-files.ts';
 
 const X = update('x');
@@ -65,7 +65,7 @@ function formatCaptions({ phrases }: Row): string {
 
 /** Returns the stories whose diagrams the book shows. These also need a dark variant. */
 function shownInBook(): string[] {
-  const pages = ['src', 'test'].flatMap((name) =>
+  const pages = ['src'].flatMap((name) =>
     readdirSync(join(PROJECT, name), { recursive: true, encoding: 'utf8' })
       .filter((path) => path.endsWith('README.adoc'))
       .map((path) => join(name, path)),

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { buildDiagram } from '../../src/learn/diagram/diagram.ts';
 import { THEMES } from '../../src/learn/diagram/palette.ts';
 import { renderSvg } from '../../src/learn/diagram/picture.ts';
-import { eventsOfStory, STORY_NAMES } from '../support/drawn-runs.ts';
+import { eventsOfStory, STORY_NAMES } from '../support/diagram-inputs.ts';
 import { projectUrl } from '../support/project.ts';
 
 test('the committed diagram of every story is up to date', () => {

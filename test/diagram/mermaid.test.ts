@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildDiagram } from '../../src/learn/diagram/diagram.ts';
 import { renderMermaid } from '../../src/learn/diagram/mermaid.ts';
-import { eventsOfStory } from '../support/drawn-runs.ts';
-import { id, TraceBuilder, update } from '../support/hand-made-run.ts';
+import { eventsOfStory } from '../support/diagram-inputs.ts';
+import { id, TraceBuilder, update } from '../support/trace-builder.ts';
 
 test('the Mermaid export draws each message of a story at the point where it arrives', () => {
   const diagram = buildDiagram(eventsOfStory('01-first-round'));

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { buildDiagram, type Diagram } from '../../src/learn/diagram/diagram.ts';
 import { layOut } from '../../src/learn/diagram/layout.ts';
 import { renderDiagramPage } from '../../src/learn/diagram/page.ts';
 import { THEMES } from '../../src/learn/diagram/palette.ts';
 import { MAX_DIAGRAM_ROWS, renderSvg } from '../../src/learn/diagram/picture.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
 import {
   assertTextLayout,
   closeBrowser,
@@ -18,8 +18,8 @@ import {
   skip,
   WIDE_VIEWPORT,
 } from '../support/browser.ts';
-import { eventsOfStory, STORY_NAMES, simulatedEvents } from '../support/drawn-runs.ts';
-import { TraceBuilder, UIDS } from '../support/hand-made-run.ts';
+import { eventsOfStory, STORY_NAMES, simulatedEvents } from '../support/diagram-inputs.ts';
+import { TraceBuilder, UIDS } from '../support/trace-builder.ts';
 
 /** The limit for a large page's load time relative to a tiny page's. Measured: less than 2. */
 const MAX_LOAD_TIME_RATIO = 10;

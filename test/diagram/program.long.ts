@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
-import { simulatedEvents } from '../support/drawn-runs.ts';
+import { simulatedEvents } from '../support/diagram-inputs.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 import { splitByServer, writeFiles } from '../support/trace-files.ts';
 

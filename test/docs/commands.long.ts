@@ -81,7 +81,7 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
       `echo 'while sleep 1; do echo "$1 leads, token $LOCK_TOKEN"; done' > leader.sh`,
     ],
   },
-  'src/beyond/store/keeping-a-cluster.adoc': {
+  'src/docs/operations.adoc': {
     [client('--watch')]: start('ABC', ' --members'),
     'node --import tsx server.ts B': [NEW_DIRECTORY, ...start('AC')],
     'node --import tsx server.ts B --state-dir other': [client('B hello --wait'), ...stop('B')],

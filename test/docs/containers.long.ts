@@ -8,7 +8,7 @@ import { freePorts, LOOPBACK } from '../../src/programs/common/free-port.ts';
 import { Program, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
 
-const PAGE = readFileSync(join(PROJECT, 'src', 'shell', 'containers.adoc'), 'utf8');
+const PAGE = readFileSync(join(PROJECT, 'src/docs/containers.adoc'), 'utf8');
 
 /** A listing of the page, by its title. */
 function listing(title: string): string {

@@ -1,16 +1,16 @@
 /** Checks that the terminal lines shown in the book are lines that servers really print. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { run as simulate } from '../../src/learn/simulation/run.ts';
 import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import { ConsoleLines, plainPaint } from '../../src/trace/console.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
 import { NoShouting } from '../examples/no-shouting.ts';
 import { Tally } from '../examples/tally.ts';
 import { BREAK_IT_LISTINGS, LISTINGS, readBookFile } from '../support/book.ts';
-import { STORY_NAMES } from '../support/drawn-runs.ts';
+import { STORY_NAMES } from '../support/diagram-inputs.ts';
 
 const TERMINAL_LINE = /^[0-9]{2}:[0-9]{2}\.[0-9]{3} [A-Z] /;
 

@@ -11,9 +11,9 @@ import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { test } from 'node:test';
 import { convert, LoggerManager, MemoryLogger } from '@asciidoctor/core';
+import { validateTraceEvent } from '../../src/beyond/trace/events.ts';
 import { GOALS } from '../../src/learn/playground/goals.ts';
 import { ALL_BREAKS } from '../../src/learn/simulation/broken/all.ts';
-import { validateTraceEvent } from '../../src/trace/events.ts';
 import {
   CHAPTERS,
   CODE_SPANS,
@@ -27,7 +27,7 @@ import {
   refreshListingPart,
   splitAtElisions,
 } from '../support/book.ts';
-import { STORY_NAMES } from '../support/drawn-runs.ts';
+import { STORY_NAMES } from '../support/diagram-inputs.ts';
 import { PROJECT } from '../support/project.ts';
 
 const isFile = (path: string) => path !== '' && existsSync(join(PROJECT, path));

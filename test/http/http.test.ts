@@ -3,12 +3,12 @@
  */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { ClientPool } from '../../src/beyond/http/inner-clients.ts';
+import { ClientPool } from '../../src/beyond/http/client-pool.ts';
 import { ROUTES } from '../../src/beyond/http/routes.ts';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import { validateTraceEvent } from '../../src/beyond/trace/events.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ClientMessage } from '../../src/messages.ts';
-import { validateTraceEvent } from '../../src/trace/events.ts';
 import {
   type HttpExchange,
   keeping,

@@ -280,7 +280,8 @@ suite('a watcher', () => {
   test('gets heartbeats, which also advance its event id', async (t) => {
     const server = await startHttpFixture(t, { limits: { heartbeatMs: 20 } });
     const watcher = await watch(server, '/watch?prefix=x');
-    await server.assertExchanges(['PUT /kv/a 1', 201], ['DELETE /kv/b', 404]); // this one changes nothing
+    // This one changes nothing.
+    await server.assertExchanges(['PUT /kv/a 1', 201], ['DELETE /kv/b', 404]);
     await watcher.waitUntil(() => watcher.progress.at(-1) === 2);
     assert.deepEqual([positionOf(watcher.lastId), watcher.events], ['2', []]);
     await server.assertExchanges(['GET /watch?from=1000', 410]);

@@ -3,9 +3,9 @@
  */
 
 import { isMembersLink, type Roster } from '../../src/beyond/store/members-link.ts';
+import type { EventOf, TraceEvent } from '../../src/beyond/trace/events.ts';
 import type { RefusedReply } from '../../src/client/messages.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
-import type { EventOf, TraceEvent } from '../../src/trace/events.ts';
 
 export const MEMBERS_SITUATIONS = [
   'a server joined',

@@ -14,7 +14,7 @@
  * it yet.
  */
 import { quorumOf } from '../../src/composable-paxos.ts';
-import { BreadthFirstSearch } from '../../src/learn/simulation/explorer/reached.ts';
+import { BreadthFirstSearch } from '../../src/learn/simulation/explorer/breadth-first-search.ts';
 import { safeInstance } from '../../src/trouble/rejoin-strategy.ts';
 
 /** The bounds of the model, and the variant of the protocol to check. */

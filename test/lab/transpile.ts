@@ -10,7 +10,10 @@ import { type BuildOptions, build, type Plugin } from 'esbuild';
 
 const PROJECT = join(import.meta.dirname, '..', '..');
 /** Modules that programs load into other processes or threads. */
-const DYNAMIC_ENTRY_POINTS = ['src/programs/common/leash.ts', 'src/programs/invent/worker.ts'];
+const DYNAMIC_ENTRY_POINTS = [
+  'src/programs/common/exit-with-parent.ts',
+  'src/programs/invent/worker.ts',
+];
 /** One dependency is CommonJS, so an ESM bundle must provide `require`. */
 const REQUIRE_SHIM =
   'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);';

@@ -49,7 +49,8 @@ test('three of five EPaxos servers finish a command with too many merged depende
     { length: Math.ceil((MAX_DEPENDENCIES + 1) / 3) },
     (_, index) => `k${index}`,
   );
-  // Each of the three reports a different dependency per key, so the union exceeds MAX_DEPENDENCIES.
+  // Each of the three reports a different dependency per key, so the union exceeds
+  // MAX_DEPENDENCIES.
   for (const [turn, uid] of ['A', 'B', 'C'].entries()) {
     cluster.isolate(['A', 'B'].slice(0, turn));
     for (const key of keys) {

@@ -7,11 +7,11 @@ import { ExecutedSet, ExecutionOrder } from '../../src/beyond/leaderless/order.t
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
 import type { StatusReply } from '../../src/beyond/store/messages.ts';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
 import { generateLeaderlessSchedule } from '../../src/learn/simulation/leaderless-schedule.ts';
 import { run } from '../../src/learn/simulation/run.ts';
-import { formatStatusReport } from '../../src/programs/client/words.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
+import { formatStatusReport } from '../../src/programs/client/format.ts';
 import { skipOnWindows } from '../support/platform.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 

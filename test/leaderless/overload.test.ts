@@ -1,7 +1,7 @@
 /** EPaxos under overload: admission control, and the limits on recoveries. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { RecoveryWindow } from '../../src/beyond/leaderless/recoveries.ts';
+import { RecoveryWindow } from '../../src/beyond/leaderless/recovery-window.ts';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import { REQUEST_EXPIRY_MS } from '../../src/client/answers.ts';
 import type { PeerMessage } from '../../src/messages.ts';

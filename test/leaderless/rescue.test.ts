@@ -1,8 +1,8 @@
 /** Tests recovering the keys of an EPaxos cluster from its surviving disks. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { rescueLeaderlessKeys } from '../../src/beyond/leaderless/remains.ts';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import { rescueLeaderlessKeys } from '../../src/beyond/leaderless/rescue.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';

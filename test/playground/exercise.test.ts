@@ -4,15 +4,15 @@
  */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import {
-  LESSON_FOLLOW_UPS,
-  NEXT_BROKEN_RULE_GOALS,
-} from '../../src/learn/playground/after-lessons.ts';
 import { Exercise } from '../../src/learn/playground/exercise.ts';
 import { GOALS, THREE_SERVERS } from '../../src/learn/playground/goals.ts';
 import { checkLesson, Lesson } from '../../src/learn/playground/lesson.ts';
+import {
+  LESSON_FOLLOW_UPS,
+  NEXT_BROKEN_RULE_GOALS,
+} from '../../src/learn/playground/lesson-follow-ups.ts';
+import { runToLesson } from '../../src/learn/playground/run-to-lesson.ts';
 import { readScript } from '../../src/learn/playground/script.ts';
-import { runToLesson } from '../../src/learn/playground/tale.ts';
 
 function startExercise(name: string): Exercise {
   const goal = GOALS.find((candidate) => candidate.name === name);

@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import 'tsx'; // a reader writes TypeScript
-import { checkProtocolInWorker } from '../../src/programs/invent/judge.ts';
-import { PROGRESS, type ProtocolCheckResult } from '../../src/programs/invent/news.ts';
+import { checkProtocolInWorker } from '../../src/programs/invent/check-in-worker.ts';
+import { PROGRESS, type ProtocolCheckResult } from '../../src/programs/invent/results.ts';
 import { TEMPLATE } from '../../src/programs/invent/template.ts';
 import { checkFile } from '../../src/programs/invent/worker.ts';
 import { editedTemplate } from '../support/own-protocol.ts';

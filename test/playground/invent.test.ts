@@ -32,18 +32,18 @@ import { buildMoments } from '../../src/learn/invent/moments.ts';
 import { ownProtocol } from '../../src/learn/invent/own-protocol.ts';
 import { rolesOf } from '../../src/learn/invent/roles.ts';
 import {
+  describeFault,
+  faultTranscript,
+  formatSchedule,
+  formatTranscriptLine,
+} from '../../src/learn/invent/transcript.ts';
+import {
   type Fault,
   type Outcome,
   runAllTrials,
   runTrial,
   TRIALS,
 } from '../../src/learn/invent/trials.ts';
-import {
-  describeFault,
-  faultTranscript,
-  formatSchedule,
-  formatTranscriptLine,
-} from '../../src/learn/invent/words.ts';
 import { findMissingParts, LISTINGS, splitAtElisions } from '../support/book.ts';
 
 const OUTCOMES = ALL_CHOICES.map((choice) => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { LESSON_FOLLOW_UPS } from '../../src/learn/playground/after-lessons.ts';
+import { LESSON_FOLLOW_UPS } from '../../src/learn/playground/lesson-follow-ups.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
 import {
   copyStoryFromPage,

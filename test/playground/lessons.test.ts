@@ -5,10 +5,13 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
-import { LESSON_FOLLOW_UPS, lessonSlug } from '../../src/learn/playground/after-lessons.ts';
 import { GOALS } from '../../src/learn/playground/goals.ts';
 import { checkLesson, Lesson } from '../../src/learn/playground/lesson.ts';
-import { firstDeliveredFlight, formatStepLabel } from '../../src/learn/playground/lesson-words.ts';
+import {
+  firstDeliveredFlight,
+  formatStepLabel,
+} from '../../src/learn/playground/lesson-commands.ts';
+import { LESSON_FOLLOW_UPS, lessonSlug } from '../../src/learn/playground/lesson-follow-ups.ts';
 import {
   possibleQuorums,
   type Scene,

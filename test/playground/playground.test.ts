@@ -4,9 +4,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
 import { deflateRawSync } from 'node:zlib';
 import { Autopilot, findStopEvent, STOP_CONDITIONS } from '../../src/learn/playground/autopilot.ts';
-import { clusterSetupCommands, parseClusterSettings } from '../../src/learn/playground/choice.ts';
+import {
+  clusterSetupCommands,
+  parseClusterSettings,
+} from '../../src/learn/playground/cluster-settings.ts';
 import { availableCommands } from '../../src/learn/playground/completion.ts';
-import { trySeed } from '../../src/learn/playground/find.ts';
+import { trySeed } from '../../src/learn/playground/find-violation.ts';
 import { GOALS } from '../../src/learn/playground/goals.ts';
 import { readScript, writeScript } from '../../src/learn/playground/script.ts';
 import { encodeStoryFragment, parseFragment } from '../../src/learn/playground/share.ts';

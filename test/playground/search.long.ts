@@ -1,7 +1,7 @@
 /** Tests the playground's search, which finds a violating run and converts it into a story. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { trySeed } from '../../src/learn/playground/find.ts';
+import { trySeed } from '../../src/learn/playground/find-violation.ts';
 import { findBreak } from '../../src/learn/simulation/broken/all.ts';
 import type { Break } from '../../src/learn/simulation/broken/layers.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';

@@ -4,24 +4,24 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
 import {
-  exampleMembershipChange,
-  formatServerStatus,
-  possibleMembershipChanges,
-} from '../../src/learn/playground/labels.ts';
-import { Lesson } from '../../src/learn/playground/lesson.ts';
-import { firstDeliveredFlight } from '../../src/learn/playground/lesson-words.ts';
-import { flightToStageMessage } from '../../src/learn/playground/message-words.ts';
-import { layOutPiles, type Piles } from '../../src/learn/playground/piles.ts';
-import {
   type Box,
   cardSize,
   placeCards,
   placeMenu,
   type Size,
-} from '../../src/learn/playground/places.ts';
+} from '../../src/learn/playground/geometry.ts';
+import {
+  exampleMembershipChange,
+  formatServerStatus,
+  possibleMembershipChanges,
+} from '../../src/learn/playground/labels.ts';
+import { Lesson } from '../../src/learn/playground/lesson.ts';
+import { firstDeliveredFlight } from '../../src/learn/playground/lesson-commands.ts';
+import { flightToStageMessage } from '../../src/learn/playground/message-labels.ts';
+import { layOutPiles, type Piles } from '../../src/learn/playground/piles.ts';
 import { formatStageMessage, type MessageOnStage } from '../../src/learn/playground/scene.ts';
+import { layOutScene, sceneArea } from '../../src/learn/playground/scene-layout.ts';
 import { buildScene } from '../../src/learn/playground/scene-of-run.ts';
-import { layOutScene, sceneArea } from '../../src/learn/playground/scene-places.ts';
 import type { Card, Membership } from '../../src/learn/playground/stage.ts';
 import type { StorySession } from '../../src/learn/playground/story-session.ts';
 import { Random } from '../../src/learn/simulation/random.ts';

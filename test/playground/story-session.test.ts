@@ -11,8 +11,8 @@ import {
 import { ordinal } from '../../src/learn/playground/stage.ts';
 import { CANNOT_SPLIT_MESSAGE, StorySession } from '../../src/learn/playground/story-session.ts';
 import { Random } from '../../src/learn/simulation/random.ts';
+import { escapeStoryValue } from '../../src/learn/simulation/story/escaping.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
-import { escapeStoryValue } from '../../src/learn/simulation/story/text.ts';
 import { printable } from '../../src/trace/printable.ts';
 import {
   assertReplayed,

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { KeyValue } from '../../src/beyond/store/key-value.ts';
 import type { Outcome } from '../../src/client/session.ts';
+import type { KeyState } from '../../src/programs/client/format.ts';
 import type { SendRequest } from '../../src/programs/client/hold.ts';
 import { watchKey } from '../../src/programs/client/on-change.ts';
 import { readClientOptions } from '../../src/programs/client/options.ts';
-import type { KeyState } from '../../src/programs/client/words.ts';
 import { NEEDS_SH } from '../support/platform.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 

@@ -9,15 +9,15 @@ import { suite, test } from 'node:test';
 import type { StatusReply } from '../../src/beyond/store/messages.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Reply } from '../../src/messages.ts';
-import { readClientOptions } from '../../src/programs/client/options.ts';
-import { promptForValues } from '../../src/programs/client/prompt.ts';
-import { WaitIndicator } from '../../src/programs/client/waiting-line.ts';
-import { watchStatus } from '../../src/programs/client/watch.ts';
 import {
   formatClientReply,
   formatReplyJson,
   type ServerStatus,
-} from '../../src/programs/client/words.ts';
+} from '../../src/programs/client/format.ts';
+import { readClientOptions } from '../../src/programs/client/options.ts';
+import { promptForValues } from '../../src/programs/client/prompt.ts';
+import { WaitIndicator } from '../../src/programs/client/wait-indicator.ts';
+import { watchStatus } from '../../src/programs/client/watch.ts';
 import { LOOPBACK } from '../../src/programs/common/free-port.ts';
 import { openSocket } from '../../src/shell/net/udp-socket.ts';
 import { UsageError } from '../../src/shell/runtime/failure.ts';

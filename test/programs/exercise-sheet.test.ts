@@ -12,7 +12,7 @@ import { PROJECT } from '../support/project.ts';
 const PROGRAM = 'src/programs/exercises/exercises.ts';
 const CHAPTERS = [
   'README.adoc',
-  ...['src', 'test'].flatMap((directory) =>
+  ...['src', '.github'].flatMap((directory) =>
     readdirSync(join(PROJECT, directory), { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith('.adoc'))
       .map((name) => join(directory, name)),

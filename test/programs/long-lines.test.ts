@@ -57,7 +57,7 @@ test('linesOf counts bytes of UTF-8 without the line end, in any encoding', asyn
   }
 });
 
-test('createLineReader truncates a long line and continues, however the input is split', async () => {
+test('createLineReader truncates a long line and continues, in any chunking', async () => {
   const bytes = Buffer.from(`€€\r\nseven77\n${'€'.repeat(99)}\nlast`);
   for (const chunks of [[bytes], [...bytes].map((byte) => Buffer.of(byte))]) {
     const lines = await collectLines(createLineReader({ input: Readable.from(chunks) }, 6));
@@ -67,7 +67,7 @@ test('createLineReader truncates a long line and continues, however the input is
   }
 });
 
-test('createLineReader in a terminal obeys Ctrl-U after a long paste, and restores the mode', async () => {
+test('createLineReader obeys Ctrl-U after a long paste, and restores raw mode', async () => {
   const modes: boolean[] = [];
   const input = Object.assign(Readable.from([`${LONG_LINE}\x15short\r`]), {
     setRawMode: (isRaw: boolean) => modes.push(isRaw),

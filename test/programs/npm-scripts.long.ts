@@ -6,7 +6,7 @@ import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freePorts } from '../../src/programs/common/free-port.ts';
-import { scriptPath } from '../../src/programs/common/own-program.ts';
+import { scriptPath } from '../../src/programs/common/node-arguments.ts';
 import { SCRIPTS } from '../support/book.ts';
 import { prepareCluster, run, temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';

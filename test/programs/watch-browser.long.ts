@@ -5,9 +5,9 @@ import type { Page } from 'playwright-core';
 import { NO_RUN, renderLivePage } from '../../src/learn/diagram/page.ts';
 import { LiveServer } from '../../src/programs/watch/live-server.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
-import { simulatedEvents } from '../support/drawn-runs.ts';
-import { id, runWithTwoValues, TraceBuilder, update } from '../support/hand-made-run.ts';
-import { LivePageFixture } from '../support/live-show.ts';
+import { simulatedEvents } from '../support/diagram-inputs.ts';
+import { LivePageFixture } from '../support/live-page.ts';
+import { id, runWithTwoValues, TraceBuilder, update } from '../support/trace-builder.ts';
 
 const MARKUP = '<img src=x onerror="document.title=1"><b>&amp;</b>';
 

@@ -12,8 +12,8 @@ import {
   openPage,
   skip,
 } from '../support/browser.ts';
-import { eventsOfStory } from '../support/drawn-runs.ts';
-import { LivePageFixture } from '../support/live-show.ts';
+import { eventsOfStory } from '../support/diagram-inputs.ts';
+import { LivePageFixture } from '../support/live-page.ts';
 
 suite('The live page in a browser', { skip }, () => {
   before(openBrowser);

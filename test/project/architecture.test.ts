@@ -70,6 +70,7 @@ const TIERS: readonly (readonly string[])[] = [
   ['src/beyond/leaderless'],
   ['src/beyond'],
   ['src/trace'],
+  ['src/beyond/trace'],
   ['src/learn/checker'],
   ['src/learn/simulation', 'src/learn/diagram', 'src/shell', 'src/beyond/shell', 'src/beyond/http'],
   ['src/learn/invent', 'src/learn/playground', 'src/exports'],
@@ -117,7 +118,7 @@ function assertNoLine(
 
 test('the import scanner finds the sources, and every imported file exists', () => {
   assert.ok(PROTOCOL.length >= 10 && PORTABLE.length > PROTOCOL.length);
-  assert.ok(importsOf('src/trace/words.ts').includes('src/chain.ts'));
+  assert.ok(importsOf('src/trace/event-text.ts').includes('src/chain.ts'));
   assert.ok(importsOf('src/shell/output/chalk-paint.ts').includes('chalk'));
   assert.ok(importsOf('src/replicated-value.ts').includes('src/environment.ts'));
   for (const path of ALL) {
@@ -144,10 +145,8 @@ test('no file imports from a higher tier of the source tree', () => {
   }
 });
 
-/** These read the traces of all parts, for the checker and the diagrams. No server loads them. */
-const TRACE_READERS = ['early-events', 'events', 'format'].map((name) => `src/trace/${name}.ts`);
 const PART_ONE = SOURCE_TREE.filter((path) => {
-  return !/^src\/(?:beyond|learn|programs|exports)\//.test(path) && !TRACE_READERS.includes(path);
+  return !/^src\/(?:beyond|learn|programs|exports)\//.test(path);
 });
 
 test('part I imports only part I, including types and dynamic imports', () => {
@@ -239,9 +238,10 @@ const READING_LISTS: Readonly<Record<string, string>> = {
       turns
     src/shell/storage: json-state-file retry-while-locked state-directory storage-id-file
     src/time: steady-wall-clock suspend-aware-clock
-    src/trace: console encode fold line message-words printable recent retransmissions saying words
+    src/trace: console encode event-text fold line-content line message-text printable recent
+      retransmissions
     src/trouble: cluster-check divergence-check new-name plausibility rejoin-strategy storage-ids
-    src/wire: claims datagrams digest fields legacy-replies mismatch shapes version words
+    src/wire: claims datagrams digest fields legacy-replies mismatch shapes text-providers version
   `,
   'client.ts': `
     .: client config

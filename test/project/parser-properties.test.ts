@@ -16,17 +16,18 @@ import { KeyValue } from '../../src/beyond/store/key-value.ts';
 import { digestOf } from '../../src/beyond/store/links.ts';
 import { combineDigests, SnapshotReader, SnapshotWriter } from '../../src/beyond/store/snapshot.ts';
 import { MAX_ANSWER_LENGTH, quoteWord, splitWords } from '../../src/beyond/store/state-machine.ts';
+import { encodeTraceLine } from '../../src/beyond/trace/format.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
 import { buildDiagram, findFirstViolations } from '../../src/learn/diagram/diagram.ts';
 import { renderMermaid } from '../../src/learn/diagram/mermaid.ts';
 import { readScript } from '../../src/learn/playground/script.ts';
 import { encodeStoryFragment, parseFragment } from '../../src/learn/playground/share.ts';
-import { tellStory } from '../../src/learn/simulation/story/story.ts';
 import {
   escapeStoryLine,
   escapeStoryValue,
   unescapeStoryValue,
-} from '../../src/learn/simulation/story/text.ts';
+} from '../../src/learn/simulation/story/escaping.ts';
+import { tellStory } from '../../src/learn/simulation/story/story.ts';
 import { formatVerdict } from '../../src/learn/simulation/story/verdict.ts';
 import type { Message } from '../../src/messages.ts';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
@@ -35,10 +36,9 @@ import { Failure } from '../../src/shell/runtime/failure.ts';
 import { parseJson } from '../../src/shell/runtime/text-file.ts';
 import { JsonStateFile, parseStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { lostState, readServerState, type ServerState } from '../../src/state.ts';
-import { encodeTraceLine } from '../../src/trace/format.ts';
 import { printable } from '../../src/trace/printable.ts';
 import { ANY_UID } from '../../src/wire/shapes.ts';
-import { eventsOfStory } from '../support/drawn-runs.ts';
+import { eventsOfStory } from '../support/diagram-inputs.ts';
 import {
   data,
   storeCommand,

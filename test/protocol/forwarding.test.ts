@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MasterStoreReplica } from '../../src/beyond/store/replicas.ts';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { isUpdate, type RequestStatus } from '../../src/chain.ts';
 import { FORWARD_RETRY_MS, Forwarder, MAX_FORWARD_ATTEMPTS } from '../../src/client/forwarding.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
@@ -10,7 +11,6 @@ import type { Machine, ReplicaClass } from '../../src/learn/simulation/machine.t
 import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import type { PeerMessage } from '../../src/messages.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
 import { MAX_WAITING } from '../../src/update-queue.ts';
 import { NoShouting } from '../examples/no-shouting.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';

@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { chainOf, digestOf } from '../../src/beyond/store/links.ts';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
 import type { ProposalId, Uid } from '../../src/composable-paxos.ts';
 import type { VirtualDisk } from '../../src/learn/simulation/disk.ts';
@@ -13,7 +14,6 @@ import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas
 import { World } from '../../src/learn/simulation/world.ts';
 import { clusterName, type PeerMessage } from '../../src/messages.ts';
 import { lostState, type ServerState } from '../../src/state.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
 import { MAX_INSTANCE_LEAP, MAX_NUMBER_LEAP } from '../../src/trouble/plausibility.ts';
 import { MAX_NUMBER } from '../../src/wire/fields.ts';
 

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import type { MasterTermReport } from '../../src/client/messages.ts';
 import { LeaderTracking } from '../../src/client/tracking.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { MasterReplica, SmallMasterStoreReplica } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
 
 const UIDS = ['A', 'B', 'C'];
 const MINUTE_MS = 60_000;

@@ -1,6 +1,7 @@
 /** Tests `BackoffResolution`: backoff and takeover in slow networks, and timer cleanup. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import type { Link } from '../../src/chain.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
@@ -8,7 +9,6 @@ import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas
 import { World } from '../../src/learn/simulation/world.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { BackoffResolution } from '../../src/resolution-strategy.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
@@ -173,7 +173,8 @@ test('after an empty round, a prepare causes no takeover until the next instance
 
 for (const when of ['during', 'after']) {
   test(`a server that accepts a value ${when} its empty round takes over again`, () => {
-    const server = new ReplicaHarness(PlainReplica, [...UIDS, 'D']); // two acceptances are no quorum
+    // Two acceptances are no quorum.
+    const server = new ReplicaHarness(PlainReplica, [...UIDS, 'D']);
     server.replica.start();
     const prepare = takeOver(server);
     assert.ok(prepare);

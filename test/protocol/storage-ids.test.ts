@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import fc from 'fast-check';
 import { quorumOf, type Uid } from '../../src/composable-paxos.ts';
-import { generateScheduleFor } from '../../src/learn/simulation/draw.ts';
+import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import { run } from '../../src/learn/simulation/run.ts';
 import { StorageIdExchange } from '../../src/shell/net/storage-id-exchange.ts';
 import {

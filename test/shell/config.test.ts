@@ -7,7 +7,7 @@ import { suite, test } from 'node:test';
 import { DEFAULT_CLUSTER } from '../../config.ts';
 import { describeKind, findTraitConflict, type Kind, TRAITS } from '../../src/beyond/kinds.ts';
 import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
-import { findByName } from '../../src/programs/common/named.ts';
+import { findByName } from '../../src/programs/common/find-by-name.ts';
 import { addressOf, parseCluster, readClusterFile } from '../../src/shell/config/cluster-file.ts';
 import { describeBindError } from '../../src/shell/net/udp-socket.ts';
 import { wantsColour } from '../../src/shell/output/terminal.ts';
@@ -259,7 +259,7 @@ test('an unknown name in an option is rejected, with similar names as suggestion
   }
 });
 
-test('findTraitConflict rejects incompatible cluster traits, and describeKind names valid ones', () => {
+test('findTraitConflict rejects conflicting traits, and describeKind names valid ones', () => {
   const kinds: readonly (readonly [Kind, says: string])[] = [
     [{}, 'servers without leases'],
     [{ leases: true, store: true, members: true }, 'stores with leases, whose members change'],

@@ -4,6 +4,12 @@ import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
 import chalk from 'chalk';
 import type { StatusReply } from '../../src/beyond/store/messages.ts';
+import {
+  type Decision,
+  type EnvironmentEvent,
+  savedEvent,
+  type TraceEvent,
+} from '../../src/beyond/trace/events.ts';
 import { EMPTY_CHAIN, type Link } from '../../src/chain.ts';
 import type { ChosenReply, ValueReply } from '../../src/client/messages.ts';
 import type { ProposalId, Uid } from '../../src/composable-paxos.ts';
@@ -18,12 +24,6 @@ import type {
 import { chalkPaint } from '../../src/shell/output/chalk-paint.ts';
 import { lostState, type ServerState } from '../../src/state.ts';
 import { ConsoleLines, type Paint, plainPaint, type TimeStyle } from '../../src/trace/console.ts';
-import {
-  type Decision,
-  type EnvironmentEvent,
-  savedEvent,
-  type TraceEvent,
-} from '../../src/trace/events.ts';
 import { columnsOf, printable, shorten } from '../../src/trace/printable.ts';
 import { MAX_NUMBER } from '../../src/wire/fields.ts';
 

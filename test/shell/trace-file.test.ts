@@ -13,6 +13,7 @@ import {
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { readServerOptions } from '../../src/beyond/shell/server-options.ts';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { run } from '../../src/learn/simulation/run.ts';
 import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { checkTraces } from '../../src/programs/check/traces.ts';
@@ -20,10 +21,9 @@ import { readTraces, TraceStream } from '../../src/programs/common/read-traces.t
 import { TraceReader } from '../../src/programs/common/trace-reader.ts';
 import { appendCrashEvent, TraceFile } from '../../src/shell/output/trace-file.ts';
 import { lostState } from '../../src/state.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
-import { eventsOfStory } from '../support/drawn-runs.ts';
-import { UIDS } from '../support/hand-made-run.ts';
+import { eventsOfStory } from '../support/diagram-inputs.ts';
 import { temporaryDirectory } from '../support/processes.ts';
+import { UIDS } from '../support/trace-builder.ts';
 
 const EVENT: TraceEvent = { at: 1, server: 'A', turn: 1, event: 'stop' };
 const LINE = `${JSON.stringify(EVENT)}\n`;

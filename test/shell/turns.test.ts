@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { performance } from 'node:perf_hooks';
 import { suite, test } from 'node:test';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { Turns } from '../../src/shell/runtime/turns.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
 
 suite('Turns', () => {
   test('stamp each event with the turn number, the server and the time', () => {

@@ -6,6 +6,7 @@ import { suite, type TestContext, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { encodeDatagram } from '../../src/beyond/datagrams.ts';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { LocalMessenger } from '../../src/exports/shell/messengers.ts';
 import type { PeerMessage, Reply } from '../../src/messages.ts';
 import { type Cluster, parseCluster } from '../../src/shell/config/cluster-file.ts';
@@ -22,7 +23,6 @@ import { openSocket, SEND_BUFFER_BYTES } from '../../src/shell/net/udp-socket.ts
 import { UdpTransport } from '../../src/shell/net/udp-transport.ts';
 import { Throttle } from '../../src/shell/runtime/throttle.ts';
 import { Turns } from '../../src/shell/runtime/turns.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
 import { freePort, hasIpv6 } from '../support/processes.ts';
 
 const HOST = '127.0.0.1';

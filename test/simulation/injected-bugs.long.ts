@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ALL_BREAKS } from '../../src/learn/simulation/broken/all.ts';
-import { COMPACTION_BREAKS } from '../../src/learn/simulation/broken/forgetting.ts';
+import { COMPACTION_BREAKS } from '../../src/learn/simulation/broken/compaction.ts';
 import { MAX_SEEDS_PER_BREAK } from '../../src/learn/simulation/broken/layers.ts';
-import { generateScheduleFor } from '../../src/learn/simulation/draw.ts';
+import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import { minimise } from '../../src/learn/simulation/minimise.ts';
 import { run } from '../../src/learn/simulation/run.ts';
 

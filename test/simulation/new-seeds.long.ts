@@ -4,7 +4,7 @@ import { performance } from 'node:perf_hooks';
 import { test } from 'node:test';
 import { describeKind } from '../../src/beyond/kinds.ts';
 import { flagsForKind } from '../../src/beyond/shell/kind-flags.ts';
-import { generateScheduleFor } from '../../src/learn/simulation/draw.ts';
+import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import { run } from '../../src/learn/simulation/run.ts';
 
 const SECONDS = 60;

@@ -5,7 +5,7 @@ import { describeKind } from '../../src/beyond/kinds.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Environment } from '../../src/environment.ts';
 import { findBreak } from '../../src/learn/simulation/broken/all.ts';
-import { generateScheduleFor } from '../../src/learn/simulation/draw.ts';
+import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { run, type Variant } from '../../src/learn/simulation/run.ts';
 import { generateSchedule } from '../../src/learn/simulation/schedule.ts';

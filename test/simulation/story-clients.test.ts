@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { contradictedEvents } from '../../src/learn/playground/contradiction.ts';
 import { tellStory } from '../../src/learn/simulation/story/story.ts';
-import { assertBreakYieldsStory } from '../support/found-story.ts';
+import { assertBreakYieldsStory } from '../support/break-story.ts';
 
 /** "hello" is chosen, but C has not heard of it. */
 const CHOSEN = `

@@ -1,6 +1,6 @@
 /**
- * Tests the store's client table (`ClientTable`), which deduplicates requests: each request is applied
- * once, and a retry gets the same answer.
+ * Tests the store's client table (`ClientTable`), which deduplicates requests: each request is
+ * applied once, and a retry gets the same answer.
  */
 
 import assert from 'node:assert/strict';

@@ -12,7 +12,7 @@ import {
   startCluster,
   temporaryDirectory,
 } from '../support/processes.ts';
-import { generateStoreStates } from '../support/states-of-a-store.ts';
+import { generateStoreStates } from '../support/store-states.ts';
 
 const PRINTER = 'src/programs/journal.ts';
 

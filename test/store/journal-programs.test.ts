@@ -7,7 +7,7 @@ import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
 import { mergeTraces } from '../../src/learn/checker/merge.ts';
 import { checkTraces } from '../../src/programs/check/traces.ts';
 import { type Cluster, run, startCluster, temporaryDirectory } from '../support/processes.ts';
-import { generateStoreStates } from '../support/states-of-a-store.ts';
+import { generateStoreStates } from '../support/store-states.ts';
 
 const PRINTER = 'src/programs/journal.ts';
 

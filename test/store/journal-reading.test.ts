@@ -9,7 +9,7 @@ import { JournalGapError } from '../../src/beyond/store/journal-lines.ts';
 import type { FileSystem } from '../../src/shell/storage/state-directory.ts';
 import { lostState, type ServerState } from '../../src/state.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
-import { generateStoreStates } from '../support/states-of-a-store.ts';
+import { generateStoreStates } from '../support/store-states.ts';
 
 function stateAt(instanceNumber: number, overrides: Partial<ServerState> = {}): ServerState {
   return { ...lostState('A', ['A']), votesFrom: 1, instanceNumber, ...overrides };

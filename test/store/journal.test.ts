@@ -16,7 +16,7 @@ import { EMPTY_CHAIN } from '../../src/chain.ts';
 import { UNTOUCHED } from '../../src/composable-paxos.ts';
 import type { ServerState } from '../../src/state.ts';
 import { NEWER_VERSION_MESSAGE } from '../../src/wire/version.ts';
-import { generateStoreStates } from '../support/states-of-a-store.ts';
+import { generateStoreStates } from '../support/store-states.ts';
 
 const STATE: ServerState = {
   uid: 'A',
@@ -325,7 +325,8 @@ suite('The journal of a long log', () => {
 });
 
 const invalidContentError = (line: number) => ({
-  message: `line ${line} has a valid checksum but invalid content; perhaps ${NEWER_VERSION_MESSAGE}`,
+  message:
+    `line ${line} has a valid checksum but invalid content; ` + `perhaps ${NEWER_VERSION_MESSAGE}`,
 });
 
 suite('A loaded journal', () => {

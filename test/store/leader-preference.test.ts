@@ -1,7 +1,7 @@
 /** Tests that a preferred master leads whenever it can, and blocks no other server otherwise. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { withPreferredMaster } from '../../src/beyond/store/preference.ts';
+import { withPreferredMaster } from '../../src/beyond/store/leader-preference.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
 import { Random } from '../../src/learn/simulation/random.ts';

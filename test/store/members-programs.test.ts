@@ -1,9 +1,9 @@
 /** End-to-end test of reconfiguration: real processes join, leave, and are killed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
 import {
   assertPrints,
   client,

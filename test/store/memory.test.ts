@@ -8,7 +8,7 @@ import { keeping, StoreReplica } from '../../src/beyond/store/replicas.ts';
 import { Watch } from '../../src/beyond/store/watch.ts';
 import type { RefusedReply } from '../../src/client/messages.ts';
 import type { Environment } from '../../src/environment.ts';
-import { formatStatusReport } from '../../src/programs/client/words.ts';
+import { formatStatusReport } from '../../src/programs/client/format.ts';
 import { toLegacyReply } from '../../src/wire/legacy-replies.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 

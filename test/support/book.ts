@@ -19,8 +19,8 @@ export interface Listing {
   readonly text: string;
 }
 
-/** The paths of the README and of all chapters under `src/` and `test/`. */
-export const CHAPTERS = ['README.adoc', ...findChapters('src'), ...findChapters('test')];
+/** The paths of the README and of all chapters under `src/` and `.github/`. */
+export const CHAPTERS = ['README.adoc', ...findChapters('src'), ...findChapters('.github')];
 export const LISTINGS = CHAPTERS.flatMap(parseListings);
 /** The "Break it" listings, which show a story's output after the reader has changed the source. */
 export const BREAK_IT_LISTINGS = LISTINGS.filter(({ title }) => title.startsWith('Break it: '));

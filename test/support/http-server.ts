@@ -20,6 +20,7 @@ import { ROUTES } from '../../src/beyond/http/routes.ts';
 import { DEFAULT_HTTP_LIMITS, type HttpLimits, HttpServer } from '../../src/beyond/http/server.ts';
 import { StoreReplica } from '../../src/beyond/store/replicas.ts';
 import { Watch } from '../../src/beyond/store/watch.ts';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Environment } from '../../src/environment.ts';
 import { SmallStoreReplica } from '../../src/learn/simulation/replicas.ts';
@@ -27,7 +28,6 @@ import { freePort, LOOPBACK } from '../../src/programs/common/free-port.ts';
 import type { ReplicatedValue } from '../../src/replicated-value.ts';
 import { Turns } from '../../src/shell/runtime/turns.ts';
 import type { ServerState } from '../../src/state.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
 import { findOpenApiMismatches } from './openapi-check.ts';
 
 /** The replica class that `--http` uses. */

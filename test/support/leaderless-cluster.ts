@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
 import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import type { ClientMessage, PeerMessage } from '../../src/messages.ts';
-import type { TraceEvent } from '../../src/trace/events.ts';
 
 /** Servers (three by default) on a fault-free network, with a record of replies to clients. */
 export class Cluster {

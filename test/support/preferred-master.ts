@@ -1,6 +1,6 @@
 /** Simulator runs with all faults enabled, in which every server prefers B as master. */
 import assert from 'node:assert/strict';
-import { withPreferredMaster } from '../../src/beyond/store/preference.ts';
+import { withPreferredMaster } from '../../src/beyond/store/leader-preference.ts';
 import {
   fixedMembersReplicaClass,
   type MasterReplica,

@@ -9,7 +9,7 @@ import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { freePorts } from '../../src/programs/common/free-port.ts';
-import { scriptPath } from '../../src/programs/common/own-program.ts';
+import { scriptPath } from '../../src/programs/common/node-arguments.ts';
 import { readBookFile } from './book.ts';
 import { freeTcpPort } from './http-cluster.ts';
 import { LONG_TEST_TIMEOUT_MS, temporaryDirectory } from './processes.ts';

@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import type { TraceEvent } from '../../src/trace/events.ts';
-import { UIDS } from './hand-made-run.ts';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { temporaryDirectory } from './processes.ts';
+import { UIDS } from './trace-builder.ts';
 
 /** Formats values as NDJSON: one JSON value per line. */
 export function toNdjson(values: readonly unknown[]): string {

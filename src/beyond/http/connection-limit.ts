@@ -7,7 +7,7 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { countFreeDescriptors } from './file-descriptors.ts';
-import { HttpError } from './problem.ts';
+import { HttpError } from './http-error.ts';
 
 /**
  * Closing a socket with unread data resets the connection, and the client may lose the answer. So a

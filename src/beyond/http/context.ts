@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
 import type { RequestId } from '../../chain.ts';
 import type { Watch } from '../store/watch.ts';
-import type { ClientPool } from './inner-clients.ts';
+import type { ClientPool } from './client-pool.ts';
 
 /** The HTTP server's counters, for `/metrics`. */
 export interface HttpCounters {

@@ -33,12 +33,12 @@ import {
   METHODS,
 } from './admission.ts';
 import { RequestBody } from './body.ts';
+import { ClientPool } from './client-pool.ts';
 import { ConnectionLimit } from './connection-limit.ts';
 import type { HttpResponse, RequestContext, ServedReplica } from './context.ts';
 import { corsHeaders, isPreflight } from './cors.ts';
 import { DeadConnectionDetector, type TcpTableReader } from './dead-connections.ts';
-import { ClientPool } from './inner-clients.ts';
-import { HttpError } from './problem.ts';
+import { HttpError } from './http-error.ts';
 import { unavailableError } from './store-requests.ts';
 import { parseTarget, type RequestTarget } from './target.ts';
 

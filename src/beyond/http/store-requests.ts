@@ -5,9 +5,9 @@ import { FNV_OFFSET, mixText } from '../../wire/digest.ts';
 import { encodedBytes, MAX_VALUE_BYTES } from '../../wire/fields.ts';
 import { unbatchLink } from '../store/links.ts';
 import type { FoundReply } from '../store/messages.ts';
+import type { PoolResult } from './client-pool.ts';
 import type { HttpResponse, RequestContext, ServedReplica } from './context.ts';
-import type { PoolResult } from './inner-clients.ts';
-import { HttpError, requestIdHeader } from './problem.ts';
+import { HttpError, requestIdHeader } from './http-error.ts';
 
 /** How long a response may wait for this server to learn an instance that is already chosen. */
 const APPLY_TIMEOUT_MS = 1_000;
@@ -23,7 +23,9 @@ export interface AppliedCommand {
   readonly requestId: string;
 }
 
-/** Submits a command and waits for its answer. Throws a `HttpError` if it is refused or times out. */
+/**
+ * Submits a command and waits for its answer. Throws a `HttpError` if it is refused or times out.
+ */
 export async function submitCommand(
   context: RequestContext,
   value: string,

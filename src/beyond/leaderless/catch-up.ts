@@ -14,7 +14,7 @@ import { IMPLAUSIBLE_PREFIX } from '../../trouble/plausibility.ts';
 import type { IncomingSnapshot } from '../store/incoming-snapshot.ts';
 import type { SnapshotChunk, SnapshotRequest } from '../store/messages.ts';
 import { chunkAt } from '../store/snapshot.ts';
-import { SnapshotDownload } from '../store/snapshot-reading.ts';
+import { SnapshotDownload } from '../store/snapshot-download.ts';
 import type { Compaction, LeaderlessStateBuilder, SavedInstances } from './compaction.ts';
 import type { Progress } from './messages.ts';
 

@@ -14,8 +14,8 @@
  * known so far comes before it, and every new one comes after it. So all servers have the same
  * state there. That is why snapshots and reads of all keys happen at barriers.
  *
- * For each place, `ConflictIndex` tracks the dependencies of the next command there. Of the executed
- * instances, the last one is enough: it comes after all earlier ones.
+ * For each place, `ConflictIndex` tracks the dependencies of the next command there. Of the
+ * executed instances, the last one is enough: it comes after all earlier ones.
  */
 
 import { parseRequestId } from '../../chain.ts';

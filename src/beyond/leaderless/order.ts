@@ -1,5 +1,6 @@
 /**
- * `ExecutionOrder`: the execution algorithm of EPaxos. It orders commands by their dependency graph.
+ * `ExecutionOrder`: the execution algorithm of EPaxos. It orders commands by their dependency
+ * graph.
  *
  * Each committed command lists its dependencies (`after`), and all servers see the same lists. A
  * command waits until its dependencies are committed, and their dependencies, and so on.

@@ -1,11 +1,11 @@
 /**
- * `Recovery`: timeouts, retransmission and recovery for EPaxos. It makes every instance commit, even
- * if messages are lost or the instance's owner (its command leader) crashes.
+ * `Recovery`: timeouts, retransmission and recovery for EPaxos. It makes every instance commit,
+ * even if messages are lost or the instance's owner (its command leader) crashes.
  *
  * The owner retransmits until enough servers have answered. Another server that knows of the
  * instance but hears nothing more about it starts recovery after a timeout. So commands that depend
  * on those of a crashed owner do not wait long. A server whose round is refused backs off for a
- * random time. `recoveries.ts` limits these rounds, so that they cannot overload a cluster.
+ * random time. `recovery-window.ts` limits these rounds, so that they cannot overload a cluster.
  *
  * An owner waits a few measured round-trip times for a fast quorum before it takes the slow path.
  * So the timeout is milliseconds on a local network, and longer between continents.
@@ -17,7 +17,7 @@ import type { Constructor } from '../../replicated-value.ts';
 import type { Leaderless } from './leaderless.ts';
 import type { EpaxosLink } from './links.ts';
 import type { PreAccept } from './messages.ts';
-import { RecoveryWindow } from './recoveries.ts';
+import { RecoveryWindow } from './recovery-window.ts';
 
 /** How often a server checks the instances that are open. */
 const CHECK_INTERVAL_MS = 10;

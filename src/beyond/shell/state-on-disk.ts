@@ -21,8 +21,8 @@ export function readStateOnDisk(directory: string, uid: Uid): ServerState | null
 }
 
 /**
- * Reads a state like `readStateOnDisk`, but accepts a journal with a gap, as in a copy that was made
- * while the server wrote. The state is then that before the gap, which the caller must report.
+ * Reads a state like `readStateOnDisk`, but accepts a journal with a gap, as in a copy that was
+ * made while the server wrote. The state is then that before the gap, which the caller must report.
  */
 export function readStateInBackup(
   directory: string,

@@ -21,7 +21,7 @@ import type { IncomingSnapshot } from './incoming-snapshot.ts';
 import type { LogOnDisk } from './log.ts';
 import type { LogSender } from './log-sender.ts';
 import type { LinksMessage, SnapshotChunk } from './messages.ts';
-import { SnapshotDownload } from './snapshot-reading.ts';
+import { SnapshotDownload } from './snapshot-download.ts';
 
 /** The number of `links` messages after which the state is saved: half a window. */
 const MESSAGES_PER_SAVE = 8;

@@ -9,7 +9,7 @@ import {
   MAX_VOTERS,
   type MembersChange,
 } from './messages.ts';
-import { newNameFor } from './new-name.ts';
+import { newNameFor } from './server-names.ts';
 
 type MemberState = Pick<MembersLink, 'members' | 'used'>;
 

@@ -5,8 +5,8 @@
  * servers must produce the same text, even during a rolling upgrade. **Never change a template in
  * `TEMPLATES`.** New templates may be added for new commands.
  *
- * People can read the text as it is. Programs parse it into code and data with `parseResult`, and may
- * word it differently.
+ * People can read the text as it is. Programs parse it into code and data with `parseResult`, and
+ * may word it differently.
  */
 
 /** A version of a key, like 17 or 17.2. */

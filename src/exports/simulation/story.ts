@@ -1,9 +1,9 @@
 /** Compatibility entry point: the story classes of version 1.1, with a method per request type. */
 import type { Uid } from '../../composable-paxos.ts';
 import { StoryActions as CurrentStoryActions } from '../../learn/simulation/story/actions.ts';
+import { unescapeStoryValue } from '../../learn/simulation/story/escaping.ts';
 import { parseMembersChange } from '../../learn/simulation/story/grammar.ts';
 import { StoryTeller as CurrentStoryTeller } from '../../learn/simulation/story/story.ts';
-import { unescapeStoryValue } from '../../learn/simulation/story/text.ts';
 import type { Constructor } from '../../replicated-value.ts';
 
 export * from '../../learn/simulation/story/story.ts';

@@ -1,8 +1,8 @@
-export * from '../../trace/events.ts';
+export * from '../../beyond/trace/events.ts';
 export {
   /** @deprecated Use `validateTraceEvent`. */
   validateTraceEvent as wrongInEvent,
-} from '../../trace/events.ts';
+} from '../../beyond/trace/events.ts';
 export type {
   /** @deprecated Use `EnvironmentEvent`. */
   EnvironmentEvent as WorldEvent,

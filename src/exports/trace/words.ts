@@ -1,5 +1,18 @@
 /** Compatibility entry point: everything that `trace/words.ts` exported in earlier releases. */
-export * from '../../trace/message-words.ts';
+
+export * from '../../trace/event-text.ts';
+export {
+  /** @deprecated Use `DecisionCause`. */
+  type DecisionCause as Occasion,
+  /** @deprecated Use `eventContent`. */
+  eventContent as sayEvent,
+} from '../../trace/event-text.ts';
+export type {
+  LineContent,
+  /** @deprecated Use `LineContent`. */
+  LineContent as Saying,
+} from '../../trace/line-content.ts';
+export * from '../../trace/message-text.ts';
 export {
   /** @deprecated Use `lastAcceptedText`. */
   lastAcceptedText as acceptedBefore,
@@ -11,23 +24,11 @@ export {
   replyContent as sayReply,
   /** @deprecated Use `sentMessageContent`. */
   sentMessageContent as saySent,
-} from '../../trace/message-words.ts';
-export type {
-  LineContent,
-  /** @deprecated Use `LineContent`. */
-  LineContent as Saying,
-} from '../../trace/saying.ts';
-export * from '../../trace/words.ts';
-export {
-  /** @deprecated Use `DecisionCause`. */
-  type DecisionCause as Occasion,
-  /** @deprecated Use `eventContent`. */
-  eventContent as sayEvent,
-} from '../../trace/words.ts';
+} from '../../trace/message-text.ts';
 export type {
   /** @deprecated Use `LineText`. */
   LineText as Words,
   LineTone,
   /** @deprecated Use `LineTone`. */
   LineTone as Mood,
-} from '../../wire/words.ts';
+} from '../../wire/text-providers.ts';

@@ -1,6 +1,6 @@
 /** The entry point of the page. Its Web Workers run the same script: see `worker.ts`. */
-import { runLargeTrials } from '../invent/page/trying.ts';
-import { runViolationSearch } from '../playground/page/finder.ts';
+import { runLargeTrials } from '../invent/page/trial-runner.ts';
+import { runViolationSearch } from '../playground/page/search-worker.ts';
 import { showPage } from './routes.ts';
 
 if (typeof document === 'undefined') {

@@ -2,8 +2,8 @@
 import { declareVariables, THEMES, type ThemeName } from '../diagram/palette.ts';
 import { FONT_FAMILY } from '../diagram/text.ts';
 import { INVENT_CONTAINERS, INVENT_STYLE } from '../invent/page-html.ts';
-import { pxToRem } from '../playground/growing.ts';
 import { LESSON_STYLE } from '../playground/lesson-style.ts';
+import { pxToRem } from '../playground/px-to-rem.ts';
 import { STAGE_STYLE } from '../playground/stage-style.ts';
 
 /**

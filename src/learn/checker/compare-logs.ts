@@ -2,9 +2,10 @@
  * Checks that all servers have the same log and the same state. It compares what their traces
  * report: the links by which they advanced, and the digests of their state.
  */
+
+import type { Decision, TraceEvent } from '../../beyond/trace/events.ts';
 import type { Link } from '../../chain.ts';
-import type { Decision, TraceEvent } from '../../trace/events.ts';
-import { formatValue } from '../../trace/words.ts';
+import { formatValue } from '../../trace/event-text.ts';
 
 /** One server's log, as its trace reports it. */
 export class TracedLog {

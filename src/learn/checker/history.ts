@@ -15,8 +15,8 @@ export interface History {
 }
 
 /**
- * Returns why the history is not linearizable, or null if it is. Throws `UndecidedError` if the search
- * is too large.
+ * Returns why the history is not linearizable, or null if it is. Throws `UndecidedError` if the
+ * search is too large.
  */
 export function findHistoryContradiction({ operations, ofStore }: History): string | null {
   return findContradiction(operations) ?? findStoreContradiction(ofStore);

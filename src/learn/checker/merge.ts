@@ -1,7 +1,8 @@
 /** Merges the traces of several servers, each stamped by its own clock, into one causal order. */
+
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
-import type { TraceEvent } from '../../trace/events.ts';
 import { RecentMap } from '../../trace/recent.ts';
 
 /** The maximum lookahead in a trace, in events, when searching for the send of a datagram. */

@@ -73,8 +73,8 @@ const MAX_COMPARISONS = 10_000_000;
 
 /**
  * Checks the history of one register whose initial value is null. Returns null if it is
- * linearizable, or else a sentence that names the conflicting operations. Throws `UndecidedError` if the
- * search is too large, which is possible only if a value is written more than once.
+ * linearizable, or else a sentence that names the conflicting operations. Throws `UndecidedError`
+ * if the search is too large, which is possible only if a value is written more than once.
  */
 export function findContradiction(history: readonly Operation[]): string | null {
   return new Sweep(history).run();

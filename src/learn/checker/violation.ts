@@ -1,8 +1,8 @@
 /** Formats a violation of an invariant: its number, name and statement, and where it happened. */
 
+import { formatId } from '../../trace/event-text.ts';
 import { instanceOf } from '../../trace/fold.ts';
 import { formatTime } from '../../trace/line.ts';
-import { formatId } from '../../trace/words.ts';
 import { INVARIANTS } from './invariants/all.ts';
 import type { Violation } from './invariants/checker.ts';
 

@@ -5,13 +5,16 @@
  * A row is one turn of one server. Turns with nothing to show get no row, and neither do sync
  * messages between servers that are caught up.
  */
+
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
-import type { TraceEvent } from '../../trace/events.ts';
+import { formatId, type LineText } from '../../trace/event-text.ts';
 import { findResumedStates } from '../../trace/fold.ts';
-import { formatId, type LineText } from '../../trace/words.ts';
 import { INVARIANTS } from '../checker/invariants/all.ts';
 import { Invariants, type Violation } from '../checker/invariants/checker.ts';
+import { type Caption, CaptionWriter, isRefusal } from './captions.ts';
+import { MAX_HUES } from './palette.ts';
 import {
   NOT_STARTED_VIEW,
   type ServerRole,
@@ -19,10 +22,8 @@ import {
   viewAfterCrash,
   viewAfterEvent,
   viewWithMasterBelief,
-} from './lives.ts';
-import { MAX_HUES } from './palette.ts';
+} from './server-view.ts';
 import { type Datagram, groupIntoTurns, type Turn, type Turns } from './turns.ts';
-import { type Caption, CaptionWriter, isRefusal } from './words.ts';
 
 export interface Diagram {
   /** All servers of the cluster, in order. */

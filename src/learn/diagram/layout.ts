@@ -8,9 +8,9 @@
  * get, and long labels are wrapped.
  */
 import type { Uid } from '../../composable-paxos.ts';
+import type { Caption, CaptionEmphasis, Icon } from './captions.ts';
 import type { Arrow, Diagram, Row } from './diagram.ts';
 import { fitLabel, formatLabel, measureText, type TextStyle } from './text.ts';
-import type { Caption, CaptionEmphasis, Icon } from './words.ts';
 
 export interface Lane {
   readonly uid: Uid;

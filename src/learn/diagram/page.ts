@@ -4,11 +4,11 @@
  * makes no network requests, except that a live page subscribes to updates from its server.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { formatId } from '../../trace/words.ts';
+import { formatId } from '../../trace/event-text.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
 import { formatViolationHeadline, formatViolationLocation } from '../checker/violation.ts';
 import { buildDiagram, type Diagram, invariantNameOf } from './diagram.ts';
-import { ARROW_KINDS } from './hiding.ts';
+import { ARROW_KINDS } from './filter.ts';
 import {
   formatRunTime,
   formatTimeOfDay,
@@ -17,9 +17,9 @@ import {
   layOut,
   type PlacedRow,
 } from './layout.ts';
+import { drawLegend, drawOverview } from './legend-and-overview.ts';
 import type { LatestPart } from './live-run.ts';
 import { LIVE_SCRIPT } from './live-script.ts';
-import { NOT_STARTED_VIEW, type ServerView } from './lives.ts';
 import { PAGE_SCRIPT, type PageData } from './page-script.ts';
 import { pageStyle } from './page-style.ts';
 import { declareVariables, THEMES, type ThemeName, variablePaints } from './palette.ts';
@@ -29,9 +29,9 @@ import {
   formatDiagramTitle,
   MAX_DIAGRAM_ROWS,
 } from './picture.ts';
+import { NOT_STARTED_VIEW, type ServerView } from './server-view.ts';
 import { drawLaneHeaders, drawLayers, drawPatterns, px, type SvgPart } from './svg.ts';
 import { escapeXml, FONT_FAMILY, formatLabel } from './text.ts';
-import { drawLegend, drawOverview } from './top.ts';
 
 const PAINTS = variablePaints();
 /** A longer value is cut off in the panel. */
@@ -55,7 +55,8 @@ export function renderDiagramPage(
   window = defaultWindow(diagram),
 ): string {
   const shown = describeRowRange(diagram, window);
-  const notice = `The picture shows ${shown}: at most ${MAX_DIAGRAM_ROWS}, unless more are asked for.`;
+  const limit = `at most ${MAX_DIAGRAM_ROWS}, unless more are asked for`;
+  const notice = `The picture shows ${shown}: ${limit}.`;
   return renderDocument(layOut(diagram, window), theme, {
     notice: shown === null ? '' : notice,
     rowsBefore: null,
@@ -91,12 +92,14 @@ export function renderLivePage(latest: LatestPart, notes = '', errors = ''): str
 
 function describeEarlierViolation(violation: Violation): string {
   const where = formatViolationLocation(violation);
-  return `Before this part, ${formatViolationHeadline(violation.invariant)}. At ${where}: ${violation.why}.`;
+  const headline = formatViolationHeadline(violation.invariant);
+  return `Before this part, ${headline}. At ${where}: ${violation.why}.`;
 }
 
 function renderDocument(layout: Layout, theme: ThemeName | null, messages: PageMessages): string {
   const isLive = messages.rowsBefore !== null;
   const before = messages.rowsBefore ?? 0;
+  const dataJson = toScriptSafeJson({ ...buildPageData(layout), before });
   return `${[
     '<!doctype html>',
     '<html lang="en">',
@@ -114,7 +117,7 @@ function renderDocument(layout: Layout, theme: ThemeName | null, messages: PageM
     `<aside><div id="panel">\n${renderPanel(layout, messages)}\n</div></aside>`,
     '</main>',
     ...(isLive ? ['<a id="newest" href="#newest" hidden>to the newest row</a>'] : []),
-    `<script type="application/json" id="data">${toScriptSafeJson({ ...buildPageData(layout), before })}</script>`,
+    `<script type="application/json" id="data">${dataJson}</script>`,
     `<script type="module">${PAGE_SCRIPT}${isLive ? LIVE_SCRIPT : ''}</script>`,
     '</body>',
     '</html>',

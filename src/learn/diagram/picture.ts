@@ -2,17 +2,17 @@
 
 import type { Diagram } from './diagram.ts';
 import { layOut, type RowRange } from './layout.ts';
+import { drawLegend, drawOverview } from './legend-and-overview.ts';
 import { literalPaints, type Theme } from './palette.ts';
 import { drawLaneHeaders, drawPatterns, drawRows, drawText, px, type SvgPart } from './svg.ts';
 import { escapeXml, FONT_FAMILY } from './text.ts';
-import { drawLegend, drawOverview } from './top.ts';
 
 /** More rows than this are drawn only on request. */
 export const MAX_DIAGRAM_ROWS = 2_000;
 
 /**
- * Returns the rows to draw by default: all of them, up to `MAX_DIAGRAM_ROWS`. Of a longer run it picks the
- * rows around the first violation, or else the first rows.
+ * Returns the rows to draw by default: all of them, up to `MAX_DIAGRAM_ROWS`. Of a longer run it
+ * picks the rows around the first violation, or else the first rows.
  */
 export function defaultWindow({ rows, violations }: Diagram): RowRange {
   const last = rows.length;

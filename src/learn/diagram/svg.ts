@@ -3,9 +3,10 @@
  * backed by the background colour, so that arrows pass behind it.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import type { LineText } from '../../trace/words.ts';
+import type { LineText } from '../../trace/event-text.ts';
+import type { Icon } from './captions.ts';
 import type { Arrow, Diagram, RoleSpan, Row } from './diagram.ts';
-import { arrowKindOf } from './hiding.ts';
+import { arrowKindOf } from './filter.ts';
 import {
   iconWidth,
   type Layout,
@@ -18,7 +19,6 @@ import {
 } from './layout.ts';
 import type { Paints } from './palette.ts';
 import { escapeXml, fitLine, formatLabel, hasKnownWidth, measureText } from './text.ts';
-import type { Icon } from './words.ts';
 
 /** A part of a picture: its elements, and how high it is. */
 export interface SvgPart {

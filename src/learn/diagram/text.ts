@@ -2,8 +2,9 @@
  * Measures, wraps and escapes text without a browser. The widths are those of DejaVu Sans and
  * Verdana, the widest of the common fonts, so text that fits here also fits in other fonts.
  */
+
+import { formatValue, type LineText } from '../../trace/event-text.ts';
 import { columnsOf, printable, shorten } from '../../trace/printable.ts';
-import { formatValue, type LineText } from '../../trace/words.ts';
 
 export const FONT_FAMILY = "'DejaVu Sans', Verdana, 'Bitstream Vera Sans', sans-serif";
 

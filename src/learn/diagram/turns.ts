@@ -2,9 +2,10 @@
  * Groups trace events into turns, and matches each received datagram with its sending. Diagrams are
  * built from the result. A turn's position is its place in the order of events.
  */
+
+import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
-import type { EventOf, TraceEvent } from '../../trace/events.ts';
 
 /** All events that one datagram, timer or external call caused at one server. */
 export interface Turn {

@@ -3,7 +3,7 @@
  * quorum in one step. Here the proposer asks one server at a time, so that each answer is visible.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { formatId } from '../../trace/saying.ts';
+import { formatId } from '../../trace/line-content.ts';
 import {
   EMPTY_SCENE,
   type Group,
@@ -13,8 +13,8 @@ import {
   type ServerOnStage,
 } from '../playground/scene.ts';
 import { type Memory, OWN_VALUES, SERVERS, type State, type Step, type World } from './checker.ts';
+import { explainLivenessFailure, formatNameList } from './transcript.ts';
 import type { Fault } from './trials.ts';
-import { explainLivenessFailure, formatNameList } from './words.ts';
 
 /** What the page shows between two button presses. */
 export interface Moment {

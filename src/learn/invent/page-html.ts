@@ -1,5 +1,5 @@
 /** The HTML containers of "Invent it", which the script fills, and their CSS. */
-import { pxToRem } from '../playground/growing.ts';
+import { pxToRem } from '../playground/px-to-rem.ts';
 
 export const INVENT_CONTAINERS = [
   '<div id="invent">',

@@ -2,8 +2,9 @@
  * Automatic play. Each message in flight is delivered after a pseudo-random delay, and timers fire
  * in between. The output is ordinary story commands, the same that a user would have given.
  */
+
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import type { TraceEvent } from '../../trace/events.ts';
 import { Random } from '../simulation/random.ts';
 import type { Flight, Stage } from './stage.ts';
 

@@ -1,7 +1,8 @@
 /** Finds the two events that contradict each other in a violation, to show them side by side. */
+
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Link } from '../../chain.ts';
 import { compareProposalIds } from '../../composable-paxos.ts';
-import type { TraceEvent } from '../../trace/events.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
 
 type EventPairTest = (earlier: TraceEvent, later: TraceEvent) => boolean;

@@ -2,9 +2,9 @@
 
 import { isBatch } from '../../beyond/store/links.ts';
 import { isMembersLink, type Roster } from '../../beyond/store/members-link.ts';
+import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import type { EventOf, TraceEvent } from '../../trace/events.ts';
 import { eventsOfKind, type Goal, type RunState } from './goal.ts';
 
 const STORE_CLUSTER = 'cluster A B C of stores\n\nstart A B C\n\ndeliver all\n';

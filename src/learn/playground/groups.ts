@@ -4,10 +4,10 @@
  * knows about both proposals.
  */
 
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import { askerOf } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
-import type { TraceEvent } from '../../trace/events.ts';
-import { formatId } from '../../trace/words.ts';
+import { formatId } from '../../trace/event-text.ts';
 import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import type { Group } from './scene.ts';
 

@@ -1,5 +1,5 @@
 /** Finds the points in a long run that the user can jump to. */
-import type { TraceEvent } from '../../trace/events.ts';
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Place, StorySession } from './story-session.ts';
 
 export type Landmark = 'chosen' | 'instance' | 'violation';

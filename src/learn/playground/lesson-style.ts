@@ -1,5 +1,5 @@
 /** The CSS of the lessons: an uncluttered layout with one text, one stage and one main button. */
-import { pxToRem } from './growing.ts';
+import { pxToRem } from './px-to-rem.ts';
 
 export const LESSON_STYLE = pxToRem(`
 #lessons { height: 100%; display: grid; font-size: 15px; line-height: 1.5;

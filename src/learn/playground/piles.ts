@@ -6,7 +6,7 @@
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { measureText } from '../diagram/text.ts';
-import { type Box, type ConnectionLabel, type Point, placeBeside, type Size } from './places.ts';
+import { type Box, type ConnectionLabel, type Point, placeBeside, type Size } from './geometry.ts';
 import { formatStageMessage, type MessageOnStage, type Scene } from './scene.ts';
 
 /** The height of a message and the gap below it. */

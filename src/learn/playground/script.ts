@@ -2,7 +2,7 @@
  * Parses and writes the script of a story: its paragraphs and commands, without the output of the
  * commands.
  */
-import { escapeStoryComment, escapeStoryLine } from '../simulation/story/text.ts';
+import { escapeStoryComment, escapeStoryLine } from '../simulation/story/escaping.ts';
 import {
   formatStoryParagraph,
   NEWEST_FORMAT,

@@ -12,10 +12,10 @@
  * - `#play`: an idle cluster on the stage of the lessons.
  * - `#invent=…`: a protocol of "Invent it", given by its four answers.
  */
-import { compressText, decompressText } from './packing.ts';
+import { compressText, decompressText } from './compression.ts';
 import { MAX_STORY_COMMANDS } from './script.ts';
 
-export { compressText } from './packing.ts';
+export { compressText } from './compression.ts';
 
 /** A parsed URL fragment that opens the expert view. */
 export type ExpertRoute =

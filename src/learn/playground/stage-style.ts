@@ -1,5 +1,5 @@
 /** The CSS of the stage, shared by lessons, exercises and free play. */
-import { pxToRem } from './growing.ts';
+import { pxToRem } from './px-to-rem.ts';
 
 export const STAGE_STYLE = pxToRem(`
 .scene { position: absolute; left: 0; right: 0; }

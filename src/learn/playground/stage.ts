@@ -9,7 +9,7 @@ import type { ChainState, Link } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../composable-paxos.ts';
 import { LEASE_WINDOW_MS } from '../../master-strategy.ts';
 import type { Message } from '../../messages.ts';
-import { NOT_STARTED_VIEW, type ServerView } from '../diagram/lives.ts';
+import { NOT_STARTED_VIEW, type ServerView } from '../diagram/server-view.ts';
 import type { Datagram } from '../simulation/network.ts';
 import type { World } from '../simulation/world.ts';
 

@@ -3,9 +3,9 @@
  * Otherwise it delivers the oldest message, or else waits for a timer.
  */
 
-import { isIdle, isIdleSyncRequest, oldestRelevantFlight } from './chatter.ts';
-import { firstDeliveredFlight } from './lesson-words.ts';
-import { flightToStageMessage } from './message-words.ts';
+import { isIdle, isIdleSyncRequest, oldestRelevantFlight } from './idle-traffic.ts';
+import { firstDeliveredFlight } from './lesson-commands.ts';
+import { flightToStageMessage } from './message-labels.ts';
 import { formatStageMessage } from './scene.ts';
 import type { Flight } from './stage.ts';
 import type { Place, StorySession } from './story-session.ts';

@@ -16,12 +16,13 @@
  * no command does half of their work. The session then moves to a later moment at which the user
  * can act.
  */
+
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import type { TraceEvent } from '../../trace/events.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
-import { NOT_STARTED_VIEW, type ServerView, viewAfterEvent } from '../diagram/lives.ts';
+import { NOT_STARTED_VIEW, type ServerView, viewAfterEvent } from '../diagram/server-view.ts';
+import { escapeStoryLine } from '../simulation/story/escaping.ts';
 import { type Line, StoryTeller, tellStory } from '../simulation/story/story.ts';
-import { escapeStoryLine } from '../simulation/story/text.ts';
 import { commonPrefixLength, type Item, readScript, writeScript } from './script.ts';
 import { type Stage, snapshotStage } from './stage.ts';
 

@@ -12,8 +12,9 @@
  *
  * The disk for journals is in `journal-disk.ts`.
  */
+
+import type { DiskLoss } from '../../beyond/trace/events.ts';
 import type { ServerState } from '../../state.ts';
-import type { DiskLoss } from '../../trace/events.ts';
 import type { Random } from './random.ts';
 
 /** The steps of a save, in order. */

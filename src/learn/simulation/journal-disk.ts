@@ -21,8 +21,8 @@ import {
   NEWLINE,
   readJournalEntries,
 } from '../../beyond/store/journal.ts';
+import type { DiskLoss } from '../../beyond/trace/events.ts';
 import type { ServerState } from '../../state.ts';
-import type { DiskLoss } from '../../trace/events.ts';
 import { hasVote, type OpenDisk, type SkippableStep, type Step, type VirtualDisk } from './disk.ts';
 import { Random } from './random.ts';
 

@@ -1,8 +1,8 @@
 /** Coverage points for leaderless runs, in addition to those in `situations.ts`. */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import type { TraceEvent } from '../../trace/events.ts';
 import { type PredicateTable, SituationCounter, situationNames } from './situations.ts';
 
 const COMPACTION_PREDICATES = {

@@ -6,9 +6,10 @@
  * that renewal, and then all servers wait for the renewed lease to expire, too. (They cannot count
  * from when they first hear of the renewal: most of a quorum hears of it only as it completes.)
  */
+
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { LEASE_WINDOW_MS } from '../../master-strategy.ts';
-import type { TraceEvent } from '../../trace/events.ts';
 import { Random } from './random.ts';
 import { MasterReplica } from './replicas.ts';
 import { World } from './world.ts';

@@ -5,8 +5,9 @@
  *
  * A new fault needs a row here, and in `schedule.ts` its fields and a row that generates it.
  */
+
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
-import type { TraceEvent } from '../../trace/events.ts';
 import { type Clients, type ScheduledOperation, sessionIdOf } from './clients.ts';
 import type { CrashPoint, Machine, ReplicaClass } from './machine.ts';
 import { loseDiskIfAllowed, MembersClients } from './members-clients.ts';

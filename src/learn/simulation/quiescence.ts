@@ -5,9 +5,10 @@
  * A run checks this before it submits its final probe values. Those values close the open instance,
  * which would also end any useless rounds in it.
  */
+
+import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import { isLease } from '../../chain.ts';
 import { compareProposalIds, type Uid } from '../../composable-paxos.ts';
-import type { EventOf, TraceEvent } from '../../trace/events.ts';
 
 /** A cluster is quiescent after this long without work: longer than any backoff (20 s). */
 export const QUIET_FOR_MS = 21_000;

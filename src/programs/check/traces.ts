@@ -1,9 +1,10 @@
 /** Checks the traces of real servers against the invariants, and formats a violation. */
+
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { Invariants, type Violation } from '../../learn/checker/invariants/checker.ts';
 import { formatViolationHeadline, formatViolationLocation } from '../../learn/checker/violation.ts';
 import type { ServerState } from '../../state.ts';
-import type { TraceEvent } from '../../trace/events.ts';
 
 /** The events of a run, as an array or a stream, and the servers that they belong to. */
 export interface RecordedRun {

@@ -12,9 +12,9 @@ import { quoteWord, splitWords } from '../../beyond/store/state-machine.ts';
 import type { SessionRequest } from '../../client/session.ts';
 import { describeError, Failure } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
+import type { KeyState } from './format.ts';
 import type { SendRequest } from './hold.ts';
 import { whenAborted } from './watch.ts';
-import type { KeyState } from './words.ts';
 
 /** A key, and the command to run when it changes. If the command is empty, the value is printed. */
 export interface KeyWatch {

@@ -4,8 +4,8 @@ import { Failure } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
 import { MAX_VALUE_BYTES } from '../../wire/fields.ts';
 import { checkLineLength, createLineReader } from '../common/line-input.ts';
+import { formatUnknownOutcome } from './format.ts';
 import { validateValue } from './options.ts';
-import { formatUnknownOutcome } from './words.ts';
 
 const PROMPT = 'value> ';
 /** Words that exit the prompt instead of being sent as a value. */

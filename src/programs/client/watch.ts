@@ -8,7 +8,7 @@ import {
   formatStatusJson,
   formatStatusLine,
   type ServerStatus,
-} from './words.ts';
+} from './format.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 

@@ -9,10 +9,10 @@ import { flushOutput, onSignal, parseArguments, parseWholeNumber } from '../../s
 import { describeError } from '../../shell/runtime/failure.ts';
 import { adaptCommands, shellQuote } from '../../shell/runtime/invocation.ts';
 import { printable } from '../../trace/printable.ts';
-import { addListenOptions, type ListenOptions, parseListenOptions } from '../common/served-page.ts';
+import { addListenOptions, type ListenOptions, parseListenOptions } from '../common/page-server.ts';
 import { LiveDiagram } from '../watch/live-diagram.ts';
+import { ClusterCommandRunner } from './command-runner.ts';
 import { completeClusterCommand } from './commands.ts';
-import { ClusterCommandRunner } from './director.ts';
 import { LocalCluster } from './local-cluster.ts';
 import { ClusterPrompt } from './prompt.ts';
 

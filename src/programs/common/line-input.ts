@@ -38,7 +38,9 @@ export function createLineReader(options: ReadLineOptions, maxBytes: number): In
   return lines;
 }
 
-/** Returns the error for a line of `createLineReader` that exceeds `maxBytes`, or null if it fits. */
+/**
+ * Returns the error for a line of `createLineReader` that exceeds `maxBytes`, or null if it fits.
+ */
 export function checkLineLength(line: string, maxBytes: number): string | null {
   const fits = Buffer.byteLength(line) <= maxBytes && !line.includes(TRUNCATION_MARK);
   return fits ? null : `the line is longer than the limit of ${maxBytes} bytes, and is ignored`;

@@ -3,10 +3,10 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createLineReader, MAX_OUTPUT_BYTES } from './line-input.ts';
-import { nodeArguments } from './own-program.ts';
+import { nodeArguments } from './node-arguments.ts';
 
 const PROJECT = join(import.meta.dirname, '..', '..', '..');
-const EXIT_WITH_PARENT_MODULE = 'src/programs/common/leash.ts';
+const EXIT_WITH_PARENT_MODULE = 'src/programs/common/exit-with-parent.ts';
 
 /** The listener for a server process's output and exit. */
 export interface ServerProcessListener {

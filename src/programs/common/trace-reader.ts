@@ -1,6 +1,6 @@
 /** Lets the demo and the tests follow the traces of running servers and wait for events. */
 import { realpathSync, watch } from 'node:fs';
-import type { TraceEvent } from '../../trace/events.ts';
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import { TraceIterator } from './trace.ts';
 
 /** The polling interval, needed because a file watcher may miss changes. */

@@ -1,10 +1,10 @@
 /** Reads one file written by `--trace FILE`: one event per line, possibly with torn lines. */
 import { existsSync, type Stats, statSync } from 'node:fs';
+import type { TraceEvent } from '../../beyond/trace/events.ts';
+import { EventReader } from '../../beyond/trace/format.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { ROTATED_SUFFIX } from '../../shell/output/trace-file.ts';
 import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure.ts';
-import type { TraceEvent } from '../../trace/events.ts';
-import { EventReader } from '../../trace/format.ts';
 import { isRecord } from '../../wire/shapes.ts';
 import { type JsonLine, type JsonLinesFormat, JsonLinesReader } from './json-lines.ts';
 

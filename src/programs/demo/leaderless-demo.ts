@@ -3,10 +3,11 @@
  * then three with a master for comparison. For each write, the demo counts the round trips between
  * the client's request and its answer.
  */
+
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import type { TraceEvent } from '../../trace/events.ts';
-import { DemoCluster } from './stage.ts';
-import { bold, demoOutput, narrate, printHeading } from './words.ts';
+import { DemoCluster } from './demo-cluster.ts';
+import { bold, demoOutput, narrate, printHeading } from './narration.ts';
 
 /** The message types that each cost a round trip to the peers before a client is answered. */
 const ROUND_TRIP_MESSAGES = ['pre_accept', 'prepare', 'accept'];

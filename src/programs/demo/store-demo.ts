@@ -6,14 +6,14 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
 import { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { NO_AUTHENTICATION } from '../../shell/net/hmac-envelope.ts';
 import { Failure } from '../../shell/runtime/failure.ts';
-import type { TraceEvent } from '../../trace/events.ts';
 import { compareLogFiles } from '../check/logs.ts';
 import { freePort, LOOPBACK } from '../common/free-port.ts';
-import type { DemoCluster } from './stage.ts';
-import { bold, demoOutput, narrate, printHeading } from './words.ts';
+import type { DemoCluster } from './demo-cluster.ts';
+import { bold, demoOutput, narrate, printHeading } from './narration.ts';
 
 /**
  * Writes are batched into links. The log is kept so short that catching up on thousands of writes

@@ -9,7 +9,7 @@ import {
 } from '../../learn/simulation/explorer/leaderless.ts';
 import { parseWholeNumber } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
-import { findByName } from '../common/named.ts';
+import { findByName } from '../common/find-by-name.ts';
 
 export interface LeaderlessOptions {
   /** 0 or 1. */

@@ -2,12 +2,12 @@
 import { unwatchFile, watchFile, writeFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { Command } from 'commander';
-import { formatSchedule } from '../../learn/invent/words.ts';
+import { formatSchedule } from '../../learn/invent/transcript.ts';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
-import { checkProtocolInWorker } from './judge.ts';
-import type { ProtocolCheckResult } from './news.ts';
+import { checkProtocolInWorker } from './check-in-worker.ts';
+import type { ProtocolCheckResult } from './results.ts';
 import { TEMPLATE } from './template.ts';
 
 const DEFAULT_FILE = 'my-paxos.ts';

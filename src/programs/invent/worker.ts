@@ -1,7 +1,7 @@
 /**
- * The worker thread that checks the user's protocol for `judge.ts`. It is a separate thread because
- * the user's code may never return. It posts its results as messages, and records what it is
- * running in shared memory (see `PROGRESS`).
+ * The worker thread that checks the user's protocol for `check-in-worker.ts`. It is a separate
+ * thread because the user's code may never return. It posts its results as messages, and records
+ * what it is running in shared memory (see `PROGRESS`).
  */
 import { pathToFileURL } from 'node:url';
 import { parentPort, workerData } from 'node:worker_threads';
@@ -9,12 +9,16 @@ import type { Link } from '../../chain.ts';
 import type { Protocol } from '../../learn/invent/checker.ts';
 import { DECISIONS, InvalidDecisionError, ownProtocol } from '../../learn/invent/own-protocol.ts';
 import { rolesOf } from '../../learn/invent/roles.ts';
+import {
+  describeFault,
+  faultTranscript,
+  formatTranscriptLine,
+} from '../../learn/invent/transcript.ts';
 import { runAllTrials } from '../../learn/invent/trials.ts';
-import { describeFault, faultTranscript, formatTranscriptLine } from '../../learn/invent/words.ts';
 import { CORRECT_RULES } from '../../learn/simulation/broken/roles.ts';
 import { Explorer } from '../../learn/simulation/explorer/explorer.ts';
 import { describeError } from '../../shell/runtime/failure.ts';
-import { findDefinitionLine, PROGRESS, type ProtocolCheckResult } from './news.ts';
+import { findDefinitionLine, PROGRESS, type ProtocolCheckResult } from './results.ts';
 
 const UIDS = ['A', 'B', 'C'];
 

@@ -9,7 +9,7 @@ import {
   type ListenOptions,
   parseListenOptions,
   startHttpServer,
-} from '../common/served-page.ts';
+} from '../common/page-server.ts';
 import { checkOutput, type OutputKind, writeOutput } from '../common/write-output.ts';
 import { buildPlayground } from './build.ts';
 

@@ -11,9 +11,9 @@
  * traces show about it.
  */
 import { type Stats, statSync } from 'node:fs';
+import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ServerState } from '../../state.ts';
-import type { TraceEvent } from '../../trace/events.ts';
 import { LateServerError, TracedServers, TraceStream } from '../common/read-traces.ts';
 import { TraceError } from '../common/trace.ts';
 

@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
-import { addListenOptions, parseListenOptions } from '../common/served-page.ts';
+import { addListenOptions, parseListenOptions } from '../common/page-server.ts';
 import { LiveDiagram } from './live-diagram.ts';
 
 const HELP = `

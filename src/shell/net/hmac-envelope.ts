@@ -34,8 +34,8 @@ import { type Envelope, NO_AUTHENTICATION, type OpenedDatagram } from './envelop
 export * from './envelope.ts';
 
 /**
- * Returns an envelope that authenticates with `key`, or `NO_AUTHENTICATION` if `key` is null. A server
- * passes its uid as `name`. A client omits it, and gets a unique random name.
+ * Returns an envelope that authenticates with `key`, or `NO_AUTHENTICATION` if `key` is null. A
+ * server passes its uid as `name`. A client omits it, and gets a unique random name.
  */
 export function createEnvelope(key: KeyObject | null, name = randomHex()): Envelope {
   return key === null ? NO_AUTHENTICATION : new HmacEnvelope(key, name);

@@ -6,7 +6,7 @@ import { getSystemErrorMap } from 'node:util';
 import { printable } from '../../trace/printable.ts';
 
 /** The documentation page on recovering from a lost disk, machine or quorum. */
-export const RECOVERY_GUIDE = 'src/beyond/store/keeping-a-cluster.adoc';
+export const RECOVERY_GUIDE = 'src/docs/operations.adoc';
 
 /** An expected error, whose message is enough for the user without a stack trace. */
 export class Failure extends Error {

@@ -148,7 +148,9 @@ export function parseStateFile(bytes: Uint8Array): { state: object; isIntact: bo
   throw new Error('its checksum is wrong: the content changed after it was saved');
 }
 
-/** Encodes an object as one line of JSON that begins with its checksum. `parseStateFile` reads it. */
+/**
+ * Encodes an object as one line of JSON that begins with its checksum. `parseStateFile` reads it.
+ */
 export function withChecksum(state: object): Buffer {
   return Buffer.from(`${JSON.stringify({ checksum: checksumOf(state), ...state })}\n`);
 }

@@ -88,7 +88,10 @@ export function readRegularFile(
   return withOpenFile(path, fs, followSymlinks, (file) => fs.readFileSync(file));
 }
 
-/** Opens a file as `readRegularFile` does, and returns the result of `read`, or null if it is missing. */
+/**
+ * Opens a file as `readRegularFile` does, and returns the result of `read`, or null if it is
+ * missing.
+ */
 export function withOpenFile<Result>(
   path: string,
   fs: Pick<FileSystem, 'openSync' | 'closeSync' | 'fstatSync'>,
@@ -192,7 +195,8 @@ export class StateDirectory {
       if (errorCodeOf(error) !== 'EEXIST') throw error;
       // The file is left over from a crash. It was never renamed, so no message depends on it.
       retryWhileLocked(() => this.#fs.rmSync(temporaryPath), this.#platform);
-      return retryWhileLocked(create, this.#platform); // Windows delays the removal of a locked file
+      // Windows delays the removal of a locked file.
+      return retryWhileLocked(create, this.#platform);
     }
   }
 

@@ -8,7 +8,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import type { Uid } from '../../../src/composable-paxos.ts';
-import { fillWithKeys, InMemoryStorage, InProcessCluster } from './stations.ts';
+import { fillWithKeys, InMemoryStorage, InProcessCluster } from './in-process-cluster.ts';
 
 const BYTES_PER_MEGABYTE = 1_000_000;
 

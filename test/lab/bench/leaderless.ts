@@ -8,13 +8,13 @@
 
 import { LeaderlessReplica, ThriftyReplica } from '../../../src/beyond/leaderless/replicas.ts';
 import { MasterStoreReplica } from '../../../src/beyond/store/replicas.ts';
+import type { TraceEvent } from '../../../src/beyond/trace/events.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../../src/learn/simulation/machine.ts';
 import { RELIABLE_NETWORK } from '../../../src/learn/simulation/network.ts';
 import { Random } from '../../../src/learn/simulation/random.ts';
 import { MasterReplica, PlainReplica } from '../../../src/learn/simulation/replicas.ts';
 import { World } from '../../../src/learn/simulation/world.ts';
-import type { TraceEvent } from '../../../src/trace/events.ts';
 
 /** The replicas to compare. The numerals are the parts of the tutorial; part III is EPaxos. */
 const VARIANTS: readonly (readonly [name: string, replicaClass: ReplicaClass])[] = [

@@ -31,7 +31,7 @@ import {
   syncRequest,
   type TimedStore,
   UIDS,
-} from './stations.ts';
+} from './in-process-cluster.ts';
 
 const CONTROL_INTERVAL_MS = 5;
 const CONTROL_ITERATIONS = 200_000;

@@ -198,7 +198,8 @@ export class HttpChaosClient {
       const reply = await fetch(url, { method, headers, body, signal });
       return { status: reply.status, etag: reply.headers.get('etag'), text: await reply.text() };
     } catch (error) {
-      return { status: 0, etag: null, text: describeError(error) }; // the server is down, or timed out
+      // The server is down, or timed out.
+      return { status: 0, etag: null, text: describeError(error) };
     }
   }
 }

@@ -1,10 +1,10 @@
 /** Invariant 9: the replies that clients get agree with the chain. */
+
+import type { EventOf } from '../../../beyond/trace/events.ts';
 import { askerOf, isLease, isUpdate, type RequestId, requestStatusOf } from '../../../chain.ts';
 import type { ValueReply } from '../../../client/messages.ts';
 import type { Reply } from '../../../messages.ts';
-import type { EventOf } from '../../../trace/events.ts';
 import { RecentMap } from '../../../trace/recent.ts';
-import { MembershipChangeChecker } from './changes.ts';
 import {
   type Choice,
   type Evidence,
@@ -14,6 +14,7 @@ import {
 } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink, requestKeyOf } from './links.ts';
+import { MembershipChangeChecker } from './membership-changes.ts';
 
 export const ANSWERS: Invariant = {
   number: 9,

@@ -1,4 +1,6 @@
 /** Invariant 12: a proposer proposes only the value that its promises allow (P2c). */
+
+import type { EventOf } from '../../../beyond/trace/events.ts';
 import { askerOf, type Link, type LinkId } from '../../../chain.ts';
 import {
   compareProposalIds,
@@ -7,7 +9,6 @@ import {
   type Uid,
 } from '../../../composable-paxos.ts';
 import type { Promised } from '../../../messages.ts';
-import type { EventOf } from '../../../trace/events.ts';
 import { countSetBits, type Evidence, perServer, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink, formatOptionalId, isSameLink } from './links.ts';
@@ -149,7 +150,8 @@ class Proposer {
     const promises = countSetBits(promisedBy & bits);
     if (promises < quorum) return `it proposes with the promises of ${promises} of ${count}`;
     if (highestLink === null || isSameLink(highestLink, link)) return null;
-    const bound = `bound to ${describeLink(highestLink)}, accepted under ${formatOptionalId(highestId)}`;
+    const acceptedUnder = formatOptionalId(highestId);
+    const bound = `bound to ${describeLink(highestLink)}, accepted under ${acceptedUnder}`;
     return `it proposes ${describeLink(link)} and is ${bound}`;
   }
 }

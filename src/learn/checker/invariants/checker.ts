@@ -2,9 +2,10 @@
  * `Invariants` reads the events of all servers in the order in which they happened, and finds the
  * first event that violates an invariant.
  */
+
+import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import type { ServerState } from '../../../state.ts';
-import type { TraceEvent } from '../../../trace/events.ts';
 import { instanceOf } from '../../../trace/fold.ts';
 import { INVARIANTS } from './all.ts';
 import { type Choice, type Clocks, Evidence, type Server } from './evidence.ts';

@@ -9,6 +9,7 @@
 
 import { applyLink, chainOf, digestOf, unbatchLink } from '../../../beyond/store/links.ts';
 import { type Membership, membersByVote } from '../../../beyond/store/members-link.ts';
+import type { EventOf, TraceEvent } from '../../../beyond/trace/events.ts';
 import { askerOf, type ChainState, EMPTY_CHAIN, type Link, type LinkId } from '../../../chain.ts';
 import {
   type AcceptorState,
@@ -19,12 +20,11 @@ import {
   UNTOUCHED,
 } from '../../../composable-paxos.ts';
 import type { ServerState } from '../../../state.ts';
-import type { EventOf, TraceEvent } from '../../../trace/events.ts';
 import { chainAfter } from '../../../trace/fold.ts';
 import { RecentMap } from '../../../trace/recent.ts';
 import { findProposalById, type Instance, Instances, type Proposal } from './instances.ts';
 import { isSameLink } from './links.ts';
-import { RequestCounter } from './wishes.ts';
+import { RequestCounter } from './request-counter.ts';
 
 /** Maximum number of links, of requests and of values to remember. */
 export const MAX_REMEMBERED_ENTRIES = 20_000;

@@ -1,5 +1,5 @@
 /** An invariant: a sentence that must hold in every run, and the events at which to check it. */
-import type { EventOf, TraceEvent } from '../../../trace/events.ts';
+import type { EventOf, TraceEvent } from '../../../beyond/trace/events.ts';
 import type { Choice, Evidence, Server } from './evidence.ts';
 
 /**

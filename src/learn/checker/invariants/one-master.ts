@@ -1,8 +1,9 @@
 /** Invariant 8: no two servers act as master at the same time. */
+
+import type { EventOf } from '../../../beyond/trace/events.ts';
 import { askerOf, isLease, type Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
 import { HOLDER_WINDOW_MS } from '../../../master-strategy.ts';
-import type { EventOf } from '../../../trace/events.ts';
 import { type Evidence, perServer, type Server } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink } from './links.ts';

@@ -47,7 +47,8 @@ export const PROMISES: Invariant = {
 function checkDisk({ lastDisk, disk }: Server): string | null {
   const { acceptedId, promisedId } = disk;
   if (compareProposalIds(acceptedId, promisedId) > 0) {
-    return `the disk says accepted ${formatOptionalId(acceptedId)}, but promised ${formatOptionalId(promisedId)}`;
+    const accepted = formatOptionalId(acceptedId);
+    return `the disk says accepted ${accepted}, but promised ${formatOptionalId(promisedId)}`;
   }
   if (disk.instanceNumber !== lastDisk.instanceNumber) return null;
   if (compareProposalIds(promisedId, lastDisk.promisedId) < 0) {

@@ -1,5 +1,5 @@
 /** Checks that stores at the same instance have the same state and give the same answers. */
-import type { EventOf } from '../../../trace/events.ts';
+import type { EventOf } from '../../../beyond/trace/events.ts';
 import { RecentMap } from '../../../trace/recent.ts';
 
 /** The maximum number of instances to remember. */

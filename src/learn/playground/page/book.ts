@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 /** Renders a reference to a section of the book. It is a hyperlink if the book's URL is known. */
-import type { LessonFollowUp } from '../after-lessons.ts';
+import type { LessonFollowUp } from '../lesson-follow-ups.ts';
 import { h } from './dom.ts';
 
 export function bookReferenceView({

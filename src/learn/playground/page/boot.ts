@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 /** The page's bootstrap script: decompresses the main program and runs it. */
-import { decompressText } from '../packing.ts';
+import { decompressText } from '../compression.ts';
 
 /** The compressed program, inserted by `npm run play` when it builds the page. */
 declare const PACKED_PROGRAM: string;

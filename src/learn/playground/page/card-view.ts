@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /** Renders a server's card: its status, its view of the chain, and the votes it has collected. */
 import type { Instance, Scene, ServerOnStage, Votes } from '../scene.ts';
-import type { SceneLayout } from '../scene-places.ts';
+import type { SceneLayout } from '../scene-layout.ts';
 import { valueView } from './coloured.ts';
 import { buttonOrDiv, h, type Props, s } from './dom.ts';
 import { hueVariables } from './hues.ts';

@@ -1,20 +1,20 @@
 /// <reference lib="dom" />
 /** The page of an exercise, or of free play without a goal, on the stage of the lessons. */
 
-import { LESSON_FOLLOW_UPS, NEXT_BROKEN_RULE_GOALS } from '../after-lessons.ts';
 import { Exercise } from '../exercise.ts';
 import { GOALS } from '../goals.ts';
+import { LESSON_FOLLOW_UPS, NEXT_BROKEN_RULE_GOALS } from '../lesson-follow-ups.ts';
+import { runToLesson } from '../run-to-lesson.ts';
 import { type Item, readScript } from '../script.ts';
 import { compressText } from '../share.ts';
-import { runToLesson } from '../tale.ts';
 import { navigationDirection } from './controls.ts';
 import { elementById, type Props, replaceContent } from './dom.ts';
 import { exerciseStepsView, exerciseTextView } from './exercise-view.ts';
 import { sizeOf } from './lengths.ts';
-import { lessonDiagramView } from './lesson-time.ts';
-import { lessonHeaderView } from './lesson-top.ts';
+import { lessonDiagramView } from './lesson-diagram.ts';
+import { lessonHeaderView } from './lesson-header.ts';
 import type { Lessons } from './lessons.ts';
-import { MessageAnimator } from './motion.ts';
+import { MessageAnimator } from './message-animator.ts';
 import { drawStage } from './stage-view.ts';
 
 const DELIVERY_ANIMATION_MS = 220;

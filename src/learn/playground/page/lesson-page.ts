@@ -1,16 +1,16 @@
 /// <reference lib="dom" />
 /** The page of the lessons: a text, a stage, and a main button that names the next step. */
 
-import { formatStepLabel } from '../lesson-words.ts';
+import { formatStepLabel } from '../lesson-commands.ts';
 import { button, navigationDirection, stepsView } from './controls.ts';
 import { elementById, h, replaceContent } from './dom.ts';
-import type { NamedStory } from './free-play.ts';
+import type { NamedStory } from './expert-state.ts';
 import { sizeOf } from './lengths.ts';
+import { lessonDiagramView } from './lesson-diagram.ts';
+import { lessonHeaderView } from './lesson-header.ts';
 import { lessonTextView } from './lesson-text.ts';
-import { lessonDiagramView } from './lesson-time.ts';
-import { lessonHeaderView } from './lesson-top.ts';
 import { Lessons } from './lessons.ts';
-import { MessageAnimator } from './motion.ts';
+import { MessageAnimator } from './message-animator.ts';
 import { drawStage } from './stage-view.ts';
 
 const MAX_LINES = 200;

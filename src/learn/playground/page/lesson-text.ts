@@ -1,9 +1,9 @@
 /// <reference lib="dom" />
 /** Renders the text of a lesson: its paragraphs, its question, and the follow-up exercise. */
 
-import { LESSON_FOLLOW_UPS, lessonSlug } from '../after-lessons.ts';
 import { GOALS } from '../goals.ts';
 import type { PageQuestion, Verdict } from '../lesson.ts';
+import { LESSON_FOLLOW_UPS, lessonSlug } from '../lesson-follow-ups.ts';
 import { EMPTY_SCENE, possibleQuorums } from '../scene.ts';
 import { bookReferenceView } from './book.ts';
 import { coloured as colouredIn } from './coloured.ts';

@@ -1,14 +1,14 @@
 /// <reference lib="dom" />
 /** The state of the lessons, and all actions that the user can take in them. */
 
-import { lessonSlug } from '../after-lessons.ts';
 import { type Arrival, Lesson } from '../lesson.ts';
-import { firstDeliveredFlight } from '../lesson-words.ts';
+import { firstDeliveredFlight } from '../lesson-commands.ts';
+import { lessonSlug } from '../lesson-follow-ups.ts';
 import type { Scene } from '../scene.ts';
 import { buildScene } from '../scene-of-run.ts';
 import type { Flight } from '../stage.ts';
-import type { NamedStory } from './free-play.ts';
-import type { MessageAnimator } from './motion.ts';
+import type { NamedStory } from './expert-state.ts';
+import type { MessageAnimator } from './message-animator.ts';
 import { readStorage, writeStorage } from './storage.ts';
 
 /** The `localStorage` keys for the completed lessons and for the open one. */

@@ -2,15 +2,15 @@
 /** Renders the run so far: the space-time diagram and the servers' terminal lines. */
 
 import { buildDiagram } from '../../diagram/diagram.ts';
-import { ARROW_KINDS, filterDiagram } from '../../diagram/hiding.ts';
+import { ARROW_KINDS, filterDiagram } from '../../diagram/filter.ts';
 import { type Layout, layOut } from '../../diagram/layout.ts';
+import { drawLegend } from '../../diagram/legend-and-overview.ts';
 import { drawLaneHeaders, drawPatterns, drawRows } from '../../diagram/svg.ts';
 import { formatLabel } from '../../diagram/text.ts';
-import { drawLegend } from '../../diagram/top.ts';
 import { turnKey } from '../labels.ts';
 import { button, checkbox } from './controls.ts';
 import { h, s, svgFromMarkup } from './dom.ts';
-import type { ExpertState } from './free-play.ts';
+import type { ExpertState } from './expert-state.ts';
 import { colouredServers, PAINTS } from './hues.ts';
 
 /** Only the end of a long run is shown. These are the limits for lines, rows and events. */

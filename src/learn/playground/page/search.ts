@@ -3,10 +3,10 @@
  * Controls the search for a run that exposes a broken rule: tracks its progress, and plays the
  * result.
  */
-import type { ClusterSettings } from '../choice.ts';
+import type { ClusterSettings } from '../cluster-settings.ts';
 import { firstViolation } from '../steps.ts';
 import type { StorySession } from '../story-session.ts';
-import { type SearchProgress, startViolationSearch } from './finder.ts';
+import { type SearchProgress, startViolationSearch } from './search-worker.ts';
 
 /** What the search needs from the page. */
 interface Page {

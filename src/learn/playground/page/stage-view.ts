@@ -4,7 +4,7 @@
  * interactive by supplying attributes and listeners for their elements.
  */
 import type { Uid } from '../../../composable-paxos.ts';
-import type { Size } from '../places.ts';
+import type { Size } from '../geometry.ts';
 import {
   formatMessageRoute,
   formatStageMessage,
@@ -13,13 +13,13 @@ import {
   type ServerOnStage,
   sharedServers,
 } from '../scene.ts';
-import { type Density, layOutScene, type SceneLayout, sceneArea } from '../scene-places.ts';
+import { type Density, layOutScene, type SceneLayout, sceneArea } from '../scene-layout.ts';
 import { cardView } from './card-view.ts';
 import { coloured } from './coloured.ts';
+import { type ConnectionHandlers, connectionsView, ownerHueStyle } from './connections-view.ts';
 import { buttonOrDiv, h, type Props, replaceContent } from './dom.ts';
 import { hueOf } from './hues.ts';
 import { positionStyle, rem, sizeOf } from './lengths.ts';
-import { type ConnectionHandlers, connectionsView, ownerHueStyle } from './links-view.ts';
 
 /** The attributes and listeners for each kind of element. Without them, it is not interactive. */
 export interface StageHandlers {

@@ -1,6 +1,6 @@
 /** All deliberate bugs (*breaks*) that a simulation or a story can enable. */
 import { describeKind, type Kind } from '../../../beyond/kinds.ts';
-import { COMPACTION_BREAKS } from './forgetting.ts';
+import { COMPACTION_BREAKS } from './compaction.ts';
 import { JOURNAL_BREAKS } from './journals.ts';
 import { BREAKS, type Break } from './layers.ts';
 import { LEADERLESS_BREAKS } from './leaderless.ts';

@@ -7,6 +7,7 @@
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import type { LeaderlessRule } from '../broken/leaderless.ts';
+import { BreadthFirstSearch } from './breadth-first-search.ts';
 import {
   type Effect,
   ExploredReplica,
@@ -15,7 +16,6 @@ import {
   LeaderlessServers,
   PairCache,
 } from './leaderless-servers.ts';
-import { BreadthFirstSearch } from './reached.ts';
 
 export interface LeaderlessWorld {
   /** The key that each server writes, once; null if it proposes nothing. */

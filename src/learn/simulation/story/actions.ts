@@ -5,16 +5,16 @@
 
 import type { Kind } from '../../../beyond/kinds.ts';
 import { LeaderlessReplica } from '../../../beyond/leaderless/replicas.ts';
-import { withPreferredMaster } from '../../../beyond/store/preference.ts';
+import { withPreferredMaster } from '../../../beyond/store/leader-preference.ts';
+import type { Stamp, TraceEvent } from '../../../beyond/trace/events.ts';
 import type { SessionRequest } from '../../../client/session.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import type { ClientMessage } from '../../../messages.ts';
 import { ConsoleLines, plainPaint } from '../../../trace/console.ts';
-import type { Stamp, TraceEvent } from '../../../trace/events.ts';
 import { INVARIANTS } from '../../checker/invariants/all.ts';
 import { Invariants, type Violation } from '../../checker/invariants/checker.ts';
 import { describeBreakKind, findBreak } from '../broken/all.ts';
-import { serversThatMayOutlastLease } from '../clock-promises.ts';
+import { serversThatMayOutlastLease } from '../clock-assumptions.ts';
 import { SAVE_STEPS } from '../disk.ts';
 import { FORGERIES } from '../forger.ts';
 import { CRASH_POINTS, type CrashPoint, type ReplicaClass } from '../machine.ts';
@@ -22,7 +22,7 @@ import type { Datagram } from '../network.ts';
 import { type MasterReplica, replicaClassForKind } from '../replicas.ts';
 import { recordMasterStatus, World } from '../world.ts';
 import { StoryClients } from './clients.ts';
-import { unescapeStoryValue } from './text.ts';
+import { unescapeStoryValue } from './escaping.ts';
 
 /** The largest factor by which a clock may run slow or fast. */
 const MAX_CLOCK_FACTOR = 10;

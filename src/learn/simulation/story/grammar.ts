@@ -5,7 +5,7 @@
 import type { MembersChange } from '../../../beyond/store/messages.ts';
 import { type Machine, placeholderAddresses } from '../machine.ts';
 import type { StoryActions } from './actions.ts';
-import { unescapeStoryValue } from './text.ts';
+import { unescapeStoryValue } from './escaping.ts';
 
 /** A feature that a cluster must have for a command to be offered as a completion. */
 export type Trait = 'stores' | 'leases' | 'members' | 'no journals';

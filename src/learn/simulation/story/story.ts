@@ -15,13 +15,13 @@
  *
  * The commands are listed in `grammar.ts`.
  */
-import type { TraceEvent } from '../../../trace/events.ts';
+import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import { abridge } from '../../../wire/mismatch.ts';
 import type { Violation } from '../../checker/invariants/checker.ts';
 import type { ReplicaClass } from '../machine.ts';
 import { type Line, StoryActions } from './actions.ts';
+import { escapeStoryComment, escapeStoryLine } from './escaping.ts';
 import { GRAMMAR } from './grammar.ts';
-import { escapeStoryComment, escapeStoryLine } from './text.ts';
 
 export type { Line } from './actions.ts';
 

@@ -1,0 +1,142 @@
+/** A server that supports the flags of all parts, by overriding the steps of `PlainServer`. */
+
+import type { ClientAnswers } from '../../client/answers.ts';
+import type { Messenger } from '../../environment.ts';
+import type { MasterLeases } from '../../master-strategy.ts';
+import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
+import { type Address, addressOf, parseAddress } from '../../shell/config/cluster-file.ts';
+import { UdpMessenger } from '../../shell/net/udp-messenger.ts';
+import { type ClusterMembers, PlainServer, type ReplicaClass } from '../../shell/plain-server.ts';
+import { describeError, Failure } from '../../shell/runtime/failure.ts';
+import type { Sink, Turns } from '../../shell/runtime/turns.ts';
+import { explainMissingAddress, explainUnusableState } from '../../shell/startup-errors.ts';
+import type { StateFile } from '../../shell/storage/state-directory.ts';
+import type { ServerState } from '../../state.ts';
+import { isRecord } from '../../wire/shapes.ts';
+import { HttpServer } from '../http/server.ts';
+import { withPreferredMaster } from '../store/leader-preference.ts';
+import type { Store } from '../store/store.ts';
+import { Watch } from '../store/watch.ts';
+import { join } from './join.ts';
+import { JournalFile } from './journal-file.ts';
+import type { ServerOptions } from './server-options.ts';
+import { readStateOnDisk } from './state-on-disk.ts';
+
+export class FullServer extends PlainServer<ServerOptions> {
+  #httpServer: HttpServer | null = null;
+  #messenger: UdpMessenger | null = null;
+
+  /** This server's address: from the cluster file, or else from the members in its saved state. */
+  protected override get place(): Address {
+    const { uid, cluster, hasMembers, stateDirectory } = this.options;
+    const configured = cluster.get(uid);
+    if (configured !== undefined || !hasMembers) return addressOf(cluster, uid);
+    let state: ServerState | null;
+    try {
+      state = readStateOnDisk(stateDirectory, uid);
+    } catch (error) {
+      throw new Failure(`the state of server ${uid} cannot be used: ${describeError(error)}`);
+    }
+    const address = state?.membership?.members[uid]?.address;
+    if (address === undefined) throw explainMissingAddress(state, this.options);
+    return parseAddress(`the address of ${uid} on its disk`, address);
+  }
+
+  /** Adds a sink that shuts a removed server down as soon as no other server needs it. */
+  protected override async sinks(): Promise<Sink[]> {
+    const sinks = await super.sinks();
+    if (!this.options.hasMembers) return sinks;
+    const show: Sink['show'] = (event) => {
+      if (event.event === 'members' && event.what === 'left') setImmediate(() => this.leave());
+    };
+    return [...sinks, { show, endTurn: () => {} }];
+  }
+
+  protected override async network(turns: Turns): Promise<UdpMessenger> {
+    const { uid, cluster } = this.options;
+    this.#messenger = await UdpMessenger.open(uid, cluster, turns, this.options);
+    return this.#messenger;
+  }
+
+  /** Binds the HTTP port, once the UDP port is bound. */
+  protected override async opened(turns: Turns): Promise<void> {
+    const { http } = this.options;
+    if (http === null) return;
+    this.#httpServer = await HttpServer.open(http, { ...this.options, turns });
+  }
+
+  protected override get file(): StateFile {
+    const { hasJournal, stateDirectory, uid } = this.options;
+    return hasJournal ? new JournalFile(stateDirectory, uid) : super.file;
+  }
+
+  /** Finds the peers: from the cluster file, from the saved state, or by joining a cluster. */
+  protected override async whoTheOthersAre(
+    file: StateFile,
+    listenAddress: Address,
+  ): Promise<ClusterMembers> {
+    const joined = await this.#findMembers(file, listenAddress);
+    this.#messenger?.meet(joined.cluster);
+    return joined;
+  }
+
+  async #findMembers(file: StateFile, listenAddress: Address): Promise<ClusterMembers> {
+    const { cluster, join: joinThrough, hasMembers } = this.options;
+    const stored = hasMembers ? this.#loadState(file) : null;
+    if (stored === null && joinThrough !== null) {
+      return join(this.options, listenAddress);
+    }
+    const hasSavedMembers =
+      stored !== null && (joinThrough !== null || isRecord(stored['membership']));
+    if (!hasSavedMembers) return super.whoTheOthersAre(file, listenAddress);
+    const { members } = stored;
+    return { founders: Array.isArray(members) ? members : [], cluster };
+  }
+
+  #loadState(file: StateFile): Record<string, unknown> | null {
+    try {
+      const stored = file.load();
+      return isRecord(stored) ? stored : null;
+    } catch (error) {
+      throw explainUnusableState(error, file, this.options);
+    }
+  }
+
+  /** Adds the layers for `--prefer` and for watching keys over HTTP. */
+  protected override async wrapped(Given: ReplicaClass): Promise<ReplicaClass> {
+    const { preferred, isLeaderless } = this.options;
+    let Replica = await super.wrapped(Given);
+    if (preferred !== null) {
+      Replica = withPreferredMaster(
+        Replica as Constructor<MasterLeases & ClientAnswers>,
+        preferred,
+      );
+    }
+    if (this.#httpServer === null || isLeaderless) return Replica;
+    return Watch(Replica as Constructor<Store>);
+  }
+
+  /** Routes the replies to HTTP clients through the HTTP server. */
+  protected override around(messenger: Messenger): Messenger {
+    return this.#httpServer?.around(messenger) ?? messenger;
+  }
+
+  // The HTTP server follows the replica's startup and shutdown.
+
+  protected override starts(): void {
+    if (this.#httpServer === null) return;
+    this.lines.write(`server ${this.options.uid} answers HTTP at ${this.#httpServer.url}`);
+  }
+
+  protected override started(replica: ReplicatedValue): void {
+    this.#httpServer?.serve(replica);
+  }
+
+  protected override retires(): void {
+    this.#httpServer?.retire();
+  }
+
+  protected override stops(): void {
+    this.#httpServer?.close();
+  }
+}

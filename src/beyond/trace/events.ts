@@ -1,0 +1,68 @@
+/**
+ * Trace events: the observable steps of a server, as plain data. Terminal lines, diagrams and
+ * invariants depend only on these events, so they work on simulated and real runs alike. In a file,
+ * an event is one line of JSON.
+ *
+ * A replica's decisions are defined in `wire/decisions.ts` and by the layers that add to it, and
+ * its I/O events in `wire/events.ts`. This file combines the tables and validates events against
+ * them.
+ */
+import '../register-all.ts';
+import { REJOIN_EVENTS } from '../../trouble/rejoin-strategy.ts';
+import { DECISIONS, isMs } from '../../wire/decisions.ts';
+import { ENVIRONMENT_EVENTS, type TraceEvent } from '../../wire/events.ts';
+import { isCount } from '../../wire/fields.ts';
+import { excerpt } from '../../wire/mismatch.ts';
+import { ANY_UID, type Fields, isRecord, isUid, validateFields } from '../../wire/shapes.ts';
+import * as leaderless from '../leaderless/events.ts';
+import * as store from '../store/events.ts';
+
+export type { Decision } from '../../wire/decisions.ts';
+export { savedEvent } from '../../wire/digest.ts';
+export type {
+  DiskLoss,
+  EnvironmentEvent,
+  EventOf,
+  Stamp,
+  TraceEvent,
+} from '../../wire/events.ts';
+export type { MembersEvent, StoreEvent } from '../store/events.ts';
+
+/** The schemas of all events. A module that extends `Decisions` must add its table here. */
+const EVENTS: { readonly [Name in TraceEvent['event']]: Fields } = {
+  ...DECISIONS,
+  ...REJOIN_EVENTS,
+  ...store.STORE_EVENT_SCHEMAS,
+  ...leaderless.LEADERLESS_EVENT_SCHEMAS,
+  ...ENVIRONMENT_EVENTS,
+};
+
+/**
+ * Validates a parsed trace line, which is untrusted input. Returns the problem, or null if it is a
+ * valid event. Any server name is allowed, because the cluster is not known before the trace is
+ * read.
+ */
+export function validateTraceEvent(line: unknown): string | null {
+  if (!isRecord(line)) return 'it is not an object';
+  const { at, server, turn, event, ...fields } = line;
+  if (!isMs(at)) return 'the timestamp "at" is not a number of milliseconds';
+  if (!isUid(server, ANY_UID)) return '"server" is not a server name';
+  if (!isCount(turn)) return '"turn" is not a whole number';
+  if (typeof event !== 'string') return '"event" is not a string';
+  if (!Object.hasOwn(EVENTS, event)) return `there is no event ${excerpt(event)}`;
+  const schema = EVENTS[event as TraceEvent['event']];
+  const problem = validateFields(fields, schema, ANY_UID) ?? checkFieldRelations(fields, event);
+  return problem === null ? null : `in "${event}", ${problem}`;
+}
+
+/** Checks the constraints between fields that are each valid alone. */
+function checkFieldRelations(fields: Record<string, unknown>, event: string): string | null {
+  const { link, chain, acceptedId, acceptedValue } = fields;
+  if (event === 'advance' && (link === null) === (chain === null)) {
+    return 'exactly one of link and chain must be set';
+  }
+  if (event === 'save' && (acceptedId === null) !== (acceptedValue === null)) {
+    return 'acceptedId and acceptedValue must both be set, or both be null';
+  }
+  return null;
+}

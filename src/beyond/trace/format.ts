@@ -1,0 +1,54 @@
+/**
+ * Encodes and decodes trace files (JSON Lines), in the current format and in earlier ones.
+ *
+ * The version is in the event that begins a run, not in a file header, because a server appends to
+ * the same file after an upgrade. Format 1 has no version field. Format 2 adds it, and more events.
+ * Format 3 adds forwarded values.
+ */
+import type { Uid } from '../../composable-paxos.ts';
+import { encodeTraceEvent, TRACE_VERSION } from '../../trace/encode.ts';
+import { isIntegerBetween, isRecord } from '../../wire/shapes.ts';
+import { type TraceEvent, validateTraceEvent } from './events.ts';
+import { isPreviewStartEvent, upgradePreviewEvent } from './preview-events.ts';
+
+/** The error text for a newer format. The caller puts the line's location before it. */
+export const NEWER_TRACE_MESSAGE =
+  'is from a newer version of this program: read it with that version';
+
+export function encodeTraceLine(event: TraceEvent): string {
+  return encodeTraceEvent(event);
+}
+
+/** Reads the lines of one file, which may be of several versions. */
+export class EventReader {
+  readonly #findCluster: () => readonly Uid[];
+  /** The servers whose current run is in the preview format. `#cluster` is their cluster. */
+  readonly #previewServers = new Set<unknown>();
+  #cluster: readonly Uid[] = [];
+
+  /** `findCluster` looks for all servers in a file whose events do not name them. */
+  constructor(findCluster: () => readonly Uid[]) {
+    this.#findCluster = findCluster;
+  }
+
+  /** Returns the event, or an error text before which the caller puts the line's location. */
+  read(line: unknown): TraceEvent | string {
+    let event = line;
+    if (isRecord(line) && (line['event'] === 'start' || line['event'] === 'resume')) {
+      const { version = 1, ...fields } = line;
+      if (!isIntegerBetween(1, TRACE_VERSION)(version)) {
+        return NEWER_TRACE_MESSAGE;
+      }
+      event = fields;
+      this.#previewServers.delete(line['server']);
+      if (isPreviewStartEvent(fields)) {
+        this.#previewServers.add(line['server']);
+        this.#cluster = this.#findCluster();
+      }
+    }
+    if (isRecord(event) && this.#previewServers.has(event['server']))
+      event = upgradePreviewEvent(event, this.#cluster);
+    const problem = validateTraceEvent(event);
+    return problem === null ? (event as TraceEvent) : `is not an event of a trace: ${problem}`;
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * Upgrades trace events of the preview release, which predates the first numbered format. Its
+ * events held the whole state instead of the changes, and did not name the cluster.
+ */
+
+import type { Uid } from '../../composable-paxos.ts';
+import type { ServerState } from '../../state.ts';
+import { CHAIN_SCHEMA, validateStateFields } from '../../wire/fields.ts';
+import { ANY_UID, isRecord, validateFields } from '../../wire/shapes.ts';
+import { chainOf, digestOf } from '../store/links.ts';
+
+type Line = Readonly<Record<string, unknown>>;
+
+/** A placeholder: sync requests of the preview release had no digest. */
+const NO_DIGEST = '00000000';
+
+/** Returns whether this line is a start event in the preview format. */
+export function isPreviewStartEvent(line: Line): boolean {
+  return line['event'] === 'start' && 'layers' in line && !('uids' in line);
+}
+
+/** Converts a line to the current format. `uids` is the cluster. Invalid lines are left as is. */
+export function upgradePreviewEvent(line: Line, uids: readonly Uid[]): Line {
+  const { event, state, chain, message, ...fields } = line;
+  const fullState = parseState(state, uids);
+  if (event === 'start' && fullState !== null) return { ...fields, event, uids, state: fullState };
+  if (event === 'save' && fullState !== null) {
+    const { instanceNumber, votesFrom, promisedId, acceptedId, acceptedValue } = fullState;
+    const acceptor = { promisedId, acceptedId, acceptedValue };
+    const digest = digestOf(fullState);
+    return { ...fields, event, instanceNumber, votesFrom, digest, ...acceptor };
+  }
+  if (event === 'advance' && isRecord(chain)) {
+    const chainFields = { instanceNumber: line['instanceNumber'], ...chain };
+    if (validateFields(chainFields, CHAIN_SCHEMA, ANY_UID) !== null) return line;
+    const digest = digestOf(chainOf(chainFields as unknown as ServerState));
+    return { ...fields, event, chain: line['link'] === null ? chain : null, digest };
+  }
+  if (event === 'crash') return { lost: null, ...line };
+  return isRecord(message) ? { ...line, message: upgradeMessage(message) } : line;
+}
+
+function parseState(state: unknown, uids: readonly Uid[]): ServerState | null {
+  if (!isRecord(state)) return null;
+  const fullState = { members: uids, votesFrom: 1, ...state };
+  return validateStateFields(fullState, ANY_UID) === null
+    ? (fullState as unknown as ServerState)
+    : null;
+}
+
+function upgradeMessage(message: Line): Line {
+  switch (message['type']) {
+    case 'sync_request':
+      return { digest: NO_DIGEST, ...message };
+    case 'refused':
+      return { isFinal: false, ...message };
+    case 'status_report':
+      return { log: null, ...message };
+    default:
+      return message;
+  }
+}

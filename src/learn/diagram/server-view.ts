@@ -1,0 +1,182 @@
+/**
+ * Derives each server's state from its trace events: what it has promised and accepted, how long
+ * its chain is, and which server it considers master. A diagram shows this state as the stripe in
+ * the server's lane and in the side panel.
+ */
+
+import { chainOf } from '../../beyond/store/links.ts';
+import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
+import { type ChainState, EMPTY_CHAIN, type Link } from '../../chain.ts';
+import type { AcceptorState, ProposalId, Uid } from '../../composable-paxos.ts';
+import type { ServerState } from '../../state.ts';
+import { chainAfter } from '../../trace/fold.ts';
+
+/**
+ * A server's role. `absent`: not started yet. `down`: stopped, crashed or killed. `candidate`: it
+ * asks for promises or leads a round. `follows`: it knows that another server holds the lease.
+ */
+export type ServerRole = 'absent' | 'down' | 'idle' | 'candidate' | 'master' | 'follows';
+
+/** An immutable snapshot of one server's state. */
+export interface ServerView {
+  readonly condition: ServerRole;
+  /** The lease holder, as far as this server knows. */
+  readonly holder: Uid | null;
+  /** The proposal id of its own round, or null if it has none in progress. */
+  readonly round: ProposalId | null;
+  /** The number of promises that it has counted in that round. */
+  readonly promises: number;
+  readonly leads: boolean;
+  readonly instanceNumber: number;
+  readonly promisedId: ProposalId | null;
+  readonly acceptedId: ProposalId | null;
+  readonly acceptedValue: Link | null;
+  readonly chain: ChainState;
+  /** The number of values and reads in its queue. */
+  readonly waiting: number;
+  /** When its own lease expires, by its own clock. Null if it holds none. */
+  readonly leaseUntilMs: number | null;
+}
+
+/** A server that has never been started. */
+export const NOT_STARTED_VIEW: ServerView = {
+  condition: 'absent',
+  holder: null,
+  round: null,
+  promises: 0,
+  leads: false,
+  instanceNumber: 1,
+  promisedId: null,
+  acceptedId: null,
+  acceptedValue: null,
+  chain: EMPTY_CHAIN,
+  waiting: 0,
+  leaseUntilMs: null,
+};
+
+/** The fields of a server that has no round in progress. */
+const NO_ROUND = { round: null, promises: 0, leads: false } as const;
+
+/** Returns a server's state after one of its own events. */
+export function viewAfterEvent(before: ServerView, event: TraceEvent): ServerView {
+  const after = applyEvent(before, event);
+  if (after === before) return before;
+  return { ...after, condition: deriveRole(after, event) };
+}
+
+/** Returns the state of a server that has gone down. A killed server traces no event for this. */
+export function viewAfterCrash(before: ServerView): ServerView {
+  const volatileState = { holder: null, waiting: 0, leaseUntilMs: null };
+  return { ...before, ...NO_ROUND, ...volatileState, condition: 'down' };
+}
+
+/** Overrides the traced role with the server's own `isMaster`, unless that is unknown (null). */
+export function viewWithMasterBelief(traced: ServerView, isMaster: boolean | null): ServerView {
+  const { condition, round, holder } = traced;
+  if (isMaster === null || condition === 'down' || isMaster === (condition === 'master')) {
+    return traced;
+  }
+  if (isMaster) return { ...traced, condition: 'master' };
+  const passiveRole = holder === null ? 'idle' : 'follows';
+  return { ...traced, condition: round === null ? passiveRole : 'candidate' };
+}
+
+function deriveRole({ condition, holder, round }: ServerView, { server }: TraceEvent): ServerRole {
+  if (condition === 'down') return condition;
+  if (holder === server) return 'master';
+  if (round !== null) return 'candidate';
+  return holder === null ? 'idle' : 'follows';
+}
+
+function applyEvent(before: ServerView, event: TraceEvent): ServerView {
+  switch (event.event) {
+    case 'start':
+      return fromSavedState(event.state);
+    case 'resume':
+      return before.condition === 'absent' ? fromSavedState(event.state) : before;
+    case 'stop':
+    case 'crash':
+    case 'fail':
+      return viewAfterCrash(before);
+    case 'save':
+      return { ...before, ...acceptorFields(event) };
+    case 'promise':
+      return afterPromise(before, event);
+    case 'accept':
+      return {
+        ...before,
+        promisedId: event.proposalId,
+        acceptedId: event.proposalId,
+        acceptedValue: event.value,
+      };
+    case 'count':
+      return event.of === 'promise' ? { ...before, promises: event.count } : before;
+    case 'lead':
+      return { ...before, round: event.proposalId, promises: event.count, leads: true };
+    case 'rest':
+    case 'refused':
+      return { ...before, ...NO_ROUND };
+    case 'advance':
+      return afterAdvance(before, event.instanceNumber, chainAfter(before.chain, event));
+    case 'update':
+      return { ...before, waiting: event.waiting };
+    case 'lease':
+      return { ...afterLease(before, event), leaseUntilMs: leaseAfter(before, event) };
+    default:
+      return before;
+  }
+}
+
+/** Returns the state of a server that has just started from its saved state. */
+function fromSavedState(state: ServerState): ServerView {
+  return {
+    ...NOT_STARTED_VIEW,
+    condition: 'idle',
+    ...acceptorFields(state),
+    chain: chainOf(state),
+  };
+}
+
+function acceptorFields(source: AcceptorState<Link> & { readonly instanceNumber: number }) {
+  const { instanceNumber, promisedId, acceptedId, acceptedValue } = source;
+  return { instanceNumber, promisedId, acceptedId, acceptedValue };
+}
+
+/** Applies a promise. A promise to itself marks the start of the server's own round. */
+function afterPromise(
+  before: ServerView,
+  { server, to, proposalId: promisedId }: EventOf<'promise'>,
+): ServerView {
+  const round = to === server ? { ...NO_ROUND, round: promisedId } : {};
+  return { ...before, ...round, promisedId };
+}
+
+function afterAdvance(before: ServerView, instanceNumber: number, chain: ChainState) {
+  const emptyAcceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
+  return { ...before, ...emptyAcceptor, ...NO_ROUND, instanceNumber, chain };
+}
+
+/** Returns when the server's own lease expires after this event. `wanted` does not change it. */
+function leaseAfter(
+  { leaseUntilMs }: ServerView,
+  { what, at, lastsMs }: EventOf<'lease'>,
+): number | null {
+  if (what === 'wanted') return leaseUntilMs;
+  return what === 'ours' ? at + lastsMs : null;
+}
+
+function afterLease(before: ServerView, { server, what, holder }: EventOf<'lease'>): ServerView {
+  switch (what) {
+    case 'ours':
+    case 'theirs':
+      return { ...before, holder };
+    case 'unknown':
+      // The server no longer relies on its own lease. Another server's lease still counts.
+      return { ...before, holder: holder === server ? null : holder };
+    case 'wanted':
+      return { ...before, holder: before.holder === server ? server : null };
+    case 'handing back':
+    case 'over':
+      return { ...before, holder: null };
+  }
+}

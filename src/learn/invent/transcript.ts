@@ -1,0 +1,184 @@
+/**
+ * Formats counterexamples as text: what each server says in each step, as in a server's terminal.
+ */
+import type { Uid } from '../../composable-paxos.ts';
+import { formatId } from '../../trace/line-content.ts';
+import { type Memory, SERVERS, type State, type Step, type World } from './checker.ts';
+import { type FinalAttempt, simulateFinalAttempt } from './final-attempt.ts';
+import type { Fault } from './trials.ts';
+
+/** One line of output from one server. */
+export interface TranscriptLine {
+  readonly uid: Uid;
+  /** `→BC` for sending, `←A` for receiving, or `·` for a local event. */
+  readonly direction: string;
+  readonly verb: string;
+  readonly id: string;
+  /** What the server says, such as `may I propose?`. */
+  readonly words: string;
+}
+
+const COLUMN_WIDTHS = { direction: 4, verb: 9, id: 5 };
+
+export function formatTranscriptLine({ uid, direction, verb, id, words }: TranscriptLine): string {
+  const columns = [
+    direction.padEnd(COLUMN_WIDTHS.direction),
+    verb.padEnd(COLUMN_WIDTHS.verb),
+    id.padEnd(COLUMN_WIDTHS.id),
+  ];
+  return `${uid} ${columns.join('')}${words}`;
+}
+
+/** Numbers the steps, and indents the lines of each. */
+export function formatSchedule(steps: readonly (readonly string[])[]): string[] {
+  return steps.flatMap(([first = '', ...others], index) => [
+    `${String(index + 1).padStart(2)}. ${first}`,
+    ...others.map((line) => `    ${line}`),
+  ]);
+}
+
+/** Joins names as in `A, B and C`. */
+export function formatNameList(names: readonly string[]): string {
+  if (names.length < 2) return names.join('');
+  return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+}
+
+/** Describes the failure in one sentence. */
+export function describeFault({ chosen, down }: Fault): string {
+  if (down !== null) return `${down} is down, and nothing can be chosen any more`;
+  const [first, second] = chosen;
+  return `"${first}" is chosen, and then "${second}"`;
+}
+
+/** Returns the lines of each step. If a server is down, appends the others' failed last attempt. */
+export function faultTranscript(fault: Fault): TranscriptLine[][] {
+  const { world, schedule, down } = fault;
+  let before = world.start;
+  const lines = schedule.map(({ step, state }) => {
+    const stepLines = stepTranscript(world, before, step, state);
+    before = state;
+    return stepLines;
+  });
+  return down === null
+    ? lines
+    : [...lines, finalAttemptLines(world, before, simulateFinalAttempt(fault, down))];
+}
+
+export function stepTranscript(
+  world: World,
+  before: State,
+  step: Step,
+  after: State,
+): TranscriptLine[] {
+  const proposalId = world.idOf(step.round);
+  const { uid } = proposalId;
+  const id = formatId(proposalId);
+  const value = after.rounds[step.round]?.value;
+  if ('asked' in step) {
+    const others = step.asked.filter((server) => server !== uid);
+    return [
+      { uid, direction: formatRecipients(others), verb: 'prepare', id, words: 'may I propose?' },
+      ...step.asked.map((server) => promiseLine(world, before, server, uid, id)),
+      {
+        uid,
+        direction: formatRecipients(otherServers(uid)),
+        verb: 'accept',
+        id,
+        words: `please accept "${value}"`,
+      },
+    ];
+  }
+  const { acceptor } = step;
+  const direction = acceptor === uid ? '·' : `←${uid}`;
+  const accepted = {
+    uid: acceptor,
+    direction,
+    verb: 'accept',
+    id,
+    words: `yes: I accept "${value}"`,
+  };
+  const acceptedBy = after.rounds[step.round]?.acceptedBy ?? [];
+  if (acceptedBy.length !== world.quorum) return [accepted];
+  const words = `★ "${value}" is CHOSEN: ${formatNameList(acceptedBy)} accepted it`;
+  return [accepted, { uid: acceptor, direction: '·', verb: 'chosen', id, words }];
+}
+
+function promiseLine(
+  world: World,
+  { memories }: State,
+  uid: Uid,
+  proposer: Uid,
+  id: string,
+): TranscriptLine {
+  const { accepted } = memories[uid] as Memory;
+  const acceptedText =
+    accepted === null
+      ? 'I have accepted nothing yet'
+      : `I have accepted "${accepted.value}" under ${formatIdNumber(world, accepted.id)}`;
+  const direction = uid === proposer ? '·' : formatRecipients([proposer]);
+  return { uid, direction, verb: 'promise', id, words: `yes: ${acceptedText}` };
+}
+
+/** Explains why the other servers cannot finish without the one that is down. */
+export function explainLivenessFailure(fault: Fault, down: Uid): string {
+  const { up, id, promisedBy, value, acceptedBy } = simulateFinalAttempt(fault, down);
+  const { quorum } = fault.world;
+  const survivorsText = `${formatNameList(up)} are left`;
+  if (quorum > up.length) return `${survivorsText}, and ${quorum} must say yes.`;
+  const agreeing = value === null ? promisedBy : acceptedBy;
+  const refusing = up.filter((uid) => !agreeing.includes(uid));
+  const refuserNames = refusing.map((uid) => (uid === id.uid ? `${uid} itself` : uid));
+  const attemptText = value === null ? 'asks again' : `proposes "${value}"`;
+  const verb = refuserNames.length === 1 ? 'says' : 'say';
+  const refusal = `${formatNameList(refuserNames)} ${verb} no`;
+  return `${survivorsText}. ${id.uid} ${attemptText}, but ${refusal}.`;
+}
+
+function finalAttemptLines(world: World, state: State, attempt: FinalAttempt): TranscriptLine[] {
+  const { down, up, promisedBy, value, acceptedBy } = attempt;
+  const { uid } = attempt.id;
+  const id = formatId(attempt.id);
+  const replyLine = (server: Uid, verb: string, words: string): TranscriptLine => {
+    return {
+      uid: server,
+      direction: server === uid ? '·' : formatRecipients([uid]),
+      verb,
+      id,
+      words,
+    };
+  };
+  const others = up.filter((server) => server !== uid);
+  const prepareLines = [
+    { uid: down, direction: '·', verb: 'crash', id: '', words: 'I am down' },
+    { uid, direction: formatRecipients(others), verb: 'prepare', id, words: 'may I propose?' },
+    ...up.map((server) =>
+      promisedBy.includes(server)
+        ? promiseLine(world, state, server, uid, id)
+        : replyLine(server, 'nack', 'no'),
+    ),
+  ];
+  if (value === null) {
+    const reason = `${promisedBy.length} said yes, ${world.quorum} must: I can never propose`;
+    return [...prepareLines, replyLine(uid, 'wait', reason)];
+  }
+  const words = `please accept "${value}"`;
+  const votes = up.map((server) =>
+    acceptedBy.includes(server)
+      ? replyLine(server, 'accepted', `yes: I accept "${value}"`)
+      : replyLine(server, 'nack', 'no'),
+  );
+  return [
+    ...prepareLines,
+    { uid, direction: formatRecipients(otherServers(uid)), verb: 'accept', id, words },
+    ...votes,
+  ];
+}
+
+/** Formats a number as a proposal id. A user's protocol may store a number that is not an id. */
+function formatIdNumber(world: World, number: number): string {
+  const id = world.idOf(number - 2);
+  return id.uid === '' ? `${number}` : formatId(id);
+}
+
+const otherServers = (uid: Uid) => SERVERS.filter((other) => other !== uid);
+const formatRecipients = (uids: readonly Uid[]) => (uids.length === 0 ? '·' : `→${uids.join('')}`);

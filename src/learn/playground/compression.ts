@@ -1,0 +1,29 @@
+/** Compresses text (DEFLATE) and encodes it as base64url, which is safe in URLs and in HTML. */
+
+export async function compressText(text: string): Promise<string> {
+  const stream = new Blob([text]).stream().pipeThrough(new CompressionStream('deflate-raw'));
+  const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
+  const binary = Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
+  return btoa(binary).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+}
+
+/**
+ * Reverses `compressText`. Throws a `RangeError` if the text has more than `maxCharacters`
+ * characters, and another error if the input is corrupt.
+ */
+export async function decompressText(base64: string, maxCharacters: number): Promise<string> {
+  const binary = atob(base64.replaceAll('-', '+').replaceAll('_', '/'));
+  const bytes = Uint8Array.from(binary, (character) => character.charCodeAt(0));
+  const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream('deflate-raw'));
+  const reader = stream.getReader();
+  const decoder = new TextDecoder('utf-8', { fatal: true });
+  let text = '';
+  for (;;) {
+    const { done, value } = await reader.read();
+    if (done) return text + decoder.decode();
+    text += decoder.decode(value, { stream: true });
+    if (text.length <= maxCharacters) continue;
+    await reader.cancel();
+    throw new RangeError(`more than ${maxCharacters} characters`);
+  }
+}

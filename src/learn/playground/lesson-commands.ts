@@ -1,0 +1,62 @@
+/** Interprets a lesson's commands: the button label, the next message, and the owners of values. */
+
+import type { Uid } from '../../composable-paxos.ts';
+import { formatMessageType } from './message-labels.ts';
+import type { Flight, Stage } from './stage.ts';
+
+/** Command patterns and their button labels. The first pattern that matches wins. */
+const STEP_LABELS: readonly (readonly [RegExp, (a: string, b: string) => string])[] = [
+  [/^crash ([A-Z]\d*)$/, (uid) => `Crash ${uid}`],
+  [/^start ([A-Z]\d*)$/, (uid) => `Start ${uid} again`],
+  [/^mend$/, () => 'Mend the link'],
+  [/^(?:submit|request) ([A-Z]\d*) (?:c\d )?(.+)$/, (uid, value) => `Send “${value}” to ${uid}`],
+  [/^deliver [A-Z\d]+->[A-Z\d]+ ([a-z_]+)/, (type) => `Deliver the ${formatMessageType(type)}`],
+  [/^wait ([0-9.]+)$/, (ms) => `Wait ${formatWait(Number(ms))}`],
+  [/^deliver all$/, () => 'Deliver the rest'],
+];
+
+function formatWait(ms: number): string {
+  const seconds = Math.round(ms / 1_000);
+  if (seconds === 0) return 'a moment';
+  return seconds === 1 ? 'a second' : `${seconds} seconds`;
+}
+
+/** Returns the label of the button that runs these commands. */
+export function formatStepLabel(commands: readonly string[]): string {
+  for (const [pattern, formatLabel] of STEP_LABELS) {
+    const match = commands
+      .map((command) => pattern.exec(command))
+      .find((result) => result !== null);
+    if (match === undefined) continue;
+    const label = formatLabel(match[1] ?? '', match[2] ?? '');
+    // Mention the dropped messages, or the user may think that the crash removes them.
+    return /^Crash/.test(label) && commands.includes('drop all')
+      ? `${label}, lose all messages`
+      : label;
+  }
+  return 'Go on';
+}
+
+/** Returns the message that these commands deliver first, or null if something else comes first. */
+export function firstDeliveredFlight(
+  commands: readonly string[],
+  stage: Stage | null,
+): Flight | null {
+  const isDelivery = (command: string) => /^deliver [A-Z]/.test(command);
+  const command = commands.find((text) => isDelivery(text) || /^(?:submit|start|wait) /.test(text));
+  if (command === undefined || !isDelivery(command)) return null;
+  const [, from, to, type] = /^deliver ([A-Z\d]+)->([A-Z\d]+) ([a-z_]+)/.exec(command) ?? [];
+  const matchesCommand = (flight: Flight) =>
+    flight.from === from && to?.includes(flight.to) === true && flight.message.type === type;
+  return stage?.flights.find(matchesCommand) ?? null;
+}
+
+/** Maps each value that a client submits in these commands to the server that receives it. */
+export function parseValueOwners(commands: readonly string[]): ReadonlyMap<string, Uid> {
+  return new Map(
+    commands.flatMap((command) => {
+      const [, uid, value] = /^(?:submit|request) ([A-Z]\d*) (?:c\d )?(.+)$/.exec(command) ?? [];
+      return uid === undefined || value === undefined ? [] : [[value, uid] as const];
+    }),
+  );
+}

@@ -1,0 +1,107 @@
+/** Converts a message in flight into what the stage shows: its name, its text and its proposer. */
+
+import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
+import type { Link } from '../../chain.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import type { Message } from '../../messages.ts';
+import { formatId } from '../../trace/event-text.ts';
+import { formatShortValue, withCurlyQuotes } from './labels.ts';
+import type { MessageOnStage } from './scene.ts';
+import type { Flight } from './stage.ts';
+
+export function flightToStageMessage({ message, name, from, to }: Flight): MessageOnStage {
+  const [says, carries] = describeMessage(message);
+  const id = formatMessageId(message);
+  const number = 'instanceNumber' in message ? `#${message.instanceNumber}` : '';
+  return {
+    name,
+    from,
+    to,
+    id,
+    carries,
+    type: displayName(message.type),
+    // A leaderless message without a proposal id already shows its instance as its id.
+    instance: id.startsWith('#') ? '' : number,
+    says: withCurlyQuotes(says),
+    owner: proposalOwner({ message, from, to }),
+  };
+}
+
+/** Returns the message's text in the first person, and the shortest form of its payload. */
+function describeMessage(message: Message): readonly [says: string, carries: string] {
+  switch (message.type) {
+    case 'prepare':
+      return ['will you promise?', ''];
+    case 'promise': {
+      const { lastAcceptedId: id, lastAcceptedValue: value } = message;
+      if (id === null || value === null) return ['I have accepted nothing', ''];
+      const valueText = formatShortValue(value);
+      const idText = formatId(id);
+      return [`I hold ${valueText} ${idText}`, `${valueText}@${idText}`];
+    }
+    case 'accept':
+      return describeValue('please accept', message.proposalValue);
+    case 'accepted':
+      return describeValue('I hold', message.proposalValue);
+    case 'pre_accept':
+      return [`before ${formatShortValue(message.link)}?`, ''];
+    case 'pre_accepted': {
+      const after = message.after.map((number) => `#${number}`).join(' ');
+      return [`it comes after ${after || 'nothing'}`, ''];
+    }
+    case 'nack': {
+      const promised = `promised ${formatId(message.promisedProposalId)}`;
+      return [`no, I ${promised}`, promised];
+    }
+    case 'sync_request':
+      return [`I am at #${message.instanceNumber}, and you?`, `#${message.instanceNumber}`];
+    case 'catchup':
+      return [`we are at #${message.instanceNumber}`, `#${message.instanceNumber}`];
+    default:
+      return ['', ''];
+  }
+}
+
+/**
+ * Prefixes a value with `prefix`, unless it is a command with dependencies, which fills the line.
+ */
+function describeValue(prefix: string, value: Link): readonly [says: string, carries: string] {
+  const short = formatShortValue(value);
+  return [isEpaxosLink(value) ? short : `${prefix} ${short}`, short];
+}
+
+/**
+ * Formats the proposal id. Leaderless messages that have none use their instance number instead.
+ */
+function formatMessageId(message: Message): string {
+  if ('proposalId' in message) return formatId(message.proposalId);
+  const isLeaderlessMessage = ['pre_accept', 'pre_accepted', 'commit'].includes(message.type);
+  return isLeaderlessMessage && 'instanceNumber' in message ? `#${message.instanceNumber}` : '';
+}
+
+/** Returns the server whose proposal the message is about, or null if it is about no proposal. */
+export function proposalOwner({ message, from, to }: Omit<Flight, 'seq' | 'name'>): Uid | null {
+  if ('proposalId' in message) return message.proposalId.uid;
+  // In a leaderless cluster, the owner of an instance sends pre-accepts without a proposal id.
+  if (message.type === 'pre_accept') return from;
+  return message.type === 'pre_accepted' ? to : null;
+}
+
+/** Display names that differ from the message type. */
+const DISPLAY_NAMES: Readonly<Record<string, string>> = {
+  catchup: 'catch-up',
+  pre_accept: 'pre-accept',
+  pre_accepted: 'answer',
+};
+
+/** Returns the display name of a message type. */
+function displayName(type: string): string {
+  return DISPLAY_NAMES[type] ?? type.replace('_', ' ');
+}
+
+/** Returns a message type's name for use in a sentence. Names that are not nouns get quotes. */
+export function formatMessageType(type: string): string {
+  return ['promise', 'nack', 'catchup', 'pre_accepted'].includes(type)
+    ? displayName(type)
+    : `“${displayName(type)}”`;
+}

@@ -1,0 +1,507 @@
+/// <reference lib="dom" />
+/** The state of the expert view, and all actions that the user can take in it. */
+
+import type { TraceEvent } from '../../../beyond/trace/events.ts';
+import type { DiagramFilter } from '../../diagram/filter.ts';
+import { findBreak } from '../../simulation/broken/all.ts';
+import { escapeStoryValue } from '../../simulation/story/escaping.ts';
+import { Autopilot, findStopEvent, type StopCondition } from '../autopilot.ts';
+import {
+  type ClusterSettings,
+  clusterSetupCommands,
+  parseClusterSettings,
+} from '../cluster-settings.ts';
+import { contradictedEvents } from '../contradiction.ts';
+import type { Goal } from '../goal.ts';
+import { GOALS } from '../goals.ts';
+import { turnKey } from '../labels.ts';
+import { type Landmark, landmarkAfter } from '../landmarks.ts';
+import { commonPrefixLength, type Item, readScript, writeScript } from '../script.ts';
+import { type ExpertRoute, encodeStoryFragment } from '../share.ts';
+import type { Stage } from '../stage.ts';
+import {
+  deliverOldest,
+  describeNextStep,
+  firstViolation,
+  showNextMoment,
+  waitForTimer,
+} from '../steps.ts';
+import { type Branch, type Place, StorySession } from '../story-session.ts';
+import { ReplayScheduler } from './replays.ts';
+import { ViolationSearch } from './search.ts';
+
+/** One of the project's stories. */
+export interface NamedStory {
+  /** The file name without its extension, such as `02-duel`. */
+  readonly name: string;
+  readonly text: string;
+}
+
+/** A menu entry. */
+export interface MenuEntry {
+  readonly label: string;
+  /** A keyboard shortcut, active while the menu or its owner has the focus. */
+  readonly key?: string;
+  readonly act: () => void;
+}
+
+export interface Menu {
+  readonly title: string;
+  /** The `data-key` of the element that the menu belongs to. */
+  readonly owner: string;
+  readonly entries: readonly MenuEntry[];
+  /** The number of entries shown before "More …". If undefined, all are shown. */
+  readonly first?: number;
+}
+
+export const SPEEDS = [0.5, 1, 2, 5] as const;
+/** Real milliseconds per simulated millisecond, at speed 1. */
+const REAL_MS_PER_SIMULATED_MS = 8;
+/** The longest real pause between two steps, at speed 1. */
+const MAX_WAIT_MS = 900;
+const END = Number.POSITIVE_INFINITY;
+/** The default input for plain servers and for stores. */
+const DEFAULT_VALUE = 'hello';
+const DEFAULT_COMMAND = 'set color blue';
+/** The seed for message delays if the story sets none. */
+const DEFAULT_SEED = 'play';
+
+export class ExpertState {
+  readonly stories: readonly NamedStory[];
+  session = new StorySession();
+  /** The project's story that is loaded, or null for a run of the user's own. */
+  story: NamedStory | null = null;
+  goal: Goal | null = null;
+  hintsShown = 0;
+  /** The settings of the current cluster. */
+  choice: ClusterSettings = {
+    servers: 3,
+    store: false,
+    leases: false,
+    members: false,
+    seed: null,
+    broken: null,
+  };
+  menu: Menu | null = null;
+  dialog: 'share' | 'paste' | 'copy' | 'keys' | null = null;
+  dialogText = '';
+  notice = '';
+  isPlaying = false;
+  speed: number = 1;
+  /** The kinds of event at which automatic play pauses. */
+  stops = new Set<StopCondition>(['violation']);
+  /** The server whose terminal lines are shown, or null for all servers. */
+  linesOf: string | null = null;
+  value: string = DEFAULT_VALUE;
+  #autopilot = new Autopilot(DEFAULT_SEED);
+  /** The kinds of message and the servers that the diagram hides. */
+  hidden: DiagramFilter = { kinds: new Set(), servers: new Set() };
+  readonly search = new ViolationSearch(this);
+  /** Whether the user has asked for more rows of a long run's diagram, which is slower to draw. */
+  isDrawnFar = false;
+  #loadCount = 0;
+  readonly #replays = new ReplayScheduler({
+    tell: (notice) => {
+      this.notice = notice;
+      this.changed();
+    },
+    attempt: (action) => this.#attempt(action),
+  });
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  readonly #onChange: () => void;
+
+  constructor(stories: readonly NamedStory[], onChange: () => void) {
+    this.stories = stories;
+    this.#onChange = onChange;
+    this.begin(this.choice);
+  }
+
+  get stage(): Stage | null {
+    return this.session.stage;
+  }
+
+  /** The contradicting events of the latest violation. Empty if there is no violation. */
+  get violated(): readonly TraceEvent[] {
+    const violation = this.session.violations.at(-1);
+    return violation === undefined ? [] : contradictedEvents(violation, this.session.events);
+  }
+
+  get isAtGoal(): boolean {
+    return this.goal?.isReached(this.session) ?? false;
+  }
+
+  /** Starts a fresh cluster. */
+  begin(choice: ClusterSettings): void {
+    this.#load(
+      clusterSetupCommands(choice).map((text): Item => ({ kind: 'command', text })),
+      true,
+    );
+    this.changed();
+  }
+
+  /** Opens a story at its first paragraph, or after `item` items. */
+  tell(story: NamedStory, item: number | null = null): void {
+    this.#attempt(() => {
+      this.#load(readScript(story.text), false);
+      this.story = story;
+      if (item === null) this.#beginStory();
+      else this.session.goTo({ item, moment: END });
+    });
+  }
+
+  /**
+   * Plays a story to its end and shows it. Resolves to false if the story is invalid, or if
+   * something else was loaded in the meantime.
+   */
+  async paste(text: string): Promise<boolean> {
+    const loadId = ++this.#loadCount;
+    const isCurrent = () => this.#loadCount === loadId;
+    try {
+      const items = readScript(text);
+      const session = new StorySession(items);
+      await this.#replays.play(session, isCurrent);
+      if (!isCurrent()) return false;
+      this.#setSession(session);
+      this.dialog = null;
+      this.changed();
+      return true;
+    } catch (error) {
+      if (isCurrent()) this.say(error);
+      return false;
+    }
+  }
+
+  /** Loads the starting position of a goal. */
+  aimAt(goal: Goal): void {
+    this.#load(readScript(goal.story), true);
+    this.goal = goal;
+    this.hintsShown = 0;
+    this.changed();
+  }
+
+  /** The value to submit, quoted for a story command: the user's input, or a default. */
+  get wanted(): string {
+    const defaultValue = this.stage?.isStore === true ? DEFAULT_COMMAND : DEFAULT_VALUE;
+    return this.value.trim() === '' ? defaultValue : escapeStoryValue(this.value.trim());
+  }
+
+  /** Executes a command. If it fails, shows the error and changes nothing. */
+  act(command: string, whenDone = () => {}): void {
+    this.menu = null;
+    this.#replays.whenPrepared(this.session, null, () => {
+      const eventsBefore = this.session.moment.events;
+      this.session.do(command);
+      whenDone();
+      // A command can change the configuration too, for example by breaking a rule.
+      const choice = parseClusterSettings(this.session.script);
+      if (choice !== null && !isSameCluster(choice, this.choice)) this.choice = choice;
+      this.#checkStops(eventsBefore);
+    });
+  }
+
+  /** Executes the text in the value field as a story command. */
+  actAsTyped(): void {
+    this.act(this.value.trim(), () => {
+      this.value = this.choice.store ? DEFAULT_COMMAND : DEFAULT_VALUE;
+    });
+  }
+
+  /** Puts a command into the value field, for the user to edit and run. */
+  compose(command: string): void {
+    this.menu = null;
+    this.value = command;
+    this.notice = 'edit the command in the value field, then press "as a command"';
+    this.changed();
+    setTimeout(() => document.getElementById('value')?.focus());
+  }
+
+  /**
+   * Takes one step: the story's next moment, or else the oldest message, or else the next timer.
+   */
+  step(): void {
+    this.menu = null;
+    this.#attempt(() => {
+      const eventsBefore = this.session.moment.events;
+      if (!showNextMoment(this.session)) deliverOldest(this.session);
+      this.#checkStops(eventsBefore);
+    });
+  }
+
+  /** A short description of the next step, and the message that it delivers. */
+  get nextStep(): ReturnType<typeof describeNextStep> {
+    return describeNextStep(this.session);
+  }
+
+  back(): void {
+    this.#replays.giveUp();
+    this.menu = null;
+    this.pause();
+    const { item, moment } = this.session.place;
+    if (moment > 0) this.session.goTo({ item, moment: moment - 1 });
+    else this.session.goTo({ item: item - 1, moment: END });
+    this.changed();
+  }
+
+  /** Advances time to the next timer that has a visible effect. */
+  nextTimer(): void {
+    this.#replays.whenPrepared(this.session, null, () => {
+      const eventsBefore = this.session.moment.events;
+      waitForTimer(this.session);
+      this.#checkStops(eventsBefore);
+    });
+  }
+
+  undo(): void {
+    this.menu = null;
+    this.pause();
+    this.#replays.whenPrepared(this.session, this.session.undone, () => {
+      if (!this.session.undo()) this.notice = 'there is nothing to undo';
+    });
+  }
+
+  redo(): void {
+    this.#attempt(() => {
+      if (this.session.redo() === null) this.notice = 'there is nothing to redo';
+    });
+  }
+
+  /** Plays the story up to its next paragraph. */
+  nextParagraph(): void {
+    this.#attempt(() => {
+      const { session } = this;
+      const eventsBefore = session.moment.events;
+      const isAtParagraph = () => session.script[session.place.item]?.kind === 'paragraph';
+      while (session.hasNext && !isAtParagraph()) session.next();
+      while (session.hasNext && isAtParagraph()) session.next();
+      this.#checkStops(eventsBefore);
+    });
+  }
+
+  /** Plays the first paragraph and the cluster's setup, so that the stage does not start empty. */
+  #beginStory(): void {
+    this.nextParagraph();
+    const { session } = this;
+    const next = () => session.script[session.place.item];
+    while (/^(?:cluster|break|start) |^deliver all$/.test(next()?.text ?? '')) session.next();
+  }
+
+  /** Returns to the place at which the user diverged from the story. */
+  backToStory(): void {
+    const { story } = this;
+    if (story === null) return;
+    const script = readScript(story.text);
+    const commonLength = commonPrefixLength(script, this.session.script);
+    this.switchTo({ script, place: { item: commonLength, moment: END } });
+  }
+
+  /** Switches to a branch. */
+  switchTo(branch: Branch): void {
+    this.menu = null;
+    this.pause();
+    this.#replays.whenPrepared(this.session, branch, () => {
+      this.session.switchTo(branch);
+      this.#adaptToCluster();
+      // Drop the goal if the branch has a different cluster, in which it might be trivial.
+      const goalSettings =
+        this.goal === null ? null : parseClusterSettings(readScript(this.goal.story));
+      if (goalSettings !== null && !isSameCluster(goalSettings, this.choice)) this.goal = null;
+    });
+  }
+
+  /** Whether the user's run has diverged from the loaded story. */
+  get isOffStory(): boolean {
+    if (this.story === null) return false;
+    const script = readScript(this.story.text);
+    const { length } = this.session.script;
+    return length !== script.length || commonPrefixLength(script, this.session.script) < length;
+  }
+
+  goTo(place: Place): void {
+    this.#replays.giveUp();
+    this.menu = null;
+    this.pause();
+    this.#attempt(() => this.session.goTo(place));
+  }
+
+  /** Jumps to the next landmark of this kind, wrapping around at the end. */
+  jump(landmark: Landmark): void {
+    const place = landmarkAfter(this.session, landmark);
+    if (place !== null) return this.goTo(place);
+    this.say(`no ${landmark === 'chosen' ? 'chosen value' : landmark} to go to`);
+  }
+
+  /** Jumps to the end of a turn, given by its `data-turn` key. */
+  goToTurn(turn: string): void {
+    const last = this.session.allEvents.findLastIndex((event) => turnKey(event) === turn);
+    const place = last < 0 ? null : this.session.placeOf(last);
+    if (place !== null) this.goTo(place);
+  }
+
+  togglePlay(): void {
+    if (this.isPlaying) this.pause();
+    else {
+      this.isPlaying = true;
+      this.#autopilot = new Autopilot(this.choice.seed ?? DEFAULT_SEED);
+      this.#playNext();
+    }
+    this.changed();
+  }
+
+  pause(): void {
+    this.isPlaying = false;
+    clearTimeout(this.#timer);
+  }
+
+  /** Opens what a URL fragment asks for. Shows an error if that does not exist. */
+  open(route: ExpertRoute): void {
+    try {
+      this.#open(route);
+    } catch (error) {
+      this.say(error);
+    }
+  }
+
+  /** Opens the dialog that shows a URL for this run. */
+  async share(): Promise<void> {
+    const story = writeScript(this.session.done());
+    readScript(story); // throws if the story could not be opened again
+    const fragment = await encodeStoryFragment(story);
+    this.dialog = 'share';
+    this.dialogText = `${location.href.split('#')[0]}#${fragment}`;
+    this.changed();
+  }
+
+  /** Opens the dialog that shows the run as a story. */
+  copy(): void {
+    this.#attempt(() => {
+      this.dialogText = this.session.story();
+      this.dialog = 'copy';
+    });
+  }
+
+  /** Shows an error, or any other value, as a notice. */
+  say(error: unknown): void {
+    this.show({ notice: error instanceof Error ? error.message : String(error) });
+  }
+
+  /** Updates the view state, and renders the page. */
+  show(values: Partial<ExpertState>): void {
+    Object.assign(this, values);
+    this.changed();
+  }
+
+  /** Requests a render. */
+  changed(): void {
+    this.#onChange();
+  }
+
+  #open(route: ExpertRoute): void {
+    if (route.kind === 'story') {
+      void this.paste(route.text);
+      return;
+    }
+    if (route.kind === 'free') return this.begin(this.choice);
+    const { kind, name } = route;
+    const goal = GOALS.find((candidate) => candidate.name === name);
+    const broken = findBreak(name);
+    const story = this.stories.find((candidate) => candidate.name === name);
+    if (kind === 'goal' && goal !== undefined) this.aimAt(goal);
+    else if (kind === 'break' && broken !== null) this.begin({ ...this.choice, broken });
+    else if (kind === 'at' && story !== undefined) this.tell(story, route.item);
+    else throw new Error(`there is no ${kind === 'at' ? 'story' : kind} named "${name}"`);
+  }
+
+  #load(items: readonly Item[], playToEnd: boolean): void {
+    this.#loadCount += 1;
+    const session = new StorySession(items, true);
+    if (playToEnd) session.goTo({ item: items.length, moment: END });
+    this.#setSession(session);
+  }
+
+  /** Replaces the session. Of the old one, only the user's own runs are kept, as branches. */
+  #setSession(session: StorySession): void {
+    this.#replays.giveUp();
+    this.search.stop(); // its result would replace the new session
+    this.pause();
+    session.inherit(this.session);
+    this.session = session;
+    this.isDrawnFar = false;
+    this.story = null;
+    this.goal = null;
+    this.menu = null;
+    this.notice = '';
+    this.#adaptToCluster();
+  }
+
+  /** Adapts the view state to the session's cluster, which may have changed. */
+  #adaptToCluster(): void {
+    const { session } = this;
+    this.choice = parseClusterSettings(session.script) ?? this.choice;
+    const isUntouched = this.value === DEFAULT_VALUE || this.value === DEFAULT_COMMAND;
+    if (isUntouched) this.value = this.choice.store ? DEFAULT_COMMAND : DEFAULT_VALUE;
+    this.hidden = { ...this.hidden, servers: new Set() };
+    this.linesOf = null;
+  }
+
+  #playNext(): void {
+    if (!this.isPlaying) return;
+    const { stage } = this;
+    const eventsBefore = this.session.moment.events;
+    const fromMs = stage?.nowMs ?? 0;
+    const hasSucceeded = this.#attempt(() => {
+      if (!showNextMoment(this.session) && stage !== null) this.#runAutopilot(stage);
+    });
+    if (!hasSucceeded) return this.pause();
+    this.#checkStops(eventsBefore);
+    const elapsedMs = (this.stage?.nowMs ?? 0) - fromMs;
+    const waitMs = Math.min(MAX_WAIT_MS, 120 + elapsedMs * REAL_MS_PER_SIMULATED_MS) / this.speed;
+    if (this.isPlaying) this.#timer = setTimeout(() => this.#playNext(), waitMs);
+  }
+
+  #runAutopilot(stage: Stage): void {
+    const commands = this.#autopilot.next(stage);
+    if (commands.length === 0) this.pause();
+    for (const command of commands) this.session.do(command);
+  }
+
+  /**
+   * Pauses automatic play if an event after the first `eventsBefore` matches one of `stops`. On a
+   * violation, also goes back to the moment at which it happened.
+   */
+  #checkStops(eventsBefore: number): void {
+    const { session } = this;
+    const stopped = findStopEvent(session.events.slice(eventsBefore), this.stops);
+    if (stopped !== null && this.isPlaying) {
+      this.pause();
+      this.notice = `stopped: ${stopped.stop} at ${stopped.server}`;
+    }
+    const violationPlace = this.stops.has('violation')
+      ? firstViolation(session, eventsBefore)
+      : null;
+    if (violationPlace !== null) {
+      this.pause();
+      session.goTo(violationPlace);
+      this.notice = `stopped: a violation, see the invariants`;
+    }
+    this.changed();
+  }
+
+  #attempt(action: () => void): boolean {
+    try {
+      this.notice = '';
+      action();
+      return true;
+    } catch (error) {
+      this.pause();
+      this.notice = error instanceof Error ? error.message : String(error);
+      return false;
+    } finally {
+      this.changed();
+    }
+  }
+}
+
+function isSameCluster(a: ClusterSettings, b: ClusterSettings): boolean {
+  const keys = ['servers', 'store', 'leases', 'members', 'broken'] as const;
+  return keys.every((key) => a[key] === b[key]);
+}

@@ -1,0 +1,147 @@
+/// <reference lib="dom" />
+/** Renders the expert view's toolbar: the playback controls and the cluster settings. */
+
+import { ALL_BREAKS, findBreak } from '../../simulation/broken/all.ts';
+import { STOP_CONDITIONS, type StopCondition } from '../autopilot.ts';
+import { button, checkbox, select, toggleTheme } from './controls.ts';
+import { h } from './dom.ts';
+import { type ExpertState, SPEEDS } from './expert-state.ts';
+
+/** Renders the main playback buttons. */
+export function playbackButtonsView(app: ExpertState): Node[] {
+  const play = app.isPlaying ? '❚❚ Pause' : '▶ Play';
+  return [
+    button('◀ Back', 'back', () => app.back(), { title: 'left arrow' }),
+    button('Step ▶', 'step', () => app.step(), { class: 'strong' }),
+    button(play, 'play', () => app.togglePlay(), { title: 'p' }),
+    button('Deliver all', 'deliver-all', () => app.act('deliver all'), { title: 'a' }),
+    button('Undo', 'undo', () => app.undo(), { title: 'u' }),
+  ];
+}
+
+/** Renders the less common playback buttons and the speed selector. */
+export function speedControlsView(app: ExpertState): Node[] {
+  const speeds = SPEEDS.map((speed) => [`${speed}`, `${speed}×`] as const);
+  return [
+    button('Redo', 'redo', () => app.redo(), { title: 'y' }),
+    button('Next timer', 'next-timer', () => app.nextTimer(), { title: 't' }),
+    rerenderingSelect(app, 'speed', 'speed', speeds, `${app.speed}`, (value) => {
+      app.speed = Number(value);
+    }),
+  ];
+}
+
+/** Renders the buttons for the page as a whole: lessons, sharing, keys and theme. */
+export function pageButtonsView(app: ExpertState): Node[] {
+  const backToLessons = () => {
+    location.hash = 'lessons';
+  };
+  return [
+    button('Lessons', 'lessons', backToLessons),
+    button('Share', 'share', () => void app.share().catch((error: unknown) => app.say(error))),
+    button('Keys', 'keys', () => app.show({ dialog: 'keys' }), { title: '?' }),
+    button('◐', 'theme', toggleTheme, { 'aria-label': 'light or dark' }),
+  ];
+}
+
+/** Creates a drop-down list that renders the page again after each change. */
+function rerenderingSelect(
+  app: ExpertState,
+  key: string,
+  label: string,
+  options: readonly (readonly [string, string])[],
+  selected: string,
+  onSelect: (value: string) => void,
+): HTMLElement {
+  return select({ 'data-key': key, 'aria-label': label }, options, selected, (value) => {
+    onSelect(value);
+    app.changed();
+  });
+}
+
+/** Renders the cluster settings: size, layers, broken rule and seed. */
+export function clusterSettingsView(app: ExpertState): HTMLElement[] {
+  const { choice } = app;
+  const counts = Array.from(
+    { length: 9 },
+    (_, index) => [`${index + 1}`, `${index + 1} server${index === 0 ? '' : 's'}`] as const,
+  );
+  const kinds = [
+    ['plain', 'without master'],
+    ['leases', 'with master'],
+    ['store', 'stores without master'],
+    ['store leases', 'stores with master'],
+    ['members', 'members change'],
+    ['leases members', 'members change, with master'],
+    ['store members', 'stores, members change'],
+    ['store leases members', 'stores with master, members change'],
+  ] as const;
+  const layerNames = ['store', 'leases', 'members'] as const;
+  const layers = layerNames.filter((name) => choice[name]).join(' ');
+  const kind = layers === '' ? 'plain' : layers;
+  const rules = [
+    ['', 'all rules on'],
+    ...ALL_BREAKS.map(({ name }) => [name, `broken: ${name}`] as const),
+  ] as const;
+  return [
+    rerenderingSelect(app, 'servers', 'how many servers', counts, `${choice.servers}`, (value) =>
+      app.begin({ ...choice, broken: null, servers: Number(value) }),
+    ),
+    rerenderingSelect(app, 'leases', 'with or without a master', kinds, kind, (value) => {
+      app.begin({
+        ...choice,
+        store: value.includes('store'),
+        leases: value.includes('leases'),
+        members: value.includes('members'),
+        broken: null,
+      });
+    }),
+    rerenderingSelect(
+      app,
+      'rules',
+      'which rule is broken',
+      rules,
+      choice.broken?.name ?? '',
+      (value) => app.begin({ ...choice, broken: findBreak(value) }),
+    ),
+    seedView(app),
+  ];
+}
+
+/** Renders the input for the random seed. The same seed gives the same run. */
+function seedView(app: ExpertState): HTMLElement {
+  const { choice } = app;
+  const onSeedChange = (event: Event) => {
+    const input = event.target as HTMLInputElement;
+    const typed = input.value.trim();
+    if (/^[0-9]*$/.test(typed)) return app.begin({ ...choice, seed: typed === '' ? null : typed });
+    input.value = choice.seed ?? '';
+    app.say(`the seed must be a number, not "${typed}"`);
+  };
+  return h('input.seed', {
+    'data-key': 'seed',
+    'aria-label': 'random seed for timers and delays',
+    title: 'the random seed for timers and delays',
+    placeholder: 'seed',
+    inputmode: 'numeric',
+    maxlength: 9,
+    value: choice.seed ?? '',
+    onchange: onSeedChange,
+  });
+}
+
+const STOP_LABELS: Readonly<Record<StopCondition, string>> = {
+  chosen: 'a chosen value',
+  nack: 'a refusal',
+  master: 'a new master',
+  violation: 'a violation',
+};
+
+/** Renders the checkboxes for the events at which automatic play pauses. */
+export function stopsView(app: ExpertState): Node[] {
+  const stopCheckbox = (stop: StopCondition) =>
+    checkbox(`stop ${stop}`, STOP_LABELS[stop], app.stops.has(stop), () => {
+      if (!app.stops.delete(stop)) app.stops.add(stop);
+    });
+  return [h('span', 'stop at'), ...STOP_CONDITIONS.map(stopCheckbox)];
+}

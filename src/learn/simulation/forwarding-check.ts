@@ -1,0 +1,49 @@
+/**
+ * Checks that forwarding never duplicates a fire-and-forget value. Such a value is chosen
+ * at most once for each client datagram that delivered it, however often servers forward it.
+ */
+import { unbatchLink } from '../../beyond/store/links.ts';
+import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
+import { isUpdate, type RequestId } from '../../chain.ts';
+
+export class ForwardingCheck {
+  /** For each value, how often a client sent it, and how often it was chosen. */
+  readonly #counts = new Map<string, { sent: number; chosen: number }>();
+  /**
+   * The requests of clients that wait for an answer. Their values may equal fire-and-forget values.
+   */
+  readonly #requests = new Set<RequestId>();
+  readonly #forwardedValues = new Set<string>();
+  readonly #chosenInstances = new Set<number>();
+
+  /** Processes the next event. Returns a description of the violation, or null. */
+  wrongIn(event: TraceEvent): string | null {
+    if (event.event === 'chosen') return this.#onChosen(event);
+    if (event.event === 'forward') this.#forwardedValues.add(event.value);
+    if (event.event !== 'receive') return null;
+    const { message } = event;
+    if (message.type === 'request') this.#requests.add(message.requestId);
+    if (message.type !== 'propose') return null;
+    const count = this.#counts.get(message.value) ?? { sent: 0, chosen: 0 };
+    count.sent += 1;
+    this.#counts.set(message.value, count);
+    return null;
+  }
+
+  #onChosen({ instanceNumber, value: link }: EventOf<'chosen'>): string | null {
+    if (this.#chosenInstances.has(instanceNumber)) return null;
+    this.#chosenInstances.add(instanceNumber);
+    for (const command of unbatchLink(link).filter(isUpdate)) {
+      const count = this.#counts.get(command.update);
+      if (count === undefined || ('request' in command && this.#requests.has(command.request))) {
+        continue;
+      }
+      count.chosen += 1;
+      if (count.chosen > count.sent && this.#forwardedValues.has(command.update)) {
+        const value = JSON.stringify(command.update);
+        return `the forwarded value ${value} is chosen more often than sent`;
+      }
+    }
+    return null;
+  }
+}

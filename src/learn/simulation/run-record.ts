@@ -1,0 +1,234 @@
+/** The record of a run's servers, instances and requests that coverage points depend on. */
+
+import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
+import { type ChainState, EMPTY_CHAIN, type LinkId, type RequestId } from '../../chain.ts';
+import { type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
+import type { Reply } from '../../messages.ts';
+import { chainAfter, effectsOf } from '../../trace/fold.ts';
+
+/** The initial record of a server. */
+const NEW_SERVER = {
+  isRunning: false,
+  hasRun: false,
+  hasLeases: false,
+  /** Whether it has lost its disk and not yet regained its vote. */
+  hasLostDisk: false,
+  /** The sequence number of its last datagram. */
+  seq: 0,
+  seqAtStart: 0,
+  /** The round for which it has a quorum of promises, or null. */
+  leads: null as ProposalId | null,
+  lastEventAt: 0,
+  /** The time at which its lease expires; 0 if it is not master. */
+  reignsUntil: 0,
+  /** Its open instance. */
+  instanceNumber: 1,
+  /** The last turn in which it received a client message. */
+  askedIn: -1,
+  /** The last turn in which it answered a read that went through the chain. */
+  answeredReadIn: -1,
+  // Only for stores:
+  /** The length of its update queue. */
+  waiting: 0,
+  /** Whether it is receiving a snapshot. */
+  isReading: false,
+  /** Whether it has installed another server's snapshot. */
+  hasJumped: false,
+  /** Whether it has taken a snapshot. */
+  hasTaken: false,
+  /** Whether it has received links to catch up. */
+  hasReadLinks: false,
+};
+export type ServerRecord = typeof NEW_SERVER;
+
+/** The record of an instance. */
+interface InstanceRecord {
+  /** The servers that have sent a prepare. */
+  readonly preparers: Set<Uid>;
+  /** By proposal: the servers that have accepted it. */
+  readonly accepters: Map<string, Set<Uid>>;
+  readonly values: Set<LinkId>;
+  isLearned: boolean;
+  isChosen: boolean;
+}
+
+/** What has happened in a run so far, as far as coverage points need to know. */
+export class RunRecord {
+  readonly quorum: number;
+  lastMaster: Uid | null = null;
+  /** The values of requests that took effect. */
+  readonly effects = new Set<string>();
+  /** The last instance that any server has closed. */
+  closedUpTo = 0;
+  readonly #servers = new Map<Uid, ServerRecord>();
+  readonly #instances = new Map<number, InstanceRecord>();
+  /** The chain before each instance that a server has reached. */
+  readonly #chains = new Map<number, ChainState>();
+  /** For each request, the master at the time it was first received. */
+  readonly #firstMasters = new Map<RequestId, Uid | null>();
+
+  constructor(uids: readonly Uid[]) {
+    this.quorum = quorumOf(uids.length);
+  }
+
+  server(uid: Uid): ServerRecord {
+    const record = this.#servers.get(uid) ?? { ...NEW_SERVER };
+    this.#servers.set(uid, record);
+    return record;
+  }
+
+  instance(instanceNumber: number): InstanceRecord {
+    const record = this.#instances.get(instanceNumber) ?? {
+      preparers: new Set(),
+      accepters: new Map(),
+      values: new Set(),
+      isLearned: false,
+      isChosen: false,
+    };
+    this.#instances.set(instanceNumber, record);
+    return record;
+  }
+
+  /** Counts the running servers other than this one. */
+  othersRunning(record: ServerRecord): number {
+    return [...this.#servers.values()].filter((other) => other.isRunning && other !== record)
+      .length;
+  }
+
+  /** Tests whether this prepare brings the number of proposers in its instance to `servers`. */
+  isDuel({ message, server }: EventOf<'send'>, servers: number): boolean {
+    if (message.type !== 'prepare') return false;
+    const { preparers } = this.instance(message.instanceNumber);
+    return !preparers.has(server) && preparers.size === servers - 1;
+  }
+
+  /** Tests whether this is the first server to learn the instance's chosen value. */
+  isNews({ instanceNumber }: EventOf<'chosen'>): boolean {
+    return !this.instance(instanceNumber).isLearned;
+  }
+
+  /** Returns the server that was master when the request was first received. */
+  masterWhenAsked({ requestId }: Reply): Uid | null {
+    return this.#firstMasters.get(requestId) ?? this.lastMaster;
+  }
+
+  /**
+   * Handles the first event of a master that was silent when its lease expired. Returns true if the
+   * silence was long enough to show that the master was suspended.
+   */
+  wakesTooLate({ at, server }: TraceEvent): boolean {
+    const record = this.server(server);
+    const { reignsUntil, lastEventAt } = record;
+    if (reignsUntil === 0 || at <= reignsUntil || lastEventAt > reignsUntil) return false;
+    if (at > reignsUntil + 500) record.reignsUntil = 0;
+    // A running master emits events several times a second, or at the end of its lease.
+    return at - lastEventAt > 6_000;
+  }
+
+  /** Updates the records with the next event. `record` belongs to the server of the event. */
+  learn(event: TraceEvent, record: ServerRecord): void {
+    record.lastEventAt = event.at;
+    switch (event.event) {
+      case 'send':
+        record.seq = event.seq;
+        if (event.message.type !== 'prepare') return;
+        this.instance(event.message.instanceNumber).preparers.add(event.server);
+        return;
+      case 'receive':
+        return this.#onReceive(event, record);
+      case 'reply': {
+        const isRead = 'isCurrent' in event.message && event.message.isCurrent;
+        if (isRead && event.turn !== record.askedIn) record.answeredReadIn = event.turn;
+        return;
+      }
+      case 'accept':
+        return this.#onAccept(event);
+      case 'lead':
+        record.leads = event.proposalId;
+        return;
+      case 'chosen':
+        this.instance(event.instanceNumber).isLearned = true;
+        return;
+      case 'advance':
+        return this.#onAdvance(event, record);
+      case 'start':
+        record.seqAtStart = record.seq;
+        record.instanceNumber = event.state.instanceNumber;
+        record.hasLeases = event.layers.includes('MasterLeases');
+        record.isRunning = true;
+        record.hasRun = true;
+        record.waiting = 0;
+        return;
+      case 'stop':
+      case 'crash':
+      case 'fail':
+        record.isRunning = false;
+        record.leads = null;
+        record.reignsUntil = 0;
+        if (event.event === 'crash' && event.lost === 'disk') record.hasLostDisk = true;
+        return;
+      case 'rejoin':
+        if (event.what === 'voting') record.hasLostDisk = false;
+        return;
+      case 'lease':
+        return this.#onLease(event, record);
+      case 'update':
+        record.waiting = event.waiting;
+        return;
+      case 'snapshot':
+        return this.#onSnapshot(event, record);
+    }
+  }
+
+  #onSnapshot({ what }: EventOf<'snapshot'>, record: ServerRecord): void {
+    if (what === 'taken') record.hasTaken = true;
+    if (what === 'reading') record.isReading = true;
+    if (what === 'installed') {
+      record.isReading = false;
+      record.hasJumped = true;
+    }
+    if (what === 'restored') {
+      record.isReading = false;
+      record.hasJumped = false;
+      record.hasReadLinks = false;
+    }
+  }
+
+  #onReceive({ from, turn, message }: EventOf<'receive'>, record: ServerRecord): void {
+    if (message.type === 'links') record.hasReadLinks = true;
+    if (from !== null) return;
+    record.askedIn = turn;
+    if (message.type !== 'request' || this.#firstMasters.has(message.requestId)) return;
+    this.#firstMasters.set(message.requestId, this.lastMaster);
+  }
+
+  #onAccept({ instanceNumber, proposalId, value, server }: EventOf<'accept'>): void {
+    const instance = this.instance(instanceNumber);
+    const id = `${proposalId.number}${proposalId.uid}`;
+    const acceptors = instance.accepters.get(id) ?? new Set();
+    instance.accepters.set(id, acceptors.add(server));
+    instance.values.add(value.id);
+    if (acceptors.size >= this.quorum) instance.isChosen = true;
+  }
+
+  #onAdvance(event: EventOf<'advance'>, record: ServerRecord): void {
+    const { instanceNumber, link } = event;
+    const before = this.#chains.get(record.instanceNumber) ?? EMPTY_CHAIN;
+    const chain = this.#chains.get(instanceNumber) ?? chainAfter(before, event);
+    this.#chains.set(instanceNumber, chain);
+    record.instanceNumber = instanceNumber;
+    record.leads = null;
+    this.closedUpTo = Math.max(this.closedUpTo, instanceNumber - 1);
+    const effects = link === null ? [] : effectsOf(link, instanceNumber - 1, before);
+    for (const effect of effects) if ('request' in effect) this.effects.add(effect.update);
+  }
+
+  #onLease({ at, what, holder, server, lastsMs }: EventOf<'lease'>, record: ServerRecord): void {
+    if (what === 'ours') {
+      this.lastMaster = server;
+      record.reignsUntil = at + lastsMs;
+    } else if (what !== 'wanted' && what !== 'handing back' && holder !== server) {
+      record.reignsUntil = 0;
+    }
+  }
+}

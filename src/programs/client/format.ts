@@ -1,0 +1,260 @@
+/** Formats the servers' replies for the client's output, as text or as JSON. */
+
+import { formatUsage } from '../../beyond/store/memory.ts';
+import type {
+  AnsweredReply,
+  FoundReply,
+  LogReport,
+  MembersReply,
+  StatusReply,
+} from '../../beyond/store/messages.ts';
+import type { ChosenReply, MasterTermReport, ValueReply } from '../../client/messages.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import type { Reply } from '../../messages.ts';
+import { formatId } from '../../trace/line-content.ts';
+import { printable, shorten } from '../../trace/printable.ts';
+
+/** The value of a key, and its version; both are null if there is no such key. */
+export interface KeyState {
+  readonly key: string;
+  readonly value: string | null;
+  readonly version: string | null;
+}
+
+/** A server and its status, which is null if the server did not answer. */
+export type ServerStatus = readonly [Uid, StatusReply | null];
+
+/** Formats the reply to a write, read, query, master transfer or membership change. */
+export function formatClientReply(server: Uid, reply: Reply): string {
+  if (reply.type === 'chosen') return formatChosen(server, reply);
+  if (reply.type === 'value') return formatValueReply(server, reply);
+  if (reply.type === 'answered') return formatAnswered(server, reply);
+  if (reply.type === 'found') return formatFound(server, reply);
+  if (reply.type === 'transferred') {
+    return `${server} is master, for ${formatDuration(reply.leaseLeftMs)} if it is not renewed`;
+  }
+  if (reply.type === 'changed') {
+    return `done in instance ${reply.instanceNumber}, and a quorum of the members has it on disk`;
+  }
+  throw new Error(`unexpected reply type: ${reply.type}`);
+}
+
+/**
+ * Returns a suffix saying that the removed servers may be switched off, or '' if there are none.
+ */
+export function formatRemovedServers(removed: readonly Uid[]): string {
+  return removed.length === 0 ? '' : `: ${removed.join(' and ')} may be switched off`;
+}
+
+function formatChosen(server: Uid, { instanceNumber }: ChosenReply): string {
+  return `chosen in instance ${instanceNumber}, answered by ${server}`;
+}
+
+function formatAnswered(server: Uid, reply: AnsweredReply): string {
+  const { answer, instanceNumber, isVersion = false } = reply;
+  const position = isVersion ? `version ${instanceNumber}` : `chosen in instance ${instanceNumber}`;
+  return `${quote(answer)}, ${position}, answered by ${server}`;
+}
+
+function formatFound(server: Uid, { found, isCurrent, instanceNumber }: FoundReply): string {
+  const result = found === null ? 'there is nothing' : quote(found);
+  if (isCurrent) return `${result}, answered by ${server}`;
+  return `${result} at ${server}, in instance ${instanceNumber}; it may be stale`;
+}
+
+function formatValueReply(server: Uid, { value, isCurrent, instanceNumber }: ValueReply): string {
+  const result = value === null ? 'there is no value yet' : `${quote(value)} is the value`;
+  if (isCurrent) return `${result}, answered by ${server}`;
+  return `${result} at ${server}, in instance ${instanceNumber}; it may be stale`;
+}
+
+/** Formats a reply as JSON. */
+export function formatReplyJson(
+  server: Uid,
+  { type: _type, requestId: _requestId, ...fields }: Reply,
+): string {
+  return toAsciiJson({ server, ...fields });
+}
+
+/** Formats the current value and version of a key. */
+export function formatKeyState({ key, value, version }: KeyState): string {
+  if (value === null) return `there is no ${printable(key)}`;
+  return `${printable(key)} is ${quote(value)}, version ${version}`;
+}
+
+/** Describes a write that timed out. It has not failed: the value may still be chosen. */
+export function formatUnknownOutcome(value: string): string {
+  const quoted = quoteTruncated(value, 40);
+  return `the outcome is unknown: ${quoted} may have been chosen, or may be later`;
+}
+
+/** Quotes a value, truncated to `columns`. */
+function quoteTruncated(value: string, columns: number): string {
+  return `"${shorten(printable(escapeQuotes(value)), columns)}"`;
+}
+
+/** Formats the member list, one member per line. */
+export function formatMemberList(server: Uid, { instanceNumber, members }: MembersReply): string {
+  const lines = Object.entries(members).map(([uid, { address, role, open }]) => {
+    const progress = open === null ? 'does not answer' : `#${open}`;
+    return `  ${uid.padEnd(5)} ${role.padEnd(8)} ${(address ?? '').padEnd(22)} ${progress}`;
+  });
+  return [`server ${server} is at #${instanceNumber}, and these are the members`, ...lines].join(
+    '\n',
+  );
+}
+
+/** Formats the member list as JSON. */
+export function formatMembersJson(server: Uid, report: MembersReply): string {
+  const { instanceNumber, members } = report;
+  return toAsciiJson({ server, instanceNumber, members });
+}
+
+/** Formats a server's status on several lines. */
+export function formatStatusReport(server: Uid, report: StatusReply): string {
+  const { instanceNumber, value, waiting, uptimeMs } = report;
+  const valueText = value === null ? 'none yet' : quote(value);
+  // A leaderless server has many open instances, so there is no single vote to show.
+  const hasOneOrder = report.log?.hasOneOrder ?? true;
+  const lines: (readonly [string, string])[] = [];
+  lines.push(['instance', `${instanceNumber} is ${hasOneOrder ? 'open' : 'the latest'}`]);
+  if (report.log === null) lines.push(['value', valueText]);
+  else lines.push(...formatLogRows(report.log, instanceNumber));
+  if (hasOneOrder) {
+    lines.push(['promised', formatIdOr(report.promisedId, 'nothing yet')]);
+    lines.push(['accepted', formatIdOr(report.acceptedId, 'nothing yet')]);
+  }
+  if (report.rejoin !== undefined) lines.push(['vote', formatRejoin(report.rejoin)]);
+  const verb = waiting === 1 ? 'waits' : 'wait';
+  lines.push(
+    ['master', formatMaster(server, report)],
+    ['queue', waiting === 0 ? 'nothing waits' : `${waiting} ${verb}`],
+    ['heard', formatLastContact(report, ' ago') || 'there is no other server'],
+    ['up', `for ${formatDuration(uptimeMs)}`],
+  );
+  const rows = lines.map(([name, text]) => `  ${name.padEnd(9)} ${text}`);
+  return [`server ${server}`, ...rows].join('\n');
+}
+
+function formatRejoin({ votesFrom, isStuck }: NonNullable<StatusReply['rejoin']>): string {
+  if (isStuck) {
+    const why = 'too many servers have lost their state, so it cannot rejoin';
+    return `none: ${why}; its terminal says how to rescue the data or start over`;
+  }
+  if (votesFrom === null) return 'none yet: it is rejoining, and waits for a quorum of the others';
+  return `none yet: it is rejoining, and votes from instance ${votesFrom} on`;
+}
+
+/** Returns the status rows for a store's log, state and memory. */
+function formatLogRows(log: LogReport, instanceNumber: number): [string, string][] {
+  const { firstKept, snapshotAt, digest, size, hasOneOrder = true } = log;
+  const state: [string, string][] = [['state', `${size}, digest ${digest}`]];
+  if (log.usedBytes !== undefined && log.allowedBytes !== undefined) {
+    state.push(['memory', `${formatUsage(log.usedBytes, log.allowedBytes)} used`]);
+  }
+  if (!hasOneOrder) return state;
+  const links =
+    firstKept === instanceNumber ? 'no links' : `links ${firstKept} to ${instanceNumber - 1}`;
+  return [['log', `${links}, a snapshot of everything before instance ${snapshotAt}`], ...state];
+}
+
+/** Formats a server's status as one line of at most `columns` columns. */
+export function formatStatusLine([server, report]: ServerStatus, columns: number): string {
+  if (report === null) return `${server}  does not answer`;
+  const { instanceNumber, value, promisedId, acceptedId, waiting, uptimeMs } = report;
+  const parts = [
+    `#${instanceNumber}`.padEnd(6),
+    `promised ${formatIdOr(promisedId, '-')}`.padEnd(13),
+    `accepted ${formatIdOr(acceptedId, '-')}`.padEnd(13),
+    formatMasterBriefly(server, report).padEnd(14),
+    `${waiting} wait`.padEnd(7),
+    `up ${formatDuration(uptimeMs)}`.padEnd(10),
+  ];
+  if (report.rejoin !== undefined)
+    parts.push(report.rejoin.isStuck ? 'cannot rejoin' : 'rejoining');
+  const valueText = value === null ? 'no value' : quote(value);
+  parts.push(report.log?.size ?? valueText);
+  return shorten(`${server}  ${parts.join(' ')}`, columns);
+}
+
+/** Formats the status of all servers as one line. */
+export function formatClusterStatus(reports: readonly ServerStatus[]): string {
+  const summaries = reports.map(([server, report]) => {
+    if (report === null) return `${server} does not answer`;
+    const valueText = report.value === null ? 'no value' : quoteTruncated(report.value, 20);
+    const value = report.log === null ? valueText : `${report.log.size}, ${report.log.digest}`;
+    const isMaster = report.hasLeases && report.master === server;
+    const masterText = isMaster ? ` ${formatMasterBriefly(server, report)}` : '';
+    return `${server} #${report.instanceNumber} ${value}${masterText}`;
+  });
+  return summaries.join(' | ');
+}
+
+/** Formats a status as JSON in plain ASCII, so that a value cannot send terminal control codes. */
+export function formatStatusJson([server, report]: ServerStatus): string {
+  if (report === null) return toAsciiJson({ server, isAnswered: false });
+  const { type: _type, requestId: _requestId, ...fields } = report;
+  return toAsciiJson({ server, isAnswered: true, ...fields });
+}
+
+export function toAsciiJson(content: object): string {
+  return JSON.stringify(content).replaceAll(/[^ -~]/g, (unit) => {
+    return `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  });
+}
+
+/** Quotes a value, and escapes the quotes and backslashes in it. */
+function quote(value: string): string {
+  return `"${printable(escapeQuotes(value))}"`;
+}
+
+function escapeQuotes(value: string): string {
+  return value.replaceAll(/["\\]/g, '\\$&');
+}
+
+function formatIdOr(id: StatusReply['promisedId'], otherwise: string): string {
+  return id === null ? otherwise : formatId(id);
+}
+
+function formatMaster(
+  server: Uid,
+  { hasLeases, master, leaseLeftMs, reign: tenure }: StatusReply,
+): string {
+  if (!hasLeases) return 'none: any server proposes';
+  if (master === null) return 'none that it knows of';
+  const masterName = master === server ? `itself, for ${formatDuration(leaseLeftMs)} more` : master;
+  return tenure == null ? masterName : `${masterName}, ${formatTenure(tenure)}`;
+}
+
+/** Formats how long the master has held its lease, as far as the reporting server knows. */
+function formatTenure({ since, forMs }: MasterTermReport): string {
+  const sinceText = since === null ? '' : `since instance ${since}, `;
+  return `${sinceText}for ${formatDuration(forMs)} or longer`;
+}
+
+function formatMasterBriefly(
+  server: Uid,
+  { hasLeases, master, reign: tenure }: StatusReply,
+): string {
+  if (!hasLeases) return 'no masters';
+  if (master === null) return 'no master';
+  const masterName = master === server ? 'master' : `master ${master}`;
+  return tenure == null ? masterName : `${masterName} ${formatDuration(tenure.forMs)}`;
+}
+
+function formatLastContact({ heardMs }: StatusReply, suffix: string): string {
+  return Object.entries(heardMs)
+    .map(([uid, ms]) => `${uid} ${ms === null ? 'never' : `${formatDuration(ms)}${suffix}`}`)
+    .join(', ');
+}
+
+const SECOND_MS = 1_000;
+const MINUTE_MS = 60 * SECOND_MS;
+const HOUR_MS = 60 * MINUTE_MS;
+
+function formatDuration(ms: number): string {
+  if (ms < 10 * SECOND_MS) return `${(ms / SECOND_MS).toFixed(1)} s`;
+  if (ms < 2 * MINUTE_MS) return `${Math.round(ms / SECOND_MS)} s`;
+  if (ms < 2 * HOUR_MS) return `${Math.round(ms / MINUTE_MS)} min`;
+  return `${Math.round(ms / HOUR_MS)} h`;
+}

@@ -1,0 +1,193 @@
+/** Executes the commands typed at the cluster prompt, and prints their results. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
+import { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
+import type { Options, SessionRequest } from '../../client/session.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import { addressOf } from '../../shell/config/cluster-file.ts';
+import { fireAndForget } from '../../shell/net/fire-and-forget.ts';
+import { NO_AUTHENTICATION } from '../../shell/net/hmac-envelope.ts';
+import { Failure } from '../../shell/runtime/failure.ts';
+import { printable } from '../../trace/printable.ts';
+import {
+  formatClientReply,
+  formatStatusLine,
+  formatStatusReport,
+  formatUnknownOutcome,
+} from '../client/format.ts';
+import {
+  type ClusterCommand,
+  COMMANDS,
+  parseClusterCommand,
+  type ServerAction,
+} from './commands.ts';
+import type { LocalCluster } from './local-cluster.ts';
+
+/** Long enough to wait for a master failover. */
+const TIMEOUT_MS = 20_000;
+/** Short, because a running server answers a status request immediately. */
+const STATUS_TIMEOUT_MS = 1_000;
+const COLUMNS = 79;
+
+export class ClusterCommandRunner {
+  readonly #cluster: LocalCluster;
+  readonly #network: ClientNetwork;
+  readonly #writeLine: (line: string) => void;
+  readonly #busyClients = new Set<AsyncClient>();
+  readonly #idleClients: AsyncClient[] = [];
+
+  private constructor(
+    cluster: LocalCluster,
+    network: ClientNetwork,
+    writeLine: (line: string) => void,
+  ) {
+    this.#cluster = cluster;
+    this.#network = network;
+    this.#writeLine = writeLine;
+  }
+
+  static async join(
+    cluster: LocalCluster,
+    writeLine: (line: string) => void,
+  ): Promise<ClusterCommandRunner> {
+    const network = await ClientNetwork.open(cluster.addresses, NO_AUTHENTICATION, () => {});
+    return new ClusterCommandRunner(cluster, network, writeLine);
+  }
+
+  /** Executes one line and resolves when it is done. `quit` aborts `shutdown`. */
+  async obey(line: string, shutdown: AbortController): Promise<void> {
+    const command = parseClusterCommand(line, this.#cluster.uids);
+    if (typeof command === 'string') return this.#print(command);
+    if (command.kind === 'quit') return shutdown.abort();
+    try {
+      await this.#execute(command);
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      this.#print(error.message);
+    }
+  }
+
+  /** Cancels all pending requests and closes the socket. */
+  leave(): void {
+    for (const client of this.#busyClients) client.stop();
+    this.#network.close();
+  }
+
+  async #execute(command: ClusterCommand): Promise<void> {
+    switch (command.kind) {
+      case 'fire':
+        return this.#sendWithoutWaiting(command.server, command.value);
+      case 'set':
+        return this.#set(command.server, command.value);
+      case 'read':
+        return this.#read(command.server, command.isLocal);
+      case 'status':
+        return this.#status(command.server === null ? this.#cluster.uids : [command.server]);
+      case 'cut':
+        this.#cluster.cut(command.directions);
+        return this.#print('cut; "heal" restores the connection');
+      case 'mend':
+        this.#cluster.mend(command.directions);
+        if (command.directions !== undefined) return this.#print('these connections are restored');
+        return this.#print('all connections are restored, and no datagrams are dropped');
+      case 'loss':
+        this.#cluster.lose(command.probability);
+        return this.#print(
+          `datagrams between servers are lost with probability ${command.probability}`,
+        );
+      case 'kill':
+      case 'stop':
+      case 'start':
+      case 'restart':
+      case 'pause':
+      case 'resume':
+        return this.#controlServer(command.kind, command.server);
+      case 'wait':
+        return pause(command.ms, undefined, { ref: false });
+      case 'help':
+        for (const [usage, description] of COMMANDS)
+          this.#print(`${usage.padEnd(14)} ${description}`);
+    }
+  }
+
+  async #controlServer(kind: ServerAction, uid: Uid): Promise<void> {
+    const isRunning = this.#cluster.isRunning(uid);
+    if (kind !== 'start' && kind !== 'restart' && !isRunning) {
+      return this.#print(`server ${uid} is not running; "start ${uid}" starts it`);
+    }
+    if (kind === 'start' && isRunning) return this.#print(`server ${uid} is already running`);
+    if (kind === 'kill') {
+      await this.#cluster.kill(uid);
+      return this.#print(`server ${uid} was killed`);
+    }
+    if (kind === 'pause') {
+      this.#cluster.pause(uid);
+      return this.#print(`server ${uid} is paused; "resume ${uid}" resumes it`);
+    }
+    if (kind === 'resume') {
+      this.#cluster.resume(uid);
+      return this.#print(`server ${uid} has resumed`);
+    }
+    if (isRunning) await this.#cluster.stop(uid);
+    if (kind === 'stop') return this.#print(`server ${uid} has stopped`);
+    await this.#cluster.start(uid);
+  }
+
+  /** Sends a value without waiting for a reply. */
+  async #sendWithoutWaiting(server: Uid, value: string): Promise<void> {
+    await fireAndForget(addressOf(this.#cluster.addresses, server), { type: 'propose', value });
+  }
+
+  async #set(server: Uid, value: string): Promise<void> {
+    const request = { type: 'request', value } as const;
+    const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
+    this.#print(
+      `${value}: ${await this.#requestAndFormat(request, options, formatUnknownOutcome(value))}`,
+    );
+  }
+
+  async #read(server: Uid, isLocal: boolean): Promise<void> {
+    const request = { type: 'read', isLocal } as const;
+    const options = { server, timeoutMs: TIMEOUT_MS, mayMove: !isLocal };
+    this.#print(await this.#requestAndFormat(request, options, 'the value is unknown'));
+  }
+
+  async #status(uids: readonly Uid[]): Promise<void> {
+    const requests = uids.map(async (server) => {
+      const options = { server, timeoutMs: STATUS_TIMEOUT_MS, mayMove: false };
+      const result = await this.#sendRequest({ type: 'status' }, options);
+      const reply = result.outcome === 'answered' ? result.reply : null;
+      return reply?.type === 'status_report' ? reply : null;
+    });
+    for (const [index, report] of (await Promise.all(requests)).entries()) {
+      const uid = uids[index] ?? '';
+      if (uids.length > 1 || report === null) this.#print(formatStatusLine([uid, report], COLUMNS));
+      else for (const line of formatStatusReport(uid, report).split('\n')) this.#print(line);
+    }
+  }
+
+  async #requestAndFormat(
+    request: SessionRequest,
+    options: Options,
+    timeoutText: string,
+  ): Promise<string> {
+    const result = await this.#sendRequest(request, options);
+    if (result.outcome === 'answered') return formatClientReply(result.server, result.reply);
+    if (result.outcome === 'not asked') return 'no server has answered: the request was not sent';
+    if (result.outcome === 'refused') return `refused: ${result.lastWord}`;
+    return `after ${options.timeoutMs} ms ${timeoutText} (${result.lastWord})`;
+  }
+
+  async #sendRequest(request: SessionRequest, options: Options): ReturnType<AsyncClient['ask']> {
+    const client = this.#idleClients.pop() ?? new AsyncClient(this.#network);
+    this.#busyClients.add(client);
+    const outcome = await client.ask(request, options);
+    this.#busyClients.delete(client);
+    this.#idleClients.push(client);
+    return outcome;
+  }
+
+  #print(text: string): void {
+    this.#writeLine(printable(`-- ${text}`));
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * The demo's cluster: server processes on free local ports, with all their files in one temporary
+ * directory. `clear` kills the processes and removes the directory.
+ */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { readStateOnDisk } from '../../beyond/shell/state-on-disk.ts';
+import type { TraceEvent } from '../../beyond/trace/events.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import { type Cluster, readClusterFile } from '../../shell/config/cluster-file.ts';
+import { Failure } from '../../shell/runtime/failure.ts';
+import { adaptCommands } from '../../shell/runtime/invocation.ts';
+import type { ServerState } from '../../state.ts';
+import { freePorts, LOOPBACK } from '../common/free-port.ts';
+import { nodeArguments } from '../common/node-arguments.ts';
+import { ConditionWaiter, TraceReader } from '../common/trace-reader.ts';
+import { colourEnvironment, demoOutput, narrate } from './narration.ts';
+
+const PROJECT = join(import.meta.dirname, '..', '..', '..');
+const TIMEOUT_MS = 120_000;
+const STOPPED_MESSAGE = 'the demo has already stopped';
+
+export class DemoCluster {
+  readonly uids: readonly Uid[];
+  /** The directory of the servers' state files. */
+  readonly stateDirectory: string;
+  readonly addresses: Cluster;
+  readonly #directory: string;
+  readonly #waiter = new ConditionWaiter();
+  readonly #traces: ReadonlyMap<Uid, TraceReader>;
+  readonly #servers = new Map<Uid, ChildProcess>();
+  /** All child processes, each with a promise that resolves when its output has been read. */
+  readonly #processes = new Map<ChildProcess, Promise<unknown>>();
+  #isStopped = false;
+
+  private constructor(uids: readonly Uid[], directory: string) {
+    this.uids = uids;
+    this.stateDirectory = join(directory, 'state');
+    this.addresses = readClusterFile(join(directory, 'cluster.json'));
+    this.#directory = directory;
+    this.#traces = new Map(uids.map((uid) => [uid, new TraceReader(this.#traceFile(uid))]));
+    this.#waiter.watch(join(directory, 'traces'));
+  }
+
+  /** Allocates the ports and the directory for these servers, but starts none of them. */
+  static async set(uids: readonly Uid[]): Promise<DemoCluster> {
+    const ports = await freePorts(uids.length);
+    const directory = mkdtempSync(join(tmpdir(), 'paxos-demo-'));
+    const addresses = uids.map((uid, index) => [uid, `${LOOPBACK}:${ports[index]}`]);
+    writeFileSync(join(directory, 'cluster.json'), JSON.stringify(Object.fromEntries(addresses)));
+    mkdirSync(join(directory, 'traces'));
+    return new DemoCluster(uids, directory);
+  }
+
+  /** The servers that were started, and neither killed nor stopped since. */
+  get running(): readonly Uid[] {
+    return this.uids.filter((uid) => this.#servers.has(uid));
+  }
+
+  /** Starts a server and waits for its `start` event. Its output goes to the demo's terminal. */
+  async start(uid: Uid, ...flags: readonly string[]): Promise<void> {
+    const files = ['--state-dir', this.stateDirectory, '--trace', this.#traceFile(uid)];
+    const eventCount = this.eventsOf(uid).length;
+    const server = this.#spawnProgram(
+      'server.ts',
+      uid,
+      ...this.#clusterFlags(),
+      ...files,
+      ...flags,
+    );
+    this.#servers.set(uid, server);
+    await this.waitFor(`${uid} to start`, () => {
+      return this.eventsOf(uid)
+        .slice(eventCount)
+        .some(({ event }) => event === 'start');
+    });
+  }
+
+  /** Kills a server with SIGKILL and waits for its exit. */
+  async kill(uid: Uid): Promise<void> {
+    await this.#signalAndWait(uid, 'SIGKILL');
+  }
+
+  /** Stops a server with SIGINT, as Ctrl-C does, and waits for its exit. */
+  async stop(uid: Uid): Promise<void> {
+    await this.#signalAndWait(uid, 'SIGINT');
+  }
+
+  /** Prints the client's command line and runs it. Throws a `Failure` unless it exits with 0. */
+  async runClient(uid: Uid, ...args: readonly string[]): Promise<void> {
+    const quote = (arg: string) => (arg.includes('"') ? `'${arg}'` : JSON.stringify(arg));
+    const quotedArgs = args.map((arg) => (/^-/.test(arg) ? arg : quote(arg)));
+    narrate(adaptCommands(`$ node --import tsx client.ts ${uid} ${quotedArgs.join(' ')}`));
+    const client = this.#spawnProgram('client.ts', ...this.#clusterFlags(), uid, ...args);
+    await this.#processes.get(client);
+    if (client.exitCode !== 0) throw new Failure(`the client's request failed at server ${uid}`);
+  }
+
+  /** Returns the content of a server's state file, or null if there is none yet. */
+  stateOf(uid: Uid): ServerState | null {
+    return readStateOnDisk(this.stateDirectory, uid);
+  }
+
+  /** Returns all events that a server has traced so far, across restarts. */
+  eventsOf(uid: Uid): readonly TraceEvent[] {
+    const trace = this.#traces.get(uid);
+    if (trace === undefined) throw new Error(`there is no server ${uid}`);
+    return trace.read();
+  }
+
+  /**
+   * Waits until `condition` finds something, and returns it. Throws after a timeout, with `hint` in
+   * the message, and immediately if a server has exited unexpectedly.
+   */
+  waitFor<T>(
+    what: string,
+    condition: () => T | false | null | undefined,
+    hint: () => string = () => '',
+  ): Promise<T> {
+    const checkCondition = () => {
+      if (this.#isStopped) throw new Failure(STOPPED_MESSAGE);
+      this.#checkServers();
+      return condition();
+    };
+    return this.#waiter.waitFor(what, checkCondition, hint, TIMEOUT_MS);
+  }
+
+  /** Kills all processes and removes their files. No process can be started afterwards. */
+  async clear(): Promise<void> {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#servers.clear();
+    for (const child of this.#processes.keys()) child.kill('SIGKILL');
+    await Promise.all(this.#processes.values());
+    this.#waiter.close();
+    rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
+  }
+
+  #spawnProgram(file: string, ...args: readonly string[]): ChildProcess {
+    if (this.#isStopped) throw new Failure(STOPPED_MESSAGE);
+    const child = spawn(process.execPath, [...nodeArguments(file), ...args], {
+      cwd: PROJECT,
+      stdio: ['ignore', 'pipe', 'inherit'],
+      env: { ...process.env, ...colourEnvironment() },
+    });
+    void demoOutput.follow(child.stdout);
+    this.#processes.set(child, once(child, 'close'));
+    child.once('close', () => {
+      this.#processes.delete(child);
+      this.#waiter.ring();
+    });
+    return child;
+  }
+
+  async #signalAndWait(uid: Uid, signal: NodeJS.Signals): Promise<void> {
+    const server = this.#servers.get(uid);
+    if (server === undefined) return;
+    this.#servers.delete(uid);
+    server.kill(signal);
+    await this.#processes.get(server);
+  }
+
+  /** Throws if a server has exited unexpectedly. It has already printed the reason itself. */
+  #checkServers(): void {
+    for (const [uid, { exitCode, signalCode }] of this.#servers) {
+      if (exitCode !== null || signalCode !== null) {
+        throw new Failure(`server ${uid} exited unexpectedly with ${exitCode ?? signalCode}`);
+      }
+    }
+  }
+
+  #clusterFlags(): readonly string[] {
+    return ['--cluster', join(this.#directory, 'cluster.json')];
+  }
+
+  #traceFile(uid: Uid): string {
+    return join(this.#directory, 'traces', `${uid}.ndjson`);
+  }
+}

@@ -1,0 +1,98 @@
+/** Checks the user's protocol in a worker thread, with a watchdog against infinite loops. */
+import { pathToFileURL } from 'node:url';
+import { Worker } from 'node:worker_threads';
+import { DECISIONS } from '../../learn/invent/own-protocol.ts';
+import { scriptPath } from '../common/node-arguments.ts';
+import { findDefinitionLine, PROGRESS, type ProtocolCheckResult } from './results.ts';
+
+const POLL_INTERVAL_MS = 100;
+/** These limits are in CPU time, so that a busy machine does not cause a false timeout. */
+const MAX_CALL_MS = 3_000;
+const MAX_LOAD_MS = 15_000;
+const MICROSECONDS_IN_MS = 1_000;
+
+/**
+ * The worker's bootstrap script. A worker starts without tsx, and must register it before it
+ * imports TypeScript. It registers both the CommonJS and the ESM hook, because a file outside this
+ * project may be treated as CommonJS.
+ */
+const BOOTSTRAP_SCRIPT = `const { workerData } = require('node:worker_threads');
+Promise.all(workerData.tsx.map((half) => import(half))).then((halves) => {
+  for (const { register } of halves) register();
+  return import(workerData.program);
+});`;
+
+/**
+ * Checks the file, passes each result to `onResult`, and resolves after the last one. Ends early if
+ * `signal` aborts, or if a call of the user's code takes `maxCallMs` of CPU time.
+ */
+export async function checkProtocolInWorker(
+  path: string,
+  onResult: (result: ProtocolCheckResult) => void,
+  signal: AbortSignal,
+  maxCallMs = MAX_CALL_MS,
+): Promise<void> {
+  const memory = new SharedArrayBuffer(PROGRESS.length * Int32Array.BYTES_PER_ELEMENT);
+  const worker = new Worker(BOOTSTRAP_SCRIPT, {
+    eval: true,
+    execArgv: ['--enable-source-maps'],
+    workerData: {
+      path,
+      memory,
+      tsx: ['tsx/cjs/api', 'tsx/esm/api'].map((specifier) => import.meta.resolve(specifier)),
+      program: pathToFileURL(scriptPath('src/programs/invent/worker.ts')).href,
+    },
+  });
+  const terminate = () => void worker.terminate();
+  signal.addEventListener('abort', terminate);
+  let isFinished = false;
+  const stopWatchdog = startWatchdog(path, new Int32Array(memory), maxCallMs, (result) => {
+    isFinished = true;
+    onResult(result);
+    terminate();
+  });
+  worker.on('message', (result: ProtocolCheckResult) => {
+    isFinished = result.kind !== 'tried' || result.wrong !== null;
+    onResult(result);
+    if (isFinished) terminate(); // a timer in the user's file would keep the thread alive
+  });
+  const fail = (why: string) => {
+    if (!isFinished && !signal.aborted) onResult({ kind: 'error', line: null, why });
+    isFinished = true;
+  };
+  await new Promise<void>((resolve) => {
+    worker.on('error', ({ message }) => fail(`it cannot be checked: ${message}`));
+    worker.once('exit', () => resolve());
+  });
+  fail('it ends the program that checks it');
+  stopWatchdog();
+  signal.removeEventListener('abort', terminate);
+}
+
+/** Starts the watchdog, which reports a call that takes too long. Returns its stop function. */
+function startWatchdog(
+  path: string,
+  progress: Int32Array,
+  maxCallMs: number,
+  onResult: (result: ProtocolCheckResult) => void,
+): () => void {
+  const cpuMs = () => process.cpuUsage().user / MICROSECONDS_IN_MS;
+  let previousCalls = -1;
+  let sinceMs = cpuMs();
+  const timer = setInterval(() => {
+    const activity = progress[PROGRESS.doing] ?? PROGRESS.nothing;
+    const currentCalls = progress[PROGRESS.calls] ?? 0;
+    if (currentCalls !== previousCalls || activity === PROGRESS.nothing) {
+      previousCalls = currentCalls;
+      sinceMs = cpuMs();
+      return;
+    }
+    const isLoading = activity === PROGRESS.loading;
+    if (cpuMs() - sinceMs < (isLoading ? MAX_LOAD_MS : maxCallMs)) return;
+    clearInterval(timer);
+    const decision = DECISIONS[activity];
+    const line = decision === undefined ? null : findDefinitionLine(decision, path);
+    onResult({ kind: 'error', line, why: `${decision ?? 'the file'} does not terminate` });
+  }, POLL_INTERVAL_MS);
+  return () => clearInterval(timer);
+}

@@ -1,0 +1,30 @@
+/** Story runs and simulated runs that serve as input for the diagram tests. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TraceEvent } from '../../src/beyond/trace/events.ts';
+import { run } from '../../src/learn/simulation/run.ts';
+import { type Fault, generateSchedule } from '../../src/learn/simulation/schedule.ts';
+import { tellStory } from '../../src/learn/simulation/story/story.ts';
+import { PROJECT } from './project.ts';
+
+const STORIES = join(PROJECT, 'test', 'stories');
+
+/** The names of all stories. Their diagrams are stored in `diagrams/` for use in the book. */
+export const STORY_NAMES = readdirSync(STORIES)
+  .filter((name) => name.endsWith('.txt'))
+  .map((name) => name.slice(0, -'.txt'.length));
+
+/** Runs a story, and returns its trace events. */
+export function eventsOfStory(name: string): readonly TraceEvent[] {
+  return tellStory(readFileSync(join(STORIES, `${name}.txt`), 'utf8')).events;
+}
+
+const FAULTS: readonly Fault[] = ['loss', 'delay', 'duplication', 'crashes', 'stops'];
+
+/** Returns the events of a deterministic simulated run with several kinds of faults. */
+export function simulatedEvents(servers: number, seconds: number): TraceEvent[] {
+  const events: TraceEvent[] = [];
+  const schedule = generateSchedule(3, servers, seconds, FAULTS);
+  run(schedule, { leases: servers !== 2 }, (event) => events.push(event));
+  return events;
+}
