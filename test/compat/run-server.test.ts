@@ -88,14 +88,14 @@ function writeServerWithLayer(t: TestContext): Promise<string> {
 }
 
 test("a mistake in a reader's own protocol is not blamed on the state file", async (t) => {
-  const brokenProtocol = '{ ...protocolOf(PAXOS), quorum: () => 0 }';
+  const brokenProtocol = '{ ...buildProtocol(PAXOS), quorum: () => 0 }';
   const { directory, ...cluster } = await prepareCluster(t, { uids: ['A'] });
   const file = await writeServerWith(
     t,
     'CatchUp(ReplicatedValue)',
     `CatchUp(ByMyRules(ReplicatedValue, ${brokenProtocol}))`,
     {
-      'PAXOS, protocolOf': 'src/learn/invent/choices.ts',
+      'PAXOS, buildProtocol': 'src/learn/invent/choices.ts',
       ByMyRules: 'test/examples/by-my-rules.ts',
     },
   );

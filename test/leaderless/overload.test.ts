@@ -50,8 +50,9 @@ suite('An EPaxos server that cannot reach a quorum', () => {
   });
 
   test('begins fewer instances the slower its disk is', () => {
-    const instanceCounts = [1, 15, 100].map((saveTakesMs) => {
-      const server = Object.assign(startServer(), { saveTakesMs });
+    const instanceCounts = [1, 15, 100].map((saveDurationMs) => {
+      const server = startServer();
+      server.saveDurationMs = saveDurationMs;
       while (server.nowMs < 900) {
         server.replica.submit('add n 1');
         server.wait(10);

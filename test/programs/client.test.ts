@@ -67,10 +67,8 @@ test('A client of servers without a master', async (t) => {
   const client = (...args: string[]) => runClient(cluster, ...args);
 
   await t.test('waits until its value is chosen, and says in which instance', async () => {
-    assertPrints(
-      await client('A', 'hello', '--wait'),
-      /^chosen in instance 1, answered by [ABC]\n$/,
-    );
+    const result = await client('A', 'hello', '--wait');
+    assertPrints(result, /^chosen in instance 1, answered by [ABC]\n$/);
   });
 
   await t.test('reads the current value, and the value that one server has', async () => {

@@ -51,7 +51,9 @@ suite('A server', () => {
     const args = ['A', '--read', 'get color', '--cluster', cluster.clusterFile];
     const { code, stderr } = await run('client.ts', ...args);
     assert.deepEqual([code, /this server is not a store/.test(stderr)], [1, true], stderr);
-    assert.match(cluster.server('A').program.stdout, /A ←cl query +"get color"\n/);
+    await cluster.waitFor('the server to report it', () => {
+      return /reject .*this server is not a store/.test(cluster.server('A').program.stdout);
+    });
   });
 
   test('remembers its state after a kill', async (t) => {

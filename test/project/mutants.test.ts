@@ -51,7 +51,7 @@ test('a listed mutant is found if its lines have moved, and reported if they are
   assert.deepEqual(lost, [mutants[2]]);
 });
 
-test('mutantsOf forces, shortens and inverts conditions', () => {
+test('generateMutants forces, shortens and inverts conditions', () => {
   const text = 'function f(a: number, b: boolean) {\n  if (a < 5 && !b) return a;\n  g();\n}\n';
   assert.deepEqual(changedLinesOf(text).toSorted(), [
     '',
@@ -66,7 +66,7 @@ test('mutantsOf forces, shortens and inverts conditions', () => {
   ]);
 });
 
-test('mutantsOf forces a ternary either way, and makes a function return early', () => {
+test('generateMutants forces a ternary either way, and makes a function return early', () => {
   assert.deepEqual(changedLinesOf('export const f = (a: boolean) => (a ? g() : h());\n'), [
     'export const f = (a: boolean) => ( true ? g() : h());',
     'export const f = (a: boolean) => ( false ? g() : h());',
@@ -75,14 +75,14 @@ test('mutantsOf forces a ternary either way, and makes a function return early',
   assert.ok(bodies.includes('export function f(): boolean { return true;'));
 });
 
-test('mutantsOf replaces a field validator with one that accepts everything', () => {
+test('generateMutants replaces a field validator with one that accepts everything', () => {
   assert.deepEqual(changedLinesOf('export const f = { a: isUid, b: orNull(isLink) };\n'), [
     'export const f = { a: () => true, b: orNull(isLink) };',
     'export const f = { a: isUid, b: orNull(() => true) };',
   ]);
 });
 
-test('mutantsOf leaves comments, strings and types alone', () => {
+test('generateMutants leaves comments, strings and types alone', () => {
   const text = [
     '// a < b',
     "type A = 'x < y' | 0;",

@@ -54,12 +54,23 @@ export function writeForwarders(): void {
   }
   for (const [path, target] of targets) {
     const file = join(PROJECT, 'dist', 'paths', path);
-    const text = forwarderText(path, target, aliases.get(target) ?? []);
+    const text = forwarderText(path, target, aliasesServedBy(target, aliases));
     // Another process may be importing the file.
     if (existsSync(file) && readFileSync(file, 'utf8') === text) continue;
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, text);
   }
+}
+
+/** Returns the aliases of a file, and those of the files that it re-exports with `export *`. */
+function aliasesServedBy(file: string, aliases: ReadonlyMap<string, readonly Alias[]>): Alias[] {
+  // These files declare their own aliases.
+  if (file.startsWith('exports/')) return [];
+  const reexports = readFileSync(join(SOURCES, file), 'utf8').matchAll(/^export \* from '(.+)'/gm);
+  const inherited = [...reexports].flatMap(([, specifier = '']) => {
+    return aliasesServedBy(posix.join(posix.dirname(file), specifier), aliases);
+  });
+  return [...(aliases.get(file) ?? []), ...inherited];
 }
 
 function forwarderText(path: string, target: string, aliases: readonly Alias[]): string {
