@@ -27,7 +27,7 @@ export class FullServer extends PlainServer<ServerOptions> {
   #messenger: UdpMessenger | null = null;
 
   /** This server's address: from the cluster file, or else from the members in its saved state. */
-  protected override get place(): Address {
+  protected override get ownAddress(): Address {
     const { uid, cluster, hasMembers, stateDirectory } = this.options;
     const configured = cluster.get(uid);
     if (configured !== undefined || !hasMembers) return addressOf(cluster, uid);
@@ -43,8 +43,8 @@ export class FullServer extends PlainServer<ServerOptions> {
   }
 
   /** Adds a sink that shuts a removed server down as soon as no other server needs it. */
-  protected override async sinks(): Promise<Sink[]> {
-    const sinks = await super.sinks();
+  protected override async createSinks(): Promise<Sink[]> {
+    const sinks = await super.createSinks();
     if (!this.options.hasMembers) return sinks;
     const show: Sink['show'] = (event) => {
       if (event.event === 'members' && event.what === 'left') setImmediate(() => this.leave());
@@ -52,7 +52,7 @@ export class FullServer extends PlainServer<ServerOptions> {
     return [...sinks, { show, endTurn: () => {} }];
   }
 
-  protected override async network(turns: Turns): Promise<UdpMessenger> {
+  protected override async openMessenger(turns: Turns): Promise<UdpMessenger> {
     const { uid, cluster } = this.options;
     this.#messenger = await UdpMessenger.open(uid, cluster, turns, this.options);
     return this.#messenger;
@@ -65,13 +65,13 @@ export class FullServer extends PlainServer<ServerOptions> {
     this.#httpServer = await HttpServer.open(http, { ...this.options, turns });
   }
 
-  protected override get file(): StateFile {
+  protected override get stateFile(): StateFile {
     const { hasJournal, stateDirectory, uid } = this.options;
-    return hasJournal ? new JournalFile(stateDirectory, uid) : super.file;
+    return hasJournal ? new JournalFile(stateDirectory, uid) : super.stateFile;
   }
 
   /** Finds the peers: from the cluster file, from the saved state, or by joining a cluster. */
-  protected override async whoTheOthersAre(
+  protected override async findMembers(
     file: StateFile,
     listenAddress: Address,
   ): Promise<ClusterMembers> {
@@ -88,7 +88,7 @@ export class FullServer extends PlainServer<ServerOptions> {
     }
     const hasSavedMembers =
       stored !== null && (joinThrough !== null || isRecord(stored['membership']));
-    if (!hasSavedMembers) return super.whoTheOthersAre(file, listenAddress);
+    if (!hasSavedMembers) return super.findMembers(file, listenAddress);
     const { members } = stored;
     return { founders: Array.isArray(members) ? members : [], cluster };
   }
@@ -103,9 +103,9 @@ export class FullServer extends PlainServer<ServerOptions> {
   }
 
   /** Adds the layers for `--prefer` and for watching keys over HTTP. */
-  protected override async wrapped(Given: ReplicaClass): Promise<ReplicaClass> {
+  protected override async wrapReplica(Given: ReplicaClass): Promise<ReplicaClass> {
     const { preferred, isLeaderless } = this.options;
-    let Replica = await super.wrapped(Given);
+    let Replica = await super.wrapReplica(Given);
     if (preferred !== null) {
       Replica = withPreferredMaster(
         Replica as Constructor<MasterLeases & ClientAnswers>,
@@ -117,13 +117,13 @@ export class FullServer extends PlainServer<ServerOptions> {
   }
 
   /** Routes the replies to HTTP clients through the HTTP server. */
-  protected override around(messenger: Messenger): Messenger {
+  protected override wrapMessenger(messenger: Messenger): Messenger {
     return this.#httpServer?.around(messenger) ?? messenger;
   }
 
   // The HTTP server follows the replica's startup and shutdown.
 
-  protected override starts(): void {
+  protected override beforeStart(): void {
     if (this.#httpServer === null) return;
     this.lines.write(`server ${this.options.uid} answers HTTP at ${this.#httpServer.url}`);
   }
@@ -132,11 +132,11 @@ export class FullServer extends PlainServer<ServerOptions> {
     this.#httpServer?.serve(replica);
   }
 
-  protected override retires(): void {
+  protected override beforeShutdown(): void {
     this.#httpServer?.retire();
   }
 
-  protected override stops(): void {
+  protected override beforeExit(): void {
     this.#httpServer?.close();
   }
 }

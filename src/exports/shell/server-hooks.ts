@@ -1,0 +1,75 @@
+/** The hooks of `PlainServer` under their names of version 1.2. */
+import type { Messenger } from '../../environment.ts';
+import type { Constructor } from '../../replicated-value.ts';
+import type { Address } from '../../shell/config/cluster.ts';
+import type { UdpMessenger } from '../../shell/net/udp-messenger.ts';
+import type { ClusterMembers, ReplicaClass } from '../../shell/plain-server.ts';
+import type { Sink, Turns } from '../../shell/runtime/turns.ts';
+import type { StateFile } from '../../shell/storage/state-directory.ts';
+
+/** The current name of each renamed hook, by its old name. */
+const RENAMED = {
+  place: 'ownAddress',
+  sinks: 'createSinks',
+  network: 'openMessenger',
+  file: 'stateFile',
+  whoTheOthersAre: 'findMembers',
+  wrapped: 'wrapReplica',
+  around: 'wrapMessenger',
+  starts: 'beforeStart',
+  retires: 'beforeShutdown',
+  stops: 'beforeExit',
+};
+
+/** The types of the old hooks. */
+export declare class OldServerHooks {
+  /** @deprecated Use `ownAddress`. */
+  protected get place(): Address;
+  /** @deprecated Use `createSinks`. */
+  protected sinks(): Promise<Sink[]>;
+  /** @deprecated Use `openMessenger`. */
+  protected network(turns: Turns): Promise<UdpMessenger>;
+  /** @deprecated Use `stateFile`. */
+  protected get file(): StateFile;
+  /** @deprecated Use `findMembers`. */
+  protected whoTheOthersAre(file: StateFile, listenAddress: Address): Promise<ClusterMembers>;
+  /** @deprecated Use `wrapReplica`. */
+  protected wrapped(Replica: ReplicaClass): Promise<ReplicaClass>;
+  /** @deprecated Use `wrapMessenger`. */
+  protected around(messenger: Messenger): Messenger;
+  /** @deprecated Use `beforeStart`. */
+  protected starts(): void;
+  /** @deprecated Use `beforeShutdown`. */
+  protected retires(): void;
+  /** @deprecated Use `beforeExit`. */
+  protected stops(): void;
+}
+
+/**
+ * Returns a subclass in which each current hook calls the old one, and the old one calls the
+ * implementation. A further subclass can thus override a hook under either name.
+ */
+export function withOldHooks(Base: Constructor<object>): unknown {
+  const { prototype } = class extends Base {};
+  for (const [oldName, name] of Object.entries(RENAMED)) {
+    const hook = Object.getOwnPropertyDescriptor(Base.prototype, name) as PropertyDescriptor;
+    Object.defineProperty(prototype, oldName, hook);
+    const forwarder = hook.get === undefined ? forwardCall(oldName) : forwardGetter(oldName);
+    Object.defineProperty(prototype, name, forwarder);
+  }
+  return prototype.constructor;
+}
+
+function forwardCall(name: string): PropertyDescriptor {
+  function value(this: object, ...args: unknown[]): unknown {
+    return Reflect.get(this, name).apply(this, args);
+  }
+  return { value, writable: true, configurable: true };
+}
+
+function forwardGetter(name: string): PropertyDescriptor {
+  function get(this: object): unknown {
+    return Reflect.get(this, name);
+  }
+  return { get, configurable: true };
+}
