@@ -97,12 +97,8 @@ suite('The package', () => {
   test('runs three replicas in another program', async () => {
     copyFileSync(join(PROJECT, 'test/support/three-replicas.ts'), join(appDirectory, 'three.ts'));
     assert.deepEqual((await run(TSX, 'three.ts')).trim().split('\n'), [
-      'B knows what is chosen',
-      'C knows what is chosen',
-      'A knows what is chosen',
-      'A: hello',
-      'B: hello',
-      'C: hello',
+      'write: chosen',
+      'read without A: hello',
     ]);
   });
 

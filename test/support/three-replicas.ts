@@ -1,40 +1,90 @@
-import type { Environment } from 'multi-paxos-example/environment';
-import type { PeerMessage } from 'multi-paxos-example/messages';
+/** Three replicas and a client in one process: write a value, stop a replica, read it back. */
+import { ClientAnswers } from 'multi-paxos-example/client-answers';
+import { ClientSession, type SessionRequest } from 'multi-paxos-example/client-session';
+import type { Clock, Environment } from 'multi-paxos-example/environment';
+import type { Reply } from 'multi-paxos-example/messages';
 import { ReplicatedValue } from 'multi-paxos-example/replicated-value';
 import { BackoffResolution } from 'multi-paxos-example/resolution-strategy';
 import { CatchUp } from 'multi-paxos-example/sync-strategy';
 import { UpdateQueue } from 'multi-paxos-example/update-queue';
 
-class Replica extends UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue))) {}
+class Replica extends ClientAnswers(UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue)))) {}
 
 const UIDS = ['A', 'B', 'C'];
-/** The messages in flight. An array loses none of them, so no timer has to fire. */
-const network: { from: string; to: string; message: PeerMessage }[] = [];
+/** The running replicas. A message for any other replica is lost. */
+const running = new Map<string, Replica>();
 
-function worldOf(uid: string): Environment {
-  let disk: unknown = null;
-  const save = (state: unknown) => {
-    disk = state;
-  };
+const clock: Clock = {
+  now: () => performance.now(),
+  wallNow: () => Date.now(),
+  after: (delayMs, callback) => {
+    const timeout = setTimeout(callback, delayMs);
+    return { cancel: () => clearTimeout(timeout) };
+  },
+};
+
+/** Stands in for the network. A message must not arrive while its sender is still running. */
+function deliverLater(deliver: () => void): void {
+  setTimeout(deliver, 0);
+}
+
+function createEnvironment(uid: string): Environment {
+  // A real server must write the state to a file and fsync it before `save` returns.
+  let savedState: unknown = null;
   return {
-    clock: { now: () => 0, wallNow: () => 0, after: () => ({ cancel: () => {} }) },
+    clock,
     random: Math.random,
     messenger: {
       send: (peers, message) => {
-        for (const to of peers) network.push({ from: uid, to, message });
+        for (const peer of peers) deliverLater(() => running.get(peer)?.receive(uid, message));
       },
-      reply: () => {},
-      canCarry: () => true,
+      reply: (_client, reply) => deliverLater(() => session.receive(uid, reply)),
     },
-    storage: { load: () => disk, save },
-    trace: ({ event }) => event === 'chosen' && console.log(`${uid} knows what is chosen`),
+    storage: {
+      load: () => savedState,
+      save: (state) => {
+        savedState = state;
+      },
+    },
+    trace: () => {},
   };
 }
 
-const replicas = new Map(UIDS.map((uid) => [uid, new Replica(uid, UIDS, worldOf(uid))]));
-for (const replica of replicas.values()) replica.start();
-replicas.get('A')?.receiveFromClient('a client', { type: 'propose', value: 'hello' });
-for (let next = network.shift(); next !== undefined; next = network.shift()) {
-  replicas.get(next.to)?.receive(next.from, next.message);
+// A session's id is 16 hexadecimal digits, and must never be used for another session.
+const sessionId = crypto.randomUUID().replaceAll('-', '').slice(-16);
+const session = new ClientSession(sessionId, UIDS, {
+  after: clock.after,
+  send: (uid, message) => {
+    deliverLater(() => running.get(uid)?.receiveFromClient('client', message));
+  },
+});
+
+/** Sends a request to `server`, and to other replicas if `server` does not answer. */
+function ask(server: string, request: SessionRequest): Promise<Reply> {
+  return new Promise((resolve, reject) => {
+    session.inquire(request, { server, timeoutMs: 60_000, mayMove: true }, (result) => {
+      if (result.outcome === 'answered') resolve(result.reply);
+      else reject(new Error(`${result.outcome}: ${result.lastWord}`));
+    });
+  });
 }
-for (const [uid, { chain }] of replicas) console.log(`${uid}: ${chain.currentValue}`);
+
+function stop(uid: string): void {
+  running.get(uid)?.stop();
+  running.delete(uid);
+}
+
+for (const uid of UIDS) {
+  const replica = new Replica(uid, UIDS, createEnvironment(uid));
+  running.set(uid, replica);
+  replica.start();
+}
+
+const written = await ask('A', { type: 'request', value: 'hello' });
+console.log(`write: ${written.type}`);
+
+stop('A');
+const read = await ask('B', { type: 'read', isLocal: false });
+if (read.type === 'value') console.log(`read without A: ${read.value}`);
+
+for (const uid of UIDS) stop(uid);

@@ -1,0 +1,27 @@
+/** Checks the library page: its example prints what the page shows, and its exports exist. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { LISTINGS, readBookFile } from '../support/book.ts';
+import { PROJECT, projectUrl } from '../support/project.ts';
+
+const PAGE = 'src/docs/library.adoc';
+
+test('the library example prints the output on its page, and exits', async () => {
+  const output = LISTINGS.find(({ chapter, title }) => chapter === PAGE && title === 'Output');
+  const args = ['--import', 'tsx', 'test/support/three-replicas.ts'];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: PROJECT });
+  assert.equal(stdout.trimEnd(), output?.text);
+});
+
+test('each module on the library page exports the names listed for it', async () => {
+  const [, table = ''] = /^\[#modules\]$.*?^\|===$(.*?)^\|===$/ms.exec(readBookFile(PAGE)) ?? [];
+  const rows = [...table.matchAll(/^\| `([a-z-]+)` \|([^|]*)\|/gm)];
+  assert.notEqual(rows.length, 0, 'the page has no table of modules');
+  for (const [, moduleName, names = ''] of rows) {
+    const exported = await import(projectUrl(`src/exports/${moduleName}.ts`).href);
+    const missing = (names.match(/\w+/g) ?? []).filter((name) => !(name in exported));
+    assert.deepEqual(missing, [], `${moduleName} does not export these names`);
+  }
+});
