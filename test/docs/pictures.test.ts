@@ -5,6 +5,8 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { after, before, suite, test } from 'node:test';
+import { Acceptor, Learner, Proposer } from '../../src/composable-paxos.ts';
+import { Hooks } from '../../src/hooks.ts';
 import { THEMES } from '../../src/learn/diagram/palette.ts';
 import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
 import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS, RENEW_AFTER_MS } from '../../src/master-strategy.ts';
@@ -93,6 +95,15 @@ test('the layers figure shows the layers of a master, with a dot for each overri
     const implementation = Object.getOwnPropertyDescriptor(layers.get(caller), method)?.value;
     assert.ok(String(implementation).includes(`this.${call}(`), `${caller}.${method}: ${call}`);
   }
+});
+
+test('the system figure shows the layers of a master, outermost first', () => {
+  const layers: string[] = [];
+  let layer = Object.getPrototypeOf(MasterReplica);
+  for (; layer !== Hooks; layer = Object.getPrototypeOf(layer)) layers.push(layer.name);
+  const labels = textElementsIn(textOf('system-light.svg'));
+  const classNames = labels.filter((label) => /^(?:[A-Z][a-z]+)+$/.test(label));
+  assert.deepEqual(classNames, [...layers, Proposer.name, Acceptor.name, Learner.name]);
 });
 
 suite('A figure in a browser', { skip }, () => {
