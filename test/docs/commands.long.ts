@@ -10,7 +10,9 @@ import { ShellSession } from '../support/shell-session.ts';
 
 /** Commands that this test does not run, and why. */
 const NOT_RUN: Readonly<Record<string, string>> = {
-  'npm ci': 'it installs packages, which this test needs already',
+  'npm ci && npm run demo': 'it installs packages, which this test needs already',
+  'npm ci && npm test': 'it installs packages, and runs tests',
+  'npm run book': 'it serves until it is stopped; the tests in test/book cover it',
   'npm test': 'it runs tests',
   'npm run test:long': 'it runs this test',
   'REWRITE=1 node --import tsx --test test/protocol/stories.test.ts': 'it changes the sources',
@@ -39,13 +41,10 @@ const SPEEDUPS: readonly (readonly [RegExp, string])[] = [
 /** Slow commands that need no files from earlier commands. They run concurrently to save time. */
 const SELF_CONTAINED = /^npm run (?:explore|simulate|chaos|lost-master)\b|^node .* --test /;
 
-/** The README, and the pages in its table of chapters. */
-const READING_ORDER = [
-  'README.adoc',
-  ...[...readBookFile('README.adoc').matchAll(/^\| link:(\S+\.adoc)\[/gm)].map(
-    ([, page = '']) => page,
-  ),
-];
+/** The pages in the README's tables of chapters, except those in `src/docs/`, which stand alone. */
+const READING_ORDER = [...readBookFile('README.adoc').matchAll(/^\| link:(\S+\.adoc)\[/gm)]
+  .map(([, page = '']) => page)
+  .filter((page) => !page.startsWith('src/docs/'));
 
 const start = (uids: string, flags = '') => {
   return [...uids].map((uid) => `node --import tsx server.ts ${uid}${flags}`);
