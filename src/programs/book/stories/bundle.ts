@@ -1,0 +1,74 @@
+/**
+ * Compiles the sources into the scripts that run the stories, and instruments the protocol in them.
+ * Nothing is written to disk.
+ *
+ * The roles, and methods such as `whyNot`, have returned by the time a server traces their
+ * decision, so they are not on that call stack. In the bundle, `return value` therefore becomes
+ * `return storyProbe.result = value`. That returns the same value, and calls a setter in
+ * `recorder.ts` on the way. No line moves, so the source map's line numbers stay valid.
+ */
+import { type BuildFailure, build, type Message } from 'esbuild';
+import type { WorkerBundle } from './job.ts';
+import { fileOfEachLine, withoutStrings } from './outline.ts';
+import { definesRoles, isProtocol } from './source-files.ts';
+
+const DIRECTORY = 'src/programs/book/stories';
+const MAX_ERRORS_SHOWN = 3;
+
+/** Builds both scripts from the sources below `root`. Throws an error for the reader on failure. */
+export async function buildScripts(
+  root: string,
+): Promise<{ readonly supervisor: string; readonly bundle: WorkerBundle }> {
+  const [supervisor, worker] = await Promise.all([
+    compile(root, 'supervisor.ts'),
+    compile(root, 'worker.ts'),
+  ]);
+  return { supervisor: supervisor.code, bundle: { ...worker, code: instrument(worker.code) } };
+}
+
+async function compile(root: string, entryPoint: string): Promise<WorkerBundle> {
+  try {
+    const { outputFiles } = await build({
+      absWorkingDir: root,
+      entryPoints: [`./${DIRECTORY}/${entryPoint}`],
+      outfile: 'bundle.js',
+      write: false,
+      bundle: true,
+      platform: 'node',
+      format: 'cjs',
+      banner: { js: "'use strict'; const storyProbe = {};" },
+      keepNames: true, // layers are identified by their class names
+      supported: { 'template-literal': false }, // so that no string spans several lines
+      tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
+      sourcemap: 'external',
+      sourcesContent: false,
+      logLevel: 'silent',
+    });
+    const textOf = (suffix: string) =>
+      outputFiles.find(({ path }) => path.endsWith(suffix))?.text ?? '';
+    return { code: textOf('.js'), sourceMap: textOf('.map') };
+  } catch (error) {
+    const { errors = [] } = error as Partial<BuildFailure>;
+    if (errors.length === 0) throw error;
+    const lines = errors.slice(0, MAX_ERRORS_SHOWN).map(formatCompileError);
+    throw new Error(['The sources do not compile:', ...lines].join('\n'));
+  }
+}
+
+function formatCompileError({ location, text }: Message): string {
+  return location === null ? text : `${location.file}:${location.line}: ${text}`;
+}
+
+function instrument(code: string): string {
+  const lines = code.split('\n');
+  const files = fileOfEachLine(lines);
+  const instrumented = lines.map((line, index) => {
+    const file = files[index] ?? '';
+    if (!line.includes('return ') || !isProtocol(file)) return line;
+    const prefix = /^\s*(?:.*(?:\)|else) )?return /.exec(withoutStrings(line))?.[0];
+    if (prefix === undefined) return line;
+    const setter = definesRoles(file) ? 'roleResult' : 'result';
+    return `${line.slice(0, prefix.length)}storyProbe.${setter} = ${line.slice(prefix.length)}`;
+  });
+  return instrumented.join('\n');
+}

@@ -1,0 +1,26 @@
+/** The data that `run-stories.ts`, the supervisor process and its worker thread exchange. */
+import type { StoryResults } from './results.ts';
+
+export interface StoryFile {
+  readonly path: string;
+  readonly text: string;
+}
+
+/** The script of the worker thread, which contains the simulator and the protocol. */
+export interface WorkerBundle {
+  readonly code: string;
+  /** The source map of `code`, as JSON. */
+  readonly sourceMap: string;
+}
+
+export interface StoryJob {
+  readonly stories: readonly StoryFile[];
+  readonly bundle: WorkerBundle;
+  /** The CPU time after which one command of a story counts as an endless loop. */
+  readonly maxCommandMs: number;
+}
+
+/** The worker's messages: one before each command, and one with the results. */
+export type WorkerMessage =
+  | { readonly kind: 'progress'; readonly path: string; readonly command: string }
+  | { readonly kind: 'done'; readonly results: StoryResults };

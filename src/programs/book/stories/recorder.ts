@@ -1,0 +1,119 @@
+/**
+ * Records how each trace event came about: the call stack that traced it, and what the protocol's
+ * methods had returned earlier in the same turn. It patches the simulator and `Error`, so it must
+ * only be loaded in the worker's private bundle.
+ */
+import type { TraceEvent } from '../../../beyond/trace/events.ts';
+import { Machine } from '../../../learn/simulation/machine.ts';
+import type { BundleLine, Outline } from './outline.ts';
+import { isProtocol } from './source-files.ts';
+
+/** The object to which instrumented `return` statements assign. `bundle.ts` declares it. */
+declare const storyProbe: object;
+
+/** The protocol's lines on a call stack, innermost first. */
+export type Stack = readonly BundleLine[];
+
+/** An executed `return` statement, which is the first line of its stack. */
+export interface RecordedReturn {
+  readonly stack: Stack;
+  readonly isFromRole: boolean;
+  /** The reason for a refusal, if the returned value is one or has one. */
+  readonly reason: string | null;
+}
+
+/** The circumstances of a trace event. */
+export interface Origin {
+  /** The stack that traced the event. For a `fail` event, the stack that threw the error. */
+  readonly stack: Stack;
+  /** The earlier returns of the same turn, oldest first. */
+  readonly returns: readonly RecordedReturn[];
+}
+
+const ORIGIN = Symbol('origin');
+const MAX_STACK_DEPTH = 100;
+/** A turn in an endless loop must not fill the memory with returns. */
+const MAX_RETURNS = 1_000;
+/** An error's stack appears in the verdict, where only the innermost frames help. */
+const MAX_ERROR_FRAMES = 3;
+
+/** The lines of the bundle on the stack of each error, once its `stack` has been read. */
+const capturedLines = new WeakMap<object, readonly BundleLine[]>();
+
+/** Returns how an event came about, or null if no machine traced it. */
+export function originOf(event: TraceEvent): Origin | null {
+  return (event as { [ORIGIN]?: Origin })[ORIGIN] ?? null;
+}
+
+/** Starts to record. Call it once, before the first story runs. */
+export function startRecording(outline: Outline): void {
+  mapErrorStacks(outline);
+  const protocolLines = (lines: readonly BundleLine[]) =>
+    lines.filter((line) => isProtocol(outline.fileAt(line)));
+  const currentStack = () => protocolLines(linesOf(new StackMarker()));
+  let returns: RecordedReturn[] = [];
+  let thrownAt: Stack = [];
+
+  const recordReturn = (value: unknown, isFromRole: boolean) => {
+    const reason = reasonIn(value);
+    if ((!isFromRole && reason === null) || returns.length >= MAX_RETURNS) return;
+    returns.push({ stack: currentStack(), isFromRole, reason });
+  };
+  Object.defineProperties(storyProbe, {
+    result: { set: (value: unknown) => recordReturn(value, false) },
+    roleResult: { set: (value: unknown) => recordReturn(value, true) },
+  });
+
+  const { turn, trace } = Machine.prototype;
+  Machine.prototype.turn = function (action, onCompleted) {
+    const recordedAction = () => {
+      returns = [];
+      try {
+        action();
+      } catch (error) {
+        // An error that the simulator throws is an injected fault, and not the protocol's decision.
+        const lines = error instanceof Error ? linesOf(error) : [];
+        thrownAt = isProtocol(outline.fileAt(lines[0] ?? -1)) ? protocolLines(lines) : [];
+        throw error;
+      }
+    };
+    turn.call(this, recordedAction, onCompleted);
+  };
+  // With a slow disk the event is emitted later, so the stack has to be captured here.
+  Machine.prototype.trace = function (event) {
+    const stack = event.event === 'fail' ? thrownAt : currentStack();
+    const origin: Origin = { stack, returns: [...returns] };
+    trace.call(this, Object.assign({ [ORIGIN]: origin }, event));
+  };
+}
+
+/** An error that only captures a stack, and is never thrown or printed. */
+class StackMarker extends Error {}
+
+function linesOf(error: Error): readonly BundleLine[] {
+  // V8 calls `prepareStackTrace` when `stack` is first read.
+  return error.stack === undefined ? [] : (capturedLines.get(error) ?? []);
+}
+
+/** Makes the stacks of errors available to `linesOf`, and makes their text name the sources. */
+function mapErrorStacks(outline: Outline): void {
+  Error.stackTraceLimit = MAX_STACK_DEPTH;
+  Error.prepareStackTrace = (error, callSites) => {
+    const lines = callSites
+      .filter((site) => site.getFileName() === __filename)
+      .map((site) => (site.getLineNumber() ?? 0) - 1);
+    capturedLines.set(error, lines);
+    if (error instanceof StackMarker) return '';
+    const frames = lines.slice(0, MAX_ERROR_FRAMES).map((bundleLine) => {
+      const { name, file, line } = outline.locate(bundleLine);
+      return `    at ${name} (${file}:${line})`;
+    });
+    return [String(error), ...frames].join('\n');
+  };
+}
+
+/** Returns the reason that a value is or contains. Unlike an id, a reason has several words. */
+function reasonIn(value: unknown): string | null {
+  const reason = typeof value === 'object' && value !== null && 'why' in value ? value.why : value;
+  return typeof reason === 'string' && reason.includes(' ') ? reason : null;
+}

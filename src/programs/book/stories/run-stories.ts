@@ -1,0 +1,76 @@
+/**
+ * Runs stories against the sources as they are on disk now, and finds the line of code that decided
+ * each line of their output.
+ *
+ * The reader may be in the middle of an edit, so the sources never run in this process:
+ *
+ *   1. `bundle.ts` compiles them into a private, instrumented bundle, in memory.
+ *   2. `supervisor.ts` is a child process that runs the bundle and stops an endless loop.
+ *   3. `worker.ts`, the bundle's entry point, runs the stories. `recorder.ts` records the call
+ *      stacks, and `deciding-line.ts` selects the line to show.
+ */
+import { spawn } from 'node:child_process';
+import { readFile, realpath } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describeError } from '../../../shell/runtime/failure.ts';
+import { buildScripts } from './bundle.ts';
+import type { StoryFile, StoryJob } from './job.ts';
+import type { StoryResults } from './results.ts';
+
+export type { CodeLocation, StoryLine, StoryResults, StoryRun } from './results.ts';
+
+const PROJECT = join(import.meta.dirname, '..', '..', '..', '..');
+const MAX_COMMAND_MS = 3_000;
+
+/**
+ * Runs the stories at `paths`, which are relative to `root`, with the sources below `root`. Never
+ * rejects: a missing file, a syntax error or an endless loop gives an `error` for the reader. A
+ * command that takes `maxCommandMs` of CPU time counts as an endless loop.
+ */
+export async function runStories(
+  paths: readonly string[],
+  root: string = PROJECT,
+  maxCommandMs: number = MAX_COMMAND_MS,
+): Promise<StoryResults> {
+  if (paths.length === 0) return { runs: [] };
+  try {
+    const stories = await Promise.all(paths.map((path) => readStory(path, root)));
+    const { supervisor, bundle } = await buildScripts(await realpath(root));
+    return await runInChildProcess(supervisor, { stories, bundle, maxCommandMs });
+  } catch (error) {
+    return { error: error instanceof Error ? error.message : String(error) };
+  }
+}
+
+async function readStory(path: string, root: string): Promise<StoryFile> {
+  try {
+    return { path, text: await readFile(join(root, path), 'utf8') };
+  } catch (error) {
+    throw new Error(`The story ${path} cannot be read: ${describeError(error)}`);
+  }
+}
+
+/** Uses a process and not only a thread, because V8 aborts the process on some memory errors. */
+function runInChildProcess(supervisor: string, job: StoryJob): Promise<StoryResults> {
+  return new Promise((resolve, reject) => {
+    const child = spawn(process.execPath, ['--eval', supervisor], {
+      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+      serialization: 'advanced',
+    });
+    let results: StoryResults | null = null;
+    child.once('message', (message) => {
+      results = message as StoryResults;
+      child.kill('SIGKILL');
+    });
+    child.on('error', (error) => {
+      reject(new Error(`The process that runs the stories failed: ${describeError(error)}`));
+    });
+    child.once('close', (code, signal) => {
+      const error =
+        `The process that runs the stories crashed (${signal ?? `exit code ${code}`}), perhaps ` +
+        'for lack of memory. Look for an endless loop in your last edit.';
+      resolve(results ?? { error });
+    });
+    child.send(job);
+  });
+}

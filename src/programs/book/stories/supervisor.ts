@@ -1,0 +1,54 @@
+/**
+ * The child process of `run-stories.ts`. It runs one job in a worker thread, and sends back the
+ * results, or the reason why the worker did not finish. Its own thread stays free, so it can detect
+ * an endless loop, and it exits when its parent does.
+ */
+import { Worker } from 'node:worker_threads';
+import type { StoryJob, WorkerMessage } from './job.ts';
+import type { StoryResults } from './results.ts';
+
+const POLL_INTERVAL_MS = 50;
+const MAX_HEAP_MB = 1_024;
+/** Loading the sources takes longer than any command. */
+const MIN_LOAD_LIMIT_MS = 3_000;
+const LOOP_ADVICE = 'Look for an endless loop in your last edit.';
+
+process.once('disconnect', () => process.exit());
+process.on('message', (job) => supervise(job as StoryJob));
+
+function supervise(job: StoryJob): void {
+  const worker = new Worker(job.bundle.code, {
+    eval: true,
+    execArgv: [],
+    workerData: job,
+    resourceLimits: { maxOldGenerationSizeMb: MAX_HEAP_MB },
+  });
+  let activity = 'Loading the sources';
+  let deadlineMs = cpuTimeMs() + Math.max(job.maxCommandMs, MIN_LOAD_LIMIT_MS);
+
+  worker.on('message', (message: WorkerMessage) => {
+    if (message.kind === 'done') return report(message.results);
+    activity = `The command "${message.command}" in ${message.path}`;
+    deadlineMs = cpuTimeMs() + job.maxCommandMs;
+  });
+  worker.on('error', (error: unknown) => {
+    const isOutOfMemory = String(error).includes('ERR_WORKER_OUT_OF_MEMORY');
+    const why = isOutOfMemory ? `ran out of memory. ${LOOP_ADVICE}` : `failed: ${String(error)}`;
+    report({ error: `${activity} ${why}` });
+  });
+  worker.on('exit', (code) => report({ error: `${activity} exited with code ${code}.` }));
+  setInterval(() => {
+    if (cpuTimeMs() > deadlineMs) report({ error: `${activity} does not finish. ${LOOP_ADVICE}` });
+  }, POLL_INTERVAL_MS);
+}
+
+/** Sends the results to the parent, which uses the first message and then kills this process. */
+function report(results: StoryResults): void {
+  process.send?.(results);
+}
+
+/** Returns the CPU time used so far. Unlike a clock, it does not count waiting on a busy machine. */
+function cpuTimeMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
+}
