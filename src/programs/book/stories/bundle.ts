@@ -10,7 +10,7 @@
 import { type BuildFailure, build, type Message } from 'esbuild';
 import type { WorkerBundle } from './job.ts';
 import { fileOfEachLine, withoutStrings } from './outline.ts';
-import { definesRoles, isProtocol } from './source-files.ts';
+import { isProtocol, ROLES_FILE } from './source-files.ts';
 
 const DIRECTORY = 'src/programs/book/stories';
 const MAX_ERRORS_SHOWN = 3;
@@ -62,13 +62,15 @@ function formatCompileError({ location, text }: Message): string {
 function instrument(code: string): string {
   const lines = code.split('\n');
   const files = fileOfEachLine(lines);
-  const instrumented = lines.map((line, index) => {
-    const file = files[index] ?? '';
-    if (!line.includes('return ') || !isProtocol(file)) return line;
-    const prefix = /^\s*(?:.*(?:\)|else) )?return /.exec(withoutStrings(line))?.[0];
-    if (prefix === undefined) return line;
-    const setter = definesRoles(file) ? 'roleResult' : 'result';
-    return `${line.slice(0, prefix.length)}storyProbe.${setter} = ${line.slice(prefix.length)}`;
-  });
-  return instrumented.join('\n');
+  return lines.map((line, index) => instrumentLine(line, files[index] ?? '')).join('\n');
+}
+
+function instrumentLine(line: string, file: string): string {
+  if (!line.includes('return') || !isProtocol(file)) return line;
+  const prefix = /^\s*(?:.*(?:\)|else) )?return(?=[ ;])/.exec(withoutStrings(line))?.[0];
+  if (prefix === undefined) return line;
+  const rest = line.slice(prefix.length);
+  const setter = file === ROLES_FILE ? 'roleResult' : 'result';
+  const value = rest.startsWith(';') ? ` void 0${rest}` : rest;
+  return `${line.slice(0, prefix.length)} storyProbe.${setter} =${value}`;
 }

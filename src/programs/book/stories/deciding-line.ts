@@ -8,57 +8,29 @@
  *   2. In the method that returned the event's reason, such as `MasterLeases.whyNot`.
  *   3. On the stack, in the first method that is not a reporting helper.
  *
- * Methods are recognised by their names, and lines by the variables that they define, so the rules
- * survive edits. The rules are written for part I. In parts II and III, only the `if` that ignores
- * a message or gives a reason is certain, and other decisions get no line.
+ * Within that method it is the `if` around the statement, or else the guard that let it run.
+ *
+ * `decision-rules.ts` names the methods. The rules are written for part I. In parts II and III only
+ * the `if` that ignores a message or gives a reason is certain, and other decisions get no line.
  */
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
+import {
+  isDispatcher,
+  isReportingHelper,
+  keyLineOf,
+  ROLE_OF_MESSAGE,
+  type RoleRule,
+  roleRuleFor,
+} from './decision-rules.ts';
 import type { BundleLine, Outline } from './outline.ts';
 import { originOf, type RecordedReturn, type Stack } from './recorder.ts';
 import type { CodeLocation } from './results.ts';
 import { isPartOne } from './source-files.ts';
 
-/** Events that the simulated network or machine causes, and no line of the protocol. */
-const FAULT_EVENTS = new Set(['lost', 'crash']);
+/** Matches a `return` that gives no reason to refuse, or leaves that to the layer below. */
+const NO_REASON = /return storyProbe\.result = (?:null;|super\.)/;
 
-/** Methods that trace, send or execute what their caller has decided. */
-const REPORTING_HELPERS = new Set([
-  ...['ignore', '#trace', '#traceTimer', 'turnAway', '#removeHead', 'giveUp'],
-  ...['sendToPeers', '#reply', '#sendNack', '#sendTo', 'tell', 'requestFrom', '#sendRequest'],
-  ...['reply', 'refuseClient', '#replyValue', '#answerRequest'],
-  ...['enter', 'jump', 'lead', 'assumeLeadership', 'prepare', '#requestLease'],
-]);
-
-/** Where in a role's method the decision is, given the `return` that was executed. */
-type LineChoice = 'guard' | 'return' | { readonly definitionOf: string };
-
-interface RoleRule {
-  /** The method that decides. The latest call of any of them counts. */
-  readonly methods: readonly string[];
-  readonly line: LineChoice;
-}
-
-/** The role that decides each event. */
-const ROLE_OF_EVENT: Readonly<Record<string, RoleRule>> = {
-  promise: { methods: ['receivePrepare'], line: 'guard' },
-  accept: { methods: ['receiveAccept'], line: 'guard' },
-  refuse: { methods: ['receivePrepare', 'receiveAccept'], line: 'guard' },
-  refused: { methods: ['receiveNack'], line: 'guard' },
-  count: { methods: ['receivePromise', 'receiveAccepted'], line: 'guard' },
-  lead: { methods: ['receivePromise'], line: 'guard' },
-  chosen: { methods: ['receiveAccepted'], line: 'guard' },
-  rest: { methods: ['accept'], line: 'guard' },
-};
-
-/** The role that decides the contents of each message. */
-const ROLE_OF_MESSAGE: Readonly<Record<string, RoleRule>> = {
-  prepare: { methods: ['prepare'], line: { definitionOf: 'proposalId' } },
-  promise: { methods: ['receivePrepare'], line: 'return' },
-  nack: { methods: ['receivePrepare', 'receiveAccept'], line: 'guard' },
-  accept: { methods: ['accept'], line: { definitionOf: 'proposalValue' } },
-  accepted: { methods: ['receiveAccept'], line: 'return' },
-};
-
+/** Each method returns the deciding line and then its callers, or nothing if it is unknown. */
 export class DecidingLines {
   readonly #outline: Outline;
 
@@ -66,61 +38,85 @@ export class DecidingLines {
     this.#outline = outline;
   }
 
-  /** Returns the line that decided an event, then its callers; nothing if it is unknown. */
+  /** Finds the line that decided an event. */
   ofEvent(event: TraceEvent): CodeLocation[] {
     return this.#locate(this.#decidingStack(event));
   }
 
-  /** Returns the line of the acceptor that gave a server's answer to its own proposal. */
+  /** Finds the line at which a server's own acceptor gave the answer that `event` reports. */
   ofOwnAnswer(event: TraceEvent): CodeLocation[] {
     const rule = ROLE_OF_MESSAGE[event.event === 'accept' ? 'accepted' : 'promise'];
     return this.#locate(this.#roleStack(rule, originOf(event)?.returns ?? []) ?? []);
   }
 
-  /** Returns the line that handled a message whose first visible effect was `effect`. */
+  /** Finds the line that handled a message whose first traced effect was `effect`. */
   ofHandler(effect: TraceEvent): CodeLocation[] {
+    return this.#locate(this.#handlerStack(originOf(effect)?.stack() ?? []));
+  }
+
+  /** Finds the last known line of the handler of a client's message, which has traced nothing. */
+  ofSilentHandler(arrival: TraceEvent): CodeLocation[] {
+    const returns = originOf(arrival)?.returnsOfTurn ?? [];
+    const stacks = returns
+      .filter(({ kind }) => kind === 'void')
+      .map(({ stack }) => this.#handlerStack(stack()));
+    return this.#locate(stacks.findLast((stack) => stack.length > 0) ?? []);
+  }
+
+  /** Cuts a stack at the method that the dispatchers called. Empty unless that is in part I. */
+  #handlerStack(stack: Stack): Stack {
     const outline = this.#outline;
-    const stack = originOf(effect)?.stack ?? [];
-    const isDispatcher = (line: BundleLine) =>
-      /^receive(?:FromClient)?$/.test(outline.methodAt(line));
-    const index = stack.findLastIndex((line) => !isDispatcher(line));
-    const [handler, ...callers] = stack.slice(index);
-    if (handler === undefined || callers.length === 0) return [];
-    if (!isPartOne(outline.fileAt(handler))) return [];
-    return this.#locate([this.#conditionOrSelf(handler), ...callers]);
+    const index = stack.findLastIndex((line) => !isDispatcher(outline.methodAt(line)));
+    const handler = stack[index];
+    const isDispatched = handler !== undefined && index < stack.length - 1;
+    return isDispatched && isPartOne(outline.fileAt(handler)) ? stack.slice(index) : [];
   }
 
   #decidingStack(event: TraceEvent): Stack {
     const outline = this.#outline;
     const origin = originOf(event);
-    if (origin === null || FAULT_EVENTS.has(event.event)) return [];
-    const index = origin.stack.findIndex((line) => !REPORTING_HELPERS.has(outline.methodAt(line)));
-    const [reporter, ...callers] = index < 0 ? [] : origin.stack.slice(index);
+    if (origin === null) return [];
+    const stack = origin.stack();
+    const helperCount = event.event === 'fail' ? 0 : this.#countHelpers(stack);
+    const [reporter, ...callers] = stack.slice(helperCount);
     if (reporter === undefined) return this.#reasonStack(event, origin.returns) ?? [];
 
-    const isInPartOne = isPartOne(outline.fileAt(reporter));
-    const rule = isInPartOne ? roleRuleFor(event, outline.methodAt(reporter)) : undefined;
-    const earlier =
+    const isInPartOne = (line: BundleLine) => isPartOne(outline.fileAt(line));
+    const rule = isInPartOne(reporter) ? roleRuleFor(event, outline.methodAt(reporter)) : undefined;
+    const returned =
       this.#roleStack(rule, origin.returns) ?? this.#reasonStack(event, origin.returns);
-    if (earlier !== null) return earlier;
-    if (isInPartOne) return [this.#lineInReporter(event, reporter), ...callers];
+    if (returned !== null) return returned;
+    // A layer of part II that overrides a helper may have changed what the helper reports.
+    if (stack.slice(0, helperCount + 1).every(isInPartOne)) {
+      return [this.#keyLineOrCause(keyLineOf(event), reporter), ...callers];
+    }
     const condition = event.event === 'ignore' ? outline.conditionOf(reporter) : null;
     return condition === null ? [] : [condition, ...callers];
+  }
+
+  /** Counts the innermost frames that only report. The outermost frame is never one of them. */
+  #countHelpers(stack: Stack): number {
+    const outline = this.#outline;
+    return stack.findIndex((line, index) => {
+      const code = outline.codeAt(line);
+      const isLocalFunction = /^\s*const \w+ = .*=>/.test(code);
+      const isHelper = isLocalFunction || isReportingHelper(outline.methodAt(line));
+      // A helper that refuses under a condition of its own has made a decision.
+      const isRefusing =
+        /\bthis\.(?:ignore|giveUp|refuseClient)\(/.test(code) && outline.conditionOf(line) !== null;
+      return !isHelper || isRefusing || index === stack.length - 1;
+    });
   }
 
   /** Returns the stack of the role's latest decision, or null if it made none in this turn. */
   #roleStack(rule: RoleRule | undefined, returns: readonly RecordedReturn[]): Stack | null {
     if (rule === undefined) return null;
-    const outline = this.#outline;
-    const decision = returns.findLast(({ isFromRole, stack: [line = -1] }) => {
-      const isDelegating = /\b(?:super|this\.acceptor)\.\w+\(/.test(outline.codeAt(line));
-      return isFromRole && !isDelegating && rule.methods.includes(outline.methodAt(line));
+    const decision = returns.findLast(({ kind, stack }) => {
+      return kind === 'role' && rule.methods.includes(this.#outline.locate(stack()[0] ?? 0).name);
     });
-    const [returnLine, ...callers] = decision?.stack ?? [];
+    const [returnLine, ...callers] = decision?.stack() ?? [];
     if (returnLine === undefined) return null;
-    if (rule.line === 'return') return [returnLine, ...callers];
-    if (rule.line === 'guard') return [this.#causeOfExit(returnLine), ...callers];
-    return [this.#definition(rule.line.definitionOf, returnLine) ?? returnLine, ...callers];
+    return [this.#keyLineOrCause(rule.keyLine, returnLine), ...callers];
   }
 
   /** Returns the stack that produced the event's reason, or null if no method returned it. */
@@ -128,50 +124,36 @@ export class DecidingLines {
     const source = event.event === 'reply' ? event.message : event;
     if (!('why' in source)) return null;
     // Each layer returns the reason again. The first to return it has produced it.
-    const [returnLine, ...callers] =
-      returns.find(({ reason }) => reason === source.why)?.stack ?? [];
-    return returnLine === undefined ? null : [this.#causeOfExit(returnLine), ...callers];
+    const first = returns.find(({ reason }) => reason === source.why);
+    const [returnLine, ...callers] = first?.stack() ?? [];
+    return returnLine === undefined ? null : [this.#causeOf(returnLine, NO_REASON), ...callers];
   }
 
-  #lineInReporter(event: TraceEvent, line: BundleLine): BundleLine {
-    if (event.event === 'fail') return this.#causeOfExit(line);
-    if (event.event === 'backoff') return this.#definition('delayMs', line) ?? line;
-    return this.#conditionOrSelf(line);
+  #keyLineOrCause(keyLine: RegExp | undefined, line: BundleLine): BundleLine {
+    const found = keyLine === undefined ? null : this.#outline.findAbove(line, keyLine);
+    return found ?? this.#causeOf(line);
   }
 
-  /** Returns the line whose condition led to a `return` or `throw`, or that computed its value. */
-  #causeOfExit(line: BundleLine): BundleLine {
+  /**
+   * Returns the line whose condition led to a statement, or that computed the value it returns.
+   * With `exit`, a guard above the statement counts only if it leaves by a matching statement.
+   */
+  #causeOf(line: BundleLine, exit?: RegExp): BundleLine {
     const outline = this.#outline;
     const code = outline.codeAt(line);
-    if (code.includes(' ? ')) return line;
+    // A `?` is a decision of its own, and a callback runs long after the conditions around it.
+    if (code.includes(' ? ') || code.includes('=>')) return line;
     const variable = /return storyProbe\.\w+ = (\w+);$/.exec(code)?.[1];
-    const definition = variable === undefined ? null : this.#definition(variable, line);
-    return outline.conditionOf(line) ?? definition ?? outline.guardAbove(line) ?? line;
-  }
-
-  #conditionOrSelf(line: BundleLine): BundleLine {
-    return this.#outline.conditionOf(line) ?? line;
-  }
-
-  #definition(variable: string, line: BundleLine): BundleLine | null {
-    // esbuild appends a number to a variable that would hide another one.
-    return this.#outline.findAbove(line, new RegExp(`\\b(?:const|let) ${variable}\\d* =`));
+    const definition =
+      variable === undefined ? null : outline.findAbove(line, new RegExp(`const ${variable} =`));
+    return outline.conditionOf(line) ?? definition ?? outline.guardAbove(line, exit) ?? line;
   }
 
   /** Maps a stack to the sources. A callback and the call that passes it count as one frame. */
   #locate(stack: Stack): CodeLocation[] {
-    const isListedAgain = (line: BundleLine, index: number) =>
-      index > 0 && stack.slice(index + 1, index + 3).includes(line);
+    const isCallback = (line: BundleLine, index: number) => index > 0 && stack[index + 2] === line;
     return stack
-      .filter((line, index) => !isListedAgain(line, index))
+      .filter((line, index) => !isCallback(line, index))
       .map((line) => this.#outline.locate(line));
   }
-}
-
-/** Returns which role decides an event that `method` reports; undefined if a layer decides it. */
-function roleRuleFor(event: TraceEvent, method: string): RoleRule | undefined {
-  if (event.event === 'send') return ROLE_OF_MESSAGE[event.message.type];
-  if (event.event === 'lead' && event.count === 0) return undefined; // a master asks nobody
-  const isIgnoredByProposer = event.event === 'ignore' && /^receive(?:Promise|Nack)$/.test(method);
-  return isIgnoredByProposer ? { methods: [method], line: 'guard' } : ROLE_OF_EVENT[event.event];
 }

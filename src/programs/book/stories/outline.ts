@@ -55,7 +55,9 @@ export class Outline {
   locate(line: BundleLine): CodeLocation {
     let location = this.#locations.get(line);
     if (location === undefined) {
-      const entry = this.#sourceMap.findEntry(line, this.codeAt(line).search(/[^\s}]/));
+      // The source map has no entry for an `else`, but for the statement after it.
+      const column = /^[\s}]*(?:else )?/.exec(this.codeAt(line))?.[0].length ?? 0;
+      const entry = this.#sourceMap.findEntry(line, column);
       const sourceLine = 'originalLine' in entry ? entry.originalLine + 1 : 1;
       location = { file: this.fileAt(line), line: sourceLine, name: this.#nameAt(line) };
       this.#locations.set(line, location);
@@ -75,11 +77,14 @@ export class Outline {
     return parent !== undefined && IF_HEADER.test(this.codeAt(parent)) ? parent : null;
   }
 
-  /** Returns the nearest `if` above a line, in the same block, that returns early; or null. */
-  guardAbove(line: BundleLine): BundleLine | null {
+  /**
+   * Returns the nearest `if` above a line, in the same block, that leaves by a statement that
+   * matches `exit`; null if there is none.
+   */
+  guardAbove(line: BundleLine, exit: RegExp = EXIT): BundleLine | null {
     const depth = this.#depthAt(line);
     for (let above = line - 1; this.#depthAt(above) >= depth && above >= 0; above -= 1) {
-      if (!EXIT.test(this.codeAt(above))) continue;
+      if (!exit.test(this.codeAt(above))) continue;
       const condition = this.conditionOf(above);
       if (condition !== null && this.#depthAt(condition) === depth) return condition;
     }

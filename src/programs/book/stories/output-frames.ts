@@ -2,8 +2,9 @@
  * Finds the frames of each line that a story prints. `ConsoleLines` merges the arrival of a message
  * with its outcome into one line, so a line's own event is not always the one that explains it.
  */
-import type { TraceEvent } from '../../../beyond/trace/events.ts';
+import type { Stamp, TraceEvent } from '../../../beyond/trace/events.ts';
 import type { Line } from '../../../learn/simulation/story/story.ts';
+import type { Message } from '../../../messages.ts';
 import { isOutcomeOf } from '../../../trace/console.ts';
 import type { DecidingLines } from './deciding-line.ts';
 import type { CodeLocation } from './results.ts';
@@ -11,41 +12,45 @@ import type { CodeLocation } from './results.ts';
 /** Events that may come between a message and its outcome without ending the merged line. */
 const INTERLEAVED_EVENTS = new Set(['save', 'lost']);
 
-/** Returns the frames of a line of output. `events` are all events of the story so far. */
-export function framesOfLine(
-  { stamp }: Line,
-  events: readonly TraceEvent[],
-  decidingLines: DecidingLines,
-): CodeLocation[] {
-  // A line's stamp is the event that began the line. The story's own notes have none.
-  const index = events.lastIndexOf(stamp as TraceEvent);
-  const event = events[index];
-  if (event === undefined) return [];
-  const later = laterEventsOfTurn(events, index);
+/** Finds the frames of the lines of one story, after it has run. */
+export class OutputFrames {
+  readonly #decidingLines: DecidingLines;
+  /** The events of each turn, by server and turn number. */
+  readonly #turns = new Map<string, TraceEvent[]>();
 
-  if (event.event === 'receive' || event.event === 'recall') {
-    const [next] = later;
-    if (next === undefined) return [];
-    const { type } = event.event === 'receive' ? event.message : event.question;
-    const isExplained = isOutcomeOf(next.event, type) || next.event === 'reply';
-    return isExplained ? decidingLines.ofEvent(next) : decidingLines.ofHandler(next);
+  constructor(events: readonly TraceEvent[], decidingLines: DecidingLines) {
+    this.#decidingLines = decidingLines;
+    for (const event of events.filter(({ event }) => !INTERLEAVED_EVENTS.has(event))) {
+      const turn = this.#turns.get(turnKey(event)) ?? [];
+      turn.push(event);
+      this.#turns.set(turnKey(event), turn);
+    }
   }
-  if (event.event === 'promise' || event.event === 'accept') {
+
+  /** Returns the frames of a line. Its stamp is the event that began it, or null for a note. */
+  of({ stamp }: Line): CodeLocation[] {
+    const turn = stamp === null ? [] : (this.#turns.get(turnKey(stamp)) ?? []);
+    const index = turn.indexOf(stamp as TraceEvent);
+    const [event, ...later] = index < 0 ? [] : turn.slice(index);
+    if (event === undefined) return [];
+    if (event.event === 'receive') return this.#ofArrival(event, event.message, later[0]);
+    if (event.event === 'recall') return this.#ofArrival(event, event.question, later[0]);
+    const isOwnPromise = event.event === 'promise' && event.to === event.server;
+    if (!isOwnPromise && event.event !== 'accept') return this.#decidingLines.ofEvent(event);
+
     // A server's own answer is merged with its count, which is only news if it completes a quorum.
     const outcome = later.find((next) => next.event !== 'send');
     const isQuorum = outcome?.event === 'lead' || outcome?.event === 'chosen';
-    return isQuorum ? decidingLines.ofEvent(outcome) : decidingLines.ofOwnAnswer(event);
+    return isQuorum ? this.#decidingLines.ofEvent(outcome) : this.#decidingLines.ofOwnAnswer(event);
   }
-  return decidingLines.ofEvent(event);
+
+  #ofArrival(arrival: TraceEvent, message: Message, next: TraceEvent | undefined): CodeLocation[] {
+    if (next === undefined) return this.#decidingLines.ofSilentHandler(arrival);
+    const isOutcome = isOutcomeOf(next.event, message.type) || next.event === 'reply';
+    return isOutcome ? this.#decidingLines.ofEvent(next) : this.#decidingLines.ofHandler(next);
+  }
 }
 
-function laterEventsOfTurn(events: readonly TraceEvent[], index: number): TraceEvent[] {
-  const later: TraceEvent[] = [];
-  const first = events[index];
-  for (let next = index + 1; next < events.length; next += 1) {
-    const event = events[next];
-    if (event === undefined || event.server !== first?.server || event.turn !== first.turn) break;
-    if (!INTERLEAVED_EVENTS.has(event.event)) later.push(event);
-  }
-  return later;
+function turnKey({ server, turn }: Stamp): string {
+  return `${server} ${turn}`;
 }

@@ -14,25 +14,31 @@ declare const storyProbe: object;
 /** The protocol's lines on a call stack, innermost first. */
 export type Stack = readonly BundleLine[];
 
-/** An executed `return` statement, which is the first line of its stack. */
+/** An executed `return` statement. */
 export interface RecordedReturn {
-  readonly stack: Stack;
-  readonly isFromRole: boolean;
+  /** Returns the stack, whose first line is the statement. */
+  readonly stack: () => Stack;
+  /** `void` is recorded only while a client's message is handled, since that may trace nothing. */
+  readonly kind: 'role' | 'reason' | 'void';
   /** The reason for a refusal, if the returned value is one or has one. */
   readonly reason: string | null;
 }
 
 /** The circumstances of a trace event. */
 export interface Origin {
-  /** The stack that traced the event. For a `fail` event, the stack that threw the error. */
-  readonly stack: Stack;
+  /** Returns the stack that traced the event, or for a `fail` event the one that threw. */
+  readonly stack: () => Stack;
   /** The earlier returns of the same turn, oldest first. */
   readonly returns: readonly RecordedReturn[];
+  /** All returns of the turn, including the later ones. */
+  readonly returnsOfTurn: readonly RecordedReturn[];
 }
 
 const ORIGIN = Symbol('origin');
+/** Events for which the stack that traces them explains nothing. Capturing one is expensive. */
+const EVENTS_WITHOUT_CALLER = new Set(['receive', 'reject', 'save', 'lost', 'crash', 'fail']);
 const MAX_STACK_DEPTH = 100;
-/** A turn in an endless loop must not fill the memory with returns. */
+/** Only the latest returns of a turn are kept, so that an endless loop does not fill the memory. */
 const MAX_RETURNS = 1_000;
 /** An error's stack appears in the verdict, where only the innermost frames help. */
 const MAX_ERROR_FRAMES = 3;
@@ -50,24 +56,38 @@ export function startRecording(outline: Outline): void {
   mapErrorStacks(outline);
   const protocolLines = (lines: readonly BundleLine[]) =>
     lines.filter((line) => isProtocol(outline.fileAt(line)));
-  const currentStack = () => protocolLines(linesOf(new StackMarker()));
+  // Most stacks are never shown, so they are decoded only on demand.
+  const captureStack = () => {
+    const marker = new StackMarker();
+    return () => protocolLines(linesOf(marker));
+  };
   let returns: RecordedReturn[] = [];
+  let isClientTurn = false;
   let thrownAt: Stack = [];
 
-  const recordReturn = (value: unknown, isFromRole: boolean) => {
+  const record = (kind: RecordedReturn['kind'], reason: string | null = null) => {
+    if (returns.length === MAX_RETURNS) returns.shift();
+    returns.push({ stack: captureStack(), kind, reason });
+  };
+  const recordResult = (value: unknown) => {
     const reason = reasonIn(value);
-    if ((!isFromRole && reason === null) || returns.length >= MAX_RETURNS) return;
-    returns.push({ stack: currentStack(), isFromRole, reason });
+    if (reason !== null) record('reason', reason);
+    else if (isClientTurn && value === undefined) record('void');
+  };
+  const recordRoleResult = (value: unknown) => {
+    // A decision is a message, null or a boolean. This skips the frequent comparisons of ids.
+    if (typeof value === 'object' || typeof value === 'boolean') record('role');
   };
   Object.defineProperties(storyProbe, {
-    result: { set: (value: unknown) => recordReturn(value, false) },
-    roleResult: { set: (value: unknown) => recordReturn(value, true) },
+    result: { set: recordResult },
+    roleResult: { set: recordRoleResult },
   });
 
   const { turn, trace } = Machine.prototype;
   Machine.prototype.turn = function (action, onCompleted) {
     const recordedAction = () => {
       returns = [];
+      isClientTurn = false;
       try {
         action();
       } catch (error) {
@@ -81,8 +101,10 @@ export function startRecording(outline: Outline): void {
   };
   // With a slow disk the event is emitted later, so the stack has to be captured here.
   Machine.prototype.trace = function (event) {
-    const stack = event.event === 'fail' ? thrownAt : currentStack();
-    const origin: Origin = { stack, returns: [...returns] };
+    if (event.event === 'receive') isClientTurn = event.from === null;
+    const knownStack = event.event === 'fail' ? thrownAt : [];
+    const stack = EVENTS_WITHOUT_CALLER.has(event.event) ? () => knownStack : captureStack();
+    const origin: Origin = { stack, returns: [...returns], returnsOfTurn: returns };
     trace.call(this, Object.assign({ [ORIGIN]: origin }, event));
   };
 }
@@ -112,8 +134,8 @@ function mapErrorStacks(outline: Outline): void {
   };
 }
 
-/** Returns the reason that a value is or contains. Unlike an id, a reason has several words. */
+/** Returns the reason that a value is or contains. Unlike an id or a name, it has words. */
 function reasonIn(value: unknown): string | null {
   const reason = typeof value === 'object' && value !== null && 'why' in value ? value.why : value;
-  return typeof reason === 'string' && reason.includes(' ') ? reason : null;
+  return typeof reason === 'string' && /[a-z]{2} /.test(reason) ? reason : null;
 }

@@ -1,5 +1,8 @@
 /** Classifies source files by their paths from the project's root. */
 
+/** The file that defines the proposer, the acceptor and the learner. */
+export const ROLES_FILE = 'src/composable-paxos.ts';
+
 /** Whether a file belongs to the protocol of part I, or replaces a role or layer of it. */
 export function isPartOne(file: string): boolean {
   return (
@@ -14,9 +17,4 @@ export function isProtocol(file: string): boolean {
     isPartOne(file) ||
     /^src\/(?:beyond\/(?:store|leaderless)|learn\/simulation\/broken)\//.test(file)
   );
-}
-
-/** Whether a file defines proposers, acceptors or learners. */
-export function definesRoles(file: string): boolean {
-  return file === 'src/composable-paxos.ts' || file === 'src/learn/simulation/broken/roles.ts';
 }

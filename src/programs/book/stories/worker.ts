@@ -1,13 +1,19 @@
 /** The entry point of the private bundle: runs the stories of a job, in a worker thread. */
 import '../../../exports/hook-aliases.ts';
 import { parentPort, workerData } from 'node:worker_threads';
+import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import { readScript } from '../../../learn/playground/script.ts';
-import { type StoryResult, StoryTeller, tellStory } from '../../../learn/simulation/story/story.ts';
+import {
+  type Line,
+  type StoryResult,
+  StoryTeller,
+  tellStory,
+} from '../../../learn/simulation/story/story.ts';
 import { formatVerdict } from '../../../learn/simulation/story/verdict.ts';
 import { DecidingLines } from './deciding-line.ts';
 import type { StoryFile, StoryJob, WorkerMessage } from './job.ts';
 import { Outline } from './outline.ts';
-import { framesOfLine } from './output-frames.ts';
+import { OutputFrames } from './output-frames.ts';
 import { startRecording } from './recorder.ts';
 import type { StoryLine, StoryRun } from './results.ts';
 
@@ -25,27 +31,35 @@ function post(message: WorkerMessage): void {
 
 function runStory({ path, text }: StoryFile): StoryRun {
   const story = text.replace(/^\uFEFF/, '');
-  const outputs: StoryLine[][] = [];
-  // `tellStory` keeps only the text of the output, so the events behind it are collected here.
+  const outputs: (readonly Line[])[] = [];
+  let events: readonly TraceEvent[] = [];
+  // `tellStory` keeps only the text of each line, and nothing at all if a command fails.
   StoryTeller.prototype.obey = function (command) {
     post({ kind: 'progress', path, command });
-    const lines = obey.call(this, command);
-    const output = lines.flatMap((line) => {
-      const frames = framesOfLine(line, this.events, decidingLines);
-      return line.text.split('\n').map((text): StoryLine => ({ text, kind: 'output', frames }));
-    });
+    events = this.events;
+    const output = obey.call(this, command);
     outputs.push(output);
-    return lines;
+    return output;
   };
+  const outcome = judge(story);
+  const outputFrames = new OutputFrames(events, decidingLines);
+  const toStoryLines = (line: Line): StoryLine[] => {
+    const frames = outputFrames.of(line);
+    return line.text.split('\n').map((text) => ({ text, kind: 'output', frames }));
+  };
+  const framedOutputs = outputs.map((output) => output.flatMap(toStoryLines));
+  return { path, lines: mergeOutputs(story, framedOutputs), ...outcome };
+}
+
+/** Runs a story as `npm run story` does. */
+function judge(story: string): Pick<StoryRun, 'verdict' | 'matchesFile'> {
   try {
     readScript(story); // throws a clear error if the text is not a story
     const result = tellStory(story);
-    const verdict = formatVerdict(result).join('\n');
-    const lines = mergeOutputs(story, outputs);
-    return { path, lines, verdict: verdict === '' ? null : verdict, matchesFile: matches(result) };
+    const lines = formatVerdict(result);
+    return { verdict: lines.length === 0 ? null : lines.join('\n'), matchesFile: matches(result) };
   } catch (error) {
-    const verdict = error instanceof Error ? error.message : String(error);
-    return { path, lines: mergeOutputs(story, outputs), verdict, matchesFile: false };
+    return { verdict: error instanceof Error ? error.message : String(error), matchesFile: false };
   }
 }
 

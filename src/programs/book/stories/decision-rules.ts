@@ -1,0 +1,87 @@
+/**
+ * What `deciding-line.ts` needs to know about the code of part I. Methods are recognised by their
+ * names and lines by a part of their code, never by position, so the rules survive edits. After a
+ * renaming, `test/book/decisions.long.ts` shows which rule needs the new name.
+ */
+import type { TraceEvent } from '../../../beyond/trace/events.ts';
+
+const REPORTING_HELPERS: ReadonlySet<string> = new Set(
+  Object.values({
+    tracing: ['ignore', '#trace', '#traceTimer', 'turnAway'],
+    toPeers: ['sendToPeers', '#reply', '#sendNack', '#sendTo', 'tell', 'requestFrom'],
+    toClients: ['reply', 'refuseClient', '#replyValue', '#answerRequest'],
+    rounds: ['prepare', 'lead', 'assumeLeadership'],
+    chain: ['enter', '#apply', 'close', 'jump'],
+    queue: ['enqueue', 'giveUp'],
+    forwarding: ['#forwarder', '#sendRequest', '#removeHead'],
+    leases: ['#requestLease', '#becomeMaster'],
+  }).flat(),
+);
+
+/** Whether a method only traces, sends or executes what its caller has decided. */
+export function isReportingHelper(method: string): boolean {
+  return REPORTING_HELPERS.has(method);
+}
+
+/** Whether a method passes a message on to its handler, or to the next layer. */
+export function isDispatcher(method: string): boolean {
+  return method === 'receive' || method === 'receiveFromClient';
+}
+
+/** Where a role makes a decision. */
+export interface RoleRule {
+  /** The methods that decide. The latest call of any of them counts. */
+  readonly methods: readonly string[];
+  /** Matches the line to show, at or above the executed `return`. The default is its guard. */
+  readonly keyLine?: RegExp;
+}
+
+const PREPARE = 'Acceptor.receivePrepare';
+const ACCEPT = 'Acceptor.receiveAccept';
+const PROMISE = 'Proposer.receivePromise';
+const ACCEPTED = 'Learner.receiveAccepted';
+
+/** The role that decides each event. */
+const ROLE_OF_EVENT: Readonly<Record<string, RoleRule>> = {
+  promise: { methods: [PREPARE] },
+  accept: { methods: [ACCEPT] },
+  refuse: { methods: [PREPARE, ACCEPT] },
+  refused: { methods: ['Proposer.receiveNack'] },
+  count: { methods: [PROMISE, ACCEPTED] },
+  lead: { methods: [PROMISE] },
+  chosen: { methods: [ACCEPTED] },
+  rest: { methods: ['Proposer.accept'] },
+};
+
+/** The role that decides the contents of each message. */
+export const ROLE_OF_MESSAGE: Readonly<Record<string, RoleRule>> = {
+  prepare: { methods: ['Proposer.prepare'], keyLine: /const proposalId =/ },
+  promise: { methods: [PREPARE], keyLine: /return / },
+  nack: { methods: [PREPARE, ACCEPT] },
+  accept: { methods: ['Proposer.accept'], keyLine: /const proposalValue =/ },
+  accepted: { methods: [ACCEPT], keyLine: /return / },
+};
+
+/** Returns which role decides an event that `method` reports; undefined if a layer decides it. */
+export function roleRuleFor(event: TraceEvent, method: string): RoleRule | undefined {
+  if (event.event === 'send') return ROLE_OF_MESSAGE[event.message.type];
+  if (event.event === 'lead' && event.count === 0) return undefined; // a master asks nobody
+  const isIgnoredByProposer = event.event === 'ignore' && /^receive(?:Promise|Nack)$/.test(method);
+  return isIgnoredByProposer ? { methods: [`Proposer.${method}`] } : ROLE_OF_EVENT[event.event];
+}
+
+/** The events of layers that are decided by another line than the nearest condition. */
+const KEY_LINES: Readonly<Record<string, RegExp>> = {
+  start: /storage\.load\(/,
+  backoff: /const delayMs =/,
+  differs: /=== this\.digest\b/,
+  'update queued': /\.enqueue\(/,
+  'update chosen': /\.countDone\(/,
+  'lease ours': /this\.#ownLease = /,
+  'rejoin waiting': /\.safeInstance\(/,
+};
+
+/** Returns a pattern for the deciding line, at or above the call that reports an event. */
+export function keyLineOf(event: TraceEvent): RegExp | undefined {
+  return KEY_LINES['what' in event ? `${event.event} ${event.what}` : event.event];
+}

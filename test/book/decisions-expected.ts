@@ -1,0 +1,120 @@
+/**
+ * The deciding line for every kind of output in the stories of part I.
+ *
+ * A key is a method and the start of a source line in it. Its pattern matches the output that this
+ * line decides, without time, server, peers, proposal id and instance, and with single spaces.
+ */
+export const EXPECTED_DECISIONS: Readonly<Record<string, RegExp>> = {
+  // The roles.
+  'Acceptor.receivePrepare: if (this.isBelowPromise(':
+    /^← prepare(?:$| (?:kept: )?(?:yes|no): )|^→ nack|^· promise yes/,
+  "Acceptor.receivePrepare: return { type: 'promise'": /^→ promise|^· promise 1 of \d: my own/,
+  'Acceptor.receiveAccept: if (this.isBelowPromise(':
+    /^← accept(?:$| (?:kept: )?(?:yes|no): )|^→ nack/,
+  "Acceptor.receiveAccept: return { type: 'accepted'": /^→ accepted \d of \d: my own/,
+  'Proposer.prepare: const proposalId =': /^→ prepare/,
+  'Proposer.receivePromise: if (!this.isCurrent(':
+    /^← promise late: (?:this round is over|it has promised this already)/,
+  'Proposer.receivePromise: if (leading && ': /^← promise late: I lead already/,
+  'Proposer.receivePromise: if (promisesFrom.length < this.quorum)':
+    /^[←·] (?:promise|lead) \d of \d: (?:I LEAD|it has accepted)/,
+  'Proposer.receiveNack: if (!this.isCurrent(': /^← nack (?:refused|late: this round is over)/,
+  'Proposer.accept: const proposalValue = highestAcceptedValue ?? own': /^→ accept /,
+  'Proposer.accept: if (proposalValue === null)': /^· rest/,
+  'Learner.receiveAccepted: const isChosen =': /^. accepted \d of \d(?:: ★| have accepted)/,
+  'Learner.receiveAccepted: if (this.state.chosen !== null || acceptors.includes(from))':
+    /^← accepted \d of \d have accepted/,
+
+  // The base class.
+  'ReplicatedValue.start: const stored =': /^· start/,
+  "ReplicatedValue.stop: this.environment.trace({ event: 'stop'": /^· stop/,
+  'ReplicatedValue.receivePromise: if (proposer.receivePromise(': /^← promise$/,
+  'ReplicatedValue.receiveFromOtherInstance: this.ignore(isOld ?':
+    /late: this instance is closed|I am behind/,
+  'ReplicatedValue.prepare: if (!this.votes)': /not now: I have no vote here/,
+  'ReplicatedValue.#ignores: if (!isForVoters || this.votes)': /no answer: I have no vote here/,
+
+  // Resolution.
+  'BackoffResolution.preempted: const delayMs =': /^· back-off/,
+  "BackoffResolution.preempted: this.#traceTimer('the wait": /^· timer the wait is over/,
+  "BackoffResolution.#listen: this.#traceTimer('silence": /^· timer silence/,
+  'BackoffResolution.#retransmitLater: this.#traceTimer(`no quorum': /^· timer no quorum/,
+  'BackoffResolution.#retransmitLater: this.sendToPeers(question)': /^→ (?:prepare|accept) /,
+
+  // Catch-up.
+  'CatchUp.#receiveCatchUp: if (instanceNumber <= this.instanceNumber)':
+    /^← catch-up (?:I jump|late: we have got there)/,
+  'CatchUp.#receiveSyncRequest: if (instanceNumber < this.instanceNumber)': /^→ catch-up/,
+  'CatchUp.#receiveSyncRequest: if (digest === this.digest)': /^← differs/,
+  'CatchUp.receiveFromOtherInstance: if (isQuestion(message))': /^→ catch-up/,
+
+  // The queue.
+  'UpdateQueue.submit: this.enqueue(': /^←cl propose ".*"(?: waits, number \d+ in line)?$/,
+  'UpdateQueue.whyNot: if (this.#isRetiring)': /this server is stopping|^←cl read$/,
+  'UpdateQueue.advanced: for (const head of': /^· update done/,
+  'UpdateQueue.stop: this.giveUp(': /^· update .* is lost: the server stops/,
+
+  // Master leases.
+  'MasterLeases.start: if (this.chain.lease !== null)': /^· lease (?:I was master|. may hold)/,
+  'MasterLeases.stand: if (this.#isRetiring ||': /^· lease nobody is master/,
+  'MasterLeases.whyNot: if (this.#isResigning)': /this server hands its lease over/,
+  'MasterLeases.whyNot: if (this.isMaster)':
+    /no[,:] (?:the master is|there is no master)|^←cl read$/,
+  'MasterLeases.drive: if (!this.#mayPropose(this.uid))': /not now: . holds the lease/,
+  'MasterLeases.drive: if (this.isMaster &&': /^· lead the lease is mine/,
+  'MasterLeases.receivePrepare: if (!this.#mayPropose(from))': /no answer: . holds the lease/,
+  'MasterLeases.#handBack: if (this.leaseLeftMs === 0': /^· lease hand my lease back/,
+  'MasterLeases.#learnLease: this.#ownLease =': /^· lease I am MASTER/,
+  'MasterLeases.#learnLease: this.giveUp(': /^· update .* is lost: . is master now/,
+  'MasterLeases.#learnLease: if (lease === null)': /^· lease nobody holds/,
+  'MasterLeases.#learnLease: else this.#trace(isStartKnown ?':
+    /^· lease (?:I was master|. may hold)/,
+  'MasterLeases.#becomeMaster: this.#requestLease(this.uid)': /^· lease put my lease/,
+  'MasterLeases.#becomeMaster: this.#setTimer(this.#remainingMs(lease), ':
+    /^· lease my lease is over/,
+  'MasterLeases.#requestLeaseLater: this.#setTimer(waitMs +':
+    /^· lease (?:nobody is master|the lease of . is over|put my lease)/,
+
+  // Clients.
+  'ClientAnswers.#receiveRequest: if (isSettled &&': /^←cl request "|your value was chosen/,
+  'ClientAnswers.#receiveRequest: if (isDuplicate) return': /^←cl request ".*"$/,
+  'ClientAnswers.#receiveRequest: this.enqueue(': /^←(?:cl request| forward) "/,
+  'ClientAnswers.#receiveRead: if (isLocal)': /^←cl read$|the value may still be/,
+  'ClientAnswers.#receiveRead: if (existingLinkId !== null) return': /^←cl read$/,
+  'ClientAnswers.#receiveRead: this.enqueue(': /^←cl read$/,
+  'ClientAnswers.#answerIfSettled: if (this.mayAnswer)': /your value was chosen|no: the master is/,
+  'ClientAnswers.done: this.#replyValue(': /^→cl answer the value is/,
+  'ClientAnswers.dropped: this.refuseClient(': /^→cl answer no: (?:the server stops|. is master)/,
+  "ClientAnswers.reasonToDrop: if (typeof status === 'number')": /it was chosen in instance/,
+  'ClientAnswers.reasonToDrop: return this.#isWanted(link) ?': /nobody has asked for it/,
+  'ClientAnswers.receiveForward: if (isDuplicate)': /this request waits already/,
+  'ClientAnswers.#transfer: if (this.isMaster && to === this.uid)': /^←cl transfer|I am the master/,
+  'ClientAnswers.#transfer: return this.resign(': /^←cl transfer/,
+  'ClientAnswers.#transfer: if (to === this.uid && this.votes)': /^←cl transfer/,
+  "ClientAnswers.#transfer: refuse('the lease is handed back'": /no: the lease is handed back/,
+  'ClientAnswers.#transfer: refuse(master === to ?': /no: it stands for master/,
+  'Forwarder.add: if (this.waiting === 1 && ': /^←cl propose .* waits: no master yet/,
+  'Forwarder.#send: if (!isMaster ||': /^→ forward|": the master is/,
+
+  // Lost disks, damaged states and foreign messages.
+  'Rejoin.start: if (this.votesFrom !== null)': /^[·→] rejoin I (?:have lost|shall vote)/,
+  'Rejoin.#sendRequest: this.#retryTimer =': /^→ rejoin/,
+  'Rejoin.whyNot: if (this.votes)': /this server has no vote yet/,
+  'Rejoin.receiveRejoinRequest: this.environment.messenger.send(': /^← rejoin$/,
+  'Rejoin.receiveRejoinRequest: if (!this.votes)': /^→ open/,
+  'Rejoin.receiveRejoinAnswer: if (message.question !==': /this run has not asked that/,
+  'Rejoin.receiveRejoinAnswer: if (votesFrom === null)': /others that I need/,
+  'Rejoin.receiveRejoinAnswer: const votesFrom =': /^← open I shall vote/,
+  'Rejoin.#finishIfVoting: if (!this.#isRejoining || !this.votes)': /I have a VOTE again/,
+  'PlausibilityCheck.of: if (message.instanceNumber >': /too far an instance/,
+  'PlausibilityCheck.of: if (highestNumberIn(message) <= limit)': /too high a number/,
+  'DivergenceCheck.stopIfOutvoted: if (agreeing.length < quorum)': /FAIL its state differs/,
+  'checkCluster: if (saved !== configured)': /FAIL its state belongs to cluster/,
+  'validateClusterName: if (peerCluster === ownCluster)': /reject its cluster is/,
+  'validateClusterName: if (ownCluster.replace(': /reject we were started with --master/,
+  'validateClusterName: if (peerCluster.replace(': /reject it was started with --master/,
+
+  // Faults that the story injects. A bare "← prepare" is one during which the server crashes.
+  'no frames':
+    /^✗ (?:CRASH|\w+ lost: |FAIL (?:the state cannot|it is missing|the checksum))|^← prepare$/,
+};

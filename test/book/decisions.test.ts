@@ -1,0 +1,66 @@
+/** `runStories` on the unchanged checkout. `decisions.long.ts` covers all stories, and edits. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { before, suite, test } from 'node:test';
+import { runStories, type StoryRun } from '../../src/programs/book/stories/run-stories.ts';
+import { PROJECT } from '../support/project.ts';
+import { describeFrame, outputLine, runsOf } from './decisions-support.ts';
+
+const DUEL = 'test/stories/02-duel.txt';
+const MASTER = 'test/stories/08-reserved-number.txt';
+
+suite('runStories', () => {
+  let duel: StoryRun;
+  let master: StoryRun;
+  before(async () => {
+    [duel, master] = (await runsOf([DUEL, MASTER])) as [StoryRun, StoryRun];
+  });
+
+  test('returns the lines of the story file, each with its kind, and no verdict', () => {
+    const text = duel.lines.map(({ text }) => `${text}\n`).join('');
+    assert.equal(text, readFileSync(join(PROJECT, DUEL), 'utf8'));
+    assert.deepEqual([duel.path, duel.verdict, duel.matchesFile], [DUEL, null, true]);
+    const index = duel.lines.findIndex(({ text }) => text === 'deliver A->C prepare');
+    assert.deepEqual(
+      duel.lines.slice(index - 2, index + 3).map(({ kind }) => kind),
+      ['comment', 'separator', 'command', 'separator', 'output'],
+    );
+  });
+
+  test("explains a refusal by the acceptor's guard, then by every layer that it passed", () => {
+    const { frames } = outputLine(duel, 'no: older than my promise');
+    assert.match(describeFrame(frames[0]), /^Acceptor\.receiveAccept: if \(this\.isBelowPromise/);
+    assert.equal(frames[0]?.file, 'src/composable-paxos.ts');
+    assert.deepEqual(
+      frames.slice(1).map(({ name }) => name),
+      [
+        'PaxosInstance.receiveAccept',
+        'ReplicatedValue.#durably',
+        'ReplicatedValue.receiveAccept',
+        'ReplicatedValue.receive',
+        'CatchUp.receive',
+        'Rejoin.receive',
+        'ClientAnswers.receive',
+      ],
+    );
+    assert.match(describeFrame(frames.at(-1)), /super\.receive\(from, message\)/);
+  });
+
+  test('explains a skipped first phase by the `if` in MasterLeases, not by its helpers', () => {
+    const { frames } = outputLine(master, 'the lease is mine');
+    assert.match(describeFrame(frames[0]), /^MasterLeases\.drive: if \(this\.isMaster && /);
+  });
+
+  test('gives no frames to a crash, a note, a comment or a command', () => {
+    assert.deepEqual(outputLine(master, 'CRASH').frames, []);
+    assert.deepEqual(outputLine(duel, 'A #3 "apple"').frames, []);
+    assert.ok(duel.lines.every(({ kind, frames }) => kind === 'output' || frames.length === 0));
+  });
+
+  test('returns an error that names a missing story', async () => {
+    const results = await runStories(['test/stories/missing.txt']);
+    assert.ok('error' in results);
+    assert.match(results.error, /^The story test\/stories\/missing\.txt cannot be read: /);
+  });
+});
