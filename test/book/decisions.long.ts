@@ -160,6 +160,12 @@ if (this.isBelowPromise(proposalId) && note !== ') return ')
     assert.match(describeFrame(outputLine(run, 'FAIL').frames[0], root), /my mistake/);
   });
 
+  test('shows an accidental error at its own line, and not at the guard above it', async () => {
+    replaceAcceptGuard(`${GUARD}\n message.missing.field;`);
+    const { frames } = outputLine(await runOf(DUEL, root), 'FAIL');
+    assert.equal(describeFrame(frames[0], root), 'Acceptor.receiveAccept: message.missing.field;');
+  });
+
   test('ends a story at a command that fails, and keeps the output before it', async () => {
     edit(DUEL, 'submit B banana', 'submit Z banana');
     const { lines, verdict, matchesFile } = await runOf(DUEL, root);

@@ -10,9 +10,8 @@
 import { type BuildFailure, build, type Message } from 'esbuild';
 import type { WorkerBundle } from './job.ts';
 import { fileOfEachLine, withoutStrings } from './outline.ts';
-import { isProtocol, ROLES_FILE } from './source-files.ts';
+import { isProtocol, OWN_DIRECTORY, ROLES_FILE } from './source-files.ts';
 
-const DIRECTORY = 'src/programs/book/stories';
 const MAX_ERRORS_SHOWN = 3;
 
 /** Builds both scripts from the sources below `root`. Throws an error for the reader on failure. */
@@ -30,7 +29,7 @@ async function compile(root: string, entryPoint: string): Promise<WorkerBundle> 
   try {
     const { outputFiles } = await build({
       absWorkingDir: root,
-      entryPoints: [`./${DIRECTORY}/${entryPoint}`],
+      entryPoints: [`./${OWN_DIRECTORY}/${entryPoint}`],
       outfile: 'bundle.js',
       write: false,
       bundle: true,

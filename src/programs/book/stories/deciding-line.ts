@@ -77,7 +77,8 @@ export class DecidingLines {
     const origin = originOf(event);
     if (origin === null) return [];
     const stack = origin.stack();
-    const helperCount = event.event === 'fail' ? 0 : this.#countHelpers(stack);
+    if (event.event === 'fail') return this.#failureStack(stack);
+    const helperCount = this.#countHelpers(stack);
     const [reporter, ...callers] = stack.slice(helperCount);
     if (reporter === undefined) return this.#reasonStack(event, origin.returns) ?? [];
 
@@ -92,6 +93,13 @@ export class DecidingLines {
     }
     const condition = event.event === 'ignore' ? outline.conditionOf(reporter) : null;
     return condition === null ? [] : [condition, ...callers];
+  }
+
+  /** A `throw` has a cause. An error such as a `TypeError` stays at the line where it occurred. */
+  #failureStack([line, ...callers]: Stack): Stack {
+    if (line === undefined) return [];
+    const isThrow = /\bthrow /.test(this.#outline.codeAt(line));
+    return [isThrow ? this.#causeOf(line) : line, ...callers];
   }
 
   /** Counts the innermost frames that only report. The outermost frame is never one of them. */

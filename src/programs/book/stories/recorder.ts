@@ -6,7 +6,7 @@
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
 import { Machine } from '../../../learn/simulation/machine.ts';
 import type { BundleLine, Outline } from './outline.ts';
-import { isProtocol } from './source-files.ts';
+import { isProtocol, OWN_DIRECTORY } from './source-files.ts';
 
 /** The object to which instrumented `return` statements assign. `bundle.ts` declares it. */
 declare const storyProbe: object;
@@ -123,7 +123,8 @@ function mapErrorStacks(outline: Outline): void {
   Error.prepareStackTrace = (error, callSites) => {
     const lines = callSites
       .filter((site) => site.getFileName() === __filename)
-      .map((site) => (site.getLineNumber() ?? 0) - 1);
+      .map((site) => (site.getLineNumber() ?? 0) - 1)
+      .filter((line) => !outline.fileAt(line).startsWith(OWN_DIRECTORY));
     capturedLines.set(error, lines);
     if (error instanceof StackMarker) return '';
     const frames = lines.slice(0, MAX_ERROR_FRAMES).map((bundleLine) => {

@@ -1,5 +1,8 @@
 /** Classifies source files by their paths from the project's root. */
 
+/** The directory of the code that runs and records the stories. */
+export const OWN_DIRECTORY = 'src/programs/book/stories';
+
 /** The file that defines the proposer, the acceptor and the learner. */
 export const ROLES_FILE = 'src/composable-paxos.ts';
 
