@@ -208,8 +208,11 @@ function adviceForWrongStorage(peer: Uid, options: Options): string[] {
   ];
 }
 
+/** A saved state. With reconfiguration, it lists every name that a member has ever had. */
+type StateWithNames = ServerState & { readonly membership?: { readonly used: readonly Uid[] } };
+
 /** Explains why a server has no address: neither the cluster file nor its state has one. */
-export function explainMissingAddress(state: ServerState | null, options: Options): Failure {
+export function explainMissingAddress(state: StateWithNames | null, options: Options): Failure {
   const { uid } = options;
   const why = `server ${uid} is not in the cluster file`;
   if (state === null) {

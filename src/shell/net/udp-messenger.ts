@@ -10,7 +10,8 @@
 
 import type { KeyObject } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type ChainState, isUpdate, type Link } from '../../chain.ts';
+import { isUpdate, type Link } from '../../chain.ts';
+import type {} from '../../client/messages.ts'; // declares the reply `refused`
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress, Messenger } from '../../environment.ts';
 import type { ClientMessage, PeerMessage, Reply } from '../../messages.ts';
@@ -62,12 +63,14 @@ export interface Receiver {
   readonly cluster: string;
   /** The servers that a message may name. The default is those in the cluster file. */
   readonly knownServers?: KnownServers;
+  /** The membership in the chain, if the cluster supports reconfiguration. */
+  readonly members?: Members | null;
   receive(from: Uid, message: PeerMessage): void;
   receiveFromClient(client: ClientAddress, message: ClientMessage): void;
 }
 
 /** The members as recorded in the chain, in a cluster that supports reconfiguration. */
-type Members = NonNullable<ChainState['membership']>['members'];
+type Members = Readonly<Record<Uid, { readonly address: string }>>;
 
 /** The settings that keep unauthorised senders out. */
 export interface Protection {
@@ -344,9 +347,7 @@ export class UdpMessenger implements Messenger {
 
   /** The membership in the chain, or null if the cluster has no reconfiguration. */
   get #members(): Members | null {
-    return (
-      (this.#receiver as (Receiver & { readonly members?: Members | null }) | null)?.members ?? null
-    );
+    return this.#receiver?.members ?? null;
   }
 
   /** Records the sender of a server-to-server message. `peer` is null if it is unknown. */

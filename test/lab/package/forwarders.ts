@@ -11,8 +11,8 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, sep } from 'node:path';
+import { PROJECT } from '../../support/project.ts';
 
-const PROJECT = join(import.meta.dirname, '..', '..', '..');
 const SOURCES = join(PROJECT, 'src');
 
 /** An export that was renamed or moved. */
