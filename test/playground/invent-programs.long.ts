@@ -4,28 +4,31 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { TEMPLATE } from '../../src/programs/invent/template.ts';
+import { paxosWith } from '../support/learner-protocols.ts';
 import { editedTemplate, PAXOS } from '../support/own-protocol.ts';
 import { Program, run, temporaryDirectory } from '../support/processes.ts';
 
 const INVENT = 'src/programs/invent/invent.ts';
 
+function waitForOutput(program: Program, text: string): Promise<void> {
+  return new Promise((resolve) => {
+    const check = () => program.stdout.includes(text) && resolve();
+    program.onText(check);
+    check();
+  });
+}
+
 test('npm run invent creates its file once, and checks it on every save', async (t) => {
   const file = join(temporaryDirectory(t), 'my-paxos.ts');
   const program = new Program(INVENT, [file]);
-  const waitForOutput = (text: string) =>
-    new Promise<void>((resolve) => {
-      const check = () => program.stdout.includes(text) && resolve();
-      program.onText(check);
-      check();
-    });
-  await waitForOutput('★ "pear" is CHOSEN: A accepted it');
+  await waitForOutput(program, '★ "pear" is CHOSEN: A accepted it');
   assert.equal(readFileSync(file, 'utf8'), TEMPLATE);
   writeFileSync(file, editedTemplate({ 'return own;': 'for (;;);' }));
-  await waitForOutput('propose does not terminate');
+  await waitForOutput(program, 'propose does not terminate');
   rmSync(file);
-  await waitForOutput('\nmy-paxos.ts is gone: I wait until it is back\n');
+  await waitForOutput(program, '\nmy-paxos.ts is gone: I wait until it is back\n');
   writeFileSync(file, PAXOS);
-  await waitForOutput('This is Paxos');
+  await waitForOutput(program, 'This is Paxos');
   program.signal('SIGINT');
   const { code, stdout, stderr } = await program.end();
   assert.deepEqual([code, stderr], [0, '']);
@@ -37,4 +40,24 @@ test('npm run invent creates its file once, and checks it on every save', async 
   assert.match(secondRun.stdout, /my-paxos\.ts is there already/);
   assert.equal(secondRun.code, 0);
   assert.equal(readFileSync(file, 'utf8'), PAXOS);
+});
+
+test('npm run invent checks again when an imported file changes, under a separator', async (t) => {
+  const directory = temporaryDirectory(t);
+  const file = join(directory, 'mine.ts');
+  const sizes = join(directory, 'sizes.ts');
+  writeFileSync(file, paxosWith({ top: 'import { size } from "./a.ts";', quorum: 'return size;' }));
+  writeFileSync(join(directory, 'a.ts'), 'export { size } from "./sizes.ts";');
+  const program = new Program(INVENT, [file]);
+  await waitForOutput(program, 'Cannot find module');
+  writeFileSync(sizes, 'export const size = 1;');
+  await waitForOutput(program, '✗ two rounds');
+  writeFileSync(sizes, 'export const size = ;');
+  await waitForOutput(program, 'mine.ts: sizes.ts:1: Unexpected');
+  writeFileSync(sizes, 'export const size = 3;');
+  await waitForOutput(program, '✗ a server is down');
+  program.signal('SIGINT');
+  const { code, stdout } = await program.end();
+  assert.equal(code, 0);
+  assert.match(stdout, /\n\n── check \d+: sizes\.ts has changed ─+\n✗ two rounds/);
 });

@@ -1,5 +1,5 @@
 /**
- * A model checker in one page. It explores *every* order of events in a small model, and stops at
+ * A small model checker. It explores *every* order of events in a small model, and stops at
  * the first state that violates a property. So it needs no luck to find a bug, and its
  * counterexample is as short as possible.
  *
@@ -24,7 +24,7 @@ export interface Accepted {
   readonly value: string;
 }
 
-/** The state of an acceptor. */
+/** The state of an acceptor. A user's protocol may add fields of its own. */
 export interface Memory {
   /** The promised id, or 0 for none. The protocol decides what a promise means. */
   readonly promised: number;
@@ -32,14 +32,17 @@ export interface Memory {
   readonly accepted: Accepted | null;
 }
 
+/** Phase 1 is `prepare`, and phase 2 is `accept`. */
+export type Phase = 1 | 2;
+
 /** The four decisions. `prepare` and `accept` return the server's new state, or null to refuse. */
 export interface Protocol {
   /** Answers a proposer that asks: "may I propose under this id?" */
   prepare(memory: Memory, id: number): Memory | null;
   /** Answers a proposer that asks: "please accept this value". */
   accept(memory: Memory, id: number, value: string): Memory | null;
-  /** Returns how many servers must say yes, in either phase. */
-  quorum(servers: number): number;
+  /** Returns how many servers must say yes in this phase. */
+  quorum(servers: number, phase?: Phase): number;
   /** Picks the value to propose. `accepted` lists what the servers that said yes had accepted. */
   propose(own: string, accepted: readonly Accepted[]): string;
 }
@@ -65,34 +68,55 @@ export type Step = { readonly round: number } & (
 export const SERVERS: readonly Uid[] = ['A', 'B', 'C'];
 /** The value that each server wants to get chosen. */
 export const OWN_VALUES: Readonly<Record<Uid, string>> = { A: 'plum', B: 'pear', C: 'fig' };
-const INITIAL_MEMORY: Memory = { promised: 0, accepted: null };
+export const INITIAL_MEMORY: Memory = { promised: 0, accepted: null };
 
-/** The model: three servers that follow one protocol, and a fixed list of possible rounds. */
+export interface WorldOptions {
+  /** The default is A, B and C. */
+  readonly servers?: readonly Uid[];
+  /** The id of the first round. The default is 2. */
+  readonly firstId?: number;
+}
+
+/** The model: a few servers that follow one protocol, and a fixed list of possible rounds. */
 export class World {
   readonly protocol: Protocol;
   /** The proposer of each round. In `ABA`, A runs 2.A and 4.A, and B 3.B. Rounds may overlap. */
   readonly proposers: string;
+  readonly servers: readonly Uid[];
+  readonly firstId: number;
+  /** How many servers must promise before a value is proposed. */
+  readonly prepareQuorum: number;
+  /** How many servers must accept a value for it to be chosen. */
   readonly quorum: number;
   readonly start: State;
 
-  constructor(protocol: Protocol, proposers: string) {
+  constructor(protocol: Protocol, proposers: string, options: WorldOptions = {}) {
     this.protocol = protocol;
     this.proposers = proposers;
-    this.quorum = protocol.quorum(SERVERS.length);
-    const memories = Object.fromEntries(SERVERS.map((uid) => [uid, INITIAL_MEMORY]));
+    this.servers = options.servers ?? SERVERS;
+    this.firstId = options.firstId ?? 2;
+    this.prepareQuorum = protocol.quorum(this.servers.length, 1);
+    this.quorum = protocol.quorum(this.servers.length, 2);
+    const memories = Object.fromEntries(this.servers.map((uid) => [uid, INITIAL_MEMORY]));
     this.start = { memories, rounds: [...proposers].map(() => null) };
   }
 
   idOf(round: number): ProposalId {
-    return { number: round + 2, uid: this.proposers.charAt(round) };
+    return { number: round + this.firstId, uid: this.proposers.charAt(round) };
+  }
+
+  /** Returns the same model with one more round, whose id is the highest. */
+  withRound(proposer: Uid): World {
+    const { servers, firstId } = this;
+    return new World(this.protocol, this.proposers + proposer, { servers, firstId });
   }
 
   /** Returns every step that could come next, provided that the servers say yes. */
   steps({ rounds }: State): Step[] {
     return rounds.flatMap((roundState, round): Step[] => {
       if (roundState === null)
-        return subsets(SERVERS, this.quorum).map((asked) => ({ round, asked }));
-      const others = SERVERS.filter((uid) => !roundState.acceptedBy.includes(uid));
+        return subsets(this.servers, this.prepareQuorum).map((asked) => ({ round, asked }));
+      const others = this.servers.filter((uid) => !roundState.acceptedBy.includes(uid));
       return others.map((acceptor) => ({ round, acceptor }));
     });
   }
@@ -129,22 +153,22 @@ export class World {
   }
 
   /**
-   * Returns a server whose crash would prevent any value from being chosen, or null. The other two
+   * Returns a server whose crash would prevent any value from being chosen, or null. The others
    * get every chance: one proposes, alone and under the highest id, and no message is lost.
    */
   missed(state: State): Uid | null {
     if (this.chosen(state).length > 0) return null;
     const isStuckWithout = (down: Uid) => {
-      const up = SERVERS.filter((uid) => uid !== down);
+      const up = this.servers.filter((uid) => uid !== down);
       return !up.some((uid) => this.#canFinish(state, uid, up));
     };
-    return SERVERS.find(isStuckWithout) ?? null;
+    return this.servers.find(isStuckWithout) ?? null;
   }
 
   #canFinish({ memories, rounds }: State, proposer: Uid, up: readonly Uid[]): boolean {
-    const extendedWorld = new World(this.protocol, this.proposers + proposer);
+    const extendedWorld = this.withRound(proposer);
     const round = rounds.length;
-    return subsets(up, this.quorum).some((asked) => {
+    return subsets(up, this.prepareQuorum).some((asked) => {
       let state = extendedWorld.after({ memories, rounds: [...rounds, null] }, { round, asked });
       if (state === null) return false;
       for (const acceptor of up) state = extendedWorld.after(state, { round, acceptor }) ?? state;
@@ -160,21 +184,35 @@ export interface SearchResult {
   readonly schedule: readonly { readonly step: Step; readonly state: State }[] | null;
 }
 
+export interface SearchOptions {
+  /** Serialises a state. The default covers A, B and C, and the standard fields of `Memory`. */
+  readonly keyOf?: (state: State) => string;
+  /** The search gives up when it has seen this many states. */
+  readonly maxStates?: number;
+}
+
 /** Searches all reachable states, breadth first, for one in which `isViolation` holds. */
-export function search(world: World, isViolation: (state: State) => boolean): SearchResult {
+export function search(
+  world: World,
+  isViolation: (state: State) => boolean,
+  { keyOf = stateKey, maxStates = Number.POSITIVE_INFINITY }: SearchOptions = {},
+): SearchResult {
   type SearchNode = { state: State; step: Step | null; from: SearchNode | null };
   const pathTo = ({ state, step, from }: SearchNode): { step: Step; state: State }[] =>
     step === null || from === null ? [] : [...pathTo(from), { step, state }];
 
-  const seen = new Set([stateKey(world.start)]);
+  const seen = new Set([keyOf(world.start)]);
   const queue: SearchNode[] = [{ state: world.start, step: null, from: null }];
   // The queue grows while this loop reads it.
   for (const node of queue) {
     if (isViolation(node.state)) return { states: seen.size, schedule: pathTo(node) };
+    if (seen.size >= maxStates) continue;
     for (const step of world.steps(node.state)) {
       const state = world.after(node.state, step);
-      if (state === null || seen.has(stateKey(state))) continue;
-      seen.add(stateKey(state));
+      if (state === null) continue;
+      const key = keyOf(state);
+      if (seen.has(key)) continue;
+      seen.add(key);
       queue.push({ state, step, from: node });
     }
   }

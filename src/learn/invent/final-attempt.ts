@@ -3,7 +3,7 @@
  * server attempts, and which servers refuse it.
  */
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
-import { type Memory, SERVERS, World } from './checker.ts';
+import type { Memory } from './checker.ts';
 import type { Fault } from './trials.ts';
 
 export interface FinalAttempt {
@@ -18,18 +18,19 @@ export interface FinalAttempt {
 }
 
 export function simulateFinalAttempt({ world, schedule }: Fault, down: Uid): FinalAttempt {
-  const up = SERVERS.filter((uid) => uid !== down);
+  const up = world.servers.filter((uid) => uid !== down);
   const state = schedule.at(-1)?.state ?? world.start;
-  const extendedWorld = new World(world.protocol, `${world.proposers}${up[0]}`);
+  const extendedWorld = world.withRound(up[0] as Uid);
   const round = state.rounds.length;
   const id = extendedWorld.idOf(round);
   const promisedBy = up.filter((uid) => {
     return world.protocol.prepare(state.memories[uid] as Memory, id.number) !== null;
   });
   const withoutProposal = { down, up, id, promisedBy, value: null, acceptedBy: [] };
-  if (promisedBy.length < world.quorum) return withoutProposal;
+  if (promisedBy.length < world.prepareQuorum) return withoutProposal;
   const beforePrepare = { ...state, rounds: [...state.rounds, null] };
-  const afterPrepare = extendedWorld.after(beforePrepare, { round, asked: promisedBy });
+  const asked = promisedBy.slice(0, world.prepareQuorum);
+  const afterPrepare = extendedWorld.after(beforePrepare, { round, asked });
   if (afterPrepare === null) return withoutProposal;
   const acceptedBy = up.filter(
     (acceptor) => extendedWorld.after(afterPrepare, { round, acceptor }) !== null,

@@ -20,15 +20,15 @@ import {
   type Uid,
 } from '../../composable-paxos.ts';
 import type { Accepted, Memory, Protocol } from './checker.ts';
+import { InvalidDecisionError } from './own-protocol.ts';
 
 /** A placeholder for the proposer's own value. It is not JSON, so no real value equals it. */
 const OWN_VALUE_PLACEHOLDER = 'its own value';
-/** Encodes proposal ids for up to nine servers as numbers: 2.A is 21, and 3.B is 32. */
-const SERVERS_PER_NUMBER = 10;
 
 /**
- * The acceptor state of an invented protocol. Only the three standard fields are saved to disk.
- * `memory` can differ from them, because such a protocol may accept an id above the promised one.
+ * The acceptor state of an invented protocol. `promisedId` is the highest id to which the server
+ * has said yes, wherever the protocol keeps its promise. Proposers rely on that to pick a higher
+ * id, and to reuse none after a crash.
  */
 class InventedAcceptorState<Value> implements AcceptorState<Value> {
   readonly promisedId: ProposalId | null;
@@ -36,13 +36,12 @@ class InventedAcceptorState<Value> implements AcceptorState<Value> {
   readonly acceptedValue: Value | null;
   readonly #memory: Memory;
 
-  constructor(memory: Memory, codec: ProposalIdCodec) {
-    const { promised, accepted } = memory;
-    const promisedId = codec.decode(promised);
-    this.acceptedId = accepted === null ? null : codec.decode(accepted.id);
-    this.acceptedValue = accepted === null ? null : JSON.parse(accepted.value);
-    const isBelow = compareProposalIds(promisedId, this.acceptedId) < 0;
-    this.promisedId = isBelow ? this.acceptedId : promisedId;
+  constructor(memory: Memory, highestId: ProposalId | null, codec: ProposalIdCodec) {
+    const { accepted } = memory;
+    const proposal = accepted === null ? null : codec.fromAccepted<Value>(accepted);
+    this.acceptedId = proposal?.id ?? null;
+    this.acceptedValue = proposal?.value ?? null;
+    this.promisedId = higherId(highestId, this.acceptedId);
     this.#memory = memory;
   }
 
@@ -56,43 +55,92 @@ class InventedAcceptorState<Value> implements AcceptorState<Value> {
   }
 }
 
-/** Creates the roles of server `uid`, which follow this protocol. */
+function higherId(a: ProposalId | null, b: ProposalId | null): ProposalId | null {
+  return compareProposalIds(a, b) < 0 ? b : a;
+}
+
+/**
+ * Creates the roles of server `uid`, which follow this protocol. After a restart, the caller must
+ * pass the last result of `memoryToSave` as `savedMemory`.
+ */
 export function rolesOf<Value>(
   protocol: Protocol,
   uid: Uid,
   uids: readonly Uid[],
   restored: AcceptorState<Value>,
+  savedMemory?: Memory,
 ): PaxosInstance<Value> {
-  const quorum = protocol.quorum(uids.length);
   const codec = new ProposalIdCodec(uids);
+  const { promisedId } = restored;
+  const state =
+    savedMemory === undefined
+      ? restored
+      : new InventedAcceptorState<Value>(savedMemory, promisedId, codec);
   return new PaxosInstance<Value>(
-    new InventedProposer(protocol, codec, uid, quorum, restored.promisedId),
-    new InventedAcceptor(protocol, codec, restored),
-    new Learner(quorum),
+    new InventedProposer(protocol, codec, uid, protocol.quorum(uids.length, 1), promisedId),
+    new InventedAcceptor(protocol, codec, state),
+    new Learner(protocol.quorum(uids.length, 2)),
   );
 }
 
-/** Converts proposal ids to plain numbers and back, preserving their order. */
+/**
+ * Returns the protocol's memory if it must be saved in addition to the acceptor's state, or
+ * undefined if the three standard fields of that state already determine it.
+ */
+export function memoryToSave<Value>(
+  state: AcceptorState<Value>,
+  uids: readonly Uid[],
+): Memory | undefined {
+  if (!(state instanceof InventedAcceptorState)) return undefined;
+  const { memory } = state;
+  const standard = new ProposalIdCodec(uids).toMemory(state);
+  return JSON.stringify(memory) === JSON.stringify(standard) ? undefined : memory;
+}
+
+/** Converts proposal ids to plain numbers and back, preserving their order: 3.B is 32. */
 class ProposalIdCodec {
   readonly #uids: readonly Uid[];
+  /** The lowest power of ten above the number of servers. */
+  readonly #base: number;
 
   constructor(uids: readonly Uid[]) {
     this.#uids = uids.toSorted();
+    this.#base = 10 ** String(uids.length).length;
   }
 
   encode(id: ProposalId | null): number {
     if (id === null) return 0;
-    return id.number * SERVERS_PER_NUMBER + this.#uids.indexOf(id.uid) + 1;
+    return id.number * this.#base + this.#uids.indexOf(id.uid) + 1;
   }
 
   decode(number: number): ProposalId | null {
-    const uid = this.#uids[(number % SERVERS_PER_NUMBER) - 1];
+    const uid = this.#uids[(number % this.#base) - 1];
     if (uid === undefined) return null;
-    return { number: Math.floor(number / SERVERS_PER_NUMBER), uid };
+    return { number: Math.floor(number / this.#base), uid };
   }
 
   toAccepted<Value>(id: ProposalId | null, value: Value | null): Accepted | null {
     return id === null ? null : { id: this.encode(id), value: JSON.stringify(value) };
+  }
+
+  /** Throws if the protocol has stored an id or a value that no message can carry. */
+  fromAccepted<Value>(accepted: Accepted): { id: ProposalId; value: Value } {
+    const id = this.decode(accepted.id);
+    try {
+      if (id !== null) return { id, value: JSON.parse(accepted.value) };
+    } catch {
+      // The error below covers an altered value, too.
+    }
+    throw new InvalidDecisionError(
+      'accept',
+      `stores ${JSON.stringify(accepted)} in memory.accepted, which a server cannot send: ` +
+        'store the id and the value unchanged',
+    );
+  }
+
+  toMemory<Value>({ promisedId, acceptedId, acceptedValue }: AcceptorState<Value>): Memory {
+    const accepted = this.toAccepted(acceptedId, acceptedValue);
+    return { promised: this.encode(promisedId), accepted };
   }
 }
 
@@ -110,7 +158,7 @@ class InventedAcceptor<Value> extends Acceptor<Value> {
     const nextMemory = this.#protocol.prepare(this.#memory, this.#codec.encode(proposalId));
     if (nextMemory === null) return this.nack(proposalId);
     const { acceptedId: lastAcceptedId, acceptedValue: lastAcceptedValue } = this.state;
-    this.#setMemory(nextMemory);
+    this.#recordYes(proposalId, nextMemory);
     return { type: 'promise', proposalId, lastAcceptedId, lastAcceptedValue };
   }
 
@@ -120,7 +168,7 @@ class InventedAcceptor<Value> extends Acceptor<Value> {
     const value = JSON.stringify(proposalValue);
     const nextMemory = this.#protocol.accept(this.#memory, id, value);
     if (nextMemory === null) return this.nack(proposalId);
-    this.#setMemory(nextMemory);
+    this.#recordYes(proposalId, nextMemory);
     return { type: 'accepted', proposalId, proposalValue };
   }
 
@@ -132,14 +180,14 @@ class InventedAcceptor<Value> extends Acceptor<Value> {
 
   get #memory(): Memory {
     const { state } = this;
-    if (state instanceof InventedAcceptorState) return state.memory;
-    const accepted = this.#codec.toAccepted(state.acceptedId, state.acceptedValue);
-    return { promised: this.#codec.encode(state.promisedId), accepted };
+    return state instanceof InventedAcceptorState ? state.memory : this.#codec.toMemory(state);
   }
 
-  #setMemory(memory: Memory): void {
-    if (JSON.stringify(memory) === JSON.stringify(this.#memory)) return;
-    this.state = new InventedAcceptorState(memory, this.#codec);
+  #recordYes(proposalId: ProposalId, memory: Memory): void {
+    const { promisedId } = this.state;
+    const isNewId = compareProposalIds(proposalId, promisedId) > 0;
+    if (!isNewId && JSON.stringify(memory) === JSON.stringify(this.#memory)) return;
+    this.state = new InventedAcceptorState(memory, higherId(promisedId, proposalId), this.#codec);
   }
 }
 

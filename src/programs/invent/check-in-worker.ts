@@ -61,7 +61,7 @@ export async function checkProtocolInWorker(
     isFinished = true;
   };
   await new Promise<void>((resolve) => {
-    worker.on('error', ({ message }) => fail(`it cannot be checked: ${message}`));
+    worker.on('error', ({ message }) => fail(`the file cannot be checked: ${message}`));
     worker.once('exit', () => resolve());
   });
   fail('it ends the program that checks it');

@@ -2,31 +2,39 @@
 import { existsSync, readFileSync } from 'node:fs';
 import type { DecisionName } from '../../learn/invent/own-protocol.ts';
 
-/** A schedule: the lines of text for each step. */
-type Schedule = readonly (readonly string[])[];
+/** The result of one check. */
+export interface CheckResult {
+  readonly name: string;
+  /** The number of states that were searched; 0 for a check that needs no search. */
+  readonly states: number;
+  /** What the check has established, if it found no violation. */
+  readonly summary: string;
+  /** A description of the violation, or null if there is none. */
+  readonly wrong: string | null;
+  /** The schedule that leads to the violation: the lines of text for each step. */
+  readonly schedule: readonly (readonly string[])[];
+  /** Further lines that explain the violation. */
+  readonly notes: readonly string[];
+}
 
-export type ProtocolCheckResult =
-  | {
-      /** One small scenario was searched. `wrong` describes the violation, or is null. */
-      readonly kind: 'tried';
-      readonly name: string;
-      readonly states: number;
-      readonly wrong: string | null;
-      readonly schedule: Schedule;
-    }
-  | {
-      /** The final, exhaustive search over all messages, losses and crashes has finished. */
+export type ProtocolCheckResult = (
+  | ({ readonly kind: 'tried' } & CheckResult)
+  | ({
+      /** The last check, which explores single messages, has finished. */
       readonly kind: 'explored';
-      readonly states: number;
-      readonly wrong: string | null;
-      readonly schedule: Schedule;
-    }
+      /** The lines of the final verdict. Empty if this check has failed. */
+      readonly verdict: readonly string[];
+    } & CheckResult)
   | {
       /** The user's code cannot be checked. `line` is null if the location is unknown. */
       readonly kind: 'error';
       readonly line: number | null;
       readonly why: string;
-    };
+    }
+) & {
+  /** The user's console output that belongs to this result, if there is any. */
+  readonly output?: readonly string[];
+};
 
 /**
  * The layout of the shared `Int32Array`. `doing` and `calls` are indexes. The `doing` slot holds

@@ -3,11 +3,11 @@ export const TEMPLATE = `\
 /**
  * Three servers must agree on one value. These four functions decide how.
  *
- * At first, everybody says yes to everything, and that goes wrong. Change the functions until
- * nothing goes wrong any more: \`npm run invent\` checks them whenever you save this file.
- *
- * Each attempt to get a value chosen has an id. Ids are numbers, and later attempts have higher
- * ones. A server answers with what it remembers from now on, or with null, which means "no".
+ * At first, every server says yes to everything, so two values can be chosen. Change the functions
+ * until that is impossible: \`npm run invent\` checks them whenever you save this file.
+ * Each attempt to get a value chosen has an id, a number that is higher for later attempts.
+ * A server says yes by returning its new memory, and no by returning null. All servers share this
+ * file, so keep state only in the memory, and use neither random numbers nor the clock.
  */
 interface Accepted {
   id: number;
@@ -15,7 +15,7 @@ interface Accepted {
 }
 
 interface Memory {
-  promised: number; // 0 at first. What you keep here is up to you
+  promised: number; // 0 at first. Use it as you like, or add fields of your own
   accepted: Accepted | null;
 }
 
@@ -24,17 +24,17 @@ export function prepare(memory: Memory, id: number): Memory | null {
   return memory;
 }
 
-/** Then it asks: please accept this value. */
+/** Then the proposer asks: please accept this value. */
 export function accept(memory: Memory, id: number, value: string): Memory | null {
   return { ...memory, accepted: { id, value } };
 }
 
-/** How many servers must say yes, to either question? */
-export function quorum(servers: number): number {
+/** How many servers must say yes? Phase 1 is \`prepare\`, and phase 2 is \`accept\`. */
+export function quorum(servers: number, phase: 1 | 2): number {
   return 1;
 }
 
-/** What does it propose? \`accepted\`: what those who said yes had accepted, if anything. */
+/** Which value is proposed? \`accepted\` lists what the servers that said yes had accepted. */
 export function propose(own: string, accepted: readonly Accepted[]): string {
   return own;
 }

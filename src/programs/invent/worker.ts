@@ -3,44 +3,14 @@
  * thread because the user's code may never return. It posts its results as messages, and records
  * what it is running in shared memory (see `PROGRESS`).
  */
-import { pathToFileURL } from 'node:url';
+import { basename } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
-import type { Link } from '../../chain.ts';
-import type { Protocol } from '../../learn/invent/checker.ts';
-import { DECISIONS, InvalidDecisionError, ownProtocol } from '../../learn/invent/own-protocol.ts';
-import { rolesOf } from '../../learn/invent/roles.ts';
-import {
-  describeFault,
-  faultTranscript,
-  formatTranscriptLine,
-} from '../../learn/invent/transcript.ts';
-import { runAllTrials } from '../../learn/invent/trials.ts';
-import { CORRECT_RULES } from '../../learn/simulation/broken/roles.ts';
-import { Explorer } from '../../learn/simulation/explorer/explorer.ts';
+import { DECISIONS, InvalidDecisionError } from '../../learn/invent/own-protocol.ts';
 import { describeError } from '../../shell/runtime/failure.ts';
 import { findDefinitionLine, PROGRESS, type ProtocolCheckResult } from './results.ts';
-
-const UIDS = ['A', 'B', 'C'];
-
-function explore(protocol: Protocol): ProtocolCheckResult {
-  const explorer = new Explorer({
-    servers: UIDS.length,
-    proposers: 2,
-    proposals: 1,
-    crashes: 1,
-    invariants: [1],
-    rules: {
-      ...CORRECT_RULES,
-      createInstance: (uid, _quorum, restored) => rolesOf<Link>(protocol, uid, UIDS, restored),
-    },
-  });
-  const exploration = explorer.explore();
-  let step = exploration.next();
-  while (step.done !== true) step = exploration.next();
-  const { states, violation } = step.value;
-  const schedule = violation?.schedule.map((lines) => [...lines]) ?? [];
-  return { kind: 'explored', states, wrong: violation?.why ?? null, schedule };
-}
+import { runChecks } from './run-checks.ts';
+import { ImpureDecisionError, importTwice, UserFile } from './user-file.ts';
+import { UserGlobals } from './user-globals.ts';
 
 /** Returns an error's line in the user's file, or else the line of the function that failed. */
 function findErrorLine(error: unknown, path: string, activity: number): number | null {
@@ -54,45 +24,61 @@ function findErrorLine(error: unknown, path: string, activity: number): number |
 }
 
 /** Returns an error's message as one line. A tsx compile error has its reason after `ERROR:`. */
-function summarizeError(error: unknown): string {
+function summarizeError(error: unknown, path: string): string {
   const message = describeError(error);
-  const [, compileError] = /ERROR: (.*)/.exec(message) ?? [];
-  return compileError ?? message.split('\n')[0] ?? message;
+  const [, file = '', line, reason] = /^(.*):([0-9]+):[0-9]+: ERROR: (.*)/m.exec(message) ?? [];
+  if (reason === undefined) return message.split('\n')[0] ?? message;
+  return basename(file) === basename(path) ? reason : `${basename(file)}:${line}: ${reason}`;
 }
 
+/** Turns an error into a result. Hidden state takes precedence, since it may be the cause. */
+function reportError(
+  error: unknown,
+  path: string,
+  activity: number,
+  file: UserFile | null,
+): ProtocolCheckResult {
+  if (error instanceof ImpureDecisionError) {
+    return { kind: 'error', line: findDefinitionLine(error.decision, path), why: error.message };
+  }
+  try {
+    file?.assertPure();
+  } catch (impurity) {
+    return reportError(impurity, path, activity, null);
+  }
+  const line = findErrorLine(error, path, activity);
+  return { kind: 'error', line, why: summarizeError(error, path) };
+}
+
+/** Checks the protocol in this file, and passes each result to `onResult`. */
 export async function checkFile(
   path: string,
   progress: Int32Array,
   onResult: (result: ProtocolCheckResult) => void,
 ): Promise<void> {
+  const globals = new UserGlobals();
+  const restoreGlobals = globals.install();
+  /** Console output that has yet to be shown. At first, this is what the file prints on loading. */
+  let pendingOutput = globals.observe().lines;
+  const report = (result: ProtocolCheckResult) => {
+    const output = [...pendingOutput, ...(result.output ?? [])];
+    pendingOutput = [];
+    onResult(output.length === 0 ? result : { ...result, output });
+  };
+  let file: UserFile | null = null;
   try {
     progress[PROGRESS.doing] = PROGRESS.loading;
-    const module = await import(pathToFileURL(path).href);
-    const protocol = ownProtocol(module, (decision, decide) => {
-      progress[PROGRESS.doing] = DECISIONS.indexOf(decision);
-      progress[PROGRESS.calls] = (progress[PROGRESS.calls] ?? 0) + 1;
-      const answer = decide();
-      progress[PROGRESS.doing] = PROGRESS.nothing;
-      return answer;
-    });
+    const modules = await importTwice(path, () => globals.observe());
+    file = new UserFile(modules, globals, progress);
     progress[PROGRESS.doing] = PROGRESS.nothing;
-    let hasPassed = true;
-    for (const { trial, states, fault } of runAllTrials(protocol)) {
-      const violation = fault === null ? null : describeFault(fault);
-      const schedule =
-        fault === null
-          ? []
-          : faultTranscript(fault).map((lines) => lines.map(formatTranscriptLine));
-      onResult({ kind: 'tried', name: trial.name, states, wrong: violation, schedule });
-      hasPassed = fault === null;
-    }
-    if (hasPassed) onResult(explore(protocol));
+    for (const result of runChecks(file)) report(result);
   } catch (error) {
-    onResult({
-      kind: 'error',
-      line: findErrorLine(error, path, progress[PROGRESS.doing] ?? PROGRESS.nothing),
-      why: summarizeError(error),
-    });
+    // The last call is the one that failed.
+    const output = file === null ? [] : globals.observation.lines;
+    const activity = progress[PROGRESS.doing] ?? PROGRESS.nothing;
+    report({ ...reportError(error, path, activity, file), output });
+  } finally {
+    restoreGlobals();
   }
 }
 

@@ -1,0 +1,92 @@
+/**
+ * Detects functions that are not pure. The checker calls one set of functions for all servers and
+ * all schedules, in no particular order. Its verdict therefore means nothing if an answer depends
+ * on anything but the arguments, such as a module-level variable.
+ */
+import type { Memory, Protocol } from './checker.ts';
+import type { DecisionName } from './own-protocol.ts';
+import { memoryKey } from './scenarios.ts';
+
+/** A call that has given two different answers. All fields but `decision` are text for the user. */
+export interface Inconsistency {
+  readonly decision: DecisionName;
+  readonly call: string;
+  readonly first: string;
+  readonly second: string;
+}
+
+export interface RecordedCall {
+  readonly decision: DecisionName;
+  readonly args: readonly unknown[];
+  /** The result as JSON, or `THROWS`. */
+  readonly answer: string;
+}
+
+const THROWS = 'an error';
+
+/** A protocol that calls the user's function once for each distinct input, and records the call. */
+export class RecordedProtocol implements Protocol {
+  readonly #protocol: Protocol;
+  readonly #results = new Map<string, unknown>();
+  #newCalls: RecordedCall[] = [];
+
+  constructor(protocol: Protocol) {
+    this.#protocol = protocol;
+  }
+
+  prepare(memory: Memory, id: number): Memory | null {
+    return this.#call('prepare', `${id} ${memoryKey(memory)}`, [memory, id]);
+  }
+
+  accept(memory: Memory, id: number, value: string): Memory | null {
+    return this.#call('accept', `${id} ${value} ${memoryKey(memory)}`, [memory, id, value]);
+  }
+
+  quorum(...args: Parameters<Protocol['quorum']>): number {
+    return this.#call('quorum', args.join(), args);
+  }
+
+  propose(...args: Parameters<Protocol['propose']>): string {
+    return this.#call('propose', JSON.stringify(args), args);
+  }
+
+  /**
+   * Returns the calls since the last time, in the order most likely to expose hidden state: errors
+   * and refusals first, since earlier calls may have caused them, and then the newest first.
+   */
+  takeNewCalls(): RecordedCall[] {
+    const rank = ({ answer }: RecordedCall) => [THROWS, 'null'].includes(answer);
+    const calls = this.#newCalls.toReversed().sort((a, b) => Number(rank(b)) - Number(rank(a)));
+    this.#newCalls = [];
+    return calls;
+  }
+
+  #call<Result>(decision: DecisionName, argsKey: string, args: readonly unknown[]): Result {
+    const key = `${decision} ${argsKey}`;
+    const known = this.#results.get(key);
+    if (known !== undefined) return known as Result;
+    let answer = THROWS;
+    try {
+      const result = Reflect.apply(this.#protocol[decision], this.#protocol, args);
+      answer = JSON.stringify(result);
+      this.#results.set(key, result);
+      return result;
+    } finally {
+      this.#newCalls.push({ decision, args, answer });
+    }
+  }
+}
+
+/** Repeats a recorded call on `protocol`. Returns null if the answer is the same. */
+export function repeatCall(protocol: Protocol, recorded: RecordedCall): Inconsistency | null {
+  const { decision, args, answer: first } = recorded;
+  let second: string;
+  try {
+    second = JSON.stringify(Reflect.apply(protocol[decision], protocol, args));
+  } catch {
+    second = THROWS;
+  }
+  if (second === first) return null;
+  const call = `${decision}(${args.map((arg) => JSON.stringify(arg)).join(', ')})`;
+  return { decision, call, first, second };
+}

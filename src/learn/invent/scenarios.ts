@@ -1,0 +1,94 @@
+/**
+ * Model-checks a protocol that a user has written. Unlike the protocols of the browser page, it may
+ * keep fields of its own, and may fail only with more servers or with larger ids.
+ */
+import type { Uid } from '../../composable-paxos.ts';
+import {
+  type Memory,
+  type Protocol,
+  type State,
+  search,
+  World,
+  type WorldOptions,
+} from './checker.ts';
+import type { Fault, Trial } from './trials.ts';
+
+export type Scenario = Trial & WorldOptions;
+
+export interface ScenarioOutcome {
+  readonly states: number;
+  /** False if the search gave up at its limit. */
+  readonly isComplete: boolean;
+  readonly fault: Fault | null;
+}
+
+/** Bounds each search, because a protocol's own fields can multiply the number of states. */
+export const MAX_STATES = 100_000;
+
+/** Returns the names of a cluster of up to nine servers. */
+export function serverNames(count: number): Uid[] {
+  return [...'ABCDEFGHI'].slice(0, count);
+}
+
+/** Finds ids that are compared as text: "10" sorts before "9". */
+export const TWO_DIGIT_IDS: Scenario = {
+  name: 'ids 9 to 11',
+  proposers: 'ABA',
+  isOneDown: true,
+  firstId: 9,
+};
+
+/** The scenarios that are needed only for rules that differ from Paxos. */
+export const LARGER_SCENARIOS: readonly Scenario[] = [
+  { name: 'ids 99 to 101', proposers: 'ABA', isOneDown: true, firstId: 99 },
+  { name: 'four servers', proposers: 'ABC', isOneDown: false, servers: serverNames(4) },
+  { name: 'five servers', proposers: 'ABC', isOneDown: false, servers: serverNames(5) },
+];
+
+/** Searches one scenario for a shortest counterexample. */
+export function runScenario(protocol: Protocol, scenario: Scenario): ScenarioOutcome {
+  const world = new World(protocol, scenario.proposers, scenario);
+  const hasTwoChosen = (state: State) => world.chosen(state).length > 1;
+  const isViolation = (state: State) =>
+    hasTwoChosen(state) || (scenario.isOneDown && world.missed(state) !== null);
+  const keyOf = createStateKey(world, scenario.servers !== undefined);
+  const { states, schedule } = search(world, isViolation, { keyOf, maxStates: MAX_STATES });
+  const isComplete = states < MAX_STATES;
+  if (schedule === null) return { states, isComplete, fault: null };
+
+  const state = schedule.at(-1)?.state ?? world.start;
+  const chosen = [...new Set(schedule.flatMap((entry) => world.chosen(entry.state)))];
+  const down = hasTwoChosen(state) ? null : world.missed(state);
+  return { states, isComplete, fault: { world, schedule, chosen, down } };
+}
+
+/**
+ * Returns a function that serialises states. With `usesSymmetry`, states that differ only in the
+ * names of the servers get the same key, which makes five servers small enough to search.
+ */
+function createStateKey(world: World, usesSymmetry: boolean): (state: State) => string {
+  const shortKeys = new Map<string, number>();
+  return ({ memories, rounds }) => {
+    const servers = world.servers.map((uid) => {
+      const key = memoryKey(memories[uid] as Memory);
+      if (!shortKeys.has(key)) shortKeys.set(key, shortKeys.size);
+      const votes = rounds.map((round) => (round?.acceptedBy.includes(uid) ? 'y' : 'n'));
+      return `${shortKeys.get(key)}${votes.join('')}`;
+    });
+    if (usesSymmetry) servers.sort();
+    return `${servers.join('')} ${rounds.map((round) => round?.value).join()}`;
+  };
+}
+
+const memoryKeys = new WeakMap<Memory, string>();
+
+/** Serialises a memory with all its fields. The memory must not be mutated afterwards. */
+export function memoryKey(memory: Memory): string {
+  let key = memoryKeys.get(memory);
+  if (key === undefined) {
+    // JSON alone would not tell `Infinity` from `NaN`.
+    key = `${memory.promised} ${JSON.stringify(memory)}`;
+    memoryKeys.set(memory, key);
+  }
+  return key;
+}

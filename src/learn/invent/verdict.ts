@@ -1,0 +1,73 @@
+/** Words the verdict on a protocol that has passed every check. It claims only what was checked. */
+import { quorumOf } from '../../composable-paxos.ts';
+import type { Protocol } from './checker.ts';
+import {
+  COMPARED_IDS,
+  type Comparison,
+  MAX_ACCEPTOR_STATES,
+  MAX_COMPARED_PROMISES,
+} from './compare-with-paxos.ts';
+import { CLUSTER_SIZES, type QuorumSizes, quorumSizes } from './quorums.ts';
+
+const COMPARED_RANGE = `${COMPARED_IDS[0]} to ${COMPARED_IDS.at(-1)?.toLocaleString('en')}`;
+
+/** Returns the lines of the verdict. `comparison` is the result of `compareWithPaxos`. */
+export function formatVerdict(protocol: Protocol, comparison: Comparison): string[] {
+  const sizes = CLUSTER_SIZES.toSorted((a, b) => a - b).map((n) => quorumSizes(protocol, n));
+  const areMajorities = sizes.every(({ servers, prepare, accept }) => {
+    return prepare === quorumOf(servers) && accept === quorumOf(servers);
+  });
+  if (comparison.kind === 'same' && areMajorities) {
+    return [
+      'This is Paxos: your quorums are majorities of 1 to 9 servers, and your functions decided as',
+      `Paxos does on every compared input, with sample ids from ${COMPARED_RANGE}`,
+      `and up to ${MAX_COMPARED_PROMISES} promises.`,
+      '',
+      'For the proof, see "Why a chosen value stays chosen" in README.adoc. To try other quorums,',
+      'or to run real servers with your rules, see src/learn/invent/README.adoc.',
+    ];
+  }
+  const bounds =
+    comparison.kind === 'same'
+      ? ['3 servers with up to 4 rounds, and quorum sizes for 1 to 9 servers.']
+      : [
+          '3 servers with up to 4 rounds, 4 and 5 servers with 3 rounds (safety only),',
+          'and quorum sizes for 1 to 9 servers. A larger cluster or a longer run may still fail.',
+        ];
+  return [
+    'Verdict: no violation found. That is not a proof. The checks above cover at most',
+    ...bounds,
+    '',
+    ...describeDifference(comparison, sizes),
+  ];
+}
+
+function describeDifference(comparison: Comparison, sizes: readonly QuorumSizes[]): string[] {
+  if (comparison.kind === 'different') {
+    return ['Your rules differ from Paxos. For example:', ...comparison.lines.map(indent)];
+  }
+  if (comparison.kind === 'incomplete') {
+    const limit = MAX_ACCEPTOR_STATES.toLocaleString('en');
+    return [
+      `The comparison with Paxos found no difference, but stopped after ${limit} states of one`,
+      'server. Does your memory have a field that keeps growing, such as a counter or a list?',
+    ];
+  }
+  const isFlexible = sizes.some(({ prepare, accept }) => prepare !== accept);
+  const heading = isFlexible
+    ? 'This is Flexible Paxos: the two phases use different quorums, which always intersect.'
+    : 'Some of your quorums are larger than a majority, so those clusters tolerate fewer crashes.';
+  const row = (label: string, cell: (size: QuorumSizes) => number) =>
+    indent(`${label.padEnd(9)}${sizes.map(cell).join('  ')}`);
+  return [
+    heading,
+    'Your other three functions decided as Paxos does on every input that was compared.',
+    row('servers', ({ servers }) => servers),
+    row('phase 1', ({ prepare }) => prepare),
+    row('phase 2', ({ accept }) => accept),
+  ];
+}
+
+function indent(line: string): string {
+  return `  ${line}`;
+}

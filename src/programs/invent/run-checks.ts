@@ -1,0 +1,153 @@
+/** Runs all checks of a user's protocol, from the smallest to the largest, until one fails. */
+import {
+  type Memory,
+  OWN_VALUES,
+  type Protocol,
+  SERVERS,
+  World,
+} from '../../learn/invent/checker.ts';
+import { compareWithPaxos } from '../../learn/invent/compare-with-paxos.ts';
+import { exploreMessages, replayMessages } from '../../learn/invent/explore-messages.ts';
+import { simulateFinalAttempt } from '../../learn/invent/final-attempt.ts';
+import { findQuorumProblem, quorumSizes, quorumsIntersect } from '../../learn/invent/quorums.ts';
+import {
+  LARGER_SCENARIOS,
+  runScenario,
+  type Scenario,
+  TWO_DIGIT_IDS,
+} from '../../learn/invent/scenarios.ts';
+import {
+  describeFault,
+  faultTranscript,
+  formatTranscriptLine,
+} from '../../learn/invent/transcript.ts';
+import { type Fault, TRIALS } from '../../learn/invent/trials.ts';
+import { formatVerdict } from '../../learn/invent/verdict.ts';
+import type { ProtocolCheckResult } from './results.ts';
+import type { UserFile } from './user-file.ts';
+
+type Result = Exclude<ProtocolCheckResult, { kind: 'error' }>;
+
+/** Yields the result of each check. Throws if a function fails, or turns out not to be pure. */
+export function* runChecks(file: UserFile): Generator<Result> {
+  for (const result of listResults(file)) {
+    file.assertPure();
+    yield result;
+    if (result.wrong !== null) return;
+  }
+}
+
+function* listResults(file: UserFile): Generator<Result> {
+  for (const trial of TRIALS) yield checkScenario(file, trial);
+  yield checkQuorums(file);
+  yield checkScenario(file, TWO_DIGIT_IDS);
+  const comparison = compareWithPaxos(file.protocol);
+  if (comparison.kind !== 'same') {
+    for (const scenario of LARGER_SCENARIOS) yield checkScenario(file, scenario);
+  }
+  yield checkMessages(file, formatVerdict(file.protocol, comparison));
+}
+
+function checkScenario(file: UserFile, scenario: Scenario): Result {
+  const { states, isComplete, fault } = runScenario(file.protocol, scenario);
+  return {
+    kind: 'tried',
+    name: scenario.name,
+    states,
+    summary: summarizeSearch(states, isComplete),
+    wrong: fault === null ? null : describeFault(fault),
+    notes: fault === null || fault.down === null ? [] : explainUnreachableQuorum(file.protocol),
+    ...showFault(file, fault),
+  };
+}
+
+/** Explains a liveness failure if its cause is that a phase needs all three servers. */
+function explainUnreachableQuorum(protocol: Protocol): string[] {
+  const sizes = quorumSizes(protocol, SERVERS.length);
+  const { servers, prepare, accept } = sizes;
+  if (prepare === accept || !quorumsIntersect(sizes)) return [];
+  return [
+    `Your quorums intersect (${prepare} + ${accept} > ${servers}), as Flexible Paxos requires.`,
+    `But phase ${prepare === servers ? 1 : 2} needs all ${servers} servers: one crash blocks it.`,
+    'Try different sizes only in clusters of four or more servers.',
+  ];
+}
+
+function checkQuorums(file: UserFile): Result {
+  const problem = findQuorumProblem(file.protocol);
+  return {
+    kind: 'tried',
+    name: 'quorums',
+    states: 0,
+    summary: 'they intersect for 1 to 9 servers, and tolerate a crash from 3 servers on',
+    wrong: problem?.description ?? null,
+    notes: problem?.explanation ?? [],
+    ...showFault(file, problem?.fault ?? null),
+  };
+}
+
+function checkMessages(file: UserFile, verdict: readonly string[]): Result {
+  const { states, isComplete, hasCrashes, violation } = exploreMessages(file.protocol);
+  const schedule = violation?.schedule ?? [];
+  return {
+    kind: 'explored',
+    name: `two rounds with every message${hasCrashes ? ', loss and crash' : ' and loss'}`,
+    states,
+    summary: summarizeSearch(states, isComplete),
+    wrong: violation?.why ?? null,
+    schedule,
+    notes: [],
+    verdict: violation === null ? verdict : [],
+    output: withHeading(file.outputOf((protocol) => replayMessages(protocol, schedule))),
+  };
+}
+
+function summarizeSearch(states: number, isComplete: boolean): string {
+  const count = states.toLocaleString('en');
+  if (isComplete) return `${count} states, and nothing goes wrong`;
+  return `stopped after ${count} states, in which nothing goes wrong`;
+}
+
+/** Returns a counterexample's schedule as text, and what the user's functions print in it. */
+function showFault(file: UserFile, fault: Fault | null): Pick<Result, 'schedule' | 'output'> {
+  if (fault === null) return { schedule: [] };
+  const steps = faultTranscript(fault);
+  // More servers and longer ids need wider columns than the default ones.
+  const idWidth = Math.max(...steps.flat().map(({ id }) => id.length)) + 1;
+  const directionWidth = fault.world.servers.length + 1;
+  const schedule = steps.map((lines) =>
+    lines.map((line) => {
+      const direction = line.direction.padEnd(directionWidth);
+      return formatTranscriptLine({ ...line, direction, id: line.id.padEnd(idWidth) });
+    }),
+  );
+  return { schedule, output: withHeading(file.outputOf((own) => replayFault(own, fault))) };
+}
+
+/** Calls the protocol as the counterexample does. Yields after each step. */
+function* replayFault(protocol: Protocol, fault: Fault): Generator<void> {
+  const { proposers, servers, firstId } = fault.world;
+  const world = new World(protocol, proposers, { servers, firstId });
+  let before = world.start;
+  for (const { step, state } of fault.schedule) {
+    world.after(before, step);
+    before = state;
+    yield;
+  }
+  if (fault.down === null) return;
+
+  const { up, id, promisedBy, value } = simulateFinalAttempt(fault, fault.down);
+  const memories = up.map((uid) => before.memories[uid] as Memory);
+  const promises = memories.map((memory) => protocol.prepare(memory, id.number));
+  if (value === null) return;
+  const asked = promisedBy.slice(0, world.prepareQuorum);
+  const reported = asked.flatMap((uid) => before.memories[uid]?.accepted ?? []);
+  protocol.propose(OWN_VALUES[id.uid] as string, reported);
+  for (const [index, memory] of memories.entries()) {
+    protocol.accept(promises[index] ?? memory, id.number, value);
+  }
+}
+
+function withHeading(output: readonly string[]): string[] {
+  return output.length === 0 ? [] : ['Console output in the schedule below:', ...output, ''];
+}

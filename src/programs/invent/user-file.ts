@@ -1,0 +1,130 @@
+/** Loads the user's protocol, checks its purity, and collects its console output. */
+import { realpathSync } from 'node:fs';
+import nodeModule from 'node:module';
+import { pathToFileURL } from 'node:url';
+import type { Protocol } from '../../learn/invent/checker.ts';
+import { DECISIONS, type DecisionName, ownProtocol } from '../../learn/invent/own-protocol.ts';
+import {
+  type Inconsistency,
+  RecordedProtocol,
+  repeatCall,
+} from '../../learn/invent/recorded-protocol.ts';
+import { PROGRESS } from './results.ts';
+import type { FakeInputs, Observation, UserGlobals } from './user-globals.ts';
+
+/** An offset of about 400 days that changes every field of a date, and the parity of the time. */
+const CLOCK_OFFSET_MS = 34_567_891_235;
+const LOW_INPUTS: FakeInputs = { random: 0, clockOffsetMs: -CLOCK_OFFSET_MS };
+const HIGH_INPUTS: FakeInputs = { random: 1 - Number.EPSILON, clockOffsetMs: CLOCK_OFFSET_MS };
+
+/** The error for a function whose answer depends on more than its arguments. */
+export class ImpureDecisionError extends Error {
+  readonly decision: DecisionName;
+
+  constructor({ decision, call, first, second }: Inconsistency, input: Observation['input']) {
+    const cause =
+      input === null
+        ? `${decision} keeps hidden state, or is not deterministic`
+        : `${decision} is not deterministic: it reads ${input}`;
+    const lines = [
+      cause,
+      `  The call       ${call}`,
+      `  first gave     ${first}`,
+      `  and then gave  ${second}`,
+      'There is no verdict, because an answer must depend only on the arguments. All servers and',
+      'all schedules share the variables of your file. Keep state in a field of the memory.',
+    ];
+    super(lines.join('\n'));
+    this.decision = decision;
+  }
+}
+
+export class UserFile {
+  /** The protocol to check. */
+  readonly protocol: RecordedProtocol;
+  readonly #globals: UserGlobals;
+  readonly #direct: Protocol;
+  /** A second instance of the module, whose variables have not seen the checker's calls. */
+  readonly #copy: Protocol;
+  /** Receives the console output of each call while a schedule is replayed. */
+  #onOutput: ((decision: DecisionName, lines: readonly string[]) => void) | null = null;
+
+  /** `modules` are two instances of the user's file. Throws if a function is missing. */
+  constructor(modules: Modules, globals: UserGlobals, progress: Int32Array) {
+    const wrapCall = <T>(decision: DecisionName, decide: () => T): T => {
+      progress[PROGRESS.doing] = DECISIONS.indexOf(decision);
+      progress[PROGRESS.calls] = (progress[PROGRESS.calls] ?? 0) + 1;
+      const { lines } = globals.observe();
+      const answer = decide();
+      progress[PROGRESS.doing] = PROGRESS.nothing;
+      this.#onOutput?.(decision, lines);
+      return answer;
+    };
+    this.#globals = globals;
+    this.#direct = ownProtocol(modules.first, wrapCall);
+    this.#copy = ownProtocol(modules.second, wrapCall);
+    this.protocol = new RecordedProtocol(this.#direct);
+  }
+
+  /**
+   * Repeats every call that has not been repeated yet: in another order, on both instances of the
+   * module, and with other random numbers and times. Throws an `ImpureDecisionError` if an answer
+   * changes.
+   */
+  assertPure(): void {
+    const calls = this.protocol.takeNewCalls();
+    const repetitions = [
+      [this.#copy, LOW_INPUTS],
+      [this.#direct, HIGH_INPUTS],
+    ] as const;
+    try {
+      for (const [protocol, inputs] of repetitions) {
+        this.#globals.fakeInputs = inputs;
+        for (const call of calls) {
+          const inconsistency = repeatCall(protocol, call);
+          if (inconsistency === null) continue;
+          throw new ImpureDecisionError(inconsistency, this.#globals.observation.input);
+        }
+      }
+    } finally {
+      this.#globals.fakeInputs = null;
+    }
+  }
+
+  /**
+   * Returns the console output of a schedule, with each line's step and function. `replay` must
+   * call the protocol as the schedule does, and yield after each step.
+   */
+  outputOf(replay: (protocol: Protocol) => Iterable<void>): string[] {
+    const output: string[] = [];
+    let step = 1;
+    this.#onOutput = (decision, lines) => {
+      const label = decision === 'quorum' ? decision : `step ${step}, ${decision}`;
+      output.push(...lines.map((line) => `  ${label}: ${line}`));
+    };
+    // Quorum sizes belong to no step. Recording them shows their output only once.
+    const recorded = new RecordedProtocol(this.#direct);
+    const quorum: Protocol['quorum'] = (...args) => recorded.quorum(...args);
+    for (const _ of replay({ ...this.#direct, quorum })) step += 1;
+    this.#onOutput = null;
+    return output;
+  }
+}
+
+type Module = Readonly<Record<string, unknown>>;
+
+export interface Modules {
+  readonly first: Module;
+  readonly second: Module;
+}
+
+/** Evaluates the file twice. Calls `onFirstLoaded` in between. Its own imports are shared. */
+export async function importTwice(path: string, onFirstLoaded: () => void): Promise<Modules> {
+  const url = pathToFileURL(path).href;
+  const realPath = realpathSync(path);
+  const first = await import(url);
+  onFirstLoaded();
+  // A file outside this project may be loaded as CommonJS, whose cache ignores the query.
+  delete nodeModule.createRequire(url).cache[realPath];
+  return { first, second: await import(`${url}?second`) };
+}

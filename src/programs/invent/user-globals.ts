@@ -1,0 +1,74 @@
+/** Replaces the globals through which the user's code prints, reads the clock or draws numbers. */
+import { Console } from 'node:console';
+import { Writable } from 'node:stream';
+
+/** Fake inputs, which show whether an answer depends on the real ones. */
+export interface FakeInputs {
+  readonly random: number;
+  readonly clockOffsetMs: number;
+}
+
+/** What the user's code did while it was loaded, or during one call. */
+export interface Observation {
+  /** The lines that were printed to the console. */
+  readonly lines: string[];
+  /** The last source of nondeterminism that was read. */
+  input: 'Math.random()' | 'the clock' | null;
+}
+
+const MAX_LINES_PER_CALL = 20;
+
+export class UserGlobals {
+  /** The current observation. */
+  observation: Observation = { lines: [], input: null };
+  /** Null while the user's code gets real random numbers and the real time. */
+  fakeInputs: FakeInputs | null = null;
+
+  /** Begins a new observation, and returns it. */
+  observe(): Observation {
+    this.observation = { lines: [], input: null };
+    return this.observation;
+  }
+
+  /** Replaces the globals of this thread. Returns a function that restores them. */
+  install(): () => void {
+    const real = { console, Date, random: Math.random, now: performance.now };
+    const now = () => real.Date.now() + this.#clockOffsetMs();
+    globalThis.console = this.#createConsole();
+    globalThis.Date = new Proxy(real.Date, {
+      get: (target, name) => (name === 'now' ? now : Reflect.get(target, name)),
+      construct: (target, args, newTarget) =>
+        Reflect.construct(target, args.length === 0 ? [now()] : args, newTarget),
+    });
+    performance.now = () => real.now.call(performance) + this.#clockOffsetMs();
+    Math.random = () => {
+      this.observation.input = 'Math.random()';
+      return this.fakeInputs?.random ?? real.random();
+    };
+    return () => {
+      globalThis.console = real.console;
+      globalThis.Date = real.Date;
+      performance.now = real.now;
+      Math.random = real.random;
+    };
+  }
+
+  #clockOffsetMs(): number {
+    this.observation.input = 'the clock';
+    return this.fakeInputs?.clockOffsetMs ?? 0;
+  }
+
+  #createConsole(): Console {
+    const stream = new Writable({
+      write: (chunk, _encoding, done) => {
+        const { lines } = this.observation;
+        for (const line of String(chunk).replace(/\n$/, '').split('\n')) {
+          if (lines.length < MAX_LINES_PER_CALL) lines.push(line);
+          else lines[MAX_LINES_PER_CALL] = '… (further lines are omitted)';
+        }
+        done();
+      },
+    });
+    return new Console({ stdout: stream, ignoreErrors: false, colorMode: false });
+  }
+}

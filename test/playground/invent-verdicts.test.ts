@@ -1,0 +1,211 @@
+/** Tests the verdicts of `npm run invent` that need no long search. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite, test } from 'node:test';
+import type { Protocol } from '../../src/learn/invent/checker.ts';
+import { buildProtocol, PAXOS } from '../../src/learn/invent/choices.ts';
+import { compareWithPaxos } from '../../src/learn/invent/compare-with-paxos.ts';
+import { findQuorumProblem } from '../../src/learn/invent/quorums.ts';
+import { runScenario, TWO_DIGIT_IDS } from '../../src/learn/invent/scenarios.ts';
+import { describeFault, faultTranscript } from '../../src/learn/invent/transcript.ts';
+import { formatVerdict } from '../../src/learn/invent/verdict.ts';
+import { checkText, paxosWith, type VerdictCase } from '../support/learner-protocols.ts';
+import { PROJECT } from '../support/project.ts';
+
+const paxos = buildProtocol(PAXOS);
+
+const UNCHECKABLE: readonly VerdictCase[] = [
+  [
+    'a quorum of one with the promise in a module-level variable',
+    {
+      top: 'let promised = 0;',
+      prepare: 'if (id < promised) return null; promised = id; return memory;',
+      accept: 'return id < promised ? null : { ...memory, accepted: { id, value } };',
+      quorum: 'return 1;',
+      propose: 'return own;',
+    },
+    /^mine\.ts:[23]: (prepare|accept) keeps hidden state/,
+  ],
+  [
+    'a closure that remembers the first value for ever',
+    {
+      top: 'const isFirst = ((first) => (value) => value === (first ??= value))();',
+      accept: 'return isFirst(value) ? { ...memory, accepted: { id, value } } : null;',
+    },
+    /^mine\.ts:3: accept keeps hidden state/,
+  ],
+  [
+    'a proposer that remembers its first value',
+    { top: 'let first;', propose: 'return (first ??= own);' },
+    /^mine\.ts:5: propose keeps hidden state/,
+  ],
+  [
+    'one memory object that all servers share',
+    {
+      top: 'const shared = { promised: 0, accepted: null };',
+      prepare: 'return id < shared.promised ? null : Object.assign(shared, { promised: id });',
+    },
+    /^mine\.ts:2: prepare keeps hidden state/,
+  ],
+  [
+    'a rare random choice',
+    { quorum: 'return Math.random() < 1e-12 ? 1 : 2;' },
+    /^mine\.ts:4: quorum is not deterministic: it reads Math\.random\(\)\n.*quorum\(3, [12]\)/,
+  ],
+  [
+    'a promise that expires after an hour',
+    {
+      top: 'const start = Date.now();',
+      prepare: `const hasExpired = new Date().getTime() - start > 3_600_000;
+        return id < memory.promised && !hasExpired ? null : { ...memory, promised: id };`,
+    },
+    /^mine\.ts:2: prepare is not deterministic: it reads the clock/,
+  ],
+  [
+    'a Set in the memory',
+    { prepare: 'return { ...memory, seen: new Set([id]) };' },
+    /^mine\.ts:2: prepare returns a memory whose field seen cannot be saved as JSON/,
+  ],
+  [
+    'a field of the accepted proposal that no promise carries',
+    {
+      accept: 'return { promised: id, accepted: { id, value, ballot: id } };',
+      propose: 'return accepted.find((proposal) => proposal.ballot > 0)?.value ?? own;',
+    },
+    /^mine\.ts:5: propose reads the field ballot, but a promise reports only id and value$/,
+  ],
+  ['a fractional quorum', { quorum: 'return servers / 2 + 1;' }, /2\.5, not a whole number/],
+];
+
+suite('npm run invent gives no verdict, and names the cause, for', () => {
+  for (const [title, changes, ...expected] of UNCHECKABLE) {
+    test(title, async (t) => {
+      const output = await checkText(t, paxosWith(changes));
+      for (const pattern of expected) assert.match(output, pattern);
+      assert.doesNotMatch(output, /[✓✗]/);
+    });
+  }
+});
+
+test('the file that version 1.2 wrote is checked as before', async (t) => {
+  const text = readFileSync(join(PROJECT, 'test/earlier/3fe5297/my-paxos.ts.txt'), 'utf8');
+  assert.match(
+    await checkText(t, text),
+    /^✗ two rounds: "plum" is chosen, and then "pear"\n\n 1\./,
+  );
+});
+
+test('hidden state is also found in a file that is loaded as CommonJS', async (t) => {
+  const text = paxosWith({ top: 'let first;', propose: 'return (first ??= own);' });
+  assert.match(await checkText(t, text, 'mine.cts'), /propose keeps hidden state/);
+});
+
+test('console output appears once for each call in the schedule, before the verdict', async (t) => {
+  const text = paxosWith({
+    top: 'console.log("loaded");',
+    prepare: 'console.log("id", id); return memory;',
+    accept: 'console.error({ value }); return { ...memory, accepted: { id, value } };',
+    quorum: 'console.log(phase); return 1;',
+    propose: 'return own;',
+  });
+  assert.deepEqual((await checkText(t, text)).split('\n').slice(0, 10), [
+    'loaded',
+    'Console output in the schedule below:',
+    '  quorum: 1',
+    '  quorum: 2',
+    '  step 1, prepare: id 2',
+    "  step 2, accept: { value: 'plum' }",
+    '  step 3, prepare: id 3',
+    "  step 4, accept: { value: 'pear' }",
+    '',
+    '✗ two rounds: "plum" is chosen, and then "pear"',
+  ]);
+});
+
+test('console output of a call that throws appears before the error', async (t) => {
+  const text = paxosWith({ accept: 'console.log("id", id); throw new Error("oops");' });
+  assert.equal(await checkText(t, text), 'id 2\nmine.ts:3: oops');
+});
+
+test('a phase that needs all servers fails on liveness, although quorums intersect', async (t) => {
+  const text = paxosWith({
+    prepare: 'console.log(id); return id < memory.promised ? null : { ...memory, promised: id };',
+    quorum: 'return phase === 1 ? servers : 1;',
+  });
+  const output = await checkText(t, text);
+  assert.match(output, /^✓ two rounds.*\nConsole.*\n( {2}step 1, prepare: 4\n){2}\n✗ a server is/);
+  assert.match(output, /2 said yes, 3 must/);
+  assert.match(output, /intersect \(3 \+ 1 > 3\).*\nBut phase 1 needs all 3 servers/);
+});
+
+const DISJOINT_QUORUMS: readonly (readonly [string, Protocol['quorum'], number])[] = [
+  ['half of the servers, rounded up', (servers) => Math.ceil(servers / 2), 4],
+  ['always two', () => 2, 4],
+  ['a majority, but at most four', (servers) => Math.min(4, paxos.quorum(servers)), 8],
+  ['a majority, and then two', (servers, phase) => (phase === 1 ? paxos.quorum(servers) : 2), 5],
+];
+
+for (const [title, quorum, servers] of DISJOINT_QUORUMS) {
+  test(`quorums of ${title} choose two values with ${servers} servers`, () => {
+    const problem = findQuorumProblem({ ...paxos, quorum });
+    assert.equal(problem?.description, `with ${servers} servers, two quorums need not intersect`);
+    assert.deepEqual(problem.fault?.chosen, ['plum', 'pear']);
+  });
+}
+
+test('a quorum of all servers is reported, even if only larger clusters use it', () => {
+  const problem = findQuorumProblem({ ...paxos, quorum: (n) => (n === 3 ? 2 : n) });
+  assert.equal(problem?.description, 'with 4 servers, one crash blocks the others');
+});
+
+test('quorums that are larger than a majority are not called Paxos', () => {
+  const protocol: Protocol = { ...paxos, quorum: (n) => Math.ceil((2 * n) / 3) };
+  assert.equal(findQuorumProblem(protocol), null);
+  const verdict = formatVerdict(protocol, { kind: 'same' }).join('\n');
+  assert.match(verdict, /no violation found.*larger than a majority/s);
+  assert.doesNotMatch(verdict, /This is/);
+});
+
+test('ids that are sorted as text choose two values once an id has two digits', () => {
+  const propose: Protocol['propose'] = (own, accepted) => {
+    const ids = accepted.map(({ id }) => id).sort();
+    return accepted.find(({ id }) => id === ids.at(-1))?.value ?? own;
+  };
+  const { fault } = runScenario({ ...paxos, propose }, TWO_DIGIT_IDS);
+  assert.ok(fault !== null);
+  assert.equal(describeFault(fault), '"pear" is chosen, and then "plum"');
+  const words = faultTranscript(fault).flatMap((lines) => lines.map((line) => line.words));
+  assert.ok(words.includes('yes: I have accepted "plum" under 9.A'));
+});
+
+suite('compareWithPaxos', () => {
+  test('allows an acceptor to refuse a repeated prepare', () => {
+    const prepare: Protocol['prepare'] = (memory, id) =>
+      id > memory.promised ? { ...memory, promised: id } : null;
+    assert.deepEqual(compareWithPaxos({ ...paxos, prepare }), { kind: 'same' });
+  });
+
+  test('shows the requests to which an acceptor answers differently', () => {
+    const accept: Protocol['accept'] = (memory, id, value) =>
+      id === memory.promised ? paxos.accept(memory, id, value) : null;
+    const lines = ['A server receives accept 2 "plum".', 'Your rules: no', 'Paxos:      yes'];
+    assert.deepEqual(compareWithPaxos({ ...paxos, accept }), { kind: 'different', lines });
+  });
+
+  test('finds a proposer that ignores promises after the fourth', () => {
+    const propose: Protocol['propose'] = (own, all) => paxos.propose(own, all.slice(0, 4));
+    assert.equal(compareWithPaxos({ ...paxos, propose }).kind, 'different');
+  });
+
+  test('gives up on a memory that keeps growing, and the verdict says so', () => {
+    const prepare: Protocol['prepare'] = (memory, id) => {
+      const next = paxos.prepare(memory, id);
+      const { count = 0 } = memory as { count?: number };
+      return next && { ...next, count: count + 1 };
+    };
+    const comparison = compareWithPaxos({ ...paxos, prepare });
+    const verdict = formatVerdict(paxos, comparison).join('\n');
+    assert.match(verdict, /no violation found.*stopped after 2,000 states/s);
+  });
+});
