@@ -44,7 +44,8 @@ export function formatVerdict(protocol: Protocol, comparison: Comparison): strin
 
 function describeDifference(comparison: Comparison, sizes: readonly QuorumSizes[]): string[] {
   if (comparison.kind === 'different') {
-    return ['Your rules differ from Paxos. For example:', ...comparison.lines.map(indent)];
+    const heading = 'Your rules differ from Paxos as this project implements it. For example:';
+    return [heading, ...comparison.lines.map(indent)];
   }
   if (comparison.kind === 'incomplete') {
     const limit = MAX_ACCEPTOR_STATES.toLocaleString('en');
