@@ -281,7 +281,7 @@ for (const [program, list] of Object.entries(READING_LISTS)) {
   });
 }
 
-test('no file imports server.ts, client.ts or a forwarder', () => {
+test('no file imports server.ts, client.ts or a re-export that is kept for an old path', () => {
   for (const path of ALL) {
     for (const other of [...PROGRAMS, ...FORWARDERS]) {
       assert.ok(!importsOf(path).includes(other), path);

@@ -71,7 +71,7 @@ suite('A journal that is read in chunks', () => {
 });
 
 suite('A journal copy that was made while the server appended', () => {
-  test('is read up to its gap by readUpToGap, and refused by a server', () => {
+  test('with a zero-filled gap is read up to it by readUpToGap, and refused by a server', () => {
     for (const from of [endOfLine(2), endOfLine(2) + 20]) {
       for (let to = from + 2; to < endOfLine(4) - 1; to += 1) {
         const { state, gap } = readUpToGap(zeroed(from, to));
