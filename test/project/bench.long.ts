@@ -50,7 +50,7 @@ const MODES: readonly (readonly [what: string, flags: string, lines: readonly Re
     [
       /^ +[0-9.]+ MB in use at +1000 links$/m,
       /^one update after +2000 links +[0-9.]+ µs of the processor, 99 % within/m,
-      /^after 2000 links \/ after 1000: [0-9.]+ {2}to reach: 0\.9 to 1\.1$/m,
+      /^CPU time after 2000 links \/ after 1000: [0-9.]+$/m,
     ],
   ],
   [
@@ -85,7 +85,7 @@ test('the benchmark measures the event-loop turns of a small store', async (t) =
 
 test('the benchmark reports latency and throughput for every subject', async (t) => {
   const { stdout, report } = await runBenchmark(t, '--rounds 1 --updates 2 --no-memory');
-  assert.equal(stdout.match(/to reach: at most/g)?.length, 3);
+  assert.equal(stdout.match(/ \/ (?:floor|echo) +[0-9.]+$/gm)?.length, 3);
   const { subjects, ratios } = report() as Report;
   for (const subject of SUBJECTS) {
     const { p50Ms, p99Ms, perSecond } = subjects[subject];

@@ -17,7 +17,7 @@ export interface Figures {
 
 export type Round = Readonly<Record<Subject, Figures>>;
 
-/** The ratio of two subjects' p50 latencies, and its target maximum, if any. */
+/** The ratio of two subjects' p50 latencies, and a target that only the JSON report shows. */
 interface Ratio {
   readonly name: string;
   /** The numerator. */
@@ -140,10 +140,8 @@ function formatRow(name: string, columns: readonly string[]): string {
   );
 }
 
-function formatRatio({ name, ratio, atMost, isReached }: MeasuredRatio): string {
-  const ratioText = `${name.padEnd(32)}${ratio.toFixed(2)}`;
-  if (atMost === null) return ratioText;
-  return `${ratioText}  to reach: at most ${atMost}${isReached ? '' : ', NOT REACHED'}`;
+function formatRatio({ name, ratio }: MeasuredRatio): string {
+  return `${name.padEnd(32)}${ratio.toFixed(2)}`;
 }
 
 function medianFigures(figures: readonly Figures[]): Figures {

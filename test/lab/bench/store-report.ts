@@ -52,7 +52,7 @@ export interface StoreFigures {
 interface StoreRatio {
   readonly name: string;
   readonly ratio: number;
-  /** The target, such as "at most 1.3". */
+  /** The target, such as "at most 1.3". Only the JSON report shows it. */
   readonly wanted: string;
   readonly isReached: boolean;
 }
@@ -192,10 +192,7 @@ export function formatStoreTable({
         ? []
         : [formatRow(SUBJECT_LABELS[subject], formatCells(figures))];
     }),
-    ...ratios.map(({ name, ratio, wanted, isReached }) => {
-      const verdict = isReached ? '' : ', NOT REACHED';
-      return `${name.padEnd(32)}${ratio.toFixed(2)}  to reach: ${wanted}${verdict}`;
-    }),
+    ...ratios.map(({ name, ratio }) => `${name.padEnd(32)}${ratio.toFixed(2)}`),
     formatMemoryUsage(filled),
     formatRestart(restart),
   ];
