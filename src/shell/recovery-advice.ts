@@ -66,7 +66,7 @@ export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): st
   if (isLeaderless) {
     return [
       `If it is lost, the others can go on without ${uid}, but nothing can replace it. To move the`,
-      `keys to a new cluster, see "Take the keys elsewhere" in ${RECOVERY_GUIDE}.`,
+      `keys to a new cluster, see "Export and import keys" in ${RECOVERY_GUIDE}.`,
     ];
   }
   if (hasMembers) return adviceToReplaceMember(options, peer ?? survivors[0] ?? uid);
@@ -82,7 +82,7 @@ export function adviceToReplaceLostState(options: AdviceOptions, peer?: Uid): st
 
 /** Points to the last resort when a quorum has lost its state. */
 export function adviceToRescue(): string[] {
-  return [`To save the remaining data, see "When a quorum is lost for good" in ${RECOVERY_GUIDE}.`];
+  return [`To save the remaining data, see "Recover from a lost quorum" in ${RECOVERY_GUIDE}.`];
 }
 
 function adviceToReplaceMember({ uid, cluster }: AdviceOptions, peer: Uid): string[] {

@@ -126,7 +126,7 @@ export function adviceForStuckRejoin(options: Options): string[] {
 export function adviceForDisagreement(peer: Uid, uid: Uid, options: Options): string[] {
   return [
     `${options.uid} and ${peer} ignore each other: ${uid} has voted with two different states.`,
-    `To keep the data of one of them, see "Two states under one name" in ${RECOVERY_GUIDE}.`,
+    `To keep the data of one of them, see "Resolve a split brain" in ${RECOVERY_GUIDE}.`,
     ...adviceToStartOver(options),
   ];
 }

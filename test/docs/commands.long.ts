@@ -21,6 +21,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'npm run mutate -- src/update-queue.ts': 'it takes minutes; mutants.long.ts does less',
   'npm run bench': 'it takes minutes; bench.long.ts does less',
   'npm run bench -- --store --delay 20 --rounds 3': 'it takes minutes; bench.long.ts does less',
+  'npm run bench -- --leaderless': 'it is a benchmark, and needs an idle machine',
   'npm run bench -- --store --against etcd': 'it needs etcd',
   'npm run explore -- --leaderless': 'it takes minutes; leaderless-explorer.test.ts does less',
   'npm run explore -- --deviations 2 --master': 'it takes minutes; deviations.long.ts does less',
@@ -116,6 +117,13 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
       ...start('ABC', ' --members'),
     ],
     [client('A --transfer B')]: [NEW_DIRECTORY, ...start('ABC', ' --members --master')],
+    [NEW_KEY]: [NEW_DIRECTORY],
+    [client('A hello --wait --key-file ~/paxos.key')]: [START_B_C_LIKE_A],
+    [`${start('A')} --cluster cluster.json --listen 0.0.0.0:1234 --key-file ~/paxos.key`]: [
+      NEW_DIRECTORY,
+      `echo '{"A":"10.0.0.1:1234","B":"10.0.0.2:1234","C":"10.0.0.3:1234"}' > cluster.json`,
+      NEW_KEY,
+    ],
     [`echo '{"A2":"10.0.0.5:1234","D":"10.0.0.6:1234","E":"10.0.0.7:1234"}' > new.json`]: [
       NEW_DIRECTORY,
       ...start('ABC', ' --store --state-dir stores'),
@@ -126,6 +134,9 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
       'node --import tsx server.ts D --store --cluster new.json --state-dir new-state',
       'node --import tsx server.ts E --store --cluster new.json --state-dir new-state',
     ],
+  },
+  'src/docs/state-file.adoc': {
+    'npm run journal -- journals/A.journal': [START_B_C_LIKE_A, client('A hello --wait')],
   },
   'src/learn/diagram/README.adoc': { 'npm run diagram -- a.ndjson b.ndjson c.ndjson': TRACED },
   'src/learn/simulation/README.adoc': {
@@ -140,15 +151,6 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
     ],
   },
   'src/programs/README.adoc': { [client('A hello --wait')]: start('ABC') },
-  'src/shell/README.adoc': {
-    'npm run journal -- journals/A.journal': [START_B_C_LIKE_A, client('A hello --wait')],
-    [`${start('A')} --cluster cluster.json --listen 0.0.0.0:1234 --key-file ~/paxos.key`]: [
-      ...stop('ABC'),
-      `echo '{"A":"10.0.0.1:1234","B":"10.0.0.2:1234","C":"10.0.0.3:1234"}' > cluster.json`,
-      NEW_KEY,
-    ],
-    [client('A hello --wait --key-file ~/paxos.key')]: [START_B_C_LIKE_A],
-  },
   'src/trace/README.adoc': { 'npm run check -- a.ndjson b.ndjson c.ndjson': TRACED },
 };
 
@@ -234,7 +236,7 @@ function parseSteps(text: string): Step[] {
   });
 }
 
-test('NOT_RUN and BEFORE name only commands that are in the book', () => {
+test('NOT_RUN and SETUP_STEPS name only commands that are in the book', () => {
   const lines = new Map(
     CHAPTERS.map((page) => {
       const listings = LISTINGS.filter(({ chapter }) => chapter === page);

@@ -193,9 +193,9 @@ suite('A server that cannot start from its state', () => {
         ['--members'],
       ],
       [/--listen 127.0.0.1:1\n/, ['--members', '--listen', '0.0.0.0:1', '--trust-network']],
-      [/"Take the keys elsewhere"/, ['--leaderless']],
-      [/"When a quorum is lost for good"/, [], ['A', 'B']],
-      [/"When a quorum is lost for good"/, [], UIDS, ['A', 'B']],
+      [/"Export and import keys"/, ['--leaderless']],
+      [/"Recover from a lost quorum"/, [], ['A', 'B']],
+      [/"Recover from a lost quorum"/, [], UIDS, ['A', 'B']],
     ];
     for (const [index, [expected, flags, uids, lost]] of cases.entries()) {
       const advice = adviceWithout(t, flags, uids, lost);

@@ -1,0 +1,165 @@
+/** Checks the tables and examples of the reference pages in `src/docs/` against the code. */
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { test } from 'node:test';
+import { runInNewContext } from 'node:vm';
+import { Failure, RECOVERY_GUIDE, UsageError } from '../../src/shell/runtime/failure.ts';
+import { parseStateFile } from '../../src/shell/storage/json-state-file.ts';
+import { lostState, readServerState } from '../../src/state.ts';
+import { LISTINGS, readBookFile, SCRIPTS } from '../support/book.ts';
+import { run } from '../support/processes.ts';
+import { PROJECT } from '../support/project.ts';
+
+const COMMANDS = 'src/docs/commands.adoc';
+const STATE_FILE = 'src/docs/state-file.adoc';
+const TIMERS = 'src/docs/timers-and-limits.adoc';
+
+/** Returns the cells of each row below the header, in the first table after an anchor. */
+function readTable(page: string, anchor: string): string[][] {
+  const [, section = ''] = readBookFile(page).split(`\n[#${anchor}]\n`);
+  const [, table = ''] = section.split('\n|===\n');
+  const [header = '', body = ''] = table.split('\n\n');
+  const columns = header.split('|').length - 1;
+  const [, ...cells] = body.split('|').map((cell) => cell.trim().replaceAll('`', ''));
+  assert.notEqual(cells.length, 0, `${page} has no table after #${anchor}`);
+  return Array.from({ length: cells.length / columns }, (_, row) =>
+    cells.slice(row * columns, (row + 1) * columns),
+  );
+}
+
+const firstColumn = (rows: readonly string[][]) => rows.map(([cell = '']) => cell);
+
+/** Returns the paths of the TypeScript files directly in a folder. */
+function sourcesIn(folder: string): string[] {
+  const names = readdirSync(join(PROJECT, folder)).filter((name) => name.endsWith('.ts'));
+  return names.map((name) => posix.join(folder, name));
+}
+
+/** Evaluates a numeric constant from its source, because most constants are not exported. */
+function evaluateConstant(file: string, name: string): number {
+  const source = readBookFile(file);
+  const [, expression] = new RegExp(`^(?:export )?const ${name} = (.+);`, 'm').exec(source) ?? [];
+  if (expression === undefined) {
+    const [, from] =
+      new RegExp(`import \\{[^}]*\\b${name}\\b[^}]*\\} from '(.+)'`).exec(source) ?? [];
+    assert.ok(from !== undefined, `${file} has no constant ${name}`);
+    return evaluateConstant(posix.join(posix.dirname(file), from), name);
+  }
+  return runInNewContext(
+    expression.replaceAll(/\b[A-Z][A-Z_]+\b/g, (other) => `(${evaluateConstant(file, other)})`),
+  );
+}
+
+// Commands.
+
+/** Parses `--help` into rows like `['--state-dir DIR', 'state']`: each flag and its default. */
+function parseHelp(help: string): string[][] {
+  const options = help.replaceAll(/\n {6,}/g, ' ').matchAll(/^ {2}(-.*?) {2,}(.*)$/gm);
+  return [...options].map(([, flag = '', description = '']) => {
+    const [, defaultValue = ''] = /\(default: "?([\w-]+)/.exec(description) ?? [];
+    return [flag.replaceAll(/[<>]/g, ''), defaultValue];
+  });
+}
+
+for (const program of ['server', 'client']) {
+  test(`the commands page lists every flag of ${program}.ts, with its default`, async () => {
+    const { stdout } = await run(`${program}.ts`, '--help', 'all');
+    const documented = readTable(COMMANDS, program).map(([flag, , value]) => [flag, value]);
+    assert.deepEqual(documented, parseHelp(stdout));
+  });
+}
+
+test('the commands page lists the exit codes that the code defines', () => {
+  const codes = [0, new Failure().exitCode, new UsageError().exitCode];
+  for (const file of sourcesIn('src/programs/client')) {
+    const names = readBookFile(file).match(/(?<=const )\w+_EXIT_CODE\b/g) ?? [];
+    codes.push(...names.map((name) => evaluateConstant(file, name)));
+  }
+  const signalBase = evaluateConstant('src/shell/plain-server.ts', 'SIGNAL_EXIT_CODE_BASE');
+  assert.deepEqual(firstColumn(readTable(COMMANDS, 'exit-codes')), [
+    ...codes.toSorted((a, b) => a - b).map(String),
+    `${signalBase} + n`,
+  ]);
+});
+
+test('the commands page lists exactly the scripts of package.json', () => {
+  const documented = firstColumn(readTable(COMMANDS, 'programs'));
+  assert.deepEqual(documented.toSorted(), Object.keys(SCRIPTS).toSorted());
+});
+
+// State file.
+
+test('the example state file has a correct checksum, and a server accepts it', () => {
+  const example = LISTINGS.find(({ chapter, language }) => {
+    return chapter === STATE_FILE && language === 'json';
+  });
+  const { state, isIntact } = parseStateFile(Buffer.from(example?.text ?? ''));
+  assert.ok(isIntact);
+  assert.deepEqual(readServerState(state, 'A', ['A', 'B', 'C']), state);
+});
+
+test('the state file page lists every field of a state', () => {
+  const fields = ['checksum', ...Object.keys(lostState('A', ['A']))];
+  assert.deepEqual(firstColumn(readTable(STATE_FILE, 'fields')), fields);
+});
+
+// Timers and limits.
+
+const UNITS: Readonly<Record<string, number>> = {
+  '': 1,
+  '%': 0.01,
+  ms: 1,
+  s: 1_000,
+  min: 60_000,
+  h: 3_600_000,
+  bytes: 1,
+  MiB: 2 ** 20,
+};
+
+/** Converts a value like `2 s`, `64 MiB` or `2^20^` to the unit of its constant. */
+function parseQuantity(text: string): number {
+  const [, exponent] = /^2\^([0-9]+)\^$/.exec(text) ?? [];
+  if (exponent !== undefined) return 2 ** Number(exponent);
+  const [amount = '', unit = ''] = text.split(' ');
+  return Number(amount.replaceAll(',', '')) * (UNITS[unit] ?? Number.NaN);
+}
+
+const DOCUMENTED_CONSTANTS = [...readBookFile(TIMERS).matchAll(/^\[#(.+)\]$/gm)]
+  .flatMap(([, anchor = '']) => readTable(TIMERS, anchor))
+  .map(([, value = '', link = '']) => {
+    const [, path = '', name = ''] = /^link:(.+)\[(\w+)\]$/.exec(link) ?? [];
+    return { file: posix.join(posix.dirname(TIMERS), path), name, value };
+  });
+
+test('each timer and limit has the value of its constant', () => {
+  for (const { file, name, value } of DOCUMENTED_CONSTANTS) {
+    assert.equal(parseQuantity(value), evaluateConstant(file, name), `${name} in ${file}`);
+  }
+});
+
+test('the timers page lists every timer and limit of part I', () => {
+  const documented = DOCUMENTED_CONSTANTS.map(({ file, name }) => `${name} in ${file}`);
+  const defined = ['src', 'src/client', 'src/trouble'].flatMap(sourcesIn).flatMap((file) => {
+    const names = readBookFile(file).match(/(?<=^(?:export )?const )(?:MAX_\w+|\w+_MS)\b/gm) ?? [];
+    return names.map((name) => `${name} in ${file}`);
+  });
+  assert.notEqual(defined.length, 0);
+  assert.deepEqual(
+    defined.filter((constant) => !documented.includes(constant)),
+    [],
+  );
+});
+
+// Operations.
+
+test('each section that an error message quotes is a heading of the operations page', () => {
+  const source = ['src/shell', 'src/beyond/shell'].flatMap(sourcesIn).map(readBookFile).join('\n');
+  const titles = source.match(/(?<=see ")[^"]+(?=" in \$\{RECOVERY_GUIDE\})/g) ?? [];
+  const headings: readonly string[] = readBookFile(RECOVERY_GUIDE).match(/(?<=^=+ ).+/gm) ?? [];
+  assert.notEqual(titles.length, 0);
+  assert.deepEqual(
+    titles.filter((title) => !headings.includes(title)),
+    [],
+  );
+});
