@@ -2,6 +2,9 @@
  * A pool of client sessions inside the server. Each HTTP request is executed by a session that acts
  * like `client.ts`, with the same request ids and the same redirection to the master. Messages to
  * the local replica bypass the network.
+ *
+ * A session reports a failure with a reason, `lastWord`. The outcome `not asked` means that the
+ * request was never submitted, and `unknown` that it may have taken effect.
  */
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
@@ -143,7 +146,9 @@ export class ClientPool {
     pooled.requestId = null;
     return new Promise((resolve) => {
       const server = this.#pickServer(mayMove);
+      // `mayMove` allows retries at other servers. `reached` is the open instance, if known.
       const options = { server, timeoutMs, mayMove, reached: this.#getOpenInstance() };
+      // `inquire` sends the request, and retries until it has an outcome.
       pooled.session.inquire(request, options, (outcome) => {
         for (const id of pooled.pendingIds) this.#replyHandlers.delete(id);
         pooled.pendingIds.clear();

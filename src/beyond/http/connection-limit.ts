@@ -74,6 +74,7 @@ export class ConnectionLimit {
       clearTimeout(timeout);
       this.#lingering.delete(socket);
     });
+    // `more` adds fields to the JSON body.
     const errorOptions = { headers: { 'retry-after': '1' }, more: { outcome: 'no effect' } };
     socket.end(new HttpError(503, reason, errorOptions).bytes);
     socket.resume(); // discards the request

@@ -14,7 +14,10 @@ export interface HttpCounters {
   readonly rejected: number;
 }
 
-/** The members of a replica that the routes use. */
+/**
+ * The members of a replica that the routes use. `firstKept` is the oldest instance in its log, and
+ * `watchableFrom` the oldest whose changes can be watched.
+ */
 export type ServedReplica = Pick<
   Watch,
   | 'uid'
@@ -51,9 +54,11 @@ export interface RequestEffect {
 export interface RequestContext {
   readonly replica: ServedReplica;
   readonly clients: ClientPool;
+  /** The counters for `/metrics`. */
   readonly counts: HttpCounters;
   /** How long to wait for the cluster before responding with 503. */
   readonly patienceMs: number;
+  /** The interval between heartbeats on a watch stream. */
   readonly heartbeatMs: number;
   /** The key or lock name from the path; empty if the path has none. */
   readonly key: string;

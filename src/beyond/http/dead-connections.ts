@@ -58,6 +58,7 @@ export class DeadConnectionDetector {
 }
 
 function connectionIdOfSocket({ localPort, remoteAddress = '', remotePort }: Socket): string {
+  // The table has no IPv6 zones, so drop a suffix like `%eth0`.
   return `${localPort} ${remoteAddress.replace(/%.*/, '')} ${remotePort}`;
 }
 

@@ -10,6 +10,7 @@ const REJECTED_HELP =
   'Malformed requests, responses with status 401, 403, 421 or 500, connections refused at the ' +
   'limit, and listener errors.';
 
+/** Returns the body of `/metrics`. The help text in `gauges` explains each input field. */
 export function formatMetrics(
   { firstKept, watchableFrom }: ServedReplica,
   {
@@ -22,7 +23,7 @@ export function formatMetrics(
     hasLeases,
     log,
   }: StatusReply,
-  { answered, connections, watchers, rejected }: HttpCounters,
+  { answered: responseCounts, connections, watchers, rejected }: HttpCounters,
   requestsInFlight: number,
 ): string {
   const isMaster = hasLeases && leaseLeftMs > 0 ? 1 : 0;
@@ -54,7 +55,7 @@ export function formatMetrics(
   return [
     ...gauges.map(([name, help, value]) => formatMetric(name, 'gauge', help, [['', value]])),
     formatMetric('paxos_http_rejected_total', 'counter', REJECTED_HELP, [['', rejected]]),
-    formatMetric('paxos_http_requests_total', 'counter', 'Requests answered.', [...answered]),
+    formatMetric('paxos_http_requests_total', 'counter', 'Requests answered.', [...responseCounts]),
   ].join('');
 }
 

@@ -63,6 +63,7 @@ function parseOrigin(text: string): string {
 function readTokenFile(file: string): string {
   try {
     const token = readSecretText(file);
+    // `!` to `~` is the range of visible ASCII characters.
     if (!/^[!-~]*$/.test(token)) throw new Error('the token must be visible ASCII, without spaces');
     if (token.length >= MIN_KEY_BYTES) return token;
     throw new Error(

@@ -5,6 +5,9 @@
  * With pipelining, a client may send a request before it has the response to the previous one.
  * Requests must take effect in order, so those of one connection are handled one at a time. If a
  * response closes the connection, the requests queued behind it are dropped.
+ *
+ * A *watcher* is a client with an open `/watch` stream. A *turn* is one run of an event handler of
+ * the replica: see `shell/runtime/turns.ts`.
  */
 import { once } from 'node:events';
 import {
@@ -70,6 +73,7 @@ export interface HttpLimits {
   readonly keepAliveMs: number;
   /** How long to wait for the cluster before responding with 503. */
   readonly patienceMs: number;
+  /** The interval between heartbeats on a watch stream. */
   readonly heartbeatMs: number;
 }
 
@@ -92,6 +96,7 @@ export const DEFAULT_HTTP_LIMITS: HttpLimits = {
 export interface HttpHost {
   readonly uid: Uid;
   readonly cluster: Cluster;
+  /** The shared key for UDP datagrams, if there is one. */
   readonly protection: Protection;
   /** Runs the replica's event handlers one at a time, and traces them. */
   readonly turns: Turns;
@@ -168,11 +173,13 @@ export class HttpServer {
     this.#limits = limits;
     this.#turns = turns;
     this.#network = network;
+    // `mayMove` says that the request may go to another server, such as the master.
     const pickServer = (mayMove: boolean) => (mayMove ? (this.#replica?.master ?? uid) : uid);
     const configuredUids = [...cluster.keys()];
     const getVoters = () => this.#replica?.uids ?? configuredUids;
     const getOpenInstance = () => {
       const replica = this.#replica;
+      // Only a leaderless replica has `reached`, its equivalent of the open instance.
       return replica?.reached ?? (replica?.master === uid ? replica.instanceNumber : null);
     };
     this.#clients = new ClientPool(getVoters, pickServer, getOpenInstance, (to, message) => {
@@ -219,6 +226,8 @@ export class HttpServer {
   around(messenger: Messenger): Messenger {
     return {
       send: (to, message) => messenger.send(to, message),
+      // Forward the optional queries: whether a link fits into a datagram, which peers run an older
+      // release, and which peers have not been heard from.
       canCarry: (link) => messenger.canCarry?.(link) ?? true,
       olderThan: (release) => messenger.olderThan?.(release) ?? [],
       unheard: () => messenger.unheard?.() ?? [],
@@ -494,6 +503,7 @@ export class HttpServer {
     );
     const connection = this.#connectionOf(socket);
     connection.isClosing = true;
+    // If the error is inside a request body, that request's own response reports it.
     if (connection.body?.isWhole === false) return connection.body.fail(httpError);
     this.#closeWithError(httpError, socket, connection);
   }
@@ -539,6 +549,7 @@ function isServable(replica: ReplicatedValue): replica is ReplicatedValue & Serv
 function describeParseError(error: Error): readonly [status: number, why: string] {
   const { rawPacket, bytesParsed = 0 } = error as { rawPacket?: Buffer; bytesParsed?: number };
   const unparsed = `${rawPacket?.subarray(bytesParsed)}`;
+  // Matches a well-formed request line: the rest of a method name, a target and the version.
   const isUnknownMethod = /^[\w!#$%&'*+.^`|~-]* \S+ HTTP\/1\.[01]\r?\n/.test(unparsed);
   if (errorCodeOf(error) === 'HPE_INVALID_METHOD' && isUnknownMethod) {
     return [501, `unsupported method: use one of ${METHODS.join(', ')}`];

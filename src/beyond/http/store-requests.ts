@@ -1,4 +1,7 @@
-/** Helpers with which routes read and write the store, and turn failures into HTTP errors. */
+/**
+ * Helpers with which routes read and write the store, and turn failures into HTTP errors. The
+ * `more` option of an error adds fields to its JSON body.
+ */
 
 import type { SessionRequest } from '../../client/session.ts';
 import { FNV_OFFSET, mixText } from '../../wire/digest.ts';
@@ -11,6 +14,7 @@ import { HttpError, requestIdHeader } from './http-error.ts';
 
 /** How long a response may wait for this server to learn an instance that is already chosen. */
 const APPLY_TIMEOUT_MS = 1_000;
+/** A request id: the client's name in hexadecimal, an instance number and a counter. */
 const REQUEST_ID_PATTERN = /^[0-9a-f]{16}-[1-9][0-9]{0,13}-[1-9][0-9]{0,13}$/;
 
 /** A command that was chosen and applied, with its answer. */
@@ -76,6 +80,7 @@ export async function findCommandHash(
   applied: Pick<AppliedCommand, 'instanceNumber' | 'requestId'>,
 ): Promise<number | undefined> {
   const { instanceNumber, requestId } = applied;
+  // A leaderless replica has no log. It records the effect of each recent request instead.
   if (replica.effectOf !== undefined) return replica.effectOf(requestId)?.command;
   await waitUntilApplied(replica, instanceNumber);
   const [link] = replica.linksFrom(instanceNumber, 1) ?? [];
@@ -129,6 +134,7 @@ function toHttpError(result: PoolResult, timeoutMs: number): HttpError {
   return unavailableError(message, { outcome: 'unknown', requestId });
 }
 
+/** Returns why a request failed. A session reports that in `lastWord`. */
 function failureReasonOf(result: PoolResult): string {
   return 'lastWord' in result ? result.lastWord : 'a server sent an unexpected type of reply';
 }

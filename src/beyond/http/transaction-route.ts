@@ -18,12 +18,15 @@ export async function postTransaction(context: RequestContext): Promise<HttpResp
       'If-Match and If-None-Match do not apply here: use "if" in each change',
     );
   }
+  // The optional fencing condition: a lock that must be held with a given token.
   const fence = parseFence(context.query);
   const parts = parseChanges(await context.body());
+  // Inside a transaction, that condition is a part of its own: `held NAME TOKEN`.
   if (fence !== null) parts.push(fence.replace(' if-token', 'held'));
   const command = ['all', ...parts.map((part) => JSON.stringify(part))].join(' ');
   const { instance, answer, requestId } = await submitCommand(context, command);
   if (answer === DONE) return jsonResponse({ instance, requestId });
+  // `failed.part` is the number of the failed change, counted from 1.
   const failed = parsePartFailure(answer);
   if (failed === null) throw new HttpError(409, answer, { more: { requestId } });
   const isFenceFailure = fence !== null && failed.part === parts.length;
