@@ -5,6 +5,11 @@
  * them, it answers with the first chunk of its snapshot, and the laggard requests the rest. Under
  * load, new snapshots would replace the one in transfer, and the laggard would never finish. So its
  * peers postpone compaction while it fetches a snapshot or the instances after it.
+ *
+ * Snapshots are taken at a *barrier*, a command that is ordered against all others (see
+ * `compaction.ts`). Each instance has an *owner*, the server that proposes in it. From the layers
+ * below, `finished` is the set of executed instances, `unfinished` lists the uncommitted ones, and
+ * `latest` has each owner's highest known instance.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
@@ -62,6 +67,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
 
     /** Adds the partly received snapshot to the saved state. */
     protected override get kept(): SavedInstances {
+      // `next` is the saved state's field for an incomplete snapshot.
       const { onDisk: next } = this.#download;
       return next === null ? super.kept : { ...super.kept, next };
     }
@@ -85,10 +91,12 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     }
 
     #receiveProgress(from: Uid, { instanceNumber, latest, snapshot }: Progress): void {
+      // `ignoreIn` only traces that the message causes no Paxos step, with a reason.
       this.ignoreIn(instanceNumber, 'I know how far it is');
       this.#peerState(from).snapshot = snapshot;
       if (this.isReading) return;
       const maxAhead = MAX_TRACKED_PER_OWNER * this.uids.length;
+      // Start tracking the peer's instances, so that this server learns their outcomes.
       this.hearOf(latest.map((number) => Math.min(number, this.finished.upTo(number) + maxAhead)));
       if (snapshot !== 0 && !this.finished.has(snapshot)) this.#recoverEarly(snapshot);
     }
@@ -96,7 +104,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     /** Asks for the oldest instances that this server lacks, once for each snapshot. */
     #recoverEarly(snapshot: number): void {
       const now = this.environment.clock.now();
-      const barrier = this.places.floor.number;
+      const barrier = this.places.floor.number; // the last executed barrier
       if (this.#lag.barrier !== barrier) this.#lag = { sinceMs: now, barrier };
       if (now - this.#lag.sinceMs < MAX_LAG_MS || this.#earlyRecoverySnapshot === snapshot) return;
       this.#earlyRecoverySnapshot = snapshot;
@@ -120,6 +128,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
     protected override get isBeingRead(): boolean {
       const cutoffMs = this.environment.clock.now() - WAIT_FOR_LAGGARD_MS;
       return [...this.#peers.values()].some(({ snapshot, lastRequestAtMs }) => {
+        // The peer is behind if it has no snapshot, or one that our snapshot already includes.
         const isBehind =
           snapshot !== this.snapshotAt && (snapshot === 0 || this.isReplaced(snapshot));
         return isBehind && lastRequestAtMs > cutoffMs;
@@ -149,6 +158,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
 
     // Receiving a snapshot.
 
+    /** Whether this server is downloading a snapshot. */
     protected override get isReading(): boolean {
       return this.#download.incoming !== null;
     }
@@ -170,11 +180,13 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
         return this.ignoreIn(instanceNumber, 'I am not waiting for this part');
       }
       this.#retries = 0;
+      // `wrong` is the error message for an invalid snapshot. `head` is set once it is complete.
       if (result.wrong !== undefined) {
         return this.ignoreIn(instanceNumber, `${IMPLAUSIBLE_PREFIX}: ${result.wrong}`);
       }
       this.ignoreIn(instanceNumber, `I have ${incoming.read} of ${incoming.total} characters`);
       if (result.head !== undefined) return this.#install(incoming);
+      // Save the download once per window of chunks.
       if (this.#download.isToSave(MAX_CHUNKS_IN_FLIGHT * text.length)) this.save();
       for (const nextOffset of incoming.askForMore(MAX_CHUNKS_IN_FLIGHT)) {
         this.#requestChunk([from], instanceNumber, nextOffset);
@@ -191,9 +203,10 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
 
     #startDownload(from: Uid, chunk: SnapshotChunk): void {
       const { instanceNumber } = chunk;
+      // `newMadeState` returns an empty builder for the snapshot's state.
       const incoming = this.#download.begin(from, chunk, this.newMadeState(), this.knownServers);
       this.#retries = 0;
-      this.stopWriting();
+      this.stopWriting(); // abandons this server's own, older snapshot
       this.environment.trace({
         event: 'snapshot',
         what: 'reading',
@@ -230,6 +243,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
       });
     }
 
+    /** Replaces the state with the downloaded one. `soFar` is now the whole snapshot. */
     #install({
       from,
       instanceNumber,
@@ -246,7 +260,7 @@ export function Laggards<TBase extends Constructor<Compaction>>(Base: TBase) {
         from,
         digest,
       });
-      this.carryOutAgain();
+      this.carryOutAgain(); // executes the committed commands that follow the snapshot
       this.save();
     }
   };

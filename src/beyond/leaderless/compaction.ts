@@ -13,6 +13,11 @@
  *
  * A snapshot is written incrementally, as in part II, and in the same format. The instances between
  * the last two snapshots are kept for servers that are only a little behind.
+ *
+ * A snapshot is a sequence of *pieces*, each one line of JSON, and an `ExecutedSet` serializes as
+ * its `piece`. From the layers below, `finished` is the set of executed instances, and
+ * `places.floor` is the last executed barrier. A *component* is a group of commands that depend on
+ * each other and are executed together.
  */
 
 import { EMPTY_CHAIN } from '../../chain.ts';
@@ -196,6 +201,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
 
     override start(): void {
       super.start();
+      // A leaderless server never uses the chain of part I, so this state is from another mode.
       const hasChain = this.instanceNumber > 1 || this.acceptorState.promisedId !== null;
       if (hasChain || !this.votes) throw new FatalStateError(NOT_LEADERLESS_MESSAGE);
     }
@@ -216,6 +222,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       this.#bytesSinceSnapshot += bytes;
       this.#shared.add(number);
       if (!isBarrier(command)) return;
+      // A barrier's dependencies (`after`) stand for all instances of each owner up to that one.
       for (const last of this.known(number)?.chosen?.after ?? []) this.#shared.addUpTo(last);
       this.#executedBarrier = number;
     }
@@ -234,6 +241,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
      */
     get #shouldProposeBarrier(): boolean {
       const servers = this.uids.length;
+      // This server's position in a rotation that depends on the last barrier.
       const rank = (this.index - (this.places.floor.number % servers) + servers) % servers;
       return this.#barrierProgress >= 1 + rank / 2 && !this.#hasProposedBarrier;
     }
@@ -256,7 +264,7 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       const executed = this.shared;
       const pieces = snapshotPieces(executed, this.places.floor, this.takeState());
       const writer = new SnapshotWriter({ head, pieces }, this.partLength);
-      this.#partialSnapshot = writer.soFar;
+      this.#partialSnapshot = writer.soFar; // the text written so far
       this.#writeSnapshot(writer, executed, this.#bytesSinceSnapshot);
     }
 

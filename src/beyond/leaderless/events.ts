@@ -1,4 +1,9 @@
-/** The trace events of EPaxos, in the table format of `wire/decisions.ts`. */
+/**
+ * The trace events of EPaxos, in the table format of `wire/decisions.ts`.
+ *
+ * The *owner* of an instance proposes its command in a pre-accept, and a *barrier* is a command
+ * that is ordered against all others.
+ */
 import { type EventsOf, isText } from '../../wire/decisions.ts';
 import { isCount, isLink, isRequestId, isStoredNumber } from '../../wire/fields.ts';
 import { isListOf, isUid, orNull, type Shape } from '../../wire/shapes.ts';

@@ -18,6 +18,10 @@
  *   3. *A server that knows what is chosen says so*, whatever the question about that instance is.
  *   4. *An owner counts answers only until it restarts.* After a crash it does not know what it has
  *      asked under the reserved number, so it asks for promises, as every other server does.
+ *
+ * From `Instances`, `finished` is the set of executed instances, `known` looks up an instance, and
+ * *forgotten* means compacted. An instance's `seen` is this server's answer to pre-accept. A
+ * *barrier* is a command that is ordered against all others (see `interference.ts`).
  */
 
 import { type ProposalId, RESERVED_NUMBER, type Uid } from '../../composable-paxos.ts';
@@ -102,6 +106,7 @@ export class Leaderless extends Instances {
       if (isRequest) return this.#sendCommit([from], instanceNumber, chosen);
       return this.ignoreIn(instanceNumber, 'this instance is closed');
     }
+    // `doubtOf` returns why no correct server could have sent this message, or null.
     const implausibility = this.instance(instanceNumber).doubtOf(message);
     if (implausibility !== null) return this.ignoreIn(instanceNumber, implausibility);
     switch (type) {
@@ -140,6 +145,7 @@ export class Leaderless extends Instances {
     if (sortedUnique([...link.after, ...knownDependencies]).length > MAX_DEPENDENCIES) {
       return this.ignoreIn(instanceNumber, 'it comes after too many that are open');
     }
+    // `see` records this server's answer, with the merged dependencies.
     const { after } = this.#durably(instanceNumber, () => instance.see(link, knownDependencies));
     this.places.open(instanceNumber, command);
     this.environment.trace({ event: 'seen', from, instanceNumber, value: link, after });
@@ -169,6 +175,7 @@ export class Leaderless extends Instances {
     const tally = { instanceNumber, proposalId, count, servers: this.uids.length };
     if (!isQuorum) return this.environment.trace({ event: 'count', of: 'promise', ...tally });
     this.environment.trace({ event: 'lead', ...tally, bound });
+    // `rescued` returns the owner's command if the fast path may have committed it.
     this.#propose(instanceNumber, instance.rescued(this.#newNoOp()));
   }
 
@@ -290,8 +297,10 @@ export class Leaderless extends Instances {
     return { number: RESERVED_NUMBER, uid: this.uid };
   }
 
+  /** Takes the owner's next step: wait, commit on the fast path (`choose`), or the slow path. */
   #decide(instanceNumber: number, verdict: PreAcceptVerdict): void {
     const instance = this.instance(instanceNumber);
+    // `count` servers have answered, and `same` of them added no dependency.
     const { count, same } = instance.tally;
     const servers = this.uids.length;
     const round = { instanceNumber, proposalId: this.#reservedProposalId, servers };
@@ -309,7 +318,7 @@ export class Leaderless extends Instances {
     if (proposal.after.length <= MAX_DEPENDENCIES) return this.#propose(instanceNumber, proposal);
     // Peers reject such a long dependency list. Only this server could have committed the command,
     // and it has not, so it may propose a no-op instead.
-    this.gatherBefore();
+    this.gatherBefore(); // proposes a barrier, which shortens later dependency lists
     this.#propose(instanceNumber, this.#newNoOp());
   }
 
@@ -343,6 +352,7 @@ export class Leaderless extends Instances {
   #executeWhenReady(instanceNumber: number, link: EpaxosLink): void {
     const after = [...this.#dependenciesOf(instanceNumber, link)];
     for (const number of after) if (!this.finished.has(number)) this.instance(number);
+    // `isMoment` marks a barrier, which is executed last in its component.
     const node = { after, isMoment: isBarrier(link.placed) };
     this.#readyComponents.push(...this.#order.add(instanceNumber, node));
     if (this.#isExecuting) return; // re-entered from a layer: the running loop executes it
@@ -378,6 +388,7 @@ export class Leaderless extends Instances {
     const command = this.known(number)?.chosen?.placed ?? null;
     this.finished.add(number);
     this.#markNotOpen(number);
+    // The conflict index records the execution, and returns the command's version.
     if (command !== null) this.carryOut(number, command, this.places.carryOut(number, command));
   }
 
@@ -388,6 +399,7 @@ export class Leaderless extends Instances {
     );
   }
 
+  /** Starts tracking an instance that was created or restored from disk. */
   protected override added(number: number, { state }: LeaderlessInstance): void {
     if (this.finished.has(number)) return;
     this.#unexecuted.add(number);

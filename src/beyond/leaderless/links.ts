@@ -19,6 +19,7 @@ declare module '../../chain.ts' {
   }
 }
 
+// Registers this kind of link. `carried` lists the client commands inside it.
 LINK_KINDS.placed = {
   apply: (chain) => chain, // there is no chain: see `leaderless.ts`
   carried: ({ placed }) => (placed === null ? [] : unbatchLink(placed)),

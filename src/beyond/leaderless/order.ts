@@ -14,6 +14,9 @@
  * the instances as they are visited. If an instance reaches none that was visited earlier and is
  * still on the stack, it completes a component, usually of one instance. A component is returned
  * after all those that it depends on.
+ *
+ * A *barrier* is a command that depends on all earlier ones. Of n servers, each *owns* every n-th
+ * instance.
  */
 
 /** A strongly connected component, in execution order. Usually a single instance. */
@@ -76,6 +79,7 @@ export class ExecutedSet {
 /** A committed instance in the graph: its dependencies, and whether it is a barrier. */
 interface GraphNode {
   readonly after: readonly number[];
+  /** Whether the command is a barrier. */
   readonly isMoment: boolean;
 }
 

@@ -11,6 +11,8 @@
  *      refused. So a server with fast disks still catches up on thousands of instances.
  *   2. *Exponential backoff.* Each round that a server begins in an instance doubles the silence
  *      that it waits for before its next one. So a round that is merely slow gets time to finish.
+ *
+ * A *recovery* is a round of Paxos that finishes the instance of a silent server.
  */
 
 const MIN_WINDOW = 2;

@@ -9,6 +9,8 @@
  *
  * An owner waits a few measured round-trip times for a fast quorum before it takes the slow path.
  * So the timeout is milliseconds on a local network, and longer between continents.
+ *
+ * `Question` is the type of a prepare or accept message.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
@@ -99,17 +101,20 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       super.recover(instanceNumber);
     }
 
+    /** Backs off after a nack has ended this server's round. */
     protected override preemptedIn(instanceNumber: number): void {
       super.preemptedIn(instanceNumber);
       this.#window.refused(instanceNumber);
       this.#setRecoveryTimeout(instanceNumber);
     }
 
+    /** Cancels the timeouts of an instance that has been committed. */
     protected override closed(instanceNumber: number, link: EpaxosLink): void {
       super.closed(instanceNumber, link);
       this.#stopTracking(instanceNumber);
     }
 
+    /** Cancels the timeouts of an instance that a snapshot has replaced. */
     protected override drop(instanceNumber: number): void {
       super.drop(instanceNumber);
       this.#stopTracking(instanceNumber);
@@ -170,9 +175,10 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
     #checkTimeouts(now: number): void {
       if (now - this.#progressSentAtMs >= PROGRESS_INTERVAL_MS) {
         this.#progressSentAtMs = now;
-        this.sayHowFar();
+        this.sayHowFar(); // announces this server's latest instances
       }
       const silent: number[] = [];
+      // `unfinished` lists the uncommitted instances.
       for (const number of this.unfinished.slice(0, MAX_INSTANCES_PER_CHECK)) {
         const timeout = this.#timeouts.get(number);
         if (timeout === undefined) this.#setRecoveryTimeout(number);
@@ -180,7 +186,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
         else if (timeout.request === null) silent.push(number);
         else this.#retransmit(number, timeout.request);
       }
-      if (silent.length === 0) this.#window.rest();
+      if (silent.length === 0) this.#window.rest(); // resets an unused window
       this.#recoverAll(silent.slice(0, this.#window.room));
     }
 
@@ -205,7 +211,7 @@ export function Recovery<TBase extends Constructor<Leaderless>>(Base: TBase) {
       // Recovery has preempted the pre-accept. If that recovery stalls, this server starts its own.
       const isPreempted = request.type === 'pre_accept' && this.instance(number).hasPromised;
       if (isPreempted) return this.#setRecoveryTimeout(number);
-      this.#window.late(number);
+      this.#window.late(number); // halves the window
       this.#setTimeout(number, RETRANSMIT_MS, request);
       if (request.type === 'pre_accept') this.hurry(number); // gives up the fast path
       if (this.#timeouts.get(number)?.request === request) this.sendToPeers(request);

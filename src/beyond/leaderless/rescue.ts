@@ -10,6 +10,10 @@
  * in recovery (`instance.ts`), with the disks in place of promises. The disks of a quorum are
  * enough to keep every committed command. With fewer disks the result is a guess, and a command is
  * kept when in doubt.
+ *
+ * In a saved instance, `seen` is the server's answer to pre-accept and `chosen` the committed
+ * value. In such a value, `placed` is the command (null for a no-op) and `after` lists its
+ * dependencies.
  */
 
 import { compareProposalIds, quorumOf, type Uid, UNTOUCHED } from '../../composable-paxos.ts';
@@ -39,17 +43,19 @@ class RescuedServer extends LeaderlessReplica {
     }
   }
 
+  /** The `set` commands that recreate all keys. */
   get commands(): Iterable<string> {
     return toSetCommands(this.takeState());
   }
 
   /** A measure of how many instances this server has executed, for comparing servers. */
   get progress(): number {
+    // The executed instances: all up to a number for each owner, and single ones beyond that.
     const [upTo, beyond] = this.finished.piece;
     return upTo.reduce((sum, number) => sum + number, beyond.length * this.uids.length);
   }
 
-  /** Proposes no barrier, since no server would answer. */
+  /** Proposes no barrier (the command that triggers a snapshot): no server would answer. */
   protected override beginMoment(): boolean {
     return true;
   }
@@ -63,6 +69,7 @@ class RescuedServer extends LeaderlessReplica {
       }
     }
     const decided = new Set<number>();
+    // `unfinished` lists the uncommitted instances.
     const undecided = () => this.unfinished.filter((number) => !decided.has(number));
     // Deciding an instance may reveal further dependencies that are still undecided.
     for (let batch = undecided(); batch.length > 0; batch = undecided()) {
@@ -98,6 +105,7 @@ class RescuedServer extends LeaderlessReplica {
       recovery.receivePromise(uid, { ...promise, ...NOT_ACCEPTED, seen: answer });
     }
     const isQuorum = answers.size >= quorumOf(serverCount);
+    // `rescued` returns the command if the fast path may have committed it, or else its argument.
     return recovery.rescued(isQuorum ? noOp : { ...preAccept.link, after: preAccept.after });
   }
 }

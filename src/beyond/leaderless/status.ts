@@ -1,6 +1,9 @@
 /**
  * `Status`: adapts the client interface to EPaxos, which has no single log. It reports versions
  * instead of log positions, and refuses requests that need a leader or a chain.
+ *
+ * A command's *version* is a number that all servers agree on, and that grows with each change of a
+ * key.
  */
 
 import type { RequestId, UpdateLink } from '../../chain.ts';
@@ -35,6 +38,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       return false;
     }
 
+    // The HTTP server expects these members of a log and a change feed. Here they are empty.
     readonly watchableFrom = 1;
 
     override linksFrom(): null {
@@ -51,6 +55,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
 
     /** The first version at which a request that is made now can take effect. */
     get reached(): number {
+      // `places.floor` is the last executed barrier, which all later commands are ordered after.
       return this.places.floor.version + 1;
     }
 

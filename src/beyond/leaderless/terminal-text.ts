@@ -1,6 +1,9 @@
 /**
  * The terminal texts for the messages and events of EPaxos. A text is `before`, then the formatted
  * `value`, then `after`. Servers speak in the first person, and call a barrier "a moment".
+ *
+ * A barrier is a command that is ordered against all others. In messages and events, `after` lists
+ * dependencies, and `placed` is a command, or null for a no-op.
  */
 import type { Link } from '../../chain.ts';
 import type { Message } from '../../messages.ts';
@@ -42,13 +45,14 @@ export function isLeaderlessEvent(event: { readonly event: string }): event is L
 /** Returns the text for a trace event of EPaxos: see `events.ts`. */
 export function describeLeaderlessEvent(event: LeaderlessEvent): LineText {
   switch (event.event) {
-    case 'seen':
+    case 'seen': // this server has answered a pre-accept
       return { before: formatDependencies(event.after) };
-    case 'heard':
+    case 'heard': // an answer to its own pre-accept has arrived
       return { before: `${event.count} of ${event.servers} have answered` };
-    case 'told':
+    case 'told': // a commit message has arrived
       return { value: event.value, after: ' is chosen' };
     case 'done': {
+      // A command was executed. It has no answer if it was a duplicate.
       const answers = event.answers.length === 0 ? 'as before' : event.answers.join(', ');
       if ('read' in event.value) return { before: `a moment: here the state is ${answers}` };
       return { before: 'I carry out ', value: event.value, after: `: ${answers}` };
@@ -80,12 +84,15 @@ function formatDependencies(
 // Registers these texts with the terminal output.
 TEXT_PROVIDERS.push({
   verbs: LEADERLESS_MESSAGE_NAMES,
+  // Periodic messages, which are hidden without `--verbose`.
   polls: ['progress'],
+  // The events that share a line with the received message that caused them.
   consequences: {
     pre_accept: ['seen'],
     pre_accepted: ['heard', 'lead', 'chosen'],
     commit: ['told'],
   },
+  // The texts for a restart, a sent message, an event and a link.
   ofStart: (layers) =>
     layers.includes('Leaderless')
       ? { before: 'from disk: I know what I have promised and done' }

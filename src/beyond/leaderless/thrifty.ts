@@ -44,7 +44,7 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
       const isOpen = request !== undefined && this.#sentRequests.get(instanceNumber) === request;
       // No other answer will come, so waiting longer cannot complete a fast quorum.
       if (isOpen && type === 'pre_accepted' && request.missing.size === 0) {
-        this.hurry(instanceNumber);
+        this.hurry(instanceNumber); // takes the slow path
       }
     }
 
@@ -52,6 +52,7 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
       const { instanceNumber } = message;
       const needed = countPeersNeeded(message, this.uids.length);
       if (needed === this.peers.length) return super.sendToPeers(message);
+      // The same message again is a retransmission, which goes to all peers.
       if (this.#sentRequests.get(instanceNumber)?.message === message) {
         this.#markSilent(instanceNumber);
         return super.sendToPeers(message);
@@ -87,6 +88,7 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
 
     /** Uses the short timeout for accept, too: one silent server is enough to stall the round. */
     protected override patienceFor(request: Question | PreAccept): number {
+      // `patienceMs` is the fast-path timeout, a few round trips.
       return request.type === 'accept' ? this.patienceMs : super.patienceFor(request);
     }
 
@@ -96,11 +98,13 @@ export function Thrifty<TBase extends Constructor<Leaderless & Recovery>>(Base: 
       if (request === undefined || request.missing.has(from)) super.measure(from, instanceNumber);
     }
 
+    /** Forgets the request of an instance that has been committed. */
     protected override closed(instanceNumber: number, link: EpaxosLink): void {
       super.closed(instanceNumber, link);
       this.#sentRequests.delete(instanceNumber);
     }
 
+    /** Forgets the request of an instance that a snapshot has replaced. */
     protected override drop(instanceNumber: number): void {
       super.drop(instanceNumber);
       this.#sentRequests.delete(instanceNumber);
