@@ -7,6 +7,7 @@ import {
   type StateMachine,
 } from './state-machine.ts';
 
+/** The syntax of each command. Words in capitals are placeholders. */
 const COMMANDS: readonly Form[] = [
   'open ACCOUNT',
   'deposit ACCOUNT AMOUNT',
@@ -111,6 +112,7 @@ export class Bank implements StateMachine {
   #deposit(account: string, amount: number): string {
     const balance = this.#balances.get(account);
     if (balance === undefined) return 'there is no such account';
+    // The answer means that the bank's total would exceed the largest safe integer.
     if (!Number.isSafeInteger(this.#total + amount)) return 'that is more than there is';
     this.#set(account, balance + amount);
     return String(balance + amount);

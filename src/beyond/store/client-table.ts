@@ -94,7 +94,10 @@ export class ClientTable {
     }
   }
 
-  /** Returns a copy of the table as snapshot pieces (JSON data). */
+  /**
+   * Returns a copy of the table as snapshot pieces (JSON data). The first piece is the eviction
+   * mark `#evictedUpTo`; each other one is an entry.
+   */
   snapshot(): Iterable<unknown> {
     const pieces = [...this.#entries].map(
       ([client, { number, instanceNumber, answer }]): ClientEntryPiece => {
@@ -132,6 +135,7 @@ export class ClientTable {
   }
 
   #setEvictedUpTo(instanceNumber: number): void {
+    // The digest includes this number under the empty name, which no client has.
     this.#digest.remove('', `${this.#evictedUpTo}`);
     this.#digest.add('', `${instanceNumber}`);
     this.#evictedUpTo = instanceNumber;

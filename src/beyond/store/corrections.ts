@@ -18,11 +18,14 @@ interface Mistake {
 }
 
 const NEEDS_QUOTES = 'a key or value with spaces or quotes must be a JSON string in double quotes';
+/** Matches a trailing `if VERSION`, or the keyword of `if-token NAME TOKEN`, in any case. */
 const CONDITION_WORDS = /\s(?:if\s+(?:[0-9][0-9.,]*|none|any)$|if-token(?=\s+\S+\s+\S+$))/i;
+/** The verbs that a part of a transaction (`all …`) can begin with. */
 const PART_VERBS = ['set', 'delete', 'check', 'held'];
 
 /** Each correction continues from the result of the previous ones. */
 const MISTAKES: readonly Mistake[] = [
+  // Normalizes the start of a transaction: no quotes around `all`, and one space after it.
   { correct: (line) => line.trim().replace(/^"?(all)"?\s+/i, '$1 ') },
   { reason: 'the whole line must not be in quotes', correct: withoutOuterQuotes },
   { reason: 'verbs and conditions are in lower case', correct: withLowerCase },
@@ -53,6 +56,7 @@ export function explainQuery(line: string, why: string): string {
   const spec = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
   // `lock` is both a command and a query.
   const isCommand = command !== undefined || !Object.hasOwn(QUERIES, verb);
+  // `isOfServers` marks an internal command, which clients cannot send.
   if (spec === undefined || spec.isOfServers || !isCommand) {
     return withCorrection(why, line, validateQuery);
   }
@@ -89,15 +93,18 @@ function findCorrection(
   return null;
 }
 
+/** Returns the first word in lower case, ignoring quotes; empty unless it is all letters. */
 function parseVerb(line: string): string {
   return /^\s*["']?([a-z]+)(?![^\s"'])/i.exec(line)?.[1]?.toLowerCase() ?? '';
 }
 
 /** Quotes a line as one argument of a POSIX shell. */
 function quoteForShell(line: string): string {
+  // These characters are special inside double quotes, so they need single quotes.
   return /["$`\\!]/.test(line) ? `'${line.replaceAll("'", "'\\''")}'` : `"${line}"`;
 }
 
+/** Removes a matching pair of quotes around the whole line. */
 function withoutOuterQuotes(line: string): string {
   return /^(["'])(.*)\1$/s.exec(line)?.[2] ?? line;
 }
@@ -107,10 +114,12 @@ function withLowerCase(line: string): string {
   return line.replace(/^\S+/, lower).replace(CONDITION_WORDS, lower);
 }
 
+/** Turns `set key=value` and `set key = value` into `set key value`. */
 function withoutEquals(line: string): string {
   return line.replace(/^(set\s+[^\s="]+)(?:=(?=\S+$)|\s+=\s+)/, '$1 ');
 }
 
+/** Turns words in single or typographic quotes into JSON strings. */
 function withStraightQuotes(line: string): string {
   return line.replace(/(?<=\s)['‘“„]([^'‘’“”„]*)['’”“](?=\s|$)/g, (_, text) =>
     JSON.stringify(text),
@@ -125,9 +134,11 @@ function withClosingQuote(line: string): string {
  * Quotes a trailing key or value that contains spaces, leaving any condition outside the quotes.
  */
 function withQuotedText(line: string): string {
+  // Matches everything before the last argument: the verb, and for `set` also the key.
   const start = /^(?:set\s+(?:"[^"]*"|\S+)|get|entry|keys|delete)\s+/.exec(line)?.[0];
   if (start === undefined) return line;
   const rest = line.slice(start.length);
+  // Finds a trailing `if`, `if VERSION` or `if-token …`.
   const condition = /\sif(?:\s+(?:[0-9][0-9.,]*|none|any)?$|$|-token\b)/.exec(rest);
   const end = condition?.index ?? rest.length;
   const text = rest.slice(0, end).trimEnd();

@@ -16,6 +16,7 @@ export class IncomingSnapshot<State extends NewState = NewState> {
   /** The server that sends it. */
   readonly from: Uid;
   readonly instanceNumber: number;
+  /** The new state that the parts are parsed into. */
   readonly state: State;
   /** The number of characters in all parts. */
   readonly total: number;

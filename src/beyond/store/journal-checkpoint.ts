@@ -4,6 +4,9 @@
  * A large state in one line would block the server while it is encoded, and could exceed V8's
  * maximum string length. So the first line holds the state with its large lists and records
  * emptied, and the following lines fill them in, as ordinary changes.
+ *
+ * A change uses `add` to append to a list, `set` to assign fields, and `in` to descend into a
+ * field. `isPart` marks a line after which the checkpoint continues.
  */
 import { isRecord } from '../../wire/shapes.ts';
 
@@ -26,6 +29,7 @@ export function* checkpointLines(state: object, pieceBytes: number): Generator<o
   for (const [path, value] of deferred) {
     for (const change of changesToFill(value, pieceBytes / LINES_PER_PIECE)) {
       yield { isPart: true, ...line };
+      // Wraps the change in one `in` for each key of its path.
       line = path.reduceRight((inner, key) => ({ in: { [key]: inner } }), change);
     }
   }
@@ -112,6 +116,7 @@ export function estimatedLength(value: unknown, limit: number): number {
   } else if (isRecord(value)) {
     for (const key in value) {
       if (length > limit) break;
+      // The 4 is for the key's quotes, the colon and the comma.
       length += key.length + estimatedLength(value[key], limit - length) + 4;
     }
   } else return SCALAR_LENGTH;

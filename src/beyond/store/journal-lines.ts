@@ -22,8 +22,11 @@ import { checkVersion } from '../../wire/version.ts';
 export interface RecordChange {
   /** Values that moved between fields: maps the new field name to the old one. */
   readonly move?: Record<string, string>;
+  /** Fields with a new value. */
   readonly set?: Record<string, unknown>;
+  /** Fields that were removed. */
   readonly unset?: readonly string[];
+  /** Changes inside fields that are themselves records or lists. */
   readonly in?: Record<string, StateChange>;
 }
 
@@ -203,6 +206,7 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
  */
 function parseVersion(line: Uint8Array): unknown {
   const head = String.fromCharCode(...line.subarray(0, 24));
+  // Matches a line that begins like `{"version":2,`.
   const [, version] = /^\{"version":([0-9]+),/.exec(head) ?? [];
   return version === undefined ? undefined : Number(version);
 }

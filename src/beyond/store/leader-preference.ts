@@ -43,6 +43,7 @@ export function LeaderPreference<TBase extends Constructor<MasterLeases>>(Base: 
       if (isCaughtUp) this.#handOver();
     }
 
+    /** Called after the chain has advanced by `link`, or by a catch-up if it is null. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const holder = this.chain.lease?.holder ?? null;

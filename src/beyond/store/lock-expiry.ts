@@ -113,6 +113,7 @@ export function LockExpiry<TBase extends Constructor<Store>>(Base: TBase) {
     /** Queues the `expire` command, unless it is already queued or this server may not propose. */
     protected endLock(expiry: Expiry): void {
       const update = formatExpireCommand(expiry);
+      // `line` is the queue of links. `whyNot` returns a refusal if this server may not propose.
       const isWaiting = this.line.some((link) => 'update' in link && link.update === update);
       if (isWaiting || this.whyNot() !== null) return;
       this.enqueue({ update, id: this.newLinkId() });

@@ -20,6 +20,7 @@ import { type Lock, type PairsDigest, parseSafeInteger, splitWords } from './sta
 /**
  * Valid lock and owner names. They are restricted because they appear in answers and environment
  * variables.
+ * The pattern allows visible ASCII except the double quote.
  */
 const NAME_PATTERN = /^[!#-~]{1,64}$/;
 /** Replicated state, like all validation messages of commands: see `commands.ts`. */
@@ -152,7 +153,10 @@ export function validateLockDuration(word: string): string | null {
   return `a lock is held for ${MIN_LOCK_MS} to ${MAX_LOCK_MS} ms`;
 }
 
-/** The message for a token that is not a positive integer. Replicated state: do not reword it. */
+/**
+ * The message for a token that is not a positive integer. Replicated state: do not reword it. It
+ * means: a token is the number that the `lock` command returned.
+ */
 export const INVALID_TOKEN_MESSAGE =
   'a token is the number that the answer to lock has told, like 17';
 

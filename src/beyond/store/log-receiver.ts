@@ -9,6 +9,10 @@
  * window: it requests several parts at once, and more as they arrive. It retransmits unanswered
  * requests. After a few attempts it starts over with another peer, because the first may have
  * crashed, taken a newer snapshot, or sent an invalid part.
+ *
+ * A *jump* is the catch-up of part I, which skips links; a store must never do that. The strings
+ * passed to `ignore` are the server's terminal lines. `window` is the number of datagrams that may
+ * be in flight.
  */
 
 import type { ChainState, Link } from '../../chain.ts';
@@ -76,6 +80,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
 
     /** The data to save: the log, and the downloaded prefix of a snapshot. */
     protected override get kept(): LogOnDisk {
+      // `read` is the saved log's field for an incomplete download.
       const partial = this.#download.onDisk;
       return partial === null ? super.kept : { ...super.kept, read: partial };
     }
@@ -98,6 +103,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       }
     }
 
+    /** Called after the chain has advanced by `link`, or by a catch-up if it is null. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const { instanceNumber = 0 } = this.#download.incoming ?? {};
@@ -165,8 +171,10 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
       if (outcome === null || incoming === null)
         return this.ignore('I am not waiting for this part');
       this.#progress = { ...this.#progress, lastReceivedAtMs: this.environment.clock.now() };
+      // `wrong` is the error message for an invalid snapshot. `head` is set once it is complete.
       if (outcome.wrong !== undefined) return this.#rejectSnapshot(from, outcome.wrong);
       if (outcome.head !== undefined) return this.#install(incoming, outcome.head.chain);
+      // Save whenever another `stepLength` characters have arrived.
       if (this.#download.isToSave(this.stepLength)) this.save();
       this.#requestParts(incoming);
     }
@@ -194,7 +202,7 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
         return {
           type: 'snapshot_request',
           instanceNumber: this.instanceNumber,
-          of: incoming.instanceNumber,
+          of: incoming.instanceNumber, // identifies the snapshot
           offset,
         };
       };

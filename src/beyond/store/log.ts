@@ -214,7 +214,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       for (const part of snapshot.parts) reader.add(part);
       let { chain, instanceNumber } = reader.end();
       if (instanceNumber !== snapshot.instanceNumber) throw new Error(WRONG_INSTANCE_MESSAGE);
-      state.use();
+      state.use(); // makes it the live state
       this.#snapshot = snapshot;
       this.#links = new LinkList(this.#blockLength, { blocks, links });
       for (const link of [...blocks, links].flat().slice(instanceNumber - first)) {
@@ -224,6 +224,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       }
     }
 
+    /** Called after the chain has advanced by `link`, or by a catch-up if it is null. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       if (link === null) return;
@@ -240,6 +241,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       state.use();
       this.#snapshot = snapshot;
       this.#links = new LinkList(this.#blockLength);
+      // Move straight to the snapshot's instance.
       this.jump(snapshot.instanceNumber, chain);
     }
 
@@ -285,6 +287,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
         const newBytes = this.#isFarTooLong ? this.#links.bytes - bytesBefore : 0;
         const snapshot = writer.write(Math.max(this.stepLength, 2 * newBytes));
         if (snapshot === null || this.#partialSnapshot !== null) {
+          // Save the text written so far. A snapshot that needs only one step skips this.
           this.#partialSnapshot = snapshot ?? writer.soFar;
           this.save();
         }

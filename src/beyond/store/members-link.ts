@@ -62,6 +62,7 @@ export function isMembersLink(link: object): link is MembersLink {
 }
 
 LINK_KINDS.members = { apply: applyChange };
+// Includes the membership in the chain's digest. The `mix` functions add data to a hash.
 CHAIN_EXTENSIONS.set('membership', (hash: number, { members, used, since, by }: Membership) => {
   const mixed = mixText(mixNumber(hash, since), by);
   return mixText(mixText(mixed, used.join(' ')), formatRoster(members));

@@ -1,4 +1,9 @@
-/** The rules for membership changes, as pure functions. */
+/**
+ * The rules for membership changes, as pure functions.
+ *
+ * A change can `remove` servers, make them voters (`vote`), and add non-voters that will vote later
+ * (`join`) or never (`follow`). `used` lists every server name that the cluster has ever had.
+ */
 
 import type { Uid } from '../../composable-paxos.ts';
 import type { Member, MembersLink, Roster } from './members-link.ts';

@@ -43,6 +43,7 @@ export function PeerProgress<TBase extends Constructor<ClientAnswers & CatchUp>>
 
     #receiveLevelRequest(from: Uid, message: LevelRequest): void {
       if (this.isImplausible(message)) return;
+      // `question` is the poll's id. `requestFrom` asks a peer that is ahead for missing links.
       const { instanceNumber, question } = message;
       if (instanceNumber > this.instanceNumber) this.requestFrom(from);
       this.environment.messenger.send([from], {

@@ -4,7 +4,10 @@ import { formConflictKeys, type KeyValueState } from './commands.ts';
 import { type Form, matchForm, parseSafeInteger, quoteWord } from './state-machine.ts';
 
 interface QuerySpec {
-  /** The syntax. A query with a KEY or a lock's NAME reads only that; others may read all keys. */
+  /**
+   * The syntax. A query with a KEY or a lock's NAME reads only that; others may read all keys. A
+   * trailing `?` marks an optional argument.
+   */
   readonly form: Form;
   /** Returns the answer, or null if the key or lock does not exist. */
   readonly find: (words: readonly string[], state: KeyValueState) => string | null;

@@ -30,6 +30,8 @@
  * had accepted the change, so their answers make it catch up past the change.
  *
  * The layer has no timer: each retry of the client makes the server ask its peers again.
+ *
+ * A server's *extent* is the first instance in which it has accepted nothing.
  */
 
 import type { LinkId, RequestId } from '../../chain.ts';
@@ -132,6 +134,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
       if (read === undefined || !isExpected) return this.ignore('nobody waits for that any more');
       const extents = new Map([...read.extents, [from, instanceNumber]]);
       this.#reads.set(requestId, { ...read, extents });
+      // If the peer is ahead, ask it for the missing links.
       if (instanceNumber > this.instanceNumber) this.requestFrom(from);
       this.#answerIfReady(requestId);
     }
@@ -169,7 +172,7 @@ export function QuorumReads<TBase extends Constructor<Store & CatchUp>>(Base: TB
     #answer(requestId: RequestId, read: QuorumRead): void {
       const { client, query } = read;
       this.#remove(requestId, read);
-      this.tellNewest(client, requestId, query);
+      this.tellNewest(client, requestId, query); // answers from memory
     }
 
     #dropAbandoned(): void {

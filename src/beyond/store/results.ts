@@ -16,6 +16,7 @@ export const KEY_VERSION_PATTERN = '[1-9][0-9]{0,15}(?:\\.[1-9][0-9]{0,15})?';
 const FIELD_PATTERNS = {
   version: KEY_VERSION_PATTERN,
   sum: '-?[0-9]+',
+  // Visible ASCII except the double quote.
   owner: '[!#-~]+',
   token: '[0-9]+',
   count: '[0-9]+',
@@ -27,11 +28,14 @@ const FIELD_PATTERNS = {
 
 const TEMPLATES = {
   done: 'ok',
+  /** A `set` that changed its key a second or later time in one instance, like 17.2. */
   doneAs: 'ok, as {version}',
   sum: '{sum}',
   noKey: 'there is no such key',
   changed: 'it was changed in {version}',
+  /** A `swap` found a value other than the expected one. */
   otherValue: 'it is something else by now',
+  /** An `add` found a value that is not an integer. */
   noNumber: 'what it holds is no whole number',
   tooLarge: 'the sum would be too large',
   token: 'token {token}',
@@ -39,7 +43,9 @@ const TEMPLATES = {
   notHeld: 'the lock is not held',
   /** The answer to a query. */
   heldFor: 'held by {owner}, token {token}, for {ms} ms since instance {since}',
+  /** The limit on the number of locks is reached. */
   manyLocks: '{count} locks are held already',
+  /** An `expire` came too late: the lock was renewed, or has a new holder. */
   renewed: 'renewed or taken meanwhile',
   /** A failed transaction: `why` is the result of the part that failed. */
   part: 'part {part}: {why}',
@@ -59,6 +65,7 @@ export interface Result {
   readonly data: Readonly<Partial<Record<keyof typeof FIELD_PATTERNS, string>>>;
 }
 
+/** A regular expression for each template, with a named group for each `{placeholder}`. */
 const PATTERNS = Object.entries(TEMPLATES).map(([code, text]) => {
   const pattern = text.replace(/\{(\w+)\}/g, (_, name: keyof typeof FIELD_PATTERNS) => {
     return `(?<${name}>${FIELD_PATTERNS[name]})`;

@@ -188,6 +188,7 @@ export function isSnapshot(value: unknown): value is Snapshot {
 }
 
 function encodeLine(data: unknown): string {
+  // Escapes everything outside of printable ASCII (space to `~`).
   const json = JSON.stringify(data).replaceAll(/[^ -~]/g, (unit) => {
     return `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
   });

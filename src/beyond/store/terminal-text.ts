@@ -2,6 +2,10 @@
  * The terminal text for the messages, events and links of stores and reconfiguration. Servers speak
  * in the first person. A line consists of the text `before`, optionally followed by a quoted
  * `value`.
+ *
+ * An event's text is in `words`, its colour in `mood`, and `isChatter` hides it without
+ * `--verbose`. On the wire, a server's *level* is its open instance, and its *extent* is the first
+ * instance in which it has accepted nothing.
  */
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -193,6 +197,7 @@ function formatChange({ remove, vote, join, follow, isForced }: ChangeMessage): 
   ];
   const parts = actions.filter(([, uids]) => uids.length > 0);
   const text = parts.map(([action, uids]) => `${action} ${uids.join(' ')}`).join(', ');
+  // "Level or not" means: even if the new voter has not caught up.
   return isForced ? `${text}, level or not` : text;
 }
 
@@ -206,14 +211,18 @@ function formatChunkProgress({ offset, text, total }: SnapshotChunk): string {
 
 TEXT_PROVIDERS.push({
   verbs: STORE_MESSAGE_LABELS,
+  // Messages that are hidden without `--verbose`.
   chatter: STORE_VERBOSE_MESSAGES,
+  // Messages that help a server catch up.
   tells: ['links', 'snapshot_chunk'],
+  // The events that share a line with the received message that caused them.
   consequences: {
     links: ['advance'],
     snapshot_chunk: ['snapshot'],
     accepted_id: ['count', 'chosen'],
     chosen_id: ['advance'],
   },
+  // The texts for any message, a sent one, a reply, an event and a link.
   ofMessage: describeStoreMessage,
   whenSent: describeSentStoreMessage,
   ofReply: describeStoreReply,

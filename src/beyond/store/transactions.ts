@@ -40,6 +40,7 @@ function parsePart(text: string): TransactionPart | null {
     return { line: asSetCommand(key, '', ...rest), key, isChange: false };
   }
   if (verb !== 'held') return null;
+  // `held` touches no key, so `-` is a dummy. Here `key` is the lock's name.
   return { line: asSetCommand('-', '', 'if-token', key, ...rest), key: null, isChange: false };
 }
 
@@ -53,6 +54,7 @@ export function validateTransaction(
 ): string | null {
   const keys = new Set<string | null>();
   for (const [index, part] of parts.entries()) {
+    // The message means: a part must be a `set`, `delete`, `check` or `held` command.
     if (part === null) return formatPartFailure(index, 'it is no set, delete, check or held');
     const why = keys.has(part.key) ? 'an earlier part has this key' : validateLine(part.line);
     if (why !== null) return formatPartFailure(index, why);

@@ -51,7 +51,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
     #bytes = 0;
     /** All changes since this instance are kept. */
     #firstInstance = 0;
-    /** The instance expected next. Any other one means that the server has jumped. */
+    /** The instance expected next. Any other one means that a snapshot was installed. */
     #nextInstance = 0;
     #currentChanges: Change[] = [];
     readonly #watchers = new Set<() => void>();
@@ -100,6 +100,7 @@ export function Watch<TBase extends Constructor<Store>>(Base: TBase) {
       if (this.#nextInstance === 0) this.#resetAt(this.instanceNumber);
     }
 
+    /** Collects the changes that one command has made. */
     protected override changed(changes: readonly Change[], link: UpdateLink): void {
       super.changed(changes, link);
       this.#currentChanges.push(...changes);
