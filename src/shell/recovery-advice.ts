@@ -20,6 +20,7 @@ export interface AdviceOptions extends PlainOptions {
   readonly join?: Uid | null;
 }
 
+/** Matches the files that a server keeps in its state directory, like `A.json` or `B2.ids.tmp`. */
 const SERVER_FILE = /^([A-Z][0-9]*)\.(?:json|journal|mark|ids)(?:\.tmp)?$/;
 /** The flags whose value can look like the name of a server. */
 const FLAGS_WITH_NAME_VALUE = ['--prefer', '--state-dir', '--cluster', '--trace', '--key-file'];
@@ -42,6 +43,7 @@ export function adviceToStartOver({ stateDirectory }: AdviceOptions): string[] {
 
 /** Explains how to run a new cluster beside the data of the old one. */
 export function adviceToUseNewDirectory({ stateDirectory }: AdviceOptions): string[] {
+  // Removes trailing slashes, but keeps a lone `/`.
   const base = stateDirectory.replace(/(?<=.)[\\/]+$/, '');
   return [
     'To keep the old data and begin a new cluster, stop all servers, and use a new directory:',
@@ -137,6 +139,7 @@ function selectFlags(args: readonly string[], flags: readonly string[]) {
 
 /** Tests whether the state directory shows that server `uid` had a state and has lost it. */
 function hasLostState({ stateDirectory }: AdviceOptions, uid: Uid): boolean {
+  // The `.mark` file is created with the first save, so it proves that there was a state.
   const path = join(stateDirectory, uid);
   return (
     fs.existsSync(`${path}.mark`) &&
@@ -149,6 +152,7 @@ function hasLostState({ stateDirectory }: AdviceOptions, uid: Uid): boolean {
 export function hasJsonState(path: string): boolean {
   try {
     const bytes = readRegularFile(path, fs);
+    // Such a pointer names the journal in its field `see`.
     return bytes !== null && !('see' in JSON.parse(String(bytes)));
   } catch {
     return true; // it exists, but is damaged

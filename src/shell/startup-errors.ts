@@ -2,6 +2,9 @@
  * Error messages and advice for a server that cannot start from its state, or must stop. Discarding
  * a state discards its promises, which can lose a chosen value. So the advice names harmless causes
  * first: a missing flag, the file of another server, another version.
+ *
+ * A *storage id* identifies a saved state, so that peers notice if a server has lost its disk. A
+ * state is *intact* if its checksum is valid.
  */
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -143,6 +146,7 @@ function readIntactState(
   { stateDirectory, uid }: Options,
 ): Record<string, unknown> | null {
   const state = orNullOnError(() => {
+    // Only a journal has `peek`, which reads it without changing it.
     if (file.peek !== undefined) return file.peek();
     return hasJournal(stateDirectory, uid) ? null : readJsonState(stateDirectory, uid);
   });
@@ -157,6 +161,7 @@ function describeWrongOwner(state: Record<string, unknown>, { stateDirectory }: 
 }
 
 function describeMissingFlag(state: Record<string, unknown>, options: Options): string | null {
+  // `kept` is the data that the layers save. Only a leaderless server has `instances` there.
   const { kept } = state;
   const isLeaderlessState = isRecord(kept) && isRecord(kept['instances']);
   if (isLeaderlessState && !options.isLeaderless) {

@@ -1,4 +1,9 @@
-/** A server that supports the flags of all parts, by overriding the steps of `PlainServer`. */
+/**
+ * A server that supports the flags of all parts, by overriding the steps of `PlainServer`.
+ *
+ * A *sink* consumes trace events, and `Turns` runs the server's event handlers one at a time. The
+ * *founders* are a cluster's initial voters.
+ */
 
 import type { ClientAnswers } from '../../client/answers.ts';
 import type { Messenger } from '../../environment.ts';
@@ -76,7 +81,7 @@ export class FullServer extends PlainServer<ServerOptions> {
     listenAddress: Address,
   ): Promise<ClusterMembers> {
     const joined = await this.#findMembers(file, listenAddress);
-    this.#messenger?.meet(joined.cluster);
+    this.#messenger?.meet(joined.cluster); // registers the members' addresses
     return joined;
   }
 
@@ -133,7 +138,7 @@ export class FullServer extends PlainServer<ServerOptions> {
   }
 
   protected override beforeShutdown(): void {
-    this.#httpServer?.retire();
+    this.#httpServer?.retire(); // stops listening, and lets open requests finish
   }
 
   protected override beforeExit(): void {

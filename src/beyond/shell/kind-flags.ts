@@ -1,4 +1,8 @@
-/** The flags that select a cluster's kind, shared by all programs that run servers. */
+/**
+ * The flags that select a cluster's kind, shared by all programs that run servers.
+ *
+ * A *kind* is a cluster's mode: a set of *traits*, such as leases or a journal (see `kinds.ts`).
+ */
 
 import { type Flag, MASTER_FLAG } from '../../shell/plain-options.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';

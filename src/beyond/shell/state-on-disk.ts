@@ -1,4 +1,8 @@
-/** Reads the state of a server without changing anything. */
+/**
+ * Reads the state of a server without changing anything.
+ *
+ * A journal (write-ahead log) has a *gap* if a line in its middle contains unwritten zeros.
+ */
 import * as nodeFs from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';

@@ -7,8 +7,12 @@ import { printable } from '../../trace/printable.ts';
 import { UsageError } from '../runtime/failure.ts';
 import { resolveInputPath } from '../runtime/invocation.ts';
 
-/** A shell expands none of these in quotes or in `config.ts`, nor a `~` after `--flag=`. */
+/**
+ * Matches a leading `~`, `$HOME`, `${HOME}` or `%USERPROFILE%`. A shell expands none of these in
+ * quotes or in `config.ts`, nor a `~` after `--flag=`.
+ */
 const HOME = /^(?:~|\$HOME|\$\{HOME\}|%USERPROFILE%)(?=$|[/\\])/;
+/** Matches another user's home directory, like `~alice/`. */
 const HOME_OF_USER = /^~[\w.-]+[/\\]/;
 
 /**
@@ -43,6 +47,7 @@ export function locatePath(input: string): string {
   return existsSync(fromCaller) || !existsSync(path) ? fromCaller : path;
 }
 
+/** Matches the placeholder of an option or operand that takes a path, like `<FILE>`. */
 const PATH = /<(?:file|files|dir|traces|chapters)(?:\.\.\.)?>/i;
 /** A program is a path, or a name that is looked up in PATH. */
 const PROGRAM = /<PROGRAM>/;

@@ -24,7 +24,10 @@ export type Cluster = ReadonlyMap<Uid, Address>;
 
 const MAX_SERVERS = 9;
 const MAX_PORT = 65_535;
-/** An IPv6 address may include a zone, which names its network interface: `fe80::1%eth0`. */
+/**
+ * Captures an IPv6 address in brackets or another host, and the port. An IPv6 address may include a
+ * zone, which names its network interface: `fe80::1%eth0`.
+ */
 const ADDRESS = /^(?:\[([0-9a-fA-F:.]+(?:%[A-Za-z0-9_.-]+)?)\]|([A-Za-z0-9_.-]+)):([0-9]{1,5})$/;
 const WILDCARD_HOSTS = ['0.0.0.0', '::'];
 
@@ -157,6 +160,7 @@ export function isWildcardAddress({ host }: Address): boolean {
 
 /** Parses `host:port`. Throws an `Error` if it is invalid; `subject` is that message's subject. */
 export function parseAddress(subject: string, text: unknown): Address {
+  // Tolerates a space on either side of the colon before the port.
   const normalized = typeof text === 'string' ? text.trim().replace(/\s?:\s?(?=[0-9]+$)/, ':') : '';
   const [, ipv6, name, digits] = ADDRESS.exec(normalized) ?? [];
   const host = ipv6 ?? name;

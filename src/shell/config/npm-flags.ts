@@ -69,6 +69,7 @@ function swallowedFlags(command: Command): readonly SwallowedFlag[] {
   }
   for (const [name, value] of settings) {
     if (value === 'false') continue; // inherited: npm itself writes false as an empty string
+    // npm stores `--state-dir` as `state_dir`, and `--no-color` as an empty `color`.
     const typedFlag = RENAMED[name] ?? `--${value === '' ? 'no-' : ''}${name.replaceAll('_', '-')}`;
     const isNumber = /^[0-9]+$/.test(name);
     const short = isNumber ? `-${name}` : findOption(command, `-${name}`)?.long;
@@ -96,6 +97,7 @@ function readNpmSettings(): ReadonlyMap<string, string> {
 
 function readSettingNames(file: string): readonly string[] {
   try {
+    // Matches the name at the start of each `name=value` line.
     const names = readFileSync(file, 'utf8').match(/^[ \t]*[\w-]+/gm) ?? [];
     return names.map((name) => name.trim().replaceAll('-', '_'));
   } catch {
@@ -128,6 +130,7 @@ function withFlagsRestored(args: readonly string[], flags: readonly SwallowedFla
 
 /** Returns the indexes of the arguments that fit the flag best. */
 function candidatesFor(flag: SwallowedFlag, args: readonly string[]): readonly number[] {
+  // A number like `0.2`, or a range like `0-50`.
   const isNumber = (arg: string) => /^[0-9.]+(?:-[0-9]+)?$/.test(arg);
   const isServer = (arg: string) => UID.test(arg.toUpperCase());
   const isWord = (arg: string) => !isNumber(arg) && !isServer(arg);
@@ -144,6 +147,7 @@ function candidatesFor(flag: SwallowedFlag, args: readonly string[]): readonly n
   return best.length > 1 && tests[0] === isServer ? best.slice(1) : best;
 }
 
+/** Returns the name of a flag's value in capitals: FILE for `--cluster <FILE>`. */
 function placeholderOf({ option }: SwallowedFlag): string {
   return /<(.+?)(?:\.\.\.)?>/.exec(option?.flags ?? '')?.[1]?.toUpperCase() ?? '';
 }

@@ -55,6 +55,7 @@ export function findOption(command: Command, flag: string): Option | undefined {
 
 /** Whether a word is meant as a flag. `-` and negative numbers are values. */
 function looksLikeFlag(word: string): boolean {
+  // The second pattern matches a lone `-`, and numbers like `-5`, `-.5` or `-1e3`.
   return DASHES.test(word) && !/^-(?:\d*\.?\d+(?:e[+-]?\d+)?)?$/.test(word);
 }
 
@@ -64,6 +65,7 @@ function looksLikeFlag(word: string): boolean {
  * the command has no room for them as operands.
  */
 export function fixFlagSpelling(command: Command, args: readonly string[]): readonly string[] {
+  // Drops the lone `=` of `--flag = value`.
   const rest = args.filter((arg, index) => arg !== '=' || !args[index - 1]?.startsWith('--'));
   const fixed: string[] = [];
   let operandsLeft = maxOperands(command);
@@ -71,6 +73,7 @@ export function fixFlagSpelling(command: Command, args: readonly string[]): read
     if (word === '--') return [...fixed, word, ...rest];
     const isOperand = !looksLikeFlag(word.trim()) && operandsLeft-- > 0;
     if (!isOperand && word.trim() === '') continue;
+    // Splits `flag=value` or `flag value`.
     const [, typed = '', value = ''] = /^([^\s=]*)[\s=]*(.*)$/s.exec(word.trim()) ?? [];
     const option = isOperand ? undefined : guessOption(command, typed);
     const flag = typed === option?.short ? typed : option?.long;
@@ -86,6 +89,7 @@ function guessOption(command: Command, typed: string): Option | undefined {
   const flags = optionsOf(command).flatMap(({ long }) => long ?? []);
   if (!DASHES.test(typed)) return findOption(command, `--${typed}`);
   const long = `--${typed.replace(DASHES, '')}`;
+  // A prefix of at least three letters may stand for a flag, if it is unambiguous.
   const [completed, second] = flags.filter((flag) => long.length > 4 && flag.startsWith(long));
   const intended = closestName(long, flags) ?? (second === undefined ? completed : undefined);
   return findOption(command, typed) ?? findOption(command, intended ?? long.slice(1));

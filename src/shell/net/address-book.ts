@@ -42,7 +42,7 @@ export const MIN_LOOKUP_BACKOFF_MS = 1_000;
 export const MAX_LOOKUP_BACKOFF_MS = 60_000;
 /** A running server sends messages more often than this. */
 export const SILENT_AFTER_MS = 15_000;
-/** The minimum interval between lookups that `doubt` triggers. */
+/** The minimum interval between lookups that a message from an unknown address triggers. */
 export const MIN_REFRESH_INTERVAL_MS = 5_000;
 
 interface Entry {
@@ -62,6 +62,7 @@ export class AddressBook {
   readonly #entries = new Map<Uid, Entry>();
   readonly #options: AddressBookOptions;
   readonly #lookup: Lookup;
+  /** The server at each `host:port`. */
   #owners: ReadonlyMap<string, Uid> = new Map();
   #lastRefreshAtMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;

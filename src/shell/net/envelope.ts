@@ -42,7 +42,7 @@ export function createSharedKey(bytes: Uint8Array): KeyObject {
   return createSecretKey(bytes);
 }
 
-/** Whether a name has the form that `sealer` generates for clients. */
+/** Whether a name has the form that `createEnvelope` generates for clients: 16 hex digits. */
 export function isClientName(name: string): boolean {
   return /^[0-9a-f]{16}$/.test(name);
 }

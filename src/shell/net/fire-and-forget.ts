@@ -78,6 +78,7 @@ async function sendAuthenticated(
   body: Uint8Array,
   { uid, key }: ServerCredentials,
 ): Promise<void> {
+  // The envelope adds an HMAC (`seal`) and verifies one (`open`).
   const envelope = createEnvelope(key);
   const handshake = waitForHandshake(socket, envelope, uid);
   socket.send(envelope.seal(uid, body));
@@ -94,6 +95,7 @@ async function waitForHandshake(
   try {
     for await (const [bytes] of on(socket, 'message', { signal })) {
       const opened = envelope.open(bytes, (name) => name === uid);
+      // `answers` are the datagrams that complete the handshake.
       if ('answers' in opened && opened.answers.length > 0) return opened.answers;
     }
   } catch (error) {

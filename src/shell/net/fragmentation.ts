@@ -152,6 +152,7 @@ export class Fragmenter {
       const whole = addFragment(peer, number, view.getUint16(5), view.getUint16(7), fragment);
       return { whole, answer: null };
     }
+    // This is an acknowledgement, whose number field holds the length of the probe.
     if (number >= peer.maxAckedBytes || now >= peer.maxAckedAtMs + PROBE_RESULT_TTL_MS) {
       peer.maxAckedBytes = number;
       peer.maxAckedAtMs = now;

@@ -116,6 +116,7 @@ export class HmacEnvelope implements Envelope {
     if (header.to !== this.#name) return { rejected: 'it is sealed for another receiver' };
     if (!isAllowedSender(from))
       return { rejected: 'its authenticated sender does not match its source address' };
+    // `answers` are datagrams that the caller must send back; nothing is delivered.
     if (header.receiverSession !== this.#session)
       return { answers: [this.#buildHandshake(header)] };
 

@@ -29,6 +29,7 @@ export function loadSharedKey(file: string | undefined, env = process.env): KeyO
   const text = env['PAXOS_KEY'];
   if (file !== undefined) return readKey(`the key file ${file}`, () => readSecretFile(file));
   if (text === undefined) return null;
+  // The value looks like a path if it starts with `~/`, or names an existing file.
   if (/^~[/\\]/.test(text) || existsSync(text)) {
     const advice = 'to read the key from a file, use --key-file';
     console.error(`warning: PAXOS_KEY looks like a path, but is used as the key itself; ${advice}`);
@@ -48,6 +49,7 @@ export function describeInvisibleCharacters(key: Uint8Array): string | null {
   } catch {
     return null; // random bytes
   }
+  // Only printable ASCII and whitespace count as text.
   if (!/^[ -~\s]+$/.test(text)) return null;
   if (hasByteOrderMark(key)) return 'a byte order mark';
   return text === text.trim() ? null : 'leading or trailing white space';

@@ -1,7 +1,9 @@
 /**
  * Connects the storage id check (`trouble/storage-ids.ts`) to real datagrams.
  *
- * Claims travel at the end of every message. Two short datagrams, which are not JSON, add to that:
+ * A *storage id* is a random id of a server's saved state, by which peers notice a lost disk. A
+ * *claim* lists the sender's id and those that it has recorded for its peers. Claims travel at the
+ * end of every message. Two short datagrams, which are not JSON, add to that:
  *
  *   - A *query* (the byte 4) asks "have you recorded a state for me?". A server without a state
  *     sends it when it starts, so that it is refused at once and not only when it first votes.
@@ -59,6 +61,7 @@ export function isStorageIdQuery(datagram: Uint8Array): boolean {
 
 export class StorageIdExchange implements PeerCheck {
   readonly #options: ExchangeOptions;
+  /** This server's latest claim and its encoding, cached. */
   #encoded: { readonly claim: Claim; readonly text: string } | null = null;
   /** The latest claim of each peer. Comparing its bytes is cheaper than parsing them again. */
   readonly #decoded = new Map<Uid, { readonly bytes: Buffer; readonly claim: Claim | null }>();
@@ -149,6 +152,7 @@ export class StorageIdExchange implements PeerCheck {
     this.#options.send(to, Buffer.concat([head, tail]));
   }
 
+  /** Handles a conflict about the id of server `uid`, which is the sender or a third server. */
   #report(from: Uid, { uid }: Conflict): void {
     if (uid === from) this.#sendReply(from);
     else if (uid !== null) this.#options.onDisagreement(from, uid);

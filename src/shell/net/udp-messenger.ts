@@ -6,6 +6,10 @@
  * A datagram's HMAC or, without a key, its source address identifies the peer. Any other sender is
  * a client, and may only send client messages. A datagram between servers names the sender's
  * cluster, and is rejected if that cluster is a different one.
+ *
+ * `Turns` runs each event handler as one *turn*, and traces its events. The transport's `book` is
+ * its address book. A *probe* is a small datagram that newer peers acknowledge (see
+ * `fragmentation.ts`).
  */
 
 import type { KeyObject } from 'node:crypto';
@@ -155,7 +159,9 @@ export class UdpMessenger implements Messenger {
       envelope: createEnvelope(options.protection?.key ?? null, uid),
       isLoopbackOnly: this.#isLoopbackOnly,
       after: turns.after.bind(turns),
+      // Called with the result of each DNS lookup.
       tell: (result) => turns.run(() => this.#traceLookup(result)),
+      // Called when a peer sends a fragment or a probe, which reveals its minimum version.
       heardParts: (peer) => {
         if (!this.#peerVersions.has(peer))
           this.#peerVersions.set(peer, FIRST_VERSION_WITH_FRAGMENTS);
@@ -185,6 +191,7 @@ export class UdpMessenger implements Messenger {
     const messenger = new this(uid, cluster, listenAddresses, turns, options);
     const transport = messenger.transport;
     await transport.openSockets();
+    // `whyNot` returns the reason if the socket could not be bound.
     const why =
       listenAddresses[0] === undefined
         ? 'no address to listen on'
@@ -267,12 +274,14 @@ export class UdpMessenger implements Messenger {
     this.#isClosed = true;
   }
 
+  /** Returns whether this system can send an accept message with this link. */
   canCarry(link: Link): boolean {
     if (this.#isLoopbackOnly) return true;
     const { longestBytes: maxBytes } = this.transport;
     return maxBytes >= MAX_DATAGRAM_BYTES || isShortEnough(link, maxBytes);
   }
 
+  /** Returns the members whose protocol version is known to be below `minVersion`. */
   olderThan(minVersion: number): readonly Uid[] {
     const members = this.#members;
     const older = [...this.#peerVersions].filter(([, version]) => version < minVersion);
@@ -352,8 +361,8 @@ export class UdpMessenger implements Messenger {
 
   /** Records the sender of a server-to-server message. `peer` is null if it is unknown. */
   protected recordSender(peer: Uid | null, body: Uint8Array): void {
-    if (peer === null) return this.transport.book.doubt(); // a server may have moved
-    this.transport.book.heard(peer);
+    if (peer === null) return this.transport.book.doubt(); // resolves the names again
+    this.transport.book.heard(peer); // confirms the peer's address
     this.#peerVersions.set(peer, protocolVersionOf(body));
   }
 
@@ -386,11 +395,13 @@ export class UdpMessenger implements Messenger {
     if (source.port === 0) {
       return this.#reject(formatAddress(source), 'cannot reply to source port 0');
     }
+    // `open` authenticates and reassembles. It returns null if there is nothing to deliver yet.
     const arrival = this.transport.open(bytes, source);
     if (arrival === null) return;
     if ('rejected' in arrival) return this.#reject(arrival.source, arrival.rejected);
     const { peer, body } = arrival;
     if (peer !== null && this.#peerCheck?.receiveControl(peer, body)) return;
+    // Only a starting server sends this query, and this one is not in our cluster.
     if (isStorageIdQuery(body)) return this.onOtherCluster(arrival.source);
     this.#deliverOrQueue(arrival);
   }
@@ -464,7 +475,7 @@ export class UdpMessenger implements Messenger {
   }
 }
 
-/** Whether an authenticated accept message with this link fits into `longestBytes`. */
+/** Whether an authenticated accept message with this link fits into `maxBytes`. */
 export function isShortEnough(link: Link, maxBytes: number): boolean {
   const maxValueBytes = maxBytes - ACCEPT_OVERHEAD_BYTES;
   if ('batch' in link) return encodedBytes(link.batch) <= maxValueBytes;

@@ -74,6 +74,7 @@ export class UdpTransport {
   constructor(servers: Cluster, options: TransportOptions) {
     this.#options = options;
     const now = () => performance.now();
+    // The address book calls `tell` after a DNS lookup, which may need another IP family.
     const onLookup: AddressBookOptions['tell'] = (result) => {
       options.tell(result);
       void this.openSockets();
@@ -143,6 +144,7 @@ export class UdpTransport {
 
   /** Sends a message to the `client` address of an `Arrival`. */
   answer(client: ClientAddress, body: Uint8Array, onError: OnSendError = () => {}): void {
+    // A client is `host:port`, followed by `/name` if it is authenticated.
     const [address = '', name = ''] = client.split('/');
     const sendDatagram = (datagram: Uint8Array, onDatagramError: OnSendError = () => {}) =>
       this.#sendTo(
@@ -168,6 +170,7 @@ export class UdpTransport {
       return book.has(name) || (owner === null && isClientName(name));
     });
     if ('rejected' in opened) return { source, ...opened };
+    // `answers` are handshake datagrams to send back.
     if ('answers' in opened) {
       // Send errors are ignored: the next datagram triggers the handshake again.
       for (const answer of opened.answers) this.#sendTo(from, answer, () => {});
@@ -183,6 +186,7 @@ export class UdpTransport {
     const { body, peer, client } = arrival;
     const hasClients = this.#options.own !== undefined;
     if (peer === null && !(hasClients && isFragmentationDatagram(body))) return arrival;
+    // `whole` is the complete message, if any. `answer` acknowledges a probe of the path's MTU.
     const { whole, answer } =
       peer === null
         ? this.#clientFragmenter.join(client, body)

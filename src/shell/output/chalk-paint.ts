@@ -26,11 +26,13 @@ const HUES: readonly Hue[] = [
 export function chalkPaint(uids: readonly Uid[]): Paint {
   const hues = new Map([...uids].sort().map((uid, index) => [uid, HUES[index % HUES.length]]));
   return {
+    // `tag` is the printing server's name, and `id` is text that belongs to a proposer.
     tag: (uid, text) => chalk.white.bgHex(hues.get(uid)?.background ?? '#444444').bold(text),
     id: (uid, text) => {
       const hue = hues.get(uid);
       return hue === undefined ? text : chalk.hex(hue.text)(text);
     },
+    // Problems, reached quorums, and events that came too late to matter.
     trouble: (text) => chalk.red(text),
     quorum: (text) => chalk.bold(text),
     dim: (text) => chalk.dim(text),

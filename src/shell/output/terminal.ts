@@ -38,6 +38,7 @@ export function createTerminalSink(
 ): Sink {
   const paint = wantsColour(options) ? chalkPaint(uids) : plainPaint;
   const { isVerbose: verbose, time } = options;
+  // `QuietLines` formats the events, and hides repeated retransmissions.
   return new QuietLines({ uids, verbose, time, paint, write: (line) => lines.write(line) });
 }
 

@@ -1,4 +1,9 @@
-/** `--trace FILE`: one line of JSON for each event, for the checker and for the diagram. */
+/**
+ * `--trace FILE`: one line of JSON for each event, for the checker and for the diagram.
+ *
+ * A *turn* is one run of an event handler. A new file begins with a `resume` event, which contains
+ * the server's state.
+ */
 import {
   closeSync,
   existsSync,
@@ -35,6 +40,7 @@ export function appendCrashEvent(path: string, server: Uid, nowMs: number): void
   if (last === null || ['stop', 'fail', 'crash'].includes(last.event)) return;
   const trace = new TraceFile(path);
   const at = Math.max(nowMs, last.at);
+  // `where: 'now'` is a crash outside a simulation, and `lost: null` means no power cut.
   trace.show({ at, server, turn: last.turn + 1, event: 'crash', where: 'now', lost: null });
   trace.close();
 }

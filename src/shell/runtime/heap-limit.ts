@@ -28,6 +28,7 @@ export interface ProcessLimits {
 /** Returns the bytes that the old space can reach before V8 or the system ends the process. */
 export function oldSpaceBytes({ flags, heapBytes, systemBytes } = readProcessLimits()): number {
   const flagValue = (name: string): number => {
+    // Node accepts `-` or `_` in a flag's name, and `=` or a space before its value.
     const pattern = new RegExp(`--${name.replaceAll('-', '[-_]')}[= ]"?([0-9.]+)`, 'g');
     return Number([...flags.matchAll(pattern)].at(-1)?.[1] ?? 0);
   };

@@ -14,6 +14,7 @@ const MAX_ECHOED_LENGTH = 200;
 /** Rewrites the checkout commands in a text to `npx multi-paxos`, if the package is installed. */
 export function adaptCommands(text: string): string {
   if (!IS_INSTALLED) return text;
+  // Rewrites `npm start`, then `node --import tsx X.ts` and `npm run X`, then the usage line.
   return text
     .replaceAll(/npm start(?: --(?= |$))?/g, `${COMMAND} start`)
     .replaceAll(/node --import tsx (\w+)\.ts|npm run (?:--silent )?([\w-]+)(?: --)?/g, toNpxCommand)
@@ -65,7 +66,9 @@ export function commandLine(name: string, args: readonly string[]): string {
 
 /** Quotes a word for a shell, if it needs quotes. Prefers double quotes, which Windows knows. */
 export function shellQuote(word: string): string {
+  // Letters, digits and this punctuation are safe without quotes.
   if (/^[\p{L}\p{N}_@%+=:,./…-]+$/u.test(word)) return word;
+  // These characters are special inside double quotes, so they need single quotes.
   return /["$`\\!]/.test(word) ? `'${word.replaceAll("'", "'\\''")}'` : `"${word}"`;
 }
 

@@ -123,10 +123,13 @@ function lineOfFirst(token: string, bytes: Uint8Array): string {
   return `line ${before.split(/\r\n?|\n/).length}`;
 }
 
+/** A JSON string, including its escapes. */
 const STRING = /"(?:[^"\\\n]|\\.)*"/;
+/** A line comment or a block comment, as in JavaScript. */
 const COMMENT = /\/\/.*|\/\*[\s\S]*?\*\//;
 /** Unicode spaces, which often come with text that was copied from a web page. */
 const UNICODE_SPACE = /[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/;
+/** A comma directly before a closing brace or bracket. */
 const TRAILING_COMMA = /,(?=\s*[}\]])/;
 const anyOf = (...parts: readonly RegExp[]) =>
   new RegExp(parts.map(({ source }) => source).join('|'), 'g');
@@ -161,6 +164,7 @@ export function parseJson(text: string): unknown {
   if (isCommaMissing && /^\s/.test(strict.slice(before.length))) {
     throw syntaxError(before.length, 'a comma is missing after an entry');
   }
+  // The error is at a single or typographic quote, or at an unquoted word.
   if (/^['“”„‘’a-z]/i.test(strict.slice(errorAt))) {
     throw syntaxError(
       errorAt,
@@ -208,6 +212,7 @@ export function lineOfKey(text: string, key: string): number {
 
 /** How `JSON.parse` describes the place of an error, which may span lines. */
 const EXCERPT = /(?: in JSON)? at position.*|, (?:\.\.\.)?".*"(?:\.\.\.)? is not valid JSON$/s;
+/** Matches an object key (captured), any other string (so that it is skipped), or a brace. */
 const KEYS_AND_BRACES = /("(?:[^"\\]|\\.)*")\s*:|"(?:[^"\\]|\\.)*"|[{}]/g;
 
 /** Throws if an object has a duplicate key. `JSON.parse` would silently keep the last value. */

@@ -9,6 +9,8 @@
  * When a server has migrated to a journal, the file becomes a stub that points to the
  * journal. Releases before version 1.0 do not know journals. If the file were missing, they would
  * start with no promises; the stub makes them refuse to start.
+ *
+ * A separate *marker file*, created by `mark`, records that a state has existed.
  */
 
 import { createHash } from 'node:crypto';
@@ -31,7 +33,9 @@ const CHECKSUM_DIGITS = 16;
 
 export class JsonStateFile implements StateFile {
   readonly path: string;
+  /** The file that this one migrates from: never any. */
   readonly takesOver = null;
+  /** Whether the loaded state was verified by a checksum. */
   isIntact = false;
   readonly #uid: Uid;
   readonly #directory: StateDirectory;
@@ -98,6 +102,7 @@ export class JsonStateFile implements StateFile {
   /** Does nothing: a JSON file never replaces a journal. */
   settle(): void {}
 
+  /** Saves an initial state for `--rejoin`. Throws a `Failure` if a state still exists. */
   saveAsLost(members: readonly Uid[]): void {
     if (this.isThere) this.#directory.checkLost(this.path);
     this.#directory.checkLost(this.#journalPath);

@@ -2,6 +2,9 @@
  * The file `<uid>.ids`, in which a server keeps its storage id and those of its peers
  * (`trouble/storage-ids.ts`). They are not in the state file, because earlier releases refuse a
  * state with unknown fields, and a server must be able to go back to one of them.
+ *
+ * A *storage id* is a random id of a saved state, by which peers notice a lost disk. The *marker*
+ * is the file `<uid>.mark`, which records that a state has existed.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -23,8 +26,11 @@ import { StateDirectory, withFileErrors } from './state-directory.ts';
 const isIdRecord = isObjectOf({
   id: isStringMatching(new RegExp(`^${STORAGE_ID}$`)),
   hasState: isBoolean,
+  /** Whether peers may know this server without its id, because it voted before it had one. */
   predatesId: isBoolean,
+  /** The peers that this server has heard without a storage id. */
   olderPeers: isListOf(isUid),
+  /** The id that is recorded for each peer. */
   peers: isTableOf(isStringMatching(new RegExp(`^(?:${STORAGE_ID}|${UNKNOWN_ID})$`))),
 });
 

@@ -30,6 +30,7 @@ export class AsyncClient {
     network.listen((from, reply) => this.#session.receive(from, reply));
   }
 
+  /** Sends a request, and retries until it is answered, is refused or times out. */
   ask(request: SessionRequest, options: Options): Promise<Outcome> {
     return new Promise((resolve) => this.#session.inquire(request, options, resolve));
   }

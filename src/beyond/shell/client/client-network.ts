@@ -2,6 +2,8 @@
  * The network layer of a client that waits for replies. A datagram is accepted only if it comes
  * from a server (judged by its HMAC or, without a key, by its source address), is a valid reply,
  * and answers a pending request. All other datagrams are ignored and counted.
+ *
+ * The transport's `book` is its address book, which resolves the servers' host names.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -59,6 +61,7 @@ export class ClientNetwork {
       envelope,
       lookup,
       after,
+      // Called with the result of each DNS lookup.
       tell: ({ address, why }) => {
         if (address === null) this.#lookupError = why;
         log(why);
@@ -120,7 +123,7 @@ export class ClientNetwork {
       this.#askForMembers();
       await pause(MEMBERS_RETRY_MS);
     }
-    return this.#transport.book.placeOf(uid);
+    return this.#transport.book.placeOf(uid); // the host and port, unresolved
   }
 
   /** Asks all known servers for the membership, to find a server that the cluster file lacks. */
@@ -132,6 +135,7 @@ export class ClientNetwork {
     for (const [uid, { address }] of Object.entries(members)) {
       if (address === null) continue;
       const { host, port } = splitAddress(address);
+      // Adds the server to the address book, or updates its address.
       this.#transport.book.meet(uid, { host: canonicalHost(host), port });
       if (!this.uids.includes(uid)) this.uids.push(uid);
     }
@@ -143,6 +147,7 @@ export class ClientNetwork {
   }
 
   #receive(bytes: Uint8Array, source: Address): void {
+    // `open` authenticates and reassembles. It returns null if there is nothing to deliver yet.
     const arrival = this.#transport.open(bytes, source);
     if (arrival === null) return;
     const { source: from } = arrival;
@@ -154,7 +159,7 @@ export class ClientNetwork {
     const { message } = decoded;
     if (!isReply(message)) return this.#ignore(`${peer}: ${message.type} is not a reply`);
 
-    this.#transport.book.heard(peer);
+    this.#transport.book.heard(peer); // confirms the peer's address
     if (message.type === 'members_report') this.#addMembers(message);
     if (message.requestId === this.#requestId) return;
     const isHandled = [...this.#listeners].some((listener) => listener(peer, message));
