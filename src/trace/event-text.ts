@@ -1,4 +1,11 @@
-/** The terminal texts for trace events. `line.ts` lays them out. */
+/**
+ * The terminal texts for trace events. `line.ts` lays them out.
+ *
+ * `wire/decisions.ts` and `wire/events.ts` define the events. In a line's content, `words` is the
+ * explanation, made of the text `before`, a quoted `value` and the text `after`. `mood` is its
+ * colour, and `isChatter` hides the line without `--verbose`. Parts II and III register their own
+ * texts as *text providers*.
+ */
 import { isLease, isUpdate, type Link } from '../chain.ts';
 import { NOT_CHOSEN_YET } from '../client/forwarding.ts';
 import { quorumOf } from '../composable-paxos.ts';
@@ -35,6 +42,7 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
           'with a new state: nothing promised yet',
         );
       }
+      // `votesFrom` is null while a server that lost its state may not vote.
       if (votesFrom === null && instanceNumber === 1) {
         return instanceLineContent('start', { instanceNumber }, 'my state is lost');
       }
@@ -80,6 +88,8 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
       }),
     count: describeCount,
     lead(event) {
+      // `bound` is a previously accepted value that the proposer must finish. A master counts no
+      // promises.
       const { count, servers, bound } = event;
       if (count === 0) {
         return instanceLineContent(
@@ -198,6 +208,7 @@ const EVENT_FORMATTERS: { readonly [Name in TraceEvent['event']]?: EventFormatte
     },
   };
 
+/** The text for each kind of disk loss in a crash. */
 const CRASH_TEXTS = {
   'no power cut': 'memory is lost, the disk is kept',
   nothing: 'power cut: memory lost, disk kept',
@@ -262,6 +273,7 @@ function describeIgnore(event: EventOf<'ignore'>, cause: DecisionCause): LineCon
     mood: 'dim',
   } as const;
   if (!isCatchUpMessage(cause)) return content;
+  // `first` is the instance of the first link in a `links` message.
   const isEarly = 'first' in cause && Number(cause.first) > event.instanceNumber;
   const before = `${isEarly ? 'early' : 'late'}: ${event.why}`;
   return { ...content, words: { before }, isChatter: false };
@@ -269,6 +281,7 @@ function describeIgnore(event: EventOf<'ignore'>, cause: DecisionCause): LineCon
 
 /** Returns whether this message brings a lagging server up to date. */
 function isCatchUpMessage({ type }: Message): boolean {
+  // `tells` lists the catch-up messages of parts II and III.
   return type === 'catchup' || TEXT_PROVIDERS.some(({ tells }) => tells?.includes(type));
 }
 
@@ -278,6 +291,7 @@ function formatIgnoreReason(
   message: LineContent,
 ): string {
   const instanceNumber = message.instanceNumber ?? open;
+  // Answers to polls report another instance on purpose. `so far` answers a quorum read.
   const isPolled = message.verb === VERBS.rejoin_answer || message.verb === 'so far';
   if (message.isChatter || isPolled) return why;
   if (instanceNumber > open) return `I am behind: my open instance is #${open}`;

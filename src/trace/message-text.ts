@@ -1,4 +1,10 @@
-/** The terminal texts for messages, at the sender and at the receiver. */
+/**
+ * The terminal texts for messages, at the sender and at the receiver.
+ *
+ * In a line's content, `words` is the explanation, made of the text `before`, a quoted `value` and
+ * the text `after`. `mood` is its colour, and `isChatter` hides the line without `--verbose`. Parts
+ * II and III register their own texts as *text providers*.
+ */
 import type {} from '../client/messages.ts'; // declares the messages that it handles
 import type { Message, PeerMessage, Reply } from '../messages.ts';
 import type {} from '../trouble/rejoin-strategy.ts'; // declares the messages that it handles
@@ -96,10 +102,12 @@ export function replyContent(message: Reply): LineContent {
     format?.(message, false) ?? queryTextProviders(({ ofReply }) => ofReply?.(message)) ?? {},
   );
   const content = { ...messageContent(message), words };
+  // A leaderless server replies with a version, which must not be shown as an instance.
   const isVersion = 'isVersion' in message && message.isVersion === true;
   return isVersion ? { ...content, instanceNumber: null } : content;
 }
 
+/** Describes the accepted value that a promise reports, after `prefix`. */
 export function lastAcceptedText(
   prefix: string,
   message: Extract<Message, { type: 'promise' }>,
@@ -120,14 +128,17 @@ const VERBOSE_ONLY: ReadonlySet<Message['type']> = new Set(['catchup', 'status',
 
 function isVerboseOnly(message: Message): boolean {
   const { type } = message;
+  // `chatter` lists a provider's routine messages.
   const isRegistered = TEXT_PROVIDERS.some(({ chatter }) => chatter?.includes(type));
   return VERBOSE_ONLY.has(type) || isPoll(message) || isRegistered;
 }
 
+/** Returns whether servers send this message periodically. */
 function isPoll({ type }: Message): boolean {
   return type === 'sync_request' || TEXT_PROVIDERS.some(({ polls }) => polls?.includes(type));
 }
 
+/** The display names of messages, where they differ from the message type. */
 export const VERBS: Partial<Record<Message['type'], string>> = {
   catchup: 'catch-up',
   sync_request: 'sync',

@@ -3,6 +3,8 @@
  * for as long as it takes. Its terminal shows the first retransmission, names the servers that have
  * not answered, and stays quiet until something changes. Traces and stories show every
  * retransmission.
+ *
+ * A *turn* is one run of an event handler. Its events are shown or hidden together.
  */
 import type { Uid } from '../composable-paxos.ts';
 import type { Message } from '../messages.ts';
@@ -22,7 +24,7 @@ const ANSWERS: Readonly<Record<string, readonly string[]>> = {
 const RETRANSMITTED_TYPES = new Set(Object.entries(ANSWERS).flat(2));
 /** A turn that has only these events has changed nothing. */
 const ROUTINE_EVENTS = new Set('timer promise accept count heard ignore refuse lost'.split(' '));
-/** The messages and events of servers that overtake each other, but are too few for a quorum. */
+/** The messages and events of duelling proposers that are too few for a quorum. */
 const DUEL_STEPS = new Set('prepare promise nack refused backoff save'.split(' '));
 /** A message is shown when it is new, and at its first retransmission. */
 const MAX_TIMES_SHOWN = 2;
@@ -116,6 +118,7 @@ export class QuietLines {
     const missing = to.filter((uid) => !hasAnswered(uid));
     if (missing.length === 0) return;
     this.#missing = new Set(missing);
+    // Turns `A, B, C` into `A, B and C`.
     const names = missing.join(', ').replace(/, (?=\w+$)/, ' and ');
     this.#showQuorumLine(event, `none: no answer from ${names}; I keep asking`, 'trouble');
   }
@@ -129,12 +132,14 @@ export class QuietLines {
 
   #showQuorumLine(event: TraceEvent, before: string, mood: LineTone): void {
     this.#release();
+    // Prints a line of its own, with the text `before` in the colour `mood`.
     this.#lines.say(event, lineContent('quorum', { words: { before }, mood }));
   }
 }
 
 /** Returns a key for the message of this sender and type in the same round as `message`. */
 function keyOf(sender: Uid | null, type: string, message: Message): string {
+  // A rejoin request and its answers share a unique id, `question`.
   if ('question' in message) return `${sender} ${type} ${message.question}`;
   const instance = 'instanceNumber' in message ? message.instanceNumber : '';
   const id = 'proposalId' in message ? formatId(message.proposalId) : '';
@@ -143,6 +148,7 @@ function keyOf(sender: Uid | null, type: string, message: Message): string {
 
 function provesQuorum(event: TraceEvent): boolean {
   if (event.event === 'lead') return event.count > 0; // a master leads without asking
+  // A rejoining server starts `waiting` once a quorum has answered it.
   if (event.event === 'rejoin') return event.what === 'waiting';
   return event.event === 'chosen';
 }

@@ -44,6 +44,7 @@ const EVENTS: { readonly [Name in TraceEvent['event']]: Fields } = {
  */
 export function validateTraceEvent(line: unknown): string | null {
   if (!isRecord(line)) return 'it is not an object';
+  // Every event has a time, a server, and a turn: the number of the handler run that emitted it.
   const { at, server, turn, event, ...fields } = line;
   if (!isMs(at)) return 'the timestamp "at" is not a number of milliseconds';
   if (!isUid(server, ANY_UID)) return '"server" is not a server name';

@@ -4,6 +4,8 @@
  * The version is in the event that begins a run, not in a file header, because a server appends to
  * the same file after an upgrade. Format 1 has no version field. Format 2 adds it, and more events.
  * Format 3 adds forwarded values.
+ *
+ * The *preview* format is that of the release before format 1: see `preview-events.ts`.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { encodeTraceEvent, TRACE_VERSION } from '../../trace/encode.ts';

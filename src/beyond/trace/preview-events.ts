@@ -36,12 +36,14 @@ export function upgradePreviewEvent(line: Line, uids: readonly Uid[]): Line {
     const digest = digestOf(chainOf(chainFields as unknown as ServerState));
     return { ...fields, event, chain: line['link'] === null ? chain : null, digest };
   }
+  // `lost` is what a power cut destroyed on disk. The preview did not record that.
   if (event === 'crash') return { lost: null, ...line };
   return isRecord(message) ? { ...line, message: upgradeMessage(message) } : line;
 }
 
 function parseState(state: unknown, uids: readonly Uid[]): ServerState | null {
   if (!isRecord(state)) return null;
+  // The preview had no rejoin, so every server voted from instance 1 on.
   const fullState = { members: uids, votesFrom: 1, ...state };
   return validateStateFields(fullState, ANY_UID) === null
     ? (fullState as unknown as ServerState)
