@@ -9,6 +9,10 @@
  * its id, a `p` if it predates that id followed by its older peers, and the ids of its peers. Each
  * character then becomes six bits, with a space for 0 and a tab for 1. One more bit follows: a
  * space if the sender has a state.
+ *
+ * A *storage id* is a random id of a server's saved state, by which peers notice a lost disk. A
+ * state *predates* its id if it voted before it had one, and *older peers* are those that were
+ * heard without an id.
  */
 import { type Claim, UNKNOWN_ID } from '../trouble/storage-ids.ts';
 
@@ -18,10 +22,11 @@ const SPACE = 0x20;
 const TAB = 0x09;
 const NEWLINE = 0x0a;
 
-/** The pattern of an id that a server can have. */
+/** The pattern of an id: eight hex digits, or `r` and an instance number after a rejoin. */
 export const STORAGE_ID = '(?:[0-9a-f]{8}|r[1-9][0-9]{0,15})';
 const NAME = '[A-Z][0-9]{0,4}';
 const PEER = `${NAME}=(?:${STORAGE_ID}|${UNKNOWN_ID})`;
+/** Captures the name, the id, the `p` flag, the older peers, and the list of `,NAME=ID` entries. */
 const CLAIM = new RegExp(`^(${NAME}),(${STORAGE_ID}?),(p?)((?:${NAME}){0,9})((?:,${PEER}){0,9})$`);
 
 /** Returns the white space that stands for a claim. */

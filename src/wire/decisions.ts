@@ -57,6 +57,7 @@ const isChain: Shape<ChainState> = (value, uids): value is ChainState => {
 };
 const isState: Shape<ServerState> = (value, uids): value is ServerState =>
   isRecord(value) && validateStateFields(value, uids) === null;
+/** Validates a prepare or accept message. */
 const isQuestion: Shape<Question> = (value, uids): value is Question => {
   if (!isRecord(value)) return false;
   const { type, ...fields } = value;
@@ -74,6 +75,7 @@ expecting('a prepare or accept message', isQuestion);
 
 const instanceFields = { instanceNumber: isStoredNumber };
 const proposalFields = { ...instanceFields, proposalId: isStoredId };
+/** `count` of the `servers` voters have answered. */
 const countFields = { ...proposalFields, count: isCount, servers: isPositive };
 /** The fields of a start event: the cluster, the layers (outermost first) and the stored state. */
 export const START_FIELDS = { uids: isUids, layers: isListOf<string>(isText), state: isState };

@@ -4,6 +4,12 @@
  */
 import { isRecord } from './shapes.ts';
 
+/**
+ * The fields that were added later. In a refusal, `isFinal` means that a retry is useless, and
+ * `isFull` that the store is full. `isVersion` marks a leaderless answer, and `freeFrom` is the
+ * first unused number for server names. In a status report, `reign` is the master's term, `rejoin`
+ * the progress of a rejoin, and `log` describes a store's log.
+ */
 type LaterField = 'isFinal' | 'isFull' | 'isVersion' | 'freeFrom' | 'reign' | 'rejoin' | 'log';
 /** A reply of any layer. `Reply` would not do: it is `never` until a layer adds a reply to it. */
 type AnyReply = { readonly type: string } & { readonly [Field in LaterField]?: unknown };

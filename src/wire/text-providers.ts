@@ -15,12 +15,15 @@ export type LineTone = 'plain' | 'trouble' | 'quorum' | 'dim';
 
 /** The display text and style of an event. */
 export interface StyledText {
+  /** The explanation at the end of the line. */
   readonly words: LineText;
+  /** The colour of the explanation. */
   readonly mood?: LineTone;
   /** Whether the line is shown only in verbose output. */
   readonly isChatter?: boolean;
 }
 
+/** For each message type, the events that report its outcome, and so share its line. */
 export type OutcomeEvents = Partial<Record<Message['type'], readonly TraceEvent['event'][]>>;
 
 /**
@@ -36,7 +39,7 @@ export interface TextProvider {
   readonly polls?: readonly Message['type'][];
   /** Messages that help a server catch up. */
   readonly tells?: readonly Message['type'][];
-  /** For each message type, the decisions in the same turn that show its effect. */
+  /** For each message type, the events of its handler that show its effect. */
   readonly consequences?: OutcomeEvents;
   /** The text for a server with these layers that starts from a saved state. */
   readonly ofStart?: (layers: readonly string[]) => LineText | null;
