@@ -14,6 +14,7 @@ export class SteadyWallClock {
   readonly #clock: Pick<Clock, 'now' | 'wallNow'>;
   /** How far the time of day is ahead of the monotonic clock. */
   #offsetMs: number;
+  /** The previous result, and the monotonic time at which it was returned. */
   #lastMs = Number.NEGATIVE_INFINITY;
   #lastAtMs = 0;
 
@@ -27,6 +28,7 @@ export class SteadyWallClock {
   now(): number {
     const atMs = this.#clock.now();
     const wallMs = this.#clock.wallNow();
+    // The monotonic estimate, clamped to the wall clock's current tick.
     const exactMs = Math.min(Math.max(wallMs, atMs + this.#offsetMs), wallMs + TICK_MS);
     this.#offsetMs = exactMs - atMs;
     const minMs = this.#lastMs + (atMs - this.#lastAtMs) / SLOWDOWN_FACTOR;

@@ -31,6 +31,7 @@ export class SuspendAwareClock {
     const nowMs = this.#clock.now();
     const offsetMs = this.#clock.wallNow() - nowMs;
     this.#sleptMs += Math.max(0, offsetMs - this.#offsetMs);
+    // Follow a rise at once, and a fall only beyond the jitter, or jitter would add up as sleep.
     this.#offsetMs = Math.max(offsetMs, Math.min(this.#offsetMs, offsetMs + JITTER_MS));
     return nowMs + this.#sleptMs;
   }
