@@ -25,6 +25,7 @@ interface Trait {
   readonly excludes?: Readonly<Record<string, string>>;
 }
 
+/** The table of traits. */
 const ROWS = [
   { name: 'leases', flag: 'master', option: 'isMaster', phrase: 'with leases' },
   {
