@@ -22,6 +22,7 @@
 
 import type { Link } from './chain.ts';
 import type { Uid } from './composable-paxos.ts';
+import type { AbstractResolution, Resolution } from './contracts.ts';
 import type { Timer } from './environment.ts';
 import type { Question } from './messages.ts';
 import type { Constructor, ReplicatedValue } from './replicated-value.ts';
@@ -43,7 +44,7 @@ const MAX_ROUND_TRIP_MS = 5_000;
  * first two.
  */
 export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
-  return class BackoffResolution extends Base {
+  return class BackoffResolution extends (Base as TBase & Constructor<AbstractResolution>) {
     #retransmitTimer: Timer | null = null;
     #backoffTimer: Timer | null = null;
     #silenceTimer: Timer | null = null;
@@ -202,6 +203,5 @@ export function BackoffResolution<TBase extends Constructor<ReplicatedValue>>(Ba
   };
 }
 
-export type BackoffResolution = InstanceType<
-  ReturnType<typeof BackoffResolution<typeof ReplicatedValue>>
->;
+/** The layer has no members beyond its contract, so a layer that needs it accepts any strategy. */
+export type BackoffResolution = Resolution;

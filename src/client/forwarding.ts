@@ -13,8 +13,9 @@
  */
 import type { LinkId, RequestId, RequestStatus } from '../chain.ts';
 import type { Uid } from '../composable-paxos.ts';
+import type { Refusal } from '../contracts.ts';
 import type { Environment, Timer } from '../environment.ts';
-import { checkQueueMemory, MAX_WAITING, type Refusal } from '../update-queue.ts';
+import { checkQueueMemory, MAX_WAITING } from '../update-queue.ts';
 import type { Decisions } from '../wire/decisions.ts';
 
 /** Time between two attempts. A master drops a request that is not repeated for ten seconds. */

@@ -11,11 +11,10 @@
 
 import { isLease, type Link, type LinkId } from '../chain.ts';
 import type { Uid } from '../composable-paxos.ts';
+import type { Answers, Leases } from '../contracts.ts';
 import type { ClientAddress } from '../environment.ts';
-import type { MasterLeases } from '../master-strategy.ts';
 import type { Reply } from '../messages.ts';
 import type { Constructor } from '../replicated-value.ts';
-import type { ClientAnswers } from './answers.ts';
 import type { MasterTermReport } from './messages.ts';
 
 interface Term {
@@ -27,9 +26,7 @@ interface Term {
 }
 
 /** Adds the master's term to `status` replies. Sits above `MasterLeases` and `ClientAnswers`. */
-export function LeaderTracking<TBase extends Constructor<MasterLeases & ClientAnswers>>(
-  Base: TBase,
-) {
+export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base: TBase) {
   return class LeaderTracking extends Base {
     #term: Term | null = null;
     /** The latest lease in the chain. */
