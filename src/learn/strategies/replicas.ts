@@ -1,0 +1,29 @@
+/** The replica classes of `server.ts`, for each combination of strategies. */
+import { ClientAnswers } from '../../client/answers.ts';
+import type { Resolution } from '../../contracts.ts';
+import { MasterLeases } from '../../master-strategy.ts';
+import { type Constructor, ReplicatedValue } from '../../replicated-value.ts';
+import { BackoffResolution } from '../../resolution-strategy.ts';
+import { CatchUp } from '../../sync-strategy.ts';
+import { Rejoin } from '../../trouble/rejoin-strategy.ts';
+import { UpdateQueue } from '../../update-queue.ts';
+import type { ReplicaClass } from '../simulation/machine.ts';
+import { Gossip } from './gossip.ts';
+import { TakingTurns } from './taking-turns.ts';
+
+/** The possible values of `ActiveReplica` in `server.ts`, by name. */
+export const STRATEGIES: Readonly<Record<string, Constructor<Resolution>>> = {
+  default: BackoffResolution(CatchUp(ReplicatedValue)),
+  TakingTurns: TakingTurns(CatchUp(ReplicatedValue)),
+  Gossip: BackoffResolution(Gossip(ReplicatedValue)),
+  both: TakingTurns(Gossip(ReplicatedValue)),
+};
+
+/** Adds the remaining layers of `server.ts`, with or without master leases. */
+export function completeReplica(
+  ActiveReplica: Constructor<Resolution>,
+  hasLeases: boolean,
+): ReplicaClass {
+  if (hasLeases) return ClientAnswers(Rejoin(MasterLeases(UpdateQueue(ActiveReplica))));
+  return ClientAnswers(Rejoin(UpdateQueue(ActiveReplica)));
+}
