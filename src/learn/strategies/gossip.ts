@@ -1,17 +1,24 @@
 /**
- * `Gossip`: a catch-up strategy that pushes instead of pulling. It replaces `CatchUp`.
+ * `Gossip`: a catch-up strategy that spreads the chain unasked. It replaces `CatchUp`.
  *
  * Twice a second, every server sends its chain to one random peer. A peer that is behind jumps to
- * that chain, and then spreads it too. This is push gossip, or anti-entropy (Demers et al., 1987).
+ * that chain, and a peer that is ahead replies with its own. This is push-pull gossip, also called
+ * anti-entropy.
  *
- * No server has to notice that it is behind, so there is little to get wrong. The price is traffic
- * that never stops, and a delay: a server that has missed a link cannot vote until gossip reaches
- * it. Unlike `CatchUp`, this layer does not compare digests, so it does not detect a corrupt state.
+ * A server catches up without ever noticing that it is behind. The price is traffic that never
+ * stops, and a delay: a server that has missed a link cannot vote until gossip reaches it. Unlike
+ * `CatchUp`, this layer does not compare digests, so it does not detect that states have diverged.
  */
 import { chainOf } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
-import type { CatchUpMessage, PeerMessage, SyncRequest } from '../../messages.ts';
+import {
+  type CatchUpMessage,
+  isQuestion,
+  type PeerMessage,
+  type Question,
+  type SyncRequest,
+} from '../../messages.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 
 const GOSSIP_INTERVAL_MS = 500;
@@ -20,6 +27,8 @@ const GOSSIP_INTERVAL_MS = 500;
 export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class Gossip extends Base {
     #gossipTimer: Timer | null = null;
+    /** The latest prepare or accept for an instance that is not open here yet. */
+    #buffered: { readonly from: Uid; readonly question: Question } | null = null;
 
     override start(): void {
       super.start();
@@ -34,7 +43,7 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
     override receive(from: Uid, message: PeerMessage): void {
       switch (message.type) {
         case 'catchup':
-          return this.#receiveChain(message);
+          return this.#receiveChain(from, message);
         case 'sync_request':
           return this.#receiveSyncRequest(from, message);
         default:
@@ -42,9 +51,28 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
       }
     }
 
+    protected override receiveFromOtherInstance(from: Uid, message: PeerMessage): void {
+      super.receiveFromOtherInstance(from, message);
+      const isEarly = message.instanceNumber > this.instanceNumber;
+      if (isEarly && isQuestion(message)) this.#buffered = { from, question: message };
+    }
+
+    /** Answers the buffered message once its instance is open: a quorum may need our vote. */
+    protected override pursue(): void {
+      super.pursue();
+      const buffered = this.#buffered;
+      if (buffered?.question.instanceNumber !== this.instanceNumber) return;
+      this.#buffered = null;
+      this.environment.trace({ event: 'recall', ...buffered });
+      this.receive(buffered.from, buffered.question);
+    }
+
     #gossipLater(): void {
       this.#gossipTimer = this.environment.clock.after(GOSSIP_INTERVAL_MS, () => {
         this.#gossipLater();
+        // An empty chain helps no peer. Sending it would also make peers record the storage id of
+        // a server that has saved nothing yet: see `trouble/storage-ids.ts`.
+        if (this.instanceNumber === 1) return;
         const peer = this.peers[Math.floor(this.environment.random() * this.peers.length)];
         if (peer !== undefined) this.#sendChain(peer);
       });
@@ -55,10 +83,11 @@ export function Gossip<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
       this.environment.messenger.send([peer], { type: 'catchup', instanceNumber, ...chain });
     }
 
-    #receiveChain(message: CatchUpMessage): void {
+    #receiveChain(from: Uid, message: CatchUpMessage): void {
       if (this.isImplausible(message)) return;
       const { instanceNumber } = message;
-      if (instanceNumber <= this.instanceNumber) return this.ignore('we have got there already');
+      if (instanceNumber === this.instanceNumber) return this.ignore('we are equally far');
+      if (instanceNumber < this.instanceNumber) return this.#sendChain(from);
       this.jump(instanceNumber, chainOf(message));
     }
 

@@ -1,0 +1,168 @@
+/** Measures strategies in the simulator: how long a scenario takes, and how many messages. */
+import type { Uid } from '../../composable-paxos.ts';
+import type { Resolution } from '../../contracts.ts';
+import type { Constructor } from '../../replicated-value.ts';
+import { HIGH_LATENCY_NETWORK, RELIABLE_NETWORK } from '../simulation/network.ts';
+import { Random } from '../simulation/random.ts';
+import { World } from '../simulation/world.ts';
+import { completeReplica } from './replicas.ts';
+
+const UIDS: readonly Uid[] = ['A', 'B', 'C'];
+/** Enough time for the servers to start, and to elect a master. */
+const WARM_UP_MS = 5_000;
+/** A scenario begins up to this much later, so that it meets every phase of the periodic timers. */
+const START_SPREAD_MS = 10_000;
+const TIME_LIMIT_MS = 600_000;
+
+/** A situation to measure, in a cluster of three idle servers. */
+export interface Scenario {
+  readonly name: string;
+  readonly hasLeases?: boolean;
+  /** Creates the situation. The measurement begins when this returns. */
+  setUp(world: World): void;
+  /** Runs the part that is measured. */
+  run(world: World): void;
+}
+
+/** The simulated duration of a scenario, and the datagrams that servers sent to each other. */
+export interface Cost {
+  readonly durationMs: number;
+  readonly messages: number;
+}
+
+export const SCENARIOS: readonly Scenario[] = [
+  {
+    name: 'one value',
+    setUp: (world) => world.submit('A', 'apple'),
+    run: (world) => runUntilLearned(world, 1),
+  },
+  {
+    name: 'one value, at a master',
+    hasLeases: true,
+    setUp: (world) => world.submit(masterOf(world), 'apple'),
+    run: (world) => runUntilLearned(world, 1),
+  },
+  {
+    name: 'three values at once',
+    setUp: submitToAll,
+    run: (world) => runUntilLearned(world, UIDS.length),
+  },
+  {
+    name: 'three values, slow network',
+    setUp(world) {
+      submitToAll(world);
+      world.network.conditions = HIGH_LATENCY_NETWORK;
+    },
+    run: (world) => runUntilLearned(world, UIDS.length),
+  },
+  {
+    name: 'three values, 20 % loss',
+    setUp(world) {
+      submitToAll(world); // first, so that no value is lost on its way from the client
+      world.network.conditions = { ...RELIABLE_NETWORK, drop: 0.2 };
+    },
+    run: (world) => runUntilLearned(world, UIDS.length),
+  },
+  {
+    name: 'catch up after a restart',
+    setUp(world) {
+      world.machine('C').crash('now', false);
+      chooseValue(world);
+      world.machine('C').start();
+    },
+    run: (world) => runUntilLearned(world, 1),
+  },
+  {
+    name: 'catch up after a partition',
+    setUp(world) {
+      world.network.cut([
+        ['A', 'C'],
+        ['B', 'C'],
+      ]);
+      chooseValue(world);
+      world.network.cut([]);
+    },
+    run: (world) => runUntilLearned(world, 1),
+  },
+  {
+    name: 'an idle minute',
+    setUp: chooseValue,
+    run: (world) => world.runUntil(world.nowMs + 60_000),
+  },
+];
+
+/** Returns the mean duration and the mean number of messages over the seeds 1 to `runs`. */
+export function meanCost(
+  scenario: Scenario,
+  ActiveReplica: Constructor<Resolution>,
+  runs: number,
+): Cost {
+  const costs = Array.from({ length: runs }, (_, index) =>
+    measureCost(scenario, ActiveReplica, index + 1),
+  );
+  return {
+    durationMs: mean(costs.map(({ durationMs }) => durationMs)),
+    messages: mean(costs.map(({ messages }) => messages)),
+  };
+}
+
+function measureCost(
+  scenario: Scenario,
+  ActiveReplica: Constructor<Resolution>,
+  seed: number,
+): Cost {
+  const sends: { readonly atMs: number; readonly datagrams: number }[] = [];
+  const world: World = new World({
+    uids: UIDS,
+    replicaClass: completeReplica(ActiveReplica, scenario.hasLeases ?? false),
+    seed,
+    trace(event) {
+      if (event.event === 'send') sends.push({ atMs: world.nowMs, datagrams: event.to.length });
+    },
+    wrong(invariant, why) {
+      throw new Error(`invariant ${invariant} does not hold: ${why}`);
+    },
+  });
+  for (const uid of UIDS) world.machine(uid).start();
+  world.runUntil(WARM_UP_MS + new Random(seed, 'start').between(0, START_SPREAD_MS));
+  scenario.setUp(world);
+  const startMs = world.nowMs;
+  scenario.run(world);
+  const measuredSends = sends.filter(({ atMs }) => atMs >= startMs);
+  const messages = measuredSends.reduce((sum, { datagrams }) => sum + datagrams, 0);
+  return { durationMs: world.nowMs - startMs, messages };
+}
+
+function submitToAll(world: World): void {
+  for (const uid of UIDS) world.submit(uid, `value of ${uid}`);
+}
+
+/** Gets a value chosen at A, and lets the last messages arrive. */
+function chooseValue(world: World): void {
+  world.submit('A', 'apple');
+  world.runUntil(world.nowMs + 1_000);
+}
+
+function masterOf(world: World): Uid {
+  const master = UIDS.find((uid) => world.machine(uid).replica?.isMaster);
+  if (master === undefined) throw new Error(`no master was elected within ${WARM_UP_MS} ms`);
+  return master;
+}
+
+/** Runs until every server's chain has the values of `proposers` servers. Throws on timeout. */
+function runUntilLearned(world: World, proposers: number): void {
+  const hasLearned = (uid: Uid) => {
+    const latestIds = world.machine(uid).replica?.chain.latestUpdateIds ?? {};
+    return Object.keys(latestIds).length === proposers;
+  };
+  const deadlineMs = world.nowMs + TIME_LIMIT_MS;
+  while (!UIDS.every(hasLearned)) {
+    if (!world.step(deadlineMs)) {
+      throw new Error(`a server still lacks a value after ${TIME_LIMIT_MS} simulated ms`);
+    }
+  }
+}
+
+function mean(numbers: readonly number[]): number {
+  return numbers.reduce((sum, number) => sum + number, 0) / numbers.length;
+}
