@@ -1,4 +1,4 @@
-/** Tests the contracts between layers. `tsc` checks the types in this file, and the tests run it. */
+/** Tests the contracts between layers, at compile time with `tsc` and at run time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClientLink, Link } from '../../src/chain.ts';
