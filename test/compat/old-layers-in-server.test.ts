@@ -36,7 +36,7 @@ const NoShouting = (Base) => class extends Base {
 test('server.ts runs layers with old hook names, and leaves their own members alone', async (t) => {
   const cluster = await prepareCluster(t, { uids: ['A'] });
   const source = readSourceFile('server.ts')
-    .replace(/UpdateQueue\(.*?\(ReplicatedValue\)\)\)/, 'NoShouting(Old(Own($&)))')
+    .replace('UpdateQueue(ActiveReplica)', 'NoShouting(Old(Own($&)))')
     .replaceAll("'./src/", `'${pathToFileURL(PROJECT)}/src/`);
   const file = join(cluster.directory, 'server.mts');
   writeFileSync(file, LAYERS + source);

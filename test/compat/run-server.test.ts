@@ -81,8 +81,8 @@ async function writeServerWith(
 function writeServerWithLayer(t: TestContext): Promise<string> {
   return writeServerWith(
     t,
-    'Rejoin(UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue))))',
-    'Rejoin(NoShouting(UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue)))))',
+    'Rejoin(UpdateQueue(ActiveReplica))',
+    'Rejoin(NoShouting(UpdateQueue(ActiveReplica)))',
     { NoShouting: 'test/examples/no-shouting.ts' },
   );
 }

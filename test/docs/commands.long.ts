@@ -40,7 +40,8 @@ const SPEEDUPS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Slow commands that need no files from earlier commands. They run concurrently to save time. */
-const SELF_CONTAINED = /^npm run (?:explore|simulate|chaos|lost-master)\b|^node .* --test /;
+const SELF_CONTAINED =
+  /^npm run (?:explore|simulate|chaos|lost-master|compare-strategies)\b|^node .* --test /;
 
 /** The pages in the README's tables of chapters, except those in `src/docs/`, which stand alone. */
 const READING_ORDER = [...readBookFile('README.adoc').matchAll(/^\| link:(\S+\.adoc)\[/gm)]

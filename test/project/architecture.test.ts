@@ -21,11 +21,11 @@ import { UpdateQueue } from '../../src/update-queue.ts';
 import { PROJECT } from '../support/project.ts';
 import { listStaticImports, readCodeWithoutComments, readSourceFile } from '../support/sources.ts';
 
-/** The layers, each with the other layers that must be below it. */
+/** The layers, each with the other layers that it may import. */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   'src/sync-strategy.ts': [],
   'src/resolution-strategy.ts': [],
-  'src/update-queue.ts': ['src/resolution-strategy.ts'],
+  'src/update-queue.ts': [],
   'src/master-strategy.ts': ['src/update-queue.ts'],
 };
 const PROGRAMS = ['server.ts', 'client.ts'];
@@ -73,7 +73,7 @@ const TIERS: readonly (readonly string[])[] = [
   ['src/beyond/trace'],
   ['src/learn/checker'],
   ['src/learn/simulation', 'src/learn/diagram', 'src/shell', 'src/beyond/shell', 'src/beyond/http'],
-  ['src/learn/invent', 'src/learn/playground', 'src/exports'],
+  ['src/learn/invent', 'src/learn/playground', 'src/learn/strategies', 'src/exports'],
   ['src/learn/app'],
   ['src/programs'],
 ];

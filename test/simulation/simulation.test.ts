@@ -108,9 +108,10 @@ test('proposing a request that is already in the chain violates no invariant', (
 
 test('the simulated replicas have the same layers as those in server.ts', () => {
   const classLines = (file: string) =>
-    readFileSync(projectUrl(file), 'utf8').match(
-      /class (?:Plain|Master)Replica extends \w+\([^{]+/g,
-    );
+    readFileSync(projectUrl(file), 'utf8')
+      .match(/const ActiveReplica = .+|class (?:Plain|Master)Replica extends \w+\([^{]+/g)
+      ?.map((line) => line.replaceAll(/[\s,]/g, ''));
+  assert.equal(classLines('server.ts')?.length, 3);
   assert.deepEqual(classLines('src/learn/simulation/replicas.ts'), classLines('server.ts'));
 });
 
