@@ -71,14 +71,20 @@ export interface SceneLayout {
   readonly cuts: ReadonlyMap<string, Point>;
 }
 
-/** The height of the legend below the cards. `ALARM_PX` is that of the alarm above them. */
+/** The height of the legend below the cards. */
 const LEGEND_PX = { calm: 46, full: 24 };
-const ALARM_PX = 58;
+/** The height of the alarm, between the strip of chosen values and the cards. */
+const ALARM_PX = 52;
+/** The height of the strip of chosen values, at the top of the stage. */
+const STRIP_PX = { large: 60, small: 40, low: 30 };
+/** A stage below this height gets the lowest strip. */
+const LOW_STAGE_HEIGHT_PX = 340;
 
 /** The area left for the scene itself. `isBelow`: the alarm replaces the legend. */
 export interface SceneArea extends Size {
   readonly top: number;
   readonly isBelow: boolean;
+  readonly stripHeight: number;
 }
 
 /** Returns the area left for the scene. A phone has no room for both a legend and an alarm. */
@@ -88,9 +94,15 @@ export function sceneArea(
   density: Density,
 ): SceneArea {
   const isBelow = alarm !== null && isSmall(stage);
-  const top = alarm === null || isBelow ? 0 : ALARM_PX;
+  const stripHeight = stripHeightOf(stage, density);
+  const top = stripHeight + (alarm === null || isBelow ? 0 : ALARM_PX);
   const bottom = isBelow ? LEGEND_PX.calm : LEGEND_PX[density];
-  return { width: stage.width, height: stage.height - top - bottom, top, isBelow };
+  return { width: stage.width, height: stage.height - top - bottom, top, isBelow, stripHeight };
+}
+
+function stripHeightOf(stage: Size, density: Density): number {
+  if (stage.height < LOW_STAGE_HEIGHT_PX) return STRIP_PX.low;
+  return isSmall(stage) || density === 'full' ? STRIP_PX.small : STRIP_PX.large;
 }
 
 function isSmall({ width, height }: Size): boolean {

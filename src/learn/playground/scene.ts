@@ -4,8 +4,9 @@
  * simulation, with `buildScene` in `scene-of-run.ts`. A page without a simulation builds its own:
  *
  *     const chain = [{ number: 1, isChosen: false, value: 'plum', id: '2.A' }];
- *     const servers = [{ ...CALM, uid: 'A', headline: 'wants “plum”', chain }];
- *     drawStage(element, { ...EMPTY_SCENE, servers, owners: new Map([['plum', 'A']]) });
+ *     const servers = [{ ...IDLE_SERVER, uid: 'A', headline: 'wants “plum”', chain }];
+ *     const chosen = [{ number: 1, values: ['plum'] }];
+ *     drawStage(element, { ...EMPTY_SCENE, servers, chosen, owners: new Map([['plum', 'A']]) });
  */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Card, Membership } from './stage.ts';
@@ -92,7 +93,19 @@ export interface Group {
   readonly isQuorum: boolean;
 }
 
+/** One slot of the strip of chosen values: an instance, as an observer of all servers sees it. */
+export interface ChosenSlot {
+  readonly number: number;
+  /**
+   * The different values that were chosen in this instance, oldest first. Empty while the instance
+   * is open. Two or more violate agreement, and are drawn as a collision.
+   */
+  readonly values: readonly string[];
+}
+
 export interface Scene {
+  /** The strip of chosen values, in order. If not all slots fit, the oldest are left out. */
+  readonly chosen: readonly ChosenSlot[];
   /** The first is at the top, and the others follow clockwise. The first four get a colour each. */
   readonly servers: readonly ServerOnStage[];
   /** Oldest first. */
@@ -123,6 +136,7 @@ export const IDLE_SERVER: Omit<ServerOnStage, 'uid' | 'headline'> = {
 };
 
 export const EMPTY_SCENE: Scene = {
+  chosen: [{ number: 1, values: [] }],
   servers: [],
   messages: [],
   next: null,

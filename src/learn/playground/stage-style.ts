@@ -3,11 +3,38 @@ import { pxToRem } from './px-to-rem.ts';
 
 export const STAGE_STYLE = pxToRem(`
 .scene { position: absolute; left: 0; right: 0; }
-.alarm { position: absolute; left: 16px; right: 16px; top: 10px; height: 42px; margin: 0;
+.chosen-strip { position: absolute; inset: 0 0 auto; display: flex; gap: 0.6em; align-items: center;
+  justify-content: center; padding: 0 8px; line-height: 1.2; white-space: nowrap;
+  border-bottom: 1px solid var(--guide); background: var(--background); }
+.chosen-strip > span { color: var(--label); font-size: max(11px, 0.8em); }
+.chosen-strip ol { display: flex; gap: 0.35em; align-items: center; min-width: 0; height: 100%;
+  margin: 0; padding: 0; list-style: none; }
+.chosen-strip li { display: flex; gap: 0.35em; align-items: center; min-width: 0; height: 72%;
+  padding: 0 0.55em; border: 2px solid var(--good); border-radius: 0.5em;
+  background: var(--background); }
+.chosen-strip li > i { font-style: normal; font-size: max(11px, 0.8em); color: var(--label); }
+.chosen-strip .value { overflow: hidden; text-overflow: ellipsis; font-weight: bold; }
+.chosen-strip svg { flex: none; width: 1.15em; height: 1.15em; }
+.chosen-strip .badge { fill: var(--good); }
+.chosen-strip .sign { fill: none; stroke: var(--background); stroke-width: 3PX;
+  stroke-linecap: round; stroke-linejoin: round; }
+.chosen-strip .empty-slot { flex: none; border: 1.5px dashed var(--quiet); color: var(--label); }
+.chosen-strip.violated { border-bottom: 2px solid var(--trouble); background:
+  repeating-linear-gradient(135deg, var(--trouble) 0 7px, var(--background) 7px 16px); }
+.chosen-strip.violated > span { padding: 0.2em 0.4em; border-radius: 0.4em;
+  background: var(--background); }
+.chosen-strip .collision { flex: none; gap: 0; height: 88%; border: 3px solid var(--trouble); }
+.collision > i { margin-right: 0.5em; }
+.collision .value { max-width: 7em; padding: 0.1em 0.7em; border: 2px solid var(--ink);
+  border-radius: 0.3em; background: var(--background); transform: rotate(9deg); }
+.collision svg + .value { transform: rotate(-9deg); }
+.chosen-strip .collision svg { z-index: 1; width: 2.7em; height: 2.7em; margin: 0 -0.55em; }
+.chosen-strip .collision .badge { fill: var(--trouble); stroke: var(--background); }
+.alarm { position: absolute; left: 16px; right: 16px; height: 42px; margin: 8px 0 0;
   display: grid; align-content: center; padding: 0 14px; overflow: hidden;
   font-size: 15px; line-height: 1.2; font-weight: bold; color: var(--trouble);
   border: 2px solid var(--trouble); border-radius: 10px; background: var(--background); }
-.alarm.below { left: 6px; right: 6px; top: auto; bottom: 2px; font-size: 13px; }
+.alarm.below { left: 6px; right: 6px; bottom: 2px; font-size: 13px; }
 .links { position: absolute; inset: 0; width: 100%; height: 100%; }
 .link .target { stroke: transparent; stroke-width: 18; }
 .link .shown { stroke: var(--quiet); stroke-width: 1.5; opacity: 0.5; }

@@ -13,8 +13,15 @@ import {
   type ServerOnStage,
   sharedServers,
 } from '../scene.ts';
-import { type Density, layOutScene, type SceneLayout, sceneArea } from '../scene-layout.ts';
+import {
+  type Density,
+  layOutScene,
+  type SceneArea,
+  type SceneLayout,
+  sceneArea,
+} from '../scene-layout.ts';
 import { cardView } from './card-view.ts';
+import { chosenStripView } from './chosen-strip-view.ts';
 import { coloured } from './coloured.ts';
 import { type ConnectionHandlers, connectionsView, ownerHueStyle } from './connections-view.ts';
 import { buttonOrDiv, h, type Props, replaceContent } from './dom.ts';
@@ -51,9 +58,8 @@ function stageView(
   const shared = sharedServers(scene);
   const style = `top:${rem(area.top)};height:${rem(area.height)}`;
   return [
-    scene.alarm === null
-      ? null
-      : h('p', { class: area.isBelow ? 'alarm below' : 'alarm', role: 'alert' }, scene.alarm),
+    chosenStripView(scene, { width: size.width, height: area.stripHeight }),
+    alarmView(scene, area),
     h(
       'div',
       { class: `scene ${layout.form}`, style },
@@ -67,6 +73,12 @@ function stageView(
     ),
     area.isBelow ? null : legendView(scene, shared, layout.marks.length > 0),
   ];
+}
+
+function alarmView({ alarm }: Scene, { isBelow, stripHeight }: SceneArea): HTMLElement | null {
+  if (alarm === null) return null;
+  const style = isBelow ? null : `top:${rem(stripHeight)}`;
+  return h('p', { class: isBelow ? 'alarm below' : 'alarm', role: 'alert', style }, alarm);
 }
 
 /** Renders the message that arrives next. */

@@ -1,0 +1,63 @@
+/** Finds the values that are chosen in a run, for the strip at the top of the stage. */
+
+import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
+import type { TraceEvent } from '../../beyond/trace/events.ts';
+import type { Link } from '../../chain.ts';
+import { type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
+import { formatId } from '../../trace/event-text.ts';
+import { formatUnquotedValue } from './labels.ts';
+import type { ChosenSlot } from './scene.ts';
+import type { Stage } from './stage.ts';
+
+/**
+ * Returns one slot for each instance in which a value is chosen, followed by the open instance. A
+ * leaderless cluster has no single open instance, so it gets an open slot only at the start.
+ */
+export function findChosenSlots(events: readonly TraceEvent[], stage: Stage): ChosenSlot[] {
+  const slots = [...findChosenLinks(events, stage)]
+    .map(([number, links]) => ({ number, values: links.map(formatChosenLink) }))
+    .sort((a, b) => a.number - b.number);
+  const isLeaderless = stage.cards.some(({ unfinished }) => unfinished !== undefined);
+  if (isLeaderless && slots.length > 0) return slots;
+  return [...slots, { number: (slots.at(-1)?.number ?? 0) + 1, values: [] }];
+}
+
+/**
+ * Maps instance numbers to their chosen links. A link is chosen as soon as a quorum has accepted it
+ * under one proposal id, even if no server knows that yet. If the membership can change, so does
+ * the quorum: then a link is shown once a server has learned that it is chosen.
+ */
+function findChosenLinks(
+  events: readonly TraceEvent[],
+  { uids, hasMembers }: Stage,
+): ReadonlyMap<number, readonly Link[]> {
+  const chosen = new Map<number, readonly Link[]>();
+  const acceptorsByProposal = new Map<string, Set<Uid>>();
+  const choose = (instanceNumber: number, link: Link) => {
+    const links = chosen.get(instanceNumber) ?? [];
+    if (!links.some(({ id }) => id === link.id)) chosen.set(instanceNumber, [...links, link]);
+  };
+  const accept = (uid: Uid, instanceNumber: number, id: ProposalId | null, link: Link | null) => {
+    if (hasMembers || id === null || link === null) return;
+    const proposal = `${instanceNumber} ${formatId(id)} ${link.id}`;
+    const acceptors = (acceptorsByProposal.get(proposal) ?? new Set<Uid>()).add(uid);
+    acceptorsByProposal.set(proposal, acceptors);
+    if (acceptors.size >= quorumOf(uids.length)) choose(instanceNumber, link);
+  };
+  for (const event of events) {
+    if (event.event === 'chosen') choose(event.instanceNumber, event.value);
+    if (event.event === 'accept') {
+      accept(event.server, event.instanceNumber, event.proposalId, event.value);
+    }
+    // A value on the disk is accepted, even if the server crashed before it could say so.
+    if (event.event === 'start') {
+      const { instanceNumber, acceptedId, acceptedValue } = event.state;
+      accept(event.server, instanceNumber, acceptedId, acceptedValue);
+    }
+  }
+  return chosen;
+}
+
+function formatChosenLink(link: Link): string {
+  return formatUnquotedValue(isEpaxosLink(link) ? (link.placed ?? link) : link);
+}

@@ -1,0 +1,39 @@
+/** Decides which slots of the strip of chosen values fit on the stage. */
+import type { ChosenSlot } from './scene.ts';
+
+/** Estimated widths, in units of the strip's font size. */
+const CAPTION_EM = 5.5;
+const SLOT_FRAME_EM = 4.6;
+const CHARACTER_EM = 0.62;
+
+export function isCollision({ values }: ChosenSlot): boolean {
+  return values.length > 1;
+}
+
+/**
+ * Returns the slots that fit into `widthEm`, in order, and at least one. The first collision is
+ * always among them. Next come the latest chosen values, and the open instance if room is left.
+ */
+export function fitSlots(slots: readonly ChosenSlot[], widthEm: number): readonly ChosenSlot[] {
+  const collision = slots.find(isCollision);
+  const others = slots.filter((slot) => slot !== collision);
+  const filled = others.filter(({ values }) => values.length > 0).reverse();
+  const open = others.filter(({ values }) => values.length === 0);
+  const shown = new Set<ChosenSlot>();
+  let usedEm = CAPTION_EM;
+  for (const slot of [...(collision === undefined ? [] : [collision]), ...filled]) {
+    if (shown.size > 0 && usedEm + slotWidthEm(slot) > widthEm) break;
+    shown.add(slot);
+    usedEm += slotWidthEm(slot);
+  }
+  for (const slot of open) {
+    usedEm += slotWidthEm(slot);
+    if (shown.size === 0 || usedEm <= widthEm) shown.add(slot);
+  }
+  return slots.filter((slot) => shown.has(slot));
+}
+
+function slotWidthEm({ values }: ChosenSlot): number {
+  const textEm = CHARACTER_EM * values.join('').length;
+  return SLOT_FRAME_EM * Math.max(1, values.length) + textEm;
+}

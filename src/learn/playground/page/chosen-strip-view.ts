@@ -1,0 +1,62 @@
+/// <reference lib="dom" />
+/**
+ * Renders the strip of chosen values. Its states differ in shape, and not only in text and colour:
+ * an open slot is dashed, a chosen value has a check mark, and two values crash into each other on
+ * a striped background.
+ */
+import { fitSlots, isCollision } from '../chosen-strip.ts';
+import type { Size } from '../geometry.ts';
+import type { ChosenSlot, Scene } from '../scene.ts';
+import { valueView } from './coloured.ts';
+import { h, s } from './dom.ts';
+import { rem } from './lengths.ts';
+
+const MIN_FONT_PX = 12;
+const FONT_PX_PER_HEIGHT_PX = 0.29;
+/** The outline of an explosion, in a box of 24 × 24. */
+const BURST_PATH =
+  'M12 0l2.4 6L20 2l-1.5 6.3L24 9l-4.5 3.6L23 18l-6-.7L16.5 24 12 19l-4.5 5' +
+  'L7 17.3 1 18l3.5-5.4L0 9l5.5-.7L4 2l5.6 4z';
+
+export function chosenStripView(scene: Scene, { width, height }: Size): HTMLElement {
+  const fontPx = Math.max(MIN_FONT_PX, FONT_PX_PER_HEIGHT_PX * height);
+  const slots = fitSlots(scene.chosen, width / fontPx);
+  const hasHiddenSlots = slots[0] !== scene.chosen[0];
+  return h(
+    'div',
+    {
+      class: slots.some(isCollision) ? 'chosen-strip violated' : 'chosen-strip',
+      style: `height:${rem(height)};font-size:${rem(fontPx)}`,
+    },
+    h('span', hasHiddenSlots ? 'Chosen …' : 'Chosen'),
+    h('ol', { 'aria-label': 'chosen values' }, ...slots.map((slot) => slotView(scene, slot))),
+  );
+}
+
+function slotView(scene: Scene, slot: ChosenSlot): HTMLElement {
+  const number = h('i', `#${slot.number}`);
+  const [first, ...later] = slot.values.map((value) => h('span.value', valueView(scene, value)));
+  if (first === undefined) {
+    return h('li.empty-slot', number, scene.chosen.length === 1 ? 'nothing yet' : 'open');
+  }
+  if (later.length === 0) return h('li', number, first, checkMark());
+  return h('li.collision', number, first, ...later.flatMap((value) => [burst(), value]));
+}
+
+function checkMark(): SVGElement {
+  return s(
+    'svg',
+    { viewBox: '0 0 24 24', 'aria-hidden': 'true' },
+    s('circle.badge', { cx: 12, cy: 12, r: 12 }),
+    s('path.sign', { d: 'M6.5 12.5l4 4 7-8' }),
+  );
+}
+
+function burst(): SVGElement {
+  return s(
+    'svg',
+    { viewBox: '0 0 24 24', role: 'img', 'aria-label': 'conflicts with' },
+    s('path.badge', { d: BURST_PATH }),
+    s('path.sign', { d: 'M9.5 9.5l5 5m0-5l-5 5', style: 'stroke-width:2' }),
+  );
+}
