@@ -37,7 +37,7 @@ suite('npm run story', { concurrency: true }, () => {
 
 suite('npm run play', { concurrency: true }, () => {
   test('serves the page on loopback until it is stopped', async (t: TestContext) => {
-    const program = new Program(PLAY, []);
+    const program = new Program(PLAY, ['--port', '0']);
     t.after(() => program.signal('SIGKILL'));
     const isServed = new Promise<void>((resolve) => {
       program.onText(() => program.stdout.includes('Ctrl-C') && resolve());

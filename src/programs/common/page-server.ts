@@ -12,18 +12,27 @@ import { LOOPBACK } from './free-port.ts';
 const MAX_PORT = 65_535;
 /** The reserved descriptors are for the program's trace files and child processes. */
 const CONNECTION_LIMIT = { maxConnections: 1_000, reservedDescriptors: 96 };
+/** How many consecutive ports are tried, from the default port on, before any free one is taken. */
+const DEFAULT_PORT_ATTEMPTS = 10;
 
 export interface ListenOptions {
   /** The TCP port, or 0 for any free port. */
   readonly port: number;
   /** The address to listen on. Defaults to loopback. */
   readonly host?: string;
+  /** Whether the user did not ask for this port, so that another one will do if it is taken. */
+  readonly isDefaultPort?: boolean;
 }
 
-/** Adds the options `--port` and `--host`. */
-export function addListenOptions(command: Command): Command {
+/**
+ * Adds the options `--port` and `--host`. Give a `defaultPort` if the page uses `localStorage`: a
+ * browser keeps it per port, so a page on a random port would start empty every time.
+ */
+export function addListenOptions(command: Command, defaultPort = 0): Command {
+  const fallback = defaultPort === 0 ? '' : '; if the default is taken, the next free one is used';
+  const portHelp = `the port to listen on; 0 picks a free one${fallback}`;
   return command
-    .option('--port <NUMBER>', 'the port to listen on; 0 picks a free one', '0')
+    .option('--port <NUMBER>', portHelp, String(defaultPort))
     .option('--host <HOST>', 'the address to listen on; 0.0.0.0 in a container', LOOPBACK);
 }
 
@@ -31,7 +40,8 @@ export function addListenOptions(command: Command): Command {
 export function parseListenOptions(command: Command): ListenOptions {
   const { port, host } = command.opts<{ port: string; host: string }>();
   const number = parseWholeNumber('--port', port, 0, MAX_PORT);
-  if (/^[\w.:%-]+$/.test(host)) return { port: number, host };
+  const isDefaultPort = command.getOptionValueSource('port') === 'default';
+  if (/^[\w.:%-]+$/.test(host)) return { port: number, host, isDefaultPort };
   throw new UsageError(`--host must be like 0.0.0.0, not ${JSON.stringify(host)}`);
 }
 
@@ -39,12 +49,12 @@ export function parseListenOptions(command: Command): ListenOptions {
 export async function startHttpServer(
   what: string,
   http: Server,
-  { port, host = LOOPBACK }: ListenOptions,
+  { port, host = LOOPBACK, isDefaultPort = false }: ListenOptions,
 ): Promise<string> {
   new ConnectionLimit(http, CONNECTION_LIMIT);
   try {
-    http.listen(port, host);
-    await once(http, 'listening');
+    if (isDefaultPort && port !== 0) await listenWithFallback(http, port, host);
+    else await listen(http, port, host);
   } catch (error) {
     const where = host === LOOPBACK ? `port ${port}` : `port ${port} of ${host}`;
     throw new Failure(`${what} cannot be served at ${where}: ${describeError(error)}`);
@@ -52,6 +62,26 @@ export async function startHttpServer(
   const { port: boundPort } = http.address() as AddressInfo;
   const urlHost = isWildcardAddress({ host, port }) ? LOOPBACK : host;
   return `http://${formatAddress({ host: urlHost, port: boundPort })}/`;
+}
+
+async function listen(http: Server, port: number, host: string): Promise<void> {
+  http.listen(port, host);
+  await once(http, 'listening');
+}
+
+/** Tries the following ports in order, so that the fallback is the same on the next start. */
+async function listenWithFallback(http: Server, firstPort: number, host: string): Promise<void> {
+  const lastPort = Math.min(MAX_PORT, firstPort + DEFAULT_PORT_ATTEMPTS - 1);
+  for (let port = firstPort; port <= lastPort; port += 1) {
+    try {
+      return await listen(http, port, host);
+    } catch (error) {
+      // Windows reports EACCES for the port ranges that it has reserved.
+      const { code } = error as NodeJS.ErrnoException;
+      if (code !== 'EADDRINUSE' && code !== 'EACCES') throw error;
+    }
+  }
+  await listen(http, 0, host);
 }
 
 /**

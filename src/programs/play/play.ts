@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import { parseArguments, runProgram } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
+import { addOpenOption, openBrowser } from '../common/open-browser.ts';
 import {
   addListenOptions,
   type ListenOptions,
@@ -18,17 +19,20 @@ const PLAYGROUND: OutputKind = {
   sign: '<title>Paxos playground</title>',
 };
 
+const DEFAULT_PORT = 7_270;
+
 const HELP = `
+In a terminal, the page opens in your browser. The browser keeps your progress for each port.
 The page needs no server: the file that --output writes works from the disk, without a network.
 
 Examples:
   npm run play
-  npm run play -- --port 8080
+  npm run play -- --port 8080 --no-open
   npm run play -- --output playground.html
   npm run play -- --output index.html --picture https://example.org/paxos.png`;
 
 await runProgram(async (args) => {
-  const command = addListenOptions(new Command('play'))
+  const command = addOpenOption(addListenOptions(new Command('play'), DEFAULT_PORT))
     .description('Plays Paxos in the browser, a step at a time, forwards and backwards.')
     .option('-o, --output <FILE>', 'writes the page to a file instead of serving it')
     .option('--picture <URL>', 'the preview image that chat programs show for the URL of the page')
@@ -44,7 +48,8 @@ await runProgram(async (args) => {
   if (output !== undefined) checkOutput(PLAYGROUND, output);
   const page = await buildPlayground(picture, book);
   if (output !== undefined) return writePage(output, page);
-  await serveUntilInterrupted(page, listenOptions);
+  const url = await serveUntilInterrupted(page, listenOptions);
+  openBrowser(url, command);
 });
 
 function writePage(output: string, page: string): void {
@@ -53,7 +58,8 @@ function writePage(output: string, page: string): void {
   console.log(printable(`the playground is in ${output}: ${size}${replacedNote}`));
 }
 
-async function serveUntilInterrupted(page: string, listenOptions: ListenOptions): Promise<void> {
+/** Starts a server that runs until Ctrl-C, and returns the page's URL. */
+async function serveUntilInterrupted(page: string, listenOptions: ListenOptions): Promise<string> {
   const server = createServer((request, response) => {
     const { url = '' } = request;
     // Chat apps and mail filters may encode a URL's # as %23. Redirect to the real fragment.
@@ -76,4 +82,5 @@ async function serveUntilInterrupted(page: string, listenOptions: ListenOptions)
     server.close();
     server.closeAllConnections();
   });
+  return url;
 }

@@ -1,0 +1,102 @@
+/** Tests how programs that serve a page choose their port and open a browser. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { suite, type TestContext, test } from 'node:test';
+import { Command } from 'commander';
+import { freePorts } from '../../src/programs/common/free-port.ts';
+import {
+  addOpenOption,
+  browserCommand,
+  type Desktop,
+  openBrowser,
+} from '../../src/programs/common/open-browser.ts';
+import {
+  addListenOptions,
+  parseListenOptions,
+  startHttpServer,
+} from '../../src/programs/common/page-server.ts';
+import { temporaryDirectory } from '../support/processes.ts';
+
+/** Starts a server like a program with this default port and these arguments. */
+async function serve(t: TestContext, defaultPort: number, ...args: string[]) {
+  const command = addListenOptions(new Command(), defaultPort).parse(args, { from: 'user' });
+  const server = createServer();
+  t.after(() => server.close().closeAllConnections());
+  const url = await startHttpServer('the page', server, parseListenOptions(command));
+  return { server, url, port: Number(new URL(url).port) };
+}
+
+suite('startHttpServer', () => {
+  test('uses the default port, and the next one if that is taken', async (t: TestContext) => {
+    const [port = 0] = await freePorts(2);
+    assert.equal((await serve(t, port)).port, port);
+    assert.equal((await serve(t, port)).port, port + 1);
+  });
+
+  test('takes any free port if ten ports in a row are taken', async (t: TestContext) => {
+    const [port = 0] = await freePorts(10);
+    for (let taken = 0; taken < 10; taken += 1) await serve(t, port);
+    assert.ok((await serve(t, port)).port > port + 10);
+  });
+
+  test('fails if the port given with --port is taken', async (t: TestContext) => {
+    const { port } = await serve(t, 0);
+    await assert.rejects(serve(t, port, '--port', String(port)), /cannot be served at port/);
+  });
+});
+
+suite('openBrowser', () => {
+  const URL_WITH_SHELL_SYNTAX = 'http://127.0.0.1:1/?a=$HOME&b=`id`;c="%PATH%"';
+  const LINUX: Desktop = { isTerminal: true, platform: 'linux', env: { DISPLAY: ':0' } };
+  const skip = process.platform === 'win32' && 'Windows cannot execute a script with a #! line';
+  const commandWith = (...args: string[]) =>
+    addOpenOption(new Command()).parse(args, { from: 'user' });
+  const commandOn = (desktop: Partial<Desktop>) =>
+    browserCommand(URL_WITH_SHELL_SYNTAX, { ...LINUX, ...desktop });
+
+  test('passes the URL unchanged, unless --no-open is given', { skip }, async (t: TestContext) => {
+    const { server, url } = await serve(t, 0);
+    const fakeBrowser = join(temporaryDirectory(t), 'browser');
+    const report = `fetch('${url}', { method: 'POST', body: process.argv.slice(2).join('\\n') });`;
+    writeFileSync(fakeBrowser, `#!/usr/bin/env node\n${report}\n`, { mode: 0o755 });
+    const desktop = { ...LINUX, env: { PATH: process.env['PATH'], BROWSER: fakeBrowser } };
+    const unusedDesktop = {
+      ...LINUX,
+      get env(): never {
+        return assert.fail('--no-open must not look for a browser');
+      },
+    };
+    openBrowser(URL_WITH_SHELL_SYNTAX, commandWith('--no-open'), unusedDesktop);
+    openBrowser(URL_WITH_SHELL_SYNTAX, commandWith(), desktop);
+    const [request, response] = (await once(server, 'request')) as [
+      IncomingMessage,
+      ServerResponse,
+    ];
+    assert.equal(await text(request), URL_WITH_SHELL_SYNTAX);
+    response.end();
+  });
+
+  test('ignores a browser that cannot be started', (t: TestContext) => {
+    for (const browser of [join(temporaryDirectory(t), 'missing'), 'null\0byte']) {
+      const desktop = { ...LINUX, env: { BROWSER: browser } };
+      assert.doesNotThrow(() => openBrowser(URL_WITH_SHELL_SYNTAX, commandWith(), desktop));
+    }
+  });
+
+  test('uses the opener of each platform', () => {
+    assert.deepEqual(commandOn({}), ['xdg-open', URL_WITH_SHELL_SYNTAX]);
+    assert.deepEqual(commandOn({ platform: 'darwin' }), ['open', URL_WITH_SHELL_SYNTAX]);
+    assert.equal(commandOn({ platform: 'win32' })?.[0], 'rundll32');
+  });
+
+  test('opens nothing without a terminal, without a display, or with BROWSER=none', () => {
+    assert.equal(commandOn({ isTerminal: false }), null);
+    assert.equal(commandOn({ env: {} }), null);
+    assert.equal(commandOn({ env: { DISPLAY: ':0', BROWSER: 'none' } }), null);
+    assert.equal(browserCommand('--help', LINUX), null);
+  });
+});
