@@ -70,6 +70,10 @@ em { font-style: normal; font-weight: bold; }
 #lesson-lines { grid-area: 3 / 1 / 4 / -1; height: 168px; margin: 0; padding: 8px 24px;
   border-top: 1px solid var(--guide); }
 #lesson-lines[hidden] { display: none; }
+dialog.share { width: min(520px, 94vw); font-size: 15px; }
+dialog.share input { width: 100%; margin-bottom: 10px; padding: 8px; }
+dialog.share button { padding: 8px 18px; }
+dialog .warning { border-left: 4px solid var(--quiet); padding: 6px 10px; background: var(--panel); }
 @media (max-width: 1300px) {
   #lessons { grid-template-columns: 344px minmax(0, 1fr) 260px; }
   #lesson-text { padding: 20px 24px; }
