@@ -135,9 +135,9 @@ suite('The playground in a browser', { skip }, () => {
       await page.click(`.menu button >> text=${entry}`);
     };
     await page.click(key('ask A'));
-    await choose('flight A->B prepare 1st', 'Send twice');
+    await choose('flight A->B prepare 1st', 'Duplicate');
     assert.equal(await count(page, '.chip'), 3);
-    await choose('flight A->B prepare 1st', 'Keep back');
+    await choose('flight A->B prepare 1st', 'Delay');
     await choose('flight A->B prepare 1st', 'Lose');
     assert.equal(await count(page, '.chip'), 1);
     await page.click(key('kept A->B prepare 1st'));

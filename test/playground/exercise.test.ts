@@ -84,7 +84,7 @@ suite('An exercise', () => {
   test('describes the effect of the last move', () => {
     const exercise = startExercise('refused');
     play(exercise, 'ask A, ask B');
-    assert.equal(exercise.said, 'B promises itself 2.B, and asks the others.');
+    assert.equal(exercise.said, 'B starts round 2.B, and asks the others for a promise.');
     play(exercise, 'B->C prepare, A->C prepare');
     assert.equal(exercise.said, 'C refuses A: it has promised 2.B.');
   });
@@ -94,7 +94,7 @@ suite('An exercise', () => {
     play(exercise, 'ask A, A->D prepare');
     assert.deepEqual(
       [exercise.progress, exercise.whyLost],
-      ['lost', 'D has heard something of it.'],
+      ['lost', 'D has received a message about the value.'],
     );
     exercise.back();
     assert.equal(exercise.progress, 'open');
@@ -116,10 +116,99 @@ suite('An exercise', () => {
   });
 });
 
+/** Presses only the main button until the goal is reached. Returns the labels that it had. */
+function pressUntilSolved(exercise: Exercise): string[] {
+  const labels: string[] = [];
+  while (exercise.progress !== 'reached') {
+    assert.ok(labels.length < 100, `the main button gets nowhere: ${labels.join(', ')}`);
+    labels.push(exercise.label);
+    exercise.press();
+  }
+  return labels;
+}
+
+suite('The main button of an exercise', () => {
+  const lessonGoals = Object.values(LESSON_FOLLOW_UPS).map(({ goal }) => goal);
+  for (const name of [...lessonGoals, ...Object.values(NEXT_BROKEN_RULE_GOALS)]) {
+    test(`leads to the goal "${name}"`, () => void pressUntilSolved(startExercise(name)));
+  }
+
+  test('has a working solution for every goal that offers one', () => {
+    for (const goal of GOALS.filter(({ solution }) => solution !== undefined)) {
+      const exercise = Exercise.of(goal);
+      for (const command of goal.solution ?? []) exercise.session.do(command);
+      assert.equal(exercise.progress, 'reached', goal.name);
+    }
+  });
+
+  test('starts by giving a value to a server, and never offers a pointless sync request', () => {
+    const labels = pressUntilSolved(startExercise('first-value'));
+    assert.equal(labels[0], 'Give “apple” to A');
+    assert.doesNotMatch(labels.join(), /sync request|time pass/);
+  });
+
+  test('offers each hint before it offers the solution', () => {
+    const help = pressUntilSolved(startExercise('broken-word')).filter((text) =>
+      /^Show/.test(text),
+    );
+    assert.deepEqual(help, ['Show a hint', 'Show a hint', 'Show me a solution']);
+  });
+
+  test('repairs a fault if waiting cannot help', () => {
+    const expected = { 'crash B, crash C': 'Restart B', 'cut AB, cut AC': 'Reconnect A and B' };
+    for (const [faults, label] of Object.entries(expected)) {
+      const exercise = startExercise('first-value');
+      play(exercise, `${faults}, ask A`);
+      assert.ok(pressUntilSolved(exercise).includes(label), faults);
+    }
+  });
+
+  test('leads to the expert view if the goal needs its controls', () => {
+    const exercise = startExercise('silent-promise');
+    play(exercise, 'go, go, go');
+    assert.equal(exercise.action.kind, 'expert');
+  });
+
+  test('leaves no sync requests behind after a wait, which is undone as one move', () => {
+    const exercise = startExercise('first-value');
+    play(exercise, 'wait, wait');
+    assert.deepEqual([exercise.moves, exercise.scene?.messages], [2, []]);
+    exercise.back();
+    exercise.back();
+    assert.equal(exercise.session.steps.length, exercise.given);
+  });
+});
+
+suite('The text of an exercise', () => {
+  test('does not count a server that gives up its own round as refused', () => {
+    const exercise = startExercise('refused');
+    play(exercise, 'ask A, ask C, A->B prepare, C->A prepare, B->A promise');
+    assert.equal(exercise.said, 'A gives up its own round: it has promised 2.C meanwhile.');
+    assert.equal(exercise.progress, 'open');
+  });
+
+  test('says that a promise after the quorum changes nothing', () => {
+    const exercise = startExercise('first-value');
+    play(exercise, 'ask A, A->B prepare, A->C prepare, B->A promise, C->A promise');
+    assert.match(exercise.said, /^A already had promises from a quorum/);
+  });
+
+  test('does not call acceptances under different ids a quorum', () => {
+    const exercise = startExercise('orphan');
+    play(exercise, 'ask A, A->B prepare, B->A promise, ask C, C->A prepare, A->C promise');
+    const { groups, chosen } = exercise.scene ?? assert.fail('no scene');
+    assert.deepEqual(
+      groups.map(({ label, uids, isQuorum }) => [label, uids, isQuorum]),
+      [['accepted “apple”', ['A', 'C'], false]],
+    );
+    assert.deepEqual(chosen, [{ number: 1, values: [] }]);
+  });
+});
+
 test('an exercise that ends in a violation replays as a lesson, one move per press', () => {
   const exercise = startExercise('broken-word');
   play(exercise, SOLUTIONS['broken-word'] ?? '');
-  const story = runToLesson(exercise.session, exercise.given);
+  const story = runToLesson(exercise.session, exercise.given, exercise.moveStarts);
   checkLesson(story);
   const lesson = new Lesson(story);
   assert.equal(lesson.page.heading, `I made Paxos lie in ${exercise.moves} moves`);

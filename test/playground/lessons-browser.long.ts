@@ -263,6 +263,37 @@ suite('The exercises in a browser', { skip }, () => {
     assert.match(await other.innerText('.alarm'), /^✗ Agreement: .*“apple” and now “pear”/);
   });
 
+  test('let the user select every message on a phone', async (t) => {
+    const hash = '#exercise=broken-word';
+    const { page } = await openPlayground(t, { ...PHONE, hash, reducedMotion: 'reduce' });
+    for (const name of ['ask A', 'press', 'press', 'press', 'ask B']) await page.tap(key(name));
+    assert.equal(await page.locator('.in-flight .chip').count(), 7);
+    await page.tap(key('list B->C prepare 1st'));
+    assert.match(await page.innerText('.letter'), /^B → C +prepare/);
+    assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
+    assert.deepEqual(await findAccessibilityViolations(page), []);
+  });
+
+  test('can be shared from a phone, with a warning that the URL is local', async (t) => {
+    const { page } = await openPlayground(t, { ...PHONE, hash: '#exercise=refused' });
+    await page.tap(key('share-lesson'));
+    assert.match(await page.inputValue(key('address')), /^file:.*#exercise=refused$/);
+    assert.match(await page.innerText('dialog'), /This URL works only on this machine/);
+    assert.deepEqual(await findAccessibilityViolations(page), []);
+    await page.keyboard.press('ArrowRight');
+    await page.tap(key('close-share'));
+    assert.ok(await page.isDisabled(key('lesson-back')), 'the key must not reach the page');
+  });
+
+  test('lead on to the next lesson with the main button alone', async (t) => {
+    const hash = '#exercise=first-value';
+    const { page } = await openPlayground(t, { hash, reducedMotion: 'reduce' });
+    for (let press = 0; press < 10; press += 1) await page.keyboard.press('PageDown');
+    assert.match(await page.innerText(key('press')), /^Next lesson/);
+    await page.keyboard.press('PageDown');
+    await page.waitForSelector('text=C has crashed. Does it matter?');
+  });
+
   test('keep the run of the expert view across a reload', async (t) => {
     const { page } = await openPlayground(t, { hash: '#goal=refused' });
     await page.click(key('ask A'));
@@ -275,7 +306,7 @@ suite('The exercises in a browser', { skip }, () => {
 
   test('label the server buttons on a phone, and keep the layout stable', async (t) => {
     const { page } = await openPlayground(t, { ...PHONE, hash: '#exercise=orphan' });
-    assert.ok(await page.isVisible('text=a client gives “apple” to'));
+    assert.ok(await page.isVisible('text="Give “apple” to"'));
     const before = await page.locator(key('press')).boundingBox();
     await page.tap(key('ask A'));
     await page.waitForSelector(key('lose'));
@@ -289,7 +320,7 @@ suite('The exercises in a browser', { skip }, () => {
     await page.focus(key('flight A->E prepare 1st'));
     await page.keyboard.press('Enter');
     await page.keyboard.press('ArrowRight');
-    await page.waitForSelector('text=/^✗ E has heard something of it/');
+    await page.waitForSelector('text=/^✗ E has received a message/');
     await page.keyboard.press('ArrowLeft');
     await page.waitForSelector('.verdict.wrong', { state: 'detached' });
     await page.focus(key('link AB'));

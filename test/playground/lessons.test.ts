@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
+import { fitSlots } from '../../src/learn/playground/chosen-strip.ts';
 import { GOALS } from '../../src/learn/playground/goals.ts';
 import { checkLesson, Lesson } from '../../src/learn/playground/lesson.ts';
 import {
@@ -12,6 +13,7 @@ import {
   formatStepLabel,
 } from '../../src/learn/playground/lesson-commands.ts';
 import { LESSON_FOLLOW_UPS, lessonSlug } from '../../src/learn/playground/lesson-follow-ups.ts';
+import { quorumAttempts } from '../../src/learn/playground/quorum-attempts.ts';
 import {
   possibleQuorums,
   type Scene,
@@ -227,6 +229,55 @@ test('every claim that a lesson makes about a server matches the stage', () => {
   assert.ok(claims >= MIN_CLAIMS, `${claims}`);
 });
 
+suite('The strip of chosen values', () => {
+  /** Formats the strip as `pear | apple | `. A collision is `apple banana`. */
+  function stripAt(name: string, pressed = Number.POSITIVE_INFINITY): string {
+    const lesson = loadLesson(name);
+    lesson.goTo(pressed);
+    const { chosen } = currentScene(lesson);
+    return chosen.map(({ values }) => values.join(' ')).join(' | ');
+  }
+
+  test('shows a value as soon as a quorum has accepted it', () => {
+    const strips = [2, 3, 4].map((pressed) => stripAt('first-round', pressed));
+    assert.deepEqual(strips, ['', 'hello', 'hello | ']);
+  });
+
+  test('shows the whole chain', () => {
+    assert.equal(stripAt('two-at-once'), 'pear | apple | ');
+    assert.equal(stripAt('the-next-value'), 'one | two | ');
+    assert.equal(stripAt('a-server-that-was-away'), 'one | two | three | ');
+  });
+
+  test('shows two values in one slot only if they differ', () => {
+    assert.equal(stripAt('a-forgotten-promise', 5), 'apple banana');
+    assert.equal(stripAt('orphan', 6), 'orphan');
+  });
+
+  test('has every value that a lesson calls chosen', () => {
+    for (const { name, story } of LESSONS) {
+      const lesson = new Lesson(story);
+      for (let pressed = 0; pressed <= lesson.presses; pressed += 1) {
+        lesson.goTo(pressed);
+        const text = [lesson.page.heading, ...lesson.page.paragraphs].join(' ');
+        const values = currentScene(lesson).chosen.flatMap((slot) => slot.values);
+        for (const [, value = ''] of text.matchAll(/"([\w ]+)" (?:is|stays) chosen/g)) {
+          assert.ok(values.includes(value), `${name}:${pressed}: ${value}`);
+        }
+      }
+    }
+  });
+
+  test('keeps a collision and the latest values if not all slots fit', () => {
+    const slots = [['a', 'b'], ['c'], ['d'], ['e'], []].map((values, index) => ({
+      number: index + 1,
+      values,
+    }));
+    const numbers = (widthEm: number) => fitSlots(slots, widthEm).map(({ number }) => number);
+    assert.deepEqual([1, 26, 100].map(numbers), [[1], [1, 4], [1, 2, 3, 4, 5]]);
+  });
+});
+
 suite('The groups of servers on a lesson stage', () => {
   /** Returns the groups, such as `accepted “hello”: A B`, then the servers that they share. */
   function groupsAt(name: string, pressed: number): readonly string[] {
@@ -259,6 +310,22 @@ suite('The groups of servers on a lesson stage', () => {
     ]);
   });
 
+  test('do not give away what a quorum reports before it is tried', () => {
+    const lesson = loadLesson('why-it-stays-chosen');
+    const resultsAt = (pressed: number) => {
+      lesson.goTo(pressed);
+      const attempts = quorumAttempts(currentScene(lesson), lesson.session.events);
+      return attempts.map(({ result }) => result);
+    };
+    assert.deepEqual(resultsAt(1), ['not tried yet', 'being tried', 'not tried yet']);
+    assert.deepEqual(resultsAt(4), ['not tried yet', 'A reports “hello”', 'being tried']);
+    assert.deepEqual(resultsAt(9), [
+      'both report “hello”',
+      'A reports “hello”',
+      'B reports “hello”',
+    ]);
+  });
+
   test('show how two values are chosen if a promise is forgotten', () => {
     const groups = ['accepted “apple”: A C', 'accepted “banana”: B C', 'C'];
     assert.deepEqual(groupsAt('a-forgotten-promise', 6), groups);
@@ -286,6 +353,7 @@ suite('The lesson "nobody-leads"', () => {
     const [, laterB] = serversAt(9);
     const votes = { label: '#5 accepted after #4 by', by: ['B'], servers: 3, missing: 1 };
     assert.deepEqual(laterB?.votes, votes);
+    assert.deepEqual([b.headline, laterB?.headline], ['wants answers', 'asks to accept']);
   });
 
   test('ends with the same command order on every server', () => {

@@ -100,17 +100,18 @@ suite('Playground autoplay', () => {
   });
 
   test('keeps the seed and the cluster settings in the story', () => {
-    const plain = { servers: 3, store: false, leases: false, members: false };
+    const plain = { servers: 3, store: false, leaderless: false, leases: false, members: false };
     const choices = [
       { ...plain, seed: null, broken: null },
       { ...plain, servers: 5, leases: true, seed: '7', broken: null },
       { ...plain, store: true, members: true, seed: '12', broken: null },
+      { ...plain, store: true, leaderless: true, seed: null, broken: null },
       ...['quorum-of-one', 'said-before-sync', 'lease-ends-with-member', 'applies-twice'].map(
         (name) => {
           const broken = findBreak(name);
           assert.ok(broken !== null);
           const { servers, store = false, leases, members = false } = broken;
-          return { servers, store, leases, members, seed: null, broken };
+          return { servers, store, leaderless: false, leases, members, seed: null, broken };
         },
       ),
     ];

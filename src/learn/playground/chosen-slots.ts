@@ -10,16 +10,17 @@ import type { ChosenSlot } from './scene.ts';
 import type { Stage } from './stage.ts';
 
 /**
- * Returns one slot for each instance in which a value is chosen, followed by the open instance. A
- * leaderless cluster has no single open instance, so it gets an open slot only at the start.
+ * Returns one slot for each instance in which a value is chosen, followed by the next instance
+ * once a server has opened it. A leaderless cluster gets an open slot only at the start.
  */
 export function findChosenSlots(events: readonly TraceEvent[], stage: Stage): ChosenSlot[] {
   const slots = [...findChosenLinks(events, stage)]
     .map(([number, links]) => ({ number, values: links.map(formatChosenLink) }))
     .sort((a, b) => a.number - b.number);
   const isLeaderless = stage.cards.some(({ unfinished }) => unfinished !== undefined);
-  if (isLeaderless && slots.length > 0) return slots;
-  return [...slots, { number: (slots.at(-1)?.number ?? 0) + 1, values: [] }];
+  const next = (slots.at(-1)?.number ?? 0) + 1;
+  const isNextOpen = !isLeaderless && stage.cards.some((card) => card.instanceNumber >= next);
+  return isNextOpen || slots.length === 0 ? [...slots, { number: next, values: [] }] : slots;
 }
 
 /**

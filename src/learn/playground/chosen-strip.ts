@@ -2,9 +2,9 @@
 import type { ChosenSlot } from './scene.ts';
 
 /** Estimated widths, in units of the strip's font size. */
-const CAPTION_EM = 5.5;
-const SLOT_FRAME_EM = 4.6;
-const CHARACTER_EM = 0.62;
+const CAPTION_EM = 6.3;
+const SLOT_FRAME_EM = 5.1;
+const CHARACTER_EM = 0.68;
 
 export function isCollision({ values }: ChosenSlot): boolean {
   return values.length > 1;
@@ -34,6 +34,6 @@ export function fitSlots(slots: readonly ChosenSlot[], widthEm: number): readonl
 }
 
 function slotWidthEm({ values }: ChosenSlot): number {
-  const textEm = CHARACTER_EM * values.join('').length;
+  const textEm = CHARACTER_EM * Math.max(2, values.join('').length);
   return SLOT_FRAME_EM * Math.max(1, values.length) + textEm;
 }

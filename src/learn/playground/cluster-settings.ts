@@ -6,6 +6,8 @@ import type { Item } from './script.ts';
 export interface ClusterSettings {
   readonly servers: number;
   readonly store: boolean;
+  /** Whether the servers are leaderless stores (EPaxos). */
+  readonly leaderless: boolean;
   readonly leases: boolean;
   /**
    * Whether the membership can change. If true, `servers` is the initial number of voters, and a
@@ -26,9 +28,11 @@ export function parseClusterSettings(script: readonly Item[]): ClusterSettings |
   const [, uids = ''] = /^cluster ((?:[A-Z]\d* ?)+)/.exec(cluster) ?? [];
   const [, founders = null] = / with members((?: [A-Z]\d*)+)/.exec(cluster) ?? [];
   const breakName = commands.findLast((text) => text.startsWith('break '))?.slice('break '.length);
+  const leaderless = cluster.includes(' without a leader');
   return {
     servers: (founders ?? uids).trim().split(' ').length,
-    store: cluster.includes(' of stores'),
+    store: leaderless || cluster.includes(' of stores'),
+    leaderless,
     leases: cluster.includes(' with leases'),
     members: founders !== null,
     seed: / seed ([0-9]+)$/.exec(cluster)?.[1] ?? null,
@@ -50,7 +54,8 @@ export function clusterSetupCommands(settings: ClusterSettings): readonly string
     kind.servers + (kind.members === true ? SPARE_SERVERS : 0),
   );
   const cluster = [`cluster ${uids.join(' ')}`];
-  if (kind.store === true) cluster.push('of stores');
+  if (kind.leaderless === true) cluster.push('without a leader');
+  else if (kind.store === true) cluster.push('of stores');
   if (kind.leases) cluster.push('with leases');
   if (broken?.journal === true) cluster.push('with journals');
   if (kind.members === true) cluster.push(`with members ${founders.join(' ')}`);

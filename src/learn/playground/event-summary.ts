@@ -1,56 +1,133 @@
-/** Summarises the latest events in one plain sentence. */
+/** Summarises a move, or the events that it caused, in one plain sentence. */
 
+import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import type { Link } from '../../chain.ts';
+import { quorumOf } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/event-text.ts';
 import { formatShortValue, withCurlyQuotes } from './labels.ts';
+import { formatMessageType } from './message-labels.ts';
+import type { StorySession } from './story-session.ts';
 
-type EventFormatters = {
-  readonly [Kind in TraceEvent['event']]?: (event: EventOf<Kind>) => string | null;
-};
+/** `events` are all events that are being summarised. Null: this event is not worth a sentence. */
+type Formatter<Event> = (event: Event, events: readonly TraceEvent[]) => string | null;
+type EventFormatters = { readonly [Kind in TraceEvent['event']]?: Formatter<EventOf<Kind>> };
 
-const formatValue = (link: Link) => withCurlyQuotes(formatShortValue(link));
+function formatValue(link: Link): string {
+  if (isEpaxosLink(link) && link.placed === null) return 'a no-op';
+  return withCurlyQuotes(formatShortValue(link)).replace(/^lease for/, 'a lease for');
+}
 
 /** The sentence for each kind of event, most important kind first. */
 const EVENT_FORMATTERS: EventFormatters = {
-  chosen: ({ server, value, count }) =>
-    `${server} counts ${count} acceptances: ${formatValue(value)} is chosen.`,
-  crash: ({ server }) => `${server} has crashed. What it has saved is still on its disk.`,
+  chosen: ({ server, value }) => `${server} learns that ${formatValue(value)} is chosen.`,
+  told: ({ server, from, value }) =>
+    `${from} tells ${server} that ${formatValue(value)} is chosen.`,
+  crash: ({ server }) => `${server} has crashed. Its card shows what is on its disk.`,
+  start: ({ server }) => `${server} runs again, with what is on its disk.`,
   refuse: ({ server, to, promisedId }) =>
-    `${server} refuses ${to}: it has promised ${formatId(promisedId)}.`,
-  refused: ({ server, from }) =>
-    `${server} hears that ${from} refuses. It steps down, and tries again later.`,
-  lead: ({ server, bound }) => {
-    const start = `${server} has promises from a quorum`;
-    if (bound === null) return `${start}, so it may propose.`;
-    return `${start}. One names ${formatValue(bound)}, so it must propose that.`;
-  },
-  accept: ({ server, from, value }) =>
-    server === from ? null : `${server} accepts ${formatValue(value)}, which ${from} proposes.`,
-  promise: ({ server, to, proposalId }) =>
     server === to
-      ? `${server} promises itself ${formatId(proposalId)}, and asks the others.`
-      : `${server} promises ${to} to ignore all ids below ${formatId(proposalId)}.`,
-  seen: ({ server, from, instanceNumber }) =>
+      ? `${server} gives up its own round: it has promised ${formatId(promisedId)} meanwhile.`
+      : `${server} refuses ${to}: it has promised ${formatId(promisedId)}.`,
+  refused: ({ server, from }) =>
+    `${server} receives the nack from ${from}. It steps down, and tries again later.`,
+  lead: describeLead,
+  accept: ({ server, from, value }) =>
     server === from
-      ? `${server} asks the others what must come before #${instanceNumber}.`
-      : `${server} hears of #${instanceNumber}, and says what must come before it.`,
+      ? `${server} proposes ${formatValue(value)}, and accepts it itself.`
+      : `${server} accepts ${formatValue(value)}, which ${from} proposes.`,
   advance: ({ server, chain, instanceNumber }) =>
     chain === null ? null : `${server} catches up, and goes on with #${instanceNumber}.`,
-  count: ({ server, count, servers }) => `${server} has ${count} answers of ${servers} servers.`,
-  start: ({ server }) => `${server} runs again, with what is on its disk.`,
-  timer: ({ server, why }) => `Time has passed. ${server}: ${why}.`,
-  ignore: ({ server }) => `${server} ignores it: it comes too late to matter.`,
-  lost: ({ server }) => `A message of ${server} is lost.`,
+  promise: ({ server, to, proposalId }) =>
+    server === to
+      ? `${server} starts round ${formatId(proposalId)}, and asks the others for a promise.`
+      : `${server} promises ${to} to ignore all ids below ${formatId(proposalId)}.`,
+  seen: ({ server, from, instanceNumber, after }) =>
+    server === from
+      ? `${server} asks the others what must come before #${instanceNumber}.`
+      : `${server} answers that #${instanceNumber} comes after ${formatInstances(after)}.`,
+  heard: ({ server, instanceNumber, count, servers }) =>
+    count > 1 ? `${server} has answers for #${instanceNumber} from ${count} of ${servers}.` : null,
+  count: describeCount,
+  timer: ({ server, why }) => `A timer of ${server} has fired: ${why}.`,
+  receive: describeReceive,
 };
+
+function formatInstances(numbers: readonly number[]): string {
+  return numbers.map((number) => `#${number}`).join(', ') || 'nothing';
+}
+
+function describeLead(lead: EventOf<'lead'>, events: readonly TraceEvent[]): string | null {
+  const { server, bound, count } = lead;
+  const isLeaderless = events.some(
+    (event) => event.event === 'accept' && isEpaxosLink(event.value),
+  );
+  // A master, and the owner of a leaderless instance, propose without promises.
+  if (count === 0 || isLeaderless) return null;
+  const start =
+    count === 1 ? `${server} needs only its own promise` : `${server} has ${count} promises`;
+  if (bound === null) return `${start}, so it may propose.`;
+  return `${start}. One reports ${formatValue(bound)}, so it must propose that value.`;
+}
+
+function describeCount({ server, count, servers, of }: EventOf<'count'>): string {
+  const quorum = quorumOf(servers);
+  if (of === 'accepted') return `${server} knows of ${count} of the ${quorum} acceptances needed.`;
+  if (count < quorum) return `${server} has ${count} of the ${quorum} promises needed.`;
+  return `${server} already had promises from a quorum, so this one changes nothing.`;
+}
+
+/** Describes a message that changed nothing at its receiver. */
+function describeReceive(receive: EventOf<'receive'>, events: readonly TraceEvent[]): string {
+  const { server, from, message } = receive;
+  if (from === null) return `${server} receives a client’s request.`;
+  const name = `${from}’s ${formatMessageType(message.type)}`;
+  const ignored = events.find((event) => event.event === 'ignore');
+  if (ignored !== undefined) return `${server} receives ${name}, and ignores it: ${ignored.why}.`;
+  const sent = events.find((event) => event.event === 'send')?.message.type;
+  if (sent === 'sync_request') return `${name} shows ${server} that it is behind, so it asks.`;
+  if (sent === 'catchup') return `${from} is behind, so ${server} sends it a catch-up.`;
+  return `${server} receives ${name}.`;
+}
 
 /** Describes the most important of the events of one command. Returns '' if none is of interest. */
 export function summarizeEvents(events: readonly TraceEvent[]): string {
   for (const kind of Object.keys(EVENT_FORMATTERS) as (keyof EventFormatters)[]) {
     const event = events.findLast((candidate) => candidate.event === kind);
-    const format = EVENT_FORMATTERS[kind] as ((event: TraceEvent) => string | null) | undefined;
-    const sentence = event === undefined ? null : (format?.(event) ?? null);
+    const format = EVENT_FORMATTERS[kind] as Formatter<TraceEvent>;
+    const sentence = event === undefined ? null : format(event, events);
     if (sentence !== null) return sentence;
   }
   return '';
+}
+
+/** Sentences for commands after which no server has anything to report. */
+const COMMAND_SUMMARIES: readonly (readonly [RegExp, string])[] = [
+  [/^cut (\w+)\|(\w+)$/, 'The connection between $1 and $2 is cut.'],
+  [/^mend ([A-Z]\d*)([A-Z]\d*)->.*$/, '$1 and $2 are connected again.'],
+  [/^drop (\w+)->(\w+) .*$/, 'The message from $1 to $2 is lost.'],
+  [/^deliver \w+->(\w+) .*$/, 'The message does not reach $1.'],
+  [/^pause (\w+)$/, '$1 is paused: it handles no messages and no timers.'],
+  [/^resume (\w+)$/, '$1 runs again.'],
+  [/^wait .*$/, 'Time has passed.'],
+];
+
+/**
+ * Describes the move that consists of the steps from `start` up to but not including `end`. Sync
+ * requests that were delivered automatically after its first command are not mentioned.
+ */
+export function summarizeMove(
+  { steps, events }: Pick<StorySession, 'steps' | 'events'>,
+  start: number,
+  end: number,
+): string {
+  const lastWait = steps.slice(start, end).findLastIndex(({ item }) => /^wait /.test(item.text));
+  const index = start + Math.max(0, lastWait);
+  const step = steps[index];
+  if (step === undefined) return '';
+  const summary = summarizeEvents(events.slice(step.firstEvent, steps[index + 1]?.firstEvent));
+  if (summary !== '') return summary;
+  const { text } = step.item;
+  const [pattern, sentence] = COMMAND_SUMMARIES.find(([command]) => command.test(text)) ?? [];
+  return pattern === undefined ? `${text}.` : text.replace(pattern, sentence ?? '');
 }

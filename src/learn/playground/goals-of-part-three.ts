@@ -1,25 +1,32 @@
 /** The goals of part III, set in leaderless (EPaxos) clusters. */
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
-import { eventsOfKind, type Goal } from './goal.ts';
+import { commands, eventsOfKind, type Goal } from './goal.ts';
 
 export const PART_THREE_GOALS: readonly Goal[] = [
   {
     name: 'circle',
     level: 2,
-    title: 'Each after the other',
+    title: 'A dependency cycle',
     task:
-      'Nobody leads here. Let two servers change the same key, and get both commands chosen so ' +
-      'that each comes after the other one.',
+      'This cluster has no leader. Let two servers change the same key, and get both commands ' +
+      'chosen so that each depends on the other.',
     hints: [
-      'Set “set color red” at A and “set color blue” at B, before you deliver anything.',
+      'Give “set color red” to A and “set color blue” to B, before you deliver anything.',
       'Let A and B ask each other before either has an answer. Deliver nothing to C, which would ' +
         'put one command first.',
-      'A and B wait for C for half a second. Then they go on without it: go on to the next timer.',
+      'A and B wait for C for half a second. Let time pass, and they go on without it.',
     ],
     lesson:
-      'No order can respect both, and none needs to. All servers carry out such a circle by the ' +
-      'numbers of its instances.',
+      'No order can respect both dependencies, and none needs to. All servers execute the ' +
+      'commands of a cycle in the order of their instance numbers.',
     story: 'cluster A B C without a leader\n\nstart A B C\n\ndeliver all\n',
+    solution: commands(
+      'submit A set color red; submit B set color blue',
+      'deliver A->B pre_accept; deliver B->A pre_accept',
+      'deliver B->A pre_accepted; deliver A->B pre_accepted; wait 600',
+      'deliver A->B accept; deliver B->A accepted',
+      'deliver B->A accept; deliver A->B accepted',
+    ),
     isReached: (run) => {
       const dependencies = new Map(
         eventsOfKind(run, 'chosen').flatMap(({ instanceNumber, value }) =>

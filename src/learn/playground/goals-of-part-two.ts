@@ -116,25 +116,25 @@ export const PART_TWO_GOALS: readonly Goal[] = [
       'that it has to read the snapshot, and install it.',
     hints: [
       'Crash C, or cut it off, and let A and B choose one command after the other.',
-      'Eight commands are enough. A snapshot takes a moment: go on to the next timer, and let ' +
+      'Eight commands are enough. Writing a snapshot takes a moment: let time pass, and let ' +
         'them choose one more command.',
       'Then let C come back, and deliver all.',
     ],
     lesson:
-      'A log must be cut somewhere. A server that needs the part before gets the state itself.',
+      'A log must be compacted. A server that needs the discarded part gets a snapshot instead.',
     story: STORE_CLUSTER,
     isReached: (run) => eventsOfKind(run, 'snapshot').some(({ what }) => what === 'installed'),
   },
   {
     name: 'remembered-answer',
     level: 2,
-    title: 'The answer that it had',
+    title: 'A retry gets the same answer',
     task:
       'Let a client give the same command to one store, and then to another. Let another command ' +
       'take effect in between. Both stores must give the client the same answer.',
     hints: [
       'Give “add visits 1” to A as client c1: the answer is 1.',
-      'Now set “add visits 5” at B. Then let c1 give its first command to C.',
+      'Now give “add visits 5” to B. Then let c1 give its first command to C.',
     ],
     lesson: 'The last answer to each client is part of the state. So every store remembers it.',
     story: STORE_CLUSTER,
@@ -145,7 +145,7 @@ export const PART_TWO_GOALS: readonly Goal[] = [
     level: 2,
     title: 'The disk of B is gone',
     task:
-      'Take the disk of B away. Then let D vote in its place, by one change, and deliver ' +
+      'Erase the disk of B. Then let D vote in its place, by one change, and deliver ' +
       'messages until D knows it.',
     hints: [
       'D is in no cluster file. Its menu lets it join.',
@@ -171,11 +171,11 @@ export const PART_TWO_GOALS: readonly Goal[] = [
     title: 'Half a batch',
     task:
       'Let a store propose several commands in one link, and crash while it sends them to the ' +
-      'others. Then let another store get that very link chosen, whole.',
+      'others. Then let another store get the same link chosen, whole.',
     hints: [
-      'Set three commands at A before anything is delivered, then deliver its prepares.',
+      'Give three commands to A before anything is delivered, then deliver its prepares.',
       'Let A crash at “half a broadcast”, and only then deliver the promise that makes it lead.',
-      'B has the batch now. Deliver it, lose the rest, and set another command at B.',
+      'B has the batch now. Deliver it, drop the rest, and give another command to B.',
     ],
     lesson: 'A batch is one link: it is accepted, found and finished as a whole, or not at all.',
     story: STORE_CLUSTER,
@@ -193,11 +193,11 @@ export const PART_TWO_GOALS: readonly Goal[] = [
     title: 'Three others, in one step',
     task:
       'By one change, let D, E and F vote instead of A, B and C. Wait until A, B and C have ' +
-      'ended by themselves. Then get a value chosen by the new members.',
+      'shut themselves down. Then get a value chosen by the new members.',
     hints: [
       'First let D, E and F join. They must be up to date before they can vote.',
       'The old members send the new ones what they lack: let time pass, and deliver all.',
-      'Set a value at D.',
+      'Give a value to D.',
     ],
     lesson:
       'What was chosen before an instance names its members. So it is always clear who votes, ' +
@@ -233,7 +233,7 @@ export const PART_TWO_GOALS: readonly Goal[] = [
       'Remove the master from the members, without killing or stopping any server. Another ' +
       'server must be master less than five seconds later, long before a lease runs out.',
     hints: [
-      'Ask the master to remove itself: it hands its lease over first, and sends its client on.',
+      'Ask the master to remove itself: it hands its lease over first, and redirects its client.',
       'Deliver all. Then ask the next master for the same change, until it is made.',
     ],
     lesson:

@@ -21,13 +21,17 @@ interface Answer extends Pick<Group, 'kind' | 'owner' | 'label'> {
   readonly id: ProposalId | null;
 }
 
+/** A group that is still being collected, with the id of its latest answer. */
+type PendingGroup = Omit<Group, 'isQuorum'> & Pick<Answer, 'id'>;
+
 export function findVoteGroups(
   events: readonly TraceEvent[],
   uids: readonly Uid[],
 ): readonly Group[] {
-  const groups = new Map<string, Group & { readonly id: ProposalId | null }>();
+  const groups = new Map<string, PendingGroup>();
+  const answers = latestAnswers(events);
   let latest: ProposalId | null = null; // the highest id under which a value was accepted
-  for (const { kind, owner, label, uid, id } of latestAnswers(events)) {
+  for (const { kind, owner, label, uid, id } of answers) {
     // Ignore a late promise: its round has already moved on to the second phase.
     if (kind === 'promised' && compareProposalIds(id, latest) <= 0) continue;
     if (kind === 'accepted' && id !== null) {
@@ -40,16 +44,32 @@ export function findVoteGroups(
     const others = groups.get(label)?.uids.filter((other) => other !== uid) ?? [];
     const members = [...others, uid];
     groups.delete(label); // re-insert, so that the most recent group comes last
-    const isQuorum = members.length >= quorumOf(uids.length);
-    groups.set(label, { kind, owner, label, isQuorum, uids: members, id });
+    groups.set(label, { kind, owner, label, uids: members, id });
   }
   const ordered = [...groups.values()];
-  const isAccepted = ({ kind }: Group) => kind === 'accepted';
+  const isAccepted = ({ kind }: PendingGroup) => kind === 'accepted';
   const promiseGroups = ordered.filter((group) => !isAccepted(group));
   // If any server has accepted, show only the latest group of promises next to the acceptances.
   // Otherwise compare the last two groups of promises.
   const shownPromiseGroups = ordered.some(isAccepted) ? promiseGroups.slice(-1) : promiseGroups;
-  return [...ordered.filter(isAccepted), ...shownPromiseGroups].slice(-MAX_GROUPS);
+  const shown = [...ordered.filter(isAccepted), ...shownPromiseGroups].slice(-MAX_GROUPS);
+  return shown.map((group) => ({
+    ...group,
+    isQuorum: largestAgreement(answers, group.label) >= quorumOf(uids.length),
+  }));
+}
+
+/**
+ * Returns the largest number of servers that gave this answer under one proposal id. Acceptances of
+ * the same value under different ids do not add up to a quorum.
+ */
+function largestAgreement(answers: readonly Answer[], label: string): number {
+  const serversById = new Map<string, Set<Uid>>();
+  for (const { id, uid } of answers.filter((answer) => answer.label === label)) {
+    const key = id === null ? '' : formatId(id);
+    serversById.set(key, (serversById.get(key) ?? new Set<Uid>()).add(uid));
+  }
+  return Math.max(...[...serversById.values()].map(({ size }) => size));
 }
 
 /**
@@ -85,7 +105,7 @@ function toAnswer(event: TraceEvent): Answer | null {
   }
   if (event.event === 'seen') {
     const { instanceNumber, from: owner } = event;
-    const label = `know #${instanceNumber}`;
+    const label = `seen #${instanceNumber}`;
     return { instanceNumber, kind: 'accepted', uid, owner, id: null, label };
   }
   return null;

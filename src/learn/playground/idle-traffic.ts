@@ -14,6 +14,13 @@ export function isIdleSyncRequest(
   return receiver === undefined || receiver.instanceNumber <= message.instanceNumber;
 }
 
+/** Returns true for a sync request that can change nothing: no server would answer or act on it. */
+export function isPointlessSyncRequest({ message, to }: Flight, { cards }: Stage): boolean {
+  if (message.type !== 'sync_request') return false;
+  const receiver = cards.find(({ uid }) => uid === to);
+  return receiver?.condition !== 'running' || receiver.instanceNumber === message.instanceNumber;
+}
+
 /**
  * Returns the oldest message in flight that is not idle traffic, or null if there is none. A step
  * delivers this message and all idle traffic before it.

@@ -42,25 +42,41 @@ export function countVotes(
   return { by, servers, missing: Math.max(0, quorumOf(servers) - by.length) };
 }
 
-/**
- * Returns the votes for the server's latest unfinished command, or null if it has none. Its own
- * vote counts from the start, and the others count as their messages arrive.
- */
-export function leaderlessVotes(
-  { uid, condition, unfinished = [] }: Card,
-  servers: number,
-  serverEvents: readonly TraceEvent[],
-): Votes | null {
+/** Returns the server's latest unfinished command of its own, and its accept if it has sent one. */
+function findOwnInstance({ uid, unfinished = [] }: Card, serverEvents: readonly TraceEvent[]) {
   const preAccept = serverEvents.findLast(
     (event): event is EventOf<'seen'> =>
       event.event === 'seen' && event.from === uid && unfinished.includes(event.instanceNumber),
   );
-  if (condition !== 'running' || preAccept === undefined) return null;
+  if (preAccept === undefined) return null;
   const { instanceNumber } = preAccept;
   const proposed = serverEvents.find(
     (event): event is EventOf<'accept'> =>
       event.event === 'accept' && event.instanceNumber === instanceNumber,
   );
+  return { instanceNumber, proposed };
+}
+
+/** Returns what a running server is doing, in a few words. */
+export function leaderlessHeadline(card: Card, serverEvents: readonly TraceEvent[]): string {
+  const instance = findOwnInstance(card, serverEvents);
+  if (instance === null) return 'ready';
+  return instance.proposed === undefined ? 'wants answers' : 'asks to accept';
+}
+
+/**
+ * Returns the votes for the server's latest unfinished command, or null if it has none. Its own
+ * vote counts from the start, and the others count as their messages arrive.
+ */
+export function leaderlessVotes(
+  card: Card,
+  servers: number,
+  serverEvents: readonly TraceEvent[],
+): Votes | null {
+  const { uid, condition } = card;
+  const instance = findOwnInstance(card, serverEvents);
+  if (condition !== 'running' || instance === null) return null;
+  const { instanceNumber, proposed } = instance;
   const type = proposed === undefined ? 'pre_accepted' : 'accepted';
   const count = countVotes(uid, servers, serverEvents, (message) => {
     return message.type === type && message.instanceNumber === instanceNumber;

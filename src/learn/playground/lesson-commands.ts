@@ -7,12 +7,17 @@ import type { Flight, Stage } from './stage.ts';
 /** Command patterns and their button labels. The first pattern that matches wins. */
 const STEP_LABELS: readonly (readonly [RegExp, (a: string, b: string) => string])[] = [
   [/^crash ([A-Z]\d*)$/, (uid) => `Crash ${uid}`],
-  [/^start ([A-Z]\d*)$/, (uid) => `Start ${uid} again`],
-  [/^mend$/, () => 'Mend the link'],
-  [/^(?:submit|request) ([A-Z]\d*) (?:c\d )?(.+)$/, (uid, value) => `Send “${value}” to ${uid}`],
+  [/^start ([A-Z]\d*)$/, (uid) => `Restart ${uid}`],
+  [/^pause ([A-Z]\d*)$/, (uid) => `Pause ${uid}`],
+  [/^(?:resume|wake) ([A-Z]\d*)$/, (uid) => `Resume ${uid}`],
+  [/^mend$/, () => 'Restore the connection'],
+  [/^mend ([A-Z]\d*)([A-Z]\d*)->/, (a, b) => `Reconnect ${a} and ${b}`],
+  [/^cut ([A-Z]\d*)\|([A-Z]\d*)$/, (a, b) => `Disconnect ${a} and ${b}`],
+  [/^(?:submit|request) ([A-Z]\d*) (?:c\d )?(.+)$/, (uid, value) => `Give “${value}” to ${uid}`],
   [/^deliver [A-Z\d]+->[A-Z\d]+ ([a-z_]+)/, (type) => `Deliver the ${formatMessageType(type)}`],
   [/^wait ([0-9.]+)$/, (ms) => `Wait ${formatWait(Number(ms))}`],
   [/^deliver all$/, () => 'Deliver the rest'],
+  [/^drop [A-Z\d]+->[A-Z\d]+ ([a-z_]+)/, (type) => `Drop the ${formatMessageType(type)}`],
 ];
 
 function formatWait(ms: number): string {
@@ -23,15 +28,22 @@ function formatWait(ms: number): string {
 
 /** Returns the label of the button that runs these commands. */
 export function formatStepLabel(commands: readonly string[]): string {
+  // Sync requests that are delivered after another command are background traffic.
+  const mainCommands = commands.filter(
+    (command, index) => index === 0 || !/^deliver \S+ sync_request/.test(command),
+  );
   for (const [pattern, formatLabel] of STEP_LABELS) {
-    const match = commands
+    const match = mainCommands
       .map((command) => pattern.exec(command))
       .find((result) => result !== null);
     if (match === undefined) continue;
     const label = formatLabel(match[1] ?? '', match[2] ?? '');
+    if (/^Crash/.test(label) && commands.includes(`start ${match[1]}`)) {
+      return `Crash and restart ${match[1]}`;
+    }
     // Mention the dropped messages, or the user may think that the crash removes them.
     return /^Crash/.test(label) && commands.includes('drop all')
-      ? `${label}, lose all messages`
+      ? `${label}, drop all messages`
       : label;
   }
   return 'Go on';

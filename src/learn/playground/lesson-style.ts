@@ -38,7 +38,7 @@ em { font-style: normal; font-weight: bold; }
   margin: 16px 0 0; }
 .quorums li { flex: 1 1 86px; border: 1px solid var(--guide); border-radius: 10px;
   padding: 7px 10px; font-size: 13px; }
-.quorums li b { display: block; }
+.quorums li > b { display: block; }
 .quorums .now { border: 2px solid var(--strong); padding: 6px 9px; }
 .after .quiet { font-size: 13px; margin-top: 4px; }
 #lesson-stage { position: relative; overflow: hidden; min-width: 0;
@@ -59,7 +59,12 @@ em { font-style: normal; font-weight: bold; }
 .asks { display: flex; gap: 8px; align-items: center; margin-left: auto; color: var(--label); }
 .asks button { font-weight: bold; }
 .hints button, .verdict button { margin-top: 8px; }
-.verdict input { width: 100%; }
+.hints { margin-bottom: 12px; }
+.in-flight { display: grid; grid-template-columns: repeat(auto-fill, minmax(150px, 1fr)); gap: 4px;
+  margin: 0 0 10px; }
+#lessons .in-flight button.chip { height: 30px; padding: 0 8px; border-color: var(--hue);
+  border-radius: 15px; font-size: 12px; touch-action: auto; }
+.in-flight .chip.next { font-weight: bold; box-shadow: 0 0 0 2px var(--hue); }
 #lessons #lesson-steps .strong { font-size: 17px; font-weight: bold; padding: 13px 24px;
   min-width: 244px; border-radius: 11px; }
 .steps { flex: 1; }
@@ -73,7 +78,8 @@ em { font-style: normal; font-weight: bold; }
 dialog.share { width: min(520px, 94vw); font-size: 15px; }
 dialog.share input { width: 100%; margin-bottom: 10px; padding: 8px; }
 dialog.share button { padding: 8px 18px; }
-dialog .warning { border-left: 4px solid var(--quiet); padding: 6px 10px; background: var(--panel); }
+dialog .warning { border-left: 4px solid var(--quiet); padding: 6px 10px;
+  background: var(--panel); }
 @media (max-width: 1300px) {
   #lessons { grid-template-columns: 344px minmax(0, 1fr) 260px; }
   #lesson-text { padding: 20px 24px; }
@@ -101,11 +107,14 @@ dialog .warning { border-left: 4px solid var(--quiet); padding: 6px 10px; backgr
   #lesson-text h2 { font-size: 19px; margin-bottom: 8px; }
   #lesson-text p { margin-bottom: 8px; }
   .question { margin-top: 10px; padding: 12px 14px 6px; }
+  #lesson-top { gap: 4px; }
+  #lesson-top .buttons { flex: none; }
+  #lessons #lesson-top button { padding: 7px 9px; }
   .steps, #lesson-steps [data-key=lines], [data-key=lesson-theme] { display: none; }
   .asks { font-size: 13px; white-space: nowrap; }
   [data-key=lose] ~ .asks > span { display: none; }
   #lesson-steps { min-height: 0; padding: 8px 12px; gap: 8px; }
-  #lessons #lesson-steps .strong { flex: 1 1 200px; min-width: 0; padding: 11px 4px;
+  #lessons #lesson-steps .strong { flex: 1 1 232px; min-width: 0; padding: 11px 4px;
     font-size: 15px; white-space: nowrap; }
 }
 @media (max-height: 500px) {

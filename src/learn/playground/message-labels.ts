@@ -37,12 +37,12 @@ function describeMessage(message: Message): readonly [says: string, carries: str
       if (id === null || value === null) return ['I have accepted nothing', ''];
       const valueText = formatShortValue(value);
       const idText = formatId(id);
-      return [`I hold ${valueText} ${idText}`, `${valueText}@${idText}`];
+      return [`I accepted ${valueText} ${idText}`, `${valueText}@${idText}`];
     }
     case 'accept':
       return describeValue('please accept', message.proposalValue);
     case 'accepted':
-      return describeValue('I hold', message.proposalValue);
+      return describeValue('I accepted', message.proposalValue);
     case 'pre_accept':
       return [`before ${formatShortValue(message.link)}?`, ''];
     case 'pre_accepted': {

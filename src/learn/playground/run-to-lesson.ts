@@ -1,35 +1,36 @@
 /** Turns a user's run into a lesson, with one press per move and a heading on the move's effect. */
 import { INVARIANTS } from '../checker/invariants/all.ts';
-import { summarizeEvents } from './event-summary.ts';
+import { summarizeMove } from './event-summary.ts';
 import { type Item, writeScript } from './script.ts';
 import type { StorySession } from './story-session.ts';
 
 /**
- * Returns the lesson as a story. The first `setupLength` items are the setup, and the rest are
- * moves.
+ * Returns the lesson as a story. The first `setupLength` items are the setup. `moveStarts` has the
+ * index at which each move starts; by default, every later item is a move.
  */
 export function runToLesson(
-  { steps, events, violations }: StorySession,
+  session: StorySession,
   setupLength: number,
+  moveStarts: readonly number[] = [...session.steps.keys()].slice(setupLength),
 ): string {
+  const { steps, violations } = session;
   const heading = (text: string): Item => ({ kind: 'paragraph', text, isHeading: true });
-  const moves = steps.slice(setupLength);
   const [worst] = violations.toSorted((a, b) => a.invariant - b.invariant);
   const invariant = INVARIANTS.find(({ number }) => number === worst?.invariant);
-  const narratedMoves = moves.flatMap(({ item, firstEvent }, index) => {
-    const end = moves[index + 1]?.firstEvent ?? events.length;
-    const summary = summarizeEvents(events.slice(firstEvent, end)) || `${item.text}.`;
-    return [item, heading(`${index + 1}. ${summary}`)];
+  const narratedMoves = moveStarts.flatMap((start, index) => {
+    const end = moveStarts[index + 1] ?? steps.length;
+    const items = steps.slice(start, end).map(({ item }) => item);
+    return [...items, heading(`${index + 1}. ${summarizeMove(session, start, end)}`)];
   });
-  const title = `I made Paxos lie in ${moves.length} moves`;
+  const title = `I made Paxos lie in ${moveStarts.length} moves`;
   const [cluster, ...others] = steps.slice(0, setupLength).map(({ item }) => item);
-  const invariantText = invariant === undefined ? '' : ` It must hold: ${invariant.sentence}.`;
+  const invariantText = invariant === undefined ? '' : ` The invariant: ${invariant.sentence}.`;
   return writeScript([
     heading(title),
     ...(cluster === undefined ? [] : [cluster]),
     ...others,
     heading(title),
-    { kind: 'paragraph', text: `One rule is off here. Watch what comes of it.${invariantText}` },
+    { kind: 'paragraph', text: `One rule is disabled here. Watch what happens.${invariantText}` },
     ...narratedMoves,
   ]);
 }

@@ -105,7 +105,8 @@ function stripHeightOf(stage: Size, density: Density): number {
   return isSmall(stage) || density === 'full' ? STRIP_PX.small : STRIP_PX.large;
 }
 
-function isSmall({ width, height }: Size): boolean {
+/** Whether the stage is as small as on a phone. */
+export function isSmall({ width, height }: Size): boolean {
   return width < SMALL_STAGE_WIDTH_PX || height < SMALL_STAGE_HEIGHT_PX;
 }
 

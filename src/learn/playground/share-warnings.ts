@@ -9,7 +9,7 @@ const PRIVATE_HOSTS = [
   /^\[f[cd][0-9a-f]{2}:/,
   /^[\w-]+$|\.local$/,
 ];
-const WORKAROUND = 'Others can add the part from “#” on to the URL of their own playground.';
+const WORKAROUND = 'Others can append the part that starts with “#” to their own playground’s URL.';
 
 /** Returns the warnings to show next to an absolute URL. Returns none if anyone can open it. */
 export function shareWarnings(url: string): string[] {

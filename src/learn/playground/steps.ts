@@ -11,7 +11,7 @@ import type { Flight } from './stage.ts';
 import type { Place, StorySession } from './story-session.ts';
 
 /** The notice for a step that has nothing to do. */
-const IDLE_NOTICE = 'no message is in flight: set the value at a server, or crash one';
+const IDLE_NOTICE = 'no message is in flight: give a value to a server, or crash one';
 
 /** Returns a short description of the next step, and the message that it delivers, if any. */
 export function describeNextStep(session: StorySession): {
@@ -50,8 +50,8 @@ export function showNextMoment(session: StorySession): boolean {
 
 /**
  * Delivers messages, oldest first, up to and including the first that is not an idle sync request.
- * If there is
- * no such message, waits for a timer. Throws an `Error` for the user if the cluster is idle.
+ * If there is no such message, waits for a timer. Throws an `Error` for the user if the cluster is
+ * idle.
  */
 export function deliverOldest(session: StorySession): void {
   for (;;) {

@@ -3,10 +3,13 @@
 
 import { Exercise } from '../exercise.ts';
 import { GOALS } from '../goals.ts';
-import { LESSON_FOLLOW_UPS, NEXT_BROKEN_RULE_GOALS } from '../lesson-follow-ups.ts';
+import { formatStepLabel } from '../lesson-commands.ts';
+import { LESSON_FOLLOW_UPS, lessonSlug, NEXT_BROKEN_RULE_GOALS } from '../lesson-follow-ups.ts';
 import { runToLesson } from '../run-to-lesson.ts';
+import type { Scene } from '../scene.ts';
+import { isSmall } from '../scene-layout.ts';
 import { type Item, readScript } from '../script.ts';
-import { compressText } from '../share.ts';
+import { compressText, encodeStoryFragment } from '../share.ts';
 import { navigationDirection } from './controls.ts';
 import { elementById, type Props, replaceContent } from './dom.ts';
 import { exerciseStepsView, exerciseTextView } from './exercise-view.ts';
@@ -15,20 +18,24 @@ import { lessonDiagramView } from './lesson-diagram.ts';
 import { lessonHeaderView } from './lesson-header.ts';
 import type { Lessons } from './lessons.ts';
 import { MessageAnimator } from './message-animator.ts';
-import { drawStage } from './stage-view.ts';
+import { openShareDialog, urlWithFragment } from './share-dialog.ts';
+import { drawStage, messageListView, type StageHandlers } from './stage-view.ts';
 
 const DELIVERY_ANIMATION_MS = 220;
 
-/** Returns the index of the lesson that this goal follows, or -1. */
+/** With more servers, the large cards of a calm stage do not fit on a phone. */
+const MAX_CALM_SERVERS = 3;
+
+/** Returns the index of the lesson that leads to this goal, directly or not, or -1. */
 function lessonIndexForGoal(goal: string): number {
+  const [previous] = Object.entries(NEXT_BROKEN_RULE_GOALS).find(([, next]) => next === goal) ?? [];
+  if (previous !== undefined) return lessonIndexForGoal(previous);
   return Object.values(LESSON_FOLLOW_UPS).findIndex((followUp) => followUp.goal === goal);
 }
 
 export class ExercisePage {
   readonly lessons: Lessons;
   exercise = new Exercise(null, []);
-  /** A URL that replays this run. Empty until the user asks for it. */
-  shared = '';
   readonly #openExpert: () => void;
   readonly #stage = elementById('lesson-stage');
   readonly #motion = new MessageAnimator(this.#stage);
@@ -59,35 +66,56 @@ export class ExercisePage {
   }
 
   render(): void {
-    const { exercise } = this;
-    const { session, scene, next } = exercise;
+    const { session, scene, next } = this.exercise;
     document.body.dataset['mode'] = 'lessons';
-    replaceContent(
-      elementById('lesson-top'),
-      ...lessonHeaderView(this.lessons, { label: 'Expert view', act: this.#openExpert }),
-    );
-    replaceContent(elementById('lesson-text'), ...exerciseTextView(this));
+    const navigation = { label: 'Expert view', act: this.#openExpert };
+    const header = lessonHeaderView(this.lessons, navigation, () => void this.share());
+    replaceContent(elementById('lesson-top'), ...header);
     replaceContent(elementById('lesson-steps'), ...exerciseStepsView(this));
     elementById('lesson-lines').hidden = true;
-    if (scene !== null) drawStage(this.#stage, scene, 'full', this.#stageHandlers);
+    const messageList = scene === null ? null : this.#renderStage(scene);
+    replaceContent(elementById('lesson-text'), messageList, ...exerciseTextView(this));
     const diagram = elementById('lesson-time');
     replaceContent(diagram, ...lessonDiagramView(session, next, sizeOf(diagram)));
     this.#motion.appear();
   }
 
-  /** Applies an action to the exercise, and renders the result. */
-  act(action: (exercise: Exercise) => void): void {
-    this.shared = '';
-    action(this.exercise);
-    this.render();
+  /** Draws the stage. Returns a list of all messages if the stage cannot show each of them. */
+  #renderStage(scene: Scene): HTMLElement | null {
+    const handlers = this.#stageHandlers;
+    const isCalm = isSmall(sizeOf(this.#stage)) && scene.servers.length <= MAX_CALM_SERVERS;
+    drawStage(this.#stage, scene, isCalm ? 'calm' : 'full', handlers);
+    const shown = this.#stage.querySelectorAll('.chip').length;
+    if (shown === scene.messages.length || this.exercise.progress === 'reached') return null;
+    return messageListView(scene, {
+      message: (message) => ({
+        ...handlers.message?.(message),
+        'data-key': `list ${message.name}`,
+      }),
+    });
   }
 
-  /** Handles the main button: animates the next message, and then delivers it. */
+  /** Applies an action to the exercise, and renders the result. */
+  act(action: (exercise: Exercise) => void): void {
+    const { hintsShown, progress } = this.exercise;
+    action(this.exercise);
+    this.render();
+    // On a phone, a new hint or verdict may be below the visible part of the text.
+    const text = elementById('lesson-text');
+    if (this.exercise.hintsShown > hintsShown) {
+      text.querySelector('.hints p:last-of-type')?.scrollIntoView({ block: 'nearest' });
+    } else if (this.exercise.progress !== progress) {
+      text.querySelector('.verdict:is(.right, .wrong)')?.scrollIntoView({ block: 'nearest' });
+    }
+  }
+
+  /** Handles the main button. A message is animated before it is delivered. */
   press(): void {
     if (this.#isAnimating) return this.#motion.hurry();
-    if (this.exercise.progress === 'reached') return this.goOn();
-    if (this.exercise.next === null) return this.act((exercise) => exercise.press());
     const { exercise } = this;
+    if (exercise.progress === 'reached') return this.goOn();
+    if (exercise.action.kind === 'expert') return this.#openExpert();
+    if (exercise.next === null) return this.act((exercise) => exercise.press());
     this.#isAnimating = true;
     this.#motion.fly(DELIVERY_ANIMATION_MS, () => {
       this.#isAnimating = false;
@@ -95,23 +123,31 @@ export class ExercisePage {
     });
   }
 
-  /** Opens the next exercise with a broken rule if there is one, or else the next lesson. */
-  goOn(): void {
+  /** What follows a solved exercise: the label of the main button, and the URL fragment. */
+  get sequel(): { readonly label: string; readonly fragment: string } {
     const nextGoal = NEXT_BROKEN_RULE_GOALS[this.exercise.goal?.name ?? ''];
-    if (nextGoal !== undefined) {
-      location.hash = `exercise=${nextGoal}`;
-      return;
-    }
-    const { index, stories } = this.lessons;
-    this.lessons.open(Math.min(stories.length - 1, index + 1));
+    if (nextGoal !== undefined) return { label: 'Next exercise', fragment: `exercise=${nextGoal}` };
+    const nextLesson = this.lessons.stories[this.lessons.index + 1];
+    if (nextLesson === undefined) return { label: 'Free play', fragment: 'play' };
+    return { label: 'Next lesson', fragment: `lesson=${lessonSlug(nextLesson.name)}:0` };
   }
 
-  /** Creates and shows a URL that replays this run. */
+  goOn(): void {
+    location.hash = this.sequel.fragment;
+  }
+
+  /** Shows a URL: of a run that violates an invariant, of the exercise, or of free play so far. */
   async share(): Promise<void> {
-    const { session, given } = this.exercise;
-    const [page] = location.href.split('#');
-    this.shared = `${page}#lie=${await compressText(runToLesson(session, given))}`;
-    this.render();
+    const { session, given, moveStarts, goal, story } = this.exercise;
+    if (session.violations.length > 0 && moveStarts.length > 0) {
+      const fragment = `lie=${await compressText(runToLesson(session, given, moveStarts))}`;
+      openShareDialog(urlWithFragment(fragment), 'This URL replays your moves.');
+    } else if (goal !== null) {
+      openShareDialog(urlWithFragment(`exercise=${goal.name}`), 'This URL opens the exercise.');
+    } else {
+      const url = urlWithFragment(await encodeStoryFragment(story));
+      openShareDialog(url, 'This URL replays your moves in the expert view.');
+    }
   }
 
   /** Handles a key press. Returns false if the key has no function here. */
@@ -134,7 +170,7 @@ export class ExercisePage {
   }
 
   /** The stage's click handlers: crash a server, cut a connection, or select a message. */
-  get #stageHandlers(): NonNullable<Parameters<typeof drawStage>[3]> {
+  get #stageHandlers(): StageHandlers {
     const clickProps = (
       key: string,
       title: string,
@@ -145,26 +181,25 @@ export class ExercisePage {
       onclick: () => this.act(action),
     });
     return {
-      server: ({ uid, condition }) => {
-        const verb = condition === 'running' ? 'Crash' : 'Start';
-        return clickProps(`server ${uid}`, `${verb} ${uid}`, (exercise) =>
-          exercise.toggleServer(uid),
-        );
+      server: ({ uid }) => {
+        const title = formatStepLabel([this.exercise.serverCommand(uid)]);
+        return clickProps(`server ${uid}`, title, (exercise) => exercise.toggleServer(uid));
       },
       message: ({ name }) => {
         const key = `flight ${name}`;
-        return clickProps(key, 'Choose it: then deliver it, or lose it', (exercise) =>
+        return clickProps(key, 'Select it, and then deliver or drop it', (exercise) =>
           exercise.choose(name),
         );
       },
       more: (messages, route, key) => ({
-        ...clickProps(key, 'Choose the next one', (exercise) =>
+        ...clickProps(key, 'Select the next one', (exercise) =>
           exercise.choose(messages[0]?.name ?? ''),
         ),
-        'aria-label': `${messages.length} more messages ${route}: choose the next one`,
+        'aria-label': `${messages.length} more messages ${route}: select the next one`,
       }),
       link: (a, b, state) => {
-        const label = `${state === 'whole' ? 'Cut' : 'Mend'} the link between ${a} and ${b}`;
+        const verb = state === 'whole' ? 'Cut' : 'Restore';
+        const label = `${verb} the connection between ${a} and ${b}`;
         const act = clickProps(`link ${a}${b}`, label, (exercise) => exercise.toggleLink(a, b));
         return { ...act, 'aria-label': label };
       },

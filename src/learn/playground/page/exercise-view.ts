@@ -11,65 +11,58 @@ import { h } from './dom.ts';
 /** The state and the actions that these views need from the page. */
 interface ExercisePageApi {
   readonly exercise: Exercise;
-  /** A URL that replays this run. Empty until the user asks for it. */
-  readonly shared: string;
+  /** What follows once the exercise is solved. */
+  readonly sequel: { readonly label: string };
   readonly act: (action: (exercise: Exercise) => void) => void;
   readonly press: () => void;
   readonly share: () => Promise<void>;
 }
+
+const SOLUTION_NOTE = 'The big button now plays a solution, one move at a time.';
 
 export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
   const { exercise } = page;
   const { goal, said: statusText, progress } = exercise;
   const scene = exercise.scene ?? EMPTY_SCENE;
   const task =
-    goal?.task ?? 'You decide what arrives, and when. Give a value to a server, and go on.';
+    goal?.task ?? 'Give a value to a server. You decide which messages arrive, and when.';
   return [
     h('p.kicker', categoryLabel(goal)),
     h('h2', goal?.title ?? 'You are the network'),
     h('p', coloured(scene, task)),
+    exercise.isShowingSolution ? h('p.quiet', SOLUTION_NOTE) : null,
     statusText === '' ? null : h('p.verdict', { role: 'status' }, coloured(scene, statusText)),
     progress === 'reached' ? reachedView(page) : null,
     progress === 'lost' ? unreachableView(page) : null,
     progress === 'open' ? hintsView(page) : null,
     h(
       'p.quiet',
-      'Click a server to crash it, and a link to cut it. Click a message to',
-      ' choose it: then deliver it, or lose it.',
+      `Click a server to ${goal?.serverFault ?? 'crash'} it, or a connection to cut it. `,
+      'Click a message to select it, and then deliver or drop it.',
     ),
   ];
 }
 
 function categoryLabel(goal: Goal | null): string {
   if (goal === null) return 'Free play';
-  return goal.story.includes('\nbreak ') ? 'One rule is off: break it' : 'Exercise';
+  return goal.story.includes('\nbreak ') ? 'Exercise: one rule is disabled' : 'Exercise';
 }
 
 function unreachableView({ exercise }: ExercisePageApi): HTMLElement {
-  const text = `✗ ${exercise.whyLost ?? ''} The goal is out of reach: go back one step.`;
+  const text = `✗ ${exercise.whyLost ?? ''} The goal cannot be reached from here: go back.`;
   return h('p.verdict.wrong', { role: 'status' }, text);
 }
 
 function reachedView(page: ExercisePageApi): HTMLElement {
-  const { exercise, shared } = page;
+  const { exercise } = page;
   const hasViolation = exercise.session.violations.length > 0;
-  const urlField = h('input', {
-    readonly: true,
-    value: shared,
-    'data-key': 'address',
-    'aria-label': 'URL that replays this run',
-  });
-  const isUrlShown = hasViolation && shared !== '';
+  const shareButton = button('Share your moves', 'share-lie', () => void page.share());
   return h(
     'div.verdict.right',
     { role: 'status' },
-    h('b', hasViolation ? `✓ You made Paxos lie in ${exercise.moves} moves. ` : '✓ Reached. '),
+    h('b', hasViolation ? `✓ You made Paxos lie in ${exercise.moves} moves. ` : '✓ Solved. '),
     exercise.goal?.lesson ?? '',
-    hasViolation && !isUrlShown
-      ? button('Show others how', 'share-lie', () => void page.share())
-      : null,
-    isUrlShown ? h('p', 'This URL replays your run:') : null,
-    isUrlShown ? urlField : null,
+    hasViolation ? h('div', shareButton) : null,
   );
 }
 
@@ -92,7 +85,7 @@ export function exerciseStepsView(page: ExercisePageApi): (Node | null)[] {
   const { exercise } = page;
   const { progress, next, moves, value, session } = exercise;
   const isOver = progress === 'reached';
-  const label = isOver ? 'Go on' : exercise.label;
+  const label = isOver ? page.sequel.label : exercise.label;
   const running = (session.stage?.cards ?? []).filter(({ condition }) => condition === 'running');
   const back = () => page.act((current) => current.back());
   return [
@@ -100,14 +93,12 @@ export function exerciseStepsView(page: ExercisePageApi): (Node | null)[] {
     button(`${label} ▶`, 'press', () => page.press(), { class: 'strong', title: 'right arrow' }),
     next === null
       ? null
-      : button('Lose it', 'lose', () => page.act((current) => current.lose()), { title: 'x' }),
-    next === null
-      ? null
-      : button('Let time pass', 'wait', () => page.act((current) => current.wait())),
+      : button('Drop it', 'lose', () => page.act((current) => current.lose()), { title: 'x' }),
+    button('Wait', 'wait', () => page.act((current) => current.wait()), { title: 'let time pass' }),
     h(
       'span.asks',
-      { role: 'group', 'aria-label': `a client gives “${value}” to` },
-      h('span', { 'aria-hidden': 'true' }, `a client gives “${value}” to`),
+      { role: 'group', 'aria-label': 'client' },
+      h('span', { 'aria-hidden': 'true' }, `Give “${value}” to`),
       ...running.map(({ uid }) =>
         button(uid, `ask ${uid}`, () => page.act((current) => current.ask(uid)), {
           'aria-label': `give “${value}” to ${uid}`,

@@ -171,11 +171,11 @@ export class ExpertPage {
     const heldBack = app.stage?.kept ?? [];
     replaceContent(
       elementById('askers'),
-      ...(running.length === 0 ? [] : [h('span', { 'aria-hidden': 'true' }, 'set the value at')]),
+      ...(running.length === 0 ? [] : [h('span', { 'aria-hidden': 'true' }, 'give the value to')]),
       ...running.map(({ uid }) =>
         button(uid, `ask ${uid}`, () => app.act(`submit ${uid} ${app.wanted}`), {
           class: 'asker',
-          'aria-label': `Set the value at ${uid}`,
+          'aria-label': `Give the value to ${uid}`,
         }),
       ),
       button('as a command', 'command', () => app.actAsTyped()),

@@ -77,6 +77,7 @@ export class ExpertState {
   choice: ClusterSettings = {
     servers: 3,
     store: false,
+    leaderless: false,
     leases: false,
     members: false,
     seed: null,
@@ -502,6 +503,6 @@ export class ExpertState {
 }
 
 function isSameCluster(a: ClusterSettings, b: ClusterSettings): boolean {
-  const keys = ['servers', 'store', 'leases', 'members', 'broken'] as const;
+  const keys = ['servers', 'store', 'leaderless', 'leases', 'members', 'broken'] as const;
   return keys.every((key) => a[key] === b[key]);
 }

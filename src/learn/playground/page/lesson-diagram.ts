@@ -62,7 +62,7 @@ export function lessonDiagramView(
     captionedRows.map(({ uid, words }) => `${uid} ${words}`).join(', ') || 'nothing decided';
   const viewBox = `0 0 ${width} ${height}`;
   return [
-    h('h3', 'Time goes down'),
+    h('h3', 'Time runs downwards'),
     s('svg', { viewBox, role: 'img', 'aria-label': label }, ...elements),
   ];
 }

@@ -10,7 +10,11 @@ export interface NavigationButton {
   readonly act: () => void;
 }
 
-export function lessonHeaderView(app: Lessons, navigation: NavigationButton): Node[] {
+export function lessonHeaderView(
+  app: Lessons,
+  navigation: NavigationButton,
+  share: () => void,
+): Node[] {
   const progressDots = app.stories.map((_, index) => {
     if (index === app.index) return h('i', { class: 'here' });
     return h('i', { class: app.isDone(index) ? 'done' : '' });
@@ -34,11 +38,13 @@ export function lessonHeaderView(app: Lessons, navigation: NavigationButton): No
         { 'data-key': 'lesson', 'aria-label': 'lesson', onchange: onSelect },
         inventOption,
         ...options,
+        app.isOwn ? null : h('option', { selected: true, disabled: true }, 'A shared run'),
       ),
       h('span.pips', { 'aria-hidden': 'true' }, ...progressDots),
     ),
     h(
       'div.buttons',
+      button('Share', 'share-lesson', share),
       button(navigation.label, 'free', navigation.act),
       button('◐', 'lesson-theme', toggleTheme, { 'aria-label': 'light or dark' }),
     ),

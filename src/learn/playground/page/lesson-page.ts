@@ -11,6 +11,7 @@ import { lessonHeaderView } from './lesson-header.ts';
 import { lessonTextView } from './lesson-text.ts';
 import { Lessons } from './lessons.ts';
 import { MessageAnimator } from './message-animator.ts';
+import { openShareDialog } from './share-dialog.ts';
 import { drawStage } from './stage-view.ts';
 
 const MAX_LINES = 200;
@@ -47,9 +48,11 @@ export class LessonPage {
     const { tryGoal, shown } = this.#callbacks;
     document.body.dataset['mode'] = 'lessons';
     shown();
+    const navigation = { label: 'Free play', act: this.#callbacks.playFreely };
+    const description = `This URL opens ${app.isOwn ? 'this step of the lesson' : 'this run'}.`;
     replaceContent(
       elementById('lesson-top'),
-      ...lessonHeaderView(app, { label: 'Free play', act: this.#callbacks.playFreely }),
+      ...lessonHeaderView(app, navigation, () => openShareDialog(location.href, description)),
     );
     replaceContent(elementById('lesson-text'), ...lessonTextView(app, tryGoal));
     replaceContent(elementById('lesson-steps'), ...this.#stepsView());
@@ -93,11 +96,18 @@ export class LessonPage {
     const { app } = this;
     const direction = navigationDirection(event);
     const answer = Number(event.key) - 1;
-    if (direction === 'on') app.press();
+    if (direction === 'on') this.#advance();
     else if (direction === 'back') app.back();
     else if (app.lesson.page.asked?.answers[answer] !== undefined) app.choose(answer);
     else return false;
     return true;
+  }
+
+  /** Handles the main button. After the last lesson, it leads to free play. */
+  #advance(): void {
+    const { app } = this;
+    if (app.lesson.isOver && !app.hasNextLesson) this.#callbacks.playFreely();
+    else app.press();
   }
 
   #stepsView(): Node[] {
@@ -109,11 +119,13 @@ export class LessonPage {
     const isSkipped = lesson.page.asked !== null && lesson.answer === null;
     const step = isSkipped ? 'Show me' : formatStepLabel(lesson.nextCommands);
     const label = lesson.isOver ? next : step;
-    const press = () => (isLast ? this.#callbacks.playFreely() : app.press());
     const isFirst = lesson.pressed === 0;
     return [
       button('◀ Back', 'lesson-back', () => app.back(), { disabled: isFirst, title: 'left arrow' }),
-      button(`${label} ▶`, 'press', press, { class: 'strong', title: 'right arrow' }),
+      button(`${label} ▶`, 'press', () => this.#advance(), {
+        class: 'strong',
+        title: 'right arrow',
+      }),
       stepsView(lesson.pressed, lesson.presses),
       button(`Terminal lines ${app.areLinesShown ? '▾' : '▴'}`, 'lines', () => app.toggleLines(), {
         'aria-expanded': app.areLinesShown ? 'true' : 'false',

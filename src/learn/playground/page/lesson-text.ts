@@ -4,11 +4,12 @@
 import { GOALS } from '../goals.ts';
 import type { PageQuestion, Verdict } from '../lesson.ts';
 import { LESSON_FOLLOW_UPS, lessonSlug } from '../lesson-follow-ups.ts';
-import { EMPTY_SCENE, possibleQuorums } from '../scene.ts';
+import { quorumAttempts } from '../quorum-attempts.ts';
+import { EMPTY_SCENE } from '../scene.ts';
 import { bookReferenceView } from './book.ts';
 import { coloured as colouredIn } from './coloured.ts';
 import { button } from './controls.ts';
-import { h } from './dom.ts';
+import { h, type Props } from './dom.ts';
 import type { Lessons } from './lessons.ts';
 
 /** Renders text with each value in its colour. */
@@ -53,21 +54,20 @@ function questionView(app: Lessons, { text, answers }: PageQuestion): HTMLElemen
         coloured(app, answer.text),
       ),
     ),
-    chosen === null ? null : h('p.quiet', 'Press the big button to see who is right.'),
+    chosen === null ? null : h('p.quiet', 'Press the big button to see the answer.'),
   );
 }
 
-/** Renders all quorums side by side, to show that each has a server that knows the value. */
+/** Renders all quorums side by side, to show that each has a server that reports the value. */
 function quorumsView(app: Lessons): HTMLElement | null {
-  const quorums = possibleQuorums(app.scene ?? EMPTY_SCENE);
+  const quorums = quorumAttempts(app.scene ?? EMPTY_SCENE, app.lesson.session.events);
   if (quorums.length === 0) return null;
   return h(
     'ul.quorums',
     { 'aria-label': 'every quorum' },
-    ...quorums.map(({ uids, know, isNow }) => {
-      const text = know.length === uids.length ? 'all know it' : `${know.join(' and ')} knows it`;
-      const title = h('b', uids.join(' and '));
-      return h('li', isNow ? { class: 'now', 'aria-current': 'true' } : {}, title, ` ${text}`);
+    ...quorums.map(({ uids, isNow, result }) => {
+      const props: Props = isNow ? { class: 'now', 'aria-current': 'true' } : {};
+      return h('li', props, h('b', uids.join(' and ')), ' ', coloured(app, result));
     }),
   );
 }

@@ -123,6 +123,12 @@ function pileView(
   );
 }
 
+/** Renders all messages in flight as a list, for a stage that has no room to show them all. */
+export function messageListView(scene: Scene, handlers: StageHandlers): HTMLElement {
+  const chips = scene.messages.map((message) => chipView(scene, message, true, handlers));
+  return h('div.in-flight', { role: 'group', 'aria-label': 'messages in flight' }, ...chips);
+}
+
 function chipView(
   scene: Scene,
   message: MessageOnStage,
@@ -151,7 +157,7 @@ function chipView(
 function overflowCounterView({ others }: SceneLayout, handlers: StageHandlers): HTMLElement | null {
   if (others === null) return null;
   const { messages, at } = others;
-  const props = handlers.more?.(messages, 'on other links', 'more');
+  const props = handlers.more?.(messages, 'on other connections', 'more');
   return buttonOrDiv(
     props,
     { class: 'more apart', style: positionStyle(at) },

@@ -23,7 +23,7 @@ export class TimelineView {
   constructor(app: ExpertState, container: HTMLElement) {
     this.#app = app;
     const oninput = () => this.#goTo(Number(this.#slider.value));
-    const props = { type: 'range', min: 0, 'data-key': 'tape', 'aria-label': 'tape', oninput };
+    const props = { type: 'range', min: 0, 'data-key': 'tape', 'aria-label': 'timeline', oninput };
     this.#slider = h('input', props) as HTMLInputElement;
     container.append(this.#strips, this.#slider, this.#label);
   }

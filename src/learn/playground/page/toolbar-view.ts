@@ -75,8 +75,9 @@ export function clusterSettingsView(app: ExpertState): HTMLElement[] {
     ['leases members', 'members change, with master'],
     ['store members', 'stores, members change'],
     ['store leases members', 'stores with master, members change'],
+    ['store leaderless', 'stores without a leader (EPaxos)'],
   ] as const;
-  const layerNames = ['store', 'leases', 'members'] as const;
+  const layerNames = ['store', 'leaderless', 'leases', 'members'] as const;
   const layers = layerNames.filter((name) => choice[name]).join(' ');
   const kind = layers === '' ? 'plain' : layers;
   const rules = [
@@ -91,6 +92,7 @@ export function clusterSettingsView(app: ExpertState): HTMLElement[] {
       app.begin({
         ...choice,
         store: value.includes('store'),
+        leaderless: value.includes('leaderless'),
         leases: value.includes('leases'),
         members: value.includes('members'),
         broken: null,

@@ -1,0 +1,57 @@
+/** Decides which move keeps a simulated cluster going, so that the main button is never useless. */
+import { quorumOf, type Uid } from '../../composable-paxos.ts';
+import { isPointlessSyncRequest } from './idle-traffic.ts';
+import type { Card, Flight, Stage } from './stage.ts';
+
+export function runningCards({ cards }: Stage): readonly Card[] {
+  return cards.filter(({ condition }) => condition === 'running');
+}
+
+/** Returns the oldest message worth delivering, preferring those to running servers, or null. */
+export function nextFlight(stage: Stage): Flight | null {
+  const running = runningCards(stage).map(({ uid }) => uid);
+  const flights = stage.flights.filter((flight) => !isPointlessSyncRequest(flight, stage));
+  return flights.find(({ to }) => running.includes(to)) ?? flights[0] ?? null;
+}
+
+/** Returns the running servers that will act when one of their timers fires. */
+export function serversWithWork(stage: Stage): readonly Card[] {
+  const running = runningCards(stage);
+  const latestInstance = Math.max(...running.map(({ instanceNumber }) => instanceNumber));
+  const needsMaster = stage.hasLeases && !running.some(({ isMaster }) => isMaster);
+  return running.filter(({ round, waiting, acceptedId, instanceNumber, unfinished }) => {
+    if (unfinished !== undefined) return unfinished.length > 0 || waiting > 0;
+    const hasOpenValue = round !== null || waiting > 0 || acceptedId !== null;
+    return needsMaster || hasOpenValue || instanceNumber < latestInstance;
+  });
+}
+
+/**
+ * Returns a command that repairs a fault, if waiting cannot help: no server is running, or a server
+ * has work to do and cannot reach a quorum. Otherwise returns null.
+ */
+export function repairCommand(stage: Stage): string | null {
+  const { cards, cuts, uids } = stage;
+  const running = runningCards(stage).map(({ uid }) => uid);
+  const cutsOf = (uid: Uid) =>
+    cuts.filter((ends) => ends.includes(uid) && ends.every((end) => running.includes(end)));
+  const blocked = serversWithWork(stage).find(({ uid }) => {
+    const unreachable = new Set(cutsOf(uid).flatMap((ends) => ends.filter((end) => end !== uid)));
+    return running.length - unreachable.size < quorumOf(uids.length);
+  });
+  if (blocked === undefined && running.length > 0) return null;
+  const [cut] = blocked === undefined ? [] : cutsOf(blocked.uid);
+  if (cut !== undefined) return reconnectCommand(...cut);
+  const stopped = cards.find(({ condition }) => condition !== 'running');
+  return stopped === undefined ? null : reviveCommand(stopped);
+}
+
+export function reconnectCommand(a: Uid, b: Uid): string {
+  return `mend ${a}${b}->${a}${b}`;
+}
+
+/** Returns the command that makes a server run again. */
+export function reviveCommand({ uid, condition }: Card): string {
+  if (condition === 'paused') return `resume ${uid}`;
+  return condition === 'asleep' ? `wake ${uid}` : `start ${uid}`;
+}
