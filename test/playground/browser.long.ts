@@ -138,7 +138,7 @@ suite('The playground in a browser', { skip }, () => {
     await choose('flight A->B prepare 1st', 'Duplicate');
     assert.equal(await count(page, '.chip'), 3);
     await choose('flight A->B prepare 1st', 'Delay');
-    await choose('flight A->B prepare 1st', 'Lose');
+    await choose('flight A->B prepare 1st', 'Drop');
     assert.equal(await count(page, '.chip'), 1);
     await page.click(key('kept A->B prepare 1st'));
     assert.equal(await count(page, '.chip'), 2);
@@ -357,9 +357,9 @@ suite('The playground in a browser', { skip }, () => {
     assert.match(await page.innerText('.narration'), /paragraph 1 of 4/);
     await page.click(key('next-paragraph'));
     await page.click(key('ask C'));
-    assert.match(await page.innerText('.narration'), /off the story/);
+    assert.match(await page.innerText('.narration'), /left the story/);
     await page.click(key('back-to-story'));
-    assert.doesNotMatch(await page.innerText('.narration'), /off the story/);
+    assert.doesNotMatch(await page.innerText('.narration'), /left the story/);
     assert.equal(await count(page, '.branch'), 1);
     while (await page.isEnabled(key('next-paragraph'))) await page.keyboard.press('n');
     const words = (text: string) => text.split(/[\s#]+/);
