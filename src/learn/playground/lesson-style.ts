@@ -111,7 +111,8 @@ dialog .warning { border-left: 4px solid var(--quiet); padding: 6px 10px;
   #lesson-top .buttons { flex: none; }
   #lessons #lesson-top button { padding: 7px 9px; }
   .steps, #lesson-steps [data-key=lines], [data-key=lesson-theme] { display: none; }
-  .asks { font-size: 13px; white-space: nowrap; }
+  .asks { gap: 4px; font-size: 13px; white-space: nowrap; }
+  #lessons .asks:has(:nth-of-type(4)) button { padding: 7px 9px; }
   [data-key=lose] ~ .asks > span { display: none; }
   #lesson-steps { min-height: 0; padding: 8px 12px; gap: 8px; }
   #lessons #lesson-steps .strong { flex: 1 1 232px; min-width: 0; padding: 11px 4px;

@@ -115,6 +115,8 @@ button:is(.server, .chip, .letter, .more) { min-height: 0; }
 :is(.small, .narrow) :is(.votes, .instance i span) { display: none; }
 :is(.small, .narrow) .tag { min-width: 16px; }
 :is(.small, .narrow) .instance { padding: 0 4px; }
+:is(.small, .narrow) .instance:only-child { display: flex; gap: 4px; }
+:is(.small, .narrow) .instance:only-child i { flex: none; }
 :is(.small, .narrow) .headline { gap: 4px; }
 .letter { position: absolute; display: grid; align-content: center; text-align: center;
   padding: 2px 6px; border: 2px solid var(--hue); border-radius: 12px; line-height: 1.35;

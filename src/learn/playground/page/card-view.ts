@@ -9,6 +9,8 @@ import { positionStyle } from './lengths.ts';
 
 /** The number of instances that fit on a card of each size class. */
 const MAX_INSTANCES_BY_SIZE = { wide: 2, large: 2, medium: 2, small: 2, narrow: 1 };
+/** A lower card would show only the upper half of its notes. */
+const MIN_HEIGHT_FOR_NOTES_PX = 64;
 
 export function cardView(
   scene: Scene,
@@ -45,7 +47,9 @@ export function cardView(
             .map((instance) => instanceView(scene, instance)),
         ),
     votes === null ? null : votesView(scene, votes),
-    notes.length === 0 ? null : h('span.notes', notes.join(', ')),
+    notes.length === 0 || box.height < MIN_HEIGHT_FOR_NOTES_PX
+      ? null
+      : h('span.notes', notes.join(', ')),
   );
 }
 
