@@ -5,6 +5,8 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
+import { ALL_CHOICES, formatChoice, PAXOS } from '../../src/learn/invent/choices.ts';
+import { CHAPTERS } from '../../src/learn/invent/tour-chapters.ts';
 import { closeBrowser, openBrowser, skip } from '../support/browser.ts';
 import {
   count,
@@ -15,48 +17,73 @@ import {
 
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
 const REDUCED_MOTION = { reducedMotion: 'reduce' } as const;
+const MAX_ANSWER_MS = 300;
 
-const readVerdict = (page: Page) => page.innerText('#invent-verdict h3');
+const readTitle = (page: Page) => page.innerText('#invent-verdict h3');
+const readHash = (page: Page) => page.evaluate<string>('location.hash');
 
-/** Presses the main button until the schedule ends, and returns the number of presses. */
-async function playToEnd(page: Page): Promise<number> {
-  for (let presses = 0; presses < 20; presses += 1) {
-    if ((await page.innerText(key('invent-press'))) === 'Change an answer') return presses;
-    await page.click(key('invent-press'));
+/** Navigates within the page, and waits until the position is shown and checked. */
+async function goTo(page: Page, address: string): Promise<void> {
+  await page.evaluate(`new Promise((resolve) => {
+    const observer = new MutationObserver(() => {
+      if (document.querySelector('.trying') !== null) return;
+      observer.disconnect();
+      resolve();
+    });
+    observer.observe(document.querySelector('#invent-stage'), { childList: true });
+    location.hash = 'invent=${address}';
+  })`);
+}
+
+/** Presses PageDown until the page shows an element that matches `selector`. */
+async function playUntil(page: Page, selector: string): Promise<void> {
+  for (let presses = 0; (await count(page, selector)) === 0; presses += 1) {
+    assert.ok(presses < 20, `${selector} did not appear within 20 presses`);
+    await page.keyboard.press('PageDown');
   }
-  throw new Error('the counterexample did not end within 20 presses');
 }
 
 suite('Invent it in a browser', { skip }, () => {
   before(openBrowser);
   after(closeBrowser);
 
-  test('opens for a new reader, and hints lead to Paxos and to the lessons', async (t) => {
+  test('leads a new reader from the problem to Paxos, the book and the lessons', async (t) => {
     const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash: '' });
-    assert.equal(await readVerdict(page), '✗ “plum” is chosen, and then “pear”');
-    assert.equal(await playToEnd(page), 4);
-    assert.equal(await count(page, '.ask.blamed'), 1);
-
-    let changes = 0;
-    while ((await count(page, '.paxos')) === 0) {
-      assert.ok(changes < 5);
-      await page.waitForSelector('#invent-verdict .bad, .paxos');
-      if ((await count(page, '.paxos')) > 0) break;
-      while ((await count(page, key('hint'))) > 0) await page.click(key('hint'));
-      const explanation = await page.innerText('#invent-verdict .why');
-      const [, suggestedAnswer = ''] = /Try “(.*)”\.$/.exec(explanation) ?? [];
-      await page.click(`.ask.blamed >> nth=0 >> button:text-is("${suggestedAnswer}")`);
-      changes += 1;
+    assert.equal(await readTitle(page), 'Two customers, one seat');
+    assert.equal(await count(page, '#invent .bad, .ask, .options'), 0);
+    await page.click(key('invent-press'));
+    for (const [index, { question, solution }] of CHAPTERS.entries()) {
+      await playUntil(page, '.options');
+      assert.equal(await readTitle(page), question);
+      assert.equal(await count(page, '.collision'), 1);
+      assert.equal(await count(page, '.fixes .done'), index);
+      await page.click(key(`answer ${solution}`));
+      await playUntil(page, '.server.turning');
+      await playUntil(page, '[data-ending=agreed]');
     }
-    assert.equal(await page.evaluate('location.hash'), '#invent=promise,promise,majority,highest');
-    assert.equal(await count(page, '#invent-trials .good'), 5);
-    assert.match(await page.innerText('.paxos'), /in the book: “Why a chosen value stays chosen”/);
+    await playUntil(page, '.rematches');
+    assert.equal(await count(page, '.rematches .before .bad'), 8);
+    assert.equal(await count(page, '.rematches .now .good'), 8);
+    await page.click(key('rematch 4'));
+    await playUntil(page, '[data-ending=agreed]');
+    await playUntil(page, '.rematches');
+
+    await page.evaluate('document.body.dataset.book = "book"');
+    await page.click(key('invent-press'));
+    assert.deepEqual(
+      await page.evaluate('[...document.querySelectorAll(".paxos a")].map(({ hash }) => hash)'),
+      ['#rule-quorum', '#rule-promise', '#rule-highest-id', '#rule-unique-id', '#rule-save'],
+    );
+    await page.click(key('open-panel'));
+    await page.waitForSelector('[data-view=panel] .rematches');
+    assert.equal(await count(page, '.ask'), 4);
+    await playUntil(page, '.paxos');
     await page.click(key('invent-press'));
     await page.waitForSelector('#lesson-text h2');
     await page.click(key('press'));
 
     // A reader who has started the lessons returns to them.
-    await page.goto((await page.evaluate('location.href.split("#")[0]')) as string);
+    await page.goto(page.url().split('#')[0] as string);
     await page.waitForSelector('#lesson-text h2');
   });
 
@@ -66,36 +93,115 @@ suite('Invent it in a browser', { skip }, () => {
     const prepare = (page: Page) => void page.addInitScript(initScript);
     const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash: '', prepare });
     await page.waitForSelector('#lesson-text h2');
-    assert.match((await page.evaluate('location.hash')) as string, /^#lesson=two-at-once/);
+    assert.match(await readHash(page), /^#lesson=two-at-once/);
   });
 
-  test('highlights the faulty answer at the step where it causes the failure', async (t) => {
+  test('keeps the position across a reload, a shared URL and the browser history', async (t) => {
+    const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash: '#invent=tour/ask:5' });
+    await page.keyboard.press('1');
+    await page.keyboard.press('PageDown');
+    await page.keyboard.press('PageDown');
+    await page.keyboard.press('PageUp');
+    assert.equal(await readHash(page), '#invent=tour/ask/keep:1');
+    await page.goBack();
+    await page.waitForSelector('.options');
+    await page.goForward();
+    await page.waitForSelector('.server.turning');
+
+    await goTo(page, 'yes,first,all,own');
+    await page.goto(page.url().split('#')[0] as string);
+    await page.waitForSelector('.server.turning');
+    assert.equal(await readHash(page), '#invent=tour/ask/keep:1');
+    await page.click(key('invent-tour'));
+    assert.equal(await readTitle(page), 'Two customers, one seat');
+  });
+
+  test('counts every press and Back while a message is in flight', async (t) => {
+    const { page } = await openPlayground(t, { hash: '#invent=tour/promise' });
+    const pressAtOnce = (...keys: string[]) =>
+      page.evaluate(`for (const key of ${JSON.stringify(keys)}) {
+        document.dispatchEvent(new KeyboardEvent('keydown', { key }));
+      }`);
+    await pressAtOnce('PageDown', 'PageDown', 'PageDown', 'PageUp');
+    assert.equal(await readHash(page), '#invent=tour/promise:2');
+    await pressAtOnce('PageDown');
+    await page.waitForURL(/tour\/promise:3$/);
+  });
+
+  test('opens a shared protocol, and "Change an answer" asks the question at fault', async (t) => {
     const hash = '#invent=promise,unless,majority,highest';
-    const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash });
-    await page.waitForSelector('#invent-verdict .bad');
-    for (let press = 1; press <= 4; press += 1) await page.keyboard.press('ArrowRight');
-    assert.equal(await page.innerText(key('invent-press')), 'Deliver the old “plum” to C ▶');
+    const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, hash });
+    await page.waitForSelector('#invent-stage .server');
+    assert.equal(await readHash(page), hash);
     assert.equal(await count(page, '.ask.blamed'), 0);
-    await page.keyboard.press('ArrowRight');
+    await playUntil(page, '.collision');
     assert.equal(await page.getAttribute('.ask.blamed', 'data-decision'), 'accept');
-    await page.keyboard.press('ArrowLeft');
-    assert.equal(await count(page, '.ask.blamed'), 0);
-    await playToEnd(page);
-    await page.click(key('invent-press'));
-    assert.equal(await page.evaluate('document.activeElement.dataset.key'), 'accept unless');
+    assert.equal(await page.innerText(key('invent-press')), 'Change an answer');
+    await page.tap(key('invent-press'));
+    const answer = await page.locator(key('answer promise')).boundingBox();
+    const side = await page.locator('#invent-side').boundingBox();
+    assert.ok(answer !== null && side !== null && answer.y + answer.height <= side.y + side.height);
+    await page.tap(key('answer promise'));
+    assert.equal(await readHash(page), `#invent=${formatChoice(PAXOS)}`);
+    await page.tap(key('invent-press'));
+    assert.match(await page.innerText('#invent-verdict'), /C refuses “plum”: it has promised 3\.B/);
+
+    await page.tap(key('share-invent'));
+    assert.match(await page.innerText('#invent-verdict .said'), /works only on this machine/);
+    assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
   });
 
-  test('fits on a phone, and works by touch', async (t) => {
+  test('answers each choice within 300 ms of CPU time', async (t) => {
+    const hash = '#invent=yes,always,one,own';
+    const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash });
+    const client = await page.context().newCDPSession(page);
+    await client.send('Performance.enable', { timeDomain: 'threadTicks' });
+    const readCpuMs = async () => {
+      const { metrics } = await client.send('Performance.getMetrics');
+      return 1_000 * (metrics.find(({ name }) => name === 'TaskDuration')?.value ?? Number.NaN);
+    };
+    const path = ['quorum majority', 'propose accepted', 'prepare promise', 'accept unless'];
+    for (const answer of [...path, 'propose highest', 'accept promise']) {
+      await page.waitForSelector('#invent-stage .server');
+      const startMs = await readCpuMs();
+      await page.dispatchEvent(key(answer), 'click');
+      assert.equal(await page.getAttribute(key(answer), 'aria-pressed'), 'true');
+      const costMs = (await readCpuMs()) - startMs;
+      t.diagnostic(`${answer}: ${Math.round(costMs)} ms`);
+      assert.ok(costMs < MAX_ANSWER_MS, `${answer}: ${costMs} ms`);
+    }
+  });
+
+  test('draws every failing protocol with a striped strip, and no success', async (t) => {
     const { page } = await openPlayground(t, { ...PHONE, ...REDUCED_MOTION, hash: '#invent' });
-    assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
-    await page.tap(key('invent-press'));
-    await page.tap(key('quorum majority'));
-    assert.match(await page.evaluate('location.hash'), /^#invent=yes,always,majority,own$/);
-    const button = await page.locator(key('invent-press')).boundingBox();
-    assert.ok(button !== null && button.y + button.height <= PHONE.viewport.height);
+    const readPicture = () =>
+      page.evaluate<string>(`(() => {
+        const strip = document.querySelector('#invent-stage .chosen-strip');
+        const isStriped = getComputedStyle(strip).backgroundImage.includes('repeating');
+        const values = [...strip.querySelectorAll('.collision .value')].filter((value) => {
+          const { left, right, width } = value.getBoundingClientRect();
+          return width > 0 && left >= 0 && right <= innerWidth;
+        });
+        const down = document.querySelectorAll('#invent-stage .server.down').length;
+        return (isStriped ? 'striped' : 'plain') + ', ' + values.length + ' colliding, ' +
+          down + ' down';
+      })()`);
+    const counts: Record<string, number> = {};
+    for (const name of ALL_CHOICES.map(formatChoice)) {
+      await goTo(page, `${name}:99`);
+      if (name === formatChoice(PAXOS)) await goTo(page, 'tour/accept/promise:99');
+      const picture = await readPicture();
+      counts[picture] = (counts[picture] ?? 0) + 1;
+    }
+    assert.deepEqual(counts, {
+      'striped, 2 colliding, 0 down': 67,
+      'striped, 0 colliding, 1 down': 40,
+      'plain, 0 colliding, 0 down': 1,
+    });
   });
 
   for (const [width, height] of [
+    [390, 844],
     [844, 390],
     [667, 375],
     [667, 331], // with the browser's own bar
@@ -117,10 +223,10 @@ suite('Invent it in a browser', { skip }, () => {
       }).map((element) => element.textContent)`);
       assert.deepEqual(await findClippedElements(), []);
       assert.equal(await count(page, '#invent-stage .server'), 3);
-      // The text is longest at the end, which leaves the least space for the stage.
-      await playToEnd(page);
-      while ((await count(page, key('hint'))) > 0) await page.click(key('hint'));
-      assert.deepEqual(await findClippedElements(), []);
+      for (const address of ['tour/promise', 'tour/promise/first:1', 'tour/highest:99']) {
+        await goTo(page, address);
+        assert.deepEqual(await findClippedElements(), [], address);
+      }
     });
   }
 
@@ -130,20 +236,18 @@ suite('Invent it in a browser', { skip }, () => {
       await page.innerText('#invent-verdict .said'),
       /^This URL does not name a protocol/,
     );
-    assert.equal(await page.evaluate('location.hash'), '#invent=yes,always,one,own');
+    assert.equal(await readHash(page), '#invent=yes,always,one,own');
   });
 
-  test('passes the accessibility checks at the start, on a failure and at the end', async (t) => {
-    for (const colorScheme of ['light', 'dark'] as const) {
-      for (const [hash, readySelector] of [
-        ['#invent', '#invent-verdict .bad'],
-        ['#invent=yes,first,majority,own', '#invent-verdict .bad'],
-        ['#invent=promise,promise,majority,highest', '.paxos'],
-      ] as const) {
-        const { page } = await openPlayground(t, { ...REDUCED_MOTION, hash, colorScheme });
-        await page.waitForSelector(readySelector);
-        if (readySelector !== '.paxos' && hash !== '#invent') await playToEnd(page);
-        assert.deepEqual(await findAccessibilityViolations(page), [], `${hash} ${colorScheme}`);
+  test('passes the accessibility checks on each kind of screen, in both themes', async (t) => {
+    const tour = ['ask:99', 'ask/keep:1', 'ask/keep:2', 'ask/keep:99', 'end', 'end:1', 'start'];
+    const addresses = [...tour.map((position) => `tour/${position}`), 'yes,first,majority,own:99'];
+    for (const options of [{ colorScheme: 'light' }, { ...PHONE, colorScheme: 'dark' }] as const) {
+      const { page } = await openPlayground(t, { ...REDUCED_MOTION, ...options, hash: '#invent' });
+      for (const address of addresses) {
+        await goTo(page, address);
+        const label = `${address} ${options.colorScheme}`;
+        assert.deepEqual(await findAccessibilityViolations(page), [], label);
       }
     }
   });

@@ -53,8 +53,8 @@ export function renderPlaygroundHtml(
 }
 
 const DESCRIPTION =
-  'Three servers must agree on one value. Answer four questions, see at once what goes wrong, ' +
-  'and invent Paxos.';
+  'Two customers book the last seat, and three servers must agree on who gets it. Fix one ' +
+  'failure at a time, and invent Paxos.';
 /** Metadata for link previews in chats and search engines. */
 const PREVIEW_META_TAGS = [
   `<meta name="description" content="${DESCRIPTION}">`,

@@ -34,30 +34,24 @@ const PREPARE: Question<'prepare'> = {
   answers: [
     { key: 'yes', label: 'Always yes', decide: (memory) => memory },
     {
-      key: 'first',
-      label: 'Yes to the first one only',
-      decide: (memory, id) =>
-        memory.promised === 0 || memory.promised === id ? { ...memory, promised: id } : null,
-    },
-    {
       key: 'promise',
       label: 'Yes, unless I promised a higher id',
       decide: (memory, id) => (id < memory.promised ? null : { ...memory, promised: id }),
+    },
+    {
+      key: 'first',
+      label: 'Yes to the first attempt, no to all others',
+      decide: (memory, id) =>
+        memory.promised === 0 || memory.promised === id ? { ...memory, promised: id } : null,
     },
   ],
 };
 
 const ACCEPT: Question<'accept'> = {
   decision: 'accept',
-  text: 'Then: “Please accept this value”',
+  text: 'A server is asked: “Please accept this value”',
   answers: [
     { key: 'always', label: 'Always yes', decide: withAccepted },
-    {
-      key: 'first',
-      label: 'Only my first value',
-      decide: (memory, id, value) =>
-        value === (memory.accepted?.value ?? value) ? withAccepted(memory, id, value) : null,
-    },
     {
       key: 'unless',
       label: 'Yes, unless I promised a higher id',
@@ -66,20 +60,26 @@ const ACCEPT: Question<'accept'> = {
     },
     {
       key: 'promise',
-      label: 'The same, and my yes is a promise too',
+      label: 'The same, and this yes is a promise too',
       decide: (memory, id, value) =>
         id < memory.promised ? null : withAccepted({ ...memory, promised: id }, id, value),
+    },
+    {
+      key: 'first',
+      label: 'Yes to my first value, no to any other value',
+      decide: (memory, id, value) =>
+        value === (memory.accepted?.value ?? value) ? withAccepted(memory, id, value) : null,
     },
   ],
 };
 
 const QUORUM: Question<'quorum'> = {
   decision: 'quorum',
-  text: 'How many must say yes?',
+  text: 'How many servers must say yes?',
   answers: [
     { key: 'one', label: 'One', decide: () => 1 },
     { key: 'majority', label: 'A majority', decide: quorumOf },
-    { key: 'all', label: 'All', decide: (servers) => servers },
+    { key: 'all', label: 'Every server', decide: (servers) => servers },
   ],
 };
 
@@ -92,14 +92,14 @@ const PROPOSE: Question<'propose'> = {
   answers: [
     { key: 'own', label: 'Its own', decide: (own) => own },
     {
-      key: 'accepted',
-      label: 'One that they have accepted, if any',
-      decide: (own, accepted) => accepted[0]?.value ?? own,
+      key: 'highest',
+      label: 'The accepted value with the highest id',
+      decide: (own, accepted) => highestAccepted(accepted)?.value ?? own,
     },
     {
-      key: 'highest',
-      label: 'The accepted one with the highest id',
-      decide: (own, accepted) => highestAccepted(accepted)?.value ?? own,
+      key: 'accepted',
+      label: 'Any value that a server has accepted, if any',
+      decide: (own, accepted) => accepted[0]?.value ?? own,
     },
   ],
 };

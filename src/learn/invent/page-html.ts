@@ -4,112 +4,210 @@ import { pxToRem } from '../playground/px-to-rem.ts';
 export const INVENT_CONTAINERS = [
   '<div id="invent">',
   '<header id="invent-top"></header>',
-  '<main id="invent-questions" tabindex="-1"></main>',
-  '<section id="invent-verdict" aria-label="what goes wrong" aria-live="polite"></section>',
-  '<section id="invent-stage" aria-label="servers"></section>',
-  '<section aria-label="how far your answers get"><ol id="invent-trials"></ol></section>',
+  '<main id="invent-side" tabindex="0">',
+  '<section id="invent-verdict" aria-label="what happens" aria-live="polite"></section>',
+  '<section id="invent-questions" aria-label="your rules" hidden></section>',
+  '</main>',
+  '<section id="invent-stage" aria-label="picture"></section>',
   '<footer id="invent-steps"></footer>',
   '</div>',
 ];
 
-export const INVENT_STYLE = pxToRem(`
+const LAYOUT_STYLE = `
 #invent { height: 100%; display: grid; font-size: 15px; line-height: 1.45;
-  grid-template: 56px auto minmax(0, 1fr) auto 84px / 430px minmax(0, 1fr); }
+  grid-template: 56px minmax(0, 1fr) 84px / 440px minmax(0, 1fr); }
 #invent button:not(.scene *) { border-color: var(--guide); border-radius: 9px; padding: 7px 14px;
   font-size: 14px; }
-#invent button:not(.scene *):hover { border-color: var(--quiet); }
-#invent-top { grid-column: 1 / -1; display: flex; align-items: center; padding: 0 24px;
+#invent button:not(.scene *):enabled:hover { border-color: var(--quiet); }
+#invent-top { grid-column: 1 / -1; display: flex; gap: 12px; align-items: center; padding: 0 24px;
   justify-content: space-between; border-bottom: 1px solid var(--guide); }
 #invent-top h1 { font-size: 16px; }
-#invent-questions { grid-area: 2 / 1 / 5 / 2; overflow: auto; padding: 16px 26px 10px;
-  border-right: 1px solid var(--guide); }
-#invent h2 { font-size: 21px; line-height: 1.2; letter-spacing: -0.01em; color: var(--ink);
-  margin: 0 0 8px; }
-#invent-questions .kicker { margin: 0 0 2px; }
-#invent-questions > p { font-size: 14px; line-height: 1.4; }
-.ask { margin: 6px -10px 0; padding: 3px 10px 5px; border-radius: 12px; }
-.ask p { font-weight: bold; margin: 0 0 4px; }
-.answers { display: grid; gap: 4px; }
-.answers.brief { grid-template-columns: repeat(3, 1fr); }
-#invent .answers button { text-align: left; padding: 4px 13px; }
-#invent .answers [aria-pressed=true] { border-color: var(--strong); font-weight: bold;
-  box-shadow: inset 0 0 0 1px var(--strong); }
-.ask.blamed { background: color-mix(in srgb, var(--trouble) 9%, var(--background)); }
-#invent .blamed [aria-pressed=true] { border-color: var(--trouble); color: var(--trouble);
-  box-shadow: inset 0 0 0 1px var(--trouble); }
-#invent-verdict { grid-area: 2 / 2; padding: 18px 32px 0; min-height: 118px;
-  background: var(--background); }
-#invent-verdict h3 { font-size: 20px; line-height: 1.25; margin: 0 0 4px; color: var(--quiet); }
-#invent-verdict p { margin: 0 0 4px; }
+#invent-top .buttons, #invent-steps button { flex-wrap: nowrap; white-space: nowrap; }
+.fixes { display: flex; gap: 0 12px; align-items: center; color: var(--label); }
+.fixes span { display: flex; gap: 4px; }
+.fixes i { width: 36px; height: 8px; border-radius: 4px; background: var(--guide); }
+.fixes .done { background: var(--good); }
+.fixes small { font-size: 13px; white-space: nowrap; }
+#invent-side { grid-area: 2 / 1; overflow: auto; border-right: 1px solid var(--guide);
+  outline-offset: -3px; }
+#invent-verdict { display: flex; flex-direction: column; align-items: flex-start; font-size: 17px;
+  padding: 32px 32px 16px; }
+#invent-verdict .kicker { font-size: 13px; font-weight: normal; margin: 0 0 4px; }
+#invent-verdict h3 { font-size: 26px; line-height: 1.2; letter-spacing: -0.01em; margin: 0 0 14px; }
+#invent-verdict p { margin: 0 0 14px; }
 #invent .bad { color: var(--trouble); }
 #invent .good { color: var(--good); }
 #invent-verdict .why { font-weight: bold; }
-#invent-verdict .said { color: var(--quiet); }
-#invent-stage { grid-area: 3 / 2; position: relative; overflow: hidden; min-width: 0;
+#invent-verdict .said { font-size: 14px; padding: 8px 12px; border-radius: 9px;
+  background: var(--panel); }
+#invent-verdict .result { order: 1; align-self: center; width: 250px; margin-top: 20px; }
+.options { display: grid; gap: 10px; width: 100%; }
+#invent #invent-verdict .options button { display: flex; gap: 12px; align-items: center;
+  padding: 12px 14px; font-size: 16px; line-height: 1.3; text-align: left;
+  border: 2px solid var(--strong); }
+#invent #invent-verdict .options button:enabled:hover { background: var(--panel); }
+#invent #invent-verdict .options .failed { border-color: var(--guide); color: var(--label); }
+.options i { font-style: normal; font-weight: bold; color: var(--label); }
+.options .failed i { color: var(--trouble); }
+#invent-stage { grid-area: 2 / 2; position: relative; overflow: hidden; min-width: 0;
   background: radial-gradient(circle at 50% 45%, var(--background), var(--panel)); }
+#invent-steps { grid-area: 3 / 1 / 4 / -1; display: flex; gap: 16px; align-items: center;
+  padding: 0 24px; border-top: 1px solid var(--guide); }
+#invent #invent-steps .main { font-size: 17px; padding: 13px 24px; min-width: 300px;
+  border-radius: 11px; }
+#invent #invent-steps .strong { font-weight: bold; border-color: var(--strong); }
+#invent-steps [aria-disabled] { opacity: 0.7; cursor: progress; }
+`;
+
+const PANEL_STYLE = `
+#invent-questions { padding: 0 26px 16px; font-size: 14px; }
+#invent-questions h2 { font-size: 18px; color: var(--ink); margin: 0; }
+.ask { margin: 6px -10px 0; padding: 6px 10px 10px; border-radius: 12px; }
+.ask p { font-weight: bold; margin: 0 0 4px; }
+.answers { display: grid; gap: 4px; }
+.answers.brief { grid-template-columns: repeat(3, auto); }
+#invent #invent-questions .answers button { text-align: left; padding: 5px 10px; }
+#invent #invent-questions [aria-pressed=true] { border-color: var(--strong);
+  box-shadow: inset 0 0 0 1px var(--strong); background: var(--panel); }
+.ask.blamed { background: color-mix(in srgb, var(--trouble) 9%, var(--background)); }
+#invent #invent-questions .blamed [aria-pressed=true] { border-color: var(--trouble);
+  color: var(--trouble); box-shadow: inset 0 0 0 1px var(--trouble); }
+.trying { position: absolute; inset: 0; display: grid; place-content: center; gap: 6px; margin: 0;
+  padding: 0; list-style: none; color: var(--label); }
+`;
+
+/** Marks the endings, so that failure and success differ in shape and colour, not only in text. */
+const STAGE_STYLE = `
 #invent .instance i { font-size: 0; }
 #invent .small .instance { display: flex; gap: 5px; }
-#invent .instance i::before { content: 'accepted'; font-size: 10px; }
-#invent > :has(#invent-trials) { grid-area: 4 / 2; }
-#invent-trials { display: grid; grid-template-columns: repeat(5, 1fr); gap: 8px;
-  list-style: none; margin: 0; padding: 8px 32px 14px; background: var(--panel); font-size: 13px; }
-#invent-trials li { border-top: 4px solid var(--guide); padding-top: 5px; color: var(--label); }
-#invent-trials .good { border-color: var(--good); }
-#invent-trials .bad { border-color: var(--trouble); font-weight: bold; }
-#invent-trials .now { border-color: var(--quiet); }
-#invent-steps { grid-area: 5 / 1 / 6 / -1; display: flex; gap: 16px; align-items: center;
-  padding: 0 24px; border-top: 1px solid var(--guide); }
-#invent #invent-steps .strong { font-size: 17px; font-weight: bold; padding: 13px 24px;
-  min-width: 264px; border-radius: 11px; border-color: var(--strong); }
-.trying { position: absolute; inset: 45% 0 auto; text-align: center; color: var(--quiet); }
-.paxos { position: absolute; inset: 0; display: grid; place-content: safe center; font-size: 16px;
-  padding: 0 24px; overflow: auto; }
-.paxos > * { max-width: 560px; }
-.paxos li { margin-bottom: 6px; }
+#invent .instance i::before { content: 'accepted'; font-size: 11px; }
+#invent .server.turning { border-color: var(--good); box-shadow: 0 0 0 4px var(--good),
+  0 0 0 12px color-mix(in srgb, var(--good) 22%, transparent); }
+#invent-stage[data-ending=agreed] { --ending: var(--good); }
+#invent-stage:is([data-ending=conflict], [data-ending=stuck]) { --ending: var(--trouble); }
+#invent-stage:not([data-ending='']) { background: radial-gradient(circle at 50% 50%,
+  var(--background) 30%, color-mix(in srgb, var(--ending) 14%, var(--background))); }
+[data-ending=agreed] .chosen-strip { background: var(--good); }
+[data-ending=stuck] .chosen-strip { border-bottom: 2px solid var(--trouble); background:
+  repeating-linear-gradient(135deg, var(--trouble) 0 7px, var(--background) 7px 16px); }
+:is([data-ending=agreed], [data-ending=stuck]) .chosen-strip > span { padding: 0.2em 0.4em;
+  border-radius: 0.4em; background: var(--background); }
+[data-ending=stuck] .chosen-strip .empty-slot { border: 3px solid var(--trouble); }
+[data-ending=stuck] .empty-slot::after { content: '✗'; font-size: 1.4em; font-weight: bold;
+  color: var(--trouble); }
+[data-ending=stuck] .server.running { border-color: var(--trouble); }
+#invent .legend .marks { color: var(--label); }
+`;
+
+const DRAWING_STYLE = `
+.drawing { stroke-linecap: round; stroke-linejoin: round; }
+.drawing.whole { position: absolute; inset: 4%; width: 92%; height: 92%; max-height: 620px;
+  margin: auto; }
+.drawing text { fill: var(--ink); font-size: 13PX; text-anchor: middle; }
+.drawing .caption, .drawing .name, .machine text { font-size: 15PX; font-weight: bold; }
+.drawing .unknown { font-size: 44PX; font-weight: bold; }
+.seat > * { fill: var(--paleDown); stroke: var(--quiet); stroke-width: 3PX; }
+.result .seat > * { stroke: currentColor;
+  fill: color-mix(in srgb, currentColor 14%, var(--background)); }
+.customer .body { fill: var(--hue); stroke: var(--background); stroke-width: 2PX; }
+.customer .eye { fill: var(--onHue); }
+.customer .mouth { fill: none; stroke: var(--onHue); stroke-width: 2.6PX; }
+.customer .stem { fill: none; stroke: var(--ink); stroke-width: 3PX; }
+.result-badge circle { fill: currentColor; stroke: var(--background); stroke-width: 3PX; }
+.result-badge path { fill: none; stroke: var(--background); stroke-width: 4PX; }
+.machine rect, .booking .bubble { fill: var(--background); stroke: var(--hue); stroke-width: 2PX; }
+.machine path, .booking .request { fill: none; stroke: var(--hue); stroke-width: 3PX; }
+.drawing .network { fill: none; stroke: var(--quiet); stroke-width: 1.5PX; stroke-dasharray: 3 5; }
+`;
+
+const FINALE_STYLE = `
+.rematches { position: absolute; inset: 0; display: grid; gap: 12px; padding: 24px;
+  grid-template: repeat(4, minmax(0, 1fr)) / repeat(2, minmax(0, 330px)); justify-content: center; }
+.rematches button { display: grid; grid-template: auto minmax(0, 1fr) / 2fr 3fr; min-height: 0; }
+.rematches b { grid-column: 1 / -1; overflow: hidden; text-overflow: ellipsis;
+  white-space: nowrap; }
+.rematches span { display: flex; flex-direction: column-reverse; align-items: center; height: 100%;
+  min-width: 0; }
+.rematches small { font-size: 11px; line-height: 1.2; color: var(--label); }
+.rematches svg { flex: 1; min-height: 0; width: 100%; }
+.rematches .before svg { padding-top: 14%; }
+.paxos { position: absolute; inset: 0; display: grid; place-content: safe center; font-size: 17px;
+  padding: 12px 24px; overflow: auto; outline-offset: -3px; }
+.paxos .result { display: block; width: 190px; margin: 0 auto; }
+.paxos h2 { font-size: 14px; color: var(--label); margin: 16px 0 6px; }
+.paxos ol { margin: 0; padding-left: 1.6em; }
+.paxos p { margin: 0; }
+.paxos .quiet { font-size: 13px; margin-bottom: 10px; color: var(--label); }
+`;
+
+const RESPONSIVE_STYLE = `
+@media (min-width: 1280px) and (min-height: 501px) {
+  #invent[data-view=panel] { grid-template-columns: 350px minmax(0, 1fr) 380px; }
+  [data-view=panel] #invent-side { grid-area: 2 / 1 / 3 / -1; display: grid;
+    grid-template: minmax(0, 1fr) / subgrid; border: 0; }
+  [data-view=panel] #invent-verdict { padding: 28px 26px 16px; font-size: 16px; overflow: auto;
+    border-right: 1px solid var(--guide); }
+  [data-view=panel] #invent-verdict h3 { font-size: 23px; }
+  #invent-questions { grid-column: 3; padding: 24px 22px 16px; overflow: auto;
+    border-left: 1px solid var(--guide); }
+}
 @media (max-width: 1100px) {
   #invent { grid-template-columns: 350px minmax(0, 1fr); }
-  #invent-verdict, #invent-trials { padding-left: 18px; padding-right: 18px; }
+  #invent-verdict { padding: 20px 26px 8px; font-size: 16px; }
+  #invent-verdict h3 { font-size: 22px; }
+  #invent-verdict .result { width: 150px; margin-top: 0; }
+}
+@media (max-width: 760px), (max-height: 500px) {
+  #invent-top { padding: 0 10px 0 14px; gap: 8px; }
+  #invent-top:has([data-key=invent-tour]) h1, #invent-verdict .kicker { position: absolute;
+    clip-path: inset(50%); }
+  #invent-top .buttons { margin-left: auto; }
+  #invent #invent-top button { padding: 5px 8px; }
+  .fixes { flex-direction: column; align-items: flex-start; }
+  .fixes span { gap: 3px; margin-top: 4px; }
+  .fixes i { width: 16px; height: 6px; }
+  .fixes small { font-size: 12px; }
+  [data-key=invent-theme], #invent-steps .steps { display: none; }
+  #invent-verdict { display: flow-root; padding: 12px 16px 4px; font-size: 15px; line-height: 1.4; }
+  #invent-verdict h3 { font-size: 19px; margin-bottom: 8px; }
+  #invent-verdict p { margin-bottom: 8px; }
+  #invent-verdict .result { float: right; width: 108px; margin: 0 -6px 0 6px; }
+  .options { gap: 6px; }
+  #invent-verdict p:has(+ .options) { display: none; }
+  #invent #invent-verdict .options button { padding: 8px 12px; min-height: 44px; font-size: 15px; }
+  #invent-questions { padding: 8px 16px 12px; border-top: 1px solid var(--guide); }
+  #invent #invent-questions .answers button { padding: 9px 10px; }
+  #invent-steps { padding: 0 10px; gap: 6px; }
+  #invent #invent-steps button { padding: 9px; }
+  #invent #invent-steps .main { flex: 1; min-width: 0; padding: 4px; min-height: 46px;
+    font-size: 15px; line-height: 1.15; white-space: normal; }
+  .rematches { gap: 6px; padding: 8px; }
+  #invent #invent-stage .rematches button { padding: 3px 4px; font-size: 12px; }
+  .paxos { padding: 0 16px; font-size: 14px; line-height: 1.35; }
+  .paxos .result { display: none; }
+  .paxos h2 { margin: 10px 0 4px; }
+  .paxos .quiet { font-size: 12px; margin-bottom: 6px; }
 }
 @media (max-width: 760px) and (min-height: 501px), (max-width: 1100px) and (orientation: portrait) {
-  #invent { grid-template: 48px auto minmax(0, 12fr) auto minmax(0, 8fr) auto / minmax(0, 1fr); }
-  #invent-top { padding: 0 10px 0 14px; }
-  #invent-top .buttons, #invent-steps button { flex-wrap: nowrap; white-space: nowrap; }
-  #invent-top button { padding: 5px 10px; }
-  [data-key=invent-theme], [data-key=share-invent], #invent-steps .steps { display: none; }
-  #invent-verdict { grid-area: 2 / 1; padding: 8px 16px 0; min-height: 92px; font-size: 14px;
-    line-height: 1.35; }
-  #invent-verdict h3 { font-size: 17px; }
-  #invent-verdict .why { font-weight: normal; }
-  #invent-stage { grid-area: 3 / 1; }
-  #invent > :has(#invent-trials) { grid-area: 4 / 1; }
-  #invent-trials { padding: 4px 12px 6px; gap: 4px; font-size: 12px; line-height: 1.2;
-    white-space: nowrap; }
-  #invent-trials li:not(.bad, .now) { font-size: 0; }
-  #invent-questions { grid-area: 5 / 1; border: 0; border-top: 1px solid var(--guide);
-    padding: 10px 18px; }
-  #invent-questions .kicker { display: none; }
-  #invent h2 { font-size: 18px; }
-  #invent .answers button { padding-top: 8px; padding-bottom: 8px; }
-  #invent-steps { grid-area: 6 / 1; padding: 8px 12px; gap: 8px; min-height: 74px; }
-  #invent #invent-steps .strong { flex: 1; min-width: 0; padding: 11px 4px; font-size: 15px;
-    line-height: 1.2; white-space: normal; }
-  .paxos { padding: 8px 18px; font-size: 14px; }
+  #invent { grid-template: 48px minmax(0, 12fr) minmax(0, 8fr) 64px / minmax(0, 1fr); }
+  #invent[data-picture=solved] { grid-template-rows: 48px minmax(0, 1fr) fit-content(30%) 64px; }
+  #invent-stage { grid-area: 2 / 1; }
+  #invent-side { grid-area: 3 / 1; border: 0; border-top: 1px solid var(--guide); }
+  #invent-steps { grid-area: 4 / 1; }
 }
 @media (max-height: 500px) and (orientation: landscape) {
-  #invent { height: max(100%, 390px);
-    grid-template: 36px auto minmax(150px, 1fr) auto 50px / 34% minmax(0, 1fr); }
-  #invent :is(#invent-top, #invent-steps) button { padding: 2px 10px; }
-  #invent-questions { padding: 8px 16px; }
-  #invent h2 { font-size: 17px; }
-  #invent-verdict { padding: 4px 14px 0; min-height: 66px; font-size: 13px; line-height: 1.25;
-    overflow: auto; }
-  #invent-verdict h3 { font-size: 15px; margin: 0; }
-  #invent-verdict p { margin: 0; }
-  #invent-trials { padding: 0 14px 4px; font-size: 0; }
-  #invent-trials li { padding: 0; }
-  #invent-steps { padding: 0 12px; gap: 8px; position: sticky; bottom: 0;
-    background: var(--background); }
-  #invent #invent-steps .strong { font-size: 15px; padding: 7px 12px; }
-  .paxos { font-size: 13px; }
+  #invent { grid-template: 38px minmax(0, 1fr) 46px / 36% minmax(0, 1fr); }
+  #invent #invent-top button { min-height: 0; padding: 3px 8px; }
+  #invent #invent-steps .main { min-height: 36px; }
+  #invent #invent-steps button { padding: 4px 10px; }
+  #invent-verdict { padding: 8px 12px 0; font-size: 14px; }
+  #invent-verdict h3 { font-size: 16px; }
+  #invent-verdict .result { width: 72px; }
+  #invent .server:has(.notes) .votes { display: none; }
+  .rematches { grid-template: repeat(2, minmax(0, 1fr)) / repeat(4, minmax(0, 1fr)); }
 }
-`);
+`;
+
+export const INVENT_STYLE = pxToRem(
+  [LAYOUT_STYLE, PANEL_STYLE, STAGE_STYLE, DRAWING_STYLE, FINALE_STYLE, RESPONSIVE_STYLE].join(''),
+);

@@ -1,142 +1,138 @@
 /// <reference lib="dom" />
-/** The state of the "Invent it" page, and all actions that the user can take on it. */
-import { type Blame, explainWrongAnswer, findBlame } from '../blame.ts';
-import {
-  type Choice,
-  type Decision,
-  formatChoice,
-  PAXOS,
-  PLAIN_VOTE,
-  parseChoice,
-  QUESTIONS,
-} from '../choices.ts';
-import { buildMoments, type Moment } from '../moments.ts';
-import { type Fault, type Outcome, TRIALS } from '../trials.ts';
+/** The state of the "Invent it" page: the tour or the panel, and the reader's saved position. */
+import { readStorage, writeStorage } from '../../playground/page/storage.ts';
+import { type Decision, formatChoice, PLAIN_VOTE } from '../choices.ts';
+import { type Rematch, rematchScreens } from '../finale.ts';
+import { Panel } from '../panel.ts';
+import type { Screen, Walkthrough } from '../screens.ts';
+import { Tour } from '../tour.ts';
 import { startTrials } from './trial-runner.ts';
 
-/** The first hint highlights the question to change, and the second names the right answer. */
-const MAX_HINTS = 2;
+/** The `localStorage` key for the position in the tour. A shared protocol does not replace it. */
+const TOUR_STORAGE_KEY = 'paxos-invent-tour';
 
 export class InventState {
-  choice: Choice = PLAIN_VOTE;
-  /** The outcome of each finished trial, in order. */
-  outcomes: readonly Outcome[] = [];
-  /** The number of presses so far in the counterexample. */
-  pressed = 0;
-  /** The number of hints that the user has asked for. */
-  hints = 0;
+  readonly tour = new Tour();
+  readonly panel: Panel;
   notice = '';
-  moments: readonly Moment[] = [];
-  #blame: Blame | null = null;
-  #cancelTrials = () => {};
+  #walkthrough: Walkthrough = this.tour;
+  /** The schedule that the reader has picked in the finale, or null. */
+  #rematch: { readonly screens: readonly Screen[]; index: number } | null = null;
   readonly #onChange: () => void;
 
-  constructor(onChange: () => void) {
+  /** Calls `onChange` after each action, and `onProgress` when a background check advances. */
+  constructor(onChange: () => void, onProgress: () => void) {
     this.#onChange = onChange;
+    this.panel = new Panel(startTrials, onProgress);
   }
 
-  /** The failure of the latest trial, or null if it has passed. */
-  get fault(): Fault | null {
-    return this.outcomes.at(-1)?.fault ?? null;
+  get isPanelOpen(): boolean {
+    return this.#walkthrough === this.panel;
   }
 
-  /** Whether the protocol has passed all trials. */
-  get holds(): boolean {
-    return this.outcomes.length === TRIALS.length && this.fault === null;
+  /** The current sequence of screens, and the position in it. */
+  get position(): Pick<Walkthrough, 'screens' | 'index'> {
+    return this.#rematch ?? this.#walkthrough;
   }
 
-  get moment(): Moment | null {
-    return this.moments[this.pressed] ?? null;
+  get screen(): Screen {
+    return this.position.screens[this.position.index] as Screen;
   }
 
-  /** Whether the counterexample has been played to its end. */
-  get isOver(): boolean {
-    return this.pressed >= this.moments.length - 1;
+  get canGoBack(): boolean {
+    return this.#rematch !== null || this.#walkthrough.canGoBack;
+  }
+
+  /** The URL fragment of the current position, including the `#`. */
+  get address(): string {
+    return `#invent=${this.#walkthrough.address}`;
   }
 
   /**
-   * The decisions that caused the failure. Empty until playback passes the faulty step, or the user
-   * asks for a hint.
+   * Opens the position named in a URL. Without one, returns to where the reader left off. For an
+   * unknown one, opens the plain vote with a notice.
    */
-  get blamed(): readonly Decision[] {
-    if (this.#blame === null || this.moment === null) return [];
-    const isRevealed = this.moment.steps > this.#blame.step || this.hints > 0;
-    return isRevealed ? this.#blame.decisions : [];
+  open(address: string): void {
+    this.#rematch = null;
+    this.notice = '';
+    if (address === '') {
+      if (!this.isPanelOpen) this.tour.open(readStorage(TOUR_STORAGE_KEY));
+    } else if (this.tour.open(address)) {
+      this.#walkthrough = this.tour;
+    } else {
+      this.#walkthrough = this.panel;
+      if (!this.panel.open(address)) {
+        this.panel.open(formatChoice(PLAIN_VOTE));
+        this.notice = 'This URL does not name a protocol. Here is a plain vote.';
+      }
+    }
+    this.#saveAndRender();
   }
 
-  /** The explanation of why the blamed answers fail. */
-  get objection(): string {
-    return this.blamed.map((decision) => explainWrongAnswer(this.choice, decision)).join(' ');
+  /** Switches from the panel to the saved position in the tour, or from the tour to its start. */
+  openTour(): void {
+    this.#act(() => {
+      if (this.isPanelOpen) this.tour.open(readStorage(TOUR_STORAGE_KEY));
+      else this.tour.restart();
+      this.#walkthrough = this.tour;
+      this.#rematch = null;
+    });
   }
 
-  /** The answer that would have helped. Empty until the user has asked for the last hint. */
-  get advice(): string {
-    const [decision] = this.blamed;
-    if (decision === undefined || this.hints < MAX_HINTS) return '';
-    const question = QUESTIONS.find((candidate) => candidate.decision === decision);
-    const paxosAnswer = question?.answers.find(({ key }) => key === PAXOS[decision]);
-    return `Try “${paxosAnswer?.label}”.`;
+  advance(): void {
+    this.#act(() => {
+      if (this.#rematch === null) this.#walkthrough.advance();
+      else this.#stepRematch(1);
+    });
   }
 
-  get hasHint(): boolean {
-    return this.fault !== null && this.hints < MAX_HINTS;
+  back(): void {
+    this.#act(() => {
+      if (this.#rematch === null) this.#walkthrough.back();
+      else this.#stepRematch(-1);
+    });
   }
 
-  /** Opens the protocol named in a URL. For an unknown one, opens the plain vote with a notice. */
-  open(protocolName: string): void {
-    const choice = protocolName === '' ? this.choice : parseChoice(protocolName);
-    this.#runTrials(choice ?? PLAIN_VOTE);
-    if (choice === null) this.notice = 'This URL does not name a protocol. Here is a plain vote.';
-    this.#onChange();
+  /** Takes an answer to the question on the current screen. */
+  answer(key: string): void {
+    this.#act(() => this.#walkthrough.answer(key));
   }
 
+  /** Changes one of the four answers in the panel. */
   choose(decision: Decision, key: string): void {
-    if (this.choice[decision] === key) return;
-    this.#runTrials({ ...this.choice, [decision]: key });
-    this.#onChange();
+    this.#act(() => {
+      this.#rematch = null;
+      this.panel.choose(decision, key);
+    });
   }
 
-  goTo(pressed: number): void {
-    this.pressed = Math.max(0, Math.min(pressed, this.moments.length - 1));
-    this.#onChange();
+  watch(rematch: Rematch): void {
+    this.#act(() => {
+      this.#rematch = { screens: rematchScreens(rematch), index: 0 };
+    });
   }
 
-  hint(): void {
-    // Skip the first hint if playback has already highlighted the question.
-    this.hints = this.blamed.length > 0 ? MAX_HINTS : 1;
-    this.#onChange();
-  }
-
-  /** Shows a notice. */
+  /** Shows a notice until the next action. */
   say(notice: string): void {
     this.notice = notice;
     this.#onChange();
   }
 
-  /** The URL fragment of the current protocol, including the `#`. */
-  get address(): string {
-    return `#invent=${formatChoice(this.choice)}`;
+  /** Moves through the picked schedule. Leaving it at either end returns to the finale. */
+  #stepRematch(offset: number): void {
+    if (this.#rematch === null) return;
+    this.#rematch.index += offset;
+    if (this.#rematch.screens[this.#rematch.index] === undefined) this.#rematch = null;
   }
 
-  #runTrials(choice: Choice): void {
-    this.#cancelTrials();
-    this.choice = choice;
-    this.outcomes = [];
-    this.moments = [];
-    this.#blame = null;
-    this.pressed = 0;
-    this.hints = 0;
+  #act(change: () => void): void {
     this.notice = '';
-    let isSynchronous = true;
-    this.#cancelTrials = startTrials(choice, (outcome) => {
-      this.outcomes = [...this.outcomes, outcome];
-      const { fault } = outcome;
-      if (fault !== null) {
-        this.moments = buildMoments(fault);
-        this.#blame = findBlame(choice, fault);
-      }
-      if (!isSynchronous) this.#onChange();
-    });
-    isSynchronous = false;
+    change();
+    this.#saveAndRender();
+  }
+
+  #saveAndRender(): void {
+    if (!this.isPanelOpen) writeStorage(TOUR_STORAGE_KEY, this.tour.address);
+    this.#onChange();
   }
 }

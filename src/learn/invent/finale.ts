@@ -1,0 +1,98 @@
+/** The end of "Invent it": Paxos survives every failure of the tour, and its rules are listed. */
+import { ALL_CHOICES } from './choices.ts';
+import { FULL_DETAIL } from './narration.ts';
+import { type Playback, play } from './playback.ts';
+import { illustratedScreen, playbackScreens, type Screen } from './screens.ts';
+import { CHAPTERS, type Failure, rulesAfter } from './tour-chapters.ts';
+
+/** A schedule of the tour, played under the protocol that it broke and under the final one. */
+export interface Rematch {
+  readonly name: string;
+  readonly before: Playback;
+  readonly now: Playback;
+}
+
+/** Plays every schedule of the tour again, including those that follow wrong answers. */
+export function playRematches(): Rematch[] {
+  const finalProtocol = rulesAfter(CHAPTERS.length).protocol;
+  const rematches = new Map<Failure, Rematch>();
+  for (const [index, chapter] of CHAPTERS.entries()) {
+    for (const { failure, rules } of [{ ...chapter, rules: {} }, ...chapter.answers]) {
+      if (failure === undefined || rematches.has(failure)) continue;
+      const before = play({ ...rulesAfter(index).protocol, ...rules }, failure);
+      rematches.set(failure, { name: failure.name, before, now: play(finalProtocol, failure) });
+    }
+  }
+  return [...rematches.values()];
+}
+
+export function rematchScreens({ name, now }: Rematch): Screen[] {
+  const opening = 'This schedule broke an earlier protocol. Now the servers follow all your rules.';
+  const captions = { title: name, opening, takeaway: '', next: 'Back to all schedules' };
+  return playbackScreens(now, FULL_DETAIL, captions);
+}
+
+export const FINALE_SCREENS: readonly Screen[] = [
+  illustratedScreen('survived', {
+    title: 'Your rules survive them all',
+    tone: 'good',
+    narration:
+      'Each of these schedules breaks a simpler protocol. Pick one to watch it under your rules. ' +
+      'A model checker also finds no failure in any order of events, with three servers and up ' +
+      'to four attempts.',
+    takeaway: `Of the ${ALL_CHOICES.length} ways to vote, only this one passes.`,
+    next: 'See what you built',
+  }),
+  illustratedScreen('solved', {
+    title: 'You have invented Paxos',
+    tone: 'good',
+    narration: 'These rules choose one value. The lessons show them on real servers.',
+    next: 'Start the lessons',
+  }),
+];
+
+/** A rule of Paxos, and the section of the book that shows the line that implements it. */
+export interface PaxosRule {
+  readonly name: string;
+  readonly explanation: string;
+  /** The file and anchor of the line, and the heading above it. */
+  readonly section: string;
+  readonly heading: string;
+}
+
+export const INVENTED_RULES: readonly PaxosRule[] = [
+  {
+    name: 'A majority decides',
+    explanation: 'Any two majorities, or quorums, share a server.',
+    section: 'src/README.adoc#rule-quorum',
+    heading: 'Quorums and proposal ids',
+  },
+  {
+    name: 'Promises are kept',
+    explanation: 'After any yes to 3.B, a server refuses 2.A.',
+    section: 'src/README.adoc#rule-promise',
+    heading: 'The acceptor',
+  },
+  {
+    name: 'The highest id wins',
+    explanation: 'A proposer asks first, and adopts the newest value it finds.',
+    section: 'src/README.adoc#rule-highest-id',
+    heading: 'The proposer',
+  },
+];
+
+/** The rules that the model takes for granted, and that real servers must implement. */
+export const ASSUMED_RULES: readonly PaxosRule[] = [
+  {
+    name: 'Ids are unique',
+    explanation: 'No id is used for two values.',
+    section: 'src/README.adoc#rule-unique-id',
+    heading: 'The proposer',
+  },
+  {
+    name: 'Save before answering',
+    explanation: 'A restart forgets no promise and no vote.',
+    section: 'src/README.adoc#rule-save',
+    heading: 'Save before you answer',
+  },
+];

@@ -1,0 +1,111 @@
+/** Describes the events of a playback in words, using only terms that the reader has met. */
+import { formatId } from '../../trace/line-content.ts';
+import { type Accepted, type Memory, OWN_VALUES, type Round, type World } from './checker.ts';
+import { isDecidingVote, type Playback, type PlaybackEvent } from './playback.ts';
+import { formatNameList } from './transcript.ts';
+
+/** The parts of the protocol that the page shows. The tour hides each one until it is needed. */
+export interface Detail {
+  readonly showsPrepare: boolean;
+  readonly showsIds: boolean;
+}
+
+export const FULL_DETAIL: Detail = { showsPrepare: true, showsIds: true };
+
+/** Returns the proposal id that a server's memory stores as `number`. */
+export function idOfNumber(world: World, number: number) {
+  return world.idOf(number - world.idOf(0).number);
+}
+
+/** Returns the label of the button that plays this event. */
+export function labelEvent({ world, schedule }: Playback, event: PlaybackEvent): string {
+  const { kind, round, server, after } = event;
+  const proposer = world.idOf(round).uid;
+  const value = `“${after.rounds[round]?.value}”`;
+  if (kind === 'crash') return `${server} goes down`;
+  if (kind === 'accept') {
+    const isOld = after.rounds.slice(round + 1).some((later) => later !== null);
+    if (server === proposer) return `${server} votes on ${value}`;
+    return `Deliver ${isOld ? 'the late ' : ''}${value} to ${server}`;
+  }
+  if (kind === 'prepare' && server !== proposer) return `${proposer} asks ${server}`;
+  if (round === schedule.proposers.length) return `${proposer} tries to sell the seat`;
+  return kind === 'propose' ? `${proposer} proposes ${value}` : `${proposer} starts`;
+}
+
+/** Describes an event in one or two sentences. Returns '' if there is nothing to tell. */
+export function describeEvent(world: World, event: PlaybackEvent, detail: Detail): string {
+  const { kind, server } = event;
+  switch (kind) {
+    case 'prepare':
+      return describePrepare(world, event, detail);
+    case 'propose':
+      return describeProposal(world, event, detail);
+    case 'accept':
+      return event.isRefused ? describeRefusal(world, event) : describeVote(world, event);
+    case 'blocked':
+      return `${server} needs a yes from ${world.quorum} servers, and cannot get that many.`;
+    case 'crash':
+      return event.before.rounds.every((round) => round === null)
+        ? `${server} goes down.`
+        : `${server} goes down, and all messages in flight are lost.`;
+  }
+}
+
+function describePrepare(world: World, event: PlaybackEvent, { showsIds }: Detail): string {
+  const { round, server, isRefused, before } = event;
+  const { promised, accepted } = before.memories[server] as Memory;
+  const id = world.idOf(round);
+  const isProposer = server === id.uid;
+  if (isRefused) {
+    const earlier = idOfNumber(world, promised);
+    const reason = `it has already said yes to ${showsIds ? formatId(earlier) : earlier.uid}`;
+    return `${server} ${isProposer ? 'cannot count itself' : 'says no'}: ${reason}.`;
+  }
+  const report = accepted === null ? 'nothing' : formatAccepted(world, accepted, showsIds);
+  if (isProposer) return accepted === null ? '' : `${server} itself has accepted ${report}.`;
+  if (!showsIds) return `${server} answers that it has accepted ${report}.`;
+  return `${server} says yes to ${formatId(id)}, and has accepted ${report}.`;
+}
+
+function formatAccepted(world: World, { id, value }: Accepted, showsIds: boolean): string {
+  return showsIds ? `“${value}” under ${formatId(idOfNumber(world, id))}` : `“${value}”`;
+}
+
+function describeProposal(world: World, event: PlaybackEvent, { showsIds }: Detail): string {
+  const { round, server, after } = event;
+  const { value } = after.rounds[round] as Round;
+  const id = showsIds ? ` under ${formatId(world.idOf(round))}` : '';
+  const ownValue = OWN_VALUES[server];
+  const change = value === ownValue ? '' : `, instead of “${ownValue}”`;
+  return `${server} proposes “${value}”${id}${change}.`;
+}
+
+function describeVote(world: World, event: PlaybackEvent): string {
+  const { round, server, before, after } = event;
+  const { value, acceptedBy } = after.rounds[round] as Round;
+  const previous = before.memories[server]?.accepted?.value ?? value;
+  const vote = `${server} accepts “${value}”${previous === value ? '' : ` and drops “${previous}”`}`;
+  if (acceptedBy.length > world.quorum) return `${vote}.`;
+  if (!isDecidingVote(world, event)) {
+    return `${vote}: ${acceptedBy.length} of the ${world.quorum} votes needed.`;
+  }
+  const chosenBefore = world.chosen(before);
+  const repeat = chosenBefore.includes(value) ? ' again' : ' too';
+  const voters = formatNameList(acceptedBy);
+  return `${vote}. Now “${value}” is chosen${chosenBefore.length === 0 ? '' : repeat}, by ${voters}.`;
+}
+
+function describeRefusal(world: World, { round, server, before }: PlaybackEvent): string {
+  const memory = before.memories[server] as Memory;
+  const { value } = before.rounds[round] as Round;
+  const id = world.idOf(round);
+  // The promise is the reason if the server would accept without it.
+  const isPromiseKept =
+    world.protocol.accept({ ...memory, promised: 0 }, id.number, value) !== null;
+  const reason = isPromiseKept
+    ? `it has promised ${formatId(idOfNumber(world, memory.promised))}, and ${formatId(id)} is older`
+    : `it keeps “${memory.accepted?.value}”`;
+  const verb = server === id.uid ? 'cannot vote for' : 'refuses';
+  return `${server} ${verb} “${value}”: ${reason}.`;
+}

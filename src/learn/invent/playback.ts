@@ -1,0 +1,173 @@
+/**
+ * Plays a schedule under any protocol, one message at a time. The checker asks a whole quorum in
+ * one step and explores only steps that succeed. A playback also records refusals, so it can show
+ * where a changed protocol stops a schedule that broke the old one.
+ */
+import type { Uid } from '../../composable-paxos.ts';
+import { type Memory, type Protocol, SERVERS, type State, type Step, World } from './checker.ts';
+import type { Fault } from './trials.ts';
+
+/** An order of events that does not depend on a protocol. */
+export interface Schedule {
+  /** The proposer of each round: see `World`. */
+  readonly proposers: string;
+  readonly steps: readonly Step[];
+  /** The server that crashes after the last step, or null. */
+  readonly down: Uid | null;
+}
+
+/** One thing that one server does. */
+export interface PlaybackEvent {
+  /**
+   * `prepare` and `accept`: the server answers that request. `propose`: the proposer has a quorum
+   * and picks a value. `blocked`: it has no quorum. `crash`: the server goes down.
+   */
+  readonly kind: 'prepare' | 'propose' | 'blocked' | 'accept' | 'crash';
+  readonly round: number;
+  readonly server: Uid;
+  readonly isRefused: boolean;
+  /** The index in the schedule. The number of steps stands for everything after the last step. */
+  readonly step: number;
+  readonly before: State;
+  readonly after: State;
+}
+
+/** How a playback ends: with one chosen value, with two, or with none and no way to choose one. */
+export type Ending = 'agreed' | 'conflict' | 'stuck';
+
+export interface Playback {
+  readonly schedule: Schedule;
+  /** The schedule's model, with one extra round for a final attempt. */
+  readonly world: World;
+  readonly events: readonly PlaybackEvent[];
+  readonly ending: Ending;
+}
+
+export function scheduleOf({ world, schedule, down }: Fault): Schedule {
+  return { proposers: world.proposers, steps: schedule.map(({ step }) => step), down };
+}
+
+/**
+ * Plays the schedule. If it leaves no value chosen, the servers that are up get every chance to
+ * choose one: each may make a final attempt, and the first that succeeds is returned.
+ */
+export function play(protocol: Protocol, schedule: Schedule): Playback {
+  const playbacks = SERVERS.filter((uid) => uid !== schedule.down).map((finalProposer) =>
+    new Player(protocol, schedule, finalProposer).play(),
+  );
+  return playbacks.find(({ ending }) => ending !== 'stuck') ?? (playbacks[0] as Playback);
+}
+
+/** Returns the values that these events have chosen, in the order they were chosen. */
+export function chosenValues(world: World, events: readonly PlaybackEvent[]): string[] {
+  return [...new Set(events.flatMap(({ after }) => world.chosen(after)))];
+}
+
+/** Returns whether this event is the vote that completes a quorum. */
+export function isDecidingVote(world: World, event: PlaybackEvent): boolean {
+  const { kind, isRefused, after, round } = event;
+  return kind === 'accept' && !isRefused && after.rounds[round]?.acceptedBy.length === world.quorum;
+}
+
+class Player {
+  readonly #schedule: Schedule;
+  readonly #world: World;
+  readonly #events: PlaybackEvent[] = [];
+  #state: State;
+  #step = 0;
+
+  constructor(protocol: Protocol, schedule: Schedule, finalProposer: Uid) {
+    this.#schedule = schedule;
+    this.#world = new World(protocol, schedule.proposers + finalProposer);
+    this.#state = this.#world.start;
+  }
+
+  play(): Playback {
+    const { steps, down, proposers } = this.#schedule;
+    for (const step of steps) {
+      if ('asked' in step) this.#prepare(step.round, this.#resizeQuorum(step.round, step.asked));
+      else this.#accept(step.round, step.acceptor);
+      this.#step += 1;
+    }
+    const finalRound = proposers.length;
+    if (down === null) {
+      for (let round = finalRound - 1; round >= 0; round -= 1) this.#finishRound(round, SERVERS);
+    } else {
+      this.#record('crash', finalRound, down, this.#state);
+    }
+    const up = SERVERS.filter((uid) => uid !== down);
+    if (this.#chosenCount === 0) this.#prepare(finalRound, up);
+    this.#finishRound(finalRound, up);
+    const ending = (['stuck', 'agreed'] as const)[this.#chosenCount] ?? 'conflict';
+    return { schedule: this.#schedule, world: this.#world, events: this.#events, ending };
+  }
+
+  get #chosenCount(): number {
+    return this.#world.chosen(this.#state).length;
+  }
+
+  /** Adds or drops servers, because the schedule may come from a protocol with another quorum. */
+  #resizeQuorum(round: number, asked: readonly Uid[]): Uid[] {
+    const preferred = [
+      ...this.#proposerFirst(round, asked),
+      ...this.#proposerFirst(round, SERVERS),
+    ];
+    return [...new Set(preferred)].slice(0, this.#world.quorum);
+  }
+
+  #proposerFirst(round: number, servers: readonly Uid[]): Uid[] {
+    const { uid } = this.#world.idOf(round);
+    return servers.toSorted((a, b) => Number(b === uid) - Number(a === uid));
+  }
+
+  /** Asks the servers until a quorum has said yes. The proposer answers its own request last. */
+  #prepare(round: number, servers: readonly Uid[]): void {
+    const { number, uid } = this.#world.idOf(round);
+    const start = this.#state;
+    const asked: Uid[] = [];
+    for (const server of servers.toSorted((a, b) => Number(a === uid) - Number(b === uid))) {
+      const { memories, rounds } = this.#state;
+      const memory = this.#world.protocol.prepare(memories[server] as Memory, number);
+      const after = memory && { memories: { ...memories, [server]: memory }, rounds };
+      this.#record('prepare', round, server, after);
+      if (after !== null) asked.push(server);
+      if (asked.length === this.#world.quorum) {
+        const proposed = this.#world.after(start, { round, asked: asked.toSorted() });
+        return this.#record('propose', round, uid, proposed);
+      }
+    }
+    this.#record('blocked', round, uid, this.#state);
+  }
+
+  /** Delivers a proposal. Does nothing if the round has none, or the server has already seen it. */
+  #accept(round: number, acceptor: Uid): void {
+    const hasAnswered = this.#events.some(
+      (event) => event.kind === 'accept' && event.round === round && event.server === acceptor,
+    );
+    if (this.#state.rounds[round] === null || hasAnswered) return;
+    this.#record('accept', round, acceptor, this.#world.after(this.#state, { round, acceptor }));
+  }
+
+  /** Delivers a round's proposal until some value is chosen: to C before any rival proposer. */
+  #finishRound(round: number, servers: readonly Uid[]): void {
+    for (const server of this.#proposerFirst(round, servers.toReversed())) {
+      if (this.#chosenCount === 0) this.#accept(round, server);
+    }
+  }
+
+  /** Appends an event. `after` is null if the server refuses. */
+  #record(kind: PlaybackEvent['kind'], round: number, server: Uid, after: State | null): void {
+    const before = this.#state;
+    this.#state = after ?? before;
+    const isRefused = after === null;
+    this.#events.push({
+      kind,
+      round,
+      server,
+      isRefused,
+      step: this.#step,
+      before,
+      after: this.#state,
+    });
+  }
+}

@@ -1,0 +1,45 @@
+/** Compares two playbacks of one schedule, to find where a changed protocol stops a failure. */
+import { isDecidingVote, type Playback, type PlaybackEvent } from './playback.ts';
+
+/** The first event that goes differently under the changed protocol. */
+export interface TurningPoint {
+  readonly event: PlaybackEvent;
+  /** A sentence on what happened instead under the old protocol. */
+  readonly before: string;
+}
+
+/** Returns the turning point of `replay`, or null if `replay` also fails. */
+export function findTurningPoint(original: Playback, replay: Playback): TurningPoint | null {
+  if (replay.ending !== 'agreed') return null;
+  for (const event of replay.events) {
+    const before = describeDifference(original, replay, event);
+    if (before !== null) return { event, before };
+  }
+  return null;
+}
+
+function describeDifference(
+  original: Playback,
+  replay: Playback,
+  event: PlaybackEvent,
+): string | null {
+  const { kind, round, server, isRefused } = event;
+  const old = original.events.find((other) => {
+    return other.kind === kind && other.round === round && other.server === server;
+  });
+  if (old === undefined) {
+    if (isRefused) return `Before, ${server} was not asked.`;
+    if (kind === 'propose') return `Before, ${server} did not get this far.`;
+    return isDecidingVote(replay.world, event) ? 'Before, this vote never took place.' : null;
+  }
+  if (old.isRefused !== isRefused) {
+    return `Before, ${server} ${old.isRefused ? 'refused' : 'said yes'} here.`;
+  }
+  const oldValue = old.after.rounds[round]?.value;
+  if (kind === 'propose' && oldValue !== event.after.rounds[round]?.value) {
+    return `Before, ${server} proposed “${oldValue}” here.`;
+  }
+  const wasDeciding = isDecidingVote(original.world, old);
+  if (wasDeciding === isDecidingVote(replay.world, event)) return null;
+  return wasDeciding ? `Before, this vote chose “${oldValue}”.` : 'Before, this was too few votes.';
+}

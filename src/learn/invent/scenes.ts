@@ -1,0 +1,187 @@
+/** Builds the scene for the stage at any point of a playback. */
+import type { Uid } from '../../composable-paxos.ts';
+import { formatId } from '../../trace/line-content.ts';
+import {
+  EMPTY_SCENE,
+  type Group,
+  IDLE_SERVER,
+  type MessageOnStage,
+  type Scene,
+  type ServerOnStage,
+  type Votes,
+} from '../playground/scene.ts';
+import { type Memory, OWN_VALUES, SERVERS, type State, type World } from './checker.ts';
+import { type Detail, idOfNumber } from './narration.ts';
+import { chosenValues, type Playback, type PlaybackEvent } from './playback.ts';
+
+/** The server that each value was submitted to, which gives the value its colour. */
+export const VALUE_OWNERS: ReadonlyMap<string, Uid> = new Map(
+  SERVERS.map((uid) => [OWN_VALUES[uid] as string, uid]),
+);
+/** More groups would be hard to tell apart on the stage. */
+const MAX_GROUPS = 2;
+
+/** A point of a playback. */
+interface Point {
+  readonly playback: Playback;
+  readonly detail: Detail;
+  readonly past: readonly PlaybackEvent[];
+  readonly state: State;
+}
+
+/** Returns the scene after the events `past`. `next` is the event that the next press plays. */
+export function buildPlaybackScene(
+  playback: Playback,
+  detail: Detail,
+  past: readonly PlaybackEvent[],
+  next: PlaybackEvent | null,
+): Scene {
+  const { world } = playback;
+  const point = { playback, detail, past, state: past.at(-1)?.after ?? world.start };
+  const arriving = next !== null && isDelivery(world, next) ? [toMessage(point, next)] : [];
+  const waiting = proposalsInFlight(point).filter(({ name }) => name !== arriving[0]?.name);
+  return {
+    ...EMPTY_SCENE,
+    chosen: [{ number: 1, values: chosenValues(world, past) }],
+    servers: SERVERS.map((uid) => serverAt(point, uid)),
+    messages: [...arriving, ...waiting],
+    next: arriving[0]?.name ?? null,
+    groups: groupsAt(world, point.state),
+    enough: 'enough',
+    owners: VALUE_OWNERS,
+  };
+}
+
+/**
+ * Returns the scene with the answer to `event` in place of the next message: a nack if the server
+ * has refused, and otherwise nothing.
+ */
+export function withAnswerTo(
+  { world }: Playback,
+  { showsIds }: Detail,
+  scene: Scene,
+  event: PlaybackEvent,
+): Scene {
+  const messages = scene.messages.filter(({ type }) => type !== 'prepare');
+  if (!event.isRefused || !isDelivery(world, event)) return { ...scene, messages, next: null };
+  const id = world.idOf(event.round);
+  const value = event.before.rounds[event.round]?.value;
+  const nack: MessageOnStage = {
+    name: 'nack',
+    from: event.server,
+    to: id.uid,
+    type: 'nack',
+    id: showsIds ? formatId(id) : '',
+    instance: '',
+    says: value === undefined ? 'no, you may not' : `no, I refuse “${value}”`,
+    carries: '',
+    owner: id.uid,
+  };
+  return { ...scene, messages: [nack, ...messages], next: nack.name };
+}
+
+/** Returns whether the event answers a message from another server. */
+export function isDelivery(world: World, { kind, round, server }: PlaybackEvent): boolean {
+  return (kind === 'prepare' || kind === 'accept') && server !== world.idOf(round).uid;
+}
+
+function toMessage(
+  { playback, detail, state }: Point,
+  { kind, round, server }: Pick<PlaybackEvent, 'kind' | 'round' | 'server'>,
+): MessageOnStage {
+  const id = playback.world.idOf(round);
+  const question = detail.showsIds ? 'may I propose?' : 'anything accepted?';
+  return {
+    name: `${kind} ${formatId(id)} ${server}`,
+    from: id.uid,
+    to: server,
+    type: kind,
+    id: detail.showsIds ? formatId(id) : '',
+    instance: '',
+    says: kind === 'prepare' ? question : `please accept “${state.rounds[round]?.value}”`,
+    carries: '',
+    owner: id.uid,
+  };
+}
+
+/** Returns the accept requests that have been sent, and neither answered nor lost in a crash. */
+function proposalsInFlight(point: Point): MessageOnStage[] {
+  const crashIndex = point.past.findIndex(({ kind }) => kind === 'crash');
+  const down = point.past[crashIndex]?.server;
+  const recent = point.past.slice(crashIndex + 1);
+  const proposals = recent.filter(({ kind }) => kind === 'propose');
+  return proposals.flatMap(({ round, server: proposer }) => {
+    const answers = recent.filter((event) => event.kind === 'accept' && event.round === round);
+    const done = [proposer, down, ...answers.map(({ server }) => server)];
+    const receivers = SERVERS.filter((uid) => !done.includes(uid));
+    return receivers.map((server) => toMessage(point, { kind: 'accept', round, server }));
+  });
+}
+
+function serverAt(point: Point, uid: Uid): ServerOnStage {
+  const { playback, detail, past, state } = point;
+  const { world } = playback;
+  const { promised, accepted } = state.memories[uid] as Memory;
+  const isDown = past.some(({ kind, server }) => kind === 'crash' && server === uid);
+  const round = past.findLast((event) => {
+    return event.kind === 'prepare' && world.idOf(event.round).uid === uid;
+  })?.round;
+  const isBusy = round !== undefined && !isDown;
+  const showsId = accepted !== null && detail.showsIds;
+  const id = showsId ? formatId(idOfNumber(world, accepted.id)) : '';
+  const promise = idOfNumber(world, promised);
+  const asker = promise.uid === uid ? 'itself' : promise.uid;
+  const note = detail.showsIds ? `promised ${formatId(promise)}` : `said yes to ${asker}`;
+  return {
+    ...IDLE_SERVER,
+    uid,
+    condition: isDown ? 'down' : 'running',
+    headline: isDown ? 'is down' : headlineOf(point, uid, round),
+    role: isBusy ? 'busy' : 'calm',
+    chain: [{ number: 1, isChosen: false, value: accepted?.value ?? '', id }],
+    votes: isBusy ? votesIn(point, round) : null,
+    notes: promised === 0 ? [] : [note],
+  };
+}
+
+/** Says what the server is doing. `round` is its latest own round, if it has begun one. */
+function headlineOf({ playback, past, state }: Point, uid: Uid, round: number | undefined): string {
+  const isBlocked = past.some((event) => event.kind === 'blocked' && event.round === round);
+  if (isBlocked) return 'cannot propose';
+  const lastDelivery = past.findLast((event) => isDelivery(playback.world, event));
+  const isRecent = lastDelivery?.round === past.at(-1)?.round;
+  if (lastDelivery?.server === uid && lastDelivery.isRefused && isRecent) return 'refuses';
+  if (round === undefined) {
+    return playback.schedule.proposers.includes(uid) ? `wants “${OWN_VALUES[uid]}”` : 'only votes';
+  }
+  const value = state.rounds[round]?.value;
+  return value === undefined ? 'asks first' : `proposes “${value}”`;
+}
+
+function votesIn({ playback, detail, past, state }: Point, round: number): Votes | null {
+  const proposal = state.rounds[round] ?? null;
+  if (proposal === null && !detail.showsPrepare) return null;
+  const promises = past.filter((event) => {
+    return event.kind === 'prepare' && event.round === round && !event.isRefused;
+  });
+  const by = proposal?.acceptedBy ?? promises.map(({ server }) => server);
+  const missing = Math.max(0, playback.world.quorum - by.length);
+  const label = proposal === null ? 'said yes' : 'accepted by';
+  return { label, by, servers: SERVERS.length, missing };
+}
+
+/**
+ * Groups the servers that have accepted the same proposal. Returns the last two groups, or the last
+ * two quorums if there are that many.
+ */
+function groupsAt(world: World, { rounds }: State): Group[] {
+  const groups = rounds.flatMap((proposal): Group[] => {
+    if (proposal === null || proposal.acceptedBy.length === 0) return [];
+    const { value, acceptedBy: uids } = proposal;
+    const owner = VALUE_OWNERS.get(value) as Uid;
+    const isQuorum = uids.length >= world.quorum;
+    return [{ kind: 'accepted', uids, owner, label: `accepted “${value}”`, isQuorum }];
+  });
+  const chosen = groups.filter(({ isQuorum }) => isQuorum);
+  return (chosen.length >= MAX_GROUPS ? chosen : groups).slice(-MAX_GROUPS);
+}

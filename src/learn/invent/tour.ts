@@ -1,0 +1,141 @@
+/** The reader's position in the guided tour, and the screens around it. */
+import { ALL_CHOICES } from './choices.ts';
+import { FINALE_SCREENS } from './finale.ts';
+import { play } from './playback.ts';
+import {
+  illustratedScreen,
+  playbackScreens,
+  questionScreen,
+  replayScreens,
+  type Screen,
+  type Walkthrough,
+} from './screens.ts';
+import { CHAPTERS, type Chapter, rulesAfter, type TourAnswer } from './tour-chapters.ts';
+
+const PROBLEM_SCREEN = illustratedScreen('problem', {
+  title: 'Two customers, one seat',
+  narration:
+    '“plum” and “pear” book the last seat at the same moment, through different servers. The ' +
+    'three servers must agree on who gets it, even if messages are late or one server crashes.',
+  takeaway: `There are ${ALL_CHOICES.length} ways for them to vote. One works. Can you find it?`,
+  next: 'Try the simplest way',
+});
+
+/** The positions before the first chapter and after the last. */
+const START = -1;
+const END = CHAPTERS.length;
+/** The URL names of the start, the chapters and the end. */
+const SECTION_KEYS = ['start', ...CHAPTERS.map(({ key }) => key), 'end'];
+
+export class Tour implements Walkthrough {
+  screens: readonly Screen[] = [PROBLEM_SCREEN];
+  index = 0;
+  #chapterIndex = START;
+  /** The answer whose consequences are being shown, or null. */
+  #answer: TourAnswer | null = null;
+  readonly #failedAnswers = new Set<TourAnswer>();
+
+  /** Goes to a position such as `tour/promise/first:2`. Returns false if there is no such one. */
+  open(address: string): boolean {
+    const [, section = '', answerKey, index = '0'] =
+      /^tour\/(\w+)(?:\/(\w+))?(?::(\d+))?$/.exec(address) ?? [];
+    const chapterIndex = SECTION_KEYS.indexOf(section) + START;
+    const answer = CHAPTERS[chapterIndex]?.answers.find(({ key }) => key === answerKey) ?? null;
+    if (chapterIndex < START || (answerKey !== undefined && answer === null)) return false;
+    this.#goTo(chapterIndex, answer, Number(index));
+    return true;
+  }
+
+  restart(): void {
+    this.#failedAnswers.clear();
+    this.#goTo(START, null, 0);
+  }
+
+  get address(): string {
+    const answer = this.#answer === null ? '' : `/${this.#answer.key}`;
+    const index = this.index === 0 ? '' : `:${this.index}`;
+    return `tour/${SECTION_KEYS[this.#chapterIndex - START]}${answer}${index}`;
+  }
+
+  /** The number of chapters solved. A solution counts once its replay has ended. */
+  get solved(): number {
+    const isJustSolved = this.#isSolution && this.index === this.screens.length - 1;
+    return Math.max(0, this.#chapterIndex) + Number(isJustSolved);
+  }
+
+  get canGoBack(): boolean {
+    return this.#chapterIndex !== START;
+  }
+
+  advance(): void {
+    const chapter = CHAPTERS[this.#chapterIndex];
+    if (this.index < this.screens.length - 1) this.index += 1;
+    else if (this.#chapterIndex === START || this.#isSolution) {
+      this.#goTo(this.#chapterIndex + 1, null, 0);
+    } else if (this.#answer !== null) {
+      this.#failedAnswers.add(this.#answer);
+      this.#goTo(this.#chapterIndex, null, Number.POSITIVE_INFINITY);
+    } else if (chapter !== undefined) this.answer(chapter.solution);
+  }
+
+  back(): void {
+    if (this.index > 0) this.index -= 1;
+    else if (this.#answer !== null) this.#goTo(this.#chapterIndex, null, Number.POSITIVE_INFINITY);
+    else if (this.canGoBack) {
+      const previous = CHAPTERS[this.#chapterIndex - 1];
+      const solution = previous?.answers.find(({ key }) => key === previous.solution) ?? null;
+      this.#goTo(this.#chapterIndex - 1, solution, Number.POSITIVE_INFINITY);
+    }
+  }
+
+  answer(key: string): void {
+    const answer = CHAPTERS[this.#chapterIndex]?.answers.find((other) => other.key === key);
+    if (answer !== undefined) this.#goTo(this.#chapterIndex, answer, 0);
+  }
+
+  get #isSolution(): boolean {
+    return this.#answer !== null && this.#answer.key === CHAPTERS[this.#chapterIndex]?.solution;
+  }
+
+  /** Moves to a screen. An index beyond the last screen selects the last one. */
+  #goTo(chapterIndex: number, answer: TourAnswer | null, index: number): void {
+    this.#chapterIndex = chapterIndex;
+    this.#answer = answer;
+    if (chapterIndex === START) this.screens = [PROBLEM_SCREEN];
+    else if (chapterIndex === END) this.screens = FINALE_SCREENS;
+    else if (answer === null) this.screens = failureScreens(chapterIndex, this.#failedAnswers);
+    else this.screens = answerScreens(chapterIndex, answer);
+    this.index = Math.min(index, this.screens.length - 1);
+  }
+}
+
+/** Returns the screens that play a chapter's failure, followed by its question. */
+function failureScreens(chapterIndex: number, failedAnswers: ReadonlySet<TourAnswer>): Screen[] {
+  const { failure, question, answers } = CHAPTERS[chapterIndex] as Chapter;
+  const { protocol, detail } = rulesAfter(chapterIndex);
+  const captions = { ...failure, title: failure.name, next: 'Fix it' };
+  const screens = playbackScreens(play(protocol, failure), detail, captions);
+  const options = answers.map((answer) => {
+    return { key: answer.key, label: answer.label, hasFailed: failedAnswers.has(answer) };
+  });
+  return [...screens, questionScreen(screens.at(-1) as Screen, question, options)];
+}
+
+/** Returns the screens that replay the failure with an answer, and then any failure it causes. */
+function answerScreens(chapterIndex: number, answer: TourAnswer): Screen[] {
+  const chapter = CHAPTERS[chapterIndex] as Chapter;
+  const { protocol } = rulesAfter(chapterIndex);
+  const { rules, detail, opening = '', takeaway, failure } = answer;
+  const changed = { ...protocol, ...rules };
+  const retry = 'Try another answer';
+  const survives = answer.key === chapter.solution || failure !== undefined;
+  const replay = replayScreens(
+    play(protocol, chapter.failure),
+    play(changed, chapter.failure),
+    detail,
+    { opening, takeaway, next: survives ? 'Try to break it' : retry },
+  );
+  if (failure === undefined) return replay;
+  const captions = { ...failure, title: failure.name, next: retry };
+  return [...replay, ...playbackScreens(play(changed, failure), detail, captions)];
+}

@@ -1,0 +1,248 @@
+/** Tests the screens of "Invent it": the guided tour, and the panel with all 108 protocols. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Protocol, World } from '../../src/learn/invent/checker.ts';
+import {
+  ALL_CHOICES,
+  buildProtocol,
+  formatChoice,
+  PAXOS,
+  QUESTIONS,
+} from '../../src/learn/invent/choices.ts';
+import { playRematches, rematchScreens } from '../../src/learn/invent/finale.ts';
+import { Panel, type StartTrials } from '../../src/learn/invent/panel.ts';
+import { play } from '../../src/learn/invent/playback.ts';
+import type { Screen, StagePicture } from '../../src/learn/invent/screens.ts';
+import { Tour } from '../../src/learn/invent/tour.ts';
+import { CHAPTERS, rulesAfter } from '../../src/learn/invent/tour-chapters.ts';
+import { type Outcome, runAllTrials } from '../../src/learn/invent/trials.ts';
+
+const FAILING = ALL_CHOICES.map(formatChoice).filter((name) => name !== formatChoice(PAXOS));
+const outcomesByProtocol = new Map<string, Outcome[]>();
+
+/** Checks each failing protocol once. The check of Paxos is slow, and stays pending. */
+const startTrials: StartTrials = (choice, onOutcome) => {
+  const name = formatChoice(choice);
+  if (!outcomesByProtocol.has(name) && FAILING.includes(name)) {
+    outcomesByProtocol.set(name, [...runAllTrials(buildProtocol(choice))]);
+  }
+  for (const outcome of outcomesByProtocol.get(name) ?? []) onOutcome(outcome);
+  return () => {};
+};
+
+function openPanel(address: string): Panel {
+  const panel = new Panel(startTrials, () => {});
+  assert.ok(panel.open(address), address);
+  return panel;
+}
+
+function openTour(address: string): Tour {
+  const tour = new Tour();
+  assert.ok(tour.open(address), address);
+  return tour;
+}
+
+function stageOf(screen: Screen | undefined): StagePicture {
+  assert.equal(screen?.picture.kind, 'stage');
+  return screen.picture;
+}
+
+const chosenOn = (screen: Screen | undefined) => stageOf(screen).scene.chosen[0]?.values ?? [];
+
+/** Asserts that the strip, the cards and the title show what the text claims. */
+function assertTextMatchesPicture(screen: Screen, label: string): void {
+  const { scene, ending } = stageOf(screen);
+  const { narration, title, tone, answers } = screen;
+  const chosen = chosenOn(screen);
+  const context = `${label}: ${title}: ${narration}`;
+  assert.doesNotMatch(context, /undefined|null|\b([ABC]) (?:asks|refuses) \1\b/);
+  for (const [, value = ''] of narration.matchAll(/(?:Now|In the end) “(\w+)” is chosen/g)) {
+    assert.ok(chosen.includes(value), context);
+  }
+  for (const [, uid, value] of narration.matchAll(/\b([ABC]) accepts “(\w+)”/g)) {
+    const card = scene.servers.find((server) => server.uid === uid);
+    assert.equal(card?.chain[0]?.value, value, context);
+  }
+  if (ending === null) return assert.notEqual(tone, 'bad', context);
+  assert.equal(chosen.length, { stuck: 0, agreed: 1, conflict: 2 }[ending], context);
+  if (answers.length === 0) assert.equal(tone, ending === 'agreed' ? 'good' : 'bad', context);
+}
+
+test('the panel ends with two values in one slot, or with a server down and none', () => {
+  const endings = FAILING.map((name) => {
+    const { screens, outcomes } = openPanel(name);
+    const { scene, ending } = stageOf(screens.at(-1));
+    const fault = outcomes.at(-1)?.fault;
+    assert.deepEqual(scene.chosen, [{ number: 1, values: fault?.chosen }], name);
+    const down = scene.servers.find(({ condition }) => condition === 'down');
+    assert.equal(down?.uid ?? null, fault?.down, name);
+    for (const screen of screens) assertTextMatchesPicture(screen, name);
+    return ending;
+  });
+  assert.equal(endings.filter((ending) => ending === 'conflict').length, 67);
+  assert.equal(endings.filter((ending) => ending === 'stuck').length, 40);
+});
+
+test('after any change of an answer, the panel shows where the old failure is stopped', () => {
+  for (const name of FAILING) {
+    for (const { decision, answers } of QUESTIONS) {
+      for (const { key } of answers) {
+        const panel = openPanel(name);
+        if (panel.choice[decision] === key) continue;
+        panel.choose(decision, key);
+        const label = `${name} to ${panel.address}`;
+        const [first, turned, last] = panel.screens as [Screen, Screen, Screen];
+        assertTextMatchesPicture(first, label);
+        if (first.narration.startsWith('The same schedule still fails.')) {
+          assert.equal(first.tone, 'bad', label);
+          assert.notDeepEqual(panel.choice, PAXOS, label);
+          continue;
+        }
+        assert.notEqual(stageOf(turned).turningServer, null, label);
+        assert.match(turned.takeaway, /^Before, /, label);
+        assert.equal(stageOf(last).ending, 'agreed', label);
+        for (const screen of [turned, last]) assertTextMatchesPicture(screen, label);
+      }
+    }
+  }
+});
+
+test("the panel's main button alone leads from any protocol to Paxos", () => {
+  for (const name of FAILING) {
+    const panel = openPanel(name);
+    for (let presses = 0; panel.address !== formatChoice(PAXOS); presses += 1) {
+      assert.ok(presses < 70, name);
+      panel.advance();
+    }
+  }
+});
+
+test('the first, the last and the longest answer are each wrong for most questions', () => {
+  const questions = [
+    ...QUESTIONS.map(({ decision, answers }) => ({ answers, solution: PAXOS[decision] })),
+    ...CHAPTERS,
+  ];
+  type Answers = readonly { readonly key: string; readonly label: string }[];
+  const strategies = [
+    (answers: Answers) => answers[0],
+    (answers: Answers) => answers.at(-1),
+    (answers: Answers) => answers.toSorted((a, b) => b.label.length - a.label.length)[0],
+  ];
+  for (const pick of strategies) {
+    const wins = questions.map(({ answers, solution }) => pick(answers)?.key === solution);
+    assert.ok(wins.filter(Boolean).length < questions.length / 2, String(pick));
+    assert.ok(wins.slice(0, QUESTIONS.length).includes(false), `panel: ${pick}`);
+    assert.ok(wins.slice(QUESTIONS.length).includes(false), `tour: ${pick}`);
+  }
+});
+
+test("the tour's solutions add up to Paxos", () => {
+  assert.deepEqual(rulesAfter(CHAPTERS.length).protocol, buildProtocol(PAXOS));
+});
+
+/** Asserts that the checker's model allows each step, and agrees that the last state is bad. */
+function assertModelFails(protocol: Protocol, failure: (typeof CHAPTERS)[number]['failure']) {
+  const world = new World(protocol, failure.proposers);
+  let state = world.start;
+  for (const step of failure.steps) {
+    if ('asked' in step) assert.equal(step.asked.length, world.quorum, failure.name);
+    const next = world.after(state, step);
+    assert.ok(next !== null, failure.name);
+    state = next;
+  }
+  if (failure.down === null) assert.equal(world.chosen(state).length, 2, failure.name);
+  else assert.notEqual(world.missed(state), null, failure.name);
+  assert.equal(play(protocol, failure).ending, failure.down === null ? 'conflict' : 'stuck');
+}
+
+test("every failure of the tour is a failure in the checker's model", () => {
+  for (const [index, { failure, answers }] of CHAPTERS.entries()) {
+    const { protocol } = rulesAfter(index);
+    assertModelFails(protocol, failure);
+    for (const answer of answers) {
+      if (answer.failure) assertModelFails({ ...protocol, ...answer.rules }, answer.failure);
+    }
+  }
+});
+
+test('in the tour, a solution ends in agreement, and a wrong answer returns to its question', () => {
+  for (const [index, { key, answers, solution, question }] of CHAPTERS.entries()) {
+    for (const screen of openTour(`tour/${key}`).screens) assertTextMatchesPicture(screen, key);
+    for (const answer of answers) {
+      const tour = openTour(`tour/${key}/${answer.key}:99`);
+      for (const screen of tour.screens) assertTextMatchesPicture(screen, tour.address);
+      const isSolution = answer.key === solution;
+      assert.equal(tour.screens[tour.index]?.tone, isSolution ? 'good' : 'bad', tour.address);
+      tour.advance();
+      assert.equal(tour.solved, isSolution ? index + 1 : index);
+      if (isSolution) continue;
+      const screen = tour.screens[tour.index];
+      assert.equal(screen?.title, question);
+      const failed = screen.answers.filter(({ hasFailed }) => hasFailed);
+      assert.deepEqual(failed, [{ key: answer.key, label: answer.label, hasFailed: true }]);
+    }
+  }
+});
+
+test('the tour never loses progress going forward, and Back and URLs retrace every step', () => {
+  const tour = new Tour();
+  const addresses: string[] = [];
+  while (tour.address !== addresses.at(-1)) {
+    const { solved, address, screens, index } = tour;
+    addresses.push(address);
+    const reopened = openTour(address);
+    assert.deepEqual(reopened.screens[reopened.index], screens[index]);
+    tour.advance();
+    assert.ok(tour.solved >= solved, address);
+  }
+  assert.equal(tour.solved, CHAPTERS.length);
+  for (const address of addresses.toReversed()) {
+    assert.equal(tour.address, address);
+    tour.back();
+  }
+  assert.equal(tour.canGoBack, false);
+});
+
+test('the tour shows no prepare message, id or promise before the answer that needs it', () => {
+  const shownIn = (address: string) => {
+    const texts = openTour(address).screens.flatMap((screen) => {
+      const { servers, messages } = stageOf(screen).scene;
+      return [
+        screen.narration,
+        screen.takeaway,
+        ...servers.flatMap(({ notes, chain }) => [...notes, chain[0]?.id]),
+        ...messages.flatMap(({ type, id }) => [type, id]),
+      ];
+    });
+    return texts.join(' ');
+  };
+  for (const address of ['quorum', 'quorum/majority', 'quorum/all', 'ask', 'ask/keep']) {
+    assert.doesNotMatch(shownIn(`tour/${address}`), /prepare|promise|\d\.[ABC]/);
+  }
+  for (const address of ['ask/adopt', 'promise', 'promise/first']) {
+    assert.match(shownIn(`tour/${address}`), /prepare/);
+    assert.doesNotMatch(shownIn(`tour/${address}`), /promise|\d\.[ABC]/);
+  }
+  assert.match(shownIn('tour/promise/promise'), /promised 3\.B/);
+});
+
+test('the finale shows Paxos choosing one value in all eight schedules of the tour', () => {
+  const rematches = playRematches();
+  assert.equal(rematches.length, 8);
+  for (const rematch of rematches) {
+    assert.notEqual(rematch.before.ending, 'agreed', rematch.name);
+    const screens = rematchScreens(rematch);
+    assert.equal(chosenOn(screens.at(-1)).length, 1, rematch.name);
+    for (const screen of screens) assertTextMatchesPicture(screen, rematch.name);
+  }
+});
+
+test('an address that names no position is rejected, and changes nothing', () => {
+  const tour = openTour('tour/ask:2');
+  const panel = openPanel('yes,first,all,own:1');
+  const addresses = ['', 'tour', 'tour/x', 'tour/ask/x', 'tour/end/all', 'tour/ask:-1', 'yes:1'];
+  for (const address of [...addresses, 'yes,always,one,own:x']) {
+    assert.equal(tour.open(address) || panel.open(address), false, address);
+  }
+  assert.deepEqual([tour.address, panel.address], ['tour/ask:2', 'yes,first,all,own:1']);
+});
