@@ -37,6 +37,7 @@ const LAYOUT_STYLE = `
 #invent-verdict p { margin: 0 0 14px; }
 #invent .bad { color: var(--trouble); }
 #invent .good { color: var(--good); }
+#invent-verdict code { white-space: nowrap; }
 #invent-verdict .why { font-weight: bold; }
 #invent-verdict .said { font-size: 14px; padding: 8px 12px; border-radius: 9px;
   background: var(--panel); }
@@ -184,7 +185,7 @@ const RESPONSIVE_STYLE = `
   .rematches { gap: 6px; padding: 8px; }
   #invent #invent-stage .rematches button { padding: 3px 4px; font-size: 12px; }
   .paxos { padding: 0 16px; font-size: 14px; line-height: 1.35; }
-  .paxos .result { display: none; }
+  .paxos .result { width: 110px; }
   .paxos h2 { margin: 10px 0 4px; }
   .paxos .quiet { font-size: 12px; margin-bottom: 6px; }
 }
@@ -203,7 +204,13 @@ const RESPONSIVE_STYLE = `
   #invent-verdict { padding: 8px 12px 0; font-size: 14px; }
   #invent-verdict h3 { font-size: 16px; }
   #invent-verdict .result { width: 72px; }
-  #invent .server:has(.notes) .votes { display: none; }
+  #invent #invent-verdict .options button { gap: 8px; padding: 4px 8px; font-size: 13px; }
+  /* The cards need the room of the legend, which slides under the footer. */
+  [data-picture=stage] #invent-stage { margin-bottom: -46px; }
+  #invent .legend { display: none; }
+  #invent-steps { position: relative; background: var(--background); }
+  #invent .server:has(.notes) .votes, .paxos .result { display: none; }
+  .rematches b { white-space: normal; line-height: 1.2; }
   .rematches { grid-template: repeat(2, minmax(0, 1fr)) / repeat(4, minmax(0, 1fr)); }
 }
 `;

@@ -111,8 +111,7 @@ export function replayScreens(
   const ending = { ...endingScreen(replay, last), takeaway, next };
   const turningPoint = findTurningPoint(original, replay);
   if (turningPoint === null) {
-    const narration = `${opening} The same schedule still fails. ${last.told}`.trim();
-    return [{ ...ending, narration }];
+    return [{ ...ending, narration: `The same schedule still fails. ${last.told}` }];
   }
   const index = moments.findIndex(({ events }) => events.includes(turningPoint.event));
   const [before, after] = moments.slice(index - 1) as [Moment, Moment];

@@ -141,9 +141,6 @@ const ASK_FIRST: Chapter = {
   solution: 'adopt',
 };
 
-const IDS_OPENING =
-  'Each attempt now has an *id*: a number and its proposer. 3.B is newer than 2.A.';
-
 const PROMISE: Chapter = {
   key: 'promise',
   failure: {
@@ -179,7 +176,9 @@ const PROMISE: Chapter = {
       label: 'Number the attempts, and refuse values from older ones',
       rules: { ...rule('prepare', 'promise'), ...rule('accept', 'unless') },
       detail: FULL_DETAIL,
-      opening: `${IDS_OPENING} A yes is a *promise* to refuse older ids.`,
+      opening:
+        'Each attempt now has an *id*: a number and its proposer. 3.B is newer than 2.A. ' +
+        'A yes is a *promise* to refuse older ids.',
       takeaway: 'A promise shuts out older attempts, and still lets newer ones take over.',
     },
     {
@@ -187,9 +186,8 @@ const PROMISE: Chapter = {
       label: 'Number the attempts, and stop answering the questions of older ones',
       rules: rule('prepare', 'promise'),
       detail: FULL_DETAIL,
-      opening: IDS_OPENING,
       takeaway:
-        'A’s attempt 2.A had already asked. The late message was its value, not a question.',
+        'A’s attempt, 2.A, is older than 3.B, but had already asked. C must refuse its value.',
     },
   ],
   solution: 'promise',
