@@ -274,7 +274,7 @@ test('an answer is blamed at the step where Paxos would have acted differently',
   assert.deepEqual(blame, { decisions: ['accept'], step: 4 });
 });
 
-test('from any protocol, hints lead to Paxos in four changes at most', () => {
+test('from any protocol, fixing the blamed answers leads to Paxos in four changes at most', () => {
   for (const start of ALL_CHOICES) {
     const changes = changesFrom(start, (choice, decision) => {
       return { ...choice, [decision]: PAXOS[decision] };
@@ -283,12 +283,12 @@ test('from any protocol, hints lead to Paxos in four changes at most', () => {
   }
 });
 
-test('without hints, trying the next answer reaches Paxos within nine changes', () => {
+test('trying the next answer reaches Paxos within nine changes', () => {
   const next = (choice: Choice, decision: Decision): Choice => {
     const answers = QUESTIONS.find((question) => question.decision === decision)?.answers ?? [];
     const index = answers.findIndex(({ key }) => key === choice[decision]);
     return { ...choice, [decision]: answers[(index + 1) % answers.length]?.key ?? '' };
   };
-  assert.equal(changesFrom(PLAIN_VOTE, next), 8);
+  assert.equal(changesFrom(PLAIN_VOTE, next), 5);
   for (const start of ALL_CHOICES) assert.ok(changesFrom(start, next) <= 9);
 });
