@@ -165,7 +165,7 @@ test("every failure of the tour is a failure in the checker's model", () => {
   }
 });
 
-test('in the tour, a solution ends in agreement, and a wrong answer returns to its question', () => {
+test('in the tour, a solution ends in agreement, and a wrong answer leads to a retry', () => {
   for (const [index, { key, answers, solution, question }] of CHAPTERS.entries()) {
     for (const screen of openTour(`tour/${key}`).screens) assertTextMatchesPicture(screen, key);
     for (const answer of answers) {

@@ -85,15 +85,16 @@ function describeVote(world: World, event: PlaybackEvent): string {
   const { round, server, before, after } = event;
   const { value, acceptedBy } = after.rounds[round] as Round;
   const previous = before.memories[server]?.accepted?.value ?? value;
-  const vote = `${server} accepts “${value}”${previous === value ? '' : ` and drops “${previous}”`}`;
+  const dropped = previous === value ? '' : ` and drops “${previous}”`;
+  const vote = `${server} accepts “${value}”${dropped}`;
   if (acceptedBy.length > world.quorum) return `${vote}.`;
   if (!isDecidingVote(world, event)) {
     return `${vote}: ${acceptedBy.length} of the ${world.quorum} votes needed.`;
   }
   const chosenBefore = world.chosen(before);
   const repeat = chosenBefore.includes(value) ? ' again' : ' too';
-  const voters = formatNameList(acceptedBy);
-  return `${vote}. Now “${value}” is chosen${chosenBefore.length === 0 ? '' : repeat}, by ${voters}.`;
+  const chosen = chosenBefore.length === 0 ? 'chosen' : `chosen${repeat}`;
+  return `${vote}. Now “${value}” is ${chosen}, by ${formatNameList(acceptedBy)}.`;
 }
 
 function describeRefusal(world: World, { round, server, before }: PlaybackEvent): string {
@@ -103,8 +104,9 @@ function describeRefusal(world: World, { round, server, before }: PlaybackEvent)
   // The promise is the reason if the server would accept without it.
   const isPromiseKept =
     world.protocol.accept({ ...memory, promised: 0 }, id.number, value) !== null;
+  const promise = formatId(idOfNumber(world, memory.promised));
   const reason = isPromiseKept
-    ? `it has promised ${formatId(idOfNumber(world, memory.promised))}, and ${formatId(id)} is older`
+    ? `it has promised ${promise}, and ${formatId(id)} is older`
     : `it keeps “${memory.accepted?.value}”`;
   const verb = server === id.uid ? 'cannot vote for' : 'refuses';
   return `${server} ${verb} “${value}”: ${reason}.`;

@@ -24,7 +24,7 @@ import {
 } from './screens.ts';
 import { type Fault, type Outcome, TRIALS } from './trials.ts';
 
-/** Starts to check a protocol, and reports each trial. Returns a function that cancels the check. */
+/** Checks a protocol, and reports each trial. Returns a function that cancels the check. */
 export type StartTrials = (choice: Choice, onOutcome: (outcome: Outcome) => void) => () => void;
 
 const CHECKING_SCREEN = illustratedScreen('checking', {
@@ -142,9 +142,10 @@ export class Panel implements Walkthrough {
     const blame = findBlame(choice, fault);
     this.#failure = { playback, blame };
     const result = fault.down === null ? 'both get it' : 'one crash blocks the sale for ever';
+    const preview = `Here is a shortest schedule in which ${result}.`;
     const screens = playbackScreens(playback, FULL_DETAIL, {
       title: 'These rules can fail',
-      opening: `“plum” and “pear” want the last seat. Here is a shortest schedule in which ${result}.`,
+      opening: `“plum” and “pear” want the last seat. ${preview}`,
       takeaway: blame.decisions.map((decision) => explainWrongAnswer(choice, decision)).join(' '),
       next: 'Change an answer',
     });

@@ -179,5 +179,6 @@ function endingScreen(playback: Playback, last: Moment): Omit<Screen, 'next'> {
 function describeAgreement({ world, events }: Playback): string {
   const { after, round } = events.find((event) => isDecidingVote(world, event)) as PlaybackEvent;
   const { value, acceptedBy } = after.rounds[round] as Round;
-  return `In the end “${value}” is chosen, by ${formatNameList(acceptedBy)}, and no other value is.`;
+  const voters = formatNameList(acceptedBy);
+  return `In the end “${value}” is chosen, by ${voters}, and no other value is.`;
 }
