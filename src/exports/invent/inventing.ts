@@ -1,0 +1,81 @@
+/// <reference lib="dom" />
+/** Compatibility entry point: the state of "Invent it" when the page had no guided tour. */
+import { explainWrongAnswer } from '../../learn/invent/blame.ts';
+import { answerOf, type Decision, formatChoice, PAXOS } from '../../learn/invent/choices.ts';
+import { buildMoments, type Moment } from '../../learn/invent/moments.ts';
+import { rulesView } from '../../learn/invent/page/finale-views.ts';
+import { InventState } from '../../learn/invent/page/invent-state.ts';
+import { trialsView } from '../../learn/invent/page/invent-views.ts';
+import { type Fault, TRIALS } from '../../learn/invent/trials.ts';
+
+/** @deprecated Use `InventState`, and its `panel` and `screen`. */
+export class Inventing extends InventState {
+  constructor(onChange: () => void) {
+    super(onChange, onChange);
+  }
+
+  get fault(): Fault | null {
+    return this.panel.outcomes.at(-1)?.fault ?? null;
+  }
+
+  get holds(): boolean {
+    return this.panel.outcomes.length === TRIALS.length && this.fault === null;
+  }
+
+  get moments(): readonly Moment[] {
+    return this.fault === null ? [] : buildMoments(this.fault);
+  }
+
+  get moment(): Moment | null {
+    return this.moments[Math.min(this.panel.index, this.moments.length - 1)] ?? null;
+  }
+
+  get isOver(): boolean {
+    return this.panel.index >= this.moments.length - 1;
+  }
+
+  get blamed(): readonly Decision[] {
+    return this.panel.blamed;
+  }
+
+  get objection(): string {
+    return this.blamed.map((decision) => explainWrongAnswer(this.panel.choice, decision)).join(' ');
+  }
+
+  get advice(): string {
+    const [decision] = this.blamed;
+    if (decision === undefined || this.hasHint) return '';
+    return `Try “${answerOf(PAXOS, decision).label}”.`;
+  }
+
+  get hasHint(): boolean {
+    return this.fault !== null && this.screen.answers.length === 0;
+  }
+
+  override open(protocolName: string): void {
+    super.open(protocolName === '' ? formatChoice(this.panel.choice) : protocolName);
+  }
+
+  /** Skips the replay of the previous failure, so that presses count from the first moment. */
+  override choose(decision: Decision, key: string): void {
+    this.open(formatChoice({ ...this.panel.choice, [decision]: key }));
+  }
+
+  goTo(pressed: number): void {
+    this.#showScreen(Math.max(0, Math.min(pressed, this.moments.length - 1)));
+  }
+
+  /** Goes to the question that is at fault. */
+  hint(): void {
+    this.#showScreen(this.moments.length);
+  }
+
+  #showScreen(index: number): void {
+    this.open(`${formatChoice(this.panel.choice)}:${index}`);
+  }
+}
+
+/** @deprecated Use `rulesView` or `trialsView`. */
+export function endView(app: Inventing): Node[] {
+  return [app.holds ? rulesView() : trialsView(app)];
+}
