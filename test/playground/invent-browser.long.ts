@@ -147,7 +147,7 @@ suite('Invent it in a browser', { skip }, () => {
     assert.match(await page.innerText('#invent-verdict'), /C refuses “plum”: it has promised 3\.B/);
 
     await page.tap(key('share-invent'));
-    assert.match(await page.innerText('#invent-verdict .said'), /works only on this machine/);
+    assert.match(await page.innerText('dialog .warning'), /works only on this machine/);
     assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
   });
 

@@ -3,7 +3,7 @@
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/line-content.ts';
-import { type Memory, SERVERS, type State, type Step, type World } from './checker.ts';
+import type { Memory, State, Step, World } from './checker.ts';
 import { type FinalAttempt, simulateFinalAttempt } from './final-attempt.ts';
 import type { Fault } from './trials.ts';
 
@@ -81,7 +81,7 @@ export function stepTranscript(
       ...step.asked.map((server) => promiseLine(world, before, server, uid, id)),
       {
         uid,
-        direction: formatRecipients(otherServers(uid)),
+        direction: formatRecipients(otherServers(world, uid)),
         verb: 'accept',
         id,
         words: `please accept "${value}"`,
@@ -158,7 +158,8 @@ function finalAttemptLines(world: World, state: State, attempt: FinalAttempt): T
     ),
   ];
   if (value === null) {
-    const reason = `${promisedBy.length} said yes, ${world.quorum} must: I can never propose`;
+    const { prepareQuorum } = world;
+    const reason = `${promisedBy.length} said yes, ${prepareQuorum} must: I can never propose`;
     return [...prepareLines, replyLine(uid, 'wait', reason)];
   }
   const words = `please accept "${value}"`;
@@ -169,16 +170,16 @@ function finalAttemptLines(world: World, state: State, attempt: FinalAttempt): T
   );
   return [
     ...prepareLines,
-    { uid, direction: formatRecipients(otherServers(uid)), verb: 'accept', id, words },
+    { uid, direction: formatRecipients(otherServers(world, uid)), verb: 'accept', id, words },
     ...votes,
   ];
 }
 
 /** Formats a number as a proposal id. A user's protocol may store a number that is not an id. */
 function formatIdNumber(world: World, number: number): string {
-  const id = world.idOf(number - 2);
+  const id = world.idOf(number - world.firstId);
   return id.uid === '' ? `${number}` : formatId(id);
 }
 
-const otherServers = (uid: Uid) => SERVERS.filter((other) => other !== uid);
+const otherServers = (world: World, uid: Uid) => world.servers.filter((other) => other !== uid);
 const formatRecipients = (uids: readonly Uid[]) => (uids.length === 0 ? '·' : `→${uids.join('')}`);

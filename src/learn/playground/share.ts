@@ -10,7 +10,7 @@
  * - `#exercise=…`: a goal, on the stage of the lessons.
  * - `#lie=…`: a user's run that violates an invariant, presented as a lesson.
  * - `#play`: an idle cluster on the stage of the lessons.
- * - `#invent=…`: a protocol of "Invent it", given by its four answers.
+ * - `#invent=…`: a protocol of "Invent it", given by its four answers, or a step of its tour.
  */
 import { compressText, decompressText } from './compression.ts';
 import { MAX_STORY_COMMANDS } from './script.ts';
