@@ -1,6 +1,8 @@
 /**
  * Checks that all servers have the same log and the same state. It compares what their traces
  * report: the links by which they advanced, and the digests of their state.
+ *
+ * A *link* is one entry of the log (the chain). Each is chosen in one numbered *instance* of Paxos.
  */
 
 import type { Decision, TraceEvent } from '../../beyond/trace/events.ts';
@@ -30,6 +32,7 @@ export class TracedLog {
     if (event.event === 'apply') return this.#recordDigest(event.instanceNumber + 1, event.digest);
     if (event.event === 'snapshot') {
       const { what, instanceNumber, digest } = event;
+      // A snapshot that is still being downloaded says nothing about this server's state.
       if (what === 'reading') return;
       this.end = Math.max(this.end, instanceNumber);
       if (digest !== null) this.#recordDigest(instanceNumber, digest);
@@ -71,7 +74,7 @@ export class TracedLog {
 export interface Comparison {
   /** Whether no two reports conflict. */
   readonly isSame: boolean;
-  /** Whether the logs agree and all servers are at the same instance. */
+  /** Whether the logs agree and every server has caught up to the same instance. */
   readonly isLevel: boolean;
   /** A one-line description of the result. */
   readonly sentence: string;
@@ -140,8 +143,8 @@ function findStateDifference(log: TracedLog, otherLog: TracedLog): Difference | 
 }
 
 /** Compares two links, ignoring the order of their fields. */
-function areLinksEqual(log: Link, otherLog: Link): boolean {
-  return canonicalJson(log) === canonicalJson(otherLog);
+function areLinksEqual(link: Link, otherLink: Link): boolean {
+  return canonicalJson(link) === canonicalJson(otherLink);
 }
 
 function canonicalJson(link: Link): string {

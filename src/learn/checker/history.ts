@@ -8,9 +8,11 @@ import { parseLockLine } from './lock-history.ts';
 import { findContradiction, type Operation } from './register-history.ts';
 import { findStoreContradiction, isSingleKeyLine, type StoreOperation } from './store-history.ts';
 
-/** The client operations on one register (`operations`) or one store (`ofStore`). */
+/** The operations that clients performed. At most one of the two lists has entries. */
 export interface History {
+  /** The reads and writes of a register (a single replicated value). */
   readonly operations: readonly Operation[];
+  /** The commands and queries of a key-value store. */
   readonly ofStore: readonly StoreOperation[];
 }
 
@@ -18,14 +20,19 @@ export interface History {
  * Returns why the history is not linearizable, or null if it is. Throws `UndecidedError` if the
  * search is too large.
  */
-export function findHistoryContradiction({ operations, ofStore }: History): string | null {
-  return findContradiction(operations) ?? findStoreContradiction(ofStore);
+export function findHistoryContradiction({
+  operations,
+  ofStore: storeOperations,
+}: History): string | null {
+  return findContradiction(operations) ?? findStoreContradiction(storeOperations);
 }
 
-/** A request, and the time of its call in milliseconds. */
+/** A request in flight. */
 interface PendingRequest {
   readonly client: string;
+  /** The message that the client sent. */
   readonly inquiry: SessionRequest;
+  /** The time at which it was sent, in milliseconds. */
   readonly call: number;
 }
 
@@ -88,6 +95,7 @@ export class HistoryRecorder implements History {
   }
 }
 
+/** The outcome of an unanswered request. `lastWord`, the latest error text, is unused here. */
 const UNKNOWN_OUTCOME = { outcome: 'unknown', lastWord: '' } as const;
 
 function appendIfPresent<T>(operations: T[], operation: T | null): T | null {
@@ -128,6 +136,7 @@ function toStoreOperation(
     return { client, line, call, answer: null, return: null, outcome };
   }
   const { reply } = result;
+  // A query's result arrives in a `found` reply, and a command's in an `answered` reply.
   const found = reply.type === 'found' ? reply.found : null;
   const answer = reply.type === 'answered' ? reply.answer : found;
   const operation = { client, line, call, answer, return: endMs, outcome: 'ok' } as const;

@@ -13,11 +13,14 @@ import type { Model, TimedOperation } from './linearizability.ts';
 
 /** An operation on one lock: a command, a query, an expiry, or a write fenced by its token. */
 export interface LockOperation extends TimedOperation {
+  /** The text of the command or query, such as `unlock job 17`. */
   readonly line: string;
   readonly answer: string | null;
   /** The instance in which it took effect, if the reply named one. */
   readonly instanceNumber?: number;
+  /** `find` is the query `lock NAME`. `fenced` is a `set` with an `if-token` condition. */
   readonly verb: 'lock' | 'renew' | 'unlock' | 'expire' | 'find' | 'fenced';
+  /** The requested owner of a `lock` command; otherwise empty. */
   readonly owner: string;
   /** The token in the command; for `expire`, an instance number. */
   readonly number: number;
@@ -41,12 +44,15 @@ export function parseLockLine(line: string) {
   const words = splitWords(line) ?? [];
   const [verb = '', name = '', argument = ''] = words;
   const number = parseSafeInteger(argument) ?? 0;
+  // The verb and the number of words: `lock 2` is `lock NAME`, and `lock 4` is `lock NAME OWNER
+  // MS`.
   const shape = `${verb} ${words.length}`;
   if (shape === 'lock 2') return { name, verb: 'find', owner: '', number: 0 } as const;
   if (shape === 'lock 4') return { name, verb: 'lock', owner: argument, number: 0 } as const;
   if (shape === 'renew 4') return { name, verb: 'renew', owner: '', number } as const;
   if (shape === 'unlock 3') return { name, verb: 'unlock', owner: '', number } as const;
   if (shape === 'expire 3') return { name, verb: 'expire', owner: '', number } as const;
+  // `set KEY VALUE if-token NAME TOKEN`
   if (shape !== 'set 6' || words[3] !== 'if-token') return null;
   const token = parseSafeInteger(words[5] ?? '') ?? 0;
   return { name: words[4] ?? '', verb: 'fenced', owner: '', number: token } as const;
@@ -56,6 +62,7 @@ export function parseLockLine(line: string) {
 export const LOCK_MODEL: Model<LockOperation> = {
   initial: JSON.stringify(FREE),
 
+  // The transition function. A state is a `LockState` as JSON; undefined rejects the operation.
   after(text, operation) {
     const state = JSON.parse(text ?? '') as LockState;
     const after =
@@ -92,6 +99,7 @@ function applyAnswered(state: LockState, operation: LockOperation): LockState | 
   const holder = parseLockHolder(answer);
   if (holder !== null)
     return isHeldBy(state, holder) && !isFromHolder(state, operation) ? state : null;
+  // The answer names no holder, so the lock must be free. A `lock` command would have taken it.
   if (verb === 'find' || answer === 'the lock is not held') {
     return state.owner === null && verb !== 'lock' ? state : null;
   }

@@ -59,6 +59,7 @@ class Source {
 
   take(): void {
     this.#consumed += 1;
+    // Emitted events are removed in batches, to avoid copying the buffer for each one.
     if (this.#consumed < 1_000 && this.#consumed < this.#buffer.length) return;
     this.#buffer = this.#buffer.slice(this.#consumed);
     this.#consumed = 0;
@@ -108,6 +109,7 @@ export class Merge {
     if (source === null || event === undefined) return undefined;
     const mayWait = isAnyExhausted || ready === null;
     if (mayWait && this.#isSettled?.(event) === false) return undefined;
+    // The sender's trace was cut off before it sent this datagram.
     if (this.#findTruncatedSender(event) !== null) this.cutAt ??= event;
     source.take();
     if (event.event === 'send') this.#markSent(datagramKey(event.server, event.seq, event.message));

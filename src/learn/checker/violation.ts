@@ -1,4 +1,8 @@
-/** Formats a violation of an invariant: its number, name and statement, and where it happened. */
+/**
+ * Formats a violation of an invariant: its number, name and statement, and where it happened.
+ *
+ * An *invariant* is a numbered rule that must hold in every run: see `invariants/all.ts`.
+ */
 
 import { formatId } from '../../trace/event-text.ts';
 import { instanceOf } from '../../trace/fold.ts';

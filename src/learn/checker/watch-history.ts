@@ -4,6 +4,8 @@
  *
  * The expected changes come from replaying all links on one state machine, each request once. None
  * of the servers' watch code is used.
+ *
+ * A *watcher* is a client that subscribes to the changes of all keys with some prefix.
  */
 
 import { ClientTable, MAX_CLIENT_TABLE_SIZE } from '../../beyond/store/client-table.ts';
@@ -28,7 +30,7 @@ export interface StoredKey {
   readonly version: string;
 }
 
-/** One entry in a watcher's record. */
+/** One thing that a watcher observed. The field `note` gives its kind. */
 export type WatchEntry =
   /** The watcher read all its keys as of instance `upTo`, and watches from there. */
   | { readonly note: 'read'; readonly upTo: number; readonly keys: readonly StoredKey[] }
@@ -40,6 +42,7 @@ export type WatchEntry =
 export interface WatcherRecord {
   readonly name: string;
   readonly prefix: string;
+  /** Everything that the watcher observed, in order. */
   readonly notes: readonly WatchEntry[];
 }
 
@@ -55,6 +58,7 @@ export function replayChanges(links: ReadonlyMap<number, Link>): LoggedChange[] 
     const changes: Change[] = [];
     for (const single of unbatchLink(link).filter(isUpdate)) {
       const request = 'request' in single ? single.request : null;
+      // Skip a request whose status in the deduplication table shows that it is a repeat.
       if (request !== null && clientTable.standingOf(request) !== 'new') continue;
       const answer = machine.apply(single.update, instanceNumber);
       changes.push(...machine.changes);
@@ -135,6 +139,7 @@ function checkEntry(
     return `was told ${formatChange(change)} before ${formatChange(next as LoggedChange)}`;
   }
   const { upTo } = note;
+  // A progress notification: no change up to `upTo` may still be outstanding.
   if (note.note === 'all told') {
     const isMissing = next !== undefined && next.instanceNumber <= upTo;
     return isMissing

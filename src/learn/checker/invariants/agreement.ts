@@ -1,4 +1,9 @@
-/** Invariant 1: at most one value is chosen in each instance. */
+/**
+ * Invariant 1: at most one value is chosen in each instance.
+ *
+ * A value is a *link*, an entry of the replicated log. `evidence` holds what the checker has
+ * derived from the trace so far: see `evidence.ts`.
+ */
 import type { Link } from '../../../chain.ts';
 import type { ProposalId } from '../../../composable-paxos.ts';
 import { findProposalById } from './instances.ts';

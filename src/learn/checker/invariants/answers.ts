@@ -1,4 +1,10 @@
-/** Invariant 9: the replies that clients get agree with the chain. */
+/**
+ * Invariant 9: the replies that clients get agree with the chain.
+ *
+ * The *chain* is the replicated log, and a *link* is one of its entries. `evidence` is what the
+ * checker has derived from the trace (see `evidence.ts`). It has a *gap* if a trace begins in the
+ * middle of a run.
+ */
 
 import type { EventOf } from '../../../beyond/trace/events.ts';
 import { askerOf, isLease, isUpdate, type RequestId, requestStatusOf } from '../../../chain.ts';
@@ -32,9 +38,11 @@ export const ANSWERS: Invariant = {
       start: (event, server) => {
         queueOf(server).waiting = 0;
         readsChain(server).isEnabled = event.layers.includes('MemberChanges');
+        // At a server's first start, its state may already contain applied requests.
         return server.began === 'first' ? requests.adopt(event) : null;
       },
       resume: (event, server) => {
+        // The trace continues from its previous file, with no event missing.
         if (server.began === 'seamless') return null;
         queueOf(server).waiting = null;
         return requests.adopt(event);
@@ -62,19 +70,23 @@ export const ANSWERS: Invariant = {
         if (message.type !== 'changed') return requests.answer(message);
         return changes.answer(message.requestId, message.instanceNumber);
       },
+      // A removed server may shut down only when the new members have saved the change.
       members: ({ what }, { chain }) =>
         what === 'left' ? changes.left(chain.membership?.since ?? 0) : null,
     };
   },
 };
 
+/** Checks that no update is chosen twice. `isAgain` means that its link id was chosen before. */
 function checkChosenOnce({ link, isAgain }: Choice): string | null {
   return isAgain && isUpdate(link) ? `${describeLink(link)} is chosen for a second time` : null;
 }
 
+/** Checks that a value is not chosen more often than it was requested at its server. */
 function checkChosenCount({ servers, hasGap }: Evidence, { link, isAgain }: Choice): string | null {
   const origin = servers.get(askerOf(link));
   if (isAgain || isLease(link) || hasGap || origin?.isTraced !== true) return null;
+  // `wishes` counts how often each value was requested (`asked`) at that server, and chosen.
   const counts = origin.wishes.ofLink(link);
   if (counts === undefined || origin.wishes.haveForgotten || counts.chosen <= counts.asked)
     return null;
@@ -82,17 +94,22 @@ function checkChosenCount({ servers, hasGap }: Evidence, { link, isAgain }: Choi
 }
 
 /** A value that its server reports as chosen must be in the chain, as many times as reported. */
-function checkInChain(evidence: Evidence, { id, value }: EventOf<'update'>, { wishes }: Server) {
+function checkInChain(
+  evidence: Evidence,
+  { id, value }: EventOf<'update'>,
+  { wishes: requestCounts }: Server,
+) {
   if (!evidence.isComplete) return null;
   const wasChosen = id === null ? false : evidence.wasChosen(id);
-  const mayBeEarlier = evidence.hasGap || wishes.haveForgotten;
+  const mayBeEarlier = evidence.hasGap || requestCounts.haveForgotten;
   if (wasChosen === null || (id !== null && mayBeEarlier)) return null;
-  const { chosen, answered } = wishes.ofValue(value) ?? { chosen: 0, answered: 0 };
+  const { chosen, answered } = requestCounts.ofValue(value) ?? { chosen: 0, answered: 0 };
   return wasChosen && answered <= chosen
     ? null
     : 'the answered value is not in the chain, or not that often';
 }
 
+/** How each kind of `update` event changes the length of the server's queue. */
 const QUEUE_DELTA = { queued: 1, refused: 0, chosen: -1, dropped: -1, lost: -1 } as const;
 
 /** The number of waiting values must match what was queued and answered. */
@@ -147,6 +164,7 @@ class RequestEffects {
     return null;
   }
 
+  /** Checks a reply to a client. Returns the problem, or null. */
   answer(message: Reply): string | null {
     if (message.type === 'value') return this.#checkRead(message);
     if (message.type !== 'chosen' && message.type !== 'answered') return null;

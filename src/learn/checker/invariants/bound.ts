@@ -1,4 +1,10 @@
-/** Invariant 12: a proposer proposes only the value that its promises allow (P2c). */
+/**
+ * Invariant 12: a proposer proposes only the value that its promises allow (P2c).
+ *
+ * P2c: if any promise reports an accepted value, the proposer is *bound* to the one with the
+ * highest proposal id. The *reserved number* is proposal number 1, with which the lease holder (the
+ * master) skips phase 1.
+ */
 
 import type { EventOf } from '../../../beyond/trace/events.ts';
 import { askerOf, type Link, type LinkId } from '../../../chain.ts';
@@ -24,6 +30,7 @@ export const BOUND: Invariant = {
     const proposerOf = perServer(evidence, () => new Proposer(evidence));
     return {
       start: (_, server) => proposerOf(server).start(),
+      // If events are missing before a resumed trace, the current round is unknown.
       resume: (_, server) => (server.began === 'gap' ? proposerOf(server).start() : null),
       promise: ({ to, instanceNumber, proposalId }, server) =>
         to === server.uid ? proposerOf(server).begin(server, instanceNumber, proposalId) : null,
@@ -125,6 +132,8 @@ class Proposer {
     if (lease?.holder !== uid) {
       return `it uses the reserved number, but ${lease?.holder ?? 'nobody'} holds the lease`;
     }
+    // The server must have requested the lease since its last start. That cannot be checked if its
+    // trace begins in the middle of a run (`resumedIn` is above 0).
     if (resumedIn > 0 || linkIdPrefix(lease.id) === this.#linkIdPrefix) return null;
     const staleLease = `the lease ${lease.id}, which it did not ask for in this run`;
     return `it uses the reserved number for ${staleLease}`;
@@ -136,6 +145,7 @@ class Proposer {
     const isCurrentRound =
       round?.instanceNumber === instanceNumber && compareProposalIds(round.id, id) === 0;
     if (!isCurrentRound) {
+      // The round may have begun before the server's trace did.
       if (instanceNumber <= server.resumedIn) return null;
       return `it proposes under ${formatOptionalId(id)}, which is not its present round`;
     }
@@ -143,6 +153,7 @@ class Proposer {
 
     round.hasProposed = true;
     const { highestLink, highestId, promisedBy } = round;
+    // The server proposes a link that it has created itself.
     if (highestLink === null && askerOf(link) === server.uid)
       this.#linkIdPrefix = linkIdPrefix(link.id);
     if (id.number === RESERVED_NUMBER) return null;

@@ -1,4 +1,9 @@
-/** Invariant 7: a server's instance number never decreases, and skips only by catch-up. */
+/**
+ * Invariant 7: a server's instance number never decreases, and skips only by catch-up.
+ *
+ * *Catch-up* means that a server that is behind copies the state of another one. Otherwise it
+ * advances by one *link*, an entry of the chain (the replicated log), at a time.
+ */
 import { perServer } from './evidence.ts';
 import type { Invariant } from './invariant.ts';
 
@@ -28,10 +33,11 @@ export const CHAIN_GROWS: Invariant = {
         return null;
       },
       advance: ({ instanceNumber, link }, server) => {
-        const { cameFrom } = server;
-        const step = `from instance ${cameFrom} to ${instanceNumber}`;
-        if (instanceNumber <= cameFrom) return `it goes back ${step}`;
-        if (link !== null) return instanceNumber === cameFrom + 1 ? null : `it skips ${step}`;
+        const { cameFrom: previousInstance } = server;
+        const step = `from instance ${previousInstance} to ${instanceNumber}`;
+        if (instanceNumber <= previousInstance) return `it goes back ${step}`;
+        if (link !== null)
+          return instanceNumber === previousInstance + 1 ? null : `it skips ${step}`;
         if (instanceNumber === lastCatchUpOf(server).instanceNumber) return null;
         return `it goes ${step} without a catch-up`;
       },

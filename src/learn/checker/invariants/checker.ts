@@ -1,6 +1,8 @@
 /**
  * `Invariants` reads the events of all servers in the order in which they happened, and finds the
  * first event that violates an invariant.
+ *
+ * The checks share one `Evidence` object, which derives from the events what was really chosen.
  */
 
 import type { TraceEvent } from '../../../beyond/trace/events.ts';
@@ -85,8 +87,10 @@ export class Invariants {
     }
     if (this.#leaderless !== null)
       return fromLeaderlessFailure(this.#leaderless.observe(event), event);
+    // Record the event first: the checks see the state after it.
     const server = this.#evidence.take(event);
     let failure = this.#runChecks(event.event, event, server);
+    // If the event completed a quorum, check each link (log entry) that is now chosen.
     for (const choice of this.#evidence.choices) {
       const other = this.#runChecks('choose', choice, server);
       if (

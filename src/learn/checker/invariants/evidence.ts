@@ -5,6 +5,9 @@
  * A simulation checks every event, so an event must cost very little here: no copies, and no text.
  * A trace may have any length: an instance is forgotten when all servers have left it, and what
  * must be remembered for longer has a limit. What is forgotten is not checked.
+ *
+ * The *chain* is the replicated log. A *link* is one of its entries, and each is chosen in one
+ * numbered *instance* of Paxos.
  */
 
 import { applyLink, chainOf, digestOf, unbatchLink } from '../../../beyond/store/links.ts';
@@ -71,14 +74,17 @@ export class Server {
   began: 'first' | 'start' | 'seamless' | 'gap' | 'not yet' = 'not yet';
   /** Its rounds up to this instance may have begun before its trace. */
   resumedIn = 0;
-  /** The positions of its latest start and its latest event in the sequence of all events. */
+  /** The position of its latest start in the sequence of all events. */
   startedAt = 0;
+  /** The position of its latest event in the same sequence. */
   lastSeenAt = 0;
-  /** Its disk, now and before the latest start or save. */
+  /** The contents of its disk. */
   disk = NEW_DISK;
+  /** The contents of its disk before the latest start or save. */
   lastDisk = NEW_DISK;
-  /** Its instance in memory, now and before the latest `advance`. The disk may lag behind. */
+  /** Its open instance in memory. The disk may lag behind. */
   instanceNumber = 1;
+  /** Its open instance before the latest `advance` event. */
   cameFrom = 1;
   chain: ChainState = EMPTY_CHAIN;
   digest = DIGEST_OF_EMPTY;
@@ -113,6 +119,7 @@ export interface Choice {
 
 const NO_CHOICES: readonly Choice[] = [];
 
+/** Everything that the checker has derived from the events so far. */
 export class Evidence {
   readonly servers: ReadonlyMap<Uid, Server>;
   /** There are traces of all servers. */
@@ -296,6 +303,7 @@ export class Evidence {
     }
     const { acceptedValue: link } = state;
     if (link === null) return;
+    // The server that created the link must have received a request for it.
     const origin = this.servers.get(askerOf(link));
     for (const single of unbatchLink(link)) origin?.wishes.adopt(single);
   }
@@ -340,34 +348,35 @@ export class Evidence {
   }
 
   #countRequest(
-    { wishes }: Server,
+    { wishes: requestCounts }: Server,
     event: EventOf<'receive' | 'update' | 'forward' | 'lease'>,
   ): void {
     if (event.event === 'forward') {
       // A server that has become master repeats its request to itself, without a datagram.
-      if (event.to === event.server) wishes.ask(event.value);
+      if (event.to === event.server) requestCounts.ask(event.value);
       // When forwarding ends, the client's datagram no longer entitles this server to propose.
-      if (event.what !== 'held' && event.what !== 'sent') wishes.refuse(event.value);
+      if (event.what !== 'held' && event.what !== 'sent') requestCounts.refuse(event.value);
       return;
     }
     if (event.event === 'receive') {
       const { message } = event;
       const { type } = message;
-      if (type === 'propose' || type === 'request' || type === 'forward') wishes.ask(message.value);
-      if (message.type === 'change') wishes.askForChange(message.requestId);
+      if (type === 'propose' || type === 'request' || type === 'forward')
+        requestCounts.ask(message.value);
+      if (message.type === 'change') requestCounts.askForChange(message.requestId);
       return;
     }
     const { what } = event;
     if (event.event === 'lease') {
-      if (what === 'wanted' || what === 'handing back') wishes.leases.asked += 1;
+      if (what === 'wanted' || what === 'handing back') requestCounts.leases.asked += 1;
       return;
     }
     // Servers propose the expiry of a lock themselves, so it counts as requested.
     if (what === 'queued' && this.areStores && event.value.startsWith('expire ')) {
-      wishes.ask(event.value);
+      requestCounts.ask(event.value);
     }
-    if (what === 'refused') wishes.refuse(event.value);
-    if (what === 'chosen') wishes.answer(event.value);
+    if (what === 'refused') requestCounts.refuse(event.value);
+    if (what === 'chosen') requestCounts.answer(event.value);
   }
 
   // Accepted and chosen links.

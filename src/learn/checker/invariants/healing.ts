@@ -1,4 +1,9 @@
-/** Invariant 10 (liveness): after the last fault, all running servers converge. */
+/**
+ * Invariant 10 (liveness): after the last fault, all running servers converge.
+ *
+ * It also runs the check of `new-members.ts`, because a change to members that are down would
+ * prevent convergence.
+ */
 import type { Invariant } from './invariant.ts';
 import { NewMembersChecker } from './new-members.ts';
 

@@ -1,4 +1,8 @@
-/** What is known about each instance: accepted and chosen links, and the chain before it. */
+/**
+ * What is known about each instance: accepted and chosen links, and the chain before it.
+ *
+ * A *link* is an entry of the chain (the replicated log). Each instance of Paxos chooses one.
+ */
 import { type ChainState, EMPTY_CHAIN, type Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
 
@@ -36,6 +40,7 @@ export class Instances {
     this.#byNumber.set(1, this.#latest);
   }
 
+  /** Returns the record of an instance, and creates it if needed. */
   at(number: number): Instance {
     if (this.#latest.number === number) return this.#latest;
     let instance = this.#byNumber.get(number);

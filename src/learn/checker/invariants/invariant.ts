@@ -1,4 +1,8 @@
-/** An invariant: a sentence that must hold in every run, and the events at which to check it. */
+/**
+ * An invariant: a sentence that must hold in every run, and the events at which to check it.
+ *
+ * `Evidence` is the shared record of what has really happened in the run: see `evidence.ts`.
+ */
 import type { EventOf, TraceEvent } from '../../../beyond/trace/events.ts';
 import type { Choice, Evidence, Server } from './evidence.ts';
 

@@ -1,4 +1,9 @@
-/** Checks membership changes: compares the replies to clients with what the chain did. */
+/**
+ * Checks membership changes: compares the replies to clients with what the chain did.
+ *
+ * A change is a *link* (an entry of the chain, the replicated log). A membership is identified by
+ * `since`, the instance that chose it; 0 stands for the initial one.
+ */
 
 import { isMembersLink, type MembersLink } from '../../../beyond/store/members-link.ts';
 import { isChangeInEffect } from '../../../beyond/store/membership.ts';
@@ -39,6 +44,7 @@ export class MembershipChangeChecker {
   /** Records a chosen change, unless it is based on an outdated membership. */
   choose({ instanceNumber, link, before, isAgain }: Choice): void {
     if (isAgain || !isMembersLink(link) || before === null) return;
+    // `link.of` identifies the membership that the change was based on.
     if (link.of === (before.membership?.since ?? 0)) this.#applied.set(instanceNumber, link);
   }
 
@@ -60,7 +66,10 @@ export class MembershipChangeChecker {
     return `${position}, but the members changed in instance ${acknowledged}`;
   }
 
-  /** Checks that a quorum of the new members has saved the change of instance `since`. */
+  /**
+   * Checks that a quorum of the new members has saved the change of instance `since`, so that
+   * removed servers may leave. Returns the problem, or null.
+   */
   left(since: number): string | null {
     const { instances, servers, isComplete } = this.#evidence;
     if (!isComplete || instances.chainBefore(since + 1) === null) return null;
@@ -79,6 +88,8 @@ export class MembershipChangeChecker {
     const requested = this.#requested.get(request);
     const applied = this.#applied.get(instanceNumber);
     if (applied === undefined) return this.#evidence.hasGap || this.#applied.hasForgotten;
+    // `by` is the id of the request that caused the change. Another request may have had the same
+    // effect.
     if (applied.by === request) return true;
     return requested === undefined
       ? this.#requested.hasForgotten

@@ -1,4 +1,9 @@
-/** Invariant 8: no two servers act as master at the same time. */
+/**
+ * Invariant 8: no two servers act as master at the same time.
+ *
+ * A server is master while it holds a *lease*, which it acquires by getting a lease link chosen in
+ * the chain (the replicated log).
+ */
 
 import type { EventOf } from '../../../beyond/trace/events.ts';
 import { askerOf, isLease, type Link } from '../../../chain.ts';
@@ -67,6 +72,7 @@ class MasterTracker {
   }
 
   resume(server: Server, { at }: EventOf<'resume'>): null {
+    // The trace continues from its previous file, so the term is already known.
     if (server.began === 'seamless') return null;
     this.begin(server);
     this.#termOf(server).maxUntilMs = at + HOLDER_WINDOW_MS / MIN_CLOCK_RATE;
@@ -80,33 +86,38 @@ class MasterTracker {
     return null;
   }
 
+  /**
+   * Handles a lease event: `wanted` is a request, `ours` begins a term, and all others end it.
+   * Returns the violation, or null.
+   */
   lease(server: Server, { what, at, lastsMs }: EventOf<'lease'>): string | null {
     if (what === 'wanted') return null;
     this.endTerm(server);
     if (what !== 'ours') return null;
-    const { rates, overstayers } = this.#evidence.clocks;
+    const { rates, overstayers: uidsWithBadClocks } = this.#evidence.clocks;
     const rate = rates[server.uid] ?? 1;
     const term = this.#termOf(server);
     term.fromMs = at;
     term.untilMs = at + lastsMs / rate;
     term.maxUntilMs = at + HOLDER_WINDOW_MS / Math.min(MIN_CLOCK_RATE, rate);
-    if (overstayers.has(server.uid)) return null;
+    if (uidsWithBadClocks.has(server.uid)) return null;
     for (const other of this.#evidence.servers.values()) {
       const { fromMs, untilMs } = this.#termOf(other);
-      if (other === server || untilMs <= at || overstayers.has(other.uid)) continue;
+      if (other === server || untilMs <= at || uidsWithBadClocks.has(other.uid)) continue;
       if (fromMs >= term.untilMs) continue;
       return `${other.uid} and ${server.uid} both act as master at the same time`;
     }
     return null;
   }
 
-  lead(server: Server, { proposalId, bound, at }: EventOf<'lead'>): null {
+  /** Notes whether a server that has won phase 1 may propose a client's value. */
+  lead(server: Server, { proposalId, bound: adoptedValue, at }: EventOf<'lead'>): null {
     // Servers with and without leases refuse each other. Those without may go on if none is master.
     const hasOtherMaster = this.#findPeerWithLeases(server) !== null && this.#hasMaster(at);
     const term = this.#termOf(server);
     const isAuthorized =
       !(server.hasLeases || hasOtherMaster) ||
-      bound !== null ||
+      adoptedValue !== null ||
       at <= term.maxUntilMs ||
       this.#evidence.clocks.overstayers.has(server.uid);
     term.unauthorizedRound = isAuthorized ? null : proposalId;

@@ -1,4 +1,8 @@
-/** Invariant 11: servers at the same instance have the same state. */
+/**
+ * Invariant 11: servers at the same instance have the same state.
+ *
+ * The *chain* is the replicated log, and a *digest* is a hash of the state that it produces.
+ */
 import { digestOf } from '../../../beyond/store/links.ts';
 import type { Invariant } from './invariant.ts';
 import { StoreStateChecker } from './store-states.ts';

@@ -1,4 +1,9 @@
-/** Invariant 4: within an instance, a proposal id is used for only one value. */
+/**
+ * Invariant 4: within an instance, a proposal id is used for only one value.
+ *
+ * A value is a *link*, an entry of the replicated log. A server begins a round by promising to
+ * itself.
+ */
 import type { Link } from '../../../chain.ts';
 import { compareProposalIds, type ProposalId } from '../../../composable-paxos.ts';
 import { perServer } from './evidence.ts';

@@ -1,4 +1,9 @@
-/** Invariant 5: an acceptor's promised and accepted ids never decrease within an instance. */
+/**
+ * Invariant 5: an acceptor's promised and accepted ids never decrease within an instance.
+ *
+ * It also checks that a server votes only where it may. After losing its disk, that is from the
+ * instance `votesFrom` on; null means that it does not know that instance yet.
+ */
 import { isMembersLink } from '../../../beyond/store/members-link.ts';
 import { compareProposalIds } from '../../../composable-paxos.ts';
 import { type Choice, type Evidence, perServer, type Server } from './evidence.ts';
@@ -74,7 +79,10 @@ function checkMayVote(evidence: Evidence, { bit, disk }: Server, instanceNumber:
 /** Checks that no server name is reused: the new server would lack the old one's promises. */
 function checkNameReuse({ founders }: Evidence, { link, before, isAgain }: Choice): string | null {
   if (isAgain || !isMembersLink(link) || before === null) return null;
+  // `used` lists all names that were ever members. Before the first change, these are the initial
+  // members.
   const { since = 0, used = founders, members } = before.membership ?? {};
+  // A change that is based on an outdated membership has no effect.
   if (link.of !== since) return null;
   const isMember = (uid: string) => (members === undefined ? used.includes(uid) : uid in members);
   const reused = Object.keys(link.members).find((uid) => used.includes(uid) && !isMember(uid));

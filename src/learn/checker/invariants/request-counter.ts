@@ -1,4 +1,8 @@
-/** Counts how often each value was requested at a server, chosen, and reported as chosen. */
+/**
+ * Counts how often each value was requested at a server, chosen, and reported as chosen.
+ *
+ * A *link* is an entry of the replicated log: a client's value, a lease, or a membership change.
+ */
 
 import { isMembersLink } from '../../../beyond/store/members-link.ts';
 import { isLease, isUpdate, type Link, type RequestId } from '../../../chain.ts';
@@ -9,8 +13,10 @@ const MAX_REMEMBERED = 20_000;
 
 /** How often one value was requested, chosen, and reported to a client as chosen. */
 export interface ValueCounts {
+  /** The number of requests. */
   asked: number;
   chosen: number;
+  /** The number of times that the server reported the value as chosen. */
   answered: number;
 }
 
@@ -31,6 +37,7 @@ export class RequestCounter {
     return this.#countsByValue.get(value);
   }
 
+  /** Returns the counts for a link's value, like `ofValue`. */
   ofLink(link: Link): ValueCounts | undefined {
     return isLease(link) ? this.leases : this.#countsByValue.get(linkKey(link));
   }
@@ -40,6 +47,7 @@ export class RequestCounter {
     this.#countsFor(value).asked += 1;
   }
 
+  /** Counts one request for a membership change. */
   askForChange(request: RequestId): void {
     this.ask(changeKey(request));
   }
@@ -52,6 +60,7 @@ export class RequestCounter {
     else if (isUpdate(link) || isMembersLink(link)) this.ask(linkKey(link));
   }
 
+  /** Counts that a link was chosen, unless it is a value that was never requested. */
   choose(link: Link): void {
     const counts = this.ofLink(link);
     if (counts !== undefined && (counts.asked > 0 || isLease(link))) counts.chosen += 1;
@@ -84,6 +93,7 @@ export class RequestCounter {
 }
 
 function linkKey(link: Link): string {
+  // `by` is the id of the client's request.
   if (isMembersLink(link)) return changeKey(link.by);
   return isUpdate(link) ? link.update : '';
 }

@@ -1,4 +1,9 @@
-/** Invariant 2: a server reports a value as chosen only if it is the chosen one. */
+/**
+ * Invariant 2: a server reports a value as chosen only if it is the chosen one.
+ *
+ * A value is a *link*, an entry of the replicated log. An instance `isForgotten` if the checker
+ * lacks some of its events.
+ */
 import type { Link } from '../../../chain.ts';
 import type { Invariant } from './invariant.ts';
 import { describeLink, isSameLink } from './links.ts';
@@ -22,6 +27,7 @@ export const STABILITY: Invariant = {
 
     /** Checks that a server opens an instance only after the previous one is decided. */
     const checkOpened = (instanceNumber: number) => {
+      // `before` is the log up to this instance. It is null until the previous link is chosen.
       const { before, isForgotten } = instances.at(instanceNumber);
       if (before !== null || !isComplete || isForgotten) return null;
       return `nothing is chosen yet in instance ${instanceNumber - 1}`;

@@ -1,4 +1,8 @@
-/** Checks that stores at the same instance have the same state and give the same answers. */
+/**
+ * Checks that stores at the same instance have the same state and give the same answers.
+ *
+ * A *store* is a key-value server, and a *digest* is a hash of its state.
+ */
 import type { EventOf } from '../../../beyond/trace/events.ts';
 import { RecentMap } from '../../../trace/recent.ts';
 
@@ -24,6 +28,7 @@ export class StoreStateChecker {
 
   /** Compares a snapshot with the state after the last command. Other links change nothing. */
   snapshot({ instanceNumber, digest, what }: EventOf<'snapshot'>): string | null {
+    // A snapshot that is still being downloaded cannot be compared.
     if (digest === null || what === 'reading') return null;
     for (let before = instanceNumber; before > 1; before -= 1) {
       if (this.#digests.has(before)) return this.#compare(before, digest);
