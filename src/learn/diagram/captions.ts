@@ -1,4 +1,9 @@
-/** The captions of a diagram: a few short phrases beside a turn, or none. */
+/**
+ * The captions of a diagram: a few short phrases beside a turn, or none.
+ *
+ * A *turn* is all that one datagram or timer caused at one server. It is one row of the diagram. In
+ * a caption, `#3` is an instance and `2.A` is a proposal id.
+ */
 
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
@@ -19,7 +24,9 @@ export type CaptionEmphasis = 'plain' | 'strong' | 'trouble' | 'alarm' | 'quiet'
 /** One caption: an optional icon, its text and its emphasis. */
 export interface Caption {
   readonly icon: Icon | null;
+  /** The text: a quoted `value`, with plain text `before` and `after` it. */
   readonly words: LineText;
+  /** The emphasis, which selects the colour and the font weight. */
   readonly mood: CaptionEmphasis;
 }
 
@@ -40,14 +47,15 @@ export class CaptionWriter {
    */
   tell(turn: Turn, isMaster: boolean | null = null): readonly Caption[] {
     if (turn.events.length === 0) {
+      // A killed server traces nothing, so its turn was inferred from its restart.
       return [alarm('KILLED by now, without a last word')];
     }
-    const phrases: Caption[] = [];
+    const captions: Caption[] = [];
     for (const event of turn.events) {
-      const phrase = this.#caption(event, turn.events);
-      if (phrase !== null) phrases.push(flagStaleMaster(phrase, event, isMaster));
+      const caption = this.#caption(event, turn.events);
+      if (caption !== null) captions.push(flagStaleMaster(caption, event, isMaster));
     }
-    return phrases;
+    return captions;
   }
 
   #caption(event: TraceEvent, turn: readonly TraceEvent[]): Caption | null {
@@ -98,8 +106,8 @@ export class CaptionWriter {
 }
 
 /** Replaces the "lease over" caption if a broken server still acts as master. */
-function flagStaleMaster(phrase: Caption, event: TraceEvent, isMaster: boolean | null): Caption {
-  if (event.event !== 'lease' || event.what !== 'over' || isMaster !== true) return phrase;
+function flagStaleMaster(caption: Caption, event: TraceEvent, isMaster: boolean | null): Caption {
+  if (event.event !== 'lease' || event.what !== 'over' || isMaster !== true) return caption;
   return alarm('lease over, and it goes on as MASTER');
 }
 
@@ -168,6 +176,7 @@ function captionSend(
   return { icon, words: { before: `proposes #${instanceNumber} `, value }, mood: 'plain' };
 }
 
+/** Captions a change in the server's queue of values to propose. */
 function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): Caption | null {
   const { what, value, waiting, why } = event;
   switch (what) {
@@ -188,6 +197,7 @@ function captionUpdate(event: EventOf<'update'>, turn: readonly TraceEvent[]): C
   }
 }
 
+/** Captions a step in forwarding a client's value to the master. */
 function captionForward({ what, value, to, server, why }: EventOf<'forward'>): Caption | null {
   switch (what) {
     case 'held':
@@ -205,6 +215,7 @@ function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Caption |
   switch (event.event) {
     case 'lead':
       return captionLead(event);
+    // The server has won phase 1, but has no value to propose.
     case 'rest':
       return quiet(`nothing to propose in #${event.instanceNumber}`);
     case 'advance':
@@ -236,6 +247,7 @@ function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Caption |
       return plain('stops in good order');
     case 'reply':
       return captionReply(event, turn);
+    // Two servers are at the same instance with different states.
     case 'differs':
       return alarm(`has another state than ${event.from}: one is wrong`);
     case 'address':
@@ -281,9 +293,14 @@ function captionTimer({ why }: EventOf<'timer'>, turn: readonly TraceEvent[]): C
 }
 
 /** Captions a won phase 1. A master skips that phase (`count` is 0) and gets no caption. */
-function captionLead({ proposalId, count, servers, bound }: EventOf<'lead'>): Caption | null {
+function captionLead({
+  proposalId,
+  count,
+  servers,
+  bound: adoptedValue,
+}: EventOf<'lead'>): Caption | null {
   if (count === 0) return null;
-  const end = bound === null ? '' : ', must finish';
+  const end = adoptedValue === null ? '' : ', must finish';
   return strong(`${count} of ${servers}: LEADS ${formatId(proposalId)}${end}`);
 }
 
@@ -306,6 +323,7 @@ function formatWait(ms: number): string {
   return `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;
 }
 
+/** Captions a lease event. A server that "stands" is a candidate for master. */
 function captionLease(event: EventOf<'lease'>): Caption | null {
   const { server, what, holder, lastsMs } = event;
   const isHolder = holder === server;
@@ -327,6 +345,7 @@ function captionLease(event: EventOf<'lease'>): Caption | null {
   }
 }
 
+/** Captions a step by which a server that has lost its disk regains its vote. */
 function captionRejoin({ what, votesFrom, answers, quorum }: EventOf<'rejoin'>): Caption {
   switch (what) {
     case 'asking':

@@ -2,8 +2,8 @@
  * Builds the model of a space-time diagram from trace events: rows from top to bottom, one lane per
  * server, and arrows between the lanes. Layout and drawing happen elsewhere.
  *
- * A row is one turn of one server. Turns with nothing to show get no row, and neither do sync
- * messages between servers that are caught up.
+ * A row is one *turn* of one server: all that one datagram or timer caused there. Turns with
+ * nothing to show get no row, and neither do sync messages between servers that are caught up.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -92,6 +92,7 @@ export interface Arrow {
 /** A range of rows in which a server keeps one role. `toRow` is exclusive. */
 export interface RoleSpan {
   readonly uid: Uid;
+  /** The server's role. */
   readonly condition: ServerRole;
   /** The server whose colour is used. */
   readonly owner: Uid;
@@ -103,6 +104,7 @@ export interface RoleSpan {
 export interface ServerViewAt {
   readonly row: number;
   readonly uid: Uid;
+  /** The server's state. */
   readonly standing: ServerView;
 }
 
@@ -116,7 +118,7 @@ export interface DiagramOptions {
   readonly uids?: readonly Uid[];
   readonly traced?: readonly Uid[];
   readonly violations?: readonly Violation[];
-  /** Whether a server believed itself master after the turn that this event ends, if known. */
+  /** Whether each server considered itself master after each turn, if known. */
   readonly beliefs?: MasterBeliefs;
   /** Which servers have a hue of their own; undefined: all, or the busiest. */
   readonly hued?: readonly Uid[];
@@ -131,6 +133,7 @@ export type MasterBeliefs = ReadonlyMap<TraceEvent, boolean>;
 export interface EarlierRun {
   /** When the run began. */
   readonly startMs: number;
+  /** Each server's state at the end of the omitted part. */
   readonly standings: ReadonlyMap<Uid, ServerView>;
   /** The last instance whose chosen value was reported before these events. */
   readonly chosenUpTo: number;
@@ -138,7 +141,7 @@ export interface EarlierRun {
 
 const NO_PAST = { standings: new Map<Uid, ServerView>(), chosenUpTo: 0 };
 
-/** A pause at least this long is drawn as a fold. */
+/** A pause at least this long is drawn as a fold: a zigzag line across the diagram. */
 const MIN_SILENCE_MS = 100;
 /** A timestamp that goes back by more than this is treated as clock skew. */
 const MIN_CLOCK_SKEW_MS = 1_000;
@@ -156,7 +159,13 @@ export function buildDiagram(events: readonly TraceEvent[], options: DiagramOpti
   const builder = new RowBuilder(turns, violations, past, beliefs);
   const { rows, rowOf, arrows, clocksDifferMs } = builder;
   const endRow = rows.length + 1;
-  const { stretches, standings } = buildTimelines(turns.turns, rowOf, endRow, past, beliefs);
+  const { stretches: roleSpans, standings: views } = buildTimelines(
+    turns.turns,
+    rowOf,
+    endRow,
+    past,
+    beliefs,
+  );
   return {
     uids,
     hued: options.hued ?? pickColouredServers(uids, arrows),
@@ -164,8 +173,8 @@ export function buildDiagram(events: readonly TraceEvent[], options: DiagramOpti
     hasClients: arrows.some(({ from, to }) => from === null || to === null),
     rows,
     arrows,
-    stretches,
-    standings,
+    stretches: roleSpans,
+    standings: views,
     violations: builder.violations,
     startMs: past.startMs,
     durationMs: (rows.at(-1)?.atMs ?? 0) - (rows[0]?.atMs ?? 0),
@@ -213,6 +222,7 @@ export function findFirstViolations(
 /** A turn that may become a row. */
 interface Candidate {
   readonly turn: Turn;
+  /** The turn's captions. */
   readonly phrases: Caption[];
   hasArrow: boolean;
   /** A key for its messages, if none of them arrives; null if one arrives or it receives one. */
@@ -234,11 +244,11 @@ class RowBuilder {
     past: EarlierRun,
     beliefs: MasterBeliefs,
   ) {
-    const narrator = new CaptionWriter(past.standings.keys(), past.chosenUpTo);
+    const captionWriter = new CaptionWriter(past.standings.keys(), past.chosenUpTo);
     const candidates = new Map<Turn, Candidate>();
     for (const turn of turns.turns) {
-      const phrases = [...narrator.tell(turn, believesItIsMaster(turn, beliefs))];
-      candidates.set(turn, { turn, phrases, hasArrow: false, undeliveredKey: '' });
+      const captions = [...captionWriter.tell(turn, believesItIsMaster(turn, beliefs))];
+      candidates.set(turn, { turn, phrases: captions, hasArrow: false, undeliveredKey: '' });
     }
     const last = turns.turns.at(-1);
     const violatedTurns = violations.flatMap((violation) => {
@@ -248,6 +258,7 @@ class RowBuilder {
       return [{ turn, violation }];
     });
     const datagrams = turns.datagrams.filter(needsArrow);
+    // `sent` and `ended` are the turns in which a datagram left and arrived. `end` is its fate.
     for (const { sent, ended, end, message, to } of datagrams) {
       for (const turn of end === 'arrived' ? [sent, ended] : [sent]) {
         const candidate = turn === null ? undefined : candidates.get(turn);
@@ -283,7 +294,7 @@ class RowBuilder {
     let latestMs = candidates[0]?.turn.at ?? 0;
     let repeats = 0;
     for (const candidate of candidates) {
-      const { turn, phrases } = candidate;
+      const { turn, phrases: captions } = candidate;
       this.#rowNumbers.set(turn, rows.length + 1);
       if (folded.has(turn)) repeats += 1;
       if (!isRow(candidate) || folded.has(turn)) continue;
@@ -302,8 +313,8 @@ class RowBuilder {
         atMs: (behindMs > MIN_CLOCK_SKEW_MS ? latestMs : turn.at) - startMs,
         silenceMs: silenceMs >= MIN_SILENCE_MS ? silenceMs : 0,
         repeats,
-        late: phrases.length === 0 ? describeLateMessage(turn) : null,
-        phrases,
+        late: captions.length === 0 ? describeLateMessage(turn) : null,
+        phrases: captions,
         asked: describeClientRequest(turn),
       });
       repeats = 0;
@@ -332,17 +343,17 @@ class RowBuilder {
   }
 }
 
-function isRow({ phrases, hasArrow }: Candidate): boolean {
-  return phrases.length > 0 || hasArrow;
+function isRow({ phrases: captions, hasArrow }: Candidate): boolean {
+  return captions.length > 0 || hasArrow;
 }
 
 /** Returns the turns to fold: the repeats of an identical row whose messages never arrive. */
 function findRepeatedTurns(rows: readonly Candidate[]): ReadonlySet<Turn> {
   const folded = new Set<Turn>();
-  const keyOf = ({ turn, phrases, undeliveredKey }: Candidate) =>
+  const keyOf = ({ turn, phrases: captions, undeliveredKey }: Candidate) =>
     undeliveredKey === null || undeliveredKey === ''
       ? null
-      : `${turn.server} ${undeliveredKey} ${JSON.stringify(phrases)}`;
+      : `${turn.server} ${undeliveredKey} ${JSON.stringify(captions)}`;
   for (let from = 0, to = 0; from < rows.length; from = to) {
     const key = keyOf(rows[from] as Candidate);
     to = from + 1;
@@ -381,6 +392,7 @@ function isLate({ events }: Turn): boolean {
   if (decision === undefined || thirdEvent !== undefined) return false;
   if (decision.event === 'ignore') return !isRefusal(decision);
   if (decision.event !== 'count') return false;
+  // A `count` event tallies votes. A promise is late if the quorum was complete already.
   const { of, count, servers } = decision;
   return of === 'promise' ? count >= quorumOf(servers) : count === 0;
 }
@@ -424,42 +436,42 @@ function buildTimelines(
   past: EarlierRun,
   beliefs: MasterBeliefs,
 ): { readonly stretches: readonly RoleSpan[]; readonly standings: readonly ServerViewAt[] } {
-  const standings: ServerViewAt[] = [];
+  const views: ServerViewAt[] = [];
   const latest = new Map<Uid, ServerViewAt>();
-  for (const [uid, standing] of past.standings) {
-    const entry = { row: 1, uid, standing };
+  for (const [uid, view] of past.standings) {
+    const entry = { row: 1, uid, standing: view };
     latest.set(uid, entry);
-    standings.push(entry);
+    views.push(entry);
   }
   for (const turn of turns) {
     const { server: uid, events } = turn;
     const before = latest.get(uid)?.standing ?? NOT_STARTED_VIEW;
     const traced =
       events.length === 0 ? viewAfterCrash(before) : events.reduce(viewAfterEvent, before);
-    const standing = viewWithMasterBelief(traced, believesItIsMaster(turn, beliefs));
-    if (standing === before) continue;
-    const entry = { row: Math.min(rowOf(turn), endRow - 1), uid, standing };
+    const view = viewWithMasterBelief(traced, believesItIsMaster(turn, beliefs));
+    if (view === before) continue;
+    const entry = { row: Math.min(rowOf(turn), endRow - 1), uid, standing: view };
     latest.set(uid, entry);
-    standings.push(entry);
+    views.push(entry);
   }
-  return { stretches: buildStretches(standings, endRow), standings };
+  return { stretches: buildStretches(views, endRow), standings: views };
 }
 
-function buildStretches(standings: readonly ServerViewAt[], endRow: number): RoleSpan[] {
-  const stretches: RoleSpan[] = [];
+function buildStretches(views: readonly ServerViewAt[], endRow: number): RoleSpan[] {
+  const roleSpans: RoleSpan[] = [];
   const open = new Map<Uid, Omit<RoleSpan, 'toRow'>>();
   const close = (uid: Uid, toRow: number) => {
-    const stretch = open.get(uid);
-    if (stretch !== undefined && stretch.fromRow < toRow) stretches.push({ ...stretch, toRow });
+    const roleSpan = open.get(uid);
+    if (roleSpan !== undefined && roleSpan.fromRow < toRow) roleSpans.push({ ...roleSpan, toRow });
   };
-  for (const { row: fromRow, uid, standing } of standings) {
-    const { condition, holder } = standing;
-    const owner = condition === 'follows' && holder !== null ? holder : uid;
+  for (const { row: fromRow, uid, standing: view } of views) {
+    const { condition: role, holder } = view;
+    const owner = role === 'follows' && holder !== null ? holder : uid;
     const before = open.get(uid);
-    if (before?.condition === condition && before.owner === owner) continue;
+    if (before?.condition === role && before.owner === owner) continue;
     close(uid, fromRow);
-    open.set(uid, { uid, condition, owner, fromRow });
+    open.set(uid, { uid, condition: role, owner, fromRow });
   }
   for (const uid of open.keys()) close(uid, endRow);
-  return stretches;
+  return roleSpans;
 }

@@ -1,4 +1,8 @@
-/** Filters a diagram: hides kinds of arrows, or single servers. */
+/**
+ * Filters a diagram: hides kinds of arrows, or single servers.
+ *
+ * A *lane* is the vertical time line of one server, and an *arrow* is a message between two lanes.
+ */
 import type { Uid } from '../../composable-paxos.ts';
 import type { PeerMessage } from '../../messages.ts';
 import type { Arrow, Diagram } from './diagram.ts';

@@ -19,8 +19,9 @@ export interface Lane {
   readonly x: number;
   /** The side of the lane that has the labels.  */
   readonly side: 'left' | 'right';
-  /** The left and right edge of the label area. */
+  /** The left edge of the label area. */
   readonly wordsFrom: number;
+  /** The right edge of the label area. */
   readonly wordsTo: number;
 }
 
@@ -28,6 +29,7 @@ export interface PlacedLine {
   readonly text: string;
   /** The full label if it had to be truncated, otherwise null. */
   readonly whole: string | null;
+  /** The emphasis, which selects the colour and the font weight. */
   readonly mood: CaptionEmphasis;
   readonly icon: Icon | null;
   /** The edge of the icon that faces the lane. `x` is the same edge of the text. */
@@ -142,13 +144,16 @@ export function layOut(
   availablePx: number | null = null,
 ): Layout {
   const { uids, hasClients } = diagram;
-  const timesTo = timeColumnRight(diagram);
-  const clientX = hasClients ? timesTo + CLIENT_LINE_PX : null;
-  const lanes = placeLanes(uids, hasClients, timesTo, availablePx ?? MAX_WIDTH_PX);
+  const timeColumnRightPx = timeColumnRight(diagram);
+  const clientX = hasClients ? timeColumnRightPx + CLIENT_LINE_PX : null;
+  const lanes = placeLanes(uids, hasClients, timeColumnRightPx, availablePx ?? MAX_WIDTH_PX);
   // A client's request is labelled above its row, so the text can extend to the first lane.
-  const clientWordsTo = (lanes[0]?.x ?? timesTo + CLIENT_AREA_PX) - LABEL_GAP_PX;
+  const clientLabelRightPx = (lanes[0]?.x ?? timeColumnRightPx + CLIENT_AREA_PX) - LABEL_GAP_PX;
   const sizePx = uids.length > 5 ? 11 : 12;
-  const right = Math.max(...lanes.map(({ x, wordsTo }) => Math.max(x, wordsTo)), 0);
+  const right = Math.max(
+    ...lanes.map(({ x, wordsTo: labelRightPx }) => Math.max(x, labelRightPx)),
+    0,
+  );
   const rows = placeRows(diagram, window, lanes, sizePx);
   const last = rows.at(-1);
   const height = (last?.bottom ?? TOP_PX) + 10;
@@ -165,8 +170,8 @@ export function layOut(
     width: Math.max(right + MARGIN_PX, availablePx ?? MIN_WIDTH_PX),
     lanes,
     clientX,
-    clientWordsTo,
-    timesTo,
+    clientWordsTo: clientLabelRightPx,
+    timesTo: timeColumnRightPx,
     sizePx,
     rows,
     arrows,
@@ -213,12 +218,12 @@ export function formatRunTime({ endMs }: Pick<Diagram, 'endMs'>, ms: number): st
 function placeLanes(
   uids: readonly Uid[],
   hasClients: boolean,
-  timesTo: number,
+  timeColumnRightPx: number,
   availablePx: number,
 ): Lane[] {
   const fullLabelPx = LABEL_WIDTHS_PX[uids.length] ?? LABEL_WIDTHS_PX.at(-1) ?? 0;
   const gaps = {
-    left: timesTo + (hasClients ? CLIENT_AREA_PX : 0),
+    left: timeColumnRightPx + (hasClients ? CLIENT_AREA_PX : 0),
     closePx: MIRRORED_LANE_GAP_PX,
     gutterPx: GUTTER_PX,
     labelPx: fullLabelPx,
@@ -228,7 +233,12 @@ function placeLanes(
   if (totalPx <= availablePx) return lanes;
 
   const { clientsPx, closePx, gutterPx, minLabelPx } = NARROW;
-  const narrow = { left: timesTo + (hasClients ? clientsPx : 0), closePx, gutterPx, labelPx: 0 };
+  const narrow = {
+    left: timeColumnRightPx + (hasClients ? clientsPx : 0),
+    closePx,
+    gutterPx,
+    labelPx: 0,
+  };
   const withoutLabelsPx = (placeLanesWithGaps(uids, narrow).at(-1)?.wordsTo ?? 0) + MARGIN_PX;
   const labelPx = Math.min(
     fullLabelPx,
@@ -255,14 +265,28 @@ function placeLanesWithGaps(
   let x = left + (isMirrored ? MARGIN_PX + labelPx + LABEL_GAP_PX : gutterPx);
   for (const [index, uid] of uids.entries()) {
     if (isMirrored && index === 0) {
-      const wordsTo = x - LABEL_GAP_PX;
-      lanes.push({ uid, index, x, side: 'left', wordsFrom: wordsTo - labelPx, wordsTo });
+      const labelRightPx = x - LABEL_GAP_PX;
+      lanes.push({
+        uid,
+        index,
+        x,
+        side: 'left',
+        wordsFrom: labelRightPx - labelPx,
+        wordsTo: labelRightPx,
+      });
       x += closePx;
       continue;
     }
-    const wordsFrom = x + LABEL_GAP_PX;
-    lanes.push({ uid, index, x, side: 'right', wordsFrom, wordsTo: wordsFrom + labelPx });
-    x = wordsFrom + labelPx + gutterPx;
+    const labelLeftPx = x + LABEL_GAP_PX;
+    lanes.push({
+      uid,
+      index,
+      x,
+      side: 'right',
+      wordsFrom: labelLeftPx,
+      wordsTo: labelLeftPx + labelPx,
+    });
+    x = labelLeftPx + labelPx + gutterPx;
   }
   return lanes;
 }
@@ -284,6 +308,7 @@ function placeRows(
       foldY = top + FOLD_PX / 2;
       top += FOLD_PX;
     }
+    // `phrases` are the row's captions, and `asked` is the label of a client's request above them.
     const hasLabel = row.phrases.length > 0;
     const middle = (hasLabel ? ROW_PX : EMPTY_ROW_PX) / 2;
     const y = top + (row.asked === null ? 0 : REQUEST_LABEL_PX) + middle;
@@ -307,18 +332,18 @@ function placeRows(
 }
 
 function placeLines(
-  phrases: readonly Caption[],
+  captions: readonly Caption[],
   lane: Lane,
   y: number,
   sizePx: number,
 ): PlacedLine[] {
   const lines: PlacedLine[] = [];
-  for (const { icon, words, mood } of phrases) {
-    const style = { sizePx, isBold: isBold(mood) };
+  for (const { icon, words: label, mood: emphasis } of captions) {
+    const style = { sizePx, isBold: isBold(emphasis) };
     const availablePx = lane.wordsTo - lane.wordsFrom;
     const iconPx = icon === null ? 0 : iconWidth(icon) + ICON_GAP_PX;
-    const fitted = fitLabel(words, availablePx - iconPx, style);
-    const fullText = formatLabel(words, 1_000);
+    const fitted = fitLabel(label, availablePx - iconPx, style);
+    const fullText = formatLabel(label, 1_000);
     const isComplete = fitted.join(' ') === fullText;
     const direction = lane.side === 'left' ? -1 : 1;
     const edge = lane.side === 'left' ? lane.wordsTo : lane.wordsFrom;
@@ -326,7 +351,7 @@ function placeLines(
       lines.push({
         text,
         whole: isComplete ? null : fullText,
-        mood,
+        mood: emphasis,
         icon: index === 0 ? icon : null,
         iconX: edge,
         x: edge + direction * iconPx,
@@ -338,12 +363,12 @@ function placeLines(
 }
 
 /** Returns the font style of a line. */
-export function textStyleOf({ mood }: PlacedLine, sizePx: number): TextStyle {
-  return { sizePx, isBold: isBold(mood) };
+export function textStyleOf({ mood: emphasis }: PlacedLine, sizePx: number): TextStyle {
+  return { sizePx, isBold: isBold(emphasis) };
 }
 
-export function isBold(mood: CaptionEmphasis): boolean {
-  return mood === 'strong' || mood === 'alarm';
+export function isBold(emphasis: CaptionEmphasis): boolean {
+  return emphasis === 'strong' || emphasis === 'alarm';
 }
 
 const INSTANCE_ICON_STYLE: TextStyle = { sizePx: 10, isBold: true };
@@ -388,6 +413,7 @@ function placeArrow(
   const from = lanes.find(({ uid }) => uid === arrow.from);
   const start = rows.get(arrow.fromRow);
   const end = rows.get(arrow.toRow);
+  // A null end of an arrow is a client.
   if (arrow.to === null) {
     if (from === undefined || start === undefined) return [];
     const y = start.bottom - 1;
@@ -404,9 +430,12 @@ function placeArrow(
   }
   if (from === undefined) return [];
 
+  // From here on, the arrow connects two servers.
   const direction = Math.sign(to.x - from.x);
   const x1 = from.x + direction * (TIP_PX - 1);
   const startY = start === undefined ? 0 : arrowStartY(start, direction);
+  // The arrival is unknown or below the window: draw only a stub at the sender. (`cut` means that
+  // the sending is in no trace.)
   if (arrow.end === 'unknown' || (arrow.end !== 'cut' && arrow.toRow > window.to)) {
     if (start === undefined) return [];
     const ends = { x1, y1: startY, x2: x1 + direction * STUB_PX, y2: startY + EMPTY_ROW_PX };

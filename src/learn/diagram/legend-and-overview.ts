@@ -1,4 +1,9 @@
-/** Draws the top of a diagram: the legend, and an overview of the run on a linear time axis. */
+/**
+ * Draws the top of a diagram: the legend, and an overview of the run on a linear time axis.
+ *
+ * Each server has a *lane* (its time line). A *stripe* on the lane shows its role during a
+ * *stretch* of rows. Arrows have the colour (*hue*) of the server that owns the proposal.
+ */
 
 import type { Uid } from '../../composable-paxos.ts';
 import type { Arrow, Diagram, RoleSpan } from './diagram.ts';
@@ -86,6 +91,7 @@ function legendItems(layout: Layout, paints: Paints): LegendItem[] {
   }
   items.push(...stripeItems(layout, paints), ...iconItems(layout, paints));
   const { diagram } = layout;
+  // `hued` lists the servers that have a colour of their own.
   const areAllColoured = diagram.hued.length === diagram.uids.length;
   const caption = `hue = owner of the proposal id${areAllColoured ? '' : ', grey for all others'}`;
   items.push({ caption, width: 0, draw: () => '' });
@@ -124,9 +130,9 @@ const ROLE_CAPTIONS = [
 
 function stripeItems({ diagram }: Layout, paints: Paints): LegendItem[] {
   const [uid = ''] = diagram.hued;
-  return ROLE_CAPTIONS.flatMap(([condition, caption]) => {
-    if (!diagram.stretches.some((stretch) => stretch.condition === condition)) return [];
-    const sample = { uid, owner: uid, condition, fromRow: 0, toRow: 1 };
+  return ROLE_CAPTIONS.flatMap(([role, caption]) => {
+    if (!diagram.stretches.some((stretch) => stretch.condition === role)) return [];
+    const sample = { uid, owner: uid, condition: role, fromRow: 0, toRow: 1 };
     const fill = stripeFill(sample, diagram, paints);
     const draw = (x: number, y: number) =>
       `<rect x="${px(x)}" y="${px(y - 5)}" width="24" height="10" fill="${fill}"/>`;
@@ -189,6 +195,7 @@ export function drawOverview(layout: Layout, paints: Paints): SvgPart {
 
 type TimeToX = (ms: number) => number;
 
+/** Draws one server's line of the overview: its roles over time, and its chosen values. */
 function drawStrip(
   uid: Uid,
   y: number,
@@ -210,6 +217,7 @@ function drawStrip(
   };
   const bars = stretches.filter((stretch) => stretch.uid === uid).map(bar);
   const stars = rows
+    // A caption (`phrases`) with a star marks a row in which a value is chosen.
     .filter((row) => row.uid === uid && row.phrases.some(({ icon }) => icon === 'star'))
     .map(({ atMs }) => drawIcon('star', timeToX(atMs), y, diagram, paints));
   return [...bars, ...stars].join('');

@@ -80,10 +80,12 @@ class LivePage {
 
   /** Returns the first visible row and its position, to restore the scroll after an update. */
   #firstVisibleRow(): { readonly number: number; readonly y: number } | null {
+    // `heads` is the element with the lane headers, which covers the top of the picture.
     const { picture, heads, data } = this.#page;
     const { top } = picture.getBoundingClientRect();
     const y = heads.getBoundingClientRect().bottom - top;
     const row = data.rows[this.#page.rowAt(Math.max(0, y))];
+    // `data.before` is the number of rows that have scrolled out of the live window.
     return row === undefined ? null : { number: row.number + data.before, y: top + row.top };
   }
 
@@ -93,20 +95,23 @@ class LivePage {
     const before = page.data;
     const wasFollowing = this.#isFollowing;
     const anchor = wasFollowing ? null : this.#firstVisibleRow();
+    // `page.current` is the index of the selected row, or -1 before the first update.
     const isFirst = page.current < 0;
     const wasLast = page.current === before.rows.length - 1;
     const selectedRow = (before.rows[page.current]?.number ?? 0) + before.before;
     const next = new DOMParser().parseFromString(html, 'text/html');
     this.#patch(document.head, next.head);
     this.#patch(document.body, next.body);
+    // Reload the row data from the patched document.
     page.readAgain();
     if (isFirst) page.showLanes();
-    const { linked, data } = page;
-    if (isFirst && linked >= 0) {
+    // The index of the row that the URL fragment names, or -1.
+    const { linked: linkedIndex, data } = page;
+    if (isFirst && linkedIndex >= 0) {
       this.#setFollowing(false);
-      return page.moveTo(linked, true);
+      return page.moveTo(linkedIndex, true);
     }
-    const shouldFollow = linked < 0 && (wasFollowing || wasLast);
+    const shouldFollow = linkedIndex < 0 && (wasFollowing || wasLast);
     page.moveTo(
       shouldFollow ? data.rows.length - 1 : page.indexOf(selectedRow - data.before),
       false,

@@ -11,6 +11,7 @@
 /** The data that the page embeds as JSON for this script. */
 export interface PageData {
   readonly rows: RowData[];
+  /** Every change of a server's state, in row order. */
   readonly standings: StandingData[];
   readonly violations: ViolationData[];
   /** The number of rows of the run that precede this page's first row. */
@@ -20,9 +21,11 @@ export interface PageData {
 export interface RowData {
   readonly number: number;
   readonly server: string;
+  /** The time since the start of the run, as text. */
   readonly time: string;
   /** The text in the time column, or null if the row shows none. */
   readonly short: string | null;
+  /** The timestamp, in milliseconds. */
   readonly at: number;
   /** The UTC time of day; empty in a simulated run. */
   readonly clock: string;
@@ -38,7 +41,9 @@ export interface RowData {
 export interface StandingData {
   readonly row: number;
   readonly server: string;
+  /** The number of its open instance. */
   readonly number: number;
+  /** When its lease expires, in milliseconds; null if it holds none. */
   readonly leaseUntil: number | null;
   /** The server's role, as text. */
   readonly belief: string;
@@ -52,6 +57,7 @@ export interface StandingData {
 
 export interface ViolationData {
   readonly row: number;
+  /** The description of the violation. */
   readonly words: string;
 }
 
@@ -253,6 +259,7 @@ export class DiagramPage {
       arrow.style.display = isHidden ? 'none' : '';
     }
     for (const part of this.picture.querySelectorAll<SVGElement>('[data-of], [data-lane]')) {
+      // `data-of` and `data-lane` both name the server that an element belongs to.
       const { of, lane = '' } = part.dataset;
       part.style.display = hidden.has(of ?? lane) ? 'none' : '';
     }

@@ -1,4 +1,10 @@
-/** The style sheet of a diagram's page, without its colours. */
+/**
+ * The style sheet of a diagram's page, without its colours.
+ *
+ * The selectors match the markup of `page.ts`. `#news` holds notes, `#bad` holds errors, and
+ * `#where` describes the selected row. `.across` scrolls horizontally, `.heads` are the lane
+ * headers, `.touched` marks the arrows of the selected row, and `.acting` marks its server.
+ */
 import { FONT_FAMILY } from './text.ts';
 
 /** Returns the CSS. The panel is beside the picture, or at the bottom of a narrow window. */

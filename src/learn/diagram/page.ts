@@ -2,6 +2,8 @@
  * Renders a diagram as one self-contained HTML page: the picture, and a panel with every server's
  * state at the row under the cursor. The page follows the browser's light or dark colour scheme. It
  * makes no network requests, except that a live page subscribes to updates from its server.
+ *
+ * The picture has one vertical *lane* per server, and one row for each step that a server takes.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatId } from '../../trace/event-text.ts';
@@ -77,11 +79,11 @@ export const NO_RUN: LatestPart = { diagram: buildDiagram([]), rowsBefore: 0, ea
  * general notes, and `errors` explains why traces are excluded.
  */
 export function renderLivePage(latest: LatestPart, notes = '', errors = ''): string {
-  const { diagram, rowsBefore, earlier } = latest;
+  const { diagram, rowsBefore, earlier: earlierViolations } = latest;
   const layout = layOut(diagram, { from: 1, to: diagram.rows.length });
   const before = `${rowsBefore} rows before it are only in the traces`;
   return renderDocument(layout, null, {
-    notes: [notes, ...earlier.map(describeEarlierViolation)]
+    notes: [notes, ...earlierViolations.map(describeEarlierViolation)]
       .filter((text) => text !== '')
       .join('\n'),
     errors,
@@ -141,8 +143,10 @@ function drawPicture(layout: Layout, rowsBefore: number): string {
   const overview = drawOverview(layout, PAINTS);
   const top = { ...overview, svg: drawPatterns(diagram, PAINTS) + overview.svg };
   // One group per layer, so that a live update to one layer does not shift the others' elements.
-  const { lanes, arrows, rows, violated } = drawLayers(layout, PAINTS, rowsBefore);
-  const layers = [lanes, arrows, rows, violated].map((layer) => `<g>\n${layer.join('\n')}\n</g>`);
+  const { lanes, arrows, rows, violated: violationTint } = drawLayers(layout, PAINTS, rowsBefore);
+  const layers = [lanes, arrows, rows, violationTint].map(
+    (layer) => `<g>\n${layer.join('\n')}\n</g>`,
+  );
   const cursor = '<rect id="cursor" width="100%" visibility="hidden"/>';
   const picture = { svg: [...layers, cursor].join('\n'), height };
   return wrapPictureParts(
@@ -181,7 +185,7 @@ export const LEGEND_PX = 290;
  */
 function renderPanel(layout: Layout, { notes = '', errors = '', notice }: PageMessages): string {
   const { diagram } = layout;
-  const { uids, hued, violations, clocksDifferMs } = diagram;
+  const { uids, hued: colouredUids, violations, clocksDifferMs } = diagram;
   const skewNotice =
     `Clocks of these servers differ by ${formatRunTime(diagram, clocksDifferMs)} at least: ` +
     'times are those of the clock that is ahead.';
@@ -189,6 +193,7 @@ function renderPanel(layout: Layout, { notes = '', errors = '', notice }: PageMe
     violations.length === 1 ? 'An invariant is' : `${violations.length} invariants are`;
   const hidden = violations.length === 0 ? ' hidden' : '';
   const heading = violations.length === 0 ? '' : subject;
+  const cards = uids.map((uid) => renderServerCard(uid, colouredUids.indexOf(uid)));
   return `<h1>${escapeXml(pageTitle(diagram))}</h1>
 <button type="button" id="fold" aria-expanded="true" data-own>fold</button>
 <p id="connection" role="status" data-own></p>
@@ -208,7 +213,7 @@ and it stays, until <kbd>Esc</kbd></p>
 <p id="violation"></p></div>
 ${renderColumnSelector(diagram)}
 <p id="shown">${renderFilterCheckboxes(uids)}</p>
-<div id="servers">${uids.map((uid) => renderServerCard(uid, hued.indexOf(uid))).join('')}</div>
+<div id="servers">${cards.join('')}</div>
 ${svgElement('legend', LEGEND_PX, drawLegend({ ...layout, width: LEGEND_PX }, PAINTS))}
 </div>`;
 }
@@ -256,12 +261,13 @@ export function buildPageData({ diagram, rows }: Layout): Omit<PageData, 'before
   const last = rows.at(-1)?.row.number ?? 0;
   return {
     rows: rows.map((placed) => buildRowData(placed, diagram)),
+    // Every change of a server's state, preceded by the initial states.
     standings: [
       ...diagram.uids.map((uid) => ({ row: 0, uid, standing: NOT_STARTED_VIEW })),
       ...diagram.standings,
     ]
       .filter(({ row }) => row <= last)
-      .map(({ row, uid, standing }) => ({ row, server: uid, ...formatCardFields(standing) })),
+      .map(({ row, uid, standing: view }) => ({ row, server: uid, ...formatCardFields(view) })),
     violations: diagram.violations.map(({ row, violation }) => {
       const { invariant, sentence, why } = violation;
       return {
@@ -273,11 +279,23 @@ export function buildPageData({ diagram, rows }: Layout): Omit<PageData, 'before
 }
 
 function buildRowData({ row, top, bottom, time: short }: PlacedRow, diagram: Diagram) {
-  const { number, uid: server, atMs, phrases, asked, late } = row;
-  const request = asked === null ? [] : [`is asked ${formatLabel(asked, VALUE_COLUMNS)}`];
-  const captions = phrases.map((phrase) => formatLabel(phrase.words, VALUE_COLUMNS));
-  const words = [...request, ...captions, ...(late === null ? [] : [late])].join('; ');
-  const marks = phrases.flatMap(({ icon }) => (icon === 'star' ? ['chosen'] : []));
+  const {
+    number,
+    uid: server,
+    atMs,
+    phrases: rowCaptions,
+    asked: requestLabel,
+    late: lateMessageText,
+  } = row;
+  const request =
+    requestLabel === null ? [] : [`is asked ${formatLabel(requestLabel, VALUE_COLUMNS)}`];
+  const captions = rowCaptions.map((caption) => formatLabel(caption.words, VALUE_COLUMNS));
+  const words = [
+    ...request,
+    ...captions,
+    ...(lateMessageText === null ? [] : [lateMessageText]),
+  ].join('; ');
+  const marks = rowCaptions.flatMap(({ icon }) => (icon === 'star' ? ['chosen'] : []));
   const time =
     diagram.endMs < LONG_RUN_MS ? `${Math.round(atMs)} ms` : formatRunTime(diagram, atMs);
   const at = diagram.startMs + atMs;
@@ -286,16 +304,16 @@ function buildRowData({ row, top, bottom, time: short }: PlacedRow, diagram: Dia
 }
 
 /** Formats a server's state for its card. */
-function formatCardFields(standing: ServerView) {
-  const { round, promises, leads, waiting, leaseUntilMs } = standing;
-  const { instanceNumber, promisedId, acceptedId, acceptedValue, chain } = standing;
+function formatCardFields(view: ServerView) {
+  const { round, promises, leads, waiting, leaseUntilMs } = view;
+  const { instanceNumber, promisedId, acceptedId, acceptedValue, chain } = view;
   const { currentValue } = chain;
   const accepted =
     acceptedId === null || acceptedValue === null
       ? 'nothing'
       : formatLabel({ before: `${formatId(acceptedId)} `, value: acceptedValue }, VALUE_COLUMNS);
   return {
-    belief: describeRole(standing),
+    belief: describeRole(view),
     instance: `#${instanceNumber} is open`,
     number: instanceNumber,
     round:
@@ -310,11 +328,11 @@ function formatCardFields(standing: ServerView) {
   };
 }
 
-function describeRole({ condition, holder, round, leads }: ServerView): string {
-  if (condition === 'absent') return 'nothing known yet';
-  if (condition === 'down') return 'down';
+function describeRole({ condition: role, holder, round, leads }: ServerView): string {
+  if (role === 'absent') return 'nothing known yet';
+  if (role === 'down') return 'down';
   const roundText = round === null ? '' : `${leads ? 'leads' : 'asks with'} ${formatId(round)}`;
-  if (condition === 'master') return roundText === '' ? 'is master' : `is master, ${roundText}`;
+  if (role === 'master') return roundText === '' ? 'is master' : `is master, ${roundText}`;
   if (roundText !== '') return roundText;
   return holder === null ? 'idle' : `takes ${holder} for master`;
 }

@@ -25,10 +25,14 @@ export interface Theme {
   readonly guide: string;
   /** The colour of errors, lost messages and violations. */
   readonly trouble: string;
-  /** The hatching of a server that is down. `paleDown` is its background. */
+  /** The hatching of a server that is down. */
   readonly down: string;
+  /** The background of that hatching. */
   readonly paleDown: string;
-  /** The proposers' hues, indexed by a server's position in `Diagram.hued`. */
+  /**
+   * The proposers' hues, indexed by a server's position among the coloured servers
+   * (`Diagram.hued`).
+   */
   readonly hues: readonly string[];
   /** The share of a hue, from 0 to 1, that is mixed with the background for its pale form. */
   readonly paleness: number;
@@ -137,6 +141,7 @@ function mix(colour: string, background: string, share: number): string {
 /** Relative luminance as WCAG 2 defines it, from 0 to 1. */
 export function luminance(colour: string): number {
   const [red = 0, green = 0, blue = 0] = parseChannels(colour).map((channel) => {
+    // Convert from sRGB to linear light.
     const part = channel / 255;
     return part <= 0.04045 ? part / 12.92 : ((part + 0.055) / 1.055) ** 2.4;
   });

@@ -19,6 +19,7 @@ export type ServerRole = 'absent' | 'down' | 'idle' | 'candidate' | 'master' | '
 
 /** An immutable snapshot of one server's state. */
 export interface ServerView {
+  /** Its role. */
   readonly condition: ServerRole;
   /** The lease holder, as far as this server knows. */
   readonly holder: Uid | null;
@@ -26,6 +27,7 @@ export interface ServerView {
   readonly round: ProposalId | null;
   /** The number of promises that it has counted in that round. */
   readonly promises: number;
+  /** Whether a quorum has promised in that round. */
   readonly leads: boolean;
   readonly instanceNumber: number;
   readonly promisedId: ProposalId | null;
@@ -72,8 +74,8 @@ export function viewAfterCrash(before: ServerView): ServerView {
 
 /** Overrides the traced role with the server's own `isMaster`, unless that is unknown (null). */
 export function viewWithMasterBelief(traced: ServerView, isMaster: boolean | null): ServerView {
-  const { condition, round, holder } = traced;
-  if (isMaster === null || condition === 'down' || isMaster === (condition === 'master')) {
+  const { condition: role, round, holder } = traced;
+  if (isMaster === null || role === 'down' || isMaster === (role === 'master')) {
     return traced;
   }
   if (isMaster) return { ...traced, condition: 'master' };
@@ -81,8 +83,11 @@ export function viewWithMasterBelief(traced: ServerView, isMaster: boolean | nul
   return { ...traced, condition: round === null ? passiveRole : 'candidate' };
 }
 
-function deriveRole({ condition, holder, round }: ServerView, { server }: TraceEvent): ServerRole {
-  if (condition === 'down') return condition;
+function deriveRole(
+  { condition: role, holder, round }: ServerView,
+  { server }: TraceEvent,
+): ServerRole {
+  if (role === 'down') return role;
   if (holder === server) return 'master';
   if (round !== null) return 'candidate';
   return holder === null ? 'idle' : 'follows';
@@ -109,10 +114,12 @@ function applyEvent(before: ServerView, event: TraceEvent): ServerView {
         acceptedId: event.proposalId,
         acceptedValue: event.value,
       };
+    // The server has tallied a vote. `of` is the kind of vote.
     case 'count':
       return event.of === 'promise' ? { ...before, promises: event.count } : before;
     case 'lead':
       return { ...before, round: event.proposalId, promises: event.count, leads: true };
+    // The round is over: there is nothing to propose (`rest`), or an acceptor has refused.
     case 'rest':
     case 'refused':
       return { ...before, ...NO_ROUND };
@@ -165,6 +172,10 @@ function leaseAfter(
   return what === 'ours' ? at + lastsMs : null;
 }
 
+/**
+ * Applies a lease event. `ours` and `theirs` say whose lease was chosen, `unknown` that its age is
+ * unknown, and `wanted` that this server requests one.
+ */
 function afterLease(before: ServerView, { server, what, holder }: EventOf<'lease'>): ServerView {
   switch (what) {
     case 'ours':

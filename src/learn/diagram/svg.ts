@@ -1,6 +1,9 @@
 /**
  * Renders a laid-out diagram as SVG: lanes and stripes first, then arrows, then text. Text is
  * backed by the background colour, so that arrows pass behind it.
+ *
+ * A *lane* is the vertical time line of one server. A *stripe* on it shows the server's role during
+ * a *stretch* of rows. `diagram.hued` lists the servers that have a colour (*hue*) of their own.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import type { LineText } from '../../trace/event-text.ts';
@@ -58,8 +61,8 @@ export function drawText(text: string, x: number, y: number, options: TextOption
 }
 
 /** Defines the hatch patterns that every diagram uses. */
-export function drawPatterns({ uids, hued }: Diagram, paints: Paints): string {
-  const hueIndexes = new Set(uids.map((uid) => hued.indexOf(uid)));
+export function drawPatterns({ uids, hued: colouredUids }: Diagram, paints: Paints): string {
+  const hueIndexes = new Set(uids.map((uid) => colouredUids.indexOf(uid)));
   const hatches = [...hueIndexes].map((hueIndex) =>
     hatch(`hatch${hueIndex}`, paints.pale(hueIndex), paints.hue(hueIndex)),
   );
@@ -75,9 +78,13 @@ function hatch(id: string, background: string, line: string): string {
 }
 
 /** Returns the fill for a stretch of a lane, or null if it is drawn without a stripe. */
-export function stripeFill({ condition, owner }: RoleSpan, { hued }: Diagram, paints: Paints) {
-  const index = hued.indexOf(owner);
-  switch (condition) {
+export function stripeFill(
+  { condition: role, owner }: RoleSpan,
+  { hued: colouredUids }: Diagram,
+  paints: Paints,
+) {
+  const index = colouredUids.indexOf(owner);
+  switch (role) {
     case 'master':
       return paints.hue(index);
     case 'candidate':
@@ -93,12 +100,12 @@ export function stripeFill({ condition, owner }: RoleSpan, { hued }: Diagram, pa
 
 /** Draws the lane headers. */
 export function drawLaneHeaders(
-  { lanes, clientX, timesTo, diagram, width }: Layout,
+  { lanes, clientX, timesTo: timeColumnRightPx, diagram, width }: Layout,
   paints: Paints,
 ): SvgPart {
   const quiet = { sizePx: 11, fill: paints.quiet };
   const parts = [
-    drawText(timeColumnHeading(diagram), timesTo - 4, 20, { ...quiet, anchor: 'end' }),
+    drawText(timeColumnHeading(diagram), timeColumnRightPx - 4, 20, { ...quiet, anchor: 'end' }),
   ];
   if (clientX !== null) parts.push(drawText('client', clientX - 14, 20, quiet));
   for (const { uid, x } of lanes) {
@@ -160,7 +167,7 @@ function drawLanes(layout: Layout, paints: Paints): string[] {
   }
   for (const { uid, x } of lanes) {
     const stretches = diagram.stretches.filter((stretch) => stretch.uid === uid);
-    const first = stretches.find(({ condition }) => condition !== 'absent')?.fromRow;
+    const first = stretches.find(({ condition: role }) => role !== 'absent')?.fromRow;
     const top = first === undefined || first <= 1 ? 0 : yOf(first);
     parts.push(
       `<path d="M${px(x)} ${px(top)}V${px(height)}" stroke="${paints.quiet}" ` +
@@ -184,8 +191,8 @@ function drawLanes(layout: Layout, paints: Paints): string[] {
   return parts;
 }
 
-function hueOf(uid: Uid | null, { hued }: Diagram, paints: Paints): string {
-  return uid === null ? paints.quiet : paints.hue(hued.indexOf(uid));
+function hueOf(uid: Uid | null, { hued: colouredUids }: Diagram, paints: Paints): string {
+  return uid === null ? paints.quiet : paints.hue(colouredUids.indexOf(uid));
 }
 
 /** How a line looks, and its head. */
@@ -319,15 +326,18 @@ function drawRow(
   if (time !== null || rowsBefore !== null) {
     const more = rowsBefore === null ? '' : ' class="time"';
     const options = { sizePx: 10.5, fill: paints.quiet, anchor: 'end', more } as const;
+    // `timesTo` is the right edge of the time column.
     const drawn = drawText(time ?? '', layout.timesTo - 4, y, options);
     const isLink = time !== null && rowsBefore !== null;
     parts.push(isLink ? `<a href="#${row.number + rowsBefore}">${drawn}</a>` : drawn);
   }
+  // `asked` is the label of the client request that this row receives.
   if (row.asked !== null) parts.push(drawClientRequest(placed, row.asked, layout, paints));
   const dot =
     lines.length > 0
       ? `r="4.5" fill="${paints.background}" stroke="${paints.ink}" stroke-width="1.6"`
       : `r="2" fill="${paints.quiet}"`;
+  // `late` describes a message that arrived too late to matter.
   const tooltip = row.late === null ? '' : `<title>${escapeXml(row.late)}</title>`;
   const serverAttribute = `data-of="${escapeXml(lane.uid)}"`;
   parts.push(
@@ -339,17 +349,18 @@ function drawRow(
 
 function drawClientRequest(
   placed: PlacedRow,
-  asked: LineText,
+  requestLabel: LineText,
   layout: Layout,
   paints: Paints,
 ): string {
   const x = layout.clientX ?? 0;
   const y = placed.y - 12;
+  // `clientWordsTo` is the right edge of the area for these labels.
   const availablePx = layout.clientWordsTo - x - 8;
-  const text = fitLine(asked, availablePx, { sizePx: 11, isBold: true });
+  const text = fitLine(requestLabel, availablePx, { sizePx: 11, isBold: true });
   const dot = `<circle cx="${px(x)}" cy="${px(y)}" r="3.5" fill="${paints.quiet}"/>`;
   const more = `${textHalo(paints)} data-lane="client"`;
-  const fullText = formatLabel(asked, 1_000);
+  const fullText = formatLabel(requestLabel, 1_000);
   const title = text === fullText ? null : fullText;
   const options = { sizePx: 11, fill: paints.ink, isBold: true, more, title };
   return dot + drawText(text, x + 8, y - 6, options);
@@ -357,6 +368,7 @@ function drawClientRequest(
 
 const FOLD_STEP_PX = 12;
 
+/** Draws a fold: a zigzag line that stands for a pause or for omitted repeats. */
 function drawFold(y: number, row: Row, width: number, paints: Paints): string {
   const label = formatFoldLabel(row);
   const style = { sizePx: 10.5, isBold: false };
@@ -395,7 +407,7 @@ function drawLabelLine(
   layout: Layout,
   paints: Paints,
 ): string {
-  const { text, whole: fullText, mood, icon, iconX, x, y } = line;
+  const { text, whole: fullText, mood: emphasis, icon, iconX, x, y } = line;
   const { lane } = placed;
   const fills = {
     plain: paints.ink,
@@ -408,7 +420,7 @@ function drawLabelLine(
   const style = textStyleOf(line, layout.sizePx);
   const drawn = drawText(text, x, y, {
     ...style,
-    fill: fills[mood],
+    fill: fills[emphasis],
     anchor: lane.side === 'left' ? 'end' : 'start',
     more: serverAttribute,
     title: fullText,

@@ -1,6 +1,8 @@
 /**
  * Measures, wraps and escapes text without a browser. The widths are those of DejaVu Sans and
  * Verdana, the widest of the common fonts, so text that fits here also fits in other fonts.
+ *
+ * A *label* (`LineText`) is a quoted `value` with plain text `before` and `after` it.
  */
 
 import { formatValue, type LineText } from '../../trace/event-text.ts';
@@ -36,6 +38,7 @@ const WIDE_WIDTH = 140;
 
 /** Whether the widths of all characters in the text are known, and not just estimated. */
 export function hasKnownWidth(text: string): boolean {
+  // Printable ASCII, the arrow and the ellipsis.
   return /^[ -~→…]*$/.test(text);
 }
 

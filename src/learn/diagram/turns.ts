@@ -1,6 +1,7 @@
 /**
- * Groups trace events into turns, and matches each received datagram with its sending. Diagrams are
- * built from the result. A turn's position is its place in the order of events.
+ * Groups trace events into *turns* (all that one datagram or timer caused at one server), and
+ * matches each received datagram with its sending. Diagrams are built from the result. A turn's
+ * position is its place in the order of events.
  */
 
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
@@ -21,12 +22,14 @@ export interface Turn {
 /** One datagram to one server. Each duplicate counts separately. */
 export interface Datagram {
   readonly message: Message;
-  /** The sender, or null for a client. `sent` is null if the sending is in no trace. */
+  /** The sender, or null for a client. */
   readonly from: Uid | null;
   readonly to: Uid;
+  /** The turn in which it was sent, or null if that is in no trace. */
   readonly sent: Turn | null;
   /** The turn that its arrival caused. If it was lost, the last turn before the loss. */
   readonly ended: Turn;
+  /** Its fate. */
   readonly end: 'arrived' | 'lost' | 'unknown';
 }
 
