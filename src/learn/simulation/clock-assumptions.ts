@@ -28,6 +28,8 @@ export function serversThatMayOutlastLease({
     const others = uids.filter((other) => other !== uid).map(rateOf);
     const fastest = others.sort((a, b) => b - a).slice(0, quorumOf(uids.length));
     if (fastest.length < quorumOf(uids.length)) return false;
+    // The holder uses a shorter window than the others wait. Its clock is too slow if that margin
+    // is used up.
     return rateOf(uid) < (HOLDER_WINDOW_MS / LEASE_WINDOW_MS) * Math.min(...fastest);
   };
   const missesClockChange = (uid: Uid) =>
@@ -35,7 +37,10 @@ export function serversThatMayOutlastLease({
   return new Set(uids.filter((uid) => isTooSlow(uid) || missesClockChange(uid)));
 }
 
-/** Actions that may leave a server unable to vote for a long time, or permanently. */
+/**
+ * Actions that may leave a server unable to vote for a long time. `spoil` injects a permanent
+ * fault.
+ */
 const VOTE_LOSING_ACTIONS: readonly Action['do'][] = ['spoil', 'lose disk', 'flip bit'];
 
 /** Tests whether a quorum of voters has roughly accurate clocks, so the cluster must recover. */

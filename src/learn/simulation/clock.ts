@@ -1,6 +1,7 @@
 /**
  * The two clocks of a simulated machine. Both run at the machine's own rate. The wall clock can be
- * set, and the monotonic clock stops while the machine sleeps.
+ * set, and the monotonic clock stops while the machine sleeps. `trueMs` is always the simulation's
+ * global time.
  */
 export class MachineClock {
   /** Local milliseconds per true millisecond. */
@@ -14,6 +15,7 @@ export class MachineClock {
     this.#wallOffsetMs = wallOffsetMs;
   }
 
+  /** Reads the monotonic clock. */
   now(trueMs: number): number {
     return ((this.#sleepingSinceMs ?? trueMs) - this.#sleptMs) * this.rate;
   }
@@ -22,6 +24,7 @@ export class MachineClock {
     return trueMs * this.rate + this.#wallOffsetMs;
   }
 
+  /** Moves the wall clock forward, or back if `byMs` is negative. */
   setWallBy(byMs: number): void {
     this.#wallOffsetMs += byMs;
   }

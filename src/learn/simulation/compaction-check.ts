@@ -1,9 +1,9 @@
 /**
  * Checks compaction in a leaderless cluster. Traces do not show which instances a snapshot
- * replaces, so this class inspects the replicas. All snapshots taken at one barrier (a `moment`)
- * must replace the same instances, and a server must never vote again in an instance that its
- * snapshot replaces. The vote itself is reported, because it leads to two chosen values only
- * together with other faults.
+ * replaces, so this class inspects the replicas. Snapshots are taken at a *barrier*, a command that
+ * conflicts with all others. All snapshots taken at one barrier must replace the same instances,
+ * and a server must never vote again in an instance that its snapshot replaces. The vote itself is
+ * reported, because it leads to two chosen values only together with other faults.
  */
 import { ExecutedSet } from '../../beyond/leaderless/order.ts';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -28,6 +28,7 @@ export class CompactionCheck {
         this.#replacedByServer.delete(event.server);
         return null;
       case 'snapshot': {
+        // `includes` describes the replica's current snapshot.
         const { moment: barrier, replaced } = replica.includes;
         // On a slow disk, the server may already have a later snapshot.
         if (event.what === 'reading' || barrier !== event.instanceNumber) return null;
@@ -38,6 +39,7 @@ export class CompactionCheck {
           ? this.#compareWithFirstSnapshot(barrier, JSON.stringify(replaced))
           : null;
       }
+      // These events are votes. `seen` is a reply to a pre-accept.
       case 'seen':
       case 'promise':
       case 'accept': {

@@ -4,8 +4,8 @@
  * A real save has four steps: write a temporary file, fsync it, rename it, fsync the directory. A
  * *killed process* loses nothing that was written. A *power cut* may undo renames if the directory
  * was not fsynced; how many is random. A file that was renamed without an fsync may survive the
- * power cut but be empty. The file may also be lost, and then the marker next to it shows that it
- * existed.
+ * power cut but be empty. The file may also be lost, and then a *marker*, a second file that the
+ * first save creates, shows that it existed.
  *
  * A bit may flip, so that the disk returns different data than was written. A real server detects
  * that with a checksum. Here the disk simply remembers the flip.
@@ -130,6 +130,7 @@ export class Disk implements VirtualDisk {
     return this.#durableFile?.isSynced === true ? this.#durableFile.state : null;
   }
 
+  /** A description of the contents, for display. */
   get words(): string {
     return this.#file === null ? 'nothing' : 'a state file';
   }
@@ -175,6 +176,7 @@ export class Disk implements VirtualDisk {
     this.#isEdited = true;
   }
 
+  /** Repairs the file: undoes a bit flip or an edit. */
   mend(): void {
     this.#corruptedState = null;
   }
@@ -189,6 +191,7 @@ export class Disk implements VirtualDisk {
 
   powerCut(fraction: number): DiskLoss {
     const before = this.#content;
+    // The first `survivors` renames reach the disk, and the later ones are undone.
     const survivors = Math.floor(fraction * (this.#pendingRenames.length + 1));
     this.#durableFile = this.#pendingRenames[survivors - 1] ?? this.#durableFile;
     this.#pendingRenames = [];

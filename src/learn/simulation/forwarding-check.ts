@@ -1,6 +1,7 @@
 /**
- * Checks that forwarding never duplicates a fire-and-forget value. Such a value is chosen
- * at most once for each client datagram that delivered it, however often servers forward it.
+ * Checks that forwarding never duplicates a fire-and-forget value. A client sends such a value
+ * (`propose`) without waiting for a reply, and a server forwards it to the master. It is chosen at
+ * most once for each client datagram that delivered it, however often servers forward it.
  */
 import { unbatchLink } from '../../beyond/store/links.ts';
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';

@@ -1,4 +1,8 @@
-/** Generates a random schedule with the faults that apply to this kind of cluster. */
+/**
+ * Generates a random schedule with the faults that apply to this kind of cluster.
+ *
+ * A *schedule* is the list of timed client operations and faults for one simulated run.
+ */
 import type { Kind } from '../../beyond/kinds.ts';
 import { generateLeaderlessSchedule } from './leaderless-schedule.ts';
 import { generateMembersSchedule } from './members-schedule.ts';

@@ -82,6 +82,7 @@ export class JournalDisk implements VirtualDisk {
     return this.#hasMarker && this.#file === null;
   }
 
+  /** Whether a server that starts from this disk may vote. */
   get votes(): boolean {
     const state = this.#latestState;
     return state === null ? this.#file === null && !this.#hasMarker : hasVote(state);
@@ -93,6 +94,7 @@ export class JournalDisk implements VirtualDisk {
       : stateAt(this.#durableFile, this.#durableFile.syncedBytes);
   }
 
+  /** A description of the contents, for display. */
   get words(): string {
     const description = this.#file === null ? 'no journal' : describeJournal(this.#file.bytes);
     if (this.#temporary === null) return description;
@@ -120,6 +122,7 @@ export class JournalDisk implements VirtualDisk {
     throw new Error('a journal cannot be edited: its checksums would be wrong');
   }
 
+  /** Repairs the file: undoes a bit flip. */
   mend(): void {
     this.#flippedBit = null;
   }
@@ -133,6 +136,8 @@ export class JournalDisk implements VirtualDisk {
 
   powerCut(fraction: number): DiskLoss {
     const before = this.#latestState;
+    // The integer part is the number of renames that survive. The rest decides how the file is
+    // torn.
     const survivors = fraction * (this.#pendingRenames.length + 1);
     const file = this.#pendingRenames[Math.floor(survivors) - 1] ?? this.#durableFile;
     if (file !== this.#file) this.#count('a new journal lost');
@@ -179,6 +184,8 @@ export class JournalDisk implements VirtualDisk {
   /** Zeroes a random part of the unsynced bytes. Returns whether anything was lost. */
   #loseUnsynced(bytes: Uint8Array, file: JournalBytes, fraction: number, random: Random): boolean {
     const { syncedBytes, end } = file;
+    // The quarter that `fraction` lies in selects the kind of loss, and its position there the
+    // offset.
     const offset = syncedBytes + Math.floor(((4 * fraction) % 1) * (end - syncedBytes));
     if (fraction < 0.25) {
       bytes.fill(0, syncedBytes, end);
@@ -207,6 +214,7 @@ export class JournalDisk implements VirtualDisk {
     if (file === null) return null;
     const bytes =
       this.#flippedBit === null ? file.bytes : withFlippedBit(file.bytes, this.#flippedBit);
+    // `skipped` lists the steps that a deliberately broken server omits: see `SkippableStep`.
     const visibleBytes = skipped.includes('bad line') ? withoutBadLine(bytes) : bytes;
     if (visibleBytes.length === 0 && visibleBytes !== bytes) return null;
     const { state, soundBytes: validBytes } = journal.load(visibleBytes);

@@ -34,9 +34,11 @@ export function generateLeaderlessSchedule(
   if (!hasAbsences) return generateSchedule(seed, servers, seconds, applicableFaults);
   const sampledFaults = applicableFaults.filter(() => random.chance(0.2));
   const schedule = generateSchedule(seed, servers, seconds, sampledFaults);
+  // Absences bring their own load. Keep only the faults, and the probes that check liveness.
   const otherActions = schedule.actions.filter(
     (action) => action.do !== 'ask' && (action.do !== 'submit' || isProbe(action.value)),
   );
+  // A separate random stream, so that these choices do not shift the others.
   const lateRandom = new Random(seed, 'late answers');
   const actions = [...generateAbsences(random, lateRandom, schedule), ...otherActions];
   return { ...schedule, actions: actions.sort((a, b) => a.atMs - b.atMs) };
@@ -80,6 +82,7 @@ function generateLateAnswers(
     { ...crash, atMs: fromMs, downMs: restartMs - fromMs },
     ...generateSubmits(random, 12, others, fromMs, restartMs),
     { atMs: restartMs, do: 'delay', links: inbound, lateMs, forMs: cutMs - restartMs },
+    // A `weather` action changes the network conditions, and `links` are network connections.
     { atMs: restartMs, do: 'weather', conditions: { duplicate: 0.5 }, forMs: cutMs - restartMs },
     ...generateSubmits(random, 6, [absentUid], restartMs, cutMs),
     { atMs: cutMs, do: 'cut', links: inbound, forMs: reconnectMs - cutMs },

@@ -1,4 +1,11 @@
-/** Coverage points for leaderless runs, in addition to those in `situations.ts`. */
+/**
+ * Coverage points for leaderless runs, in addition to those in `situations.ts`.
+ *
+ * A coverage point, or *situation*, is a named case that the simulation should reach. A *barrier*
+ * (in the names, a "moment") is a command that conflicts with all others, and at which snapshots
+ * are taken. In a chosen value, `placed` is the command (null for a no-op) and `after` lists its
+ * dependencies.
+ */
 
 import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -14,6 +21,7 @@ const COMPACTION_PREDICATES = {
     'a snapshot for a server that was away': ({ what }) => what === 'installed',
   },
   crash: {
+    // `hasJumped`: the server has installed a peer's snapshot.
     'a crash after a snapshot of another server': (_, record) => record.hasJumped,
   },
   send: {
@@ -64,14 +72,17 @@ export class LeaderlessSituations extends SituationCounter<LeaderlessSituation> 
     if (isLate && this.#lastPreAcceptedTurn.get(event.server) === event.turn) {
       this.reached(LATE_ANSWER_TO_OWNER);
     }
+    // `told` means that the server has received a commit message.
     if (event.event === 'chosen' || event.event === 'told') {
       const { instanceNumber, value } = event;
       if (!isEpaxosLink(value)) return;
       if (value.placed === null) noOps.add(instanceNumber);
+      // A barrier is encoded as a read.
       else if ('read' in value.placed) this.#barrierDependencies.set(instanceNumber, value.after);
     }
     if (event.event !== 'snapshot' || event.what !== 'taken') return;
     const dependencies = this.#barrierDependencies.get(event.instanceNumber) ?? [];
+    // A dependency also covers all earlier instances of the same owner.
     const isDependency = (number: number) =>
       dependencies.some((last) => number <= last && (last - number) % this.#serverCount === 0);
     if ([...noOps].some((number) => !isDependency(number))) this.reached(NO_OP_AFTER_BARRIER);

@@ -41,6 +41,7 @@ export function measureFailoverMs(loss: MasterLoss, servers: number, seed: numbe
   let hasNewMaster = false;
   const trace = (event: TraceEvent) => {
     if (event.event === 'crash') lostMs = event.at;
+    // Only a server's acquisition of the lease (`ours`) matters.
     if (event.event !== 'lease' || event.what !== 'ours') return;
     hasNewMaster = event.at > lostMs && event.server !== master;
     if (lostMs === Number.POSITIVE_INFINITY) master = event.server;
@@ -65,6 +66,7 @@ export function measureFailoverMs(loss: MasterLoss, servers: number, seed: numbe
   lostMs = world.nowMs;
   switch (loss) {
     case 'it is stopped in good order':
+      // Shut down gracefully, which hands the lease back.
       machine.retire();
       break;
     case 'it is killed':

@@ -1,6 +1,9 @@
 /**
  * Simulated clients that request membership changes (reconfiguration). Each requests one change
  * that is valid when it is sent, but may no longer be when it arrives.
+ *
+ * A member is a *voter*, a *joining* server that is catching up, or a follower that never votes. A
+ * change can `remove` servers, give them a `vote`, or let them `join` or `follow`.
  */
 
 import { type MembersByVote, membersByVote } from '../../beyond/store/members-link.ts';
@@ -14,7 +17,10 @@ import type { World } from './world.ts';
 const TIMEOUT_MS = 8_000;
 const NO_CHANGE: MembersChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
 
-/** Returns the current members, according to the running server that is furthest ahead. */
+/**
+ * Returns the current members, according to the running server that is furthest ahead. `used` lists
+ * all names that were ever members.
+ */
 export function currentMembers({
   machines,
   founders,
@@ -40,6 +46,7 @@ export class MembersClients {
     const change = pickChange(this.#world, new Random('change', seed));
     if (change === null) return;
     const session = createClientSession(this.#world, `a${this.#clientCount}`);
+    // `mayMove` lets the client fail over to other servers.
     const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
     session.inquire({ type: 'change', ...change }, options, () => {});
   }
@@ -54,6 +61,7 @@ function mayLoseDisk(world: World, uid: Uid): boolean {
   const { voters, membership } = currentMembers(world);
   const machines = [...world.machines.values()];
   if (!voters.includes(uid) || machines.some(({ disk }) => disk.isLost)) return false;
+  // `membership.since` is the instance that chose the current members.
   const upToDate = voters.filter((voter) => {
     const { synced } = world.machine(voter).disk;
     return synced !== null && synced.instanceNumber > (membership?.since ?? 0);

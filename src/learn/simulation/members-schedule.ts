@@ -1,4 +1,10 @@
-/** Schedules that combine membership changes (reconfiguration) with the other faults. */
+/**
+ * Schedules that combine membership changes (reconfiguration) with the other faults.
+ *
+ * A *schedule* is the list of timed actions for one simulated run. Faults end at `healMs`. At
+ * `probeMs`, *probes* are submitted: values that must be chosen, to show that the cluster has
+ * recovered.
+ */
 import { Random } from './random.ts';
 import { type Action, type Fault, generateSchedule, isProbe, type Schedule } from './schedule.ts';
 
@@ -41,7 +47,8 @@ export function generateMembersSchedule(seed: number, founders: number, seconds:
     ...schedule,
     founders: schedule.uids.slice(0, founders),
     actions: [...adjustedActions, ...changes].sort((a, b) => a.atMs - b.atMs),
-    // A client that asks a removed server first has to find the servers that are left.
+    // No limit on the time for an answer: a client that asks a removed server first has to find
+    // the servers that are left.
     patienceMs: Number.POSITIVE_INFINITY,
     probeMs: schedule.probeMs + EXTRA_RECOVERY_MS,
     endMs: schedule.endMs + EXTRA_RECOVERY_MS,
@@ -51,6 +58,7 @@ export function generateMembersSchedule(seed: number, founders: number, seconds:
 /** Generates membership changes, some of them simultaneous so that they compete. */
 function generateChanges(random: Random, { uids, healMs, actions }: Schedule): Action[] {
   const changeAt = (atMs: number): Action => {
+    // `luck` is the seed from which the change is picked when the action runs.
     return { atMs, do: 'change', uid: random.pick(uids), luck: random.next() };
   };
   let atMs = 0;

@@ -4,6 +4,8 @@
  * how it ends.
  *
  * A new fault needs a row here, and in `schedule.ts` its fields and a row that generates it.
+ *
+ * A *story* is a text script that replays a run command by command: see `story/story.ts`.
  */
 
 import type { TraceEvent } from '../../beyond/trace/events.ts';
@@ -43,8 +45,8 @@ const NETWORK_FAULT = {
 const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do: Type }> } = {
   submit: {
     format: ({ to, value }) => `submit ${to} ${value}`,
-    begin: ({ world, cast }, { to, value }) => {
-      world.submit(to, cast.isStore ? toStoreCommand(value) : value);
+    begin: ({ world, cast: participants }, { to, value }) => {
+      world.submit(to, participants.isStore ? toStoreCommand(value) : value);
     },
   },
   ask: {
@@ -57,7 +59,9 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
       return `crash ${uid}${formatCrashPoint(point)}${power ? ' with power cut' : ''}`;
     },
     begin: (nemesis, action) => {
+      // `downAt` records the downtime, and returns the action's machine.
       const machine = nemesis.downAt(action);
+      // Defer the crash until the server has installed a snapshot.
       if (action.onceInstalled) nemesis.installing.add(action.uid);
       else machine.crash(action.point, action.power, action.skip);
     },
@@ -66,6 +70,7 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
     format: ({ uid, point }) => `lose disk ${uid}${formatCrashPoint(point)}`,
     begin: (nemesis, action) => {
       if (nemesis.hasMembers) return loseDiskIfAllowed(nemesis.world, action.uid);
+      // Only if a quorum can vote without this server.
       if (nemesis.maySpare(action.uid)) nemesis.downAt(action).loseDisk(action.point, action.skip);
     },
   },
@@ -124,6 +129,7 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
     format: ({ uid }) => `a client asks ${uid} for other members`,
     begin: (nemesis, { uid, luck: seed }) => nemesis.membersClients.ask(uid, seed),
   },
+  // Toggles master leases on all servers, by restarting them with the other replica class.
   switch: {
     format: () => 'all are killed, and the other layers run',
     begin: (nemesis) => nemesis.switchTo(nemesis.cast.other),
@@ -135,7 +141,9 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
       `up to ${Math.round(lateMs)} ms late: ${formatConnections(links)}`,
     ...NETWORK_FAULT,
   },
+  // Temporary network conditions, such as loss or duplication.
   weather: { format: ({ conditions }) => JSON.stringify(conditions), ...NETWORK_FAULT },
+  // A permanent fault. With `asItLeads`, it is deferred until the server next leads a round.
   spoil: {
     format: (action) => {
       const trigger = action.asItLeads ? ', when it leads next' : '';
@@ -202,9 +210,9 @@ export class Nemesis {
   readonly #downMs = new Map<Uid, number>();
   #transfers = 0;
 
-  constructor(world: World, schedule: Schedule, cast: RunParticipants) {
+  constructor(world: World, schedule: Schedule, participants: RunParticipants) {
     this.world = world;
-    this.cast = cast;
+    this.cast = participants;
     this.membersClients = new MembersClients(world);
     this.#schedule = schedule;
     this.#updateNetwork();
@@ -325,6 +333,7 @@ export class Nemesis {
     const { network, uids } = this.world;
     const faults = [...this.#networkFaults];
     const overrides = faults.flatMap((fault) => (fault.do === 'weather' ? [fault.conditions] : []));
+    // `climate` holds the schedule's baseline network conditions.
     network.conditions = Object.assign({}, this.#schedule.climate, ...overrides);
     const permanentCuts = [...this.spoiled].flatMap(([uid, fault]) =>
       connectionsCutBy(uid, fault, uids),
@@ -351,6 +360,7 @@ export class Nemesis {
     for (const machine of misconfigured) machine.replicaClass = null;
     for (const machine of machines) {
       if (this.spoiled.get(machine.uid)?.how === 'paused') continue;
+      // Cancel the machine's pending faults, and repair its disk.
       machine.calmDown();
       machine.disk.mend();
       if (this.spoiled.get(machine.uid)?.how === 'down') machine.crash('now', false);

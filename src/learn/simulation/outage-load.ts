@@ -1,4 +1,8 @@
-/** The load of an outage run: a pool of clients, and the operations that wait for one of them. */
+/**
+ * The load of an outage run: a pool of clients, and the operations that wait for one of them.
+ *
+ * An *outage run* tests whether a cluster recovers while requests keep arriving: see `outage.ts`.
+ */
 
 import type { ClientSession, SessionRequest } from '../../client/session.ts';
 import { createClientSession } from './clients.ts';
@@ -83,9 +87,11 @@ export class Load {
     this.#inFlight.add(number);
     const inquiry = this.#generateOperation(number);
     const server = this.#random.pick(this.#world.uids);
-    // Servers remember more clients than the pool has, so no request can look too old.
+    // `mayMove` allows failover. `reached: 1` dates the request to instance 1, which saves a round
+    // trip. Servers remember more clients than the pool has, so no request can look too old.
     const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true, reached: 1 };
     session.inquire(inquiry, options, (outcome) => {
+      // `lastWord` is the latest error that the client received.
       if (outcome.outcome !== 'answered') return this.#onFailure(outcome.lastWord);
       this.#inFlight.delete(number);
       this.answered += 1;

@@ -133,6 +133,7 @@ class OutageRun {
         const violation = invariants.observe(event);
         if (violation !== null) onViolation(violation.invariant, violation.why);
       },
+      // Violations that only the simulator can see, such as an unsynced disk.
       wrong: onViolation,
     });
     this.#load = new Load(this.#world, workload, (why) => this.#fail(`a client failed: ${why}`));

@@ -69,7 +69,8 @@ export class Quiescence {
   }
 
   #noteLease({ server, what, holder }: EventOf<'lease'>): void {
-    // A master whose lease expires while it asks for the next one keeps asking.
+    // `wanted` requests a lease, `handing back` resigns, and `over` reports the expiry. A master
+    // whose lease expires while it asks for the next one keeps asking.
     const hasExpired = what === 'over' && holder === server;
     if (what === 'wanted' || what === 'handing back') this.#candidates.add(server);
     else if (!hasExpired) this.#candidates.delete(server);

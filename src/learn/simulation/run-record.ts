@@ -1,4 +1,9 @@
-/** The record of a run's servers, instances and requests that coverage points depend on. */
+/**
+ * The record of a run's servers, instances and requests that coverage points depend on.
+ *
+ * A *coverage point* is a named case that the simulation should reach: see `situations.ts`. A
+ * *turn* is the handling of one datagram or timer by one server.
+ */
 
 import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import { type ChainState, EMPTY_CHAIN, type LinkId, type RequestId } from '../../chain.ts';
@@ -15,6 +20,7 @@ const NEW_SERVER = {
   hasLostDisk: false,
   /** The sequence number of its last datagram. */
   seq: 0,
+  /** The value of `seq` when it last started. */
   seqAtStart: 0,
   /** The round for which it has a quorum of promises, or null. */
   leads: null as ProposalId | null,
@@ -47,8 +53,11 @@ interface InstanceRecord {
   readonly preparers: Set<Uid>;
   /** By proposal: the servers that have accepted it. */
   readonly accepters: Map<string, Set<Uid>>;
+  /** The ids of all values that were accepted. */
   readonly values: Set<LinkId>;
+  /** Whether any server knows the chosen value. */
   isLearned: boolean;
+  /** Whether a quorum has accepted a value. */
   isChosen: boolean;
 }
 
@@ -118,9 +127,10 @@ export class RunRecord {
    */
   wakesTooLate({ at, server }: TraceEvent): boolean {
     const record = this.server(server);
-    const { reignsUntil, lastEventAt } = record;
-    if (reignsUntil === 0 || at <= reignsUntil || lastEventAt > reignsUntil) return false;
-    if (at > reignsUntil + 500) record.reignsUntil = 0;
+    const { reignsUntil: leaseEndMs, lastEventAt } = record;
+    if (leaseEndMs === 0 || at <= leaseEndMs || lastEventAt > leaseEndMs) return false;
+    // Half a second after the expiry, stop treating the server as master.
+    if (at > leaseEndMs + 500) record.reignsUntil = 0;
     // A running master emits events several times a second, or at the end of its lease.
     return at - lastEventAt > 6_000;
   }
@@ -224,6 +234,7 @@ export class RunRecord {
   }
 
   #onLease({ at, what, holder, server, lastsMs }: EventOf<'lease'>, record: ServerRecord): void {
+    // The server has acquired or renewed the lease.
     if (what === 'ours') {
       this.lastMaster = server;
       record.reignsUntil = at + lastsMs;

@@ -44,6 +44,7 @@ const KEYS = [...REGISTER_KEYS, ...TEXT_KEYS, ...NUMBER_KEYS];
 /** Returns the store command for a fire-and-forget value of a schedule. */
 export function toStoreCommand(value: string): string {
   const hash = hashText(value) >>> 0;
+  // Three values in four set a register key. The rest test conditions and quoting.
   if (hash % 4 > 0) return `set ${REGISTER_KEYS[hash % 3]} ${quoteWord(value)}`;
   if (hash % 8 > 0) {
     const key = pick(VERSIONED_KEYS, hash);
@@ -82,6 +83,7 @@ export class StoreWorkload {
     this.#operationCount += 1;
     const hash = hashText(seed) >>> 0;
     if (operation.type === 'request') {
+      // One write in five concerns a lock.
       const isLockOperation = owner !== null && (hash % 10 === 7 || hash % 10 === 8);
       const { value } = operation;
       const command = isLockOperation
@@ -119,6 +121,7 @@ export class StoreWorkload {
     const hash = hashText(`${owner} ${this.#operationCount} lock`) >>> 0;
     const name = this.#pickKey(LOCK_NAMES, hash);
     const tokens = this.#tokens.get(name) ?? [];
+    // Use the latest token three times in four, and otherwise the oldest.
     const token = tokens.at(hash % 64 < 48 ? -1 : 0);
     const forMs = MIN_LOCK_MS + (hash % LOCK_RANGE_MS);
     if (token === undefined) return `lock ${name} ${owner} ${forMs}`;
@@ -192,6 +195,7 @@ export class StoreModel {
 
   /** Applies one command unless it is a duplicate. Returns whether it took effect. */
   #execute(link: UpdateLink | RequestedLink, instanceNumber: number): boolean {
+    // Only a request whose status is `new` may take effect.
     if ('request' in link && this.#clientTable.standingOf(link.request) !== 'new') return false;
     const answer = this.#machine.apply(link.update, instanceNumber);
     if (!('request' in link)) return true;

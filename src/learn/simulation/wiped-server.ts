@@ -5,6 +5,9 @@
  * Its events are not traced, so the checker knows nothing of its promises and acceptances. As long
  * as storage ids keep the others from counting them, that makes no difference. If they are counted,
  * an invariant fails.
+ *
+ * A *storage id* is a random id of a server's disk, which its peers record. A *founder* is an
+ * initial member of the cluster.
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { WrongStorageError } from '../../trouble/storage-ids.ts';
@@ -39,6 +42,7 @@ export function createWipedMachine(world: World, uid: Uid): Machine {
     },
     trace: () => {},
     later: (delayMs, action) => world.later(delayMs, action),
+    // Sends a datagram through the simulated network, without tracing a loss.
     carry(datagram) {
       for (const delayMs of world.network.delays(datagram)) {
         world.later(delayMs, () => world.listenerAt(datagram.to).receive(datagram));

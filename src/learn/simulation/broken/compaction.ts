@@ -1,4 +1,10 @@
-/** Broken on purpose: leaderless servers with bugs in compaction. */
+/**
+ * Broken on purpose: leaderless servers with bugs in compaction.
+ *
+ * A *break* is a deliberate bug. In each definition, `breaks` describes it, and `invariants` lists
+ * those that it may violate first. *Compaction* replaces executed EPaxos instances by a snapshot; a
+ * compacted instance is *forgotten*.
+ */
 
 import type { ExecutedSet } from '../../../beyond/leaderless/order.ts';
 import { Thrifty } from '../../../beyond/leaderless/thrifty.ts';
@@ -13,6 +19,7 @@ class HurriesAnywhere extends SmallLeaderlessReplica {
     return !this.#isEnteringSlowPath && super.isForgotten(instanceNumber);
   }
 
+  /** Falls back to the slow path, and recreates the instance on the way. */
   protected override hurry(instanceNumber: number): void {
     this.#isEnteringSlowPath = true;
     this.instance(instanceNumber);
@@ -32,6 +39,7 @@ export const COMPACTION_BREAKS = defineBreaks(['leaderless'], {
     breaks: 'a snapshot replaces instances that other servers may not know',
     invariants: [1, 2, 4, 5, 10, 11, 13],
     replicaClass: class ForgetsWhatOthersLack extends SmallLeaderlessReplica {
+      /** The instances that a snapshot replaces. Here: all that this server alone has executed. */
       protected override get shared(): ExecutedSet['piece'] {
         return this.finished.piece;
       }
@@ -50,6 +58,7 @@ export const COMPACTION_BREAKS = defineBreaks(['leaderless'], {
     breaks: 'after a snapshot, an owner reuses the number of an old instance',
     invariants: [0, 4, 5],
     replicaClass: class BeginsAgain extends SmallLeaderlessReplica {
+      /** Marks a snapshot's instances as executed, but does not reserve their numbers. */
       protected override finish(done: ExecutedSet['piece']): void {
         this.finished.include(done);
       }

@@ -1,4 +1,10 @@
-/** Broken on purpose: servers that write or read their journal (write-ahead log) incorrectly. */
+/**
+ * Broken on purpose: servers that write or read their journal (write-ahead log) incorrectly.
+ *
+ * A *break* is a deliberate bug, and the field `breaks` describes it. These breaks make the
+ * simulated disk skip a step of saving or loading: `SkippableStep` in `../disk.ts` explains the
+ * names. *Room* is preallocated space at the end of the journal, filled with zeros.
+ */
 import { defineBreaks } from './layers.ts';
 
 /** The journal breaks. Each lists the invariants that it may violate first. */

@@ -1,6 +1,10 @@
 /**
  * Broken on purpose: layers that each break one rule of a whole replica. Compare `roles.ts`, which
  * breaks the rules of a single instance.
+ *
+ * A *break* is a deliberate bug. In each definition, `breaks` describes it, and `invariants` lists
+ * those that it may violate first. A *link* is an entry of the chain (the replicated log), and the
+ * *reserved number* is proposal number 1, with which a master skips phase 1.
  */
 
 import type { Kind } from '../../../beyond/kinds.ts';
@@ -75,6 +79,7 @@ export function withRules(Base: ReplicaClass, rules: Rules): ReplicaClass {
 /** Every server uses number 1, whether or not the chain names it as lease holder. */
 export function NumberOneForAll<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class NumberOneForAll extends Base {
+    /** Starts a round. `assumeLeadership` skips phase 1. */
     protected override drive(): void {
       if (this.acceptorState.promisedId === null) return this.assumeLeadership();
       super.drive();
@@ -149,6 +154,9 @@ function withOriginalRequestIds(
  */
 function votesTooSoon(instancesEarly: number) {
   return class VotesTooSoon extends PlainReplica {
+    /**
+     * Returns the first instance in which to vote after a disk loss, given the peers' open ones.
+     */
     protected override safeInstance(openInstances: readonly number[]): number | null {
       const safe = super.safeInstance(openInstances);
       return safe === null ? null : safe - instancesEarly;
@@ -185,6 +193,7 @@ const LAYER_BREAKS = defineBreaks([], {
     leases: true,
     faults: ['wild clocks', 'sleeps', 'clocks', 'loss', 'cuts'],
     replicaClass: class NumberOneAgain extends MasterReplica {
+      /** Starts a round, and skips phase 1 even after a promise. */
       protected override drive(): void {
         if (this.isMaster) return this.assumeLeadership();
         super.drive();
@@ -203,6 +212,7 @@ const LAYER_BREAKS = defineBreaks([], {
         return isOurs && this.environment.clock.now() < this.#lastAttemptMs + HOLDER_WINDOW_MS;
       }
 
+      /** Sends a prepare or an accept to all acceptors, and notes an attempt to get a lease. */
       protected override ask(message: Question): void {
         const link = message.type === 'accept' ? message.proposalValue : this.nextLink();
         if (link !== null && 'lease' in link) this.#lastAttemptMs = this.environment.clock.now();
@@ -227,6 +237,7 @@ const LAYER_BREAKS = defineBreaks([], {
         super.stop();
       }
 
+      /** Called when the next instance opens: after `link` or, if null, after a catch-up. */
       protected override advanced(link: Link | null): void {
         super.advanced(link);
         if (link === null || !isLease(link)) return;
@@ -252,6 +263,7 @@ const LAYER_BREAKS = defineBreaks([], {
         this.#isFresh = false;
       }
 
+      /** Starts to honour the lease that the chain names, but only if its age is known. */
       protected override bind(): void {
         if (this.#isFresh) super.bind();
       }
@@ -298,6 +310,7 @@ const LAYER_BREAKS = defineBreaks([], {
     invariants: [11],
     leases: true,
     replicaClass: class JumpKeepsTheLease extends MasterReplica {
+      /** Catches up by adopting another server's chain, but keeps its own lease. */
       protected override jump(instanceNumber: number, chain: ChainState): void {
         const lease = this.isMaster ? this.chain.lease : chain.lease;
         super.jump(instanceNumber, { ...chain, lease });
@@ -308,6 +321,7 @@ const LAYER_BREAKS = defineBreaks([], {
     breaks: 'a server that catches up does not learn which requests have taken effect',
     invariants: [11],
     replicaClass: class CatchUpWithoutRequests extends PlainReplica {
+      /** Catches up by adopting another server's chain, without its deduplication table. */
       protected override jump(instanceNumber: number, chain: ChainState): void {
         super.jump(instanceNumber, { ...chain, requests: [], forgottenUpTo: 0 });
       }
@@ -344,6 +358,7 @@ const LAYER_BREAKS = defineBreaks([], {
     faults: ['bad minority'],
     replicaClass: class RepetitionIsNews extends PlainReplica {
       protected override receivePrepare(from: Uid, message: Prepare): void {
+        // `heard` restarts the timer after which this server would take over.
         this.heard(from);
         super.receivePrepare(from, message);
       }
@@ -363,6 +378,7 @@ const LAYER_BREAKS = defineBreaks([], {
     breaks: 'a server that has found nothing to finish takes over again after every silence',
     invariants: [10],
     replicaClass: class EmptyRounds extends PlainReplica {
+      /** Whether silence in the open instance is a reason to take over. */
       protected override get mayBeUnfinished(): boolean {
         return true;
       }
@@ -388,9 +404,11 @@ const LAYER_BREAKS = defineBreaks([], {
         super.submit(value);
         this.#next = { update: value, id: this.newLinkId() };
         this.#traceUpdate('queued', value);
+        // Start a round if none is in progress.
         this.pursue();
       }
 
+      /** Returns the link to propose next. */
       protected override nextLink(): Link | null {
         return this.#next ?? super.nextLink();
       }
@@ -415,6 +433,7 @@ const LAYER_BREAKS = defineBreaks([], {
     invariants: [9],
     replicaClass: class DuplicatesTakeEffect extends RenamesRequests(PlainReplica) {
       protected override replacementId(): RequestId {
+        // A link id is `UID-RUN-NUMBER`, so every copy of a request gets a new id.
         const [, run = '', number] = this.newLinkId().split('-');
         return `${run.padStart(16, '0')}-1-${number}`;
       }
@@ -475,6 +494,7 @@ const LAYER_BREAKS = defineBreaks([], {
     invariants: [9],
     leases: true,
     replicaClass: class AnybodyAnswers extends MasterReplica {
+      /** Whether this server may tell a client what is chosen. */
       protected override get mayAnswer(): boolean {
         return true;
       }

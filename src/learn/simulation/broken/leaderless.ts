@@ -1,4 +1,10 @@
-/** Broken on purpose: leaderless (EPaxos) servers, each with a known implementation mistake. */
+/**
+ * Broken on purpose: leaderless (EPaxos) servers, each with a known implementation mistake.
+ *
+ * A *break* is a deliberate bug. In each definition, `breaks` describes it, and `invariants` lists
+ * those that it may violate first. The *owner* of an instance is the server that proposed its
+ * command.
+ */
 
 import type { InstanceState, LeaderlessInstance } from '../../../beyond/leaderless/instance.ts';
 import { ConflictIndex } from '../../../beyond/leaderless/interference.ts';
@@ -31,6 +37,7 @@ function withInstances(addBug: (Base: InstanceClass) => InstanceClass): BugMixin
 
 /** A conflict index that forgets a command once it is executed, though others may not know it. */
 class ForgetfulConflictIndex extends ConflictIndex {
+  /** Records that a command was executed, and then drops the record of its instance. */
   override carryOut(...args: Parameters<ConflictIndex['carryOut']>): number {
     const version = super.carryOut(...args);
     this.restore({ number: 0, version });
@@ -54,6 +61,9 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
     breaking: withInstances(
       (Base) =>
         class NamesNothing extends Base {
+          /**
+           * Handles a pre-accept (phase 1), but ignores the dependencies that this server knows.
+           */
           override see(link: EpaxosLink): PreAcceptRecord {
             return super.see(link, []);
           }
@@ -68,6 +78,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
     breaking: withInstances(
       (Base) =>
         class SmallFastQuorum extends Base {
+          /** The number of servers that may be missing from a fast quorum. */
           override get spared(): number {
             return this.servers - this.proposer.quorum;
           }
@@ -81,6 +92,9 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
     breaking: withInstances(
       (Base) =>
         class ProposesWhatItSaw extends Base {
+          /**
+           * Picks the value to propose in a recovery. `seen` is this server's own reply in phase 1.
+           */
           override rescued(noOp: EpaxosLink): EpaxosLink {
             return this.seen?.link ?? noOp;
           }
@@ -123,6 +137,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
     invariants: [9, 13],
     breaking: (Base) =>
       class ForgetsCarriedOut extends Base {
+        /** The conflict index, from which dependencies are computed. */
         protected override readonly places = new ForgetfulConflictIndex();
       },
   },
@@ -132,6 +147,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
     invariants: [1, 2, 9, 13],
     breaking: (Base) =>
       class UnsavedChoice extends Base {
+        /** Returns the part of an instance that is saved to disk. */
         protected override stateOf(instance: LeaderlessInstance): InstanceState {
           return { ...instance.state, chosen: null };
         }
@@ -144,6 +160,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
     breaking: (Base) =>
       class UnsavedAnswers extends Base {
         protected override stateOf(instance: LeaderlessInstance): InstanceState {
+          // `seen` is this server's reply to the pre-accept.
           return { ...instance.state, seen: null };
         }
       },
@@ -165,6 +182,7 @@ export const LEADERLESS_RULES: readonly LeaderlessRule[] = [
     breaking: withInstances(
       (Base) =>
         class BelievesAnyNumber extends Base {
+          /** Validates a message. Null means that it is plausible. */
           override doubtOf(): null {
             return null;
           }

@@ -1,4 +1,9 @@
-/** Broken on purpose: stores that each break one rule of locks. */
+/**
+ * Broken on purpose: stores that each break one rule of locks.
+ *
+ * A *break* is a deliberate bug, and the field `breaks` describes it. Normally a lock expires only
+ * through an `expire` command in the replicated log, which names the grant that it ends (`since`).
+ */
 
 import { KeyValue } from '../../../beyond/store/key-value.ts';
 import {
@@ -23,9 +28,11 @@ function expireCurrentLock(line: string, { locks }: KeyValue): string {
 
 /** Strips the fencing token condition from a `set` command. */
 function withoutToken(line: string): string {
+  // Keep `set KEY VALUE`, where the value may be a quoted string, and drop `if-token …`.
   return line.replace(/^(set \S+ (?:"(?:[^"\\]|\\.)*"|\S+)) if-token .*/, '$1');
 }
 
+/** Omits a piece of a snapshot, `[section, content]`, if it holds a lock. */
 const withoutLocks = (piece: StorePiece) => (isLockPiece(piece[1]) ? null : piece);
 
 /** Returns a store class that rewrites each chosen command with `rewrite` before applying it. */
@@ -55,6 +62,7 @@ export const LOCK_BREAKS = defineBreaks(['store'], {
         return this.#latestMachine;
       }
 
+      /** Applies the expiry locally, instead of proposing it. */
       protected override endLock(expiry: Expiry): void {
         this.#latestMachine?.apply(formatExpireCommand(expiry), this.instanceNumber);
       }

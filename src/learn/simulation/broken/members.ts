@@ -1,4 +1,9 @@
-/** Broken on purpose: servers that each break one rule of membership changes (reconfiguration). */
+/**
+ * Broken on purpose: servers that each break one rule of membership changes (reconfiguration).
+ *
+ * A *break* is a deliberate bug, and the field `breaks` describes it. The *founders* are the
+ * initial members.
+ */
 
 import { digestOf } from '../../../beyond/store/links.ts';
 import type { MembersByVote } from '../../../beyond/store/members-link.ts';
@@ -27,6 +32,7 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     replicaClass: class MembersOfYesterday extends MembersReplica {
       #cachedMembers: MembersByVote | null = null;
 
+      /** The members of the open instance. Here they are cached forever. */
       protected override get membersNow(): MembersByVote {
         this.#cachedMembers ??= super.membersNow;
         return this.#cachedMembers;
@@ -37,6 +43,7 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     breaks: 'servers that should only listen vote, and are counted',
     invariants: [5],
     replicaClass: class EverybodyVotes extends MembersReplica {
+      /** Returns whether a server's promises and acceptances count. */
       protected override counts(): boolean {
         return true;
       }
@@ -62,6 +69,7 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     breaks: 'when a master is removed, the others do not wait for the end of its lease',
     invariants: [8, 9],
     replicaClass: class LeaseEndsWithMember extends MembersMasterReplica {
+      /** The holder of the lease that this server must honour, or null. */
       protected override get binding(): Uid | null {
         const holder = super.binding;
         return holder !== null && this.uids.includes(holder) ? holder : null;
@@ -73,6 +81,7 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     breaks: 'the name of a removed server is given to a new one, with an empty disk',
     invariants: [5, 10],
     replicaClass: class NameGivenTwice extends MembersReplica {
+      /** The current membership. `used` should list every name that was ever a member. */
       protected override get current() {
         const { members, of } = super.current;
         return { members, of, used: Object.keys(members) };
@@ -83,6 +92,7 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     breaks: 'a change is reported as done before a quorum of the new members has it on disk',
     invariants: [9],
     replicaClass: class AnswersTooEarly extends MembersReplica {
+      /** Returns whether a server has saved the change. */
       protected override isPast(): boolean {
         return true;
       }
@@ -92,6 +102,7 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     breaks: 'a change is made without asking whether the new members are running',
     invariants: [10],
     replicaClass: class ChangesWithoutAsking extends MembersReplica {
+      /** Returns why the change could stall the cluster. Null means that it is safe. */
       protected override whyUnsafe(): null {
         return null;
       }
@@ -101,6 +112,7 @@ export const MEMBERS_BREAKS = defineBreaks(['members'], {
     breaks: 'a server refuses a change permanently without reading the chain',
     invariants: [9],
     replicaClass: class RefusesByItself extends MembersReplica {
+      /** Refuses a change permanently, without first checking that this server is up to date. */
       protected override refuseForGood(
         client: ClientAddress,
         { requestId }: ChangeMessage,

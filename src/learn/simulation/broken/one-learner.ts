@@ -1,4 +1,9 @@
-/** Broken on purpose: stores whose master is the only learner, each with one bug in that layer. */
+/**
+ * Broken on purpose: stores whose master is the only learner, each with one bug in that layer.
+ *
+ * A *break* is a deliberate bug, and the field `breaks` describes it. With a single learner, the
+ * master counts the acceptances, and announces only the id of the chosen proposal (`chosen_id`).
+ */
 import type { Link } from '../../../chain.ts';
 import type { Accept, Question } from '../../../messages.ts';
 import { SmallMasterStoreReplica } from '../replicas.ts';
@@ -11,6 +16,7 @@ export const LEARNER_BREAKS = defineBreaks(['leases', 'store'], {
     invariants: [2],
     faults: ['loss', 'cuts', 'lateness'],
     replicaClass: class AnyId extends SmallMasterStoreReplica {
+      /** Should return the accepted value only if its id is the announced one. */
       protected override acceptedUnder(): Link | null {
         return this.acceptorState.acceptedValue;
       }
@@ -25,11 +31,13 @@ export const LEARNER_BREAKS = defineBreaks(['leases', 'store'], {
     replicaClass: class ReportsUncounted extends SmallMasterStoreReplica {
       #lastAccept: Accept | null = null;
 
+      /** Sends a prepare or an accept to all acceptors. */
       protected override ask(message: Question): void {
         if (message.type === 'accept') this.#lastAccept = message;
         super.ask(message);
       }
 
+      /** Called when the next instance opens, whichever proposal was chosen. */
       protected override advanced(link: Link | null): void {
         super.advanced(link);
         if (this.#lastAccept?.instanceNumber !== this.instanceNumber - 1) return;

@@ -2,6 +2,8 @@
  * Broken on purpose: small roles that each break one rule of Paxos, with the invariant that is
  * violated as a result. They show that the checkers detect bugs. They are also exercises: guess the
  * failing schedule before the explorer or the simulator prints it.
+ *
+ * Such a deliberate bug is called a *break*. The roles are proposer, acceptor and learner.
  */
 import type { Link } from '../../../chain.ts';
 import {

@@ -1,4 +1,9 @@
-/** Broken on purpose: servers that do not check storage ids. */
+/**
+ * Broken on purpose: servers that do not check storage ids.
+ *
+ * A *break* is a deliberate bug, and the field `breaks` describes it. A *storage id* is a random id
+ * of a server's disk, by which its peers notice that it has started with an empty one.
+ */
 import { defineBreaks } from './layers.ts';
 
 export const STORAGE_ID_BREAKS = defineBreaks([], {

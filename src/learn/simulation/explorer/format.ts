@@ -1,4 +1,9 @@
-/** Formats the steps of an exploration, with proposal ids as in terminal output: `2.A`. */
+/**
+ * Formats the steps of an exploration, with proposal ids as in terminal output: `2.A`.
+ *
+ * An *exploration* is a run of the model checker in `explorer.ts`. Its values have names like `A1`:
+ * the first value that server A proposes.
+ */
 import type { Link } from '../../../chain.ts';
 import type { AcceptedMessage, AcceptorState, ProposalId } from '../../../composable-paxos.ts';
 import type { InstanceMessage } from '../../../messages.ts';

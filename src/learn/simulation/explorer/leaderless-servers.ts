@@ -1,8 +1,9 @@
 /**
  * The per-server transitions for the model checker in `leaderless.ts`.
  *
- * A turn depends only on the server's state and the input, so it is computed once and cached. To
- * compute it, a new replica replays the shortest known path to that state and then gets the input.
+ * A *turn*, the handling of one input by one server, depends only on its state and that input, so
+ * it is computed once and cached. To compute it, a new replica replays the shortest known path to
+ * that state and then gets the input.
  */
 
 import { type InstancePages, LeaderlessInstance } from '../../../beyond/leaderless/instance.ts';
@@ -32,9 +33,12 @@ interface Turn {
 
 /** The result of a turn: the next state, the messages sent, and what was chosen and executed. */
 export interface Effect {
+  /** The interned number of the next state. */
   readonly state: number;
+  /** The interned numbers of the messages sent. */
   readonly sent: readonly number[];
   readonly saves: number;
+  /** One line for each instance that was chosen or executed in this turn. */
   readonly facts: readonly string[];
 }
 
@@ -67,6 +71,7 @@ export class ExploredReplica extends Leaderless {
     return `${this.uid}-00000000-1`;
   }
 
+  /** The state that is saved to disk. */
   protected override get kept(): unknown {
     return { instances: this.states };
   }
@@ -79,10 +84,15 @@ export class ExploredReplica extends Leaderless {
     return ExploredInstance;
   }
 
-  protected override closed(instanceNumber: number, { placed, after }: EpaxosLink): void {
-    this.facts.push(`#${instanceNumber} chosen ${JSON.stringify([placed, after])}`);
+  /** Called when an instance is committed. */
+  protected override closed(
+    instanceNumber: number,
+    { placed: command, after: dependencies }: EpaxosLink,
+  ): void {
+    this.facts.push(`#${instanceNumber} chosen ${JSON.stringify([command, dependencies])}`);
   }
 
+  /** Called to execute a command. */
   protected override carryOut(instanceNumber: number, _: Command, version: number): void {
     this.facts.push(`#${instanceNumber} version ${version}`);
   }
@@ -146,6 +156,7 @@ export class PairCache<T> {
 interface StateRecord {
   readonly uid: Uid;
   readonly turns: readonly Turn[];
+  /** The number of commands that it has executed. */
   readonly carriedOut: number;
 }
 
@@ -187,6 +198,7 @@ export class LeaderlessServers {
     return this.#inputs.all[this.#inputs.numberOf(JSON.stringify(input), () => input)] as Input;
   }
 
+  /** Returns the index of the server that a message is sent to. */
   addresseeOf(message: number): number {
     return this.#receivers[message] ?? 0;
   }

@@ -46,15 +46,18 @@ export interface LeaderlessExploration {
 
 /** What any server has chosen or executed so far, and the violation in it, if any. */
 interface Facts {
+  /** Maps a subject, such as `#1 chosen` or `#1 version`, to its value. */
   readonly all: ReadonlyMap<string, string>;
   readonly why: string | null;
 }
 
 /** A global state. */
 interface Node {
+  /** The interned number of each server's state. */
   readonly servers: readonly number[];
   /** For each server, the interned number of the set of messages ever sent to it. */
   readonly inboxes: readonly number[];
+  /** The interned number of its `Facts`. */
   readonly facts: number;
   /** One bit for each server that has proposed its command. */
   readonly proposedMask: number;
@@ -110,7 +113,11 @@ class Exploration {
   }
 
   explore(): LeaderlessExploration {
-    const { mortal: crashableUids = [], recovered, maxStates = MAX_STATES } = this.#world;
+    const {
+      mortal: crashableUids = [],
+      recovered: allowedRecovery,
+      maxStates = MAX_STATES,
+    } = this.#world;
     const { uids } = this.#servers;
     const first: Node = {
       servers: uids.map((uid) => this.#servers.fresh(uid)),
@@ -118,13 +125,14 @@ class Exploration {
       facts: this.#internFacts(new Map()),
       proposedMask: 0,
       crashes: Math.min(1, crashableUids.length),
-      recoveries: recovered === undefined ? 0 : 1,
+      recoveries: allowedRecovery === undefined ? 0 : 1,
     };
     const search = new BreadthFirstSearch(first, keyOf, maxStates);
     let executedCount = 0;
     for (const node of search) {
       const { all, why } = this.#facts.all[node.facts] as Facts;
       if (why !== null) {
+        // Reconstruct the shortest path to this state.
         const steps = search.way((from) => this.#stepsFrom(from)).map(describeStep);
         const { states } = search.progress;
         return {
@@ -134,6 +142,7 @@ class Exploration {
           violation: { why, steps },
         };
       }
+      // Each command yields two facts: it is chosen, and it is executed.
       if (all.size > 0 && all.size === 2 * countBits(node.proposedMask)) executedCount += 1;
       for (const { to } of this.#stepsFrom(node)) search.add(to);
     }
@@ -144,6 +153,7 @@ class Exploration {
   *#stepsFrom(node: Node): Generator<Step> {
     for (const index of node.servers.keys()) {
       const uid = this.#servers.uids[index] as Uid;
+      // `mortal` lists the servers that may crash.
       const mayCrash = node.crashes > 0 && this.#world.mortal?.includes(uid) === true;
       const state = node.servers[index] ?? 0;
       const inbox = node.inboxes[index] ?? 0;
@@ -197,21 +207,28 @@ class Exploration {
    * Yields the inputs other than messages that are possible at a server, and the budget each uses.
    */
   *#localInputs(node: Node, index: number): Generator<readonly [Input, BudgetChange]> {
-    const { keys, recovered, mortal: crashableUids = [], late } = this.#world;
+    const {
+      keys,
+      recovered: allowedRecovery,
+      mortal: crashableUids = [],
+      late: lateProposer,
+    } = this.#world;
     const uid = this.#servers.uids[index] as Uid;
     const key = keys[index] ?? null;
     const bit = 1 << index;
     const hasProposed = (node.proposedMask & bit) !== 0;
     const otherCommandCount = keys.filter((candidate) => candidate !== null).length - 1;
     const mayPropose =
-      uid !== late || this.#servers.carriedOutIn(node.servers[index] ?? 0) === otherCommandCount;
+      uid !== lateProposer ||
+      this.#servers.carriedOutIn(node.servers[index] ?? 0) === otherCommandCount;
     if (key !== null && !hasProposed && mayPropose) {
       yield [{ do: 'begin', key }, { proposedMask: node.proposedMask | bit }];
     }
+    // `hurry` makes the owner fall back to the slow path.
     if (hasProposed) yield [{ do: 'hurry', instanceNumber: index + 1 }, {}];
     if (node.crashes > 0 && crashableUids.includes(uid)) yield [{ do: 'crash' }, { crashes: 0 }];
-    if (node.recoveries === 0 || !recovered?.by.includes(uid)) return;
-    for (const instanceNumber of recovered.instances) {
+    if (node.recoveries === 0 || !allowedRecovery?.by.includes(uid)) return;
+    for (const instanceNumber of allowedRecovery.instances) {
       if ((node.proposedMask & (1 << (instanceNumber - 1))) === 0) continue;
       yield [{ do: 'recover', instanceNumber }, { recoveries: 0 }];
     }
@@ -244,6 +261,7 @@ class Exploration {
     if (why !== null) return factsId;
     const merged = new Map(all);
     for (const fact of facts) {
+      // A fact is `#1 chosen VALUE` or `#1 version NUMBER`.
       const [, subject = '', value = ''] = /^(#\d+ \w+) (.*)$/.exec(fact) ?? [];
       const before = merged.get(subject) ?? value;
       if (before !== value) {
@@ -271,7 +289,9 @@ function countBits(mask: number): number {
 }
 
 interface Chosen {
+  /** The command, or null for a no-op. */
   readonly placed: { readonly update: string } | null;
+  /** The instances that it depends on. */
   readonly after: readonly number[];
 }
 

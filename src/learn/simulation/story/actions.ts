@@ -1,6 +1,9 @@
 /**
  * The implementation of story commands: a simulated world with manual message delivery, and a
  * method for each command. `grammar.ts` defines their syntax.
+ *
+ * A *story* is a text script that drives a simulated cluster step by step. A *turn* is the handling
+ * of one datagram or timer by one server.
  */
 
 import type { Kind } from '../../../beyond/kinds.ts';
@@ -172,6 +175,7 @@ export class StoryActions {
       faults: [],
     });
     const leaderless = kind.includes('without a leader');
+    // Server names are a capital letter and optional digits, as in `with members A B2`.
     this.#founders = / with members((?: [A-Z]\d*)+)/.exec(kind)?.[1]?.trim().split(' ') ?? null;
     this.#kind = {
       leaderless,
@@ -180,6 +184,7 @@ export class StoryActions {
       members: this.hasMembers,
       journal: kind.includes('with journals'),
     };
+    // `with leases for B` names the preferred master.
     this.#preferred = / for ([A-Z]\d*)/.exec(kind)?.[1] ?? null;
     const write = (text: string, stamp: Stamp) => this.#output.push({ text, stamp });
     const console = new ConsoleLines({ uids: cluster, verbose: false, paint: plainPaint, write });
@@ -193,6 +198,7 @@ export class StoryActions {
       seed: seed === '' ? 'story' : seed,
       clockRates,
       overstayers: mayOutlastLease,
+      // Datagrams stay in flight until a command delivers or drops them.
       byHand: true,
       hasJournals: this.#kind.journal === true,
       trace: (event) => {
@@ -400,6 +406,7 @@ export class StoryActions {
     );
   }
 
+  /** Makes every save of a server take `saveMs`. */
   slowDown(uid: Uid, saveMs: number): void {
     if (saveMs > MAX_WAIT_MS) throw new Error('a save takes an hour at most, 3600000 milliseconds');
     this.at(uid).saveMs = saveMs;
@@ -449,6 +456,7 @@ export class StoryActions {
     this.#activeWorld.runUntil(this.#activeWorld.nowMs);
   }
 
+  /** Prints a description of a server's disk. */
   showDisk(uid: Uid): void {
     this.#note(`${uid} has ${this.at(uid).disk.words}`);
   }
@@ -513,6 +521,7 @@ function parseCrashPoint(pointName: string): CrashPoint {
  * `A->B accept 2nd`. Returns a function that finds the indexes of the matching datagrams in a list.
  */
 function parseSelector(selector: string): (datagrams: readonly Datagram[]) => ReadonlySet<number> {
+  // The groups are the senders, the receivers, the message type, and the ordinal's number.
   const pattern =
     /^(?:all|(?:([A-Z\d]*)->([A-Z\d]*))?(?:^| |$)([a-z_]*))(?: ([1-9][0-9]*)[a-z]{2})?$/;
   const match = pattern.exec(selector);

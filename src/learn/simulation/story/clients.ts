@@ -1,6 +1,7 @@
 /**
- * The clients of a story. Their operations form a history, which is checked after every answer for
- * linearizability as a single register. Compare `clients.ts`, whose clients run automatically.
+ * The clients of a story (a scripted simulation run). Their operations form a history, which is
+ * checked after every answer for linearizability as a single register. Compare `clients.ts`, whose
+ * clients run automatically.
  *
  * No time passes between the commands of a story, so each event gets a tiny time offset that
  * preserves their order.

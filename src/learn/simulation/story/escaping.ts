@@ -1,11 +1,17 @@
 /**
- * Escaping for stories, so that they can be printed, copied and parsed again whatever their values
- * contain. In a value, `\u202e` and `\x00` stand for the characters with these codes, as terminal
- * output shows them (compare `printable`), and `\\` is a backslash. Any other backslash is literal.
+ * Escaping for stories (scripts of simulation runs), so that they can be printed, copied and parsed
+ * again whatever their values contain. In a value, `\u202e` and `\x00` stand for the characters
+ * with these codes, as terminal output shows them (compare `printable`), and `\\` is a backslash.
+ * Any other backslash is literal.
  */
 import { printable } from '../../../trace/printable.ts';
 
+/** Matches `\\`, `\xNN`, `\uNNNN` or `\u{N…}`, and captures the hexadecimal digits. */
 const ESCAPES = /\\(?:\\|x([0-9a-f]{2})|u([0-9a-f]{4})|u\{([0-9a-f]{1,5}|10[0-9a-f]{4})\})/g;
+/**
+ * Matches an escaped backslash, or else an optional backslash and an unprintable character: a
+ * control, format, surrogate or line separator character.
+ */
 const UNPRINTABLE = /(\\\\)|(\\?)([\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}])/gu;
 
 /** Escapes the characters in a story line that a terminal could interpret as controls. */
@@ -27,6 +33,7 @@ export function escapeStoryComment(line: string): string {
 /** Escapes a value for use in a command. `unescapeStoryValue` is its exact inverse. */
 export function escapeStoryValue(value: string): string {
   // Plain spaces at the end of a line would be lost.
+  // Escape backslashes, and then leading and trailing whitespace.
   const text = value
     .replaceAll('\\', '\\\\')
     .replace(/^\s+|(?<!\s)\s+$/gu, (spaces) =>

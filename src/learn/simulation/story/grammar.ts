@@ -1,6 +1,9 @@
 /**
  * The grammar of stories: one row for each command, with its usage, help text, pattern, action and
  * completions.
+ *
+ * A *story* is a text script that drives a simulated cluster. In the patterns, `[A-Z]\d*` is a
+ * server, such as `A` or `B2`, and `c[0-9]` is a client.
  */
 import type { MembersChange } from '../../../beyond/store/messages.ts';
 import { type Machine, placeholderAddresses } from '../machine.ts';
@@ -23,9 +26,12 @@ export interface Command {
   readonly act: (story: StoryActions, a: string, b: string, c: string) => void;
   /**
    * Completion templates for a prompt. Words in capitals are placeholders: `UP`, `DOWN`, `NEW`,
-   * `PAUSED` and `ASLEEP` are servers in that state, and `ANY` is any server. `…` is free text.
+   * `PAUSED` and `ASLEEP` are servers in that state, and `ANY` is any server. `FLIGHT` and `KEPT`
+   * are datagrams in flight or put aside, `LINK` is a connection, and `CUT` is one that is cut. `…`
+   * is free text.
    */
   readonly offers: readonly string[];
+  /** The feature without which the command is not offered. */
   readonly needs?: Trait;
 }
 
@@ -362,7 +368,10 @@ export const GRAMMAR: readonly Command[] = [
   ...INSPECTION_COMMANDS,
 ];
 
-/** Parses a membership change: `remove B, vote D, join E, follow F`. `level or not` forces it. */
+/**
+ * Parses a membership change: `remove B, vote D, join E, follow F`. The part `level or not` forces
+ * it, even if a new voter has not caught up.
+ */
 export function parseMembersChange(text: string): MembersChange {
   const parts = text.split(', ');
   const uidsOf = (verb: string) =>

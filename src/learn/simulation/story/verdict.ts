@@ -1,6 +1,8 @@
 /**
  * The verdict on a run of a story. A transcript has hundreds of lines, so the verdict repeats what
  * went wrong: the violated invariants, or else the output that differs from what the story records.
+ *
+ * A *story* is a script of simulator commands (*steps*), each followed by its recorded output.
  */
 import { shorten } from '../../../trace/printable.ts';
 import { formatViolationHeadline } from '../../checker/violation.ts';
