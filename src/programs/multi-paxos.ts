@@ -18,6 +18,7 @@ const PROJECT = join(import.meta.dirname, '..', '..');
 function listPrograms(): ReadonlyMap<string, string> {
   const { scripts } = JSON.parse(readFileSync(join(PROJECT, 'package.json'), 'utf8'));
   const files = Object.entries<string>(scripts).map(([name, script]) => {
+    // Only scripts that run a single file outside `test/` are programs.
     const [, file = ''] = /^node --import tsx ((?!test\/)\S+\.ts)$/.exec(script) ?? [];
     return [name, file] as const;
   });

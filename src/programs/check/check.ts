@@ -67,6 +67,8 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
     traced,
     resumed,
     events,
+    // The first event whose cause is missing because a trace was cut off. It is found while
+    // reading.
     get cutAt() {
       return traces.cutAt;
     },
@@ -77,6 +79,7 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
     const advice = 'start the servers with --trace FILE, and name these files';
     throw new Failure(`nothing was checked: there is no event in ${paths.join(', ')}; ${advice}`);
   }
+  // `silent` lists the empty trace files.
   for (const path of traces.silent) print(`note: there is no event in ${path}`);
   const missing = traces.uids.filter((uid) => !traces.traced.includes(uid));
   if (missing.length > 0) {
@@ -86,10 +89,12 @@ function checkTraceFiles(paths: readonly string[], isHealed: boolean): boolean {
   }
   const { violation } = result;
   if (violation !== null) {
+    // `placeOf` returns an event's file and line.
     const lines = describeViolation(violation, (event) => traces.placeOf(event));
     for (const line of lines) print(line);
     return false;
   }
+  // Invariant 10 is liveness. It needs complete traces of a run whose faults have ended.
   const isLivenessChecked = isHealed && traces.cutAt === null;
   const verdict = isLivenessChecked ? 'all invariants hold' : 'all invariants but 10 hold';
   print(`${result.events} events of ${traced.join(', ')}: ${verdict}`);

@@ -1,5 +1,7 @@
 /**
  * Checks that a client history of a register or a store is linearizable, and formats the result.
+ *
+ * A *history* lists the operations of clients, each with its result and its start and end time.
  */
 
 import { findHistoryContradiction, type History } from '../../learn/checker/history.ts';

@@ -11,6 +11,7 @@ export interface RecordedRun {
   /** The initial server states of traces that start in the middle of the run. */
   readonly resumed: readonly ServerState[];
   readonly uids: readonly Uid[];
+  /** The servers among `uids` whose events are present. */
   readonly traced: readonly Uid[];
   readonly events: Iterable<TraceEvent>;
   /**
@@ -23,6 +24,7 @@ export interface RecordedRun {
 export interface TraceCheckResult {
   /** The first violation, or null. Later events are read and counted, but not checked. */
   readonly violation: Violation | null;
+  /** The number of events read. */
   readonly events: number;
   /** Notes about behaviour that is unexpected but violates no invariant. */
   readonly remarks: readonly string[];

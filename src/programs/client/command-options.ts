@@ -7,6 +7,7 @@ import { UsageError } from '../../shell/runtime/failure.ts';
 import type { LockedTask } from './hold.ts';
 import type { KeyWatch } from './on-change.ts';
 
+/** The raw values of `--hold NAME`, `--for MS`, `--on-change KEY` and `--wait`. */
 export interface CommandFlags {
   readonly hold?: string;
   readonly for?: string;
@@ -21,6 +22,7 @@ export type CommandTask =
 const DEFAULT_LOCK_MS = 30_000;
 /** A shorter lock would leave no time to renew it. */
 const MIN_LOCK_MS = 1_000;
+/** Matches `--hold` and `--on-change`, alone or followed by `=VALUE`. */
 const COMMAND_FLAG = /^--(?:hold|on-change)(?:=|$)/;
 const HOLD_NEEDS_COMMAND = '--hold needs a command after --, as in --hold job -- ./backup.sh';
 

@@ -21,8 +21,8 @@ const NO_VALUE_FLAGS =
 const isServer = (word: string) => UID.test(normalizeUid(word));
 
 /**
- * Corrects a value that lacks its quotes, or that starts with a dash. `suggestedOperands` is
- * `typedArgs` with its flags respelled. Returns null if the value is not the problem.
+ * Corrects a value that lacks its quotes, or that starts with a dash. `respelledArgs` is
+ * `typedArgs` with its misspelled flags corrected. Returns null if the value is not the problem.
  */
 export function correctValue(
   command: Command,
@@ -39,6 +39,7 @@ export function correctValue(
   if (hasServer) serverArgs = operands.slice(0, 1);
   else if (!classified.options.includes('--any')) serverArgs = ['--any'];
   const words = operands.slice(hasServer ? 1 : 0);
+  // `A -5`: the only unknown option may be the value.
   if (unknown.length === 1 && words.length === 0 && hasServer) {
     if (classified.options.some((flag) => NO_VALUE_FLAGS.includes(flag) || flag === '--read'))
       return null;
@@ -47,12 +48,14 @@ export function correctValue(
   }
   const [first = '', ...others] = words;
   if (unknown.length > 0 || operands.length <= 2 || isFlag(first)) return null;
+  // `A -- -5 --wait`: a flag was put after the `--`.
   if (first.startsWith('-') && isFlag(others[0] ?? '')) {
     const why = 'too many arguments: flags go before --, and only the value after it';
     return { why, args: [...serverArgs, ...classified.options, ...others, '--', first] };
   }
   if (others.some(isFlag) || classified.options.some((flag) => NO_VALUE_FLAGS.includes(flag)))
     return null;
+  // `A two words`: the quotes are missing.
   const value = words.join(' ');
   const args = value.startsWith('-')
     ? [...serverArgs, ...classified.options, '--', value]
@@ -86,6 +89,10 @@ export function parseServerOperand(
   }
 }
 
+/**
+ * Guesses the intended operands if the server is missing or comes second, or a flag lacks its
+ * dashes.
+ */
 function guessOperands(command: Command, server: Uid, first: string, second?: string): string[] {
   const flag = findOption(command, `--${first}`)?.long ?? '';
   if (flag === '--help') return [flag];

@@ -1,4 +1,8 @@
-/** Formats the servers' replies for the client's output, as text or as JSON. */
+/**
+ * Formats the servers' replies for the client's output, as text or as JSON.
+ *
+ * The server's log consists of *links*, each chosen in one numbered *instance* of Paxos.
+ */
 
 import { formatUsage } from '../../beyond/store/memory.ts';
 import type {
@@ -50,12 +54,17 @@ function formatChosen(server: Uid, { instanceNumber }: ChosenReply): string {
   return `chosen in instance ${instanceNumber}, answered by ${server}`;
 }
 
+/**
+ * Formats the result of a command to a store. A leaderless store reports a version, not an
+ * instance.
+ */
 function formatAnswered(server: Uid, reply: AnsweredReply): string {
   const { answer, instanceNumber, isVersion = false } = reply;
   const position = isVersion ? `version ${instanceNumber}` : `chosen in instance ${instanceNumber}`;
   return `${quote(answer)}, ${position}, answered by ${server}`;
 }
 
+/** Formats the result of a query to a store. `found` is null if the key does not exist. */
 function formatFound(server: Uid, { found, isCurrent, instanceNumber }: FoundReply): string {
   const result = found === null ? 'there is nothing' : quote(found);
   if (isCurrent) return `${result}, answered by ${server}`;
@@ -147,6 +156,7 @@ function formatRejoin({ votesFrom, isStuck }: NonNullable<StatusReply['rejoin']>
 
 /** Returns the status rows for a store's log, state and memory. */
 function formatLogRows(log: LogReport, instanceNumber: number): [string, string][] {
+  // `firstKept` is the oldest instance in the log. `hasOneOrder` is false for leaderless servers.
   const { firstKept, snapshotAt, digest, size, hasOneOrder = true } = log;
   const state: [string, string][] = [['state', `${size}, digest ${digest}`]];
   if (log.usedBytes !== undefined && log.allowedBytes !== undefined) {
@@ -198,6 +208,7 @@ export function formatStatusJson([server, report]: ServerStatus): string {
 }
 
 export function toAsciiJson(content: object): string {
+  // Escape everything outside printable ASCII.
   return JSON.stringify(content).replaceAll(/[^ -~]/g, (unit) => {
     return `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
   });
@@ -242,6 +253,7 @@ function formatMasterBriefly(
   return tenure == null ? masterName : `${masterName} ${formatDuration(tenure.forMs)}`;
 }
 
+/** Formats the time since the server last heard from each peer. */
 function formatLastContact({ heardMs }: StatusReply, suffix: string): string {
   return Object.entries(heardMs)
     .map(([uid, ms]) => `${uid} ${ms === null ? 'never' : `${formatDuration(ms)}${suffix}`}`)

@@ -46,7 +46,9 @@ function buildExecLine(environment: NodeJS.ProcessEnv): string {
   const nonShellVariables = Object.entries(environment).filter(
     ([name]) => !/^[A-Za-z_]\w*$/.test(name),
   );
+  // Single-quote each `NAME=VALUE` for the shell.
   const settings = nonShellVariables.map((pair) => ` '${pair.join('=').replaceAll("'", "'\\''")}'`);
+  // `"$@"` is the command, and `3<&-` closes the start pipe.
   return `exec ${nonShellVariables.length > 0 ? `env --${settings.join('')} ` : ''}"$@" 3<&-`;
 }
 

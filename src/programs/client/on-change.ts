@@ -2,9 +2,10 @@
  * `--on-change KEY [-- COMMAND]`: prints the value of a key, or runs a command with it, once at the
  * start and then after each change.
  *
- * The client polls with reads that add no link: quorum reads, or reads from the master if there is
- * one. Neither is stale, so it never goes back to an older value. If the key changes several times
- * between two polls, or while the command runs, only the latest value is reported.
+ * The client polls with reads that add no entry to the replicated log: quorum reads, or reads from
+ * the master if there is one. Neither is stale, so it never goes back to an older value. If the key
+ * changes several times between two polls, or while the command runs, only the latest value is
+ * reported.
  */
 import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -32,6 +33,7 @@ export async function watchKey(
   show: (keyState: KeyState) => void,
   signal: AbortSignal,
 ): Promise<void> {
+  // The `entry` query returns the key's version and value.
   const query = `entry ${quoteWord(key)}`;
   let request: SessionRequest = { type: 'quorum_query', query };
   let latest: string | null | undefined;
@@ -41,6 +43,7 @@ export async function watchKey(
     const result = await Promise.race([sendRequest(request, REQUEST_TIMEOUT_MS), abortion]);
     if (result === null) return;
     if (result.outcome === 'refused') {
+      // A cluster with a master refuses quorum reads, so fall back once. `lastWord` is the reason.
       if (request.type === 'query') throw new Failure(`refused permanently: ${result.lastWord}`);
       request = { type: 'query', query, isLocal: false };
       continue;

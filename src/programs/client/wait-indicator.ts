@@ -33,6 +33,7 @@ export class WaitIndicator {
     this.clear();
     this.#isShown = true;
     this.#output.write(
+      // `reach` is the preliminary request for the current instance number.
       type === 'reach' ? 'asking for the latest instance …' : `waiting for ${to} …`,
     );
   }

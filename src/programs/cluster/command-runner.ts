@@ -46,6 +46,7 @@ export class ClusterCommandRunner {
     this.#writeLine = writeLine;
   }
 
+  /** Opens a client socket to the cluster, and returns a runner that uses it. */
   static async join(
     cluster: LocalCluster,
     writeLine: (line: string) => void,
@@ -75,6 +76,7 @@ export class ClusterCommandRunner {
 
   async #execute(command: ClusterCommand): Promise<void> {
     switch (command.kind) {
+      // Fire and forget.
       case 'fire':
         return this.#sendWithoutWaiting(command.server, command.value);
       case 'set':
@@ -86,6 +88,7 @@ export class ClusterCommandRunner {
       case 'cut':
         this.#cluster.cut(command.directions);
         return this.#print('cut; "heal" restores the connection');
+      // The command `heal`.
       case 'mend':
         this.#cluster.mend(command.directions);
         if (command.directions !== undefined) return this.#print('these connections are restored');
@@ -140,6 +143,7 @@ export class ClusterCommandRunner {
 
   async #set(server: Uid, value: string): Promise<void> {
     const request = { type: 'request', value } as const;
+    // `mayMove` lets the client fail over to other servers.
     const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
     this.#print(
       `${value}: ${await this.#requestAndFormat(request, options, formatUnknownOutcome(value))}`,
@@ -174,6 +178,7 @@ export class ClusterCommandRunner {
     const result = await this.#sendRequest(request, options);
     if (result.outcome === 'answered') return formatClientReply(result.server, result.reply);
     if (result.outcome === 'not asked') return 'no server has answered: the request was not sent';
+    // `lastWord` is the latest error from a server, or says that none has answered.
     if (result.outcome === 'refused') return `refused: ${result.lastWord}`;
     return `after ${options.timeoutMs} ms ${timeoutText} (${result.lastWord})`;
   }

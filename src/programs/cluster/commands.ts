@@ -1,6 +1,7 @@
 /**
  * Parses and completes the commands of the cluster prompt, from a table with one row per command.
- * Commands for server and network faults accept the same syntax as in stories.
+ * Commands for server and network faults accept the same syntax as in stories (the simulator's
+ * scripts).
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { normalizeUid } from '../../shell/config/cluster.ts';
@@ -114,6 +115,7 @@ export const COMMANDS = COMMAND_SPECS.flatMap(({ help }) => help);
 
 /** Parses a line. Returns an error message if it is invalid. */
 export function parseClusterCommand(line: string, uids: readonly Uid[]): ClusterCommand | string {
+  // Split off the first word.
   const [, word = '', args = ''] = /^(\S+)\s*(.*)$/su.exec(line.trim()) ?? [];
   const spec = findSpec(word.toLowerCase());
   if (spec !== undefined) return spec.parse(args, uids);
@@ -218,6 +220,7 @@ function parseDirections(
   args: string,
   uids: readonly Uid[],
 ): ClusterCommand | string {
+  // Matches `A`, `A->BC` or `A|BC`. A single group is cut off from all other servers.
   const [, left = '', operator = '|', right = remainingServers(left, uids)] =
     /^([A-Z][A-Z0-9]*)(?:(\||->)([A-Z][A-Z0-9]*))?$/.exec(
       normalizeUid(args).replaceAll(/\s/g, ''),

@@ -55,6 +55,7 @@ export async function runClusterProgram(
     .option('--no-color', 'no colours')
     .option('-v, --verbose', 'the servers show all events')
     .addHelpText('after', HELP + examples);
+  // Suggests `--servers 5` if the user typed only `5`.
   const correct = (respelledArgs: readonly string[]) => {
     const { operands, options, unknown } = classifyArguments(command, respelledArgs);
     if (!/^[1-9]$/.test(operands.join(' ')) || unknown.length > 0) return null;
@@ -83,6 +84,7 @@ async function runCluster(
   options: Parameters<typeof LocalCluster.prepare>[0],
   listenOptions: ListenOptions,
 ): Promise<void> {
+  // The standard file descriptors that are terminals.
   const terminals = [0, 1, 2].filter(isatty);
   makeNonBlocking(process.stdout, process.stderr);
   const prompt = createPrompt(options.uids);
@@ -101,6 +103,7 @@ async function runCluster(
       writeLine(printable(`the diagram has ended: ${describeError(error)}`));
     });
     const runner = await ClusterCommandRunner.join(cluster, writeLine);
+    // Execute commands until the user quits, and then close the runner's socket.
     await prompt.run((line) => runner.obey(line, shutdown), shutdown.signal);
     runner.leave();
     diagram.close();

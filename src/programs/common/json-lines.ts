@@ -152,7 +152,7 @@ export class JsonLinesReader {
     }
   }
 
-  /** Returns the unconsumed text before `end`, without the parts that `passedOver` matches. */
+  /** Returns the unconsumed text before `end`, without the parts that the format ignores. */
   #textUpTo(end: number): string {
     const text = this.#bytes.toString('utf8', this.#consumed, end);
     return text.replace(this.#format.passedOver ?? '', '');

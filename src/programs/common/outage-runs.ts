@@ -1,4 +1,9 @@
-/** `npm run simulate -- --outage`: one outage run for each seed, and how long recovery took. */
+/**
+ * `npm run simulate -- --outage`: one outage run for each seed, and how long recovery took.
+ *
+ * An *outage run* simulates a cluster that loses its quorum for some seconds while requests keep
+ * arriving.
+ */
 import { performance } from 'node:perf_hooks';
 import { describeKind, type Kind } from '../../beyond/kinds.ts';
 import { flagsForKind } from '../../beyond/shell/kind-flags.ts';
@@ -11,6 +16,7 @@ export interface OutageOptions {
   /** Real seconds after which no further seed is begun. */
   readonly forSeconds: number;
   readonly servers: number;
+  /** The kind of cluster. */
   readonly variant: Kind;
 }
 

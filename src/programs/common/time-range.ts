@@ -15,8 +15,10 @@ export function extractTimeRange(stream: TraceStream, fromMs: number, toMs: numb
   for (const event of stream.events()) {
     startMs ??= event.at;
     if (event.at > startMs + toMs + MARGIN_MS) break;
+    // From this event on, a trace is incomplete, so stop checking the invariants.
     if (event === stream.cutAt) range.isJudged = false;
     range.observe(event);
+    // Before the range: drop the buffered events, and keep only the state that they led to.
     if (event.at < startMs + fromMs - MARGIN_MS) range.letGo(range.events.length);
   }
   return range;

@@ -1,4 +1,7 @@
-/** Reads one file written by `--trace FILE`: one event per line, possibly with torn lines. */
+/**
+ * Reads one file written by `--trace FILE`: one event per line, possibly with torn (partly written)
+ * lines.
+ */
 import { existsSync, type Stats, statSync } from 'node:fs';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import { EventReader } from '../../beyond/trace/format.ts';
@@ -188,6 +191,7 @@ function listTraceFiles(path: string): string[] {
   if (!existsSync(rotatedPath)) return [path];
   for (const { value } of new JsonLinesReader(TRACE, path).all()) {
     if (!isRecord(value)) break;
+    // The file continues an earlier one if it begins mid-run, or with a restart from saved state.
     if (value['event'] === 'resume' || value['restored'] === true) return [rotatedPath, path];
     if (value['event'] === 'start') break;
   }

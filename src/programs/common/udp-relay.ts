@@ -26,7 +26,7 @@ export const NO_NETWORK_FAULTS: NetworkFaults = {
 };
 
 export class UdpRelay {
-  /** The faults that are applied to every datagram. */
+  /** The current network conditions: the loss, duplication and delay for every datagram. */
   weather: NetworkFaults = NO_NETWORK_FAULTS;
   /** How many datagrams did not get through. */
   lost = 0;

@@ -8,6 +8,7 @@ import { defaultWindow, describeRowRange, renderSvg } from '../../learn/diagram/
 import { UsageError } from '../../shell/runtime/failure.ts';
 import { checkOutput, type OutputKind, writeOutput } from './write-output.ts';
 
+/** `sign` is the signature by which an earlier diagram is recognised as safe to overwrite. */
 const DIAGRAM: OutputKind = { name: 'the diagram', sign: '<title>Space-time diagram of ' };
 
 /** Throws a `Failure` if the extension is wrong, or the path holds a file of another kind. */

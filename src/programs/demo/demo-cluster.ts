@@ -146,10 +146,12 @@ export class DemoCluster {
       stdio: ['ignore', 'pipe', 'inherit'],
       env: { ...process.env, ...colourEnvironment() },
     });
+    // Merge the child's output into the demo's.
     void demoOutput.follow(child.stdout);
     this.#processes.set(child, once(child, 'close'));
     child.once('close', () => {
       this.#processes.delete(child);
+      // Wake `waitFor`, so that it notices the exit.
       this.#waiter.ring();
     });
     return child;

@@ -64,6 +64,7 @@ export class LeaderlessDemo {
 
 /** Whether a server has executed a command with this answer. */
 function hasExecuted(events: readonly TraceEvent[], answer: string): boolean {
+  // A `done` event reports an executed command.
   return events.some((event) => event.event === 'done' && event.answers.includes(answer));
 }
 

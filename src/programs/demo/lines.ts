@@ -12,6 +12,7 @@ const BUFFER_MS = 300;
 const HOUR_MS = 3_600_000;
 const MINUTE_MS = 60_000;
 const SECOND_MS = 1_000;
+/** Matches the `MM:SS.mmm` at the start of a server's line. */
 const TIMESTAMP = /^(\d\d):(\d\d\.\d{3}) /;
 
 interface Line {

@@ -16,8 +16,8 @@ import type { DemoCluster } from './demo-cluster.ts';
 import { bold, demoOutput, narrate, printHeading } from './narration.ts';
 
 /**
- * Writes are batched into links. The log is kept so short that catching up on thousands of writes
- * needs a snapshot.
+ * The servers' flags. Writes are batched into links (log entries). The log is kept so short that
+ * catching up on thousands of writes needs a snapshot.
  */
 const FLAGS = ['--store', '--quiet', '--keep-links', '20'] as const;
 const FEW_CHANGES = 100;
@@ -94,7 +94,7 @@ export class StoreDemo {
   }
 
   /**
-   * Restarts a server, waits until it is at instance `openInstance`, and prints how it caught up.
+   * Restarts a server, waits until it is at instance `targetInstance`, and prints how it caught up.
    */
   async #restart(uid: Uid, targetInstance: number): Promise<void> {
     const eventCount = this.#cluster.eventsOf(uid).length;
@@ -123,6 +123,7 @@ export class StoreDemo {
       while (this.#changes < lastChange) {
         this.#changes += 1;
         const value = `set key-${this.#changes % KEYS} ${this.#changes}`;
+        // `mayMove` allows failover, and `lastWord` is the latest error.
         const options = { server, timeoutMs: TIMEOUT_MS, mayMove: true };
         const result = await client.ask({ type: 'request', value }, options);
         if (result.outcome !== 'answered') throw new Failure(`no answer: ${result.lastWord}`);

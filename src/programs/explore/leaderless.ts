@@ -49,15 +49,18 @@ export function* leaderlessScenarios(
 ): Generator<readonly [string, LeaderlessWorld]> {
   // The key that each of A, B and C changes; null means that the server has no command.
   const keys = ['a', 'a', null];
+  // Lets server `uid` recover instance 1, which holds A's command.
   const recovered = (uid: Uid) => ({ by: [uid], instances: [1] });
   yield ['nobody dies, nobody recovers', { keys }];
   yield ['C recovers the command of A', { keys, recovered: recovered('C') }];
+  // C proposes only after executing the other commands (`late`), so it must get commits (`told`).
   const threeCommands = { keys: ['a', 'a', 'a'], late: 'C', told: ['C'] };
   yield ['C changes the key, too, once it has executed both', threeCommands];
   if (crashes === 0) return;
   for (const crashed of 'ABC') {
     for (const uid of 'ABC') {
       const name = `${crashed} dies and starts again, ${uid} recovers the command of A`;
+      // `mortal` lists the servers that may crash.
       yield [name, { keys, mortal: [crashed], recovered: recovered(uid) }];
     }
   }
@@ -67,6 +70,7 @@ export function* leaderlessScenarios(
 export function exploreScenarios({ crashes, rule }: LeaderlessOptions): boolean {
   for (const [name, world] of leaderlessScenarios(crashes)) {
     const startedMs = performance.now();
+    // `breaking` is the mixin that adds the deliberate bug.
     const scenario = rule === null ? world : { ...world, breaking: rule.breaking };
     const { states, violation } = exploreLeaderless(scenario);
     const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);

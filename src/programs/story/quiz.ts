@@ -1,4 +1,9 @@
-/** Runs a lesson as a terminal quiz. It stops at each question, then plays on to the answer. */
+/**
+ * Runs a lesson as a terminal quiz. It stops at each question, then plays on to the answer.
+ *
+ * A *story* is a script of commands that drives a simulated cluster, and a *lesson* is a story with
+ * multiple-choice questions.
+ */
 import type { Answer, Paragraph } from '../../learn/playground/questions.ts';
 import { formatStoryComment, type Item, readScript } from '../../learn/playground/script.ts';
 import { StorySession } from '../../learn/playground/story-session.ts';

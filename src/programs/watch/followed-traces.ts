@@ -25,6 +25,7 @@ export interface TraceFollower {
   begin(uids: readonly Uid[], traced: readonly Uid[], resumed: readonly ServerState[]): void;
   /** Called for each event, in the order in which they happened. */
   take(event: TraceEvent): void;
+  /** Called with a remark for the user. */
   note(message: string): void;
   /** Called when a trace is excluded. Discard all events so far: reading starts over. */
   leaveOut(message: string): void;
@@ -82,10 +83,13 @@ export class FollowedTraces {
 
   #readEvents(maxEvents: number): boolean {
     const stream = this.#stream ?? this.#openStream();
+    // `silent` lists the trace files that have no event yet.
     this.#reportEmptyTraces(stream.silent);
     if (this.#stream === null) return false;
     for (let count = 0; count < maxEvents; count += 1) {
       const event = stream.next();
+      // A file was truncated or replaced, so reading must start over. `whyAgain` is the
+      // explanation.
       if (stream.whyAgain !== null) {
         this.#follower.note(stream.whyAgain);
         this.#reset();
