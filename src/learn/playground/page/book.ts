@@ -1,16 +1,32 @@
 /// <reference lib="dom" />
-/** Renders a reference to a section of the book. It is a hyperlink if the book's URL is known. */
+/** Renders references to the book. They are hyperlinks if the book's URL is known. */
 import type { LessonFollowUp } from '../lesson-follow-ups.ts';
+import { SAME_SITE, sitePathOf } from '../site-paths.ts';
 import { h } from './dom.ts';
 
+/** Renders a paragraph that refers to a section of the book. */
 export function bookReferenceView({
   section,
   heading,
 }: Pick<LessonFollowUp, 'section' | 'heading'>) {
-  const { book } = document.body.dataset;
   const [file] = section.split('#');
-  const label = `“${heading}” in ${file}`;
-  const reference =
-    book === undefined ? label : h('a', { href: `${book}/${section}`, target: '_blank' }, label);
+  const isSameSite = document.body.dataset['book'] === SAME_SITE;
+  const label = isSameSite ? `“${heading}”` : `“${heading}” in ${file}`;
+  const href = bookUrlOf(section);
+  const reference = href === null ? label : h('a', { href, target: '_blank' }, label);
   return h('p.quiet', 'Read on in the book: ', reference);
+}
+
+/** Renders a link to the book's first page, for a header. Returns null if the URL is unknown. */
+export function bookLinkView(): HTMLElement | null {
+  const href = bookUrlOf('README.adoc');
+  const style = 'align-self: center; padding: 0.25rem 0.5rem; color: inherit';
+  return href === null ? null : h('a', { href, style }, 'Book');
+}
+
+/** Returns the URL of a page or section, such as `README.adoc#stays`, or null if it is unknown. */
+export function bookUrlOf(section: string): string | null {
+  const { book } = document.body.dataset;
+  if (book === undefined) return null;
+  return book === SAME_SITE ? section.replace(/^[^#]+/, sitePathOf) : `${book}/${section}`;
 }

@@ -1,0 +1,16 @@
+/** The layout of the site that `npm run book` builds, in which book and playground link together. */
+
+/** The playground's path in the site. */
+export const PLAYGROUND_PAGE = 'playground.html';
+
+/** The book URL of a playground that is part of the site: the book is in the same directory. */
+export const SAME_SITE = '.';
+
+/**
+ * Returns the site path of a page or image, given its path in the project. The site mirrors the
+ * project, except that `.github/` becomes `github/`: GitHub Pages does not publish dot-folders.
+ */
+export function sitePathOf(path: string): string {
+  if (path === 'README.adoc') return 'index.html';
+  return path.replace(/^\./, '').replace(/\.adoc$/, '.html');
+}

@@ -1,0 +1,45 @@
+/** Builds the parts of the site that do not come from pages: script, style sheet, playground. */
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { build } from 'esbuild';
+import { describeError, Failure } from '../../shell/runtime/failure.ts';
+
+/** The oldest supported browsers. */
+const TARGETS = ['chrome120', 'firefox121', 'safari17'];
+const PLAYGROUND_TIMEOUT_MS = 300_000;
+const MAX_PLAYGROUND_BYTES = 64 * 2 ** 20;
+
+export function bundleStyleSheet(): Promise<string> {
+  return bundle('style/book.css');
+}
+
+/** Bundles the pages' script as a classic script: browsers refuse modules from `file://`. */
+export function bundleScript(): Promise<string> {
+  return bundle('page/main.ts');
+}
+
+async function bundle(entryPoint: string): Promise<string> {
+  const { outputFiles } = await build({
+    entryPoints: [join(import.meta.dirname, entryPoint)],
+    bundle: true,
+    write: false,
+    minify: true,
+    format: 'iife',
+    target: TARGETS,
+    logLevel: 'silent',
+  });
+  return outputFiles[0]?.text ?? '';
+}
+
+/** Builds the playground from the current sources. Throws a `Failure` if they are broken. */
+export async function buildSitePlayground(root: string, picture?: string): Promise<string> {
+  const program = join(import.meta.dirname, 'print-playground.ts');
+  const args = ['--import', 'tsx', program, ...(picture === undefined ? [] : [picture])];
+  const options = { cwd: root, timeout: PLAYGROUND_TIMEOUT_MS, maxBuffer: MAX_PLAYGROUND_BYTES };
+  try {
+    return (await promisify(execFile)(process.execPath, args, options)).stdout;
+  } catch (error) {
+    throw new Failure(`the playground cannot be built: ${describeError(error)}`);
+  }
+}

@@ -1,0 +1,94 @@
+/** `npm run book`: serves the book as a site with the source beside it, or writes it as files. */
+import { createRequire } from 'node:module';
+import { join, sep } from 'node:path';
+import { Command, Option } from 'commander';
+import { parseArguments, runProgram } from '../../shell/program.ts';
+import { FailureWithAdvice, UsageError } from '../../shell/runtime/failure.ts';
+import { printable } from '../../trace/printable.ts';
+import { addOpenOption, openBrowser } from '../common/open-browser.ts';
+import { addListenOptions, parseListenOptions, startHttpServer } from '../common/page-server.ts';
+import { checkOutputDirectory, writeOutputDirectory } from './output-directory.ts';
+
+const PROJECT = join(import.meta.dirname, '..', '..', '..');
+const DEFAULT_PORT = 7_280;
+const DEVELOPMENT_DEPENDENCIES = ['@asciidoctor/core', 'shiki'];
+
+const HELP = `
+While the book is served, edit a source file: the open page shows your change, runs the story again
+and reports the verdict.
+
+The files that --output writes need no server: open index.html in a browser. That build fails if a
+link is dead, or if a quotation or a story no longer matches the source.
+
+Examples:
+  npm run book
+  npm run book -- --port 8080 --no-open
+  npm run book -- --output site`;
+
+await runProgram(async (args) => {
+  const outputOption = new Option('-o, --output <DIR>', 'writes the site to a directory instead');
+  const command = addOpenOption(addListenOptions(new Command('book'), DEFAULT_PORT))
+    .description('Serves the book in your browser, with the source code beside the text.')
+    .addOption(outputOption.conflicts(['port', 'host']))
+    .option('--picture <URL>', 'with --output: the preview image for links to the playground')
+    .addHelpText('after', HELP);
+  parseArguments(command, args);
+  const { output, picture } = command.opts<{ output?: string; picture?: string }>();
+  if (output === '') throw new UsageError('--output must name a directory, such as site');
+  if (picture !== undefined && output === undefined) {
+    throw new UsageError('--picture is only for a published site: add --output DIR');
+  }
+  if (picture !== undefined && !/^https?:\/\/\S+$/.test(picture)) {
+    throw new UsageError(`--picture must be a URL like https://…, not "${picture}"`);
+  }
+  checkIsCheckout();
+  await (output === undefined ? serve(command) : write(output, picture));
+});
+
+/** The modules that need development dependencies are imported only after this check. */
+function checkIsCheckout(): void {
+  if (PROJECT.split(sep).includes('node_modules')) {
+    throw new FailureWithAdvice('the book needs a checkout, and this is an installed package', [
+      'To read the book, clone the repository, run npm ci in it, and run its script "book".',
+    ]);
+  }
+  const missing = DEVELOPMENT_DEPENDENCIES.filter((name) => !isInstalled(name));
+  if (missing.length === 0) return;
+  throw new FailureWithAdvice(
+    `the book needs a checkout with its development dependencies; missing: ${missing.join(', ')}`,
+    ['To install them, run: npm ci --include=dev'],
+  );
+}
+
+function isInstalled(name: string): boolean {
+  try {
+    createRequire(import.meta.url).resolve(name);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+async function serve(command: Command): Promise<void> {
+  const listenOptions = parseListenOptions(command);
+  const { createBookServer } = await import('./serve.ts');
+  const server = createBookServer(PROJECT, listenOptions, (problem) => {
+    console.error(printable(`warning: ${problem}`));
+  });
+  const url = await startHttpServer('the book', server, listenOptions);
+  process.once('SIGINT', () => {
+    server.close();
+    server.closeAllConnections();
+  });
+  console.log(`the book is at ${url} (Ctrl-C ends it)`);
+  openBrowser(url, command);
+}
+
+async function write(directory: string, picture: string | undefined): Promise<void> {
+  checkOutputDirectory(directory);
+  const { buildSite } = await import('./build.ts');
+  const files = await buildSite(PROJECT, { picture, onProgress: (step) => console.log(step) });
+  const note = writeOutputDirectory(directory, files) ? ' (replaced the earlier build)' : '';
+  const index = join(directory, 'index.html');
+  console.log(printable(`the book begins at ${index}: ${files.size} files${note}`));
+}

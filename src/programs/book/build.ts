@@ -1,0 +1,76 @@
+/** Builds the whole site as static files. The build is strict: any problem fails it. */
+import { PLAYGROUND_PAGE, sitePathOf } from '../../learn/playground/site-paths.ts';
+import { FailureWithAdvice } from '../../shell/runtime/failure.ts';
+import { buildSitePlayground, bundleScript, bundleStyleSheet } from './assets.ts';
+import { readSourceData, readStoryData } from './pane-data.ts';
+import { ProjectFiles } from './project-files.ts';
+import { SCRIPT, STYLE_SHEET } from './render/frame.ts';
+import { dataScript, Site } from './site.ts';
+import {
+  SEARCH_SCRIPT,
+  SOURCE_PAGE,
+  SOURCE_SCRIPTS,
+  STORY_SCRIPTS,
+  type StoryData,
+  scriptPathOf,
+} from './site-data.ts';
+
+export interface BuildOptions {
+  /** The URL of the playground's preview image. */
+  readonly picture?: string | undefined;
+  readonly onProgress: (step: string) => void;
+}
+
+/** Returns the site's files by their paths. Throws a `Failure` that lists the book's problems. */
+export async function buildSite(
+  root: string,
+  { picture, onProgress }: BuildOptions,
+): Promise<Map<string, string | Buffer>> {
+  const files = new ProjectFiles(root);
+  const site = new Site(files, null);
+  const output = new Map<string, string | Buffer>();
+
+  onProgress('rendering the pages');
+  failOn(await site.findProblems());
+  const pages = (await site.allPages()).map(({ context }) => context);
+  for (const { path, images } of pages) {
+    output.set(sitePathOf(path), await site.pageHtml(path));
+    for (const image of images) output.set(sitePathOf(image), files.readBytes(image));
+  }
+  output.set(SOURCE_PAGE, await site.sourcePageHtml());
+  output.set(SEARCH_SCRIPT, dataScript(await site.searchIndex()));
+  output.set(STYLE_SHEET, await bundleStyleSheet());
+  output.set(SCRIPT, await bundleScript());
+
+  const storyPaths = [...new Set(pages.flatMap(({ stories }) => [...stories]))];
+  onProgress(`running ${storyPaths.length} stories`);
+  const stories = await readStoryData(files, storyPaths);
+  failOn([...new Set([...stories].flatMap(([path, story]) => findStoryProblems(path, story)))]);
+  for (const [path, story] of stories) {
+    output.set(scriptPathOf(STORY_SCRIPTS, path), dataScript(story));
+  }
+
+  const sources = await site.listSources();
+  onProgress(`highlighting ${sources.length} source files`);
+  for (const path of sources) {
+    output.set(scriptPathOf(SOURCE_SCRIPTS, path), dataScript(await readSourceData(files, path)));
+  }
+
+  onProgress('building the playground');
+  output.set(PLAYGROUND_PAGE, await buildSitePlayground(root, picture));
+  return output;
+}
+
+function findStoryProblems(path: string, story: StoryData): string[] {
+  if ('error' in story) return [`the stories cannot run: ${story.error}`];
+  return story.matchesFile ? [] : [`${path}: the servers no longer print what the story records`];
+}
+
+function failOn(problems: readonly string[]): void {
+  if (problems.length === 0) return;
+  const count = problems.length === 1 ? 'a problem' : `${problems.length} problems`;
+  throw new FailureWithAdvice(`the book has ${count}, so nothing was written`, [
+    ...problems,
+    'Correct the pages, or undo a "Break it" edit with git checkout.',
+  ]);
+}

@@ -1,0 +1,96 @@
+/**
+ * The site as it is served: each file is rendered on request from the project's current files, and
+ * cached until one of them changes. Problems in a page are reported, and the page is served anyway.
+ */
+import { PLAYGROUND_PAGE, sitePathOf } from '../../learn/playground/site-paths.ts';
+import { buildSitePlayground, bundleScript, bundleStyleSheet } from './assets.ts';
+import { readSourceData, readStoryData } from './pane-data.ts';
+import { isImage, isPage, isStory, ProjectFiles } from './project-files.ts';
+import { SCRIPT, STYLE_SHEET } from './render/frame.ts';
+import { dataScript, Site } from './site.ts';
+import {
+  type Changes,
+  SEARCH_SCRIPT,
+  SOURCE_PAGE,
+  SOURCE_SCRIPTS,
+  STORY_SCRIPTS,
+  scriptPathOf,
+} from './site-data.ts';
+
+type Content = string | Buffer;
+
+export class LiveSite {
+  readonly #files: ProjectFiles;
+  readonly #onProblem: (problem: string) => void;
+  readonly #cache = new Map<string, Promise<Content>>();
+  /** The version in which each file last changed. */
+  readonly #changedIn = new Map<string, number>();
+  /** Versions are timestamps, so that a page that outlives the server can poll the next one. */
+  #version = Date.now();
+  #site: Site;
+
+  constructor(root: string, onProblem: (problem: string) => void) {
+    this.#files = new ProjectFiles(root);
+    this.#files.startTracking();
+    this.#onProblem = onProblem;
+    this.#site = new Site(this.#files, this.#version);
+  }
+
+  /** Returns the files that have changed after `version`, the latest change last. */
+  changesSince(version: number): Changes {
+    this.#refresh();
+    const changes = [...this.#changedIn].filter(([, changedIn]) => changedIn > version);
+    return { version: this.#version, paths: changes.map(([path]) => path) };
+  }
+
+  /** Returns the content at a site path, or null if the site has no such file. */
+  async read(sitePath: string): Promise<Content | null> {
+    this.#refresh();
+    const render = this.#findRenderer(sitePath);
+    if (render === null) return null;
+    const content = this.#cache.get(sitePath) ?? render();
+    this.#cache.set(sitePath, content);
+    content.catch(() => this.#cache.delete(sitePath));
+    return content;
+  }
+
+  #refresh(): void {
+    const paths = this.#files.detectChanges();
+    if (paths.length === 0) return;
+    this.#version = Math.max(Date.now(), this.#version + 1);
+    for (const path of paths) {
+      this.#changedIn.delete(path);
+      this.#changedIn.set(path, this.#version);
+    }
+    this.#site = new Site(this.#files, this.#version);
+    this.#cache.clear();
+  }
+
+  /** A requested path is only ever compared with the project's files, never opened itself. */
+  #findRenderer(sitePath: string): (() => Promise<Content>) | null {
+    const files = this.#files;
+    if (sitePath === SCRIPT) return bundleScript;
+    if (sitePath === STYLE_SHEET) return bundleStyleSheet;
+    if (sitePath === PLAYGROUND_PAGE) return () => buildSitePlayground(files.root);
+    if (sitePath === SOURCE_PAGE) return () => this.#site.sourcePageHtml();
+    if (sitePath === SEARCH_SCRIPT) return async () => dataScript(await this.#site.searchIndex());
+    for (const path of files.paths) {
+      if (isPage(path) && sitePath === sitePathOf(path)) return () => this.#renderPage(path);
+      if (isImage(path) && sitePath === sitePathOf(path)) return async () => files.readBytes(path);
+      if (files.isSource(path) && sitePath === scriptPathOf(SOURCE_SCRIPTS, path)) {
+        return async () => dataScript(await readSourceData(files, path));
+      }
+      if (isStory(path) && sitePath === scriptPathOf(STORY_SCRIPTS, path)) {
+        return async () => dataScript((await readStoryData(files, [path])).get(path));
+      }
+    }
+    return null;
+  }
+
+  async #renderPage(path: string): Promise<string> {
+    const site = this.#site;
+    const { context } = await site.page(path);
+    for (const problem of context.problems) this.#onProblem(`${path}: ${problem}`);
+    return site.pageHtml(path);
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * Writes the site into a directory. A manifest marks the directory as a build and lists its files,
+ * so that the next build removes exactly those, and never overwrites an unrelated directory.
+ */
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure.ts';
+
+const MANIFEST = 'book-manifest.txt';
+const SIGNATURE = 'The files of the Multi-Paxos book. The next build replaces them.';
+
+/**
+ * Returns the files of the earlier build in a directory; none if it is missing or empty. Throws a
+ * `Failure` if it has other content. Call this before starting long work.
+ */
+export function checkOutputDirectory(directory: string): string[] {
+  try {
+    if (readdirSync(directory).length === 0) return [];
+    const manifest = join(directory, MANIFEST);
+    const text = existsSync(manifest) ? readFileSync(manifest, 'utf8') : '';
+    const [signature, ...paths] = text.trimEnd().split(/\r?\n/);
+    const isInside = (path: string) => path !== '' && !path.split(/[/\\]/).includes('..');
+    if (signature === SIGNATURE && paths.every(isInside)) return paths;
+  } catch (error) {
+    if (errorCodeOf(error) === 'ENOENT') return [];
+    throw cannotWrite(directory, error);
+  }
+  throw new Failure(
+    `${directory} is not empty, and is not an earlier build of the book: choose another directory`,
+  );
+}
+
+/** Writes the files, given by their site paths. Returns whether they replaced an earlier build. */
+export function writeOutputDirectory(
+  directory: string,
+  files: ReadonlyMap<string, string | Buffer>,
+): boolean {
+  const earlier = checkOutputDirectory(directory);
+  try {
+    mkdirSync(directory, { recursive: true });
+    for (const path of earlier) rmSync(join(directory, path), { force: true });
+    // The manifest comes first, so that an interrupted build can be replaced too.
+    writeFileSync(join(directory, MANIFEST), `${[SIGNATURE, ...files.keys()].join('\n')}\n`);
+    for (const [path, content] of files) {
+      mkdirSync(dirname(join(directory, path)), { recursive: true });
+      writeFileSync(join(directory, path), content);
+    }
+  } catch (error) {
+    throw cannotWrite(directory, error);
+  }
+  return earlier.length > 0;
+}
+
+function cannotWrite(directory: string, error: unknown): Failure {
+  return new Failure(`the book cannot be written to ${directory}: ${describeError(error)}`);
+}

@@ -1,0 +1,49 @@
+/// <reference lib="dom" />
+/** Adds to the page's text what needs a script: copy buttons, and links to the files it names. */
+import { SOURCE_PAGE } from '../site-data.ts';
+import { h, selectAll, siteUrl } from './dom.ts';
+
+const FEEDBACK_MS = 1_500;
+
+export function addCopyButtons(): void {
+  for (const listing of selectAll('pre[data-copy]')) {
+    const button = h('button.copy', { type: 'button', 'aria-live': 'polite' }, 'Copy');
+    button.addEventListener('click', async () => {
+      button.textContent = (await copyText(listing)) ? 'Copied' : 'Selected';
+      setTimeout(() => {
+        button.textContent = 'Copy';
+      }, FEEDBACK_MS);
+    });
+    const wrapper = h('div.copyable');
+    listing.replaceWith(wrapper);
+    wrapper.append(listing, button);
+  }
+}
+
+/** Copies an element's text. If the browser denies that, selects the text and returns false. */
+async function copyText(element: HTMLElement): Promise<boolean> {
+  try {
+    await navigator.clipboard.writeText(element.textContent ?? '');
+    return true;
+  } catch {
+    getSelection()?.selectAllChildren(element);
+    return false;
+  }
+}
+
+export function linkFileNames(): void {
+  for (const name of selectAll('code[data-path]')) {
+    if (name.closest('a, summary') !== null) continue;
+    const link = h('a.file', { href: siteUrl(`${SOURCE_PAGE}#${name.dataset['path']}`) });
+    name.replaceWith(link);
+    link.append(name);
+  }
+}
+
+/** Makes each line of code wrap below its own indentation. */
+export function indentWrappedLines(lines: readonly HTMLElement[]): void {
+  for (const line of lines) {
+    const indentation = (line.textContent ?? '').search(/\S/);
+    if (indentation > 0) line.style.setProperty('--indentation', `${indentation}ch`);
+  }
+}

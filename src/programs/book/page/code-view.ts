@@ -1,0 +1,119 @@
+/// <reference lib="dom" />
+/** The upper part of the code pane: one source file, with the lines under discussion marked. */
+import { locateChange, locateQuotation } from '../quotation.ts';
+import type { SourceData } from '../site-data.ts';
+import { indentWrappedLines } from './article.ts';
+import { centreRows, elementById, h } from './dom.ts';
+import { loadSource } from './load-data.ts';
+
+/** The lines of a file to mark and scroll to. */
+export type Focus =
+  | { readonly kind: 'top' }
+  | { readonly kind: 'line'; readonly line: number }
+  | { readonly kind: 'quotation'; readonly lines: readonly string[] }
+  /** The line that a "Break it" exercise changes: see `locateChange`. */
+  | { readonly kind: 'exercise'; readonly text: string; readonly name: string }
+  /** The lines that the reader has edited. */
+  | { readonly kind: 'edits' };
+
+export class CodeView {
+  readonly #container = elementById('book-code');
+  #shown: { readonly path: string; readonly focus: Focus } | null = null;
+  #source: SourceData | null = null;
+  #rows: HTMLElement[] = [];
+  /** Counts requests, so that a slow file cannot replace one that was asked for later. */
+  #requests = 0;
+
+  get path(): string | null {
+    return this.#shown?.path ?? null;
+  }
+
+  async show(path: string, focus: Focus): Promise<void> {
+    const request = ++this.#requests;
+    const isSameFile = path === this.path;
+    this.#shown = { path, focus };
+    const source = await loadSource(path);
+    if (request !== this.#requests) return;
+    const isRendered = source !== null && source === this.#source;
+    this.#container.classList.toggle('glides', isRendered);
+    if (!isRendered) this.#render(path, source);
+    const marked = this.#findRows(focus);
+    this.#mark(marked);
+    if (marked[0] !== undefined) centreRows(this.#container, marked[0], marked.at(-1));
+    // After an edit is undone there is nothing to mark, and the reader stays at the same lines.
+    else if (focus.kind !== 'edits' || !isSameFile) this.#container.scrollTop = 0;
+  }
+
+  /** Shows the current version of the same lines. */
+  async reload(): Promise<void> {
+    if (this.#shown !== null) await this.show(this.#shown.path, this.#shown.focus);
+  }
+
+  unmark(): void {
+    this.#requests += 1;
+    this.#mark([]);
+  }
+
+  #mark(marked: readonly HTMLElement[]): void {
+    for (const row of this.#rows) row.classList.toggle('marked', marked.includes(row));
+  }
+
+  #render(path: string, source: SourceData | null): void {
+    this.#source = source;
+    let number = 0;
+    this.#rows = (source?.rows ?? []).map(({ html, change }) => {
+      const tag = change === undefined ? 'div' : change === 'added' ? 'ins' : 'del';
+      const row = h(`${tag}.row`, { 'data-number': change === 'removed' ? null : ++number });
+      row.innerHTML = html; // the generator has escaped the file's text
+      return row;
+    });
+    indentWrappedLines(this.#rows);
+    const error = h('p.message', `${path} cannot be loaded.`);
+    this.#container.replaceChildren(...(source === null ? [error] : this.#rows));
+    elementById('book-file').textContent = path;
+    const isEdited = this.#rows.some(isEdit);
+    elementById('book-file-note').textContent = isEdited ? `undo: git checkout ${path}` : '';
+  }
+
+  #findRows(focus: Focus): HTMLElement[] {
+    const current = this.#rows.filter((row) => row.localName !== 'del');
+    const original = this.#rows.filter((row) => row.localName !== 'ins');
+    switch (focus.kind) {
+      case 'top':
+        return [];
+      case 'line':
+        return current.slice(focus.line - 1, focus.line);
+      case 'edits':
+        return firstRun(this.#rows, isEdit);
+      case 'quotation': {
+        // If the reader has edited the quoted lines, only the original still has them.
+        const locate = (lines: string[]) => locateQuotation(focus.lines, lines);
+        return pickRows(current, locate) ?? pickRows(original, locate) ?? [];
+      }
+      case 'exercise': {
+        const locate = (lines: string[]) => [locateChange(focus.text, focus.name, lines)];
+        return focus.text === '' ? [] : (pickRows(original, locate) ?? []);
+      }
+    }
+  }
+}
+
+function isEdit(row: HTMLElement): boolean {
+  return row.localName !== 'div';
+}
+
+/** Returns the rows whose indexes `locate` finds in their text, or null if it returns null. */
+function pickRows(
+  rows: readonly HTMLElement[],
+  locate: (lines: string[]) => readonly (number | null)[] | null,
+): HTMLElement[] | null {
+  const indexes = locate(rows.map((row) => row.textContent ?? ''));
+  return indexes === null ? null : rows.filter((_, index) => indexes.includes(index));
+}
+
+/** Returns the first run of consecutive items that match. */
+function firstRun<T>(items: readonly T[], matches: (item: T) => boolean): T[] {
+  const start = items.findIndex(matches);
+  const end = items.findIndex((item, index) => index > start && !matches(item));
+  return start === -1 ? [] : items.slice(start, end === -1 ? undefined : end);
+}

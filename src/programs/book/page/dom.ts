@@ -1,0 +1,34 @@
+/// <reference lib="dom" />
+/// <reference lib="dom.iterable" />
+/** DOM helpers of the book's pages. */
+
+export { elementById, h } from '../../../learn/playground/page/dom.ts';
+
+/** Whether the code pane has room beside the text. `layout.css` uses the same width. */
+export const WIDE_WINDOW = matchMedia('(min-width: 1100px)');
+
+/** Returns the URL of a path in the site. */
+export function siteUrl(path: string): string {
+  return `${document.documentElement.dataset['root'] ?? ''}${path}`;
+}
+
+export function selectAll(selector: string, parent: ParentNode = document): HTMLElement[] {
+  return [...parent.querySelectorAll<HTMLElement>(selector)];
+}
+
+/** Returns the closest element around an event's target that matches a selector, or null. */
+export function closestTo({ target }: Event, selector: string): HTMLElement | null {
+  return target instanceof Element ? target.closest<HTMLElement>(selector) : null;
+}
+
+/** Whether the reader holds a key that gives a click or a key press a meaning in the browser. */
+export function hasModifier(event: MouseEvent | KeyboardEvent): boolean {
+  return event.ctrlKey || event.metaKey || event.altKey;
+}
+
+/** Scrolls only `container`, which must be positioned, to centre the rows `first` to `last`. */
+export function centreRows(container: HTMLElement, first: HTMLElement, last = first): void {
+  const height = last.offsetTop + last.offsetHeight - first.offsetTop;
+  const margin = Math.max(first.offsetHeight, (container.clientHeight - height) / 2);
+  container.scrollTop = first.offsetTop - margin;
+}

@@ -1,0 +1,64 @@
+/// <reference lib="dom" />
+/** Loads the data scripts that `site-data.ts` describes, and caches their values. */
+import {
+  DATA_CALLBACK,
+  SEARCH_SCRIPT,
+  type SearchEntry,
+  SOURCE_SCRIPTS,
+  type SourceData,
+  STORY_SCRIPTS,
+  type StoryData,
+  scriptPathOf,
+} from '../site-data.ts';
+import { siteUrl } from './dom.ts';
+
+const cache = new Map<string, Promise<unknown>>();
+const received = new WeakMap<Element, unknown>();
+/** Is part of each URL, because a browser may reuse a script that the page has loaded before. */
+let generation = 0;
+
+Reflect.set(globalThis, DATA_CALLBACK, (value: unknown) => {
+  if (document.currentScript !== null) received.set(document.currentScript, value);
+});
+
+/** Resolves to null if the file cannot be loaded. */
+export function loadSource(path: string): Promise<SourceData | null> {
+  return load(scriptPathOf(SOURCE_SCRIPTS, path));
+}
+
+export async function loadStory(path: string): Promise<StoryData> {
+  const story = await load<StoryData>(scriptPathOf(STORY_SCRIPTS, path));
+  return story ?? { error: `${path} cannot be loaded. Is the book still being served?` };
+}
+
+/** Resolves to null if the index cannot be loaded. */
+export function loadSearchIndex(): Promise<readonly SearchEntry[] | null> {
+  return load(SEARCH_SCRIPT);
+}
+
+/** Discards the cached data. Call this when the project's files have changed. */
+export function clearCache(): void {
+  cache.clear();
+  generation += 1;
+}
+
+function load<T>(path: string): Promise<T | null> {
+  const value = cache.get(path) ?? runScript(path);
+  cache.set(path, value);
+  return value as Promise<T | null>;
+}
+
+function runScript(path: string): Promise<unknown> {
+  return new Promise((resolve) => {
+    const script = document.createElement('script');
+    script.src = siteUrl(generation === 0 ? path : `${path}?${generation}`);
+    const finish = () => {
+      if (!received.has(script)) cache.delete(path);
+      resolve(received.get(script) ?? null);
+      script.remove();
+    };
+    script.addEventListener('load', finish);
+    script.addEventListener('error', finish);
+    document.head.append(script);
+  });
+}

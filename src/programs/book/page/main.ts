@@ -1,0 +1,45 @@
+/// <reference lib="dom" />
+/** The entry point of the script of every page. It runs in the head, before the first paint. */
+import { PLAYGROUND_PAGE } from '../../../learn/playground/site-paths.ts';
+import { SOURCE_PAGE } from '../site-data.ts';
+import { addCopyButtons, indentWrappedLines, linkFileNames } from './article.ts';
+import { selectAll, siteUrl, WIDE_WINDOW } from './dom.ts';
+import { watchForEdits } from './live.ts';
+import { setUpNavigation } from './navigation.ts';
+import { Pane } from './pane.ts';
+import { setUpSearch } from './search-dialog.ts';
+import { applyTheme, setUpThemeButton } from './theme.ts';
+
+/** A fragment of the playground: `name=value`, where a chat may have encoded `=`, or a keyword. */
+const PLAYGROUND_FRAGMENT = /=|%(?:25)*3D|^(?:free|play|lessons|invent)$/i;
+
+const { classList, dataset } = document.documentElement;
+applyTheme();
+classList.toggle('pane-open', classList.contains('has-code') && WIDE_WINDOW.matches);
+
+document.addEventListener('DOMContentLoaded', () => {
+  addCopyButtons();
+  linkFileNames();
+  indentWrappedLines(selectAll('figure.quotation .line'));
+  setUpThemeButton();
+  setUpNavigation();
+  setUpSearch();
+  const pane = new Pane();
+  openFragment(pane);
+  addEventListener('hashchange', () => openFragment(pane));
+  if (dataset['version'] !== undefined) void watchForEdits(Number(dataset['version']), pane);
+});
+
+function openFragment(pane: Pane): void {
+  const fragment = location.hash.slice(1);
+  // Links to the playground may point at the site's root, where it was once published.
+  if (dataset['page'] === 'README.adoc' && PLAYGROUND_FRAGMENT.test(fragment)) {
+    return location.replace(siteUrl(PLAYGROUND_PAGE) + location.hash);
+  }
+  const [id = ''] = fragment.split(':');
+  const element = document.getElementById(id);
+  if (dataset['page'] === SOURCE_PAGE && element?.localName === 'dt') {
+    pane.openFile(fragment);
+    element.scrollIntoView();
+  }
+}

@@ -1,0 +1,40 @@
+/// <reference lib="dom" />
+/** The list of chapters. It is a drawer if the window has no room for it beside the text. */
+import { closestTo, elementById, selectAll } from './dom.ts';
+
+export function setUpNavigation(): void {
+  const button = elementById('book-menu');
+  const navigation = elementById('book-navigation');
+  const isOpen = () => button.ariaExpanded === 'true';
+  const setOpen = (open: boolean) => {
+    button.ariaExpanded = String(open);
+    navigation.classList.toggle('open', open);
+  };
+  const [current] = selectAll('[aria-current]', navigation);
+  document.addEventListener('click', (event) => {
+    const isMenuButton = closestTo(event, '#book-menu') !== null;
+    const isInDrawer = closestTo(event, '#book-navigation') !== null;
+    if (isMenuButton) setOpen(!isOpen());
+    else if (!isInDrawer || closestTo(event, 'a') !== null) setOpen(false);
+    if (isMenuButton && isOpen()) current?.focus();
+  });
+  document.addEventListener('keydown', ({ key }) => {
+    if (key !== 'Escape' || !isOpen()) return;
+    setOpen(false);
+    button.focus();
+  });
+  navigation.scrollTop = (current?.offsetTop ?? 0) - navigation.clientHeight / 2;
+  markSectionWhileScrolling(selectAll('a[href^="#"]', navigation));
+}
+
+function markSectionWhileScrolling(links: readonly HTMLElement[]): void {
+  const isReached = (link: HTMLElement) => {
+    const heading = document.getElementById(link.getAttribute('href')?.slice(1) ?? '');
+    return heading !== null && heading.getBoundingClientRect().top < innerHeight / 3;
+  };
+  const mark = () => {
+    const reached = links.findLast(isReached);
+    for (const link of links) link.classList.toggle('reached', link === reached);
+  };
+  addEventListener('scroll', mark, { passive: true });
+}

@@ -1,0 +1,166 @@
+/// <reference lib="dom" />
+/**
+ * The code pane. In a wide window it stands beside the text and follows the reader from listing to
+ * listing. In a narrow one it is a sheet over the text, and shows only what the reader selects.
+ */
+import { SOURCE_PAGE } from '../site-data.ts';
+import { CodeView } from './code-view.ts';
+import { closestTo, elementById, hasModifier, selectAll, WIDE_WINDOW } from './dom.ts';
+import { StoryView } from './story-view.ts';
+
+/** The listings and headings that the pane follows. */
+const TARGETS = 'article [data-file], article [data-story]';
+/** The pane shows the last target above this fraction of the window's height. */
+const READING_LINE = 0.55;
+/** After the reader has selected something, the pane keeps it until the page scrolls this far. */
+const HOLD_DISTANCE_PX = 200;
+/** What the pane shows if the reader opens it on a page without listings. */
+const DEFAULT_FILE = 'server.ts';
+
+export class Pane {
+  readonly #code = new CodeView();
+  readonly #story = new StoryView(this.#code);
+  readonly #targets = selectAll(TARGETS);
+  readonly #toggle = elementById('book-toggle-pane');
+  /** The target at the reading line when the pane last followed, or was last given a selection. */
+  #followed: HTMLElement | null = null;
+  #heldAtY: number | null = null;
+
+  constructor() {
+    this.#toggle.ariaExpanded = String(this.#isOpen);
+    this.#toggle.addEventListener('click', () => {
+      this.#setOpen(!this.#isOpen);
+      if (this.#isOpen && this.#code.path === null) this.#showNearest();
+    });
+    elementById('book-close-pane').addEventListener('click', () => {
+      this.#setOpen(false);
+      this.#toggle.focus();
+    });
+    elementById('book-pane').addEventListener('click', () => this.#hold());
+    document.addEventListener('click', (event) => this.#onClick(event));
+    addEventListener('scroll', () => this.#follow(), { passive: true });
+    this.#follow();
+  }
+
+  /** Opens the pane at a location such as `src/chain.ts` or `src/chain.ts:12`. */
+  openFile(location: string): void {
+    const [path = '', line] = location.split(':');
+    this.#openForReader(null);
+    this.#story.hide();
+    void this.#code.show(path, line ? { kind: 'line', line: Number(line) } : { kind: 'top' });
+  }
+
+  /** Shows an edited source file, and reruns the story that tests it or else the current story. */
+  showEdit(path: string): void {
+    const visible = this.#visibleTargets();
+    const exercises = visible.filter(({ dataset }) => dataset['file'] === path && dataset['story']);
+    const exercise = nearestToReader(exercises);
+    const nearestStory = nearestToReader(visible.filter(({ dataset }) => dataset['story']));
+    const story = exercise?.dataset['story'] ?? this.#story.path ?? nearestStory?.dataset['story'];
+    this.#openForReader(exercise);
+    void this.#code.show(path, { kind: 'edits' });
+    if (story !== undefined) void this.#story.show(story);
+  }
+
+  /** Shows the current versions of the file and the story that are open. */
+  reload(): void {
+    void this.#code.reload();
+    if (this.#story.path !== null) void this.#story.show(this.#story.path);
+  }
+
+  get #isOpen(): boolean {
+    return document.documentElement.classList.contains('pane-open');
+  }
+
+  /** Opening the pane may reflow the text, so this keeps what the reader is looking at in place. */
+  #setOpen(isOpen: boolean): void {
+    if (isOpen === this.#isOpen) return;
+    const blocks = selectAll('article :is(h1, h2, h3, p, figure, dt)');
+    const anchor = blocks.find((block) => block.getBoundingClientRect().top > 0);
+    const top = anchor?.getBoundingClientRect().top ?? 0;
+    document.documentElement.classList.toggle('pane-open', isOpen);
+    this.#toggle.ariaExpanded = String(isOpen);
+    if (scrollY > 0) scrollBy(0, (anchor?.getBoundingClientRect().top ?? 0) - top);
+  }
+
+  #openForReader(target: HTMLElement | null): void {
+    this.#setOpen(true);
+    this.#hold();
+    this.#markActive(target);
+  }
+
+  #hold(): void {
+    this.#heldAtY = scrollY;
+    this.#followed = this.#targetAtReadingLine();
+  }
+
+  #onClick(event: MouseEvent): void {
+    const control = closestTo(event, 'a[href], button[data-line]');
+    if (control === null || hasModifier(event) || event.shiftKey) return;
+    const target = control.closest<HTMLElement>(TARGETS);
+    const [, location] = control.getAttribute('href')?.split(`${SOURCE_PAGE}#`) ?? [];
+    if (target !== null && control.matches('[data-show], [data-line]')) {
+      this.#openForReader(target);
+      this.#show(target, control.dataset['line']);
+    } else if (location !== undefined && !location.endsWith('/')) {
+      this.openFile(location);
+    } else return;
+    event.preventDefault();
+    // The sheet covers the lower part of a narrow window.
+    if (!WIDE_WINDOW.matches) control.scrollIntoView({ block: 'nearest' });
+  }
+
+  #follow(): void {
+    if (!this.#isOpen || !WIDE_WINDOW.matches) return;
+    if (this.#heldAtY !== null && Math.abs(scrollY - this.#heldAtY) < HOLD_DISTANCE_PX) return;
+    this.#heldAtY = null;
+    if (this.#targetAtReadingLine() !== this.#followed) this.#showNearest();
+  }
+
+  #showNearest(): void {
+    this.#followed = this.#targetAtReadingLine();
+    if (this.#followed === null) this.openFile(DEFAULT_FILE);
+    else this.#show(this.#followed);
+  }
+
+  /** Leaves out the targets in collapsed answers. */
+  #visibleTargets(): HTMLElement[] {
+    return this.#targets.filter((target) => target.closest('details:not([open])') === null);
+  }
+
+  #targetAtReadingLine(): HTMLElement | null {
+    const targets = this.#visibleTargets();
+    const isAbove = (target: HTMLElement) =>
+      target.getBoundingClientRect().top < innerHeight * READING_LINE;
+    // After a jump to an anchor, the reader is at the top of the window.
+    const isLinked = (target: HTMLElement) =>
+      target.matches(':target') && target.getBoundingClientRect().top > 0 && isAbove(target);
+    return targets.find(isLinked) ?? targets.findLast(isAbove) ?? targets[0] ?? null;
+  }
+
+  #show(target: HTMLElement, selectedLine?: string): void {
+    const { file, story, text = '', name = '' } = target.dataset;
+    this.#markActive(target);
+    if (file !== undefined && story !== undefined) {
+      void this.#story.show(story);
+      void this.#code.show(file, { kind: 'exercise', text, name });
+    } else if (story !== undefined) {
+      const line = selectedLine ?? selectAll('[data-line]', target)[0]?.dataset['line'];
+      void (line ? this.#story.showLine(story, Number(line)) : this.#story.show(story));
+    } else if (file !== undefined) {
+      const lines = selectAll('.line', target).map((row) => (row.textContent ?? '').slice(0, -1));
+      this.#story.hide();
+      void this.#code.show(file, lines.length > 0 ? { kind: 'quotation', lines } : { kind: 'top' });
+    }
+  }
+
+  #markActive(active: HTMLElement | null): void {
+    for (const target of this.#targets) target.classList.toggle('active', target === active);
+  }
+}
+
+function nearestToReader(targets: readonly HTMLElement[]): HTMLElement | null {
+  const distance = (target: HTMLElement) =>
+    Math.abs(target.getBoundingClientRect().top - innerHeight / 3);
+  return targets.toSorted((a, b) => distance(a) - distance(b))[0] ?? null;
+}

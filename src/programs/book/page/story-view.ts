@@ -1,0 +1,173 @@
+/// <reference lib="dom" />
+/**
+ * The lower part of the code pane: a run of a story and its verdict. Selecting a line of output
+ * shows the line of code that decided it, and the layers that the call passed through.
+ */
+import type { ComparedStoryLine, StoryData } from '../site-data.ts';
+import type { CodeLocation } from '../stories/results.ts';
+import type { CodeView } from './code-view.ts';
+import { centreRows, closestTo, elementById, h, hasModifier, selectAll } from './dom.ts';
+import { loadStory } from './load-data.ts';
+
+export class StoryView {
+  readonly #panel = elementById('book-story');
+  readonly #list = elementById('book-story-lines');
+  readonly #frames = elementById('book-frames');
+  readonly #verdict = elementById('book-verdict');
+  readonly #code: CodeView;
+  #path: string | null = null;
+  #story: StoryData | null = null;
+  #lines: readonly ComparedStoryLine[] = [];
+  #rows: HTMLElement[] = [];
+  #selected = -1;
+  /** Counts requests, so that a slow run cannot replace one that was asked for later. */
+  #requests = 0;
+
+  constructor(code: CodeView) {
+    this.#code = code;
+    elementById('book-back').addEventListener('click', () => this.#step(-1));
+    elementById('book-step').addEventListener('click', () => this.#step(1));
+    this.#list.addEventListener('click', (event) => {
+      const row = closestTo(event, '.output');
+      if (row !== null) this.#select(this.#rows.indexOf(row));
+    });
+    document.addEventListener('keydown', (event) => {
+      const direction = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+      if (direction === undefined || hasModifier(event) || this.#path === null) return;
+      if (closestTo(event, '#book-story, figure.story') === null) return;
+      event.preventDefault();
+      this.#step(direction);
+    });
+  }
+
+  get path(): string | null {
+    return this.#path;
+  }
+
+  hide(): void {
+    this.#requests += 1;
+    this.#path = null;
+    this.#panel.hidden = true;
+    this.#markSelection(-1);
+  }
+
+  /** Shows a story with no line selected, at its first violation or difference if it has one. */
+  async show(path: string): Promise<void> {
+    if (!(await this.#load(path))) return;
+    const row =
+      this.#rows.find((candidate) => candidate.classList.contains('violation')) ??
+      this.#rows.find((candidate) => candidate.classList.contains('changed'));
+    if (row === undefined) this.#list.scrollTop = 0;
+    else centreRows(this.#list, row);
+  }
+
+  /** Shows a story, and selects the line with this number in the story's file. */
+  async showLine(path: string, recordedLine: number): Promise<void> {
+    if (!(await this.#load(path))) return;
+    const index = this.#lines.findIndex((line) => line.recordedLine === recordedLine);
+    if (index !== -1) return this.#select(index);
+    this.#code.unmark();
+    if (this.#lines.length === 0) return;
+    this.#frames.replaceChildren(h('p', 'After your edit, the story no longer prints this line.'));
+    const before = this.#rows.findLast((_, n) => {
+      return (this.#lines[n]?.recordedLine ?? recordedLine) < recordedLine;
+    });
+    if (before !== undefined) centreRows(this.#list, before);
+  }
+
+  /** Loads and renders a story. Returns false if another request has superseded this one. */
+  async #load(path: string): Promise<boolean> {
+    const request = ++this.#requests;
+    if (path !== this.#path) this.#render(null);
+    this.#path = path;
+    this.#panel.hidden = false;
+    this.#markSelection(-1);
+    this.#frames.replaceChildren();
+    elementById('book-story-name').textContent = path;
+    this.#showVerdict('running', 'Running the story…');
+    const story = await loadStory(path);
+    if (request !== this.#requests) return false;
+    if (story !== this.#story) this.#render(story);
+    this.#showVerdict(...describeVerdict(story));
+    return true;
+  }
+
+  #render(story: StoryData | null): void {
+    this.#story = story;
+    this.#lines = story === null || 'error' in story ? [] : story.lines;
+    this.#rows = this.#lines.map(({ text, kind, recordedLine }) => {
+      const row = h(`div.line.${kind}`, text);
+      row.classList.toggle('changed', kind === 'output' && recordedLine === null);
+      row.classList.toggle('violation', text.startsWith('✗'));
+      // The output follows its command directly, to save space.
+      row.hidden = text === '' || kind === 'separator';
+      return row;
+    });
+    this.#list.replaceChildren(...this.#rows);
+  }
+
+  #showVerdict(state: string, text: string): void {
+    this.#verdict.dataset['state'] = state;
+    this.#verdict.textContent = text;
+  }
+
+  /** Returns the index of the next event in a direction, or -1. An indented line continues one. */
+  #findEvent(direction: number): number {
+    const isCandidate = ({ kind, text }: ComparedStoryLine, index: number) =>
+      kind === 'output' && /^\S/.test(text) && Math.sign(index - this.#selected) === direction;
+    return direction > 0
+      ? this.#lines.findIndex(isCandidate)
+      : this.#lines.findLastIndex(isCandidate);
+  }
+
+  #step(direction: number): void {
+    const index = this.#findEvent(direction);
+    if (index !== -1) this.#select(index);
+  }
+
+  #select(index: number): void {
+    this.#markSelection(index);
+    this.#showFrames(this.#lines[index]?.frames ?? []);
+    const row = this.#rows[index];
+    if (row !== undefined) centreRows(this.#list, row);
+  }
+
+  /** Marks the selected line here and in the page's listings of this story. -1 selects none. */
+  #markSelection(index: number): void {
+    this.#selected = index;
+    for (const [n, row] of this.#rows.entries()) row.classList.toggle('selected', n === index);
+    const line = String(this.#lines[index]?.recordedLine);
+    for (const button of selectAll('figure.story [data-line]')) {
+      const isInStory = button.closest('figure')?.dataset['story'] === this.#path;
+      button.classList.toggle('selected', isInStory && button.dataset['line'] === line);
+    }
+    elementById('book-back').ariaDisabled = String(this.#findEvent(-1) === -1);
+    elementById('book-step').ariaDisabled = String(index !== -1 && this.#findEvent(1) === -1);
+  }
+
+  #showFrames(frames: readonly CodeLocation[]): void {
+    const buttons = frames.map(({ file, line, name }) => {
+      const button = h('button', { type: 'button', title: `${file}:${line}` }, name);
+      button.addEventListener('click', () => {
+        for (const other of buttons) other.ariaPressed = String(other === button);
+        void this.#code.show(file, { kind: 'line', line });
+      });
+      return button;
+    });
+    const [deciding, ...callers] = buttons;
+    if (deciding === undefined) {
+      this.#code.unmark();
+      this.#frames.replaceChildren(h('p', 'No line of code is known for this event.'));
+      return;
+    }
+    const through = callers.length === 0 ? [] : [h('span', 'called through'), ...callers];
+    this.#frames.replaceChildren(h('span', 'Decided in'), deciding, ...through);
+    deciding.click();
+  }
+}
+
+function describeVerdict(story: StoryData): [state: 'passed' | 'failed', text: string] {
+  if ('error' in story) return ['failed', `✗ The story cannot run. ${story.error}`];
+  if (story.verdict !== null) return ['failed', story.verdict];
+  return ['passed', '✓ No invariant is violated, and the output is as recorded.'];
+}

@@ -1,0 +1,8 @@
+/**
+ * Prints the playground's HTML for the site. This runs in a child process, because the build loads
+ * the protocol, which the reader may have broken. The optional argument is a preview image's URL.
+ */
+import { SAME_SITE } from '../../learn/playground/site-paths.ts';
+import { buildPlayground } from '../play/build.ts';
+
+process.stdout.write(await buildPlayground(process.argv[2] ?? null, SAME_SITE));

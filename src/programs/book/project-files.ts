@@ -1,0 +1,117 @@
+/**
+ * The project files that the book may show: pages, sources, stories and images. Nothing else is
+ * served or published, so state files, keys and the reader's own files stay private.
+ */
+import { execFile } from 'node:child_process';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+
+const ROOT_FILE =
+  /^(?:\w+\.adoc|(?:server|client|config)\.ts|LICENSE|(?:package|tsconfig|biome)\.json)$/;
+const FOLDERS = ['src', 'test', '.github'];
+const FILE_IN_FOLDER = /\.(?:adoc|ts|mjs|js|py|sh|css|json|txt|ya?ml|svg|png)$/;
+
+export const isPage = (path: string): boolean => path.endsWith('.adoc');
+export const isImage = (path: string): boolean => /\.(?:svg|png)$/.test(path);
+export const isStory = (path: string): boolean => /^test\/stories\/.+\.txt$/.test(path);
+
+/** Paths are relative to the project's root, and use `/` on every platform. */
+export class ProjectFiles {
+  readonly root: string;
+  #paths: ReadonlySet<string>;
+  /** The modification time and size of each file, when `detectChanges` last looked. */
+  #stamps = new Map<string, string>();
+  /** The TypeScript sources when `startTracking` was called. */
+  readonly #initialTexts = new Map<string, string>();
+
+  constructor(root: string) {
+    this.root = root;
+    this.#paths = new Set(listFiles(root));
+  }
+
+  get paths(): readonly string[] {
+    return [...this.#paths];
+  }
+
+  has(path: string): boolean {
+    return this.#paths.has(path);
+  }
+
+  /** Whether the code pane can show this file. */
+  isSource(path: string): boolean {
+    return this.has(path) && !isPage(path) && !isImage(path);
+  }
+
+  readBytes(path: string): Buffer {
+    return readFileSync(join(this.root, path));
+  }
+
+  readText(path: string): string {
+    return this.readBytes(path).toString('utf8').replaceAll('\r\n', '\n');
+  }
+
+  readLines(path: string): string[] {
+    return splitLines(this.readText(path));
+  }
+
+  /** Records the state that `detectChanges` and `readOriginalLines` compare with. */
+  startTracking(): void {
+    this.detectChanges();
+    const sources = this.paths.filter((path) => /^(?!test\/).*\.ts$/.test(path));
+    for (const path of sources) this.#initialTexts.set(path, this.readText(path));
+  }
+
+  /**
+   * Returns the files that were added, changed or removed since the last call. Comparing stamps
+   * takes milliseconds, and unlike `fs.watch` it works with every editor and in a mounted folder.
+   */
+  detectChanges(): string[] {
+    const previous = this.#stamps;
+    this.#paths = new Set(listFiles(this.root));
+    this.#stamps = new Map(this.paths.map((path) => [path, stampOf(join(this.root, path))]));
+    const paths = new Set([...previous.keys(), ...this.#paths]);
+    return [...paths].filter((path) => previous.get(path) !== this.#stamps.get(path));
+  }
+
+  /**
+   * Returns a file as it was before the reader's edits: the version that `git checkout` restores
+   * or, without Git, the version when tracking started. If nothing is tracked, returns the file.
+   */
+  async readOriginalLines(path: string): Promise<string[]> {
+    const initialText = this.#initialTexts.get(path);
+    if (initialText === undefined) return this.readLines(path);
+    try {
+      const options = { cwd: this.root };
+      const { stdout } = await promisify(execFile)('git', ['show', `:./${path}`], options);
+      return splitLines(stdout);
+    } catch {
+      return splitLines(initialText);
+    }
+  }
+}
+
+function splitLines(text: string): string[] {
+  return text.replace(/\r?\n$/, '').split(/\r?\n/);
+}
+
+function stampOf(file: string): string {
+  const stats = statSync(file, { throwIfNoEntry: false });
+  return `${stats?.ctimeMs} ${stats?.mtimeMs} ${stats?.size}`;
+}
+
+/** Lists the files in and below a folder, in order. Leaves out symbolic links and hidden files. */
+function listFiles(root: string, folder = ''): string[] {
+  const isRoot = folder === '';
+  const entries = readdirSync(join(root, folder), { withFileTypes: true }).filter(({ name }) => {
+    return isRoot || !(name.startsWith('.') || name === 'node_modules');
+  });
+  const files = entries.filter((entry) => {
+    return entry.isFile() && (isRoot ? ROOT_FILE : FILE_IN_FOLDER).test(entry.name);
+  });
+  const folders = entries.filter((entry) => {
+    return entry.isDirectory() && (!isRoot || FOLDERS.includes(entry.name));
+  });
+  const toPaths = (found: typeof entries) => found.map(({ name }) => folder + name).toSorted();
+  return [...toPaths(files), ...toPaths(folders).flatMap((path) => listFiles(root, `${path}/`))];
+}

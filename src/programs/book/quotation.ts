@@ -1,0 +1,56 @@
+/** Finds the lines that a listing refers to in a file. The browser imports this file too. */
+
+/** A line with only this character marks lines that a listing leaves out. */
+const ELISION = /^ *…$/;
+/** Captures the name that a line declares, after any keywords such as `export function`. */
+const DECLARED_NAME = /^ *(?:[a-z]+ )*(#?\w+)(?=[(<:]| [={]| extends)/;
+
+/**
+ * Returns the index in `lines` of each line of a quotation, or null for an elision and for the
+ * blank lines around one. Returns null if the file does not contain the quotation.
+ */
+export function locateQuotation(
+  quotation: readonly string[],
+  lines: readonly string[],
+): (number | null)[] | null {
+  const indexes: (number | null)[] = quotation.map(() => null);
+  let from = 0;
+  for (const { offset, part } of splitAtElisions(quotation)) {
+    const start = lines.findIndex((_, index) => {
+      return index >= from && part.every((line, n) => lines[index + n] === line);
+    });
+    if (start === -1) return null;
+    for (const n of part.keys()) indexes[offset + n] = start + n;
+    from = start + 1;
+  }
+  return indexes;
+}
+
+/** Returns the runs of lines between elisions, without blank lines at their ends. */
+function splitAtElisions(quotation: readonly string[]): { offset: number; part: string[] }[] {
+  const elisions = [...quotation.keys()].filter((index) => ELISION.test(quotation[index] ?? ''));
+  return [-1, ...elisions].flatMap((elision, n) => {
+    const run = quotation.slice(elision + 1, elisions[n]);
+    const first = run.findIndex((line) => line !== '');
+    const last = run.findLastIndex((line) => line !== '');
+    return first === -1 ? [] : [{ offset: elision + 1 + first, part: run.slice(first, last + 1) }];
+  });
+}
+
+/**
+ * Returns the index of the line that a "Break it" exercise changes: the line with `text` that most
+ * closely follows a declaration of `name`. Without a name, it is the first line with `text`.
+ * Returns null if there is no such line.
+ */
+export function locateChange(text: string, name: string, lines: readonly string[]): number | null {
+  let best: { index: number; distance: number } | null = null;
+  let declaredAt = Number.NEGATIVE_INFINITY;
+  for (const [index, line] of lines.entries()) {
+    if (DECLARED_NAME.exec(line)?.[1] === name) declaredAt = index;
+    const distance = index - declaredAt;
+    if (line.includes(text) && (best === null || distance < best.distance)) {
+      best = { index, distance };
+    }
+  }
+  return best?.index ?? null;
+}

@@ -1,0 +1,73 @@
+/** The Asciidoctor converter of the site: HTML5, with its own listings, images and links. */
+import {
+  type AbstractBlock,
+  type Block,
+  Html5Converter,
+  type Inline,
+  type Section,
+} from '@asciidoctor/core';
+import { attributes, textOf } from './html.ts';
+import { renderImage } from './images.ts';
+import { renderListing } from './listings.ts';
+import type { PageContext } from './page-context.ts';
+
+export class SiteConverter extends Html5Converter {
+  readonly #context: PageContext;
+
+  constructor(context: PageContext) {
+    super('html5', { htmlsyntax: 'html' });
+    this.#context = context;
+  }
+
+  override convert_listing(block: Block): Promise<string> {
+    return renderListing(block, this.#context);
+  }
+
+  override convert_literal(block: Block): Promise<string> {
+    return renderListing(block, this.#context);
+  }
+
+  override async convert_image(block: Block): Promise<string> {
+    return renderImage(block, this.#context);
+  }
+
+  /** If a heading names a source file, the code pane opens that file when the reader gets there. */
+  override async convert_section(section: Section): Promise<string> {
+    const title = section.title ?? '';
+    const [name = ''] = /[\w./-]+\.ts\b/.exec(textOf(title)) ?? [];
+    const tag = `h${section.level + 1}`;
+    const heading = attributes({ id: section.id, 'data-file': this.#context.findSource(name) });
+    const label = 'Link to this section';
+    const link = attributes({ class: 'permalink', href: `#${section.id}`, 'aria-label': label });
+    const content = await section.content();
+    return `<section><${tag}${heading}>${title}<a${link}></a></${tag}>\n${content}</section>`;
+  }
+
+  /** A wide table scrolls. An empty header cell becomes a data cell, for screen readers. */
+  override async convert_table(table: AbstractBlock): Promise<string> {
+    const html = (await super.convert_table(table)).replaceAll(/<th [^>]*><\/th>/g, '<td></td>');
+    return `<div class="scrolls table" tabindex="0">${html}</div>`;
+  }
+
+  override convert_inline_anchor(anchor: Inline): Promise<string> {
+    if (anchor.target !== null && (anchor.type === 'link' || anchor.type === 'xref')) {
+      // Asciidoctor has already given a cross reference to another page the suffix `.html`.
+      const isXref = anchor.type === 'xref';
+      const target = isXref ? anchor.target.replace(/\.html(?=#|$)/, '.adoc') : anchor.target;
+      anchor.target = this.#context.urlOf(target);
+    }
+    return super.convert_inline_anchor(anchor);
+  }
+
+  override convert_inline_image(image: Inline): Promise<string> {
+    image.target = this.#context.urlOf(image.target ?? '');
+    return super.convert_inline_image(image);
+  }
+
+  /** Marks the name of a source file. The page's script links it, unless it is inside a link. */
+  override async convert_inline_quoted(quoted: Inline): Promise<string> {
+    const path = quoted.type === 'monospaced' ? this.#context.findSource(quoted.text ?? '') : null;
+    if (path === null) return super.convert_inline_quoted(quoted);
+    return `<code${attributes({ id: quoted.id, 'data-path': path })}>${quoted.text}</code>`;
+  }
+}

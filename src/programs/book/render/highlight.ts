@@ -1,0 +1,58 @@
+/** Syntax highlighting with Shiki. Tokens get classes, which the style sheet colours per theme. */
+import type { HighlighterCore, ThemedToken } from 'shiki/core';
+import { escapeHtml } from './html.ts';
+
+/** The grammar for each listing language and file extension. Other text is not highlighted. */
+const GRAMMARS: Readonly<Record<string, keyof typeof GRAMMAR_MODULES>> = {
+  ts: 'typescript',
+  typescript: 'typescript',
+  js: 'typescript',
+  mjs: 'typescript',
+  javascript: 'typescript',
+  json: 'json',
+  yml: 'yaml',
+  yaml: 'yaml',
+  py: 'python',
+  python: 'python',
+  dockerfile: 'docker',
+};
+const GRAMMAR_MODULES = {
+  typescript: () => import('shiki/langs/typescript.mjs'),
+  json: () => import('shiki/langs/json.mjs'),
+  yaml: () => import('shiki/langs/yaml.mjs'),
+  python: () => import('shiki/langs/python.mjs'),
+  docker: () => import('shiki/langs/docker.mjs'),
+};
+const THEME = 'classes';
+
+/** Shiki is loaded on first use, so that a page without code does not wait for it. */
+let highlighter: Promise<HighlighterCore> | null = null;
+
+/** Returns the HTML of each line. `language` is a listing's language or a file extension. */
+export async function highlight(lines: readonly string[], language: string): Promise<string[]> {
+  const lang = GRAMMARS[language];
+  if (lang === undefined || lines.length === 0) return lines.map(escapeHtml);
+  highlighter ??= createHighlighter();
+  const shiki = await highlighter;
+  if (!shiki.getLoadedLanguages().includes(lang)) await shiki.loadLanguage(GRAMMAR_MODULES[lang]());
+  // Without a time limit, the result does not depend on how busy the machine is.
+  const options = { lang, theme: THEME, tokenizeTimeLimit: 0, tokenizeMaxLineLength: 1_000 };
+  const tokens = shiki.codeToTokensBase(lines.join('\n'), options);
+  return tokens.map((line) => line.map(renderToken).join(''));
+}
+
+async function createHighlighter(): Promise<HighlighterCore> {
+  const { createCssVariablesTheme, createHighlighterCore } = await import('shiki/core');
+  const { createOnigurumaEngine } = await import('shiki/engine/oniguruma');
+  return createHighlighterCore({
+    themes: [createCssVariablesTheme({ name: THEME, variablePrefix: '--' })],
+    langs: [],
+    engine: createOnigurumaEngine(import('shiki/wasm')),
+  });
+}
+
+function renderToken({ content, color = '' }: ThemedToken): string {
+  const kind = /^var\(--token-(keyword|string|comment|constant|function)/.exec(color)?.[1];
+  const text = escapeHtml(content);
+  return kind === undefined ? text : `<span class="${kind}">${text}</span>`;
+}

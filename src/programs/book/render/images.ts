@@ -1,0 +1,34 @@
+/** Renders image blocks. The dark theme replaces `*-light.svg` with `*-dark.svg`, if it exists. */
+import type { Block } from '@asciidoctor/core';
+import { attributes, textOf } from './html.ts';
+import type { PageContext } from './page-context.ts';
+
+export function renderImage(block: Block, context: PageContext): string {
+  const target: string = block.getAttribute('target');
+  const alt = textOf(block.getAlt());
+  const path = context.resolve(target);
+  const darkPath = path.replace(/-light(\.\w+)$/, '-dark$1');
+  const renderVariant = (file: string, theme: string | null) => {
+    const src = context.imageUrlOf(file);
+    const image = attributes({ src, alt, loading: 'lazy', ...readSize(file, context) });
+    return `<a${attributes({ href: src, class: theme })}><img${image}></a>`;
+  };
+  let images: string;
+  if (!context.files.has(path)) images = `<img${attributes({ src: context.urlOf(target), alt })}>`;
+  else if (darkPath === path || !context.files.has(darkPath)) images = renderVariant(path, null);
+  else images = renderVariant(path, 'light-only') + renderVariant(darkPath, 'dark-only');
+  const caption = block.hasTitle() ? `<figcaption>${block.title}</figcaption>` : '';
+  const kind = path.endsWith('.svg') ? 'picture diagram' : 'picture';
+  const figure = attributes({ id: block.id, class: kind });
+  return `<figure${figure}><div class="scrolls">${images}</div>${caption}</figure>`;
+}
+
+/** Reads an image's size in pixels, so that the text does not move when the image loads. */
+function readSize(path: string, { files }: PageContext) {
+  const bytes = files.readBytes(path);
+  if (path.endsWith('.png')) {
+    return { width: bytes.readUInt32BE(16), height: bytes.readUInt32BE(20) };
+  }
+  const [, width, height] = /<svg[^>]* width="(\d+)[^>]* height="(\d+)/.exec(String(bytes)) ?? [];
+  return { width, height };
+}

@@ -1,0 +1,156 @@
+/**
+ * Renders listing blocks. A listing's title decides its kind: the path of a story, the path of
+ * another file, or "Break it: …". The `data-` attributes tell the page's script what to show in the
+ * code pane.
+ */
+import { posix } from 'node:path';
+import type { Block } from '@asciidoctor/core';
+import { isStory } from '../project-files.ts';
+import { locateQuotation } from '../quotation.ts';
+import { highlight } from './highlight.ts';
+import { attributes, escapeHtml, textOf } from './html.ts';
+import type { PageContext } from './page-context.ts';
+
+interface Figure {
+  readonly kind: 'quotation' | 'story' | 'break-it' | 'plain';
+  readonly caption: string;
+  readonly body: string;
+  readonly data?: Readonly<Record<string, string | undefined>>;
+}
+
+export async function renderListing(block: Block, context: PageContext): Promise<string> {
+  const { kind, caption, body, data } = await describeListing(block, context);
+  if (kind !== 'plain') context.hasCode = true;
+  const figure = attributes({ id: block.id, class: `listing ${kind}`, ...data });
+  return `<figure${figure}>${caption && `<figcaption>${caption}</figcaption>`}${body}</figure>`;
+}
+
+async function describeListing(block: Block, context: PageContext): Promise<Figure> {
+  const caption = block.title ?? '';
+  const title = textOf(caption);
+  const { lines } = block;
+  const language: string = block.getAttribute('language', 'text');
+  if (context.files.isSource(title)) {
+    return isStory(title)
+      ? describeStory(title, lines, context)
+      : describeQuotation(title, lines, context);
+  }
+  if (/^(?:src|test)\/\S+\.\w+$/.test(title) && !context.files.has(title)) {
+    context.problems.add(`a listing quotes ${title}, which does not exist`);
+  }
+  if (title.startsWith('Break it:')) return describeBreakIt(caption, lines, context);
+  if (language === 'console') return { kind: 'plain', caption, body: renderConsole(lines) };
+  const isText = language === 'text';
+  const html = isText ? lines.map(renderOutputLine) : await highlight(lines, language);
+  const body = `<pre tabindex="0" data-copy><code>${html.join('\n')}</code></pre>`;
+  return { kind: 'plain', caption, body };
+}
+
+/** Returns the line number of each quoted line. Records a problem if the quotation is stale. */
+function findLineNumbers(path: string, lines: readonly string[], context: PageContext) {
+  const indexes = locateQuotation(lines, context.files.readLines(path));
+  if (indexes === null) {
+    const start = JSON.stringify(lines.find((line) => /\w/.test(line))?.trim() ?? '');
+    context.problems.add(`stale quotation: ${path} no longer has the listing that begins ${start}`);
+  }
+  return (indexes ?? []).map((index) => (index === null ? null : index + 1));
+}
+
+async function describeQuotation(
+  path: string,
+  lines: readonly string[],
+  context: PageContext,
+): Promise<Figure> {
+  const numbers = findLineNumbers(path, lines, context).filter((number) => number !== null);
+  const [first, last] = [numbers[0], numbers.at(-1)];
+  const range = first === last ? `line ${first}` : `lines ${first}–${last}`;
+  const link = `<a href="${context.sourceUrlOf(path)}" data-show>${escapeHtml(path)}</a>`;
+  const html = await highlightExcerpt(lines, posix.extname(path).slice(1));
+  const rows = html.map((line) => `<span class="line">${line}\n</span>`);
+  return {
+    kind: 'quotation',
+    caption: first === undefined ? link : `${link}<span class="hint">${range}</span>`,
+    body: `<pre class="wrapped" data-copy><code>${rows.join('')}</code></pre>`,
+    data: { 'data-file': path },
+  };
+}
+
+/** Highlights lines that may begin in the middle of a block comment. */
+async function highlightExcerpt(lines: readonly string[], language: string): Promise<string[]> {
+  const isInComment = language === 'ts' && /^ *\* /.test(lines[0] ?? '');
+  if (!isInComment) return highlight(lines, language);
+  return (await highlight(['/*', ...lines], language)).slice(1);
+}
+
+function describeStory(path: string, lines: readonly string[], context: PageContext): Figure {
+  context.stories.add(path);
+  const numbers = findLineNumbers(path, lines, context);
+  const story = context.files.readLines(path);
+  const rows = lines.map((line, index) => {
+    const number = numbers[index] ?? null;
+    if (number !== null && isOutputLine(story, number - 1)) {
+      const button = attributes({ type: 'button', class: 'line output', 'data-line': number });
+      return `<button${button}>${renderOutputLine(line)}\n</button>`;
+    }
+    const kind = line.startsWith('#') ? 'comment' : /^[a-z]/.test(line) ? 'command' : 'separator';
+    return `<span class="line ${kind}">${escapeHtml(line)}\n</span>`;
+  });
+  const link = `<a href="${context.sourceUrlOf(path)}" data-show>${escapeHtml(path)}</a>`;
+  return {
+    kind: 'story',
+    caption: `${link}<span class="hint">Select a line to see its code</span>`,
+    body: `<pre class="wrapped"><code>${rows.join('')}</code></pre>`,
+    data: { 'data-story': path },
+  };
+}
+
+/** Whether a line of a story is output, which runs from a `----` to the next blank line. */
+function isOutputLine(story: readonly string[], index: number): boolean {
+  const boundary = story.slice(0, index + 1).findLastIndex((line) => /^(?:----)?$/.test(line));
+  return boundary < index && story[boundary] === '----';
+}
+
+/** The commands name the story to run and the file to restore; the title names the change. */
+function describeBreakIt(caption: string, lines: readonly string[], context: PageContext): Figure {
+  const commands = lines.filter((line) => line.startsWith('$ '));
+  const paths = commands.flatMap((line) => line.split(' '));
+  const story = paths.find((path) => isStory(path) && context.files.has(path));
+  const file = paths.findLast((path) => path.endsWith('.ts') && context.files.has(path));
+  const body = renderConsole(lines);
+  if (story === undefined || file === undefined) {
+    context.problems.add(`"${textOf(caption)}" must name an existing story and source file`);
+    return { kind: 'plain', caption, body };
+  }
+  context.stories.add(story);
+  const spans = [...caption.matchAll(/<code[^>]*>(.*?)<\/code>/g)].map(([span]) => textOf(span));
+  const [name, text] = caption.startsWith('Break it: in <code') ? spans : ['', ...spans];
+  const link = `<a href="${context.sourceUrlOf(file)}" data-show>${escapeHtml(file)}</a>`;
+  const task = caption.replace('Break it:', '<strong>Break it:</strong>');
+  return {
+    kind: 'break-it',
+    caption: `<span>${task}</span>${link}`,
+    body,
+    data: { 'data-file': file, 'data-story': story, 'data-name': name, 'data-text': text },
+  };
+}
+
+/** Renders a terminal session. Each command is a block of its own, so that it can be copied. */
+function renderConsole(lines: readonly string[]): string {
+  const parts = `${lines.join('\n')}\n`.split(/^\$ ((?:.*\\\n)*.*)\n/m);
+  const blocks = parts.map((part, index) => {
+    const isCommand = index % 2 === 1;
+    if (isCommand) return `<pre class="prompt" data-copy><code>${escapeHtml(part)}</code></pre>`;
+    if (part.trim() === '') return '';
+    const output = part.trimEnd().split('\n').map(renderOutputLine).join('\n');
+    return `<pre class="printed" tabindex="0"><samp>${output}</samp></pre>`;
+  });
+  return blocks.join('');
+}
+
+/** Renders a line that a program prints. Dims its time, and marks violations and chosen values. */
+function renderOutputLine(line: string): string {
+  if (line.startsWith('✗')) return `<span class="violation">${escapeHtml(line)}</span>`;
+  return escapeHtml(line)
+    .replace(/^\d\d:\d\d\.\d{3}/, '<span class="time">$&</span>')
+    .replace(/★.*/, '<span class="chosen">$&</span>');
+}

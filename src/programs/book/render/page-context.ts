@@ -1,0 +1,75 @@
+/** Resolves the references of one page, and collects them for the build and its checks. */
+import { posix } from 'node:path';
+import { sitePathOf } from '../../../learn/playground/site-paths.ts';
+import { isImage, isPage, type ProjectFiles } from '../project-files.ts';
+import { SOURCE_PAGE } from '../site-data.ts';
+import { relativeUrl } from './html.ts';
+
+export class PageContext {
+  readonly files: ProjectFiles;
+  /** The page's path in the project. */
+  readonly path: string;
+  /** The links to sections, as `PAGE#ID`. They can be checked once all pages are rendered. */
+  readonly sectionLinks = new Set<string>();
+  readonly sources = new Set<string>();
+  readonly stories = new Set<string>();
+  readonly images = new Set<string>();
+  /** Dead links, stale quotations and markup errors. */
+  readonly problems = new Set<string>();
+  /** Whether the page has a listing for the code pane to follow. */
+  hasCode = false;
+
+  constructor(files: ProjectFiles, path: string) {
+    this.files = files;
+    this.path = path;
+  }
+
+  /** Returns the project path that a relative target on this page refers to. */
+  resolve(target: string): string {
+    return posix.join(posix.dirname(this.path), target).replace(/\/$/, '');
+  }
+
+  /** Returns the site URL for the target of a link. Records a problem if the link is dead. */
+  urlOf(target: string): string {
+    if (/^(?:[a-z]+:|\/\/)/i.test(target)) return target;
+    const [file = '', id = ''] = target.split('#');
+    const path = file === '' ? this.path : this.resolve(file);
+    if (this.files.isSource(path)) return this.sourceUrlOf(path, /^L(\d+)/.exec(id)?.[1]);
+    if (this.files.has(path) && isImage(path)) return this.imageUrlOf(path);
+    if (this.files.has(path) && isPage(path)) {
+      if (id !== '') this.sectionLinks.add(`${path}#${id}`);
+      const page = file === '' ? '' : this.#siteUrlOf(sitePathOf(path));
+      return id === '' ? page : `${page}#${id}`;
+    }
+    const inFolder = this.files.paths.filter((other) => {
+      return posix.dirname(other) === path && this.files.isSource(other);
+    });
+    for (const source of inFolder) this.sources.add(source);
+    if (inFolder.length > 0) return `${this.#siteUrlOf(SOURCE_PAGE)}#${path}/`;
+    this.problems.add(`dead link ${target}: the book has no file ${path}`);
+    return target;
+  }
+
+  /** Returns the URL that shows a source file. The page's script opens it in the code pane. */
+  sourceUrlOf(path: string, line?: string): string {
+    this.sources.add(path);
+    return `${this.#siteUrlOf(SOURCE_PAGE)}#${path}${line === undefined ? '' : `:${line}`}`;
+  }
+
+  imageUrlOf(path: string): string {
+    this.images.add(path);
+    return this.#siteUrlOf(sitePathOf(path));
+  }
+
+  /** Returns the source file that a name refers to, from the page's folder or the root, or null. */
+  findSource(name: string): string | null {
+    if (!/^[\w./-]+\.\w+$/.test(name)) return null;
+    const path = [this.resolve(name), name].find((candidate) => this.files.isSource(candidate));
+    if (path !== undefined) this.sources.add(path);
+    return path ?? null;
+  }
+
+  #siteUrlOf(target: string): string {
+    return relativeUrl(sitePathOf(this.path), target);
+  }
+}

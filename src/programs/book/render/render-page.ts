@@ -1,0 +1,35 @@
+/** Renders one AsciiDoc page of the book, without the site's frame around it. */
+import { type Document, load, MemoryLogger } from '@asciidoctor/core';
+import type { ProjectFiles } from '../project-files.ts';
+import { SiteConverter } from './converter.ts';
+import { textOf } from './html.ts';
+import { PageContext } from './page-context.ts';
+
+export interface RenderedPage {
+  readonly title: string;
+  readonly html: string;
+  readonly document: Document;
+  /** What the page refers to, and its problems. */
+  readonly context: PageContext;
+}
+
+/** Ids are generated as on GitHub, so that a link to a section works in both places. */
+const ATTRIBUTES = { showtitle: '', idprefix: '', idseparator: '-' };
+
+export async function renderPage(files: ProjectFiles, path: string): Promise<RenderedPage> {
+  const context = new PageContext(files, path);
+  const logger = MemoryLogger.create();
+  const converter = new SiteConverter(context);
+  const options = { safe: 'secure', attributes: ATTRIBUTES, converter, logger };
+  const document = await load(files.readText(path), options);
+  const html = String(await document.convert());
+  for (const message of logger.getMessages()) {
+    if (!['DEBUG', 'INFO'].includes(message.getSeverity())) context.problems.add(message.getText());
+  }
+  return { title: textOf(String(document.getDoctitle() ?? path)), html, document, context };
+}
+
+/** Whether a section, block or inline anchor of the page has this id. */
+export function hasAnchor({ document }: RenderedPage, id: string): boolean {
+  return Object.hasOwn(document.getRefs(), id);
+}

@@ -1,0 +1,66 @@
+/** Builds the search index: one entry per section of a page, and one per source file's header. */
+import { type AbstractBlock, Block, ListItem } from '@asciidoctor/core';
+import { sitePathOf } from '../../../learn/playground/site-paths.ts';
+import type { ProjectFiles } from '../project-files.ts';
+import { type SearchEntry, SOURCE_PAGE } from '../site-data.ts';
+import { textOf } from './html.ts';
+import { bodyRowsOf } from './navigation.ts';
+import type { RenderedPage } from './render-page.ts';
+
+export async function indexPage({ document, context, title }: RenderedPage) {
+  const url = sitePathOf(context.path);
+  const entries: SearchEntry[] = [{ url, title, page: title, text: await readOwnText(document) }];
+  for (const section of document.findBy({ context: 'section' })) {
+    if (section.level === 0) continue;
+    entries.push({
+      url: `${url}#${section.id}`,
+      title: textOf(section.title ?? ''),
+      page: title,
+      text: await readOwnText(section),
+    });
+  }
+  return entries;
+}
+
+export function indexSource(files: ProjectFiles, path: string): SearchEntry {
+  return { url: `${SOURCE_PAGE}#${path}`, title: path, page: null, text: readHeader(files, path) };
+}
+
+/** Returns a file's header comment as one line: its first doc comment, or a story's first line. */
+export function readHeader(files: ProjectFiles, path: string): string {
+  const text = files.readText(path);
+  const comment = /^(?:(?:#!|\/\/).*\n)*\/\*\*([\s\S]*?)\*\//.exec(text) ?? /^#+ (.*)/.exec(text);
+  return collapseSpaces((comment?.[1] ?? '').replaceAll(/^ *\*|\*\*|`/gm, ''));
+}
+
+/** Returns the text of a section without its subsections. */
+async function readOwnText(section: AbstractBlock): Promise<string> {
+  const blocks = section.blocks.filter(({ context }) => context !== 'section');
+  const texts = [];
+  for (const block of blocks) texts.push(await readText(block));
+  return collapseSpaces(texts.join(' '));
+}
+
+async function readText(block: AbstractBlock): Promise<string> {
+  const title = textOf(block.title ?? '');
+  // A search result must not give away the answer to a question.
+  if (block.hasOption('collapsible')) return title;
+  if (block.context === 'table') {
+    const cells = bodyRowsOf(block).flat();
+    return [title, ...cells.map((cell) => textOf(cell.text ?? ''))].join(' ');
+  }
+  if (block instanceof Block && block.contentModel === 'verbatim') {
+    return `${title} ${block.source}`;
+  }
+  if (block instanceof Block && block.contentModel === 'simple') {
+    return `${title} ${textOf(await block.content())}`;
+  }
+  const texts = [title, block instanceof ListItem ? textOf(block.text ?? '') : ''];
+  // The children of a description list are pairs of terms and a description, which may be null.
+  for (const child of block.blocks.flat(2)) if (child) texts.push(await readText(child));
+  return texts.join(' ');
+}
+
+function collapseSpaces(text: string): string {
+  return text.replaceAll(/\s+/g, ' ').trim();
+}

@@ -1,0 +1,29 @@
+/** Renders the list of source files, by folder, each with the first sentence of its header. */
+import { posix } from 'node:path';
+import type { ProjectFiles } from '../project-files.ts';
+import { SOURCE_PAGE } from '../site-data.ts';
+import { escapeHtml } from './html.ts';
+import { readHeader } from './search-index.ts';
+
+export const SOURCE_PAGE_TITLE = 'Source files';
+
+export function renderSourceList(files: ProjectFiles, paths: readonly string[]): string {
+  const folders = [...new Set(paths.map(posix.dirname))];
+  const sections = folders.map((folder) => {
+    const rows = paths
+      .filter((path) => posix.dirname(path) === folder)
+      .map((path) => renderRow(path, readHeader(files, path)));
+    const id = escapeHtml(`${folder}/`);
+    const heading = `<h2 id="${id}">${folder === '.' ? 'Project root' : id}</h2>`;
+    return `<section>${heading}<dl class="files">${rows.join('\n')}</dl></section>`;
+  });
+  const introduction = '<p>Select a file to read it. The search also covers file headers.</p>';
+  return [`<h1>${SOURCE_PAGE_TITLE}</h1>`, introduction, ...sections].join('\n');
+}
+
+function renderRow(path: string, header: string): string {
+  const id = escapeHtml(path);
+  const link = `<a href="${SOURCE_PAGE}#${id}">${escapeHtml(posix.basename(path))}</a>`;
+  const [summary = ''] = header.split(/(?<=[.?]) (?=[A-Z])/);
+  return `<dt id="${id}">${link}</dt><dd>${escapeHtml(summary)}</dd>`;
+}

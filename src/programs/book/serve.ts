@@ -1,0 +1,70 @@
+/** The HTTP server of the book. */
+import { createServer, type IncomingMessage, type Server } from 'node:http';
+import { posix } from 'node:path';
+import { describeError } from '../../shell/runtime/failure.ts';
+import { isOwnHost, type ListenOptions } from '../common/page-server.ts';
+import { LiveSite } from './live-site.ts';
+import { CHANGES_ROUTE } from './site-data.ts';
+
+const PLAIN_TEXT = 'text/plain; charset=utf-8';
+const CONTENT_TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html; charset=utf-8',
+  '.css': 'text/css; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.svg': 'image/svg+xml',
+  '.png': 'image/png',
+};
+const HEADERS = {
+  allow: 'GET, HEAD',
+  'cache-control': 'no-store',
+  'x-content-type-options': 'nosniff',
+  // The sources are delivered as scripts, which any other site could otherwise include.
+  'cross-origin-resource-policy': 'same-origin',
+};
+
+interface Reply {
+  readonly status: number;
+  readonly body: string | Buffer;
+  readonly type?: string | undefined;
+}
+
+/** Creates the server, which is not listening yet. `onProblem` gets the problems of each page. */
+export function createBookServer(
+  root: string,
+  listenOptions: ListenOptions,
+  onProblem: (problem: string) => void,
+): Server {
+  const site = new LiveSite(root, onProblem);
+  return createServer(async (request, response) => {
+    const reply = await answer(request, site, listenOptions).catch((error): Reply => {
+      return { status: 500, body: `${describeError(error)}\nCorrect this, then reload the page.` };
+    });
+    response.writeHead(reply.status, { ...HEADERS, 'content-type': reply.type ?? PLAIN_TEXT });
+    response.end(reply.body);
+  });
+}
+
+async function answer(
+  { method, url = '/', headers }: IncomingMessage,
+  site: LiveSite,
+  listenOptions: ListenOptions,
+): Promise<Reply> {
+  if (!isOwnHost(headers.host ?? '', listenOptions)) {
+    return {
+      status: 403,
+      body: 'unknown Host header: open the book at localhost or an IP address',
+    };
+  }
+  if (method !== 'GET' && method !== 'HEAD') {
+    return { status: 405, body: 'only GET and HEAD are allowed' };
+  }
+  const [path = '', query] = url.slice(1).split('?');
+  if (path === CHANGES_ROUTE) {
+    const changes = site.changesSince(Number(new URLSearchParams(query).get('since')));
+    return { status: 200, body: JSON.stringify(changes), type: 'application/json' };
+  }
+  const sitePath = path === '' ? 'index.html' : path;
+  const body = await site.read(sitePath);
+  if (body === null) return { status: 404, body: 'the book has no such page; it begins at /' };
+  return { status: 200, body, type: CONTENT_TYPES[posix.extname(sitePath)] };
+}

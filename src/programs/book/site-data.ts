@@ -1,0 +1,57 @@
+/**
+ * The data that a page of the book loads on demand, and where the site keeps it. Both the generator
+ * and the browser import this file.
+ *
+ * A page that is opened from `file://` cannot fetch, so each piece of data is a script that passes
+ * its value to a global callback.
+ */
+import type { StoryLine } from './stories/results.ts';
+
+export const DATA_CALLBACK = 'receiveBookData';
+/** The page that lists the source files. The fragment `#src/chain.ts` opens one in the pane. */
+export const SOURCE_PAGE = 'source.html';
+export const SEARCH_SCRIPT = 'data/search.js';
+export const SOURCE_SCRIPTS = 'data/source/';
+export const STORY_SCRIPTS = 'data/story/';
+/** Where a served page polls for `Changes`. */
+export const CHANGES_ROUTE = 'changes';
+
+/** Returns the site path of the script in `folder` that has the data for a project file. */
+export function scriptPathOf(folder: string, path: string): string {
+  return `${folder}${path.replace(/^\./, '')}.js`;
+}
+
+/** A highlighted source file. After an edit, the removed lines stand where they were. */
+export interface SourceData {
+  readonly rows: readonly { readonly html: string; readonly change?: 'added' | 'removed' }[];
+}
+
+export interface ComparedStoryLine extends StoryLine {
+  /** The number of this line in the story's file, or null if the file does not have it. */
+  readonly recordedLine: number | null;
+}
+
+/** A run of a story against the current sources, or the reason why it could not run. */
+export type StoryData =
+  | { readonly error: string }
+  | {
+      readonly lines: readonly ComparedStoryLine[];
+      readonly verdict: string | null;
+      readonly matchesFile: boolean;
+    };
+
+/** A section of a page, or the header comment of a source file. */
+export interface SearchEntry {
+  /** The URL, relative to the site's root. */
+  readonly url: string;
+  readonly title: string;
+  /** The title of the page that has the section, or null for a source file. */
+  readonly page: string | null;
+  readonly text: string;
+}
+
+/** The project files that have changed since the version that a page asked about. */
+export interface Changes {
+  readonly version: number;
+  readonly paths: readonly string[];
+}

@@ -1,0 +1,90 @@
+/** The content of the site, rendered on demand. The server and the static build share it. */
+import { isPage, type ProjectFiles } from './project-files.ts';
+import { type FrameOptions, renderFrame } from './render/frame.ts';
+import { textOf } from './render/html.ts';
+import { README, readNavigation } from './render/navigation.ts';
+import { hasAnchor, type RenderedPage, renderPage } from './render/render-page.ts';
+import { indexPage, indexSource } from './render/search-index.ts';
+import { renderSourceList, SOURCE_PAGE_TITLE } from './render/source-page.ts';
+import { DATA_CALLBACK, type SearchEntry, SOURCE_PAGE } from './site-data.ts';
+
+/** The sources that the site has even if no page mentions them: all but tests and old names. */
+const ALWAYS_LISTED = /^(?!test\/|src\/exports\/).*\.ts$/;
+
+/** Returns the script that delivers a piece of data to a page. */
+export function dataScript(value: unknown): string {
+  return `${DATA_CALLBACK}(${JSON.stringify(value)});\n`;
+}
+
+/** The site for one version of the project files. Create a new one when a file has changed. */
+export class Site {
+  readonly #files: ProjectFiles;
+  readonly #version: number | null;
+  readonly #pages = new Map<string, Promise<RenderedPage>>();
+
+  /** `version` is null for a static site, whose pages do not poll for changes. */
+  constructor(files: ProjectFiles, version: number | null) {
+    this.#files = files;
+    this.#version = version;
+  }
+
+  page(path: string): Promise<RenderedPage> {
+    const page = this.#pages.get(path) ?? renderPage(this.#files, path);
+    this.#pages.set(path, page);
+    return page;
+  }
+
+  async allPages(): Promise<RenderedPage[]> {
+    const pages = [];
+    for (const path of this.#files.paths.filter(isPage)) pages.push(await this.page(path));
+    return pages;
+  }
+
+  async pageHtml(path: string): Promise<string> {
+    const { title, html, document, context } = await this.page(path);
+    const sections = document.getSections().map((section) => {
+      return { id: section.id, title: textOf(section.title ?? '') };
+    });
+    return this.#frame({ path, title, html, sections, hasCode: context.hasCode });
+  }
+
+  async sourcePageHtml(): Promise<string> {
+    const html = renderSourceList(this.#files, await this.listSources());
+    const title = SOURCE_PAGE_TITLE;
+    return this.#frame({ path: SOURCE_PAGE, title, html, sections: [], hasCode: false });
+  }
+
+  async listSources(): Promise<string[]> {
+    const pages = await this.allPages();
+    const mentioned = new Set(pages.flatMap(({ context }) => [...context.sources]));
+    return this.#files.paths.filter((path) => ALWAYS_LISTED.test(path) || mentioned.has(path));
+  }
+
+  async searchIndex(): Promise<SearchEntry[]> {
+    const entries = [];
+    for (const page of await this.allPages()) entries.push(...(await indexPage(page)));
+    const sources = await this.listSources();
+    return [...entries, ...sources.map((path) => indexSource(this.#files, path))];
+  }
+
+  /** Returns the dead links, stale quotations and markup errors of all pages. */
+  async findProblems(): Promise<string[]> {
+    const problems = [];
+    for (const { context } of await this.allPages()) {
+      const found = [...context.problems];
+      for (const link of context.sectionLinks) {
+        const [path = '', id = ''] = link.split('#');
+        const isAlive = hasAnchor(await this.page(path), id);
+        if (!isAlive) found.push(`dead link: ${path} has no anchor #${id}`);
+      }
+      problems.push(...found.map((problem) => `${context.path}: ${problem}`));
+    }
+    return problems;
+  }
+
+  async #frame(page: Omit<FrameOptions, 'bookTitle' | 'navigation' | 'version'>): Promise<string> {
+    const readme = await this.page(README);
+    const navigation = readNavigation(readme, this.#files);
+    return renderFrame({ ...page, bookTitle: readme.title, navigation, version: this.#version });
+  }
+}
