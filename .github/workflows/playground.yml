@@ -1,6 +1,6 @@
-name: Playground
+name: Book and playground
 
-# Publishes the playground once Settings > Pages > Source is "GitHub Actions".
+# Publishes the book and the playground once Settings > Pages > Source is "GitHub Actions".
 on:
   push:
     branches: [main, master]
@@ -30,11 +30,10 @@ jobs:
       - uses: actions/configure-pages@v6
         id: pages
       - run: npm ci
-      - run: mkdir site && cp src/learn/playground/playground-light.png site/playground.png
-      - run: npm run play -- --output site/index.html --picture "$SITE/playground.png" --book "$BOOK"
+      - run: npm run book -- --output site --picture "$SITE/playground.png"
         env:
           SITE: ${{ steps.pages.outputs.base_url }}
-          BOOK: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.sha }}
+      - run: cp src/learn/playground/playground-light.png site/playground.png
       - uses: actions/upload-pages-artifact@v5
         with:
           path: site

@@ -22,7 +22,7 @@ export class ProjectFiles {
   #paths: ReadonlySet<string>;
   /** The modification time and size of each file, when `detectChanges` last looked. */
   #stamps = new Map<string, string>();
-  /** The TypeScript sources when `startTracking` was called. */
+  /** The TypeScript files when `startTracking` was called. */
   readonly #initialTexts = new Map<string, string>();
 
   constructor(root: string) {
@@ -58,7 +58,7 @@ export class ProjectFiles {
   /** Records the state that `detectChanges` and `readOriginalLines` compare with. */
   startTracking(): void {
     this.detectChanges();
-    const sources = this.paths.filter((path) => /^(?!test\/).*\.ts$/.test(path));
+    const sources = this.paths.filter((path) => path.endsWith('.ts'));
     for (const path of sources) this.#initialTexts.set(path, this.readText(path));
   }
 

@@ -1,5 +1,5 @@
 /// <reference lib="dom" />
-/** Adds to the page's text what needs a script: copy buttons, and links to the files it names. */
+/** The parts of a page's text that need a script, such as copy buttons and links to files. */
 import { SOURCE_PAGE } from '../site-data.ts';
 import { h, selectAll, siteUrl } from './dom.ts';
 
@@ -37,6 +37,13 @@ export function linkFileNames(): void {
     const link = h('a.file', { href: siteUrl(`${SOURCE_PAGE}#${name.dataset['path']}`) });
     name.replaceWith(link);
     link.append(name);
+  }
+}
+
+/** Scrolls each diagram that is wider than the window to its middle, where the servers are. */
+export function centreDiagrams(): void {
+  for (const frame of selectAll('.diagram > .scrolls')) {
+    frame.scrollLeft = (frame.scrollWidth - frame.clientWidth) / 2;
   }
 }
 

@@ -72,7 +72,7 @@ export class CodeView {
     this.#container.replaceChildren(...(source === null ? [error] : this.#rows));
     elementById('book-file').textContent = path;
     const isEdited = this.#rows.some(isEdit);
-    elementById('book-file-note').textContent = isEdited ? `undo: git checkout ${path}` : '';
+    elementById('book-file-note').textContent = isEdited ? 'edited' : '';
   }
 
   #findRows(focus: Focus): HTMLElement[] {

@@ -2,7 +2,7 @@
 /** The entry point of the script of every page. It runs in the head, before the first paint. */
 import { PLAYGROUND_PAGE } from '../../../learn/playground/site-paths.ts';
 import { SOURCE_PAGE } from '../site-data.ts';
-import { addCopyButtons, indentWrappedLines, linkFileNames } from './article.ts';
+import { addCopyButtons, centreDiagrams, indentWrappedLines, linkFileNames } from './article.ts';
 import { selectAll, siteUrl, WIDE_WINDOW } from './dom.ts';
 import { watchForEdits } from './live.ts';
 import { setUpNavigation } from './navigation.ts';
@@ -20,6 +20,7 @@ classList.toggle('pane-open', classList.contains('has-code') && WIDE_WINDOW.matc
 document.addEventListener('DOMContentLoaded', () => {
   addCopyButtons();
   linkFileNames();
+  centreDiagrams();
   indentWrappedLines(selectAll('figure.quotation .line'));
   setUpThemeButton();
   setUpNavigation();

@@ -14,8 +14,12 @@ const TARGETS = 'article [data-file], article [data-story]';
 const READING_LINE = 0.55;
 /** After the reader has selected something, the pane keeps it until the page scrolls this far. */
 const HOLD_DISTANCE_PX = 200;
-/** What the pane shows if the reader opens it on a page without listings. */
+/** What the pane shows on a page that quotes no source file. */
 const DEFAULT_FILE = 'server.ts';
+const EXERCISE_HINT =
+  document.documentElement.dataset['version'] === undefined
+    ? 'In a checkout, “npm run book” reruns this story whenever you edit the source.'
+    : 'Make the change in your editor and save the file. The story then runs again here.';
 
 export class Pane {
   readonly #code = new CodeView();
@@ -39,7 +43,7 @@ export class Pane {
     elementById('book-pane').addEventListener('click', () => this.#hold());
     document.addEventListener('click', (event) => this.#onClick(event));
     addEventListener('scroll', () => this.#follow(), { passive: true });
-    this.#follow();
+    if (this.#isOpen) this.#showNearest();
   }
 
   /** Opens the pane at a location such as `src/chain.ts` or `src/chain.ts:12`. */
@@ -119,8 +123,12 @@ export class Pane {
 
   #showNearest(): void {
     this.#followed = this.#targetAtReadingLine();
-    if (this.#followed === null) this.openFile(DEFAULT_FILE);
-    else this.#show(this.#followed);
+    if (this.#followed !== null) return this.#show(this.#followed);
+    // Above the first listing, the pane shows the beginning of the page's first file.
+    const first = this.#targets.find(({ dataset }) => dataset['file'] !== undefined);
+    this.#markActive(null);
+    this.#story.hide();
+    void this.#code.show(first?.dataset['file'] ?? DEFAULT_FILE, { kind: 'top' });
   }
 
   /** Leaves out the targets in collapsed answers. */
@@ -135,18 +143,19 @@ export class Pane {
     // After a jump to an anchor, the reader is at the top of the window.
     const isLinked = (target: HTMLElement) =>
       target.matches(':target') && target.getBoundingClientRect().top > 0 && isAbove(target);
-    return targets.find(isLinked) ?? targets.findLast(isAbove) ?? targets[0] ?? null;
+    return targets.find(isLinked) ?? targets.findLast(isAbove) ?? null;
   }
 
   #show(target: HTMLElement, selectedLine?: string): void {
     const { file, story, text = '', name = '' } = target.dataset;
     this.#markActive(target);
     if (file !== undefined && story !== undefined) {
-      void this.#story.show(story);
+      void this.#story.show(story, EXERCISE_HINT);
       void this.#code.show(file, { kind: 'exercise', text, name });
     } else if (story !== undefined) {
-      const line = selectedLine ?? selectAll('[data-line]', target)[0]?.dataset['line'];
-      void (line ? this.#story.showLine(story, Number(line)) : this.#story.show(story));
+      const quoted = selectAll('[data-line]', target).map(({ dataset }) => dataset['line']);
+      const lines = (selectedLine === undefined ? quoted : [selectedLine]).map(Number);
+      void (lines.length > 0 ? this.#story.showLines(story, lines) : this.#story.show(story));
     } else if (file !== undefined) {
       const lines = selectAll('.line', target).map((row) => (row.textContent ?? '').slice(0, -1));
       this.#story.hide();

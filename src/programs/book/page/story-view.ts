@@ -19,7 +19,8 @@ export class StoryView {
   #story: StoryData | null = null;
   #lines: readonly ComparedStoryLine[] = [];
   #rows: HTMLElement[] = [];
-  #selected = -1;
+  /** The index of the selected line. With no selection, it lies between two lines. */
+  #cursor = -1;
   /** Counts requests, so that a slow run cannot replace one that was asked for later. */
   #requests = 0;
 
@@ -48,24 +49,36 @@ export class StoryView {
     this.#requests += 1;
     this.#path = null;
     this.#panel.hidden = true;
-    this.#markSelection(-1);
+    this.#moveCursor(-1);
   }
 
-  /** Shows a story with no line selected, at its first violation or difference if it has one. */
-  async show(path: string): Promise<void> {
+  /**
+   * Shows a story with no line selected, at its first violation or difference if it has one. `hint`
+   * is shown above a correct run.
+   */
+  async show(path: string, hint = ''): Promise<void> {
     if (!(await this.#load(path))) return;
+    if (hint !== '' && this.#verdict.dataset['state'] === 'passed') {
+      this.#frames.replaceChildren(h('p', hint));
+    }
     const row =
       this.#rows.find((candidate) => candidate.classList.contains('violation')) ??
       this.#rows.find((candidate) => candidate.classList.contains('changed'));
-    if (row === undefined) this.#list.scrollTop = 0;
-    else centreRows(this.#list, row);
+    if (row === undefined) return this.#list.scrollTo(0, 0);
+    centreRows(this.#list, row);
+    this.#moveCursor(this.#rows.indexOf(row) - 0.5);
   }
 
-  /** Shows a story, and selects the line with this number in the story's file. */
-  async showLine(path: string, recordedLine: number): Promise<void> {
+  /**
+   * Shows a story, and selects one of the lines with these numbers in the story's file: the first
+   * whose code is known, or else the first.
+   */
+  async showLines(path: string, numbers: readonly number[]): Promise<void> {
     if (!(await this.#load(path))) return;
-    const index = this.#lines.findIndex((line) => line.recordedLine === recordedLine);
-    if (index !== -1) return this.#select(index);
+    const candidates = this.#lines.filter((line) => numbers.includes(line.recordedLine ?? 0));
+    const line = candidates.find(({ frames }) => frames.length > 0) ?? candidates[0];
+    if (line !== undefined) return this.#select(this.#lines.indexOf(line));
+    const [recordedLine = 0] = numbers;
     this.#code.unmark();
     if (this.#lines.length === 0) return;
     this.#frames.replaceChildren(h('p', 'After your edit, the story no longer prints this line.'));
@@ -81,7 +94,7 @@ export class StoryView {
     if (path !== this.#path) this.#render(null);
     this.#path = path;
     this.#panel.hidden = false;
-    this.#markSelection(-1);
+    this.#moveCursor(-1);
     this.#frames.replaceChildren();
     elementById('book-story-name').textContent = path;
     this.#showVerdict('running', 'Running the story…');
@@ -114,7 +127,7 @@ export class StoryView {
   /** Returns the index of the next event in a direction, or -1. An indented line continues one. */
   #findEvent(direction: number): number {
     const isCandidate = ({ kind, text }: ComparedStoryLine, index: number) =>
-      kind === 'output' && /^\S/.test(text) && Math.sign(index - this.#selected) === direction;
+      kind === 'output' && /^\S/.test(text) && Math.sign(index - this.#cursor) === direction;
     return direction > 0
       ? this.#lines.findIndex(isCandidate)
       : this.#lines.findLastIndex(isCandidate);
@@ -126,15 +139,15 @@ export class StoryView {
   }
 
   #select(index: number): void {
-    this.#markSelection(index);
+    this.#moveCursor(index);
     this.#showFrames(this.#lines[index]?.frames ?? []);
     const row = this.#rows[index];
     if (row !== undefined) centreRows(this.#list, row);
   }
 
-  /** Marks the selected line here and in the page's listings of this story. -1 selects none. */
-  #markSelection(index: number): void {
-    this.#selected = index;
+  /** Marks the line at the cursor, here and in the page's listings of this story. */
+  #moveCursor(index: number): void {
+    this.#cursor = index;
     for (const [n, row] of this.#rows.entries()) row.classList.toggle('selected', n === index);
     const line = String(this.#lines[index]?.recordedLine);
     for (const button of selectAll('figure.story [data-line]')) {

@@ -139,12 +139,18 @@ function renderConsole(lines: readonly string[]): string {
   const parts = `${lines.join('\n')}\n`.split(/^\$ ((?:.*\\\n)*.*)\n/m);
   const blocks = parts.map((part, index) => {
     const isCommand = index % 2 === 1;
-    if (isCommand) return `<pre class="prompt" data-copy><code>${escapeHtml(part)}</code></pre>`;
+    if (isCommand) return renderCommand(part);
     if (part.trim() === '') return '';
     const output = part.trimEnd().split('\n').map(renderOutputLine).join('\n');
     return `<pre class="printed" tabindex="0"><samp>${output}</samp></pre>`;
   });
   return blocks.join('');
+}
+
+/** A long command wraps, but not after the dashes of a flag. */
+function renderCommand(command: string): string {
+  const html = escapeHtml(command).replaceAll(/(?<= )--?[\w-]+/g, '<span class="flag">$&</span>');
+  return `<pre class="prompt" data-copy><code>${html}</code></pre>`;
 }
 
 /** Renders a line that a program prints. Dims its time, and marks violations and chosen values. */

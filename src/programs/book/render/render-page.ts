@@ -14,7 +14,7 @@ export interface RenderedPage {
 }
 
 /** Ids are generated as on GitHub, so that a link to a section works in both places. */
-const ATTRIBUTES = { showtitle: '', idprefix: '', idseparator: '-' };
+const ATTRIBUTES = { showtitle: '', idprefix: '', idseparator: '-', 'table-caption!': '' };
 
 export async function renderPage(files: ProjectFiles, path: string): Promise<RenderedPage> {
   const context = new PageContext(files, path);
