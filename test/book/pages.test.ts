@@ -1,0 +1,167 @@
+/** Tests the book's generator and server on a small project. `site.long.ts` uses a browser. */
+import assert from 'node:assert/strict';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { diffLines } from '../../src/programs/book/line-diff.ts';
+import { LiveSite } from '../../src/programs/book/live-site.ts';
+import { writeOutputDirectory } from '../../src/programs/book/output-directory.ts';
+import { search } from '../../src/programs/book/page/search.ts';
+import { ProjectFiles } from '../../src/programs/book/project-files.ts';
+import { locateChange, locateQuotation } from '../../src/programs/book/quotation.ts';
+import { readNavigation } from '../../src/programs/book/render/navigation.ts';
+import { Site } from '../../src/programs/book/site.ts';
+import { temporaryDirectory } from '../support/processes.ts';
+
+const README = `= Small book
+
+[#chapters]
+== Chapters
+
+.Tutorial
+|===
+| link:src/README.adoc[Read it] | The source.
+|===
+
+.Reference
+|===
+| link:.github/CONTRIBUTING.adoc#tests[Contributing] | Tests.
+|===
+`;
+
+function createProject(t: TestContext, overrides: Record<string, string> = {}): string {
+  const root = temporaryDirectory(t);
+  const files = {
+    'README.adoc': README,
+    'src/README.adoc': '= Read it\n\nPlease read link:lease.ts[the file].\n',
+    'src/lease.ts': '/** A lease expires. */\nexport const LEASE_MS = 10;\n',
+    'src/notes.txt': 'one\n<b>two</b>\nthree\n',
+    '.github/CONTRIBUTING.adoc': '= Contributing\n\n[#tests]\n== Tests\n',
+    ...overrides,
+  };
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), text);
+  }
+  return root;
+}
+
+const siteOf = (root: string) => new Site(new ProjectFiles(root), null);
+
+test("the navigation follows the README's tables, and ends with unlisted pages", async (t) => {
+  const files = new ProjectFiles(createProject(t, { 'src/docs/extra.adoc': '= Extra\n' }));
+  const groups = readNavigation(await new Site(files, null).page('README.adoc'), files);
+  assert.deepEqual(groups, [
+    { title: '', chapters: [{ path: 'README.adoc', title: 'Introduction' }] },
+    { title: 'Tutorial', chapters: [{ path: 'src/README.adoc', title: 'Read it' }] },
+    {
+      title: 'Reference',
+      chapters: [{ path: '.github/CONTRIBUTING.adoc', title: 'Contributing' }],
+    },
+    { title: 'More pages', chapters: [{ path: 'src/docs/extra.adoc', title: 'Extra' }] },
+  ]);
+});
+
+test('links lead to site paths, which have no dot-folder', async (t) => {
+  const site = siteOf(createProject(t));
+  assert.match((await site.page('README.adoc')).html, /href="github\/CONTRIBUTING.html#tests"/);
+  assert.match((await site.page('src/README.adoc')).html, /href="..\/source.html#src\/lease.ts"/);
+  assert.deepEqual(await site.findProblems(), []);
+});
+
+test('findProblems reports dead links, missing images and stale quotations', async (t) => {
+  const page = [
+    '= Read it',
+    'link:gone.adoc[a] link:../README.adoc#gone[b] <<nowhere,c>>',
+    'image::gone.svg[d]',
+    '.src/notes.txt\n----\none\nthree\n----',
+    '.src/gone.ts\n----\nx\n----',
+  ];
+  const site = siteOf(createProject(t, { 'src/README.adoc': page.join('\n\n') }));
+  assert.deepEqual(
+    (await site.findProblems()).map((problem) => problem.replace('src/README.adoc: ', '')),
+    [
+      'dead link gone.adoc: the book has no file src/gone.adoc',
+      'dead link gone.svg: the book has no file src/gone.svg',
+      'stale quotation: src/notes.txt no longer has the listing that begins "one"',
+      'a listing quotes src/gone.ts, which does not exist',
+      'dead link: README.adoc has no anchor #gone',
+      'dead link: src/README.adoc has no anchor #nowhere',
+    ],
+  );
+});
+
+test('search matches word starts in pages and file headers, but not in answers', async (t) => {
+  const page =
+    '= Read it\n\nPlease.\n\n.Who wins?\n[%collapsible]\n====\nThe lease holder.\n====\n';
+  const index = await siteOf(createProject(t, { 'src/README.adoc': page })).searchIndex();
+  const urlsFor = (query: string) => search(index, query).map(({ entry }) => entry.url);
+  assert.deepEqual(urlsFor('LEASE'), ['source.html#src/lease.ts']);
+  assert.deepEqual(urlsFor('wins plea'), ['src/README.html']);
+  assert.deepEqual(urlsFor('tests'), ['github/CONTRIBUTING.html#tests', 'index.html#chapters']);
+  assert.deepEqual(urlsFor('( .* \\'), []);
+});
+
+test('LiveSite serves a page with a problem, warns, and notices its correction', async (t) => {
+  const root = createProject(t, { 'src/README.adoc': '= Read it\n\nlink:gone.adoc[Gone]\n' });
+  const warnings: string[] = [];
+  const site = new LiveSite(root, (problem) => warnings.push(problem));
+  const { version } = site.changesSince(0);
+  assert.match(String(await site.read('src/README.html')), />Gone</);
+  writeFileSync(join(root, 'src/README.adoc'), '= Read it\n\nCorrected.\n');
+  assert.deepEqual(site.changesSince(version).paths, ['src/README.adoc']);
+  assert.match(String(await site.read('src/README.html')), /Corrected/);
+  assert.equal(warnings.length, 1);
+});
+
+test("LiveSite serves only the project's pages and sources, as escaped text", async (t) => {
+  const secrets = { 'state/A.json': '{}', 'cluster.json': '{}', 'src/.secret.txt': 'key' };
+  const site = new LiveSite(createProject(t, secrets), assert.fail);
+  assert.match(String(await site.read('data/source/src/notes.txt.js')), /&lt;b&gt;two/);
+  for (const path of [...Object.keys(secrets), 'src/../cluster.json']) {
+    assert.equal(await site.read(path), null);
+    assert.equal(await site.read(`data/source/${path}.js`), null);
+  }
+});
+
+test('writeOutputDirectory replaces the files of an earlier build, and no others', (t) => {
+  const directory = join(temporaryDirectory(t), 'site');
+  assert.equal(writeOutputDirectory(directory, new Map([['src/old.html', 'old']])), false);
+  writeFileSync(join(directory, 'CNAME'), 'mine');
+  assert.equal(writeOutputDirectory(directory, new Map([['index.html', 'new']])), true);
+  assert.equal(existsSync(join(directory, 'src/old.html')), false);
+  assert.equal(readFileSync(join(directory, 'CNAME'), 'utf8'), 'mine');
+});
+
+test('writeOutputDirectory refuses a file, and a directory that is no earlier build', (t) => {
+  const directory = temporaryDirectory(t);
+  const file = join(directory, 'index.html');
+  writeFileSync(file, 'mine');
+  const site = new Map([['index.html', 'new']]);
+  assert.throws(() => writeOutputDirectory(directory, site), /not an earlier build of the book/);
+  assert.throws(() => writeOutputDirectory(file, site), /cannot be written to .*index.html/);
+  assert.deepEqual([readdirSync(directory), readFileSync(file, 'utf8')], [['index.html'], 'mine']);
+});
+
+test('locateQuotation finds the parts between elisions, in order', () => {
+  const lines = ['b', 'a', '', 'c', 'b'];
+  assert.deepEqual(locateQuotation(['a', '', 'c'], lines), [1, 2, 3]);
+  assert.deepEqual(locateQuotation(['a', '', '  …', 'b'], lines), [1, null, null, 4]);
+  assert.equal(locateQuotation(['c', '…', 'a'], lines), null);
+});
+
+test('locateChange prefers the line in the named declaration', () => {
+  const lines = ['first() {', '  save();', '}', 'override #second(x) {', '  save();', '}'];
+  assert.equal(locateChange('save', '#second', lines), 4);
+  assert.equal(locateChange('save', '', lines), 1);
+  assert.equal(locateChange('load', 'first', lines), null);
+});
+
+test('diffLines keeps the common lines between two separate edits', () => {
+  const [before, after] = [[...'abcde'], [...'aXcdYe']];
+  const diff = diffLines(before, after).map(({ oldIndex, newIndex }) => {
+    if (oldIndex === null) return `+${after[newIndex ?? 0]}`;
+    return `${newIndex === null ? '-' : ''}${before[oldIndex]}`;
+  });
+  assert.equal(diff.join(' '), 'a -b +X c d +Y e');
+});

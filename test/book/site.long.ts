@@ -1,0 +1,271 @@
+/** Tests `npm run book` in Chromium: the static site from `file://`, and live edits when served. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { get } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, suite, type TestContext, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import type { Page } from 'playwright-core';
+import { closeBrowser, openBrowser, openPage, skip } from '../support/browser.ts';
+import { findAccessibilityViolations } from '../support/playground-page.ts';
+import { Program, temporaryDirectory } from '../support/processes.ts';
+import { PROJECT } from '../support/project.ts';
+import {
+  BOOK,
+  CORE,
+  CORE_LINES,
+  copyProject,
+  copySources,
+  GUARD,
+  LEARNER,
+  RECEIVE_ACCEPT,
+  SAMPLE_PAGE,
+} from './project-copy.ts';
+
+const DESKTOP = { width: 1_440, height: 900 };
+const PHONE = { width: 390, height: 844 };
+
+const root = fs.realpathSync.native(fs.mkdtempSync(join(tmpdir(), 'paxos-book-')));
+const output = join(root, 'site');
+const fileUrl = (path: string) => `${pathToFileURL(output).href}/${path}`;
+
+/** Runs the book of the project at `cwd`. The absolute path selects its source, not a bundle. */
+function startBook(cwd: string, ...args: readonly string[]): Program {
+  return new Program(join(cwd, BOOK), args, { cwd });
+}
+
+async function open(t: TestContext, url: string, viewport = DESKTOP): Promise<Page> {
+  const page = await openPage(t, { viewport, reducedMotion: 'reduce' });
+  const errors: Error[] = [];
+  page.on('pageerror', (error) => errors.push(error));
+  t.after(() => assert.deepEqual(errors, []));
+  await page.goto(url);
+  return page;
+}
+
+/** Waits until the pane marks the line of the core with this index, and has scrolled to it. */
+async function waitForMarkedLine(page: Page, index: number): Promise<void> {
+  await page.waitForFunction(`{
+    const row = document.querySelector('.row.marked[data-number="${index + 1}"]');
+    const box = row?.getBoundingClientRect();
+    box && row.contains(document.elementFromPoint(box.x + 20, box.y + 5));
+  }`);
+  assert.equal(await page.textContent('#book-file'), CORE);
+  assert.deepEqual(await page.locator('.row.marked').allTextContents(), [CORE_LINES[index]]);
+}
+
+async function assertAccessibleInBothThemes(page: Page): Promise<void> {
+  for (const colorScheme of ['dark', 'light'] as const) {
+    await page.emulateMedia({ colorScheme });
+    await page.waitForSelector(`html[data-theme=${colorScheme}]`);
+    assert.deepEqual(await findAccessibilityViolations(page), [], `${page.url()} ${colorScheme}`);
+  }
+}
+
+before(async () => {
+  copyProject(root);
+  if (!skip) await openBrowser();
+});
+after(async () => {
+  if (!skip) await closeBrowser();
+  fs.rmSync(root, { recursive: true, force: true, maxRetries: 5 });
+});
+
+suite('The static site, opened from file://', { skip }, () => {
+  before(async () => {
+    const { code, stderr } = await startBook(root, '--output', output).end();
+    assert.deepEqual([code, stderr], [0, '']);
+  });
+
+  test('every link, image and script exists, and no path has a dot-folder', () => {
+    const paths = fs.readdirSync(output, { recursive: true, encoding: 'utf8' });
+    assert.deepEqual(
+      paths.filter((path) => /(?:^|[/\\])\./.test(path)),
+      [],
+    );
+    const pages = paths.filter((path) => path.endsWith('.html') && path !== 'playground.html');
+    const urlOf = (path: string) => pathToFileURL(join(output, path)).href;
+    const texts = new Map(
+      pages.map((path) => [urlOf(path), fs.readFileSync(join(output, path), 'utf8')]),
+    );
+    assert.ok(texts.size > 10);
+    for (const [page, html] of texts) {
+      for (const [, link = ''] of html.matchAll(/ (?:href|src)="(?!https?:|data:)([^"]*)"/g)) {
+        const [file = '', fragment] = new URL(link, page).href.split('#');
+        const id = ` id="${fragment?.replace(/:\d+$/, '')}"`;
+        assert.ok(fs.existsSync(new URL(file)), `${page}: ${link}`);
+        assert.ok(fragment === undefined || texts.get(file)?.includes(id), `${page}: ${link}`);
+      }
+    }
+  });
+
+  test('Next visits every chapter in order, and none is wider than a phone', async (t) => {
+    const page = await open(t, fileUrl('index.html'), PHONE);
+    const chapters: string[] = await page.evaluate(
+      `[...document.querySelectorAll('#book-navigation > ul > li > a')].map(({ href }) => href)`,
+    );
+    assert.equal(chapters.pop(), fileUrl('source.html'));
+    for (const chapter of chapters) {
+      await page.waitForURL(chapter);
+      const width = await page.evaluate('document.documentElement.scrollWidth');
+      assert.equal(width, PHONE.width, chapter);
+      if (chapter !== chapters.at(-1)) await page.locator('a[rel=next]').dispatchEvent('click');
+    }
+    await page.click('a[rel=prev]');
+    await page.waitForURL(chapters.at(-2) ?? '');
+    await page.getByRole('button', { name: 'Chapters' }).click();
+    await page.locator('#book-navigation').getByRole('link', { name: 'Sample' }).click();
+    await page.waitForURL(fileUrl(SAMPLE_PAGE));
+  });
+
+  test('search opens a page, or a source file in the pane', async (t) => {
+    const page = await open(t, fileUrl('index.html'));
+    await assertAccessibleInBothThemes(page);
+    await page.keyboard.press('/');
+    await page.keyboard.type('xyloph');
+    await page.waitForSelector('#book-results mark:text-is("xyloph")');
+    await assertAccessibleInBothThemes(page);
+    await page.keyboard.press('Enter');
+    await page.waitForURL(fileUrl(SAMPLE_PAGE));
+
+    await page.getByRole('button', { name: 'Search' }).click();
+    await page.fill('#book-query', 'sync-strategy');
+    await page.click('#book-results a[href$="#src/sync-strategy.ts"]');
+    await page.waitForSelector('#book-file:text-is("src/sync-strategy.ts")');
+    assert.equal(page.url(), fileUrl(SAMPLE_PAGE));
+  });
+
+  test('the code pane follows the text, and opens the files that it names', async (t) => {
+    const page = await open(t, fileUrl(`${SAMPLE_PAGE}#accept`));
+    await waitForMarkedLine(page, RECEIVE_ACCEPT);
+    await page.evaluate(`document.getElementById('learner').scrollIntoView()`);
+    await waitForMarkedLine(page, LEARNER);
+    await page.evaluate('scrollTo(0, 0)');
+    await page.getByRole('link', { name: 'chain.ts' }).click();
+    await page.waitForSelector('#book-file:text-is("src/chain.ts")');
+  });
+
+  test('answers are collapsed, commands can be copied, and the theme is kept', async (t) => {
+    const page = await open(t, fileUrl(SAMPLE_PAGE));
+    assert.equal(await page.getByText('Nobody.').isVisible(), false);
+    await page.getByText('Who knows?').click();
+    assert.equal(await page.getByText('Nobody.').isVisible(), true);
+    await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+    await page.getByRole('button', { name: 'Copy' }).first().click();
+    assert.equal(await page.evaluate('navigator.clipboard.readText()'), 'npm run demo');
+    await page.getByRole('button', { name: 'Dark theme' }).click();
+    await page.reload();
+    assert.equal(await page.getAttribute('html', 'data-theme'), 'dark');
+  });
+
+  for (const [device, viewport] of Object.entries({ desktop: DESKTOP, phone: PHONE })) {
+    test(`on a ${device}, a line of a story shows the code that decided it`, async (t) => {
+      const page = await open(t, fileUrl(SAMPLE_PAGE), viewport);
+      assert.equal(await page.isVisible('#book-pane'), viewport === DESKTOP);
+      await page.getByRole('button', { name: 'older than my promise' }).click();
+      await waitForMarkedLine(page, GUARD);
+      assert.equal(await page.textContent('#book-frames button'), 'Acceptor.receiveAccept');
+      await assertAccessibleInBothThemes(page);
+
+      await page.locator('#book-frames').getByText('CatchUp.').click();
+      await page.waitForSelector('#book-file:text-is("src/sync-strategy.ts")');
+      await page.getByRole('button', { name: 'Step' }).click();
+      assert.match((await page.textContent('#story .selected')) ?? '', /nack/);
+      await page.getByRole('button', { name: 'Back' }).click();
+      assert.match((await page.textContent('#story .selected')) ?? '', /older than my promise/);
+      await waitForMarkedLine(page, GUARD);
+    });
+  }
+
+  test('index.html forwards the fragments of the playground, which links back', async (t) => {
+    const page = await open(t, fileUrl('index.html#chapters'));
+    assert.equal(page.url(), fileUrl('index.html#chapters'));
+    await page.route('**/playground.html', (route) => route.fulfill({ body: '' }));
+    for (const fragment of ['free', 'play', 'lessons', 'invent', 'at=02-duel:3', 'goal%3Dduel']) {
+      await page.goto(fileUrl(`index.html#${fragment}`), { waitUntil: 'commit' });
+      await page.waitForURL(fileUrl(`playground.html#${fragment}`));
+    }
+    await page.unrouteAll();
+    await page.goto(fileUrl('index.html'));
+    await page.getByRole('link', { name: 'Playground', exact: true }).first().click();
+    await page.getByRole('link', { name: 'Book', exact: true }).click();
+    await page.waitForURL(fileUrl('index.html'));
+  });
+});
+
+suite('The served book', () => {
+  let book: Program;
+  let url = '';
+  before(async () => {
+    book = startBook(root, '--port', '0');
+    [url] = await book.waitForOutput(/http:\S+/);
+  });
+  after(async () => {
+    book.signal('SIGTERM');
+    await book.end();
+  });
+
+  test('an edit shows its lines and the verdict, and the page stays put', { skip }, async (t) => {
+    const writeCore = (lines: string[]) => fs.writeFileSync(join(root, CORE), lines.join('\n'));
+    t.after(() => writeCore(CORE_LINES));
+    const page = await open(t, `${url}${SAMPLE_PAGE}#exercise`);
+    await waitForMarkedLine(page, GUARD);
+    await page.waitForSelector('#book-verdict[data-state=passed]');
+    const scrollY = await page.evaluate('scrollY');
+
+    writeCore(CORE_LINES.toSpliced(GUARD, 1));
+    await page.waitForSelector('#book-verdict[data-state=failed]:has-text("Agreement")');
+    assert.equal(await page.textContent('del.row'), CORE_LINES[GUARD]);
+    assert.match((await page.textContent('#book-story-lines .violation')) ?? '', /^✗/);
+    await assertAccessibleInBothThemes(page);
+
+    writeCore(CORE_LINES.with(GUARD, 'if (<img src=x>'));
+    await page.waitForSelector('#book-verdict[data-state=failed]:has-text("cannot run")');
+    assert.equal(await page.textContent('ins.row'), 'if (<img src=x>');
+
+    writeCore(CORE_LINES);
+    await page.waitForSelector('#book-verdict[data-state=passed]');
+    await page.waitForSelector('del.row', { state: 'detached' });
+    assert.equal(await page.evaluate('scrollY'), scrollY);
+  });
+
+  test('the server refuses other Host headers, other methods and other files', async () => {
+    const [response] = await once(get(url, { headers: { host: 'other.test' } }), 'response');
+    assert.equal(response.resume().statusCode, 403);
+    assert.equal((await fetch(url, { method: 'POST' })).status, 405);
+    assert.equal((await fetch(`${url}node_modules/tsx/package.json`)).status, 404);
+  });
+});
+
+test('--output fails on a stale quotation, and writes nothing', async (t) => {
+  const page = join(root, 'src/stale.adoc');
+  fs.writeFileSync(page, `= Stale\n\n.${CORE}\n----\nno such line\n----\n`);
+  t.after(() => fs.rmSync(page));
+  const directory = join(temporaryDirectory(t), 'site');
+  const { code, stderr } = await startBook(root, '--output', directory).end();
+  assert.equal(code, 1);
+  assert.match(stderr, /^src\/stale.adoc: stale quotation: src\/composable-paxos.ts /m);
+  assert.equal(fs.existsSync(directory), false);
+});
+
+test('without the development dependencies, book says that it needs a checkout', async (t) => {
+  const directory = temporaryDirectory(t);
+  const { dependencies } = JSON.parse(fs.readFileSync(join(PROJECT, 'package.json'), 'utf8'));
+  const installed = join(directory, 'node_modules', 'multi-paxos-example');
+  copySources(installed);
+  for (const name of Object.keys(dependencies)) {
+    const link = join(directory, 'node_modules', name);
+    fs.symlinkSync(join(PROJECT, 'node_modules', name), link, 'junction');
+  }
+  const inPackage = await startBook(installed, '--port', '0').end();
+  assert.equal(inPackage.code, 1);
+  assert.match(inPackage.stderr, /^error: the book needs a checkout, and this is an installed/);
+
+  const checkout = join(directory, 'checkout');
+  fs.renameSync(installed, checkout);
+  const inCheckout = await startBook(checkout, '--port', '0').end();
+  assert.equal(inCheckout.code, 1);
+  assert.match(inCheckout.stderr, /missing: @asciidoctor\/core, shiki\n.*npm ci --include=dev/);
+});
