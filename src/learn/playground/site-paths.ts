@@ -1,4 +1,4 @@
-/** The layout of the site that `npm run book` builds, in which book and playground link together. */
+/** The layout of the site that `npm run book` builds. The book and the playground both use it. */
 
 /** The playground's path in the site. */
 export const PLAYGROUND_PAGE = 'playground.html';
