@@ -17,15 +17,19 @@ export function bookReferenceView({
   return h('p.quiet', 'Read on in the book: ', reference);
 }
 
-/** Renders a link to the book's first page, for a header. Returns null if the URL is unknown. */
+/**
+ * Renders a link to the book's first page, for a header. Returns null if the URL is unknown, or if
+ * the window is so narrow that the header has no room for it.
+ */
 export function bookLinkView(): HTMLElement | null {
+  if (matchMedia('(max-width: 900px)').matches) return null;
   const href = bookUrlOf('README.adoc');
   const style = 'align-self: center; padding: 0.25rem 0.5rem; color: inherit';
   return href === null ? null : h('a', { href, style }, 'Book');
 }
 
 /** Returns the URL of a page or section, such as `README.adoc#stays`, or null if it is unknown. */
-export function bookUrlOf(section: string): string | null {
+function bookUrlOf(section: string): string | null {
   const { book } = document.body.dataset;
   if (book === undefined) return null;
   return book === SAME_SITE ? section.replace(/^[^#]+/, sitePathOf) : `${book}/${section}`;

@@ -66,7 +66,10 @@ export class SiteConverter extends Html5Converter {
 
   /** Marks the name of a source file. The page's script links it, unless it is inside a link. */
   override async convert_inline_quoted(quoted: Inline): Promise<string> {
-    const path = quoted.type === 'monospaced' ? this.#context.findSource(quoted.text ?? '') : null;
+    const code = quoted.type === 'monospaced' ? (quoted.text ?? '') : '';
+    // A line must not break after the dashes of a flag.
+    if (code.startsWith('--')) quoted.text = code.replace(/^--\w+/, '<span class="flag">$&</span>');
+    const path = this.#context.findSource(code);
     if (path === null) return super.convert_inline_quoted(quoted);
     return `<code${attributes({ id: quoted.id, 'data-path': path })}>${quoted.text}</code>`;
   }
