@@ -46,7 +46,7 @@ const OPTIONS: BuildOptions = {
 /** A program starts fastest as a single file. */
 const SINGLE_FILE_OPTIONS: BuildOptions = {
   ...OPTIONS,
-  external: ['esbuild', 'tsx'],
+  external: ['@asciidoctor/core', 'esbuild', 'shiki', 'tsx'],
   banner: { js: REQUIRE_SHIM },
 };
 

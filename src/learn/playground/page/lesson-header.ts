@@ -1,5 +1,6 @@
 /// <reference lib="dom" />
 /** Renders the header of lessons and exercises: the lesson selector and the navigation buttons. */
+import { bookLinkView } from './book.ts';
 import { button, toggleTheme } from './controls.ts';
 import { h } from './dom.ts';
 import type { Lessons } from './lessons.ts';
@@ -46,6 +47,7 @@ export function lessonHeaderView(
       'div.buttons',
       button('Share', 'share-lesson', share),
       button(navigation.label, 'free', navigation.act),
+      bookLinkView(),
       button('◐', 'lesson-theme', toggleTheme, { 'aria-label': 'light or dark' }),
     ),
   ];
