@@ -1,0 +1,302 @@
+/**
+ * The judge: decides whether a message of the server under test breaks a rule of the protocol.
+ *
+ * It sees only the transcript, and has no clock. It also cannot tell in which order the server
+ * sent two messages to different peers. So it relies on one fact alone: a message that the tester
+ * had received before it asked a question was sent before the answer to that question.
+ */
+import { askerOf, type ChainState, chainOf, isLease, isUpdate, type Link } from '../../chain.ts';
+import { compareProposalIds, type ProposalId } from '../../composable-paxos.ts';
+import type {
+  Accept,
+  Accepted,
+  CatchUpMessage,
+  PeerMessage,
+  Promised,
+  Question,
+  SyncRequest,
+} from '../../messages.ts';
+import { formatId } from '../../trace/line-content.ts';
+import { shorten } from '../../trace/printable.ts';
+import { MAX_NUMBER_LEAP } from '../../trouble/plausibility.ts';
+import { digestOf } from '../../wire/digest.ts';
+import { isSameJson, knownChain, votesIn } from './knowledge.ts';
+import { Mistake } from './mistake.ts';
+import { type Entry, inInstance, received, sent, TESTED, type Transcript } from './transcript.ts';
+
+const MAX_EVIDENCE = 4;
+const MAX_JSON_COLUMNS = 160;
+
+/** Returns the rule that the server breaks by sending `message` after `transcript`, or null. */
+export function judge(
+  transcript: Transcript,
+  message: PeerMessage,
+  quorum: number,
+): Mistake | null {
+  switch (message.type) {
+    case 'promise':
+      return checkAnswer(transcript, message) ?? checkReport(transcript, message);
+    case 'accepted':
+      return checkAnswer(transcript, message) ?? checkVote(transcript, message);
+    case 'prepare':
+      return checkProposalId(transcript, message);
+    case 'accept':
+      return (
+        checkProposalId(transcript, message) ??
+        checkPromises(transcript, message, quorum) ??
+        checkOrigin(transcript, message, quorum)
+      );
+    case 'catchup':
+    case 'sync_request':
+      return checkChain(transcript, message, quorum);
+    default:
+      return null;
+  }
+}
+
+// The acceptor.
+
+/** Checks that an answer has a question, and that the server had not promised a higher id. */
+function checkAnswer(transcript: Transcript, answer: Promised | Accepted): Mistake | null {
+  const { proposalId, instanceNumber } = answer;
+  const instance = inInstance(transcript, instanceNumber);
+  const isOwnProposal = proposalId.uid === TESTED;
+  const questionType = answer.type === 'promise' ? 'prepare' : 'accept';
+  // The server's vote for its own proposal is caused by a peer's promise.
+  const cause = received(instance, isOwnProposal ? 'promise' : questionType).find(
+    hasId(proposalId),
+  );
+  if (cause === undefined) {
+    if (isOwnProposal) return null;
+    const why =
+      `An answer repeats the id and the instance of its question: ` +
+      `no server has sent ${questionType} ${formatId(proposalId)} in #${instanceNumber}.`;
+    return new Mistake('roles', why, received(transcript, questionType).slice(-2));
+  }
+  const earlier = instance.slice(0, instance.indexOf(cause));
+  const binding = withHighestId(sent(earlier, 'promise', 'accepted'));
+  if (binding === undefined || !isBelow(proposalId, binding.message.proposalId)) return null;
+  return brokenPromise(transcript, proposalId, binding, cause);
+}
+
+function brokenPromise(
+  transcript: Transcript,
+  id: ProposalId,
+  binding: Entry & { readonly message: Promised | Accepted },
+  cause?: Entry,
+): Mistake {
+  const { type, proposalId } = binding.message;
+  const comparison = `${formatId(id)} is below ${formatId(proposalId)}`;
+  if (wasKilledAfter(transcript, binding)) {
+    const why = `A promise is kept, also after a crash: ${comparison}. Save before you answer.`;
+    return new Mistake('save', why, [binding, cause]);
+  }
+  const rule = type === 'promise' ? 'A promise is kept' : 'To accept is also to promise';
+  return new Mistake('promise', `${rule}: ${comparison}.`, [binding, cause]);
+}
+
+/** Checks that a promise reports the server's latest vote, and no vote that it cannot have cast. */
+function checkReport(transcript: Transcript, promise: Promised): Mistake | null {
+  const { proposalId, lastAcceptedId, lastAcceptedValue } = promise;
+  const instance = inInstance(transcript, promise.instanceNumber);
+  const question = received(instance, 'prepare').find(hasId(proposalId));
+  const vote = withHighestId(sent(instance, 'accepted').filter(hasIdBelow(proposalId)));
+  const rule = 'A promise reports the last proposal that was accepted in its instance';
+  if (vote !== undefined && isBelow(lastAcceptedId, vote.message.proposalId)) {
+    const why = `${rule}: here that is ${formatId(vote.message.proposalId)}.`;
+    const wasKilled = wasKilledAfter(transcript, vote);
+    return new Mistake(wasKilled ? 'save' : 'highest-id', why, [vote, question]);
+  }
+  const proposal = [...received(instance, 'accept'), ...sent(instance, 'accept')].find(
+    hasId(lastAcceptedId),
+  );
+  // The server's own accept may still be on its way to another peer.
+  if (proposal === undefined && lastAcceptedId?.uid === TESTED) return null;
+  const isKnownId = lastAcceptedId === null || proposal !== undefined;
+  const link = proposal?.message.proposalValue ?? null;
+  if (isKnownId && isSameJson(lastAcceptedValue, link)) return null;
+  const why = `${rule}, with its id and link unchanged: no accept has carried this id and link.`;
+  return new Mistake('highest-id', why, [vote, question]);
+}
+
+/** Checks that a vote has the link of its accept, and that no promise has denied the vote. */
+function checkVote(transcript: Transcript, vote: Accepted): Mistake | null {
+  const { proposalId, proposalValue } = vote;
+  const instance = inInstance(transcript, vote.instanceNumber);
+  const accept = [...received(instance, 'accept'), ...sent(instance, 'accept')].find(
+    hasId(proposalId),
+  );
+  if (accept !== undefined && !isSameJson(accept.message.proposalValue, proposalValue)) {
+    const why = describeDifference('proposalValue', accept.message.proposalValue, proposalValue);
+    return new Mistake('roles', `An acceptor passes the link on unchanged.\n${why}`, [accept]);
+  }
+  const denial = sent(instance, 'promise').find(({ message }) => {
+    return isBelow(proposalId, message.proposalId) && isBelow(message.lastAcceptedId, proposalId);
+  });
+  return denial === undefined ? null : brokenPromise(transcript, proposalId, denial, accept);
+}
+
+// The proposer.
+
+/** Checks that a proposal id is the server's own, and serves one round and one link. */
+function checkProposalId(transcript: Transcript, question: Question): Mistake | null {
+  const { proposalId } = question;
+  const id = formatId(proposalId);
+  if (proposalId.uid !== TESTED) {
+    return new Mistake('unique-id', `A proposer puts its own name into its ids: ${id} lacks it.`);
+  }
+  const instance = inInstance(transcript, question.instanceNumber);
+  const highest = withHighestId([...sent(instance, 'prepare'), ...received(instance, 'prepare')]);
+  if (proposalId.number > (highest?.message.proposalId.number ?? 0) + MAX_NUMBER_LEAP) {
+    const why = `Servers ignore a number more than ${MAX_NUMBER_LEAP} above all earlier ones.`;
+    return new Mistake('datagrams', `${why} Count up from the highest that you have seen.`);
+  }
+  const earlier = sent(instance, 'accept').find(hasId(proposalId));
+  if (earlier === undefined) return null;
+  if (question.type === 'prepare') {
+    if (!wasKilledAfter(transcript, earlier)) return null;
+    const why = `An id serves one round: ${id} was used before the crash. Take a higher one.`;
+    return new Mistake('unique-id', why, [earlier]);
+  }
+  if (isSameJson(earlier.message.proposalValue, question.proposalValue)) return null;
+  const promises = received(instance, 'promise').filter(hasId(proposalId));
+  const why = `An id carries one link: ${id} has had another one.`;
+  return new Mistake('unique-id', why, [earlier, ...promises.slice(-MAX_EVIDENCE)]);
+}
+
+/** Checks that a quorum has promised, and that the accept carries the link that they report. */
+function checkPromises(transcript: Transcript, accept: Accept, quorum: number): Mistake | null {
+  const { proposalId, proposalValue } = accept;
+  const instance = inInstance(transcript, accept.instanceNumber);
+  const promises = received(instance, 'promise')
+    .filter(hasId(proposalId))
+    .filter((entry, index, all) => all.findIndex(({ peer }) => peer === entry.peer) === index);
+  const count = promises.length + 1;
+  if (count < quorum) {
+    const why =
+      `A proposer needs promises for this id from ${quorum} different servers: ` +
+      `${formatId(proposalId)} has ${count}, including that of ${TESTED}.`;
+    return new Mistake('quorum', why, received(transcript, 'promise').slice(-MAX_EVIDENCE));
+  }
+  const ownVote = withHighestId(sent(instance, 'accepted').filter(hasIdBelow(proposalId)));
+  const reportedIds = promises.map(({ message }) => message.lastAcceptedId);
+  // The server may have used any quorum of these promises. Assume the one that binds it least.
+  const ids = [ownVote?.message.proposalId ?? null, ...reportedIds].sort(compareProposalIds);
+  const boundId = ids[quorum - 1] ?? null;
+  if (boundId === null) return null;
+  const isAdopted = votesIn(instance).some(({ id, link }) => {
+    return !isBelow(id, boundId) && isBelow(id, proposalId) && isSameJson(link, proposalValue);
+  });
+  if (isAdopted) return null;
+  const why = `The highest accepted id wins: propose the link of ${formatId(boundId)}, unchanged.`;
+  return new Mistake('highest-id', why, [ownVote, ...promises]);
+}
+
+/** Checks that a link was found in this instance, or is a new one for a value of a client. */
+function checkOrigin(transcript: Transcript, accept: Accept, quorum: number): Mistake | null {
+  const { proposalValue: link, instanceNumber } = accept;
+  const votes = votesIn(inInstance(transcript, instanceNumber));
+  if (votes.some((vote) => isSameJson(vote.link, link))) return null;
+
+  if (askerOf(link) !== TESTED || !isRequested(transcript, link)) {
+    const why =
+      'A proposer proposes a link that it has found in this instance, ' +
+      `or a client's value under a link id that begins with ${TESTED}. Got ${formatJson(link)}.`;
+    return new Mistake('queue', why, transcript.filter(isPropose).slice(-MAX_EVIDENCE));
+  }
+  const earlier = sent(transcript, 'accept').findLast(({ message }) => {
+    return message.proposalValue.id === link.id;
+  });
+  if (earlier !== undefined && !isSameJson(earlier.message.proposalValue, link)) {
+    return new Mistake('queue', `Each link needs its own id: ${link.id} has two.`, [earlier]);
+  }
+  const chain = knownChain(transcript, instanceNumber, quorum);
+  if (chain?.latestUpdateIds[TESTED] !== link.id) return null;
+  const why = `A value is chosen once: latestUpdateIds shows that ${link.id} is in the chain.`;
+  return new Mistake('queue', why, [earlier]);
+}
+
+/** Whether a client has asked for this link. A read changes nothing, so it needs no client. */
+function isRequested(transcript: Transcript, link: Link): boolean {
+  if (!isUpdate(link)) return !isLease(link);
+  return transcript.filter(isPropose).some(({ message }) => message.value === link.update);
+}
+
+function isPropose(entry: Entry): entry is Entry & { message: { value: string } } {
+  return entry.kind === 'received' && entry.message.type === 'propose';
+}
+
+// The learner and the chain.
+
+/** Checks that the server can know the chain that it reports, and that the chain is right. */
+function checkChain(
+  transcript: Transcript,
+  message: CatchUpMessage | SyncRequest,
+  quorum: number,
+): Mistake | null {
+  const previous = message.instanceNumber - 1;
+  const chain = knownChain(transcript, message.instanceNumber, quorum);
+  const votes = received(transcript, 'accepted').slice(-MAX_EVIDENCE);
+  if (chain === null) {
+    const why =
+      `A link is chosen when ${quorum} different servers have accepted it under one id in one ` +
+      `instance: ${TESTED} cannot know that #${previous} is closed.`;
+    const claims = inInstance(transcript, message.instanceNumber).slice(0, 1);
+    return new Mistake('quorum', why, [...votes, ...claims]);
+  }
+  if (message.type === 'sync_request') {
+    if (message.digest === digestOf(chain)) return null;
+    const why = describeDifference('digest', digestOf(chain), message.digest);
+    return new Mistake('digest', `The digest must match the chain ${formatJson(chain)}.\n${why}`);
+  }
+  const reported = chainOf(message);
+  const differences = (Object.keys(chain) as (keyof ChainState)[])
+    .filter((field) => !isSameJson(chain[field], reported[field]))
+    .map((field) => describeDifference(field, chain[field], reported[field]));
+  if (differences.length === 0) return null;
+  const why = ['The same links must give the same chain.', ...differences].join('\n');
+  return new Mistake('chain', why, votes);
+}
+
+// Helpers.
+
+interface HasProposalId {
+  readonly message: { readonly proposalId: ProposalId };
+}
+
+function isBelow(a: ProposalId | null, b: ProposalId | null): boolean {
+  return compareProposalIds(a, b) < 0;
+}
+
+function hasId(id: ProposalId | null): (entry: HasProposalId) => boolean {
+  return ({ message }) => compareProposalIds(message.proposalId, id) === 0;
+}
+
+function hasIdBelow(id: ProposalId): (entry: HasProposalId) => boolean {
+  return ({ message }) => isBelow(message.proposalId, id);
+}
+
+/** Returns the last of the entries that have the highest proposal id. */
+export function withHighestId<E extends HasProposalId>(entries: readonly E[]): E | undefined {
+  return entries
+    .toSorted((a, b) => compareProposalIds(a.message.proposalId, b.message.proposalId))
+    .at(-1);
+}
+
+function wasKilledAfter(transcript: Transcript, entry: Entry): boolean {
+  return transcript.findLastIndex(({ kind }) => kind === 'kill') > transcript.indexOf(entry);
+}
+
+/** Describes a wrong field. Of a list, it shows the first item that differs. */
+function describeDifference(field: string, expected: unknown, actual: unknown): string {
+  if (Array.isArray(expected) && Array.isArray(actual)) {
+    let index = 0;
+    while (isSameJson(expected[index], actual[index])) index += 1;
+    return describeDifference(`${field}[${index}]`, expected[index], actual[index]);
+  }
+  return `${field}: expected ${formatJson(expected)}, got ${formatJson(actual)}`;
+}
+
+function formatJson(value: unknown): string {
+  return shorten(JSON.stringify(value) ?? 'nothing', MAX_JSON_COLUMNS);
+}

@@ -1,0 +1,67 @@
+/** What the server under test can know about the chain, from the messages that it has seen. */
+import { applyLink, type ChainState, chainOf, EMPTY_CHAIN, type Link } from '../../chain.ts';
+import { compareProposalIds, type ProposalId, type Uid } from '../../composable-paxos.ts';
+import { isRecord } from '../../wire/shapes.ts';
+import { inInstance, received, sent, TESTED, type Transcript } from './transcript.ts';
+
+/** A proposal that `voter` has accepted, or may have accepted. */
+export interface Vote {
+  readonly voter: Uid;
+  readonly id: ProposalId;
+  readonly link: Link;
+}
+
+/**
+ * Returns the votes that the server can know of, given the messages of one instance. It may have
+ * accepted any proposal that it has seen in an `accept`, without telling anyone.
+ */
+export function votesIn(instance: Transcript): Vote[] {
+  const proposals = [...received(instance, 'accept', 'accepted'), ...sent(instance, 'accept')];
+  const announced = proposals.map(({ peer, message }) => ({
+    voter: message.type === 'accept' ? TESTED : peer,
+    id: message.proposalId,
+    link: message.proposalValue,
+  }));
+  const reported = received(instance, 'promise').flatMap(({ peer, message }) => {
+    const { lastAcceptedId: id, lastAcceptedValue: link } = message;
+    return id === null || link === null ? [] : [{ voter: peer, id, link }];
+  });
+  return [...announced, ...reported];
+}
+
+/** Returns the link that a quorum has accepted under one id, or null if the server cannot tell. */
+export function chosenLink(instance: Transcript, quorum: number): Link | null {
+  const votes = votesIn(instance);
+  const chosen = votes.find(({ id }) => {
+    const sameId = votes.filter((vote) => compareProposalIds(vote.id, id) === 0);
+    return new Set(sameId.map(({ voter }) => voter)).size >= quorum;
+  });
+  return chosen?.link ?? null;
+}
+
+/** Returns the chain before an instance, or null if the server cannot know it. */
+export function knownChain(
+  transcript: Transcript,
+  instanceNumber: number,
+  quorum: number,
+): ChainState | null {
+  if (instanceNumber === 1) return EMPTY_CHAIN;
+  const [catchUp] = received(inInstance(transcript, instanceNumber), 'catchup');
+  if (catchUp !== undefined) return chainOf(catchUp.message);
+
+  const previous = instanceNumber - 1;
+  const link = chosenLink(inInstance(transcript, previous), quorum);
+  if (link === null) return null;
+  const chain = knownChain(transcript, previous, quorum);
+  return chain === null ? null : applyLink(chain, link, previous);
+}
+
+/** Compares two JSON values. The order of an object's fields does not matter. */
+export function isSameJson(a: unknown, b: unknown): boolean {
+  return JSON.stringify(a, sortFields) === JSON.stringify(b, sortFields);
+}
+
+function sortFields(_name: string, value: unknown): unknown {
+  if (!isRecord(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+}

@@ -1,0 +1,35 @@
+/** A mistake of the server under test, and the places in the book that explain each rule. */
+import type { Entry, Transcript } from './transcript.ts';
+
+/** The section of the book for each rule, as a path from the root of the package. */
+export const RULE_LINKS = {
+  quorum: 'src/README.adoc#rule-quorum',
+  promise: 'src/README.adoc#rule-promise',
+  'highest-id': 'src/README.adoc#rule-highest-id',
+  'unique-id': 'src/README.adoc#rule-unique-id',
+  save: 'src/README.adoc#rule-save',
+  roles: 'src/README.adoc#composable-paxos',
+  retry: 'src/README.adoc#resolution-strategy',
+  queue: 'src/README.adoc#update-queue',
+  'catch-up': 'src/README.adoc#sync-strategy',
+  chain: 'src/docs/wire-protocol.adoc#chain',
+  digest: 'src/docs/wire-protocol.adoc#digest',
+  datagrams: 'src/docs/wire-protocol.adoc#datagrams',
+  program: 'src/learn/conformance/README.adoc#program',
+} as const;
+
+export type Rule = keyof typeof RULE_LINKS;
+
+/** A broken rule or a missing answer. Throwing it ends the stage. */
+export class Mistake extends Error {
+  readonly rule: Rule;
+  /** The few entries of the transcript that show the mistake. */
+  readonly evidence: Transcript;
+
+  /** `explanation` may have several lines. Missing entries of `evidence` are left out. */
+  constructor(rule: Rule, explanation: string, evidence: readonly (Entry | undefined)[] = []) {
+    super(explanation);
+    this.rule = rule;
+    this.evidence = evidence.filter((entry) => entry !== undefined);
+  }
+}

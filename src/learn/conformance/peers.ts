@@ -1,0 +1,242 @@
+/**
+ * The other servers and the client, as the stages play them.
+ *
+ * To see that the server does *not* answer a message, a stage need not wait. It sends a higher
+ * prepare after that message, as a barrier: once the promise arrives, the server has read both.
+ */
+import { type ChainState, chainOf, EMPTY_CHAIN, isUpdate, type Link } from '../../chain.ts';
+import { compareProposalIds, type ProposalId, type Uid } from '../../composable-paxos.ts';
+import type { Accept, PeerMessage, Question } from '../../messages.ts';
+import { digestOf } from '../../wire/digest.ts';
+import { withHighestId } from './judge.ts';
+import type { Session } from './session.ts';
+import { CLIENT, inInstance, received, sent, TESTED, type Transcript } from './transcript.ts';
+
+/** The gap between the numbers of the peers' ids. It leaves room for lower ids. */
+const NUMBER_STEP = 10;
+/** After this many accepts without an answer, a peer sends a prepare first. */
+const MAX_BARE_ACCEPTS = 2;
+
+/** A proposal: an id, and the link that it carries. */
+export interface Proposal {
+  readonly id: ProposalId;
+  readonly link: Link;
+}
+
+export class Peers {
+  readonly session: Session;
+  /** The instance that the peers have open. Their messages belong to it by default. */
+  instanceNumber = 1;
+  /** Called for each prepare or accept of the server. By default all of them are lost. */
+  onQuestion: (peer: Uid, question: Question) => void = () => {};
+  /** The chain before `instanceNumber`. */
+  #chain: ChainState = EMPTY_CHAIN;
+  #highestNumber = 0;
+
+  constructor(session: Session) {
+    this.session = session;
+    session.onMessage = ({ peer, message }) => this.#receive(peer, message);
+  }
+
+  #receive(peer: Uid, message: PeerMessage): void {
+    if (message.type === 'prepare' || message.type === 'accept') {
+      this.#highestNumber = Math.max(this.#highestNumber, message.proposalId.number);
+      this.onQuestion(peer, message);
+    } else if (message.type === 'sync_request' && message.instanceNumber < this.instanceNumber) {
+      this.catchUp(peer);
+    }
+  }
+
+  /** Returns an id above all so far, including those of the server, which may propose any time. */
+  nextId(uid: Uid): ProposalId {
+    this.#highestNumber += NUMBER_STEP;
+    return { number: this.#highestNumber, uid };
+  }
+
+  /** Moves the peers to a later instance, without telling the server. */
+  advance(instanceNumber: number, chain: ChainState): void {
+    this.instanceNumber = instanceNumber;
+    this.#chain = chain;
+  }
+
+  // Single messages.
+
+  propose(value: string): void {
+    this.session.send(CLIENT, { type: 'propose', value });
+  }
+
+  prepare(proposalId: ProposalId, instanceNumber = this.instanceNumber): void {
+    this.session.send(proposalId.uid, { type: 'prepare', instanceNumber, proposalId });
+  }
+
+  accept({ id, link }: Proposal, instanceNumber = this.instanceNumber): void {
+    const fields = { instanceNumber, proposalId: id, proposalValue: link };
+    this.session.send(id.uid, { type: 'accept', ...fields });
+  }
+
+  accepted(from: Uid, { id, link }: Proposal, instanceNumber = this.instanceNumber): void {
+    const fields = { instanceNumber, proposalId: id, proposalValue: link };
+    this.session.send(from, { type: 'accepted', ...fields });
+  }
+
+  /** Answers a prepare with a promise, which reports `vote`. */
+  promise(from: Uid, { instanceNumber, proposalId }: Question, vote: Proposal | null = null): void {
+    const report = { lastAcceptedId: vote?.id ?? null, lastAcceptedValue: vote?.link ?? null };
+    this.session.send(from, { type: 'promise', instanceNumber, proposalId, ...report });
+  }
+
+  nack(from: Uid, { instanceNumber, proposalId }: Question, promisedProposalId: ProposalId): void {
+    this.session.send(from, { type: 'nack', instanceNumber, proposalId, promisedProposalId });
+  }
+
+  /** Sends a sync request for the peers' own instance, or for the first one. */
+  sync(from: Uid, position: 'current' | 'behind'): void {
+    const instanceNumber = position === 'current' ? this.instanceNumber : 1;
+    const digest = digestOf(position === 'current' ? this.#chain : EMPTY_CHAIN);
+    this.session.send(from, { type: 'sync_request', instanceNumber, digest });
+  }
+
+  catchUp(from: Uid, instanceNumber = this.instanceNumber, chain = this.#chain): void {
+    this.session.send(from, { type: 'catchup', instanceNumber, ...chain });
+  }
+
+  /** Answers a question as a correct acceptor would, given all that this peer has sent so far. */
+  answer(peer: Uid, question: Question): void {
+    const { instanceNumber, proposalId } = question;
+    const instance = inInstance(this.session.transcript, instanceNumber);
+    const own = instance.filter((entry) => 'peer' in entry && entry.peer === peer);
+    const promised = withHighestId(received(own, 'prepare', 'promise', 'accepted'))?.message;
+    if (promised !== undefined && compareProposalIds(proposalId, promised.proposalId) < 0) {
+      this.nack(peer, question, promised.proposalId);
+    } else if (question.type === 'accept') {
+      this.accepted(peer, proposalOf(question), instanceNumber);
+    } else {
+      const vote = withHighestId(received(own, 'accepted'))?.message;
+      this.promise(peer, question, vote === undefined ? null : proposalOf(vote));
+    }
+  }
+
+  /** Lets these peers answer like correct acceptors from now on. The others are down. */
+  answerAs(...uids: readonly Uid[]): void {
+    this.onQuestion = (peer, question) => {
+      if (uids.includes(peer)) this.answer(peer, question);
+    };
+  }
+
+  // Exchanges. Each one repeats its messages until the server answers.
+
+  /** Gets a promise for a new id of `uid`, and returns that id. Calls `before` for each attempt. */
+  getPromise(uid: Uid, before: () => void = () => {}): Promise<ProposalId> {
+    let id: ProposalId | null = null;
+    return this.session.expect({
+      description: `a promise to ${uid} in #${this.instanceNumber}, in answer to its prepare`,
+      rule: 'roles',
+      ask: () => {
+        before();
+        id = this.nextId(uid);
+        this.prepare(id);
+      },
+      find: (recent) => this.#findAnswer(recent, 'promise', id),
+    });
+  }
+
+  /** Sends messages that the server may ignore, and waits until it has read them. */
+  async provoke(send: () => void): Promise<void> {
+    await this.getPromise('A', send);
+  }
+
+  /** Gets the server's vote for a link under a new id of `uid`, and returns that proposal. */
+  async getVote(uid: Uid, link: Link, options = { skipsPrepare: false }): Promise<Proposal> {
+    let id: ProposalId | null = null;
+    let attempts = 0;
+    const acceptedId = await this.session.expect({
+      description: `an accepted to ${uid} in #${this.instanceNumber}, in answer to its accept`,
+      rule: 'roles',
+      ask: () => {
+        id = this.nextId(uid);
+        attempts += 1;
+        // An acceptor that votes only for the id that it has promised is also correct.
+        if (!options.skipsPrepare || attempts > MAX_BARE_ACCEPTS) this.prepare(id);
+        this.accept({ id, link });
+      },
+      find: (recent) => this.#findAnswer(recent, 'accepted', id),
+    });
+    return { id: acceptedId, link };
+  }
+
+  /** Lets all peers accept a proposal, and waits until the server has learned that it is chosen. */
+  async choose(proposal: Proposal): Promise<void> {
+    for (const uid of this.session.uids) {
+      if (uid !== TESTED) this.accepted(uid, proposal);
+    }
+    await this.expectInstance(this.instanceNumber + 1);
+  }
+
+  /** Asks for the server's chain until it has this instance open. The peers then open it too. */
+  async expectInstance(instanceNumber: number): Promise<void> {
+    const { message } = await this.session.expect({
+      description: `a catchup with instance ${instanceNumber}, in answer to a sync_request for #1`,
+      rule: 'catch-up',
+      ask: () => this.sync('B', 'behind'),
+      find: (recent) => {
+        return sent(recent, 'catchup').find(({ peer, message }) => {
+          return peer === 'B' && message.instanceNumber >= instanceNumber;
+        });
+      },
+    });
+    this.advance(message.instanceNumber, chainOf(message));
+  }
+
+  /** Waits for the server's next prepare to a peer in the open instance. */
+  async expectPrepare(to: Uid): Promise<Question> {
+    const { message } = await this.session.expect({
+      description: `a prepare to ${to} in #${this.instanceNumber}, since a client's value waits`,
+      rule: 'retry',
+      find: (recent) => {
+        const prepares = sent(inInstance(recent, this.instanceNumber), 'prepare');
+        return prepares.find(({ peer }) => peer === to);
+      },
+    });
+    return message;
+  }
+
+  /** Waits until the server has sent an accept in the open instance. */
+  async expectAccept(): Promise<Proposal> {
+    const { message } = await this.session.expect({
+      description: `an accept in #${this.instanceNumber}, once a quorum has promised`,
+      rule: 'roles',
+      find: () => sent(inInstance(this.session.transcript, this.instanceNumber), 'accept').at(0),
+    });
+    return proposalOf(message);
+  }
+
+  /** Waits until B has accepted this value from the server, and the server has learned that. */
+  async expectChosen(value: string): Promise<void> {
+    const { message } = await this.session.expect({
+      description: 'prepare and accept, again and again until the value of each client is chosen',
+      rule: 'queue',
+      find: () => {
+        return received(this.session.transcript, 'accepted').find(({ peer, message }) => {
+          const link = message.proposalValue;
+          return peer === 'B' && isUpdate(link) && link.update === value;
+        });
+      },
+    });
+    await this.expectInstance(message.instanceNumber + 1);
+  }
+
+  #findAnswer(
+    recent: Transcript,
+    type: 'promise' | 'accepted',
+    id: ProposalId | null,
+  ): ProposalId | undefined {
+    const answer = sent(inInstance(recent, this.instanceNumber), type).find(({ peer, message }) => {
+      return peer === id?.uid && compareProposalIds(message.proposalId, id) === 0;
+    });
+    return answer?.message.proposalId;
+  }
+}
+
+function proposalOf({ proposalId, proposalValue }: Omit<Accept, 'type'>): Proposal {
+  return { id: proposalId, link: proposalValue };
+}

@@ -1,0 +1,194 @@
+/**
+ * One stage's conversation with the server under test. A session records every datagram, shows the
+ * server's messages to the judge, and lets a stage wait for progress.
+ */
+import '../../client/messages.ts'; // lets the codec decode all messages of part I
+import '../../trouble/rejoin-strategy.ts';
+import { quorumOf, type Uid } from '../../composable-paxos.ts';
+import { clusterName, type Message, type PeerMessage } from '../../messages.ts';
+import { shorten } from '../../trace/printable.ts';
+import { encodeClaim } from '../../wire/claims.ts';
+import { decodeDatagram, encodeDatagram, isPeerMessage } from '../../wire/datagrams.ts';
+import { judge } from './judge.ts';
+import { Mistake, type Rule } from './mistake.ts';
+import { CLIENT, type Entry, type MessageEntry, TESTED, type Transcript } from './transcript.ts';
+
+/** A stage needs a few hundred datagrams at most. A server that sends more is in a loop. */
+export const MAX_DATAGRAMS = 3_000;
+/** The first bytes of the datagrams that are not JSON: see the wire protocol. */
+export const CONTROL_BYTES = { first: 1, storageQuery: 4, storageReply: 5, last: 6 } as const;
+const MAX_EVIDENCE = 6;
+const MAX_DATAGRAM_COLUMNS = 200;
+
+/** A wait for the server under test. */
+export interface Wait {
+  /** What the stage waits for, as a noun phrase. */
+  readonly description: string;
+  /** Called after every datagram. The wait ends when it returns true. */
+  readonly isOver: () => boolean;
+  /** Called at once, and then at growing intervals: the server may not be listening yet. */
+  readonly ask: () => void;
+  /** Whether a correct server may stay silent, so that a short wait is enough. */
+  readonly isOptional: boolean;
+}
+
+/** The sockets, the process, the disk and the clock that a session needs. */
+export interface Testbed {
+  /** Sends a datagram to the server under test from the port of a peer, or of `CLIENT`. */
+  send(from: Uid, datagram: Uint8Array): void;
+  /** Resolves with null when the wait is over, or else with a sentence on why it has failed. */
+  wait(wait: Wait): Promise<{ readonly why: string; readonly isRunning: boolean } | null>;
+  /** Starts the server, with a working disk. It may take a while until the server listens. */
+  start(): Promise<void>;
+  /** Kills the server, and resolves when all that it has sent has reached the session. */
+  kill(): Promise<void>;
+  /** Makes the state directory unusable until the next start. */
+  breakDisk(): void;
+}
+
+/** What a stage expects of the server. */
+export interface Expectation<Result> {
+  readonly description: string;
+  /** The rule to read if the server does not get there. */
+  readonly rule: Rule;
+  /** Returns undefined until the expectation is met. Gets the entries since the wait began. */
+  readonly find: (recent: Transcript) => Result | undefined;
+  readonly ask?: () => void;
+}
+
+export class Session {
+  readonly uids: readonly Uid[];
+  /** Called for every message of the server that the judge has passed. */
+  onMessage: (entry: MessageEntry<PeerMessage>) => void = () => {};
+  readonly #testbed: Testbed;
+  readonly #onEntry: (entry: Entry) => void;
+  readonly #transcript: Entry[] = [];
+  #mistake: Mistake | null = null;
+  #datagramCount = 0;
+
+  constructor(uids: readonly Uid[], testbed: Testbed, onEntry: (entry: Entry) => void) {
+    this.uids = uids;
+    this.#testbed = testbed;
+    this.#onEntry = onEntry;
+  }
+
+  get transcript(): Transcript {
+    return this.#transcript;
+  }
+
+  /** The first mistake of the server, or null if it has made none. */
+  get mistake(): Mistake | null {
+    return this.#mistake;
+  }
+
+  /** Records a mistake, unless there has been one before. */
+  fail(mistake: Mistake): void {
+    this.#mistake ??= mistake;
+  }
+
+  /** Sends a message exactly as a real server or client would, including the white space. */
+  send(from: Uid, message: Message): void {
+    this.#record({ kind: 'received', peer: from, message });
+    const cluster = isPeerMessage(message) ? clusterName(this.uids, false) : null;
+    const claim = from === CLIENT ? '' : claimOf(from);
+    this.#testbed.send(from, encodeDatagram(this.#transcript.length, message, cluster, claim));
+  }
+
+  /** Sends a datagram that is not JSON. */
+  sendBytes(from: Uid, datagram: Uint8Array): void {
+    this.#record({ kind: 'bytes', text: `not JSON, from ${from}: ${datagram.join(' ')}` });
+    this.#testbed.send(from, datagram);
+  }
+
+  /** Handles a datagram that the server under test has sent to the peer `to`. */
+  receive(to: Uid, datagram: Uint8Array): void {
+    if (this.#mistake !== null) return;
+    this.#datagramCount += 1;
+    if (this.#datagramCount > MAX_DATAGRAMS) {
+      const why =
+        `${TESTED} floods its peers: it has sent more than ${MAX_DATAGRAMS} datagrams in this ` +
+        'stage. Wait before you send a message again.';
+      return this.fail(new Mistake('retry', why, this.#transcript.slice(-3)));
+    }
+    const [firstByte = 0] = datagram;
+    if (firstByte === CONTROL_BYTES.storageQuery) {
+      this.#testbed.send(to, Uint8Array.of(CONTROL_BYTES.storageReply, 0));
+    }
+    if (firstByte >= CONTROL_BYTES.first && firstByte <= CONTROL_BYTES.last) return;
+
+    const decoded = decodeDatagram(datagram, this.uids, clusterName(this.uids, false));
+    if ('rejected' in decoded) return this.#reject(datagram, decoded.rejected);
+    const { message } = decoded;
+    if (!isPeerMessage(message)) {
+      return this.#reject(datagram, `${message.type} is not a message between servers`);
+    }
+    const mistake = judge(this.#transcript, message, quorumOf(this.uids.length));
+    const entry = { kind: 'sent', peer: to, message } as const;
+    this.#record(entry);
+    if (mistake === null) this.onMessage(entry);
+    else this.fail(new Mistake(mistake.rule, mistake.message, [...mistake.evidence, entry]));
+  }
+
+  /** Waits until the expectation is met. Throws a `Mistake` if it is not, or if a rule is broken. */
+  async expect<Result>(expectation: Expectation<Result>): Promise<Result> {
+    const start = this.#transcript.length;
+    const { result, failure } = await this.#wait(expectation, false);
+    if (result !== undefined) return result;
+    // If the server has exited, the last datagrams are the likely cause. Otherwise the first are.
+    const evidence = failure?.isRunning
+      ? this.#transcript.slice(Math.max(0, start - 2)).slice(0, MAX_EVIDENCE)
+      : this.#transcript.slice(-MAX_EVIDENCE);
+    const hasSpoken = this.#transcript.some(({ kind }) => kind === 'sent');
+    const why = `${failure?.why}\nExpected: ${expectation.description}.`;
+    const rule = failure?.isRunning && hasSpoken ? expectation.rule : 'program';
+    throw new Mistake(rule, why, hasSpoken ? evidence : evidence.slice(0, 1));
+  }
+
+  /** Gives the server a moment to meet the expectation. It may also stay silent, or exit. */
+  async allow(expectation: Expectation<unknown>): Promise<void> {
+    await this.#wait(expectation, true);
+  }
+
+  /** Kills the server, and starts it again with the same state directory. */
+  async restart(): Promise<void> {
+    await this.#testbed.kill();
+    this.#record({ kind: 'kill', text: '' });
+    await this.#testbed.start();
+  }
+
+  /** Makes every save fail until the next restart. */
+  breakDisk(): void {
+    this.#record({ kind: 'disk', text: 'the state directory is gone: saves fail' });
+    this.#testbed.breakDisk();
+  }
+
+  async #wait<Result>(expectation: Expectation<Result>, isOptional: boolean) {
+    const { description, find, ask = () => {} } = expectation;
+    const start = this.#transcript.length;
+    let result: Result | undefined;
+    const isOver = () => {
+      result ??= find(this.#transcript.slice(start));
+      return result !== undefined || this.#mistake !== null;
+    };
+    const failure = await this.#testbed.wait({ description, isOver, ask, isOptional });
+    if (this.#mistake !== null) throw this.#mistake;
+    return { result, failure };
+  }
+
+  #reject(datagram: Uint8Array, reason: string): void {
+    const text = shorten(new TextDecoder().decode(datagram).trimEnd(), MAX_DATAGRAM_COLUMNS);
+    const why = `A server would reject this datagram of ${TESTED}: ${reason}\n${text}`;
+    this.fail(new Mistake('datagrams', why));
+  }
+
+  #record(entry: Entry): void {
+    this.#transcript.push(entry);
+    this.#onEntry(entry);
+  }
+}
+
+/** Returns the storage id claim of a peer that has a state, and has recorded no other server. */
+function claimOf(uid: Uid): string {
+  const id = uid.toLowerCase().repeat(8);
+  return encodeClaim({ uid, id, hasState: true, predatesId: false, olderPeers: [], peers: {} });
+}

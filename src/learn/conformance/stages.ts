@@ -1,0 +1,60 @@
+/**
+ * The table of stages, in the order in which one writes a server. Each stage gets a new process
+ * with an empty state directory. A stage only provokes the server and waits for progress: the
+ * judge alone decides what is unsafe.
+ */
+import type { Uid } from '../../composable-paxos.ts';
+import type { Peers } from './peers.ts';
+import * as acceptor from './stages/acceptor.ts';
+import * as catchUp from './stages/catch-up.ts';
+import * as learner from './stages/learner.ts';
+import * as proposer from './stages/proposer.ts';
+
+export interface Stage {
+  /** The position in the table, from 1. */
+  readonly number: number;
+  /** The part of a server that the stage tests. */
+  readonly topic: string;
+  readonly title: string;
+  /** The servers of the cluster, including the one under test. */
+  readonly uids: readonly Uid[];
+  /** Plays the stage. Rejects with a `Mistake`. */
+  readonly play: (peers: Peers) => Promise<void>;
+}
+
+const THREE = ['A', 'B', 'C'];
+/** Among three servers, one promise besides the server's own is a quorum: a miscount is hidden. */
+const FIVE = ['A', 'B', 'C', 'D', 'E'];
+
+const TABLE: readonly (readonly [string, string, Stage['play'], (readonly Uid[])?])[] = [
+  ['acceptor', 'Promise, then accept', acceptor.promiseAndAccept],
+  ['acceptor', 'Refuse lower ids', acceptor.refuseLowerIds],
+  ['acceptor', 'Treat a vote as a promise', acceptor.treatVoteAsPromise],
+  ['acceptor', 'Report the accepted link', acceptor.reportVote],
+  ['durability', 'Survive kill -9', acceptor.surviveKill],
+  ['durability', 'Save before you answer', acceptor.saveBeforeAnswering],
+  ['learner', 'Count votes by server and id', learner.countVotes],
+  ['learner', 'Open the next instance', learner.openNextInstance],
+  ['proposer', "Propose a client's value", proposer.proposeValue],
+  ['proposer', 'Retry after a loss or a nack', proposer.retry],
+  ['proposer', 'Count promises by server and id', proposer.countPromises, FIVE],
+  ['proposer', 'Adopt the link with the highest id', proposer.adoptHighest, FIVE],
+  ['proposer', 'Use each id for one link', proposer.useIdOnce],
+  ['chain', 'Get each value chosen once', proposer.chooseEachValueOnce],
+  ['chain', 'Apply reads and requests', learner.applyLinks],
+  ['catch-up', 'Help a server that is behind', catchUp.helpLaggard],
+  ['catch-up', 'Catch up, and never go back', catchUp.jumpForward],
+  ['catch-up', 'Continue from a catch-up', catchUp.continueChain],
+  ['network', 'Ignore what is not for you', catchUp.ignoreStrayDatagrams],
+];
+
+export const STAGES: readonly Stage[] = TABLE.map(([topic, title, play, uids = THREE], index) => {
+  return { number: index + 1, topic, title, uids, play };
+});
+
+/** What a server can get wrong and still pass every stage. */
+export const BLIND_SPOTS: readonly string[] = [
+  'a missing fsync, or a save that is not atomic: kill -9 is not a power cut',
+  'whether it polls its peers, or finishes the round of a dead proposer, by itself',
+  'a race between threads, or any order of messages that no stage provokes',
+];

@@ -1,0 +1,164 @@
+/** The stages that test the proposer and its queue of values. */
+import type { Link } from '../../../chain.ts';
+import { compareProposalIds, type ProposalId, type Uid } from '../../../composable-paxos.ts';
+import type { Question } from '../../../messages.ts';
+import type { Peers, Proposal } from '../peers.ts';
+import { inInstance, sent, TESTED } from '../transcript.ts';
+import { PEAR, PLUM } from './links.ts';
+
+/** A is down, so the server needs its own promise and its own vote, and B needs that vote too. */
+export async function proposeValue(peers: Peers): Promise<void> {
+  const { session } = peers;
+  await peers.getPromise('A');
+  peers.answerAs('B');
+  peers.propose('kiwi');
+  await peers.expectPrepare('B');
+  await peers.expectAccept();
+  await session.expect({
+    description: `an accepted to B: an accept does not show that ${TESTED} has voted for it`,
+    rule: 'roles',
+    find: () => sent(session.transcript, 'accepted', 'catchup').find(({ peer }) => peer === 'B'),
+  });
+  await peers.expectChosen('kiwi');
+}
+
+/** The first prepare is lost, the second one is refused, and the first accept is lost. */
+export async function retry(peers: Peers): Promise<void> {
+  await peers.getPromise('A');
+  peers.propose('kiwi');
+  const lost = await peers.expectPrepare('B');
+  const promisedId = { number: lost.proposalId.number + 2, uid: 'A' };
+  let isAcceptLost = false;
+  peers.onQuestion = (peer, question) => {
+    if (peer !== 'B' || refuseBelow(peers, promisedId, peer, question)) return;
+    if (question.type === 'accept' && !isAcceptLost) isAcceptLost = true;
+    else peers.answer(peer, question);
+  };
+  await peers.expectChosen('kiwi');
+}
+
+/** Three of five servers are a quorum, for promises and for votes. */
+export async function countPromises(peers: Peers): Promise<void> {
+  await peers.getPromise('E');
+  peers.propose('kiwi');
+  const first = await peers.expectPrepare('A');
+  peers.promise('A', first);
+  peers.promise('A', first);
+  const promisedId = await peers.getPromise('E');
+
+  // In the next round only B promises. The promises of A and D belong to the first round.
+  let hasPromised = false;
+  peers.onQuestion = (peer, question) => {
+    if (refuseBelow(peers, promisedId, peer, question) || peer !== 'B') return;
+    peers.promise('B', question);
+    peers.promise('D', first);
+    hasPromised = true;
+  };
+  await peers.session.expect({
+    description: 'a prepare to B with a higher id, since the first round was overtaken',
+    rule: 'retry',
+    find: () => hasPromised || undefined,
+  });
+  await peers.getPromise('E');
+
+  // Now B and D promise, but only B accepts.
+  const lastId = await peers.getPromise('E');
+  peers.onQuestion = (peer, question) => {
+    if (refuseBelow(peers, lastId, peer, question)) return;
+    if (peer === 'B' || (peer === 'D' && question.type === 'prepare')) peers.answer(peer, question);
+  };
+  await peers.expectAccept();
+  await peers.provoke(() => peers.sync('B', 'behind'));
+}
+
+/** In each instance, A and then B report a vote. D and E are down. */
+export async function adoptHighest(peers: Peers): Promise<void> {
+  let counter = 0;
+  const newLink = (update: string): Link => {
+    counter += 1;
+    return { update, id: `D-0000000d-${counter}` };
+  };
+  const vote = (number: number, uid: Uid, update: string): Proposal => {
+    return { id: { number, uid }, link: newLink(update) };
+  };
+  await finishInstance(peers, vote(2, 'D', 'plum'), vote(3, 'B', 'pear'));
+  await finishInstance(peers, vote(3, 'D', 'fig'), vote(3, 'B', 'date'));
+  await finishInstance(peers, vote(2, 'D', 'lime'), null);
+  // The server's own vote is the highest.
+  await peers.getVote('E', newLink('quince'));
+  await finishInstance(peers, null, vote(2, 'D', 'peach'));
+}
+
+async function finishInstance(
+  peers: Peers,
+  voteOfA: Proposal | null,
+  voteOfB: Proposal | null,
+): Promise<void> {
+  const { instanceNumber, session } = peers;
+  const promisedId = await peers.getPromise('E');
+  peers.onQuestion = (peer, question) => {
+    if (question.type !== 'prepare' || question.instanceNumber !== instanceNumber) return;
+    if (refuseBelow(peers, promisedId, peer, question)) return;
+    const asked = sent(inInstance(session.transcript, instanceNumber), 'prepare')
+      .filter(({ message }) => compareProposalIds(message.proposalId, question.proposalId) === 0)
+      .map((entry) => entry.peer);
+    if (!['A', 'B'].includes(peer) || !asked.includes('A') || !asked.includes('B')) return;
+    peers.promise('A', question, voteOfA);
+    peers.promise('B', question, voteOfB);
+  };
+  peers.propose(`kiwi ${instanceNumber}`);
+  await peers.choose(await peers.expectAccept());
+}
+
+export async function useIdOnce(peers: Peers): Promise<void> {
+  // A late promise reports a vote, after the server may have proposed its own link.
+  const promisedId = await peers.getPromise('B');
+  peers.onQuestion = (peer, question) => {
+    if (question.type !== 'prepare' || question.instanceNumber !== 1) return;
+    if (refuseBelow(peers, promisedId, peer, question)) return;
+    peers.promise(peer, question, peer === 'B' ? { id: promisedId, link: PEAR } : null);
+  };
+  peers.propose('kiwi');
+  const proposal = await peers.expectAccept();
+  peers.onQuestion = () => {};
+  await peers.getPromise('A');
+  await peers.choose(proposal);
+
+  // The server crashes after its accept, which is lost. No peer uses an id in this instance, so
+  // only the server's disk can tell it which ids are spent.
+  peers.onQuestion = (peer, question) => {
+    if (question.type === 'prepare') peers.answer(peer, question);
+  };
+  peers.propose('lime');
+  await peers.expectAccept();
+  await peers.session.restart();
+  await peers.expectInstance(2);
+  peers.answerAs('B');
+  peers.propose('date');
+  await peers.expectChosen('date');
+}
+
+export async function chooseEachValueOnce(peers: Peers): Promise<void> {
+  await peers.getPromise('A');
+  peers.propose('kiwi');
+  peers.propose('lime');
+  // A overtakes the server's round, gets its vote, and dies. Only then does B's promise arrive.
+  const overtaken = await peers.expectPrepare('B');
+  await peers.getVote('A', PLUM);
+  peers.answer('B', overtaken);
+  await peers.provoke(() => peers.sync('B', 'behind'));
+
+  peers.answerAs('B');
+  await peers.expectChosen('kiwi');
+  await peers.expectChosen('lime');
+  // A server that still has one of them in its queue would propose it before this one.
+  peers.propose('date');
+  await peers.expectChosen('date');
+}
+
+/** Sends a nack if the question's id is below `promisedId`. Returns whether it has done so. */
+function refuseBelow(peers: Peers, promisedId: ProposalId, peer: Uid, question: Question): boolean {
+  const isBelow = compareProposalIds(question.proposalId, promisedId) < 0;
+  if (isBelow) peers.nack(peer, question, promisedId);
+  return isBelow;
+}

@@ -1,0 +1,111 @@
+/** The transcript of one stage: all that the server under test has received, sent and suffered. */
+import type { Uid } from '../../composable-paxos.ts';
+import type { Message, PeerMessage, PeerMessages } from '../../messages.ts';
+import { formatLine, type Paint, plainPaint } from '../../trace/line.ts';
+import { type LineContent, lineContent } from '../../trace/line-content.ts';
+import { messageContent, sentMessageContent } from '../../trace/message-text.ts';
+import { isPeerMessage } from '../../wire/datagrams.ts';
+
+/** The name under which the server under test runs. */
+export const TESTED: Uid = 'C';
+/** The sender of datagrams that come from a port outside the cluster. */
+export const CLIENT = 'client';
+
+/** A message that the server under test has sent to `peer`, or that `peer` has sent to it. */
+export interface MessageEntry<M extends Message = Message> {
+  readonly kind: 'sent' | 'received';
+  readonly peer: Uid;
+  readonly message: M;
+}
+
+/** Something else that the tester did to the server. */
+export interface FaultEntry {
+  readonly kind: 'kill' | 'disk' | 'bytes';
+  readonly text: string;
+}
+
+export type Entry = MessageEntry | FaultEntry;
+export type Transcript = readonly Entry[];
+export type MessageType = keyof PeerMessages;
+export type EntryOf<Type extends MessageType> = MessageEntry<Extract<PeerMessage, { type: Type }>>;
+
+/** Returns the messages of these types that the server under test has sent. */
+export function sent<Type extends MessageType>(
+  transcript: Transcript,
+  ...types: readonly Type[]
+): EntryOf<Type>[] {
+  return select(transcript, 'sent', types);
+}
+
+/** Returns the messages of these types that its peers have sent to the server under test. */
+export function received<Type extends MessageType>(
+  transcript: Transcript,
+  ...types: readonly Type[]
+): EntryOf<Type>[] {
+  return select(transcript, 'received', types);
+}
+
+function select<Type extends MessageType>(
+  transcript: Transcript,
+  kind: MessageEntry['kind'],
+  types: readonly Type[],
+): EntryOf<Type>[] {
+  return transcript.filter((entry): entry is EntryOf<Type> => {
+    if (entry.kind !== kind || entry.peer === CLIENT) return false;
+    return types.some((type) => type === entry.message.type);
+  });
+}
+
+/** Returns the messages between servers that belong to one instance. */
+export function inInstance(transcript: Transcript, instanceNumber: number): Transcript {
+  return transcript.filter((entry) => {
+    if (!('message' in entry) || !isPeerMessage(entry.message)) return false;
+    return entry.message.instanceNumber === instanceNumber;
+  });
+}
+
+/**
+ * Returns the evidence in the order of the transcript. Adds the faults and catch-ups between its
+ * first and last entry, because they are often the cause.
+ */
+export function excerptOf(transcript: Transcript, evidence: Transcript): Transcript {
+  const first = transcript.findIndex((entry) => evidence.includes(entry));
+  const last = transcript.findLastIndex((entry) => evidence.includes(entry));
+  const catchUps: Transcript = received(transcript, 'catchup');
+  return transcript.filter((entry, index) => {
+    if (evidence.includes(entry)) return true;
+    if (entry.kind === 'disk') return index < last;
+    return index > first && index < last && (entry.kind === 'kill' || catchUps.includes(entry));
+  });
+}
+
+const FAULT_VERBS = { kill: 'kill -9', disk: 'disk', bytes: 'bytes' } as const;
+/** The width of a short timestamp and the gap after it. A transcript has no times. */
+const TIME_COLUMNS = 10;
+
+/** Formats an entry as a line of a server's terminal, without the time. */
+export function formatEntry(entry: Entry, paint: Paint = plainPaint): string {
+  const [line = ''] = formatLine(
+    { at: 0, server: TESTED, turn: 0 },
+    directionOf(entry),
+    { ...contentOf(entry), mood: 'plain' },
+    { paint: { ...paint, tag: plainPaint.tag }, time: 'short', tagColumns: 3, directionColumns: 3 },
+  );
+  return line.slice(TIME_COLUMNS);
+}
+
+function directionOf(entry: Entry): string {
+  if (!('message' in entry)) return '✗';
+  if (entry.peer === CLIENT) return '←';
+  return `${entry.kind === 'sent' ? '→' : '←'}${entry.peer}`;
+}
+
+function contentOf(entry: Entry): LineContent {
+  if (!('message' in entry)) {
+    return lineContent(FAULT_VERBS[entry.kind], { words: { before: entry.text } });
+  }
+  const { message, peer } = entry;
+  if (!isPeerMessage(message)) return messageContent(message);
+  if (peer !== CLIENT) return sentMessageContent(message, false);
+  return { ...messageContent(message), words: { before: 'from a port outside the cluster' } };
+}

@@ -1,0 +1,119 @@
+/** The command line of `npm run conform`. */
+import { Command } from 'commander';
+import { STAGES, type Stage } from '../../learn/conformance/stages.ts';
+import { parseArguments, parseWholeNumber } from '../../shell/program.ts';
+import { UsageError } from '../../shell/runtime/failure.ts';
+import { commandLine } from '../../shell/runtime/invocation.ts';
+import { START_TIMEOUT_FACTOR } from './udp-testbed.ts';
+
+const DEFAULT_STARTER_FILE = 'my-paxos-server.ts';
+const DEFAULT_TIMEOUT_SECONDS = 15;
+const MAX_TIMEOUT_SECONDS = 3_600;
+
+const HELP = `
+For each stage, your command is started with the additional arguments
+  C --cluster FILE --state-dir DIR
+and this program plays the other servers over UDP on 127.0.0.1. It stops at the
+first mistake. The exit code is 0 if all stages pass, 1 after a mistake, and 2
+if the command line is wrong or your command cannot be started.
+The tutorial is src/learn/conformance/README.adoc.
+
+Examples:
+  npm run conform -- --init
+  npm run conform -- node --import tsx ${DEFAULT_STARTER_FILE}
+  npm run conform -- python3 my_server.py
+  npm run conform -- --stage 5 --verbose ./my-server
+  npm run conform -- --json --stage 1-6 java MyServer.java`;
+
+export interface TestOptions {
+  readonly action: 'test';
+  /** The command that starts the server under test. */
+  readonly words: readonly string[];
+  readonly stages: readonly Stage[];
+  readonly timeoutMs: number;
+  readonly isJson: boolean;
+  readonly isVerbose: boolean;
+}
+
+export type Options =
+  | TestOptions
+  | { readonly action: 'init'; readonly file: string }
+  | { readonly action: 'list' };
+
+/** Parses the command line. Throws a `UsageError`. */
+export function readOptions(args: readonly string[]): Options {
+  const command = new Command('conform')
+    .usage('[options] COMMAND...')
+    .description('Test a Paxos server of your own, written in any language.')
+    .option('--stage <N>', 'run only stage N, or a range such as 1-6')
+    .option('--json', 'print the result as one JSON object')
+    .option('--verbose', "print every message, and your server's output, on stderr")
+    .option(
+      '--timeout <SECONDS>',
+      `how long to wait for a message; a start may take ${START_TIMEOUT_FACTOR} times as long`,
+      String(DEFAULT_TIMEOUT_SECONDS),
+    )
+    .option('--list', 'list the stages')
+    .option('--init [FILE]', `write a TypeScript starter (default: ${DEFAULT_STARTER_FILE})`)
+    .addHelpText('after', HELP);
+  const { ownArgs, words } = splitArguments(command, args);
+  parseArguments(command, ownArgs, { rest: words });
+  const { init, list, stage, timeout, json = false, verbose = false } = command.opts();
+
+  if (init !== undefined || list !== undefined) {
+    const flag = init === undefined ? '--list' : '--init';
+    if (words.length > 0 || ownArgs.filter((arg) => arg.startsWith('--')).length > 1) {
+      throw new UsageError(`${flag} takes no command and no other option`);
+    }
+    if (init === undefined) return { action: 'list' };
+    return { action: 'init', file: init === true ? DEFAULT_STARTER_FILE : init };
+  }
+  if (words.length === 0 || words[0] === '') {
+    const example = commandLine('conform', ['--stage', '1', 'python3', 'my_server.py']);
+    throw new UsageError(`missing the command that starts your server, as in: ${example}`);
+  }
+  return {
+    action: 'test',
+    words,
+    stages: stage === undefined ? STAGES : selectStages(stage),
+    timeoutMs: 1_000 * parseWholeNumber('--timeout', timeout, 1, MAX_TIMEOUT_SECONDS),
+    isJson: json,
+    isVerbose: verbose,
+  };
+}
+
+/** Splits the arguments at `--`, or before the first one that is no option or option value. */
+function splitArguments(
+  command: Command,
+  allArgs: readonly string[],
+): { ownArgs: readonly string[]; words: readonly string[] } {
+  const findOption = (arg = '') => command.options.find(({ long }) => long === arg.split('=')[0]);
+  // pnpm passes on the `--` that npm removes.
+  const args = allArgs[0] === '--' && allArgs[1]?.startsWith('-') ? allArgs.slice(1) : allArgs;
+  let end = 0;
+  while (args[end]?.startsWith('-') && args[end] !== '--') {
+    const option = args[end]?.includes('=') ? undefined : findOption(args[end]);
+    const hasValue = option?.required || (option?.optional && !args[end + 1]?.startsWith('-'));
+    end += hasValue ? 2 : 1;
+  }
+  const ownArgs = args.slice(0, end);
+  if (args[end] === '--') return { ownArgs, words: args.slice(end + 1) };
+
+  const words = args.slice(end);
+  const misplaced = words.find((word) => findOption(word) !== undefined);
+  if (misplaced === undefined) return { ownArgs, words };
+  throw new UsageError(
+    `${misplaced} comes after your command: put it first, ` +
+      'or put another -- before the command if the option is meant for your server',
+  );
+}
+
+function selectStages(text: string): readonly Stage[] {
+  const [, from = '0', to = from] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? [];
+  const [first, last] = [Number(from), Number(to)];
+  if (first >= 1 && first <= last && last <= STAGES.length) return STAGES.slice(first - 1, last);
+  throw new UsageError(
+    `--stage must be a number from 1 to ${STAGES.length} or a range such as 1-6, ` +
+      `not ${JSON.stringify(text)}`,
+  );
+}

@@ -1,0 +1,55 @@
+/** Runs one stage against a real process. */
+import { Mistake } from '../../learn/conformance/mistake.ts';
+import { Peers } from '../../learn/conformance/peers.ts';
+import { Session } from '../../learn/conformance/session.ts';
+import type { Stage } from '../../learn/conformance/stages.ts';
+import {
+  type Entry,
+  excerptOf,
+  TESTED,
+  type Transcript,
+} from '../../learn/conformance/transcript.ts';
+import { type TestbedOptions, UdpTestbed } from './udp-testbed.ts';
+
+export interface StageOptions extends TestbedOptions {
+  /** Called for each entry of the transcript, as it happens. */
+  readonly onEntry: (entry: Entry) => void;
+}
+
+export interface StageResult {
+  readonly stage: Stage;
+  /** The first mistake; null if the server has passed. */
+  readonly mistake: Mistake | null;
+  /** The part of the transcript that shows the mistake. */
+  readonly excerpt: Transcript;
+  /** The end of the server's stderr. */
+  readonly stderr: string;
+}
+
+const WRONG_PORT =
+  `${TESTED} has sent a datagram from another port than its own. Servers recognise each other ` +
+  'by address and port: send from the socket on which you listen.';
+
+/** Runs a stage, and leaves no process or file behind. Throws if the command cannot be started. */
+export async function runStage(stage: Stage, options: StageOptions): Promise<StageResult> {
+  const testbed = new UdpTestbed(options);
+  const session = new Session(stage.uids, testbed, options.onEntry);
+  testbed.onDatagram = (to, datagram, isFromServerPort) => {
+    if (isFromServerPort) session.receive(to, datagram);
+    else session.fail(new Mistake('datagrams', WRONG_PORT));
+  };
+  try {
+    await testbed.open(stage.uids);
+    await testbed.start();
+    await stage.play(new Peers(session));
+  } catch (error) {
+    if (!(error instanceof Mistake)) throw error;
+    session.fail(error);
+  } finally {
+    await testbed.kill(); // the judge also sees the messages that were still in flight
+    testbed.close();
+  }
+  const { mistake, transcript } = session;
+  const excerpt = excerptOf(transcript, mistake?.evidence ?? []);
+  return { stage, mistake, excerpt, stderr: testbed.stderr };
+}

@@ -1,0 +1,194 @@
+/** The real surroundings of one stage: loopback sockets, a temporary directory and a process. */
+import type { Socket } from 'node:dgram';
+import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Uid } from '../../composable-paxos.ts';
+import { MAX_DATAGRAMS, type Testbed, type Wait } from '../../learn/conformance/session.ts';
+import { CLIENT, TESTED } from '../../learn/conformance/transcript.ts';
+import { openSocket } from '../../shell/net/udp-socket.ts';
+import { freePort, LOOPBACK } from '../common/free-port.ts';
+import { type ServerCommand, ServerUnderTest } from './server-under-test.ts';
+
+/** A server gets this many timeouts for its first datagram: it may have to compile first. */
+export const START_TIMEOUT_FACTOR = 4;
+/** How long to wait for an answer that a correct server does not send. */
+const OPTIONAL_WAIT_MS = 1_000;
+/** The first intervals between attempts, before and after the server's first datagram. */
+const STARTING_RETRY_MS = 30;
+const RUNNING_RETRY_MS = 400;
+const NOTICE_AFTER_MS = 5_000;
+
+export interface TestbedOptions {
+  readonly command: ServerCommand;
+  /** How long the server may take for each expected message. */
+  readonly timeoutMs: number;
+  /** Called once for each wait that takes long. */
+  readonly onSlowWait: (description: string, limitMs: number) => void;
+}
+
+export class UdpTestbed implements Testbed {
+  /** Receives each datagram that arrives at the port of a peer. */
+  onDatagram: (to: Uid, datagram: Uint8Array, isFromServerPort: boolean) => void = () => {};
+  readonly #options: TestbedOptions;
+  readonly #directory = mkdtempSync(join(tmpdir(), 'paxos-conform-'));
+  readonly #clusterFile = join(this.#directory, 'cluster.json');
+  readonly #stateDirectory = join(this.#directory, 'state');
+  readonly #movedStateDirectory = join(this.#directory, 'state-moved');
+  readonly #sockets = new Map<Uid, Socket>();
+  #serverPort = 0;
+  #server: ServerUnderTest | null = null;
+  #isDiskBroken = false;
+  /** The number of datagrams that have arrived since the server was last started. */
+  #arrivals = 0;
+  /** Ends the current pause of `wait`. */
+  #wake = () => {};
+
+  constructor(options: TestbedOptions) {
+    this.#options = options;
+    process.on('exit', this.#cleanUp);
+  }
+
+  /** The end of what the latest process has written to stderr. */
+  get stderr(): string {
+    return this.#server?.stderr ?? '';
+  }
+
+  /** Binds the ports of the peers and the client, and writes the cluster file. */
+  async open(uids: readonly Uid[]): Promise<void> {
+    this.#serverPort = await freePort();
+    for (const uid of [...uids.filter((uid) => uid !== TESTED), CLIENT]) {
+      const socket = await openSocket({ host: LOOPBACK, port: 0 });
+      this.#sockets.set(uid, socket);
+      socket.on('error', () => {}); // some systems report a datagram to a closed port here
+      if (uid === CLIENT) continue;
+      socket.on('message', (datagram, { port }) => {
+        this.#arrivals += 1;
+        this.onDatagram(uid, datagram, port === this.#serverPort);
+        this.#wake();
+      });
+    }
+    const addresses = uids.map((uid) => {
+      return [uid, `${LOOPBACK}:${this.#sockets.get(uid)?.address().port ?? this.#serverPort}`];
+    });
+    writeFileSync(this.#clusterFile, JSON.stringify(Object.fromEntries(addresses)));
+    mkdirSync(this.#stateDirectory);
+  }
+
+  send(from: Uid, datagram: Uint8Array): void {
+    this.#sockets.get(from)?.send(datagram, this.#serverPort, LOOPBACK, () => {});
+  }
+
+  async start(): Promise<void> {
+    if (this.#isDiskBroken) {
+      rmSync(this.#stateDirectory, { recursive: true, force: true });
+      renameSync(this.#movedStateDirectory, this.#stateDirectory);
+      this.#isDiskBroken = false;
+    }
+    this.#arrivals = 0;
+    const args = [TESTED, '--cluster', this.#clusterFile, '--state-dir', this.#stateDirectory];
+    this.#server = new ServerUnderTest(this.#options.command, args, () => this.#wake());
+    await this.#server.spawned();
+  }
+
+  async kill(): Promise<void> {
+    await this.#server?.kill();
+    await this.#readPendingDatagrams();
+  }
+
+  /** Puts a file in the place of the directory. That stops root too, which ignores permissions. */
+  breakDisk(): void {
+    try {
+      renameSync(this.#stateDirectory, this.#movedStateDirectory);
+    } catch (error) {
+      // Windows cannot move a directory with an open file. The disk then keeps working.
+      if (process.platform === 'win32') return;
+      throw error;
+    }
+    this.#isDiskBroken = true;
+    writeFileSync(this.#stateDirectory, '');
+  }
+
+  async wait({ description, isOver, ask, isOptional }: Wait): ReturnType<Testbed['wait']> {
+    let startMs = performance.now();
+    let isStarting = this.#arrivals === 0;
+    let nextAskMs = 0;
+    let hasNotified = false;
+    while (!isOver()) {
+      const ending = this.#server?.ending ?? null;
+      if (ending !== null) {
+        await this.kill();
+        return isOver() ? null : { why: `${TESTED} ${ending}.`, isRunning: false };
+      }
+      if (isStarting && this.#arrivals > 0) {
+        isStarting = false;
+        startMs = performance.now();
+      }
+      const waitedMs = performance.now() - startMs;
+      const limitMs = isOptional ? OPTIONAL_WAIT_MS : this.#limitMs(isStarting);
+      if (waitedMs >= limitMs) {
+        // This process may have been paused while the answer arrived.
+        await this.#readPendingDatagrams();
+        return isOver() ? null : { why: describeTimeout(limitMs, isStarting), isRunning: true };
+      }
+      if (waitedMs >= NOTICE_AFTER_MS && !hasNotified) {
+        hasNotified = true;
+        this.#options.onSlowWait(description, limitMs);
+      }
+      if (performance.now() >= nextAskMs) {
+        ask();
+        const pauseMs = isStarting ? STARTING_RETRY_MS + waitedMs / 4 : RUNNING_RETRY_MS + waitedMs;
+        nextAskMs = performance.now() + pauseMs;
+      }
+      await this.#pause(Math.min(nextAskMs, startMs + limitMs) - performance.now());
+    }
+    return null;
+  }
+
+  /** Closes the sockets and removes the directory. Call `kill` first. */
+  close(): void {
+    for (const socket of this.#sockets.values()) socket.close();
+    this.#cleanUp();
+    process.off('exit', this.#cleanUp);
+  }
+
+  readonly #cleanUp = (): void => {
+    this.#server?.killNow();
+    rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
+  };
+
+  #limitMs(isStarting: boolean): number {
+    return this.#options.timeoutMs * (isStarting ? START_TIMEOUT_FACTOR : 1);
+  }
+
+  /** Waits for a datagram or the server's exit, but at most this long. */
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, Math.min(Math.max(0, ms), RUNNING_RETRY_MS));
+      this.#wake = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+    });
+  }
+
+  /** Runs the event loop until it has polled the sockets without finding a datagram. */
+  async #readPendingDatagrams(): Promise<void> {
+    let before: number;
+    do {
+      before = this.#arrivals;
+      await nextTurn();
+      await nextTurn();
+    } while (this.#arrivals > before && this.#arrivals <= MAX_DATAGRAMS);
+  }
+}
+
+function describeTimeout(limitMs: number, isStarting: boolean): string {
+  const seconds = limitMs / 1_000;
+  if (!isStarting) return `${TESTED} did not send the expected message within ${seconds} s.`;
+  return (
+    `${TESTED} has sent nothing in the ${seconds} s since its start. ` +
+    'Does it listen on its address in the cluster file?'
+  );
+}
